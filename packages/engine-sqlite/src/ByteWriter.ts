@@ -1,10 +1,14 @@
+const firstBytes = 16 * 1024
+/** A buffer that one large record has made larger than this is not used again. */
+const keptBytesMax = 2 * 1024 * 1024
+
 /** Builds a record of little-endian numbers and bytes, in a buffer that grows and is used again after `reset`. */
 export class ByteWriter {
   protected bytes: Uint8Array
   protected view: DataView
   length = 0
 
-  constructor(capacity: number) {
+  constructor(capacity = firstBytes) {
     this.bytes = new Uint8Array(capacity)
     this.view = new DataView(this.bytes.buffer)
   }
@@ -48,15 +52,18 @@ export class ByteWriter {
   }
   reset(): void {
     this.length = 0
+    if (this.bytes.length > keptBytesMax) this.resize(firstBytes)
   }
 
   private reserve(count: number): void {
     const needed = this.length + count
-    if (needed <= this.bytes.length) return
-    const larger = new Uint8Array(Math.max(needed, this.bytes.length * 2))
-    larger.set(this.bytes.subarray(0, this.length))
-    this.bytes = larger
-    this.view = new DataView(larger.buffer)
+    if (needed > this.bytes.length) this.resize(Math.max(needed, this.bytes.length * 2))
+  }
+  private resize(capacity: number): void {
+    const bytes = new Uint8Array(capacity)
+    bytes.set(this.bytes.subarray(0, this.length))
+    this.bytes = bytes
+    this.view = new DataView(bytes.buffer)
   }
 }
 

@@ -26,8 +26,8 @@ export interface SqliteOptions {
    */
   readonly snapshotConnectionsMax?: number
   /**
-   * When the journal of the raft log has this size, its entries are written to `raft.db`, unless they are compacted by then.
-   * Default 64 MiB: raft logs are compacted every few seconds.
+   * When a file of the raft log's journal has this size, the entries of the other file are written to `raft.db`, unless they are
+   * compacted by then. Default 64 MiB: raft logs are compacted every few seconds.
    */
   readonly logJournalBytes?: number
   /**

@@ -153,7 +153,10 @@ test("only needed entries reach the file, and the rows of compacted ones are del
       const copy = join(directory, "copy")
       copyStore(directory, copy)
       const db = new Database(join(copy, "raft.db"))
-      expect(db.prepare("SELECT count(*) FROM raft_entry").pluck().get()).toBe(18)
+      // The last entry is in the current file of the journal.
+      expect(db.prepare("SELECT log_index FROM raft_entry").pluck().all()).toEqual(
+        entriesFrom(901, 917, 2).map(({ index }) => index)
+      )
       db.close()
     })
   ))

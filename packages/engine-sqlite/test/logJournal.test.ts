@@ -1,4 +1,5 @@
 /** The journal of the raft log: its size, copies of its files after a crash, and changed bytes. */
+import { heapStats } from "bun:jsc"
 import { expect, test } from "bun:test"
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -238,5 +239,46 @@ test("while the second file cannot be created, the log goes on up to its limit, 
       )
       const log = yield* makeSqliteRaftLog(options)
       expect(log.group(1)?.lastIndex).toBe(last)
+    })
+  ))
+
+test("entries that are compacted before a whole file of others follows never reach raft.db", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const log = yield* makeSqliteRaftLog({ directory, logJournalBytes: 64 * kib, checkpointWorker: false })
+      const reader = new Database(join(directory, "raft.db"), { readonly: true })
+      const rows = reader.prepare("SELECT count(*) FROM raft_entry").pluck()
+      for (let index = 1; index <= 400; index++) {
+        yield* log.append([{ groupId: 1, entries: entriesFrom(index, index, 1, kib) }])
+        if (index > 40) yield* log.compact([{ groupId: 1, mark: { index: index - 40, term: 1 } }])
+        expect(rows.get()).toBe(0)
+      }
+      reader.close()
+      // raft.db has the group, but its last entries are only in the journal.
+      const copy = yield* newPath
+      copyRunningStore(directory, copy)
+      for (const name of journals) rmSync(join(copy, name))
+      expect(yield* failureReason(dumpOf(copy))).toBe("corrupt")
+    })
+  ))
+
+test("a log that is compacted before its cache is full keeps nothing of old appends in memory", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const options = { directory: yield* newPath, logJournalBytes: 64 * kib, checkpointWorker: false }
+      const log = yield* makeSqliteRaftLog(options)
+      const groupIds = Array.from({ length: 500 }, (_, i) => i + 1)
+      const objectsAfter = Effect.fnUntraced(function* (from: number, to: number) {
+        for (let index = from; index <= to; index++) {
+          yield* log.append(groupIds.map((groupId) => ({ groupId, entries: entriesFrom(index, index, 1, 1) })))
+          yield* log.compact(groupIds.map((groupId) => ({ groupId, mark: { index, term: 1 } })))
+        }
+        Bun.gc(true)
+        return heapStats().objectCount
+      })
+      const before = yield* objectsAfter(1, 20)
+      // After 100,000 more appends.
+      expect((yield* objectsAfter(21, 220)) - before).toBeLessThan(30_000)
     })
   ))

@@ -84,7 +84,7 @@ export class GroupIndex {
     this.sizes.push(size)
   }
 
-  /** Adds the last pushed entry to the cache. */
+  /** Adds a pushed entry to the cache, which must get all entries up to the last one. */
   cache(entry: LogEntry): void {
     this.recent.push(entry)
   }
@@ -131,6 +131,11 @@ export class GroupIndex {
   /** True if this is the entry's row. An entry that is replaced or compacted has none. */
   has(index: number, seq: number): boolean {
     return this.seqs[index - this.truncated.index - 1] === seq
+  }
+
+  /** The first row from `seq` on that has an entry of this group. */
+  seqFrom(seq: number): number | undefined {
+    return this.seqs.find((one) => one >= seq)
   }
 
   seq(index: number): number {

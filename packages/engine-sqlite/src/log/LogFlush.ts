@@ -1,12 +1,13 @@
 /**
- * Moves the raft log from its journal to `raft.db`. By then most entries are compacted, and the others are written in large
- * transactions.
+ * Moves the raft log from its journal to `raft.db`. Only the older file of the journal is moved, so a whole file of appends has
+ * followed each entry. By then most entries are compacted, and are not written at all.
  *
- * 1. When the journal's file is full, each append also moves a part of it (`step`).
- * 2. When the whole file is moved, the groups are written, and appends continue in the other file (`finish`).
- * 3. A worker thread makes that durable. Then the first file can be used again.
+ * 1. When the current file is full, each append also moves a part of the older one (`step`).
+ * 2. With the last part, the groups are written as they are now. Their newest entries are still in the current file.
+ * 3. A worker thread makes that durable.
+ * 4. Appends continue in the older file.
  *
- * If 3 takes as long as the other file needs to become full too, appends wait.
+ * If the current file doubles before 4, appends wait.
  */
 import type { EngineError } from "@reefkv/engine"
 import type { Effect } from "effect"
@@ -14,14 +15,13 @@ import type { FileWorker } from "../FileWorker.ts"
 import { toEngineError } from "../sqliteError.ts"
 import { WriteGate } from "../WriteGate.ts"
 import type { GroupIndex } from "./GroupIndex.ts"
-import { recordsAt } from "./journalRecords.ts"
-import type { LogJournal } from "./LogJournal.ts"
+import type { JournalPart, LogJournal } from "./LogJournal.ts"
 import type { RaftFile } from "./RaftFile.ts"
 
-/** An append moves this much, and some of its own size more: so the whole file is moved before it has doubled. */
+/** An append moves this much, and some of its own size more: so the older file is moved before the current one has doubled. */
 const stepBytes = 64 * 1024
 const bytesPerAppended = 4
-/** At the end the file is moved in pieces of this size. */
+/** At the end the files are moved in pieces of this size. */
 const pieceBytes = 4 * 1024 * 1024
 /** Rows that are deleted with each step. */
 const deadRowsPerStep = 1_024
@@ -34,6 +34,18 @@ export interface LogGroups {
   readonly nextSeq: number
 }
 
+/** A file of the journal that receives no more records. */
+interface Move {
+  readonly part: JournalPart
+  /** The number of its last record, and the row after its last entry. */
+  readonly lastMoved: number
+  readonly nextSeq: number
+  /** The records before this byte are moved; undefined before the first step. */
+  at: number | undefined
+  /** `written`: `raft.db` has its entries, but they are not durable there. */
+  state: "moving" | "written" | "syncing"
+}
+
 export class LogFlush {
   private readonly log: LogGroups
   private readonly file: RaftFile
@@ -41,13 +53,10 @@ export class LogFlush {
   private readonly worker: Pick<FileWorker, "request">
   private readonly fileBytes: number
   private readonly gate = new WriteGate(() => !this.mustWait())
-  /** Groups that have changed since the last `finish`. */
+  /** Groups that have changed since they were written. */
   private readonly changed = new Set<number>()
-  /** The journal's records before this byte are moved. */
-  private at = recordsAt
-  /** True while the records of the other file are not durable in `raft.db`. */
-  private isOtherNeeded = false
-  private isSyncing = false
+  /** Undefined if the older file can be used again. */
+  private older: Move | undefined
   private isClosed = false
   private failure: EngineError | undefined
 
@@ -76,7 +85,7 @@ export class LogFlush {
     this.gate.letIn()
   }
   private mustWait(): boolean {
-    return !this.isClosed && this.isSyncing && this.isFull
+    return !this.isClosed && this.older?.state === "syncing" && this.isFull
   }
   private get isFull(): boolean {
     return this.journal.length >= this.fileBytes * fileGrowthMax
@@ -96,44 +105,62 @@ export class LogFlush {
 
   /** After an append of this size. A failure is reported when the journal has no more space. */
   step(appendedBytes: number): void {
-    if (this.journal.length < this.fileBytes) return
     this.failure = undefined
     try {
-      if (this.isOtherNeeded) this.makeDurable()
-      else this.move(stepBytes + appendedBytes * bytesPerAppended)
+      this.file.deleteDead(deadRowsPerStep)
+      if (this.journal.length < this.fileBytes) return
+      const { older } = this
+      if (older === undefined) this.startNext()
+      if (older?.state === "moving") this.moveNext(older, stepBytes + appendedBytes * bytesPerAppended)
+      if (older?.state === "written") this.makeDurable(older)
     } catch (cause) {
       this.failure = toEngineError(cause, "moving the raft log to raft.db", this.file.path)
     }
   }
 
-  private move(bytes: number): void {
-    this.file.deleteDead(deadRowsPerStep)
-    if (!this.moveNext(bytes)) return
-    // If it throws, the file goes on, and the next step moves what was added since.
+  /** If it throws, the current file goes on. */
+  private startNext(): void {
+    const move = this.moveOfCurrent()
     this.journal.startNext()
-    this.at = recordsAt
-    this.isOtherNeeded = true
-    this.makeDurable()
+    this.older = move
   }
 
-  /** One transaction. True if `raft.db` then has everything. */
-  private moveNext(bytes: number): boolean {
+  private moveOfCurrent(): Move {
+    const { journal, log } = this
+    return { part: journal.part, lastMoved: journal.last, nextSeq: log.nextSeq, at: undefined, state: "moving" }
+  }
+
+  /** One transaction. */
+  private moveNext(move: Move, bytes: number): void {
     const { changed, file, journal, log } = this
-    const { next, records } = journal.read(this.at, bytes)
-    const isAll = next === journal.length
-    file.write(records, log.groups, isAll ? { changed, last: journal.last, nextSeq: log.nextSeq } : undefined)
-    this.at = next
-    if (isAll) changed.clear()
-    return isAll
+    const { lastMoved, nextSeq, part } = move
+    const { next, records } = part.read(move.at ?? this.firstNeeded(move), bytes)
+    if (next < part.length) {
+      file.write(records, log.groups)
+      move.at = next
+      return
+    }
+    // The groups in `raft.db` will depend on the entries in the current file.
+    if (lastMoved < journal.last) journal.syncNow()
+    file.write(records, log.groups, { changed, last: journal.last, lastMoved, nextSeq })
+    changed.clear()
+    move.state = "written"
   }
 
-  private makeDurable(): void {
-    if (this.isSyncing) return
-    this.isSyncing = true
-    this.worker.request({ type: "checkpoint", syncFd: this.file.syncFd }, (answer) => {
-      this.isSyncing = false
-      if (answer.type === "done") this.isOtherNeeded = false
+  /** The place of the first record with an entry that is neither compacted nor replaced. */
+  private firstNeeded({ nextSeq, part }: Move): number {
+    let seq = nextSeq
+    for (const group of this.log.groups.values()) seq = Math.min(seq, group.seqFrom(this.file.nextSeq) ?? seq)
+    return seq === nextSeq ? part.length : part.placeOf(seq)
+  }
+
+  private makeDurable(move: Move): void {
+    const { syncFd } = this.file
+    move.state = "syncing"
+    this.worker.request({ type: "checkpoint", syncFd }, (answer) => {
+      if (answer.type === "done") this.older = undefined
       else {
+        move.state = "written"
         const cause = Object.assign(new Error(answer.message), { code: answer.code })
         this.failure = toEngineError(cause, "syncing raft.db", this.file.path)
       }
@@ -143,8 +170,9 @@ export class LogFlush {
 
   /** Moves everything, and makes it durable: then the journal can be deleted. Throws EngineError. */
   moveAll(): void {
-    if (this.changed.size === 0 && this.journal.last === this.file.last) return
-    while (!this.moveNext(pieceBytes));
+    if (this.changed.size === 0 && this.journal.last === this.file.lastMoved) return
+    for (const move of [this.older, this.moveOfCurrent()])
+      while (move?.state === "moving") this.moveNext(move, pieceBytes)
     this.file.sync()
   }
 }

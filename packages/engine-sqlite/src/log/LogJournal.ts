@@ -1,6 +1,6 @@
 /**
  * The journal of the raft log. Each change is one record at the end of a file, and durable after one sync. `LogFlush` moves
- * what is still needed to `raft.db` and then continues in the other file.
+ * what is still needed of the other file to `raft.db`, and then continues there.
  *
  * A file is not truncated, so that its space remains allocated: a sync of a file that grows also waits for the journal of
  * the file system.
@@ -26,11 +26,15 @@ import {
 } from "./journalRecords.ts"
 import type { LogChange } from "./logChange.ts"
 
-/** The buffer for a record. A larger one is not kept. */
-const writerBytes = 256 * 1024
 /** Space that is allocated at once: as much as the file has, within these bounds. */
 const spaceBytesMin = 64 * 1024
 const spaceBytesMax = 4 * 1024 * 1024
+
+/** Written again and again to allocate space. */
+const zeros = new Uint8Array(spaceBytesMin)
+
+/** One of the two files, for reading. */
+export type JournalPart = Pick<JournalFile, "length" | "read" | "placeOf">
 
 class JournalFile {
   private readonly path: string
@@ -82,7 +86,7 @@ class JournalFile {
   private allocate(end: number): void {
     const count = Math.min(spaceBytesMax, Math.max(spaceBytesMin, this.allocated))
     try {
-      writeAll(this.fd, new Uint8Array(count), end)
+      for (let at = 0; at < count; at += zeros.length) writeAll(this.fd, zeros, end + at)
       this.allocated = end + count
     } catch {
       // The disk may be full. Records can be written without the space, and report the error if there is none for them.
@@ -104,8 +108,23 @@ class JournalFile {
     throw damagedFile("a record of the log's journal", this.path)
   }
 
+  /** True if the row is in this file or in a newer one. */
+  beginsBy(seq: number): boolean {
+    return this.rows.length > 0 && this.rows[0]! <= seq
+  }
+  /** Where the record with this row begins. */
+  placeOf(seq: number): number {
+    return this.places[this.positionOf(seq)]!
+  }
   /** The record with this row. */
   recordOf(seq: number): JournalRecord {
+    const at = this.positionOf(seq)
+    const found = readRecord(this.bytes(this.places[at]!, this.places[at + 1] ?? this.length), 0, this.head)
+    if (found === undefined) throw damagedFile("a record of the log's journal", this.path)
+    return found.record
+  }
+
+  private positionOf(seq: number): number {
     let low = 0
     let high = this.rows.length
     while (high - low > 1) {
@@ -113,10 +132,7 @@ class JournalFile {
       if (this.rows[middle]! <= seq) low = middle
       else high = middle
     }
-    const place = this.places[low]!
-    const found = readRecord(this.bytes(place, this.places[low + 1] ?? this.length), 0, this.head)
-    if (found === undefined) throw damagedFile("a record of the log's journal", this.path)
-    return found.record
+    return low
   }
 
   private bytes(from: number, to: number): Buffer {
@@ -150,7 +166,7 @@ export class LogJournal {
   private readonly options: LogJournalOptions
   private current: JournalFile
   private other: JournalFile | undefined
-  private writer = new ByteWriter(writerBytes)
+  private readonly writer = new ByteWriter()
   private areNamesSynced = false
   /** Number of the last record. */
   last: number
@@ -193,27 +209,35 @@ export class LogJournal {
     const hasEntries = change.appends.some(({ entries }) => entries.length > 0)
     this.current.append(writer, { number, seq, change }, hasEntries)
     this.last = number
-    if (writer.length > writerBytes) this.writer = new ByteWriter(writerBytes)
   }
 
   /** Makes all records durable. `how` is a sync of `LogSync`. */
   sync(how: "sync" | "syncHere" | "syncSmall"): Effect.Effect<void, EngineError> {
-    if (!this.areNamesSynced) {
-      try {
-        syncPath(dirname(this.options.path))
-      } catch (cause) {
-        return Effect.fail(this.current.log.fail(cause))
-      }
+    const error = this.syncNames()
+    return error === undefined ? this.current.log[how] : Effect.fail(error)
+  }
+  /** The same on the calling thread. Throws EngineError. */
+  syncNow(): void {
+    const error = this.syncNames() ?? this.current.log.syncNow()
+    if (error !== undefined) throw error
+  }
+  private syncNames(): EngineError | undefined {
+    try {
+      if (!this.areNamesSynced) syncPath(dirname(this.options.path))
       this.areNamesSynced = true
+      return undefined
+    } catch (cause) {
+      return this.current.log.fail(cause)
     }
-    return this.current.log[how]
   }
 
-  read(at: number, bytes: number): ReturnType<JournalFile["read"]> {
-    return this.current.read(at, bytes)
+  /** The current file. */
+  get part(): JournalPart {
+    return this.current
   }
   recordOf(seq: number): JournalRecord {
-    return this.current.recordOf(seq)
+    const { current, other } = this
+    return (other === undefined || current.beginsBy(seq) ? current : other).recordOf(seq)
   }
 
   /**
@@ -221,8 +245,7 @@ export class LogJournal {
    * records does not cover it. Throws EngineError.
    */
   startNext(): void {
-    const error = this.current.log.syncNow()
-    if (error !== undefined) throw error
+    this.syncNow()
     const next = this.other ?? this.open(1)
     if (next === this.other) next.start(this.options.pairId, this.last + 1)
     else this.areNamesSynced = false
@@ -241,15 +264,23 @@ export const removeLogJournal = (path: string): void => {
   for (const file of journalPaths(path)) rmSync(file, { force: true })
 }
 
-/** The changes after record `last`, in their order. Throws EngineError if one is missing or the journal is another store's. */
-export const readLogJournal = (path: string, pairId: string, last: number): ReadonlyArray<JournalRecord> => {
+/**
+ * The changes after record `last`, in their order. Those up to `needed` are known to be durable. Throws EngineError if one is
+ * missing or the journal is another store's.
+ */
+export const readLogJournal = (
+  path: string,
+  pairId: string,
+  last: number,
+  needed: number
+): ReadonlyArray<JournalRecord> => {
   const found: Array<JournalRecord> = []
-  // A file is started when all records before its first one are durable.
-  let durable = last
+  let durable = needed
   for (const file of journalPaths(path)) {
     const bytes = existsSync(file) ? readFileSync(file) : undefined
     const head = bytes && readHead(bytes, pairId, file)
     if (head === undefined) continue
+    // A file is started when all records before its first one are durable.
     durable = Math.max(durable, head.first - 1)
     for (const record of readRecords(bytes!, head, file)) if (record.number > last) found.push(record)
   }

@@ -1,7 +1,8 @@
 /**
  * The tables of `raft.db`. One has the entries of all groups in the order of their appends, the other the state of each
  * group. `LogFlush` adds entries in several transactions. They count from the last one on, which also writes the groups: a
- * file that is opened before that deletes them again.
+ * file that is opened before that deletes them again. The groups can be newer than the entries: then the journal has the
+ * remaining entries, and `load` adds them.
  *
  * Rows of entries that are not needed any more are deleted at two times:
  *
@@ -25,9 +26,17 @@ import { prepareRows } from "../SqliteView.ts"
 import { connect, migrate, raftRole } from "../storeFile.ts"
 import type { DeadRun, GroupIndex } from "./GroupIndex.ts"
 import type { JournalRecord } from "./journalRecords.ts"
-import { loadRaftIndex } from "./loadRaftIndex.ts"
+import { currentEntries, loadEntries, loadGroups } from "./loadRaftIndex.ts"
 
 type EntryRow = readonly [seq: number, term: number, kind: number, sum: number, data: Uint8Array]
+
+/** The end of a move. The fields are those of `RaftFile`. */
+export interface MoveEnd {
+  readonly changed: ReadonlySet<number>
+  readonly last: number
+  readonly lastMoved: number
+  readonly nextSeq: number
+}
 
 export class RaftFile {
   readonly path: string
@@ -40,8 +49,10 @@ export class RaftFile {
   private readonly readRows: Statement<[number, number], EntryRow>
   private readonly setInfo: Statement<[string, string]>
   private walFd: number | undefined
-  /** The number of the last journal record that the file has. */
-  last = 0
+  /** The groups in the file are as they were after the journal record with this number. */
+  last: number
+  /** The number of the last record whose entries the file has; at most `last`. */
+  lastMoved: number
   /** Rows from this one on are not in the file. */
   nextSeq = 1
   private replaced: Array<DeadRun> = []
@@ -72,6 +83,8 @@ export class RaftFile {
       )
       this.setInfo = db.prepare("REPLACE INTO store_info (name, value) VALUES (?, ?)")
       this.pairId = this.info("pair_id") ?? ""
+      this.last = Number(this.info("last_record") ?? 0)
+      this.lastMoved = this.last - Number(this.info("unmoved_records") ?? 0)
     } catch (cause) {
       db.close()
       throw cause
@@ -82,26 +95,28 @@ export class RaftFile {
     return this.db.prepare<[string], string>("SELECT value FROM store_info WHERE name = ?").pluck().get(name)
   }
 
-  /** The groups as of record `last`. */
-  load(): Map<number, GroupIndex> {
-    this.last = Number(this.info("last_record") ?? 0)
+  /** The groups as of record `last`. `unmoved` are the records after `lastMoved` up to that one. */
+  load(unmoved: ReadonlyArray<JournalRecord>): Map<number, GroupIndex> {
+    const groups = loadGroups(this.db, this.path)
     const nextSeq = this.info("next_seq")
     if (nextSeq !== undefined) this.deleteRows.run(Number(nextSeq), Number.MAX_SAFE_INTEGER)
-    const index = loadRaftIndex(this.db, this.path)
+    // `next_seq` stays, so after another crash these rows are deleted and added again.
+    if (unmoved.length > 0) {
+      this.transaction(() => {
+        for (const { entry, groupId, seq } of currentEntries(unmoved, groups)) this.insert(seq, groupId, entry)
+      })
+    }
+    const index = loadEntries(this.db, this.path, groups)
     this.dead = index.dead
     this.nextSeq = Math.max(index.nextSeq, Number(nextSeq ?? 0))
-    return index.groups
+    return groups
   }
 
   /**
    * One commit: writes the entries of these journal records that are neither replaced nor compacted. With `end` also the
-   * changed groups: then the file has everything up to record `last`. If it throws, the file is unchanged.
+   * changed groups. If it throws, the file is unchanged.
    */
-  write(
-    records: ReadonlyArray<JournalRecord>,
-    groups: ReadonlyMap<number, GroupIndex>,
-    end?: { readonly changed: ReadonlySet<number>; readonly last: number; readonly nextSeq: number }
-  ): void {
+  write(records: ReadonlyArray<JournalRecord>, groups: ReadonlyMap<number, GroupIndex>, end?: MoveEnd): void {
     let { nextSeq } = this
     this.transaction(() => {
       for (const { change, seq } of records) nextSeq = this.insertNeeded(change.appends, seq, groups)
@@ -109,11 +124,13 @@ export class RaftFile {
       for (const groupId of end.changed) this.writeGroup(groupId, groups.get(groupId))
       for (const [from, to] of this.replaced) this.deleteRows.run(from, to)
       this.setInfo.run("last_record", String(end.last))
+      this.setInfo.run("unmoved_records", String(end.last - end.lastMoved))
       this.setInfo.run("next_seq", String(end.nextSeq))
     })
     this.nextSeq = end?.nextSeq ?? nextSeq
     if (end === undefined) return
     this.last = end.last
+    this.lastMoved = end.lastMoved
     this.replaced = []
     for (const run of this.compacted) this.dead.push(run)
     this.compacted = []
@@ -139,14 +156,16 @@ export class RaftFile {
     for (const { entries, groupId } of appends) {
       const group = groups.get(groupId)
       for (const entry of entries) {
-        const { data, index, kind, term } = entry
-        if (group?.has(index, seq)) {
-          this.insertEntry.run(seq, groupId, index, term, kind, entrySum(seq, groupId, entry), data)
-        }
+        if (group?.has(entry.index, seq)) this.insert(seq, groupId, entry)
         seq++
       }
     }
     return seq
+  }
+
+  private insert(seq: number, groupId: number, entry: LogEntry): void {
+    const { data, index, kind, term } = entry
+    this.insertEntry.run(seq, groupId, index, term, kind, entrySum(seq, groupId, entry), data)
   }
 
   /** Writes a group without its entries, or deletes it. */

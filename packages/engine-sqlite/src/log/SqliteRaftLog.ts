@@ -1,6 +1,6 @@
 /**
  * The RaftLog on a journal and one SQLite file, `raft.db`. An append is one record of the journal and one sync, for any number
- * of groups. Most entries are compacted before the journal's file is full; `LogFlush` moves the others to `raft.db`.
+ * of groups. Most entries are compacted before their file is used again; `LogFlush` moves the others to `raft.db`.
  *
  * The sync of a large append does not block the calling thread, so the store receives requests meanwhile. `group`,
  * `entries` and `term` return an entry before it is durable: a caller must not acknowledge an entry before its append
@@ -29,7 +29,9 @@ import { defaults, type SqliteOptions } from "../options.ts"
 import { closedError } from "../SqliteView.ts"
 import { toEngineError } from "../sqliteError.ts"
 import { filePath, raftRole } from "../storeFile.ts"
-import { cacheBytesOf, GroupIndex } from "./GroupIndex.ts"
+import { EntryCache } from "./EntryCache.ts"
+import { GroupIndex } from "./GroupIndex.ts"
+import type { JournalRecord } from "./journalRecords.ts"
 import { LogFlush } from "./LogFlush.ts"
 import { LogJournal, readLogJournal, removeLogJournal } from "./LogJournal.ts"
 import type { LogChange } from "./logChange.ts"
@@ -65,23 +67,22 @@ class SqliteRaftLogState {
   private readonly flush: LogFlush
   /** Compactions that are not in the journal yet. */
   private marks = new Map<number, TruncationMark>()
-  private readonly cacheBytesMax: number
-  private cacheBytes = 0
-  /** The cached appends, oldest first. `trimCache` removes the entries of `group` up to `index`. */
-  private readonly cacheOrder: Array<{ readonly group: GroupIndex; readonly index: number }> = []
+  private readonly cache: EntryCache
   private closed = false
   private readonly syncsOnThread: boolean
 
   constructor(path: string, options: SqliteOptions) {
     this.path = path
-    this.cacheBytesMax = options.entryCacheBytes ?? defaults.entryCacheBytes
+    this.cache = new EntryCache(options.entryCacheBytes ?? defaults.entryCacheBytes)
     this.syncsOnThread = options.syncThread ?? defaults.syncThread
     const file = new RaftFile(path, options)
     this.file = file
     try {
-      this.groups = file.load()
+      const records = readLogJournal(path, file.pairId, file.lastMoved, file.last)
+      const unmoved = file.last - file.lastMoved
+      this.groups = file.load(records.slice(0, unmoved))
       this.nextSeq = file.nextSeq
-      this.recover()
+      if (records.length > 0) this.recover(records.slice(unmoved))
       this.journal = new LogJournal({
         path,
         pairId: file.pairId,
@@ -122,11 +123,9 @@ class SqliteRaftLogState {
     }
   }
 
-  /** After a crash: writes what is only in the journal to `raft.db`. */
-  private recover(): void {
+  /** After a crash: writes the records after `file.last` to `raft.db`, which then needs no journal. */
+  private recover(records: ReadonlyArray<JournalRecord>): void {
     const { file, groups } = this
-    const records = readLogJournal(this.path, file.pairId, file.last)
-    if (records.length === 0) return
     const changed = new Set<number>()
     // The rows are given anew. Those of the records were the same, unless rows at the end of the file have been deleted.
     const again = records.map((record) => {
@@ -134,7 +133,8 @@ class SqliteRaftLogState {
       this.note(record.change, (groupId) => changed.add(groupId))
       return { ...record, seq }
     })
-    file.write(again, groups, { changed, last: records[records.length - 1]!.number, nextSeq: this.nextSeq })
+    const last = file.last + records.length
+    file.write(again, groups, { changed, last, lastMoved: last, nextSeq: this.nextSeq })
     file.sync()
   }
 
@@ -194,7 +194,6 @@ class SqliteRaftLogState {
     const bytes = this.journal.length - before
     if (this.marks.size > 0) this.marks = new Map()
     this.note(change, (groupId) => this.flush.onChange(groupId))
-    this.trimCache()
     this.flush.step(bytes)
     return undefined
   }
@@ -217,14 +216,14 @@ class SqliteRaftLogState {
 
   private noteMark(groupId: number, mark: TruncationMark): void {
     const { dead, uncached } = this.groups.get(groupId)!.compact(mark)
-    this.cacheBytes -= uncached
+    this.cache.onRemoved(uncached)
     this.file.bury(dead, "compacted")
   }
 
   private noteDestroyed(groupId: number): void {
     const group = this.groups.get(groupId)!
     this.file.bury(group.tailRuns(0), "compacted")
-    this.cacheBytes -= group.truncateTail(group.truncatedIndex + 1)
+    this.cache.onRemoved(group.truncateTail(group.truncatedIndex + 1))
     this.groups.delete(groupId)
   }
 
@@ -235,7 +234,7 @@ class SqliteRaftLogState {
       this.groups.set(groupId, group)
     } else if (reset !== undefined) {
       this.file.bury(group.tailRuns(0), "compacted")
-      this.cacheBytes -= group.truncateTail(group.truncatedIndex + 1)
+      this.cache.onRemoved(group.truncateTail(group.truncatedIndex + 1))
       group.truncated = reset
       group.firstSeq = this.nextSeq
     }
@@ -247,26 +246,10 @@ class SqliteRaftLogState {
     const first = entries[0]!.index
     if (first <= group.lastIndex) {
       this.file.bury(group.tailRuns(first), "replaced")
-      this.cacheBytes -= group.truncateTail(first)
+      this.cache.onRemoved(group.truncateTail(first))
     }
-    for (let i = 0; i < entries.length; i++) {
-      const entry = entries[i]!
-      group.push(this.nextSeq++, entry.term, entry.data.length)
-      // Copy a view into a larger buffer: it would keep the whole buffer (a network frame) in memory, beyond the cache's
-      // bound.
-      group.cache(entry.data.byteOffset === 0 ? entry : { ...entry, data: new Uint8Array(entry.data) })
-      this.cacheBytes += cacheBytesOf(entry)
-    }
-    this.cacheOrder.push({ group, index: group.lastIndex })
-  }
-
-  private trimCache(): void {
-    let turn = 0
-    while (this.cacheBytes > this.cacheBytesMax && turn < this.cacheOrder.length) {
-      const { group, index } = this.cacheOrder[turn++]!
-      this.cacheBytes -= group.uncacheUpTo(index)
-    }
-    if (turn > 0) this.cacheOrder.splice(0, turn)
+    for (const { data, term } of entries) group.push(this.nextSeq++, term, data.length)
+    this.cache.add(group, entries)
   }
 
   private entries(groupId: number, from: number, to: number, maxBytes: number): Array<LogEntry> {

@@ -20,7 +20,8 @@ import type { ByteWriter } from "../ByteWriter.ts"
 import { type LogChange, readChange, writeChange } from "./logChange.ts"
 
 const magic = "RKVl"
-const version = 1
+/** Since version 2 `raft.db` can depend on the entries of records whose other changes it has already. */
+const version = 2
 const headBytes = 52
 const secondHeadAt = 512
 export const recordsAt = 1024

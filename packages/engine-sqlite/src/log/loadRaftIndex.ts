@@ -10,6 +10,7 @@ import {
   groupSum,
   isSumOfEntryHead,
   isSumOfGroupHead,
+  type LogEntry,
   rejoinAdvice
 } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
@@ -17,12 +18,12 @@ import { drizzle } from "drizzle-orm/better-sqlite3"
 import { prepareRows } from "../SqliteView.ts"
 import { raftGroup } from "../schema/raft.ts"
 import { type DeadRun, GroupIndex } from "./GroupIndex.ts"
+import type { JournalRecord } from "./journalRecords.ts"
 
 /** Rows read at once. */
 const rowsPerStep = 8192
 
 export interface RaftIndex {
-  readonly groups: Map<number, GroupIndex>
   readonly dead: Array<DeadRun>
   readonly nextSeq: number
 }
@@ -37,9 +38,9 @@ type EntryRow = readonly [
   bytes: number
 ]
 
-export const loadRaftIndex = (db: Database, path: string): RaftIndex => {
+/** The groups without their entries. */
+export const loadGroups = (db: Database, path: string): Map<number, GroupIndex> => {
   const groups = new Map<number, GroupIndex>()
-  let nextSeq = 1
   for (const row of drizzle(db).select().from(raftGroup).all()) {
     const truncated = { index: row.truncatedIndex, term: row.truncatedTerm }
     if (!isSumOfGroupHead(row.sum, row.groupId, truncated, row.firstSeq)) throw damagedFile("a group's record", path)
@@ -48,8 +49,43 @@ export const loadRaftIndex = (db: Database, path: string): RaftIndex => {
       group.damage = damagedGroup(row.groupId, "the state", path)
     }
     groups.set(row.groupId, group)
-    nextSeq = Math.max(nextSeq, row.firstSeq)
   }
+  return groups
+}
+
+interface EntryInRow {
+  readonly seq: number
+  readonly groupId: number
+  readonly entry: LogEntry
+}
+
+/** The entries of these records that are not replaced or compacted after the last one. `groups` are from that time. */
+export const currentEntries = (
+  records: ReadonlyArray<JournalRecord>,
+  groups: ReadonlyMap<number, GroupIndex>
+): ReadonlyArray<EntryInRow> => {
+  const logs = new Map<number, Array<EntryInRow>>()
+  for (const record of records) {
+    let next = record.seq
+    for (const { entries, groupId } of record.change.appends) {
+      const group = groups.get(groupId)
+      const log = logs.get(groupId) ?? []
+      logs.set(groupId, log)
+      for (const entry of entries) {
+        const seq = next++
+        if (group === undefined || seq < group.firstSeq) continue
+        while (log.length > 0 && log.at(-1)!.entry.index >= entry.index) log.pop()
+        if (entry.index > group.truncatedIndex) log.push({ seq, groupId, entry })
+      }
+    }
+  }
+  return [...logs.values()].flat()
+}
+
+/** Adds the entries in the file to their groups. */
+export const loadEntries = (db: Database, path: string, groups: ReadonlyMap<number, GroupIndex>): RaftIndex => {
+  let nextSeq = 1
+  for (const { firstSeq } of groups.values()) nextSeq = Math.max(nextSeq, firstSeq)
   const dead: Array<DeadRun> = []
   const step = prepareRows<EntryRow>(
     db,
@@ -88,7 +124,7 @@ export const loadRaftIndex = (db: Database, path: string): RaftIndex => {
     if (rows.length > 0) last = rows[rows.length - 1]![0]
     if (rows.length < rowsPerStep) break
   }
-  return { groups, dead, nextSeq: Math.max(nextSeq, last + 1) }
+  return { dead, nextSeq: Math.max(nextSeq, last + 1) }
 }
 
 const bury = (dead: Array<DeadRun>, seq: number): void => {

@@ -25,8 +25,6 @@ const magic = "RKVj"
 const version = 1
 const headBytes = 44
 const recordHeadBytes = 16
-/** The buffer for a record. A larger one is not kept. */
-const writerBytes = 256 * 1024
 
 /** True if a journal has batches, so that the store may have data that the SQLite file does not have. */
 export const hasJournal = (path: string): boolean =>
@@ -104,7 +102,7 @@ class JournalFile {
 export class Journal {
   private readonly files: readonly [JournalFile, JournalFile]
   private readonly directory: string
-  private writer = new OpsWriter(writerBytes)
+  private readonly writer = new OpsWriter()
   private areNamesSynced = false
 
   /** Creates the files. */
@@ -133,7 +131,6 @@ export class Journal {
     writer.setFloat64(8, table.lastBatch + 1)
     writer.setUint32(4, crc32(writer.written(8)))
     this.files[table.isOdd ? 1 : 0].append(table, writer.written())
-    if (writer.length > writerBytes) this.writer = new OpsWriter(writerBytes)
   }
   /** Makes everything that was appended durable. */
   sync(here: boolean): Effect.Effect<void, EngineError> {
