@@ -81,11 +81,10 @@ class RocksdbEngineState {
         this.checkRead()
         return this.snapshots.state
       })
-      this.cached = new CachedReads(
-        this.latest,
-        () => this.checkRead(),
-        options.versionCacheBytes ?? defaults.versionCacheBytes
-      )
+      this.cached = new CachedReads(this.latest, () => this.checkRead(), {
+        versionBytes: options.versionCacheBytes ?? defaults.versionCacheBytes,
+        rowBytes: options.rowCacheBytes ?? defaults.rowCacheBytes
+      })
       this.snapshots = new Snapshots(
         this.rows,
         () => this.gone,

@@ -5,7 +5,7 @@ export interface RocksdbOptions {
   readonly directory: string
   /**
    * Cache of uncompressed blocks, shared by all RocksDB engines of the process: the last one that is opened sets it. Default
-   * 48 MiB.
+   * 36 MiB.
    */
   readonly cacheBytes?: number
   /**
@@ -15,6 +15,8 @@ export interface RocksdbOptions {
   readonly writeBufferBytes?: number
   /** Memory for locks and versions that transactional reads need (`CachedReads`). Default 24 MiB. */
   readonly versionCacheBytes?: number
+  /** Memory for single rows that `latest` has read, so that the next reads need no call to RocksDB. Default 12 MiB. */
+  readonly rowCacheBytes?: number
   /**
    * Sync on a thread, so that the calling thread is not blocked. False for callers on simulated time, which must wait for the
    * result in the same turn. Default true.
@@ -26,7 +28,8 @@ const mib = 1024 * 1024
 
 /** How a store divides its memory for caches and tables (`[storage] cache-size`). The raft log has a share of its own. */
 export const sharesOf = (bytes: number) => ({
-  cacheBytes: bytes / 2,
+  cacheBytes: (bytes * 3) / 8,
+  rowCacheBytes: bytes / 8,
   writeBufferBytes: bytes / 4,
   versionCacheBytes: bytes / 4
 })

@@ -8,8 +8,8 @@ export class ByteWriter {
   protected view: DataView
   length = 0
 
-  constructor(capacity = firstBytes) {
-    this.bytes = new Uint8Array(capacity)
+  constructor(buffer: ArrayBufferLike = new ArrayBuffer(firstBytes)) {
+    this.bytes = new Uint8Array(buffer)
     this.view = new DataView(this.bytes.buffer)
   }
 

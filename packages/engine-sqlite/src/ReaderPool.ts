@@ -18,10 +18,10 @@ export interface ReaderPoolOptions {
   /** The error for new snapshots and for reads, or undefined. */
   readonly refusal: () => EngineError | undefined
   /** The view of a new snapshot: the state of the file, and what is in memory now. */
-  readonly viewOf: (file: SqliteView) => ReadView
+  readonly viewOf: (file: SqliteView) => Snapshot
 }
 
-/** A connection. While it has users, its transaction is open. Each user has its own copy of the tables in memory. */
+/** A connection. While it has users, its transaction is open. Each user has its own state of the tables in memory. */
 interface Reader {
   readonly db: Database
   readonly view: SqliteView
@@ -149,7 +149,7 @@ export class ReaderPool {
         throw new EngineError({ reason: "closed", message: "the snapshot is released", path: this.options.path })
       }
     }
-    const view = this.options.viewOf(reader.view)
+    const { release, view } = this.options.viewOf(reader.view)
     return {
       view: {
         get: (cf, key) => {
@@ -167,6 +167,7 @@ export class ReaderPool {
       },
       release: () => {
         released = true
+        release()
         this.snapshots--
         if (--reader.users > 0 || !reader.db.open) return
         reader.view.onTransactionEnd()

@@ -23,7 +23,7 @@ interface FamilyStatements {
 
 const familyStatements = (db: Database, cf: DataFamily): FamilyStatements => {
   const rows = (where: string) =>
-    `SELECT key, length(key) + length(value) AS n FROM cf_${cf} WHERE ${where} ORDER BY key LIMIT ?`
+    `SELECT key, length(key) + length(value) AS n FROM cf_${cf} WHERE ${where} ORDER BY key LIMIT +?`
   // Compute the lengths in the inner query, so that SQLite does not read the values.
   const sums = (where: string) => `SELECT count(*), sum(n), max(key) FROM (${rows(where)})`
   const ranged = <R>(sql: (where: string) => string): Ranged<R> => ({
@@ -34,16 +34,14 @@ const familyStatements = (db: Database, cf: DataFamily): FamilyStatements => {
 }
 
 export class RowCounter implements SizeSource {
-  private readonly statements: Record<DataFamily, FamilyStatements>
+  private readonly db: Database
+  /** Prepared at their first use: a new store has nothing to count. */
+  private readonly statements: Partial<Record<DataFamily, FamilyStatements>> = {}
   private readonly tables: () => ReadonlyArray<TableState>
 
   /** `tables` from the newest to the oldest. */
   constructor(db: Database, tables: () => ReadonlyArray<TableState>) {
-    this.statements = {
-      default: familyStatements(db, "default"),
-      lock: familyStatements(db, "lock"),
-      write: familyStatements(db, "write")
-    }
+    this.db = db
     this.tables = tables
   }
 
@@ -52,6 +50,7 @@ export class RowCounter implements SizeSource {
   }
 
   measure(cf: DataFamily, start: Uint8Array, end: Uint8Array | undefined, limit: number): Measured {
+    this.statements[cf] ??= familyStatements(this.db, cf)
     const { rows, sums } = this.statements[cf]
     const families = this.tables().map((table) => table[cf])
     const overlay = Overlay.of(families, start, end, false)

@@ -30,12 +30,9 @@ import { RowCounter } from "./RowCounter.ts"
 import { closedError, SqliteView } from "./SqliteView.ts"
 import { isSyncFailure, toEngineError } from "./sqliteError.ts"
 import { connect, dataRole, filePath, migrate } from "./storeFile.ts"
-import { CachedView } from "./table/CachedView.ts"
-import { Journal, readJournal, removeJournal } from "./table/Journal.ts"
+import { hasJournal, Journal, memTableOf, readJournal, removeJournal } from "./table/Journal.ts"
 import { LayeredView } from "./table/LayeredView.ts"
-import { RowCache } from "./table/RowCache.ts"
 import { TableStack } from "./table/TableStack.ts"
-import { TableWriter } from "./table/TableWriter.ts"
 
 export interface SqliteEngineHandle extends EngineService {
   /** Writes everything that was written until now to the file, where other programs can read it. */
@@ -54,22 +51,15 @@ export const openSqliteEngine = (options: SqliteOptions): SqliteEngineHandle => 
   }
 }
 
-/** Writes the batches of the journal to the file, and deletes the journal. Returns the number of the last batch. */
-const recover = (db: Database, path: string): number => {
+/** Opens the journal. After a crash it has tables that are not in the file. */
+const recover = (db: Database, path: string) => {
   const info = db.prepare<[string], string>("SELECT value FROM store_info WHERE name = ?").pluck()
-  const last = Number(info.get("last_batch") ?? 0)
-  const batches = readJournal(path, info.get("pair_id") ?? "", last)
-  if (batches.length > 0) {
-    const writer = new TableWriter(db, path)
-    try {
-      for (const [i, batch] of batches.entries()) writer.write(batch, i === 0)
-      writer.commit(last + batches.length)
-    } finally {
-      writer.close()
-    }
-  }
-  removeJournal(path)
-  return last + batches.length
+  const lastBatch = Number(info.get("last_batch") ?? 0)
+  const pairId = info.get("pair_id") ?? ""
+  // The journal drops what the file has. The process may have been killed between that commit and its sync.
+  if (hasJournal(path)) syncPath(`${path}-wal`)
+  const kept = readJournal(path, pairId, lastBatch)
+  return { lastBatch, tables: kept.map(memTableOf), journal: new Journal(path, pairId, kept) }
 }
 
 class SqliteEngineState {
@@ -79,8 +69,7 @@ class SqliteEngineState {
   private readonly begin: Statement<[]>
   private readonly commit: Statement<[]>
   private readonly file: SqliteView
-  private readonly cache: RowCache
-  private readonly view: CachedView
+  private readonly view: LayeredView
   private readonly cached: CachedReads
   private readonly readers: ReaderPool
   private readonly worker: FileWorker
@@ -101,18 +90,18 @@ class SqliteEngineState {
     this.directory = options.directory
     const db = connect(path, { cacheBytes: options.cacheBytes ?? defaults.cacheBytes, readonly: false })
     this.db = db
-    let lastBatch: number
+    let found: ReturnType<typeof recover>
     try {
       db.pragma("journal_mode = WAL")
       // TableWriter syncs after each commit.
       db.pragma("synchronous = NORMAL")
       migrate(db, dataRole)
-      lastBatch = recover(db, path)
-      this.journal = new Journal(path, pairIdOf(db))
+      found = recover(db, path)
     } catch (cause) {
       db.close()
       throw cause
     }
+    this.journal = found.journal
     this.syncHere = !(options.syncThread ?? defaults.syncThread)
     this.begin = db.prepare("BEGIN")
     this.commit = db.prepare("COMMIT")
@@ -129,7 +118,8 @@ class SqliteEngineState {
     this.tables = new TableStack({
       worker: this.worker,
       tableBytes: options.tableBytes ?? defaults.tableBytes,
-      lastBatch,
+      lastBatch: found.lastBatch,
+      recovered: found.tables,
       toError: (cause) => this.onFlushFailed(cause),
       onFlushed: () => this.onFlushed(),
       // The log can only be used again from its beginning if no transaction reads from it.
@@ -137,25 +127,24 @@ class SqliteEngineState {
     })
     const tables = () => this.tables.states
     this.file = new SqliteView(db, path, () => this.beginRead())
-    this.cache = new RowCache(options.rowCacheBytes ?? defaults.rowCacheBytes)
-    this.view = new CachedView(tables, this.file, this.cache, () => this.assertOpen())
-    this.cached = new CachedReads(
-      this.view,
-      () => this.assertOpen(),
-      options.versionCacheBytes ?? defaults.versionCacheBytes
-    )
+    this.view = new LayeredView(tables, this.file, () => this.assertOpen())
+    this.cached = new CachedReads(this.view, () => this.assertOpen(), {
+      versionBytes: options.versionCacheBytes ?? defaults.versionCacheBytes,
+      rowBytes: options.rowCacheBytes ?? defaults.rowCacheBytes
+    })
     this.readers = new ReaderPool({
       path,
       cacheBytes: options.snapshotCacheBytes ?? defaults.snapshotCacheBytes,
       max: options.snapshotConnectionsMax ?? defaults.snapshotConnectionsMax,
       refusal: () => this.closedRefusal(),
       viewOf: (file) => {
-        const states = this.tables.tables.map((table) => table.state())
-        return new LayeredView(
+        const { release, states } = this.tables.snapshot()
+        const view = new LayeredView(
           () => states,
           file,
           () => undefined
         )
+        return { view, release }
       }
     })
     this.sizes = new SizeEstimate(new RowCounter(db, tables), this.usedBytes())
@@ -222,7 +211,6 @@ class SqliteEngineState {
       return Effect.fail(toEngineError(cause, "writing", this.path))
     }
     this.tables.write(ops)
-    this.cache.write(ops)
     this.cached.onWrite(ops)
     this.sizes.note(ops)
     return sync ? this.journal.sync(true) : Effect.void
@@ -289,7 +277,8 @@ class SqliteEngineState {
 
   private usedBytes(): number {
     const pragma = (name: string) => Number(this.db.pragma(name, { simple: true }))
-    return (pragma("page_count") - pragma("freelist_count")) * pageBytes
+    const inMemory = this.tables.tables.reduce((sum, { bytes }) => sum + bytes, 0)
+    return (pragma("page_count") - pragma("freelist_count")) * pageBytes + inMemory
   }
 
   private stats() {
@@ -325,8 +314,5 @@ class SqliteEngineState {
     })
   }
 }
-
-const pairIdOf = (db: Database): string =>
-  db.prepare<[], string>("SELECT value FROM store_info WHERE name = 'pair_id'").pluck().get() ?? ""
 
 const sizeOf = (path: string): number => (existsSync(path) ? statSync(path).size : 0)

@@ -4,14 +4,14 @@ export interface SqliteOptions {
   /** The directory of `data.db` and `raft.db`; created if absent. */
   readonly directory: string
   /**
-   * Writes gather in a table in memory until it has this size, keys and values with about 100 bytes for each operation. Then
-   * it is written to the file, while a second table receives writes. Default 8 MiB; twice as much if writes are faster than
+   * Writes gather in a table in memory until it has this size, keys and values with 32 bytes for each operation. Then
+   * it is written to the file, while a second table receives writes. Default 24 MiB; twice as much if writes are faster than
    * the disk.
    */
   readonly tableBytes?: number
-  /** Page cache of the connection for `latest` reads. Default 12 MiB. */
+  /** Page cache of the connection for `latest` reads. Default 6 MiB. */
   readonly cacheBytes?: number
-  /** Memory for single rows that `latest` has read, so that the next reads need no call to SQLite. Default 29 MiB. */
+  /** Memory for single rows that `latest` has read, so that the next reads need no call to SQLite. Default 12 MiB. */
   readonly rowCacheBytes?: number
   /**
    * Page cache of the raft log. Default 1.5 MiB, which is enough: appends write at the end of the file, and recent entries
@@ -42,9 +42,9 @@ export interface SqliteOptions {
   readonly syncThread?: boolean
   /** Memory for recent log entries, which are read again for replication and apply. Default 6 MiB. */
   readonly entryCacheBytes?: number
-  /** Memory for locks and versions that transactional reads need (`CachedReads`). Default 24 MiB. */
+  /** Memory for locks and versions that transactional reads need (`CachedReads`). Default 18 MiB. */
   readonly versionCacheBytes?: number
-  /** Page cache of the worker thread, which reads and writes pages in key order. Default 6 MiB. */
+  /** Page cache of the worker thread, which reads and writes pages in key order. Default 3 MiB. */
   readonly workerCacheBytes?: number
 }
 
@@ -56,13 +56,13 @@ export const pageBytes = 4096
 /** How a store divides its memory for caches and tables (`[storage] cache-size`). The shares add up to all of it. */
 export const sharesOf = (bytes: number) => ({
   // The system has the file in memory too.
-  cacheBytes: bytes / 8,
-  rowCacheBytes: bytes * 0.3,
-  versionCacheBytes: bytes / 4,
-  // There are two of them.
-  tableBytes: bytes / 12,
+  cacheBytes: bytes / 16,
+  rowCacheBytes: bytes / 8,
+  versionCacheBytes: (bytes * 3) / 16,
+  // There are two of them. Each changes most pages of a large index, so fewer and larger ones are much cheaper.
+  tableBytes: bytes / 4,
   entryCacheBytes: bytes / 16,
-  workerCacheBytes: bytes / 16,
+  workerCacheBytes: bytes / 32,
   raftCacheBytes: bytes / 64,
   snapshotCacheBytes: bytes / 64
 })

@@ -101,7 +101,7 @@ test("a commit fails if pieces of its table are missing, and does not count the 
       const db = new Database(path)
       const servant = new FileServant(db, path)
       const piece = (key: number) => {
-        const writer = new OpsWriter(100)
+        const writer = new OpsWriter()
         writer.put("default", bytes(key), bytes(key))
         return writer.written()
       }
@@ -135,7 +135,7 @@ test("a journal that is cut or changed at any byte has the first batches, each a
       yield* Effect.callback<void>((resume) => journal.close(() => resume(Effect.void)))
       const file = path.replace(".db", ".journal0")
       const whole = readFileSync(file)
-      const read = () => readJournal(path, pairId, 0)
+      const read = (last = 0) => readJournal(path, pairId, last).flatMap((found) => found.batches)
       const wanted = JSON.stringify(read())
       expect(read().length).toBe(3)
       const counts = new Set<number>()
@@ -151,7 +151,7 @@ test("a journal that is cut or changed at any byte has the first batches, each a
       }
       expect([...counts].sort()).toEqual([0, 1, 2])
       writeFileSync(file, whole)
-      expect(readJournal(path, pairId, 2).length).toBe(1)
+      expect(read(2).length).toBe(1)
       expect(() => readJournal(path, "b".repeat(32), 0)).toThrow("belongs to store")
     })
   ))

@@ -34,12 +34,6 @@ const reversed = (tree: Tree, start: Uint8Array, end?: Uint8Array): Array<Entry>
   tree.scanReverse(start, end, (key, value) => seen.push([key, value]) > 0)
   return seen
 }
-const byCursor = (tree: Tree, start: Uint8Array, end: Uint8Array | undefined, reverse: boolean): Array<Entry> => {
-  const seen: Array<Entry> = []
-  const cursor = tree.cursor(start, end, reverse)
-  for (; cursor.key !== undefined; cursor.next()) seen.push([cursor.key, cursor.value!])
-  return seen
-}
 
 // Short keys of few letters are often equal or adjacent; the numbers spread over many leaves.
 const key = fc.oneof(
@@ -111,8 +105,6 @@ test("random changes, scans, ranks and sums agree with a sorted array; clones do
         expect(entriesOf(tree)).toEqual(twin.entries)
         expect(entriesOf(tree, start, end)).toEqual(expected)
         expect(reversed(tree, start, end)).toEqual(expected.toReversed())
-        expect(byCursor(tree, start, end, false)).toEqual(expected)
-        expect(byCursor(tree, start, end, true)).toEqual(expected.toReversed())
         const [next] = twin.entries.filter(([at]) => compareBytes(at, start) >= 0)
         expect(tree.firstFrom(start)).toEqual(next && { key: next[0], value: next[1] })
         expect(tree.get(start)).toEqual(next && compareBytes(next[0], start) === 0 ? next[1] : undefined)

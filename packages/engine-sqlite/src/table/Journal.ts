@@ -10,15 +10,27 @@
  * The SQLite file has the number of the last batch that it contains. `readJournal` returns the batches after it, and ends at
  * the first one that is missing or incomplete. So it does not matter which file reached the disk first, and records of tables
  * that were written to the SQLite file are ignored.
+ *
+ * After a crash the batches become tables in memory again, and the files go on: writing them to SQLite first would take seconds.
  */
-import { closeSync, existsSync, ftruncateSync, openSync, readFileSync, rmSync, statSync } from "node:fs"
+import {
+  closeSync,
+  constants,
+  existsSync,
+  fdatasyncSync,
+  ftruncateSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  statSync
+} from "node:fs"
 import { dirname } from "node:path"
 import { crc32 } from "@reefkv/checksum"
 import { EngineError, syncPath, type WriteOp } from "@reefkv/engine"
 import { Effect } from "effect"
 import { journalPaths, writeAll } from "../journalFiles.ts"
 import { LogSync } from "../LogSync.ts"
-import type { MemTable } from "./MemTable.ts"
+import { MemTable } from "./MemTable.ts"
 import { OpsWriter, readOps } from "./opsCodec.ts"
 
 const magic = "RKVj"
@@ -46,14 +58,22 @@ class JournalFile {
   private readonly fd: number
   private readonly log: LogSync
   private length: number
-  /** The table whose batches the file has. */
-  private table: MemTable | undefined
+  /** Names the table whose batches the file has. */
+  private firstBatch: number | undefined
   private unsynced = false
 
-  constructor(path: string, head: Uint8Array) {
-    this.fd = openSync(path, "w")
-    writeAll(this.fd, head, 0)
-    this.length = headBytes
+  /** Removes everything but the batches of `kept`. */
+  constructor(path: string, head: Uint8Array, kept: JournalTable | undefined) {
+    const existed = existsSync(path)
+    this.fd = openSync(path, constants.O_WRONLY | constants.O_CREAT)
+    this.firstBatch = kept?.firstBatch
+    this.length = kept?.end ?? headBytes
+    if (kept === undefined) writeAll(this.fd, head, 0)
+    if (existed) {
+      ftruncateSync(this.fd, this.length)
+      // New batches get the numbers of the removed ones, which therefore must not return after a power loss.
+      fdatasyncSync(this.fd)
+    }
     this.log = new LogSync(path, "syncing the journal; the engine has stopped writing")
   }
 
@@ -68,10 +88,10 @@ class JournalFile {
   }
 
   append(table: MemTable, record: Uint8Array): void {
-    if (this.table !== table) {
+    if (this.firstBatch !== table.firstBatch) {
       ftruncateSync(this.fd, headBytes)
       this.length = headBytes
-      this.table = table
+      this.firstBatch = table.firstBatch
     }
     try {
       writeAll(this.fd, record, this.length)
@@ -105,12 +125,14 @@ export class Journal {
   private readonly writer = new OpsWriter()
   private areNamesSynced = false
 
-  /** Creates the files. */
-  constructor(path: string, pairId: string) {
+  /** Creates the files, or continues them after the batches of `kept`, a result of `readJournal`. */
+  constructor(path: string, pairId: string, kept: ReadonlyArray<JournalTable> = []) {
     this.directory = dirname(path)
     const [first, second] = journalPaths(path)
     const head = headOf(pairId)
-    this.files = [new JournalFile(first, head), new JournalFile(second, head)]
+    const even = kept.find(({ isOdd }) => !isOdd)
+    const odd = kept.find(({ isOdd }) => isOdd)
+    this.files = [new JournalFile(first, head, even), new JournalFile(second, head, odd)]
   }
 
   /** The first failed sync. After it the disk may have lost acknowledged data. */
@@ -151,6 +173,8 @@ export class Journal {
 interface Record {
   readonly number: number
   readonly ops: Uint8Array
+  /** The position after the record. */
+  readonly end: number
 }
 
 /** The complete records at the beginning of a file. */
@@ -182,21 +206,41 @@ const recordsOf = (path: string, pairId: string): ReadonlyArray<Record> => {
   while (at + recordHeadBytes <= bytes.length) {
     const end = at + recordHeadBytes + bytes.readUInt32LE(at)
     if (end > bytes.length || crc32(bytes.subarray(at + 8, end)) !== bytes.readUInt32LE(at + 4)) break
-    records.push({ number: bytes.readDoubleLE(at + 8), ops: bytes.subarray(at + recordHeadBytes, end) })
+    records.push({ number: bytes.readDoubleLE(at + 8), ops: bytes.subarray(at + recordHeadBytes, end), end })
     at = end
   }
   return records
 }
 
-/** The batches after batch `last`, in their order. Throws EngineError for a journal of another store or version. */
-export const readJournal = (path: string, pairId: string, last: number): ReadonlyArray<ReadonlyArray<WriteOp>> => {
-  const [first, second] = journalPaths(path).map((file) => recordsOf(file, pairId))
-  const records = [...first!, ...second!].sort((a, b) => a.number - b.number)
-  const batches: Array<ReadonlyArray<WriteOp>> = []
-  for (const { number, ops } of records) {
-    if (number <= last) continue
-    if (number !== last + batches.length + 1) break
-    batches.push(readOps(ops))
+/** The batches of a table in one of the files, as in opsCodec.ts, and the position after them. */
+export interface JournalTable {
+  readonly isOdd: boolean
+  readonly firstBatch: number
+  readonly batches: ReadonlyArray<Uint8Array>
+  readonly end: number
+}
+
+/** The tables after batch `last`, the newest first. Throws EngineError for a journal of another store or version. */
+export const readJournal = (path: string, pairId: string, last: number): ReadonlyArray<JournalTable> => {
+  const files = journalPaths(path).map((file) => recordsOf(file, pairId).filter(({ number }) => number > last))
+  const tables: Array<JournalTable> = []
+  for (let firstBatch = last + 1; ; ) {
+    const file = files.find((records) => records[0]?.number === firstBatch)
+    if (file === undefined) return tables
+    const gap = file.findIndex(({ number }, i) => number !== firstBatch + i)
+    const records = gap < 0 ? file : file.slice(0, gap)
+    tables.unshift({
+      isOdd: file === files[1],
+      firstBatch,
+      batches: records.map(({ ops }) => ops),
+      end: records.at(-1)!.end
+    })
+    firstBatch += records.length
   }
-  return batches
+}
+
+export const memTableOf = ({ batches, firstBatch, isOdd }: JournalTable): MemTable => {
+  const table = new MemTable(firstBatch, isOdd)
+  for (const ops of batches) table.write(readOps(ops))
+  return table
 }

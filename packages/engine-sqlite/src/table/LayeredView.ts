@@ -1,14 +1,17 @@
 /**
  * Reads of the whole state: the tables in memory, from the newest to the oldest, and then the SQLite file. `latest` reads the
- * current tables; a snapshot has its own copies of them and its own connection.
+ * current tables; a snapshot has their states of one moment, and its own connection.
  */
 import type { ColumnFamily, ReadView, ScanOptions, Visit } from "@reefkv/engine"
 import { successor } from "@reefkv/engine/tree"
-import { type Row, type SqliteView, scanAtOnceMax } from "../SqliteView.ts"
-import { deleted, type TableState, valueIn } from "./MemTable.ts"
+import type { Row, SqliteView } from "../SqliteView.ts"
+import type { TableState } from "./MemTable.ts"
 import { Overlay } from "./Overlay.ts"
+import { deleted } from "./Writes.ts"
 
 const noValue = new Uint8Array(0)
+/** Rows that are read from the file at once. */
+const scanAtOnceMax = 128
 
 /**
  * Merges rows of the file, which `read` returns in pieces, with the entries of the tables. Both callbacks return false to
@@ -22,9 +25,10 @@ export const mergeRows = <R extends readonly [key: Uint8Array, ...rest: Readonly
   onEntry: (key: Uint8Array, value: Uint8Array) => boolean
 ): void => {
   const entry = (): boolean => {
-    const { key, value } = overlay
+    const { key } = overlay
+    const value = overlay.value()
     overlay.next()
-    return value === deleted || onEntry(key!, value!)
+    return value === deleted || onEntry(key!, value)
   }
   let { end, start } = options
   let limit = Math.min(options.limit, scanAtOnceMax)
@@ -48,9 +52,9 @@ export const mergeRows = <R extends readonly [key: Uint8Array, ...rest: Readonly
 }
 
 export class LayeredView implements ReadView {
-  protected readonly tables: () => ReadonlyArray<TableState>
-  protected readonly file: SqliteView
-  protected readonly check: () => void
+  private readonly tables: () => ReadonlyArray<TableState>
+  private readonly file: SqliteView
+  private readonly check: () => void
   /** Number of running scans. */
   scanning = 0
 
@@ -78,19 +82,18 @@ export class LayeredView implements ReadView {
     if (limit === 0) return
     const end = options.end.length === 0 ? undefined : options.end
     const families = this.tables().map((table) => table[cf])
-    const overlay = Overlay.of(families, start, end, reverse)
+    const overlay = new Overlay(families, start, end, reverse)
     this.scanning++
     try {
-      if (overlay === undefined) this.file.scan(cf, options, visit)
-      else this.merge(cf, options, keyOnly, overlay, visit)
+      this.merge(cf, options, keyOnly, overlay, visit)
     } finally {
       this.scanning--
     }
   }
 
-  protected read(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
+  private read(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
     for (const table of this.tables()) {
-      const value = valueIn(table[cf], key)
+      const value = table[cf].get(key)
       if (value !== undefined) return value === deleted ? undefined : value
     }
     return this.file.get(cf, key)
@@ -105,9 +108,10 @@ export class LayeredView implements ReadView {
       options,
       (rest) => this.file.rows(cf, { ...options, ...rest }),
       (row, isHidden) => {
+        if (!keyOnly && !isHidden) return emit(row[0], this.file.checkedValue(cf, row))
         // The value of a hidden row does not matter, but a corrupt key could hide others.
-        this.file.checkRow(cf, row, keyOnly || isHidden)
-        return isHidden || emit(row[0], row[2])
+        this.file.checkKey(cf, row)
+        return isHidden || emit(row[0], noValue)
       },
       emit
     )

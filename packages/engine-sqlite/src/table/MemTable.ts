@@ -4,48 +4,48 @@
  *
  * A table is written to until it is full. Then it is frozen, written to the file, and dropped.
  */
-import type { ColumnFamily, WriteOp } from "@reefkv/engine"
+import { type ColumnFamily, perFamily, type WriteOp } from "@reefkv/engine"
 import { owned } from "@reefkv/engine/cache"
-import { compareBytes, Tree } from "@reefkv/engine/tree"
+import { compareBytes } from "@reefkv/engine/tree"
 import { DeletedRanges } from "./DeletedRanges.ts"
+import { type CursorRange, SortedWrites, WriteCursor } from "./SortedWrites.ts"
+import { deleted, type Write, Writes, writeBytes } from "./Writes.ts"
 
-/** The value of a deleted key, recognised by identity: an empty array of a caller is another one. */
-export const deleted = new Uint8Array(0)
-
-/** Memory of an operation besides its key and its value, roughly. */
-const opBytes = 96
 /** A deleted range counts as much: each write and read passes through them, so a table must not have many. */
-const rangeBytes = 64 * 1024
+const rangeBytes = 128 * 1024
+/** A deleted key counts as much more than it takes. Scans have to pass these keys, and each commit leaves one for its lock. */
+const deletionBytes = 512
 
-export interface FamilyTable {
-  readonly entries: Tree
-  /** Ranges that were deleted from older tables and from the file. Entries were written after them. */
-  readonly ranges: DeletedRanges
+/** One column family of a table: its latest state, or that of one moment. */
+export class FamilyTable {
+  readonly sorted: SortedWrites
+  /** Ranges that were deleted from older tables and from the file. The keys of this table were written after them. */
+  ranges: DeletedRanges
+  /** Undefined for the latest state. */
+  private readonly end: Write | undefined
+
+  constructor(sorted: SortedWrites, ranges = DeletedRanges.none, end?: Write) {
+    this.sorted = sorted
+    this.ranges = ranges
+    this.end = end
+  }
+
+  /** `deleted` if the key was deleted, undefined if the table does not know it. */
+  get(key: Uint8Array): Uint8Array | undefined {
+    const { ranges, sorted } = this
+    return sorted.get(key, this.end ?? sorted.writes.end) ?? (ranges.count > 0 && ranges.has(key) ? deleted : undefined)
+  }
+
+  cursor(range: CursorRange): WriteCursor {
+    return new WriteCursor(this.sorted, this.end ?? this.sorted.writes.end, range)
+  }
 }
 
-/** The state of a table at one moment, which later writes do not change. */
 export type TableState = Record<ColumnFamily, FamilyTable>
 
-class Family implements FamilyTable {
-  readonly entries: Tree
-  ranges: DeletedRanges
-
-  constructor(entries = new Tree(), ranges = DeletedRanges.none) {
-    this.entries = entries
-    this.ranges = ranges
-  }
-  clone(): FamilyTable {
-    return new Family(this.entries.clone(), this.ranges)
-  }
-}
-
 export class MemTable {
-  readonly families: Record<ColumnFamily, Family> = {
-    default: new Family(),
-    lock: new Family(),
-    write: new Family(),
-    raft: new Family()
-  }
+  readonly writes: Writes
+  readonly families: TableState
   /** Number of the first batch; the batches of a table are numbered without gaps. */
   readonly firstBatch: number
   /** Tables use two journal files in turn. */
@@ -54,9 +54,12 @@ export class MemTable {
   /** Memory of all written operations, also of those that others have replaced. A table is full by this measure. */
   bytes = 0
 
-  constructor(firstBatch: number, isOdd: boolean) {
+  /** `writes`: the cleared memory of an earlier table. */
+  constructor(firstBatch: number, isOdd: boolean, writes = new Writes()) {
     this.firstBatch = firstBatch
     this.isOdd = isOdd
+    this.writes = writes
+    this.families = perFamily(() => new FamilyTable(new SortedWrites(writes)))
   }
 
   get lastBatch(): number {
@@ -71,25 +74,24 @@ export class MemTable {
     this.batches++
   }
 
+  /** The current state, which later writes do not change. */
   state(): TableState {
-    const { default: data, lock, raft, write } = this.families
-    return { default: data.clone(), lock: lock.clone(), write: write.clone(), raft: raft.clone() }
+    return perFamily((cf) => new FamilyTable(this.families[cf].sorted, this.families[cf].ranges, this.writes.end))
   }
 
   private apply(op: WriteOp): void {
     const family = this.families[op.cf]
-    this.bytes += opBytes
     switch (op.type) {
       case "put":
-        family.entries.put(owned(op.key), owned(op.value))
-        this.bytes += op.key.length + op.value.length
+        this.put(family, op.key, op.value)
         return
       case "delete":
-        family.entries.put(owned(op.key), deleted)
-        this.bytes += op.key.length
+        this.put(family, op.key, deleted)
+        this.bytes += deletionBytes
         return
       case "deleteRange":
         if (compareBytes(op.start, op.end) < 0) this.deleteRange(family, owned(op.start), owned(op.end))
+        else this.bytes += writeBytes
         return
       case "deleteFrom":
         this.deleteRange(family, owned(op.start), undefined)
@@ -97,16 +99,16 @@ export class MemTable {
     }
   }
 
-  private deleteRange(family: Family, start: Uint8Array, end: Uint8Array | undefined): void {
-    family.entries.deleteRange(start, end)
+  private put(family: FamilyTable, key: Uint8Array, value: Uint8Array | undefined): void {
+    family.sorted.put(key, value)
+    this.bytes += writeBytes + key.length + (value?.length ?? 0)
+  }
+
+  private deleteRange(family: FamilyTable, start: Uint8Array, end: Uint8Array | undefined): void {
+    for (const cursor = family.cursor({ start, end, reverse: false }); cursor.key !== undefined; cursor.next()) {
+      this.put(family, cursor.key, undefined)
+    }
     family.ranges = family.ranges.with(start, end)
     this.bytes += rangeBytes
   }
-}
-
-/** The value that a table has for a key; `deleted` if it was deleted, undefined if the table does not know the key. */
-export const valueIn = ({ entries, ranges }: FamilyTable, key: Uint8Array): Uint8Array | undefined => {
-  const value = entries.count === 0 ? undefined : entries.get(key)
-  if (value !== undefined) return value
-  return ranges.count > 0 && ranges.has(key) ? deleted : undefined
 }

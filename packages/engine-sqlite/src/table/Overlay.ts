@@ -2,15 +2,16 @@
  * What the tables in memory say about a key range: their entries, merged in key order, and whether they hide a row of the
  * SQLite file. A newer table hides what older ones have for the same key or in a range that it has deleted.
  */
-import { compareBytes, type TreeCursor } from "@reefkv/engine/tree"
+import { compareBytes } from "@reefkv/engine/tree"
 import type { FamilyTable } from "./MemTable.ts"
+import type { WriteCursor } from "./SortedWrites.ts"
 
 export class Overlay {
-  /** The current entry; undefined after the last one. The value is `deleted` for a deleted key. */
+  /** The key of the current entry; undefined after the last one. */
   key: Uint8Array | undefined
-  value: Uint8Array | undefined
+  private current: WriteCursor | undefined
   private readonly tables: ReadonlyArray<FamilyTable>
-  private readonly cursors: ReadonlyArray<TreeCursor>
+  private readonly cursors: ReadonlyArray<WriteCursor>
   private readonly reverse: boolean
 
   /** `tables` from the newest to the oldest. Undefined if they have nothing in `[start, end)`. */
@@ -26,16 +27,16 @@ export class Overlay {
       : overlay
   }
 
-  private constructor(
-    tables: ReadonlyArray<FamilyTable>,
-    start: Uint8Array,
-    end: Uint8Array | undefined,
-    reverse: boolean
-  ) {
+  constructor(tables: ReadonlyArray<FamilyTable>, start: Uint8Array, end: Uint8Array | undefined, reverse: boolean) {
     this.tables = tables
     this.reverse = reverse
-    this.cursors = tables.map(({ entries }) => entries.cursor(start, end, reverse))
+    this.cursors = tables.map((table) => table.cursor({ start, end, reverse }))
     this.settle()
+  }
+
+  /** The value of the current entry: `deleted` for a deleted key. */
+  value(): Uint8Array {
+    return this.current!.value()
   }
 
   /** Moves to the next entry. */
@@ -52,11 +53,6 @@ export class Overlay {
     if (this.key === undefined) return false
     const order = compareBytes(this.key, key)
     return this.reverse ? order > 0 : order < 0
-  }
-
-  /** True if nothing up to `key` is in the tables, in a forward scan, so that the file's row with this key counts. */
-  isAfter(key: Uint8Array): boolean {
-    return (this.key === undefined || compareBytes(this.key, key) > 0) && !this.hidesInFile(key)
   }
 
   /** True if a range that includes `key` was deleted from the file. */
@@ -86,7 +82,7 @@ export class Overlay {
       const cursor = this.cursors[first]
       if (cursor?.key === undefined || !this.isDeletedBy(first, cursor.key)) {
         this.key = cursor?.key
-        this.value = cursor?.value
+        this.current = cursor
         return
       }
       cursor.next()

@@ -2,8 +2,9 @@
 import { columnFamilies } from "@reefkv/engine"
 import type { FileWorker } from "../FileWorker.ts"
 import type { WorkerAnswer } from "../workerProtocol.ts"
-import { deleted, type MemTable } from "./MemTable.ts"
-import { OpsWriter, opHeadBytes } from "./opsCodec.ts"
+import type { MemTable } from "./MemTable.ts"
+import { OpsWriter } from "./opsCodec.ts"
+import { deleted } from "./Writes.ts"
 
 /** A piece keeps the calling thread busy for about a millisecond, and the worker for ten. */
 const pieceBytes = 512 * 1024
@@ -19,40 +20,43 @@ export interface TableFlushOptions {
   readonly onEnd: (failure: Error | undefined) => void
 }
 
-const nothing = new Uint8Array(0)
+const everything = { start: new Uint8Array(0), end: undefined, reverse: false }
 
-/** Each piece is valid until `piecesAhead` more are read. */
-function* piecesOf(table: MemTable): Generator<Uint8Array> {
-  const writers = Array.from({ length: piecesAhead }, () => new OpsWriter(pieceBytes + pieceBytes / 8))
+interface Piece {
+  readonly ops: Uint8Array
+  /** The share of the table's keys in this piece and those before it. */
+  readonly share: number
+}
+
+/** Each piece is valid until `piecesAhead` more are read. Its memory is shared with the worker, so sending it copies nothing. */
+function* piecesOf({ families }: MemTable): Generator<Piece> {
+  const writers = Array.from(
+    { length: piecesAhead },
+    () => new OpsWriter(new SharedArrayBuffer(pieceBytes + pieceBytes / 8))
+  )
+  const allKeys = columnFamilies.reduce((sum, cf) => sum + families[cf].sorted.count, 0)
+  let keys = 0
   let sent = 0
   let writer = writers[0]!
   for (const cf of columnFamilies) {
-    const { entries, ranges } = table.families[cf]
-    for (const { end, start } of ranges.ranges) writer.deleteRange(cf, start, end)
-    for (const cursor = entries.cursor(nothing, undefined, false); cursor.key !== undefined; cursor.next()) {
-      if (cursor.value === deleted) writer.delete(cf, cursor.key)
-      else writer.put(cf, cursor.key, cursor.value!)
+    for (const { end, start } of families[cf].ranges.ranges) writer.deleteRange(cf, start, end)
+    for (const cursor = families[cf].cursor(everything); cursor.key !== undefined; cursor.next()) {
+      const value = cursor.value()
+      if (value === deleted) writer.delete(cf, cursor.key)
+      else writer.put(cf, cursor.key, value)
+      keys++
       if (writer.length < pieceBytes) continue
-      yield writer.written()
+      yield { ops: writer.written(), share: keys / allKeys }
       writer = writers[++sent % piecesAhead]!
       writer.reset()
     }
   }
-  yield writer.written()
+  yield { ops: writer.written(), share: 1 }
 }
-
-/** Bytes of all pieces without the deleted ranges, which are few. */
-const bytesOf = (table: MemTable): number =>
-  columnFamilies.reduce((sum, cf) => {
-    const { bytes, count } = table.families[cf].entries
-    return sum + bytes + count * opHeadBytes
-  }, 0)
 
 export const flushTable = ({ onEnd, onProgress, table, worker }: TableFlushOptions): void => {
   const pieces = piecesOf(table)
-  const totalBytes = Math.max(1, bytesOf(table))
   let sent = 0
-  let writtenBytes = 0
   let underWay = 0
   let isSending = false
   let hasEnded = false
@@ -73,14 +77,13 @@ export const flushTable = ({ onEnd, onProgress, table, worker }: TableFlushOptio
         worker.request({ type: "commit", lastBatch: table.lastBatch }, end)
         break
       }
-      const ops = next.value
+      const { ops, share } = next.value
       underWay++
       worker.request({ type: "write", ops, isFirst: sent++ === 0 }, (answer) => {
         underWay--
         if (answer.type === "failed") end(answer)
         if (hasEnded) return
-        writtenBytes += ops.length
-        onProgress(Math.min(1, writtenBytes / totalBytes))
+        onProgress(share)
         send()
       })
     }

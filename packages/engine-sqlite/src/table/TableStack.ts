@@ -15,6 +15,7 @@ import type { FileWorker } from "../FileWorker.ts"
 import { WriteGate } from "../WriteGate.ts"
 import { MemTable, type TableState } from "./MemTable.ts"
 import { flushTable } from "./TableFlush.ts"
+import type { Writes } from "./Writes.ts"
 
 /**
  * Sizes of the newest table, in `tableBytes`, up to which writes are admitted while the frozen one is written: before its first
@@ -31,6 +32,8 @@ export interface TableStackOptions {
   readonly tableBytes: number
   /** Number of the last batch in the file. */
   readonly lastBatch: number
+  /** The tables that the journal had after a crash, the newest first. */
+  readonly recovered?: ReadonlyArray<MemTable>
   readonly toError: (cause: Error) => EngineError
   /** Called when the frozen table is in the file, before it is dropped. */
   readonly onFlushed: () => void
@@ -49,6 +52,10 @@ export class TableStack {
   tables: ReadonlyArray<MemTable>
   /** The same tables, for reads. */
   states: ReadonlyArray<TableState>
+  /** The number of open snapshots of each table that has any. */
+  private readonly readers = new Map<MemTable, number>()
+  /** The memory of a dropped table, for the next one. */
+  private spare: Writes | undefined
   private isFlushing = false
   private isClosed = false
   /** Share of the frozen table that the worker has written. */
@@ -59,9 +66,32 @@ export class TableStack {
 
   constructor(options: TableStackOptions) {
     this.options = options
-    this.active = new MemTable(options.lastBatch + 1, false)
-    this.tables = [this.active]
-    this.states = [this.active.families]
+    const [active = new MemTable(options.lastBatch + 1, false), frozen] = options.recovered ?? []
+    this.active = active
+    this.frozen = frozen
+    this.tables = frozen === undefined ? [active] : [active, frozen]
+    this.states = this.tables.map(({ families }) => families)
+  }
+
+  /** The current states of the tables. They must not be read after `release`: other tables then use their memory. */
+  snapshot(): { readonly states: ReadonlyArray<TableState>; readonly release: () => void } {
+    const { readers, tables } = this
+    for (const table of tables) readers.set(table, (readers.get(table) ?? 0) + 1)
+    const release = () => {
+      for (const table of tables) {
+        const left = readers.get(table)! - 1
+        if (left > 0) readers.set(table, left)
+        else readers.delete(table)
+        this.recycle(table)
+      }
+    }
+    return { states: tables.map((table) => table.state()), release }
+  }
+
+  private recycle(table: MemTable): void {
+    if (this.readers.has(table) || this.tables.includes(table)) return
+    table.writes.clear()
+    this.spare = table.writes
   }
 
   /** The table that the next batch is written to. */
@@ -82,7 +112,8 @@ export class TableStack {
   write(ops: ReadonlyArray<WriteOp>): void {
     this.active.write(ops)
     if (this.active.bytes >= this.options.tableBytes / 4) this.options.worker.prepare()
-    if (this.isFull()) this.advance()
+    // A frozen table that is not being written, and has not failed, is from the journal.
+    if (this.isFull() || (this.frozen !== undefined && this.failure === undefined)) this.advance()
   }
 
   /** Calls `done` when all batches that were written until now are in the file, or when an attempt has failed. */
@@ -123,7 +154,8 @@ export class TableStack {
     if (this.frozen === undefined) {
       if (!isDue || this.active.isEmpty) return
       this.frozen = this.active
-      this.active = new MemTable(this.frozen.lastBatch + 1, !this.frozen.isOdd)
+      this.active = new MemTable(this.frozen.lastBatch + 1, !this.frozen.isOdd, this.spare)
+      this.spare = undefined
       this.setTables([this.active, this.frozen])
     }
     this.isFlushing = true
@@ -150,8 +182,9 @@ export class TableStack {
     }
     this.failure = undefined
     this.options.onFlushed()
-    this.frozen = undefined
     this.setTables([this.active])
+    this.recycle(this.frozen!)
+    this.frozen = undefined
     this.options.worker.request({ type: "checkpoint" }, this.options.onCheckpointed)
     const ready = this.waiting.filter(({ batch }) => batch < this.active.firstBatch)
     const later = this.waiting.filter(({ batch }) => batch >= this.active.firstBatch)

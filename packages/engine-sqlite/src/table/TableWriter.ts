@@ -8,7 +8,11 @@ import { isSumOfKey, rowSum } from "@reefkv/engine/checksum"
 import type { Database, Statement } from "better-sqlite3"
 import { defaults } from "../options.ts"
 
+/** Puts that are one statement. A call of the binding takes as long as SQLite needs for a row. */
+const putsAtOnce = 32
+
 interface FamilyStatements {
+  readonly puts: Statement<Array<Uint8Array | number>>
   readonly put: Statement<[Uint8Array, number, Uint8Array]>
   readonly delete: Statement<[Uint8Array]>
   readonly deleteRange: Statement<[Uint8Array, Uint8Array]>
@@ -23,10 +27,14 @@ interface KeyRow {
   readonly sum: number
 }
 
+/** With OR FAIL, SQLite keeps no copies of pages to undo the statement. After a failure the whole transaction is rolled back. */
+const insertOf = (cf: ColumnFamily, rows: number): string =>
+  `INSERT OR FAIL INTO cf_${cf} (key, sum, value) VALUES ${Array(rows).fill("(?, ?, ?)").join()}
+   ON CONFLICT (key) DO UPDATE SET sum = excluded.sum, value = excluded.value`
+
 const familyStatements = (db: Database, cf: ColumnFamily): FamilyStatements => ({
-  put: db.prepare(
-    `INSERT INTO cf_${cf} (key, sum, value) VALUES (?, ?, ?) ON CONFLICT (key) DO UPDATE SET sum = excluded.sum, value = excluded.value`
-  ),
+  puts: db.prepare(insertOf(cf, putsAtOnce)),
+  put: db.prepare(insertOf(cf, 1)),
   delete: db.prepare(`DELETE FROM cf_${cf} WHERE key = ?`),
   deleteRange: db.prepare(`DELETE FROM cf_${cf} WHERE key >= ? AND key < ?`),
   deleteFrom: db.prepare(`DELETE FROM cf_${cf} WHERE key >= ?`),
@@ -65,7 +73,20 @@ export class TableWriter {
   write(ops: ReadonlyArray<WriteOp>, isFirst: boolean): void {
     if (isFirst) this.db.exec("BEGIN IMMEDIATE")
     else this.assertBegun()
-    for (let i = 0; i < ops.length; i++) this.apply(ops[i]!)
+    for (let from = 0; from < ops.length; from += putsAtOnce) {
+      const some = ops.slice(from, from + putsAtOnce)
+      if (!this.putAll(some)) for (const op of some) this.apply(op)
+    }
+  }
+
+  /** Does nothing and returns false, unless these are `putsAtOnce` puts of one column family. */
+  private putAll(ops: ReadonlyArray<WriteOp>): boolean {
+    const { cf } = ops[0]!
+    if (ops.length < putsAtOnce || !ops.every((op) => op.type === "put") || ops.some((op) => op.cf !== cf)) return false
+    const columns: Array<Uint8Array | number> = []
+    for (const { key, value } of ops) columns.push(key, rowSum(key, value), value)
+    this.statements[cf].puts.run(...columns)
+    return true
   }
 
   /** Commits and syncs. `lastBatch` is the number of the last batch that the file has afterwards. */

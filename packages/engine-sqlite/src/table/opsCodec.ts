@@ -10,7 +10,7 @@ import { assertBytes, ByteWriter } from "../ByteWriter.ts"
 
 const types = ["put", "delete", "deleteRange", "deleteFrom"] as const
 /** Bytes of an operation besides its keys and its value. */
-export const opHeadBytes = 9
+const opHeadBytes = 9
 const nothing = new Uint8Array(0)
 const families = ["default", "lock", "write", "raft"] as const
 const indexOf: Record<ColumnFamily, number> = { default: 0, lock: 1, write: 2, raft: 3 }

@@ -1,6 +1,6 @@
 /**
- * Reads of an engine's latest state, with the rows in memory that reads of transactional keys need: all locks, and the
- * newest versions of keys. Every write passes through `onWrite`, whatever its cause: a commit, a snapshot, garbage
+ * Reads of an engine's latest state, with rows in memory: all locks, the newest versions of keys, and single rows that
+ * were read before. Every write passes through `onWrite`, whatever its cause: a commit, a snapshot, garbage
  * collection. So the rows are always those of the latest state, on leaders and followers alike.
  *
  * Snapshots of an engine do not use it.
@@ -11,29 +11,40 @@ import { EngineError } from "../EngineError.ts"
 import { compareBytes, successor } from "../tree/index.ts"
 import type { WriteOp } from "../WriteBatch.ts"
 import { FewRows } from "./FewRows.ts"
+import { absent, RowCache } from "./RowCache.ts"
 import { owned, textOf } from "./textOf.ts"
 import { type KnownVersions, VersionRows, versionsMax } from "./VersionRows.ts"
 
 /** Memory for the newest versions of keys. */
 const versionsBytesMax = 48 * 1024 * 1024
 
+export interface CacheSizes {
+  readonly versionBytes?: number
+  /** For single rows. Default: none are kept. */
+  readonly rowBytes?: number
+}
+
 export class CachedReads implements ReadView {
   private readonly view: ReadView
   private readonly check: () => void
   private readonly locks = new FewRows("lock")
   private readonly versions: VersionRows
+  private readonly rows: RowCache | undefined
   /** Number of running scans whose rows are in memory. */
   scanning = 0
 
   /** `check` throws if the engine cannot be read; `view` checks that by itself. */
-  constructor(view: ReadView, check: () => void, bytesMax = versionsBytesMax) {
+  constructor(view: ReadView, check: () => void, sizes: CacheSizes = {}) {
     this.view = view
     this.check = check
-    this.versions = new VersionRows(bytesMax)
+    this.versions = new VersionRows(sizes.versionBytes ?? versionsBytesMax)
+    this.rows = sizes.rowBytes === undefined ? undefined : new RowCache(sizes.rowBytes)
   }
 
   /** To be called when a batch is visible in the latest state, before anything else runs. */
   onWrite(ops: ReadonlyArray<WriteOp>): void {
+    // First for all operations, because deriving reads rows.
+    if (this.rows !== undefined) for (let i = 0; i < ops.length; i++) this.rows.onWrite(ops[i]!)
     for (let i = 0; i < ops.length; i++) {
       const op = ops[i]!
       if (op.cf === "lock") this.locks.onWrite(op)
@@ -47,13 +58,25 @@ export class CachedReads implements ReadView {
 
   get(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
     const locks = cf === "lock" ? this.locks.in(this.view) : undefined
-    if (locks === undefined) return this.view.get(cf, key)
+    if (locks === undefined) return this.getRow(cf, key)
     this.check()
     return locks.size === 0 ? undefined : locks.get(textOf(key))
   }
 
+  private getRow(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
+    const known = this.rows?.get(cf, key)
+    if (known !== undefined) {
+      this.check()
+      return known === absent ? undefined : known
+    }
+    const value = this.view.get(cf, key)
+    this.rows?.add(cf, key, value ?? absent)
+    return value
+  }
+
   getMany(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined> {
-    return cf === "lock" ? keys.map((key) => this.get(cf, key)) : this.view.getMany(cf, keys)
+    this.check()
+    return keys.map((key) => this.get(cf, key))
   }
 
   scan(cf: ColumnFamily, options: ScanOptions, visit: Visit): void {

@@ -33,7 +33,6 @@ import {
   removeKey,
   sharedBelow
 } from "./node.ts"
-import { TreeCursor } from "./TreeCursor.ts"
 
 export interface TreeEntry {
   readonly key: Uint8Array
@@ -219,11 +218,6 @@ export class Tree {
       node = next as Leaf
       from = node.keys.length
     }
-  }
-
-  /** The entries of `[start, end)` one by one, for merging them with others. Do not change the tree while it is in use. */
-  cursor(start: Uint8Array, end: Uint8Array | undefined, reverse: boolean): TreeCursor {
-    return new TreeCursor(this.root, start, end, reverse)
   }
 
   /** Adds number and bytes of the entries with keys below `key` to `into`; of all entries if `key` is undefined. */

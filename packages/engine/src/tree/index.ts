@@ -2,4 +2,3 @@
 export { compareBytes, equalBytes } from "./node.ts"
 export { successor } from "./successor.ts"
 export { Tree, type TreeEntry, type TreeSums } from "./Tree.ts"
-export { TreeCursor } from "./TreeCursor.ts"

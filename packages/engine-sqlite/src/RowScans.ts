@@ -1,0 +1,75 @@
+/**
+ * Reads consecutive rows of the file with one call. SQLite joins their keys and their values, because the binding takes longer to
+ * make an array of bytes than SQLite takes to find the row. The rows are not checked here.
+ */
+import type { ColumnFamily, ScanOptions } from "@reefkv/engine"
+import type { Database, Statement } from "better-sqlite3"
+
+/** The value is undefined with `keyOnly`, if it is long, or if it is corrupt and no blob. So is a key that is no blob. */
+export type UncheckedRow = readonly [key: Uint8Array | undefined, sum: number, value: Uint8Array | undefined]
+
+/** Longer values are read one by one when they are needed. So the memory of a call is bounded. */
+const joinedBytesMax = 4096
+
+/** The numbers are lists with commas. Everything is null if there is no row. */
+type Joined = readonly [
+  sums: string | null,
+  keyLengths: string,
+  keys: Uint8Array | null,
+  valueLengths?: string,
+  values?: Uint8Array | null
+]
+
+const nothing = new Uint8Array(0)
+const numbersOf = (list: string): ReadonlyArray<number> => JSON.parse(`[${list}]`)
+
+/** A negative length stands for undefined. */
+const divide = (joined: Uint8Array | null | undefined, lengths: string): Array<Uint8Array | undefined> => {
+  let at = 0
+  return numbersOf(lengths).map((length) => {
+    if (length < 0) return undefined
+    at += length
+    return (joined ?? nothing).subarray(at - length, at)
+  })
+}
+
+/** Aggregates receive the rows of a subquery with a LIMIT in its order. */
+const sqlOf = (cf: ColumnFamily, { end, keyOnly, reverse }: ScanOptions): string => {
+  const join = (name: string) => `group_concat(coalesce(length(${name}), -1)), CAST(group_concat(${name}, '') AS BLOB)`
+  const value = `iif(typeof(value) = 'blob' AND length(value) <= ${joinedBytesMax}, value, NULL) AS v`
+  // For a LIMIT that is just a parameter, SQLite prepares the statement again at each call.
+  return `SELECT group_concat(coalesce(CAST(sum AS INTEGER), -1)), ${join("k")}${keyOnly ? "" : `, ${join("v")}`} FROM (
+    SELECT sum, iif(typeof(key) = 'blob', key, NULL) AS k${keyOnly ? "" : `, ${value}`} FROM cf_${cf}
+    WHERE key >= ?${end.length > 0 ? " AND key < ?" : ""} ORDER BY key${reverse ? " DESC" : ""} LIMIT +?)`
+}
+
+export class RowScans {
+  private readonly db: Database
+  private readonly statements = new Map<string, Statement<Array<Uint8Array | number>, Joined>>()
+
+  constructor(db: Database) {
+    this.db = db
+  }
+
+  /** Throws the binding's errors. */
+  read(cf: ColumnFamily, options: ScanOptions): Array<UncheckedRow> {
+    const { end, limit, start } = options
+    const statement = this.statement(cf, options)
+    const [sums, keyLengths, keys, valueLengths = "", values] =
+      end.length > 0 ? statement.get(start, end, limit)! : statement.get(start, limit)!
+    if (sums === null) return []
+    const rowKeys = divide(keys, keyLengths)
+    const rowValues = divide(values, valueLengths)
+    return numbersOf(sums).map((sum, i) => [rowKeys[i], sum, rowValues[i]])
+  }
+
+  private statement(cf: ColumnFamily, options: ScanOptions) {
+    const name = `${cf}${options.reverse ? "-" : "+"}${options.keyOnly ? "k" : "v"}${options.end.length > 0 ? "]" : ""}`
+    let statement = this.statements.get(name)
+    if (statement === undefined) {
+      statement = this.db.prepare<Array<Uint8Array | number>, Joined>(sqlOf(cf, options)).raw()
+      this.statements.set(name, statement)
+    }
+    return statement
+  }
+}

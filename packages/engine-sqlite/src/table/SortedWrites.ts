@@ -1,0 +1,151 @@
+/**
+ * The newest write of each key of one column family, in key order: a list of sorted leaves. Two levels are enough, because a table
+ * has less than a million keys. Keys are never removed, so reads of earlier states use the same leaves.
+ */
+import { compareBytes } from "@reefkv/engine/tree"
+import { noWrite, type Write, type Writes } from "./Writes.ts"
+
+const leafSizeMax = 128
+
+export class SortedWrites {
+  readonly writes: Writes
+  readonly leaves: Array<Array<Write>> = [[]]
+  /** The first key of each leaf but the first. */
+  private readonly bounds: Array<Write> = []
+  /** Number of keys. */
+  count = 0
+
+  constructor(writes: Writes) {
+    this.writes = writes
+  }
+
+  /** The value when `writes` ended at `end`: `deleted`, or undefined if the key was not known. */
+  get(key: Uint8Array, end: Write): Uint8Array | undefined {
+    if (this.count === 0) return undefined
+    const { writes } = this
+    const wanted = writes.stage(key)
+    const leaf = this.leaves[this.leafOf(wanted)]!
+    const at = this.search(leaf, wanted)
+    const write = at < 0 ? noWrite : writes.before(leaf[at]!, end)
+    return write === noWrite ? undefined : writes.value(write)
+  }
+
+  /** `value` as in `Writes.add`. */
+  put(key: Uint8Array, value: Uint8Array | undefined): void {
+    const write = this.writes.stage(key)
+    const index = this.leafOf(write)
+    const leaf = this.leaves[index]!
+    const at = this.search(leaf, write)
+    this.writes.add(value, at < 0 ? noWrite : leaf[at]!)
+    if (at >= 0) {
+      leaf[at] = write
+      return
+    }
+    leaf.splice(~at, 0, write)
+    this.count++
+    if (leaf.length < leafSizeMax) return
+    const right = leaf.splice(leafSizeMax / 2)
+    this.leaves.splice(index + 1, 0, right)
+    this.bounds.splice(index, 0, right[0]!)
+  }
+
+  /** The leaf and the position in it of the first key at or after `key`; an undefined one is +∞. May be the end of the leaf. */
+  find(key: Uint8Array | undefined): readonly [leaf: number, at: number] {
+    if (key === undefined) return [this.bounds.length, this.leaves.at(-1)!.length]
+    const wanted = this.writes.stage(key)
+    const index = this.leafOf(wanted)
+    const at = this.search(this.leaves[index]!, wanted)
+    return [index, at < 0 ? ~at : at]
+  }
+
+  private leafOf(wanted: Write): number {
+    const at = this.search(this.bounds, wanted)
+    return at < 0 ? ~at : at + 1
+  }
+
+  /** The position of the key, or `~position` of the first greater one. */
+  private search(sorted: ReadonlyArray<Write>, wanted: Write): number {
+    let low = 0
+    let high = sorted.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      const order = this.writes.compare(sorted[middle]!, wanted)
+      if (order === 0) return middle
+      if (order < 0) low = middle + 1
+      else high = middle
+    }
+    return ~low
+  }
+}
+
+/** `[start, end)` in one direction; an undefined `end` is +∞. */
+export interface CursorRange {
+  readonly start: Uint8Array
+  readonly end: Uint8Array | undefined
+  readonly reverse: boolean
+}
+
+/** Reads the keys of a range one by one, as they were at one moment. Writes may follow while it is in use. */
+export class WriteCursor {
+  /** Undefined after the last key. */
+  key: Uint8Array | undefined
+  private readonly sorted: SortedWrites
+  private readonly range: CursorRange
+  private readonly writesEnd: Write
+  private write = noWrite
+  private leaf = 0
+  private at = 0
+  /** The number of keys when the position was found. New keys move the others. */
+  private count = 0
+
+  constructor(sorted: SortedWrites, writesEnd: Write, range: CursorRange) {
+    this.sorted = sorted
+    this.range = range
+    this.writesEnd = writesEnd
+    this.seek(range.reverse ? range.end : range.start)
+    if (!range.reverse) this.at--
+    this.next()
+  }
+
+  /** `deleted` for a deleted key. */
+  value(): Uint8Array {
+    return this.sorted.writes.value(this.write)
+  }
+
+  next(): void {
+    const { count, leaves, writes } = this.sorted
+    const { end, reverse, start } = this.range
+    if (count !== this.count) this.seek(this.key)
+    while (reverse ? this.stepBack() : this.stepForward()) {
+      const newest = leaves[this.leaf]![this.at]!
+      const key = writes.key(newest)
+      if (reverse ? compareBytes(key, start) < 0 : end !== undefined && compareBytes(key, end) >= 0) break
+      this.write = writes.before(newest, this.writesEnd)
+      if (this.write === noWrite) continue
+      this.key = key
+      return
+    }
+    this.key = undefined
+  }
+
+  private seek(key: Uint8Array | undefined): void {
+    const [leaf, at] = this.sorted.find(key)
+    this.leaf = leaf
+    this.at = at
+    this.count = this.sorted.count
+  }
+
+  private stepForward(): boolean {
+    const { leaves } = this.sorted
+    if (++this.at < leaves[this.leaf]!.length) return true
+    this.at = 0
+    return ++this.leaf < leaves.length
+  }
+
+  private stepBack(): boolean {
+    if (--this.at >= 0) return true
+    if (--this.leaf < 0) return false
+    this.at = this.sorted.leaves[this.leaf]!.length - 1
+    return true
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * The writes of a table in memory, in the order of their arrival. They are numbers in one array, not objects, so the garbage
+ * collector has nothing to visit. A write is named by its position in the array:
+ *
+ *   length of the key · older write of the same key, or -1 · place of the value · length of the value · key
+ *
+ * The key is stored in words of four bytes, padded with zeros, which compare as the bytes do. A write never changes. So the state
+ * of the table at one moment is just the `end` of the array at that moment.
+ */
+import { ValueBlocks } from "./ValueBlocks.ts"
+
+/** The value of a deleted key, recognised by identity: an empty array of a caller is another one. */
+export const deleted = new Uint8Array(0)
+
+/** The position of a write. */
+export type Write = number
+export const noWrite: Write = -1
+
+const olderAt = 1
+const placeAt = 2
+const lengthAt = 3
+const keyAt = 4
+/** Memory of a write besides its key and its value: these four words, padding, and its place in `SortedWrites`. */
+export const writeBytes = 32
+
+// Lengths of a value that say that there is none.
+const deletedLength = -1
+const forgottenLength = -2
+
+/** Changing the highest bit makes signed words compare as unsigned ones. */
+const signBit = 1 << 31
+const firstWords = 1024
+const wordsOf = (bytes: number): number => (bytes + 3) >> 2
+
+export class Writes {
+  private words = new Int32Array(firstWords)
+  private readonly values = new ValueBlocks()
+  /** The position of the next write. */
+  end: Write = 0
+
+  /** Puts a key at `end`, to compare it with others and perhaps to `add` it. It is there until the next call. */
+  stage(key: Uint8Array): Write {
+    const { end } = this
+    const { length } = key
+    this.reserve(end + keyAt + wordsOf(length))
+    const { words } = this
+    words[end] = length
+    let to = end + keyAt
+    let from = 0
+    for (; from + 4 <= length; from += 4) {
+      words[to++] = ((key[from]! << 24) | (key[from + 1]! << 16) | (key[from + 2]! << 8) | key[from + 3]!) ^ signBit
+    }
+    if (from === length) return end
+    let last = 0
+    for (let shift = 24; from < length; shift -= 8) last |= key[from++]! << shift
+    words[to] = last ^ signBit
+    return end
+  }
+
+  /** Adds a write of the staged key. After an undefined value the table does not know the key any more. */
+  add(value: Uint8Array | undefined, older: Write): void {
+    const { end, words } = this
+    words[end + olderAt] = older
+    if (value === undefined) words[end + lengthAt] = forgottenLength
+    else if (value === deleted) words[end + lengthAt] = deletedLength
+    else {
+      words[end + placeAt] = this.values.add(value)
+      words[end + lengthAt] = value.length
+    }
+    this.end = end + keyAt + wordsOf(words[end]!)
+  }
+
+  /** Compares the keys of two writes. */
+  compare(a: Write, b: Write): number {
+    const { words } = this
+    const last = keyAt + wordsOf(Math.min(words[a]!, words[b]!))
+    for (let i = keyAt; i < last; i++) {
+      const x = words[a + i]!
+      const y = words[b + i]!
+      if (x !== y) return x < y ? -1 : 1
+    }
+    return words[a]! - words[b]!
+  }
+
+  /** The write that decided the key of `newest` when the array ended at `end`; `noWrite` if the key was not known then. */
+  before(newest: Write, end: Write): Write {
+    let write = newest
+    while (write >= end) write = this.words[write + olderAt]!
+    return write === noWrite || this.words[write + lengthAt] === forgottenLength ? noWrite : write
+  }
+
+  key(write: Write): Uint8Array {
+    const { words } = this
+    const key = new Uint8Array(words[write]!)
+    for (let i = 0; i < key.length; i++) key[i] = (words[write + keyAt + (i >> 2)]! ^ signBit) >> (24 - 8 * (i & 3))
+    return key
+  }
+
+  /** For a result of `before`. */
+  value(write: Write): Uint8Array {
+    const length = this.words[write + lengthAt]!
+    return length === deletedLength ? deleted : this.values.read(this.words[write + placeAt]!, length)
+  }
+
+  /** Forgets all writes, and keeps the memory. Keys and values that were read stay valid. */
+  clear(): void {
+    this.end = 0
+    this.values.clear()
+  }
+
+  private reserve(length: number): void {
+    if (length <= this.words.length) return
+    const larger = new Int32Array(Math.max(length, 2 * this.words.length))
+    larger.set(this.words)
+    this.words = larger
+  }
+}
