@@ -12,7 +12,7 @@
  *
  * A handler must not throw for an invalid request; it fails the call.
  */
-import { type Codec, decode, encode, type Method, WireError } from "@reefkv/wire"
+import { type Codec, decode, encodeBorrowed, type Method, WireError } from "@reefkv/wire"
 import { GrpcCode } from "./GrpcStatus.ts"
 
 /** The properties of a call other than its messages. */
@@ -171,10 +171,10 @@ const decodeOr = <T>(codec: Codec<T>, bytes: Uint8Array, call: CanFail): T | und
   }
 }
 
-/** Encodes the response. If a number does not fit its field, fails the call and returns undefined. */
+/** Encodes the response, which must be sent at once. If a number does not fit its field, fails the call and returns undefined. */
 const encodeOr = <T>(codec: Codec<T>, message: T, call: CanFail): Uint8Array | undefined => {
   try {
-    return encode(codec, message)
+    return encodeBorrowed(codec, message)
   } catch (error) {
     if (!(error instanceof WireError)) throw error
     call.fail(GrpcCode.internal, `cannot encode the response: ${error.message}`)

@@ -5,7 +5,7 @@
  */
 const headBytes = 5
 /** An incomplete message has memory for this many times the bytes that have been received. */
-const growth = 16
+const growth = 32
 
 /** Receives the messages. After `onTooLarge` the reader must not be used any more. */
 export interface MessageReceiver {
@@ -74,7 +74,8 @@ export class MessageReader {
   private hold(next: Buffer): void {
     const held = this.received + next.length
     if (held > this.message.length) {
-      const larger = new Uint8Array(Math.min(this.length, held * growth))
+      // Not filled with zeros: every byte is written before the message is passed on.
+      const larger = new Uint8Array(Buffer.allocUnsafeSlow(Math.min(this.length, held * growth)).buffer)
       larger.set(this.message.subarray(0, this.received))
       this.message = larger
     }

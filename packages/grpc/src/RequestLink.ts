@@ -8,7 +8,7 @@
 import { connect as connectSocket } from "node:net"
 import type { Duplex } from "node:stream"
 import { TLSSocket } from "node:tls"
-import { decode, encode, type Method, WireError } from "@reefkv/wire"
+import { decode, encodeBorrowed, type Method, WireError } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { secure } from "./credentials.ts"
 import type { RequestStream, StreamListener } from "./GrpcChannel.ts"
@@ -131,7 +131,7 @@ export const openRequestLink = <Request, Response>(
       if (ended) return true
       let bytes: Uint8Array
       try {
-        bytes = encode(method.request, request)
+        bytes = encodeBorrowed(method.request, request)
       } catch (error) {
         if (!(error instanceof WireError)) throw error
         fail(GrpcCode.internal, `cannot encode the request: ${error.message}`)

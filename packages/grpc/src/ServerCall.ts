@@ -364,8 +364,10 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
 
   /** Sends the single response and ends the call. */
   send(response: Uint8Array): void {
-    if (!this.finish()) return
+    if (this.finished) return
+    // First, because the bytes are borrowed, and the end of the call runs other code.
     this.respond(response)
+    this.finish()
     this.stream.trailers(okBlock)
   }
 

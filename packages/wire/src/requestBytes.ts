@@ -16,6 +16,7 @@ const smallBytes = 64
 export const requestBytes = (request: AnyRequest): number => {
   let bytes = smallBytes
   if (request.value !== undefined) bytes += request.value.length
-  for (const { key, value } of request.pairs ?? request.mutations ?? []) bytes += key.length + value.length
+  const pairs = request.pairs ?? request.mutations
+  if (pairs !== undefined) for (const { key, value } of pairs) bytes += key.length + value.length
   return bytes
 }

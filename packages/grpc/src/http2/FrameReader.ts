@@ -19,7 +19,24 @@ export class FrameReader {
 
   /** Throws ConnectionError if the preface is wrong or a frame is too large. */
   read(chunk: Buffer): void {
-    const bytes = this.rest === undefined ? chunk : Buffer.concat([this.rest, chunk])
+    let at = 0
+    // Join only what an incomplete frame lacks: a chunk can have many more frames.
+    while (this.rest !== undefined && at < chunk.length) {
+      const next = chunk.subarray(at, at + this.missing(this.rest))
+      at += next.length
+      if (!this.readFrames(Buffer.concat([this.rest, next]))) return
+    }
+    if (at < chunk.length) this.readFrames(at === 0 ? chunk : chunk.subarray(at))
+  }
+
+  /** Bytes up to the end of the preface, of a frame's header, or of the frame. */
+  private missing(rest: Buffer): number {
+    if (!this.greeted) return preface.length - rest.length
+    return frameHeadBytes + (rest.length < frameHeadBytes ? 0 : rest.readUIntBE(0, 3)) - rest.length
+  }
+
+  /** Returns false if the rest is to be ignored. */
+  private readFrames(bytes: Buffer): boolean {
     let at = this.greeted ? 0 : this.greet(bytes)
     while (this.greeted && at + frameHeadBytes <= bytes.length) {
       const length = (bytes[at]! << 16) | (bytes[at + 1]! << 8) | bytes[at + 2]!
@@ -29,12 +46,13 @@ export class FrameReader {
       const streamId = bytes.readUInt32BE(at + 5) & 0x7fffffff
       if (!this.onFrame(bytes[at + 3]!, bytes[at + 4]!, streamId, bytes.subarray(at + frameHeadBytes, end))) {
         this.rest = undefined
-        return
+        return false
       }
       at = end
     }
     // Copied, because a view would keep the whole chunk alive.
     this.rest = at === bytes.length ? undefined : Buffer.from(bytes.subarray(at))
+    return true
   }
 
   /** Checks the preface; returns the number of bytes to skip, or 0 while it is incomplete. */

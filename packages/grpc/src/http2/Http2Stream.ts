@@ -70,7 +70,7 @@ export class Http2Stream implements Waiter {
 
   /**
    * Sends `head` followed by `body`. Returns false if a part of it must wait; `writable` is called when everything has
-   * been sent. `body` must not change afterwards, `head` may.
+   * been sent. Both may change after the call.
    */
   send(head: Uint8Array, body: Uint8Array): boolean {
     if (this.gone || this.localEnded) return true
@@ -79,13 +79,18 @@ export class Http2Stream implements Waiter {
       this.sender.data(this.id, head, body)
       return true
     }
-    // A copy. `slice` of a Node Buffer would be a view, and the next response would change this one's length.
-    if (head.length > 0) this.waiting.push(new Uint8Array(head))
-    if (body.length > 0) this.waiting.push(body)
+    this.sendOrKeep(head)
+    this.sendOrKeep(body)
+    if (this.waiting.length === 0) return true
     this.sender.sendWaiting(this)
     if (this.waiting.length === 0) return true
     this.toldFull = true
     return false
+  }
+
+  private sendOrKeep(bytes: Uint8Array): void {
+    const sent = this.waiting.length === 0 ? this.sender.sendUpTo(this, bytes) : 0
+    if (sent < bytes.length) this.waiting.push(new Uint8Array(bytes.subarray(sent)))
   }
 
   /** Sends the trailers, after all waiting data, and ends the stream. */

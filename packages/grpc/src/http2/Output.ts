@@ -1,7 +1,8 @@
 /**
- * The output buffer of one connection: all frames of one turn of the event loop are sent in one write. Bytes that were
- * passed to the socket are never overwritten, because the socket may still read them.
+ * The output buffer of one connection: all frames of one turn of the event loop are sent in one write. The buffer is
+ * used again once the kernel has its bytes. Before that the socket may still read them.
  */
+import { Socket } from "node:net"
 import type { Duplex } from "node:stream"
 import { frameHeadBytes } from "./frames.ts"
 
@@ -9,11 +10,9 @@ import { frameHeadBytes } from "./frames.ts"
  * Each new buffer is twice as large as the one before, within these limits. So an idle connection needs little memory.
  */
 const bufferBytesMin = 1024
-const bufferBytesMax = 64 * 1024
+const bufferBytesMax = 256 * 1024
 /** With so many pending bytes a full buffer is passed to the socket at once. With fewer they are moved to the next one. */
 const moveBytesMax = 4 * 1024
-/** A buffer with less free space than 1/16 is released after a flush; a new one is allocated when needed. */
-const restDivisor = 16
 
 const noBuffer = Buffer.alloc(0)
 
@@ -65,7 +64,7 @@ export class Output {
   }
 
   /** Bytes not yet passed to the socket. */
-  get pendingBytes(): number {
+  private get pendingBytes(): number {
     return this.to - this.from
   }
 
@@ -78,16 +77,22 @@ export class Output {
     if (!this.socket.destroyed && this.socket.writable) {
       if (!this.socket.write(this.buffer.subarray(from, to))) this.congested = true
     }
-    if (this.buffer.length - to >= this.buffer.length / restDivisor) return
-    this.buffer = noBuffer
+  }
+
+  /** Begins at the start of the buffer if all of it is sent. Other streams than sockets may keep what they were given. */
+  private rewind(): void {
+    if (this.from !== this.to || !(this.socket instanceof Socket) || this.socket.writableLength > 0) return
     this.from = 0
     this.to = 0
   }
 
   /** Makes sure that `bytes` fit into the buffer; if not, allocates a new one. */
   private room(bytes: number): void {
+    this.rewind()
     if (this.to + bytes <= this.buffer.length) return
     if (this.pendingBytes > moveBytesMax) this.flush()
+    if (this.buffer.length >= bufferBytesMax) this.rewind()
+    if (this.to + bytes <= this.buffer.length) return
     const waiting = this.buffer.subarray(this.from, this.to)
     this.buffer = Buffer.allocUnsafeSlow(Math.max(this.nextBytes, 2 * waiting.length, waiting.length + bytes))
     this.nextBytes = Math.min(2 * this.nextBytes, bufferBytesMax)

@@ -3,17 +3,14 @@
  * stream. Waiting streams take turns, with one frame each.
  */
 import type { Duplex } from "node:stream"
-import { ConnectionError, ErrorCode, Flag, Frame, windowDefault, windowMax } from "./frames.ts"
+import { ConnectionError, ErrorCode, Flag, Frame, frameBytesMax, windowDefault, windowMax } from "./frames.ts"
 import { Output } from "./Output.ts"
 
-/**
- * At this many pending bytes the buffer is passed to the socket during the turn, to find out whether the socket is
- * full.
- */
-const outputBytesMax = 256 * 1024
+const noBytes = new Uint8Array(0)
 
 /** A stream that can wait for the windows. */
 export interface Waiter {
+  readonly id: number
   /** How many bytes the client accepts on this stream; updated by the sender. */
   sendWindow: number
   readonly isWaiting: boolean
@@ -101,6 +98,15 @@ export class Sender {
     stream.sendWindow -= allowed
     return allowed
   }
+  /** Sends as much of `bytes` as the windows and the socket allow; returns how much that was. */
+  sendUpTo(stream: Waiter, bytes: Uint8Array): number {
+    for (let sent = 0; ; ) {
+      const length = this.takeUpTo(stream, Math.min(bytes.length - sent, frameBytesMax))
+      if (length === 0) return sent
+      this.data(stream.id, bytes.subarray(sent, sent + length), noBytes)
+      sent += length
+    }
+  }
   /** WINDOW_UPDATE for the connection. */
   widen(bytes: number): void {
     this.window += bytes
@@ -126,9 +132,7 @@ export class Sender {
   }
   /** Sends as much of this stream as the windows allow; the rest waits. */
   sendWaiting(stream: Waiter): void {
-    while (stream.sendNext()) {
-      if (this.output.pendingBytes > outputBytesMax) this.output.flush()
-    }
+    while (stream.sendNext());
     if (stream.isWaiting) this.waiting.add(stream)
     else this.waiting.delete(stream)
   }
@@ -140,7 +144,6 @@ export class Sender {
         if (stream.sendNext()) sent = true
         if (!stream.isWaiting) this.waiting.delete(stream)
       }
-      if (this.output.pendingBytes > outputBytesMax) this.output.flush()
     }
   }
   forget(stream: Waiter): void {

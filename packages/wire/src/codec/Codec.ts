@@ -38,13 +38,22 @@ const writer = new Writer()
 
 /** Encodes a message into new bytes. Throws WireError if a number does not fit its field. */
 export function encode<T>(codec: Codec<T>, message: T): Uint8Array {
+  return written(codec, message).finish()
+}
+
+/** Like `encode` without a copy: the result is only valid until the next message is encoded. */
+export function encodeBorrowed<T>(codec: Codec<T>, message: T): Uint8Array {
+  return written(codec, message).since(0)
+}
+
+function written<T>(codec: Codec<T>, message: T): Writer {
   writer.reset()
   try {
     codec.encode(message, writer)
   } catch (error) {
     throw error instanceof WireError ? error.within(codec.name) : error
   }
-  return writer.finish()
+  return writer
 }
 
 /** Decodes a message. Its byte fields are views into `bytes`. Throws WireError if `bytes` are invalid. */

@@ -15,7 +15,7 @@ const FLAG_HAS_EXPIRY = 1
 const SUBJECT = "raw value"
 
 export interface RawValue {
-  /** The user's value. After decoding it is a view into the stored bytes. */
+  /** The user's value. After decoding it may be a view into the stored bytes. */
   readonly value: Uint8Array
   /** The value expires at this time, in seconds since the epoch; 0 if it never expires. */
   readonly expirySeconds: number
@@ -43,6 +43,11 @@ export function encodeRawValue(api: ApiVersion, value: Uint8Array, expirySeconds
   return out
 }
 
+/** JavaScriptCore makes arrays up to this length without a `buffer`. Their first view takes three times as long as a copy. */
+const SHORT_BYTES_MAX = 1000
+const firstBytes = (bytes: Uint8Array, end: number): Uint8Array =>
+  bytes.length <= SHORT_BYTES_MAX ? bytes.slice(0, end) : bytes.subarray(0, end)
+
 /** Decodes a stored value. Throws WireError if it is too short or has unknown flags. */
 export function decodeRawValue(api: ApiVersion, stored: Uint8Array): RawValue {
   if (api === "V1") return { value: stored, expirySeconds: 0 }
@@ -51,14 +56,14 @@ export function decodeRawValue(api: ApiVersion, stored: Uint8Array): RawValue {
     if (end < 1) throw new WireError("malformed-key", "no flag byte", end, SUBJECT)
     const flags = stored[--end] as number
     if ((flags & ~FLAG_HAS_EXPIRY) !== 0) throw new WireError("malformed-key", `unknown flags ${flags}`, end, SUBJECT)
-    if ((flags & FLAG_HAS_EXPIRY) === 0) return { value: stored.subarray(0, end), expirySeconds: 0 }
+    if ((flags & FLAG_HAS_EXPIRY) === 0) return { value: firstBytes(stored, end), expirySeconds: 0 }
   }
   end -= EXPIRY_BYTES
   if (end < 0) throw new WireError("malformed-key", "too short to hold an expiry", stored.length, SUBJECT)
   let expirySeconds = 0
   for (let at = end; at < end + EXPIRY_BYTES; at++) expirySeconds = expirySeconds * 256 + (stored[at] as number)
   if (!Number.isSafeInteger(expirySeconds)) throw new WireError("unsafe-integer", "expiry above 2^53 - 1", end, SUBJECT)
-  return { value: stored.subarray(0, end), expirySeconds }
+  return { value: firstBytes(stored, end), expirySeconds }
 }
 
 /** True if a value with this expiry has expired at `nowSeconds`. */
