@@ -9,6 +9,7 @@ import { Effect } from "effect"
 import { readEngine } from "../disk/readEngine.ts"
 import { recordsRange } from "../disk/records.ts"
 import { dataFamilies } from "../workers/snapshot/format.ts"
+import { scanPause } from "./scanPause.ts"
 
 export interface ScrubTask {
   readonly region: metapb.Region | undefined
@@ -18,6 +19,8 @@ export interface ScrubTask {
 
 /** Bytes of the log that are read before other fibers run. */
 const logPageBytes = 256 * 1024
+/** With the default slices, half a million entries take about the default interval between two tasks. */
+const pauseMs = 50
 const everything: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) }
 
 /**
@@ -31,6 +34,7 @@ export const scrub = Effect.fnUntraced(function* (
   sliceEntries: number
 ): Effect.fn.Return<ReadonlyArray<EngineError>, EngineError> {
   const found: Array<EngineError> = []
+  let entries = 0
   const walk = Effect.fnUntraced(function* (family: "raft" | (typeof dataFamilies)[number], range: KeyRange) {
     let from: Uint8Array | undefined = range.start
     while (from !== undefined) {
@@ -41,6 +45,7 @@ export const scrub = Effect.fnUntraced(function* (
         try {
           engine.latest.scan(family, { start, end: range.end, limit: sliceEntries }, (key) => {
             visited++
+            entries++
             last = key
           })
         } catch (error) {
@@ -50,7 +55,7 @@ export const scrub = Effect.fnUntraced(function* (
         }
         return visited < sliceEntries || last === undefined ? undefined : nextKey(last)
       })
-      yield* Effect.yieldNow
+      yield* scanPause(entries, pauseMs)
     }
   })
   if (region !== undefined) {

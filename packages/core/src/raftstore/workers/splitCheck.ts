@@ -3,15 +3,17 @@
  * (regionSize.ts), or when the scheduler asks for a split in the middle. With the result the leader checks the epoch and asks
  * the scheduler for ids (split.ts).
  *
- * The scan reads an engine snapshot in slices and yields between them. It merges the three data column families in key order,
- * because the limits apply to their sum. It always reads the whole range, so that size and key count are exact also if there is
- * nothing to split.
+ * The scan reads in slices. It merges the three data column families in key order, because the limits apply to their sum.
+ *
+ * A check by size reads the newest state in each slice. It takes seconds, and a snapshot would make the engine keep everything that
+ * is written meanwhile. So it may count writes that arrive during the scan, and must end although they extend the region.
  */
 import type { ColumnFamily, EngineError, EngineService, KeyRange, ReadView } from "@reefkv/engine"
 import { compareBytes, type metapb, nextKey, type RegionId } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import { readEngine } from "../disk/readEngine.ts"
+import { scanPause, shortScanEntries } from "./scanPause.ts"
 
 /** A copy: the region may change while the task runs. */
 export interface SplitCheckTask {
@@ -32,7 +34,7 @@ export interface SplitCheckResult {
   readonly epoch: metapb.RegionEpoch
   /** Ascending, strictly inside the range, never between two versions of a user key. Empty if there is nothing to split. */
   readonly splitKeys: ReadonlyArray<Uint8Array>
-  /** Exact, at the time of the engine snapshot. */
+  /** Exact without writes during the scan. Too low for a region that is too large for one split. */
   readonly bytes: number
   readonly keys: number
 }
@@ -42,14 +44,29 @@ export const splitCheck = (
   task: SplitCheckTask,
   limits: SplitCheckLimits
 ): Effect.Effect<SplitCheckResult, EngineError> =>
+  task.policy === "size" ? checkSize(engine.latest, task, limits) : findMiddle(engine, task, limits)
+
+/** Between two slices of a large region. */
+const pauseMs = 8
+/** From this multiple of its limit on, a region grows faster than a scan with pauses reads it. */
+const urgentAt = 2
+
+const checkSize = Effect.fnUntraced(function* (view: ReadView, task: SplitCheckTask, limits: SplitCheckLimits) {
+  const finder = new SplitKeyFinder(task, limits)
+  const scan = new MergedScan(view, task.range, limits.scanSliceEntries)
+  while (yield* readEngine(() => scan.slice((key, bytes) => finder.onEntry(key, bytes)))) {
+    const { bytes, keys, splitKeys } = finder.result()
+    if (keys >= shortScanEntries && splitKeys.length === limits.batchSplitLimit) break
+    const isUrgent = bytes > urgentAt * limits.regionMaxBytes || keys > urgentAt * limits.regionMaxKeys
+    yield* isUrgent ? Effect.yieldNow : scanPause(keys, pauseMs)
+  }
+  return finder.result()
+})
+
+const findMiddle = (engine: EngineService, task: SplitCheckTask, limits: SplitCheckLimits) =>
   Effect.scoped(
     Effect.gen(function* () {
       const view = yield* engine.snapshot
-      if (task.policy === "size") {
-        const finder = new SplitKeyFinder(task, limits)
-        yield* scanInSlices(view, task.range, limits.scanSliceEntries, finder)
-        return finder.result()
-      }
       // Two scans of the same snapshot: the first measures the region, the second finds the key at half that size.
       const whole = new SplitKeyFinder(task, unbounded)
       yield* scanInSlices(view, task.range, limits.scanSliceEntries, whole)
