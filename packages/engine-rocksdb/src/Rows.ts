@@ -81,9 +81,8 @@ export class Rows {
   private readonly values = sharedBuffer(valueBufferBytes)
   /** RocksDB writes the lengths of an iterator's key and value here. */
   private readonly lengths = new Uint32Array(2)
-  /** For writes: a key or value with its length, which RocksDB reads from the property `end`. */
-  private putKey = sharedBuffer(4096)
-  private putValue = sharedBuffer(4096)
+  private readonly putKeys = new Scratch()
+  private readonly putValues = new Scratch()
   /** Written with each put. */
   private stampNow = 0
   /** The stamp of the row that `get` or a cursor returned last. */
@@ -122,7 +121,6 @@ export class Rows {
 
   setStamp(stamp: number): void {
     this.stampNow = stamp
-    writeStamp(this.putValue, stamp)
   }
 
   /** A copy of the value, and its stamp in `stamp`. Throws EngineError. */
@@ -201,37 +199,26 @@ export class Rows {
     const transaction = new this.binding.Transaction(this.db.store, { disableSnapshot: true })
     const native = transaction._context as NativeTransaction
     return {
-      put: (space, key, value) => {
-        this.fillKey(space, key)
-        this.fillValue(value)
-        native.putSync(this.putKey, this.putValue)
-      },
-      delete: (space, key) => {
-        this.fillKey(space, key)
-        native.removeSync(this.putKey)
-      },
+      put: (space, key, value) => native.putSync(this.keyOf(space, key), this.rowOf(value)),
+      delete: (space, key) => native.removeSync(this.keyOf(space, key)),
       commit: () => native.commitSync(),
       commitLater: (done) => native.commit(...afterCall(done)),
       abort: () => transaction.abort()
     }
   }
 
-  private fillKey(space: number, key: Uint8Array): void {
-    const length = key.length + 1
-    if (length > this.putKey.length) this.putKey = sharedBuffer(length * 2)
-    this.putKey[0] = space
-    this.putKey.set(key, 1)
-    this.putKey.end = length
+  private keyOf(space: number, key: Uint8Array): Buffer {
+    const bytes = this.putKeys.take(key.length + 1)
+    bytes[0] = space
+    bytes.set(key, 1)
+    return bytes
   }
 
-  private fillValue(value: Uint8Array): void {
-    const length = value.length + stampBytes
-    if (length > this.putValue.length) {
-      this.putValue = sharedBuffer(length * 2)
-      writeStamp(this.putValue, this.stampNow)
-    }
-    this.putValue.set(value, stampBytes)
-    this.putValue.end = length
+  private rowOf(value: Uint8Array): Buffer {
+    const row = this.putValues.take(value.length + stampBytes)
+    writeStamp(row, this.stampNow)
+    row.set(value, stampBytes)
+    return row
   }
 
   /** True while RocksDB delays or stops writes, because it cannot write files as fast as data arrives. */
@@ -327,6 +314,18 @@ export class Cursor {
  */
 const afterCall = (done: (cause: unknown) => void) =>
   [() => void setImmediate(done, undefined), (cause: unknown) => void setImmediate(done, cause)] as const
+
+/** Memory for one argument of a write at a time. A view of the exact length saves the binding four look-ups of properties. */
+class Scratch {
+  private memory = Buffer.allocUnsafeSlow(4096)
+  private view = this.memory
+
+  take(length: number): Buffer {
+    if (length > this.memory.length) this.memory = Buffer.allocUnsafeSlow(length * 2)
+    if (length !== this.view.length) this.view = this.memory.subarray(0, length)
+    return this.view
+  }
+}
 
 interface SharedBuffer extends Buffer {
   start: number
