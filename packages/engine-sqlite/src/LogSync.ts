@@ -46,6 +46,11 @@ export class LogSync {
    * covers the writes before it.
    */
   readonly sync: Effect.Effect<void, EngineError> = Effect.callback<void, EngineError>((resume) => {
+    this.start((error) => resume(error === undefined ? Effect.void : Effect.fail(error)))
+  })
+
+  /** The same with a callback. */
+  start(done: (error: EngineError | undefined) => void): void {
     this.underWay++
     const { written } = this
     const startedMs = performance.now()
@@ -54,10 +59,10 @@ export class LogSync {
       this.note(startedMs)
       const error = cause === null || cause === undefined ? this.failedWith : this.fail(cause)
       if (error === undefined && written > this.synced) this.synced = written
-      resume(error === undefined ? Effect.void : Effect.fail(error))
+      done(error)
       if (this.underWay === 0) this.onIdle?.()
     })
-  })
+  }
 
   /** Syncs on the calling thread. */
   readonly syncHere: Effect.Effect<void, EngineError> = Effect.suspend(() => {

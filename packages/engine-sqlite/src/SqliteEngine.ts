@@ -30,7 +30,7 @@ import { RowCounter } from "./RowCounter.ts"
 import { closedError, SqliteView } from "./SqliteView.ts"
 import { isSyncFailure, toEngineError } from "./sqliteError.ts"
 import { connect, dataRole, filePath, migrate } from "./storeFile.ts"
-import { hasJournal, Journal, memTableOf, readJournal, removeJournal } from "./table/Journal.ts"
+import { hasJournal, Journal, readJournal, removeJournal } from "./table/Journal.ts"
 import { LayeredView } from "./table/LayeredView.ts"
 import { TableStack } from "./table/TableStack.ts"
 
@@ -59,7 +59,7 @@ const recover = (db: Database, path: string) => {
   // The journal drops what the file has. The process may have been killed between that commit and its sync.
   if (hasJournal(path)) syncPath(`${path}-wal`)
   const kept = readJournal(path, pairId, lastBatch)
-  return { lastBatch, tables: kept.map(memTableOf), journal: new Journal(path, pairId, kept) }
+  return { lastBatch, pairId, tables: kept, journal: new Journal(path, pairId, kept) }
 }
 
 class SqliteEngineState {
@@ -118,6 +118,7 @@ class SqliteEngineState {
     this.tables = new TableStack({
       worker: this.worker,
       tableBytes: options.tableBytes ?? defaults.tableBytes,
+      firstShare: options.isStaggered ? shareOf(found.pairId) : 1,
       lastBatch: found.lastBatch,
       recovered: found.tables,
       toError: (cause) => this.onFlushFailed(cause),
@@ -213,7 +214,9 @@ class SqliteEngineState {
     this.tables.write(ops)
     this.cached.onWrite(ops)
     this.sizes.note(ops)
-    return sync ? this.journal.sync(true) : Effect.void
+    if (sync) return this.journal.sync(true)
+    if (!this.syncHere) this.journal.syncAhead()
+    return Effect.void
   }
 
   private sync(): Effect.Effect<void, EngineError> {
@@ -314,5 +317,8 @@ class SqliteEngineState {
     })
   }
 }
+
+/** Between 0 and 1, by the random id of a store. */
+const shareOf = (pairId: string): number => ((Number.parseInt(pairId.slice(0, 2), 16) || 0) + 32) / (255 + 32)
 
 const sizeOf = (path: string): number => (existsSync(path) ? statSync(path).size : 0)

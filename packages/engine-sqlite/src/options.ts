@@ -5,20 +5,25 @@ export interface SqliteOptions {
   readonly directory: string
   /**
    * Writes gather in a table in memory until it has this size, keys and values with 32 bytes for each operation. Then
-   * it is written to the file, while a second table receives writes. Default 24 MiB; twice as much if writes are faster than
-   * the disk.
+   * it is written to the file, while a second table receives writes. That one grows to half of this size meanwhile. Default
+   * 36 MiB.
    */
   readonly tableBytes?: number
-  /** Page cache of the connection for `latest` reads. Default 6 MiB. */
+  /**
+   * The first table has another size on each store. Replicas receive the same writes, and would otherwise all write their tables
+   * at the same time, so that no quorum is fast. Default false.
+   */
+  readonly isStaggered?: boolean
+  /** Page cache of the connection for `latest` reads. Default 4.5 MiB. */
   readonly cacheBytes?: number
   /** Memory for single rows that `latest` has read, so that the next reads need no call to SQLite. Default 12 MiB. */
   readonly rowCacheBytes?: number
   /**
-   * Page cache of the raft log. Default 1.5 MiB, which is enough: appends write at the end of the file, and recent entries
+   * Page cache of the raft log. Default 768 KiB, which is enough: appends write at the end of the file, and recent entries
    * are read from the cache of `entryCacheBytes`.
    */
   readonly raftCacheBytes?: number
-  /** Page cache of each snapshot connection. Default 1.5 MiB, since there may be `snapshotConnectionsMax` of them. */
+  /** Page cache of each snapshot connection. Default 768 KiB, since there may be `snapshotConnectionsMax` of them. */
   readonly snapshotCacheBytes?: number
   /**
    * Maximum number of connections for snapshots. Snapshots share one until a table reaches the file. If all are in use, a
@@ -40,11 +45,11 @@ export interface SqliteOptions {
    * which must wait for the result in the same turn. Default true.
    */
   readonly syncThread?: boolean
-  /** Memory for recent log entries, which are read again for replication and apply. Default 6 MiB. */
+  /** Memory for recent log entries, which are read again for replication and apply. Default 4.5 MiB. */
   readonly entryCacheBytes?: number
   /** Memory for locks and versions that transactional reads need (`CachedReads`). Default 18 MiB. */
   readonly versionCacheBytes?: number
-  /** Page cache of the worker thread, which reads and writes pages in key order. Default 3 MiB. */
+  /** Page cache of the worker thread, which reads and writes pages in key order. Default 1.5 MiB. */
   readonly workerCacheBytes?: number
 }
 
@@ -56,15 +61,15 @@ export const pageBytes = 4096
 /** How a store divides its memory for caches and tables (`[storage] cache-size`). The shares add up to all of it. */
 export const sharesOf = (bytes: number) => ({
   // The system has the file in memory too.
-  cacheBytes: bytes / 16,
+  cacheBytes: (bytes * 3) / 64,
   rowCacheBytes: bytes / 8,
   versionCacheBytes: (bytes * 3) / 16,
-  // There are two of them. Each changes most pages of a large index, so fewer and larger ones are much cheaper.
-  tableBytes: bytes / 4,
-  entryCacheBytes: bytes / 16,
-  workerCacheBytes: bytes / 32,
-  raftCacheBytes: bytes / 64,
-  snapshotCacheBytes: bytes / 64
+  // And half as much for the next table. Each changes most pages of a large index, so fewer and larger ones are much cheaper.
+  tableBytes: (bytes * 3) / 8,
+  entryCacheBytes: (bytes * 3) / 64,
+  workerCacheBytes: bytes / 64,
+  raftCacheBytes: bytes / 128,
+  snapshotCacheBytes: bytes / 128
 })
 
 export const defaults = {
@@ -72,7 +77,7 @@ export const defaults = {
   ...sharesOf(96 * mib),
   snapshotConnectionsMax: 32,
   logJournalBytes: 64 * mib,
-  walBytesMax: 128 * mib,
+  walBytesMax: 256 * mib,
   checkpointWorker: true,
   syncThread: true
 } as const

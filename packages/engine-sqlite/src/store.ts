@@ -81,5 +81,5 @@ export const engineFactory: EngineFactory = {
   kind,
   durable: true,
   layer: ({ cacheBytes, directory }) =>
-    sqliteStoreLayer({ directory, ...(cacheBytes === undefined ? {} : sharesOf(cacheBytes)) })
+    sqliteStoreLayer({ directory, isStaggered: true, ...(cacheBytes === undefined ? {} : sharesOf(cacheBytes)) })
 }

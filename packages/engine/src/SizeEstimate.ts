@@ -44,6 +44,9 @@ const stepRowsMax = 256
 const probeRows = 16
 /** Most entries measured by one request, which takes a few milliseconds. */
 const costMax = 8192
+/** A range with so many keys stays an estimate anyway, and a split asks for several at once. So less of it is measured. */
+const largeKeys = 8 * costMax
+const largeCostMax = costMax / 8
 /** One in this many operations is counted. A power of two. */
 const sampleEvery = 8
 /** Puts of at least this size are always counted, because a few of them fill a bucket. */
@@ -145,6 +148,8 @@ class FamilyBuckets {
     const fresh: Array<Bucket> = []
     const from = this.at(range.start)
     const to = range.end.length > 0 ? this.at(range.end) : this.buckets.length
+    if (this.buckets.slice(from, to).reduce((sum, { keys }) => sum + keys, 0) > largeKeys)
+      budget = Math.min(budget, largeCostMax)
     for (let i = from; i < to; i++) {
       const bucket = this.buckets[i]!
       if (!isStale(bucket, this.bucketBytes) || budget <= 0) {

@@ -30,13 +30,15 @@ import { EngineError, syncPath, type WriteOp } from "@reefkv/engine"
 import { Effect } from "effect"
 import { journalPaths, writeAll } from "../journalFiles.ts"
 import { LogSync } from "../LogSync.ts"
-import { MemTable } from "./MemTable.ts"
-import { OpsWriter, readOps } from "./opsCodec.ts"
+import type { MemTable } from "./MemTable.ts"
+import { OpsWriter } from "./opsCodec.ts"
 
 const magic = "RKVj"
 const version = 1
 const headBytes = 44
 const recordHeadBytes = 16
+/** A sync that callers wait for has at most about this much to write, because `syncAhead` has written the rest. */
+const unsyncedBytesMax = 4 * 1024 * 1024
 
 /** True if a journal has batches, so that the store may have data that the SQLite file does not have. */
 export const hasJournal = (path: string): boolean =>
@@ -60,7 +62,7 @@ class JournalFile {
   private length: number
   /** Names the table whose batches the file has. */
   private firstBatch: number | undefined
-  private unsynced = false
+  private unsyncedBytes = 0
 
   /** Removes everything but the batches of `kept`. */
   constructor(path: string, head: Uint8Array, kept: JournalTable | undefined) {
@@ -100,15 +102,23 @@ class JournalFile {
       throw cause
     }
     this.length += record.length
-    this.unsynced = true
+    this.unsyncedBytes += record.length
+  }
+
+  syncAhead(): void {
+    if (this.unsyncedBytes < unsyncedBytesMax || this.log.busy) return
+    this.unsyncedBytes = 0
+    // `failed` reports a failure.
+    this.log.start(() => undefined)
   }
 
   /** With `here` on the calling thread. */
   sync(here: boolean): Effect.Effect<void, EngineError> {
     return Effect.suspend(() => {
-      if (!this.unsynced && !this.log.busy) return Effect.void
+      if (this.log.failed !== undefined) return Effect.fail(this.log.failed)
+      if (this.unsyncedBytes === 0 && !this.log.busy) return Effect.void
       // This sync covers all records up to now. Later ones need another one.
-      this.unsynced = false
+      this.unsyncedBytes = 0
       return here ? this.log.syncHere : this.log.sync
     })
   }
@@ -153,6 +163,10 @@ export class Journal {
     writer.setFloat64(8, table.lastBatch + 1)
     writer.setUint32(4, crc32(writer.written(8)))
     this.files[table.isOdd ? 1 : 0].append(table, writer.written())
+  }
+  /** Starts a sync on a thread if much is not synced. */
+  syncAhead(): void {
+    for (const file of this.files) file.syncAhead()
   }
   /** Makes everything that was appended durable. */
   sync(here: boolean): Effect.Effect<void, EngineError> {
@@ -237,10 +251,4 @@ export const readJournal = (path: string, pairId: string, last: number): Readonl
     })
     firstBatch += records.length
   }
-}
-
-export const memTableOf = ({ batches, firstBatch, isOdd }: JournalTable): MemTable => {
-  const table = new MemTable(firstBatch, isOdd)
-  for (const ops of batches) table.write(readOps(ops))
-  return table
 }

@@ -4,8 +4,8 @@
  * - One table receives writes. When it has `tableBytes`, it is frozen, and a new one takes its place.
  * - The frozen table is written to the file by the worker, in one transaction. Then it is dropped, and the write-ahead log is
  *   copied into the file. There is at most one frozen table.
- * - If the frozen table is not in the file when the next one is full, that one grows up to twice its size. Writes wait for the
- *   worker then: each piece that it has written admits some more. So a write waits for a few pieces, not for a whole table.
+ * - While the frozen table is written, the next one may grow to half of that size. Each piece that the worker has written admits
+ *   some more writes. So a write waits for a few pieces, not for a whole table.
  * - If the frozen table cannot be written (no space, for example), it is kept, and writes continue until the other one is
  *   full. From then on writes fail, and cause more attempts, until one succeeds.
  */
@@ -13,9 +13,12 @@ import type { EngineError, WriteOp } from "@reefkv/engine"
 import { Effect } from "effect"
 import type { FileWorker } from "../FileWorker.ts"
 import { WriteGate } from "../WriteGate.ts"
+import type { JournalTable } from "./Journal.ts"
 import { MemTable, type TableState } from "./MemTable.ts"
+import { readOps } from "./opsCodec.ts"
 import { flushTable } from "./TableFlush.ts"
-import type { Writes } from "./Writes.ts"
+import { BlockPool } from "./ValueBlocks.ts"
+import { Writes } from "./Writes.ts"
 
 /**
  * Sizes of the newest table, in `tableBytes`, up to which writes are admitted while the frozen one is written: before its first
@@ -23,17 +26,19 @@ import type { Writes } from "./Writes.ts"
  * checkpoint of the previous table, and after the last piece, because it commits. Writes need room for these times: otherwise
  * they would all wait until the end of them.
  */
-const sizeFirst = 1
-const sizeWritten = 1.4
-const sizeMax = 2
+const sizeFirst = 0.1
+const sizeWritten = 0.4
+export const sizeMax = 0.5
 
 export interface TableStackOptions {
   readonly worker: Pick<FileWorker, "request" | "prepare">
   readonly tableBytes: number
+  /** The first table is full at this share of `tableBytes`. Default 1. */
+  readonly firstShare?: number
   /** Number of the last batch in the file. */
   readonly lastBatch: number
   /** The tables that the journal had after a crash, the newest first. */
-  readonly recovered?: ReadonlyArray<MemTable>
+  readonly recovered?: ReadonlyArray<JournalTable>
   readonly toError: (cause: Error) => EngineError
   /** Called when the frozen table is in the file, before it is dropped. */
   readonly onFlushed: () => void
@@ -56,6 +61,9 @@ export class TableStack {
   private readonly readers = new Map<MemTable, number>()
   /** The memory of a dropped table, for the next one. */
   private spare: Writes | undefined
+  private readonly pool: BlockPool
+  /** The size at which the newest table is full. */
+  private fullBytes: number
   private isFlushing = false
   private isClosed = false
   /** Share of the frozen table that the worker has written. */
@@ -66,7 +74,14 @@ export class TableStack {
 
   constructor(options: TableStackOptions) {
     this.options = options
-    const [active = new MemTable(options.lastBatch + 1, false), frozen] = options.recovered ?? []
+    this.fullBytes = options.tableBytes * (options.firstShare ?? 1)
+    this.pool = new BlockPool(options.tableBytes)
+    const recovered = (options.recovered ?? []).map(({ batches, firstBatch, isOdd }) => {
+      const table = this.newTable(firstBatch, isOdd)
+      for (const ops of batches) table.write(readOps(ops))
+      return table
+    })
+    const [active = this.newTable(options.lastBatch + 1, false), frozen] = recovered
     this.active = active
     this.frozen = frozen
     this.tables = frozen === undefined ? [active] : [active, frozen]
@@ -86,6 +101,12 @@ export class TableStack {
       }
     }
     return { states: tables.map((table) => table.state()), release }
+  }
+
+  private newTable(firstBatch: number, isOdd: boolean): MemTable {
+    const writes = this.spare ?? new Writes(this.pool)
+    this.spare = undefined
+    return new MemTable(firstBatch, isOdd, writes)
   }
 
   private recycle(table: MemTable): void {
@@ -111,7 +132,7 @@ export class TableStack {
   /** Adds a batch, which the journal has already, to the newest table. */
   write(ops: ReadonlyArray<WriteOp>): void {
     this.active.write(ops)
-    if (this.active.bytes >= this.options.tableBytes / 4) this.options.worker.prepare()
+    if (this.active.bytes >= this.fullBytes / 2) this.options.worker.prepare()
     // A frozen table that is not being written, and has not failed, is from the journal.
     if (this.isFull() || (this.frozen !== undefined && this.failure === undefined)) this.advance()
   }
@@ -138,7 +159,7 @@ export class TableStack {
   }
 
   private isFull(): boolean {
-    return this.active.bytes >= this.options.tableBytes
+    return this.active.bytes >= this.fullBytes
   }
 
   private isOpen(): boolean {
@@ -154,8 +175,8 @@ export class TableStack {
     if (this.frozen === undefined) {
       if (!isDue || this.active.isEmpty) return
       this.frozen = this.active
-      this.active = new MemTable(this.frozen.lastBatch + 1, !this.frozen.isOdd, this.spare)
-      this.spare = undefined
+      this.fullBytes = this.options.tableBytes
+      this.active = this.newTable(this.frozen.lastBatch + 1, !this.frozen.isOdd)
       this.setTables([this.active, this.frozen])
     }
     this.isFlushing = true

@@ -10,6 +10,8 @@ import { defaults } from "../options.ts"
 
 /** Puts that are one statement. A call of the binding takes as long as SQLite needs for a row. */
 const putsAtOnce = 32
+/** The write-ahead log is synced after so many pieces too. Syncs of the raft log would wait behind one sync of a whole table. */
+const piecesPerSync = 4
 
 interface FamilyStatements {
   readonly puts: Statement<Array<Uint8Array | number>>
@@ -54,6 +56,7 @@ export class TableWriter {
   private readonly statements: Record<ColumnFamily, FamilyStatements>
   private readonly setLastBatch: Statement<[string]>
   private walFd: number | undefined
+  private pieces = 0
 
   constructor(db: Database, path: string) {
     this.db = db
@@ -77,6 +80,7 @@ export class TableWriter {
       const some = ops.slice(from, from + putsAtOnce)
       if (!this.putAll(some)) for (const op of some) this.apply(op)
     }
+    if (++this.pieces % piecesPerSync === 0) this.sync()
   }
 
   /** Does nothing and returns false, unless these are `putsAtOnce` puts of one column family. */
@@ -94,6 +98,10 @@ export class TableWriter {
     this.assertBegun()
     this.setLastBatch.run(String(lastBatch))
     this.db.exec("COMMIT")
+    this.sync()
+  }
+
+  private sync(): void {
     this.walFd ??= openSync(`${this.path}-wal`, "r")
     try {
       fdatasyncSync(this.walFd)

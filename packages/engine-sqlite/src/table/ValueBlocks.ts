@@ -1,22 +1,44 @@
-/** The values of a table in memory, copied one after the other into large blocks. The next table uses the blocks again. */
+/** The values of a table in memory, copied one after the other into large blocks. Later tables use the blocks again. */
 import { owned } from "@reefkv/engine/cache"
 
 const blockBytes = 256 * 1024
 /** A longer value stays an array of its own: it would leave much of a block unused, and each read would copy it. */
 const copiedBytesMax = 8 * 1024
 
+/** Blocks that no table uses. New ones would stay in memory until the next full garbage collection. */
+export class BlockPool {
+  private readonly free: Array<Uint8Array> = []
+  private readonly bytesMax: number
+
+  constructor(bytesMax: number) {
+    this.bytesMax = bytesMax
+  }
+
+  take(): Uint8Array {
+    return this.free.pop() ?? new Uint8Array(blockBytes)
+  }
+  give(block: Uint8Array): void {
+    if (this.free.length * blockBytes < this.bytesMax) this.free.push(block)
+  }
+}
+
 export class ValueBlocks {
+  private readonly pool: BlockPool
   private readonly blocks: Array<Uint8Array> = []
   private long: Array<Uint8Array> = []
   /** The place of the next value, counted over all blocks. */
   private end = 0
+
+  constructor(pool: BlockPool) {
+    this.pool = pool
+  }
 
   /** Returns the place of the value, which the other methods need together with its length. */
   add(value: Uint8Array): number {
     if (value.length > copiedBytesMax) return this.long.push(owned(value)) - 1
     const room = blockBytes - (this.end % blockBytes)
     const place = value.length <= room ? this.end : this.end + room
-    if (place >= this.blocks.length * blockBytes) this.blocks.push(new Uint8Array(blockBytes))
+    if (place >= this.blocks.length * blockBytes) this.blocks.push(this.pool.take())
     this.blockAt(place).set(value, place % blockBytes)
     this.end = place + value.length
     return place
@@ -29,9 +51,9 @@ export class ValueBlocks {
     return this.blockAt(place).slice(from, from + length)
   }
 
-  /** Forgets all values, and keeps the blocks that they have used. */
+  /** Forgets all values, and returns the blocks to the pool. */
   clear(): void {
-    this.blocks.length = Math.ceil(this.end / blockBytes)
+    for (const block of this.blocks.splice(0)) this.pool.give(block)
     this.long = []
     this.end = 0
   }

@@ -7,7 +7,7 @@
  * The key is stored in words of four bytes, padded with zeros, which compare as the bytes do. A write never changes. So the state
  * of the table at one moment is just the `end` of the array at that moment.
  */
-import { ValueBlocks } from "./ValueBlocks.ts"
+import { BlockPool, ValueBlocks } from "./ValueBlocks.ts"
 
 /** The value of a deleted key, recognised by identity: an empty array of a caller is another one. */
 export const deleted = new Uint8Array(0)
@@ -34,9 +34,13 @@ const wordsOf = (bytes: number): number => (bytes + 3) >> 2
 
 export class Writes {
   private words = new Int32Array(firstWords)
-  private readonly values = new ValueBlocks()
+  private readonly values: ValueBlocks
   /** The position of the next write. */
   end: Write = 0
+
+  constructor(pool = new BlockPool(0)) {
+    this.values = new ValueBlocks(pool)
+  }
 
   /** Puts a key at `end`, to compare it with others and perhaps to `add` it. It is there until the next call. */
   stage(key: Uint8Array): Write {
@@ -102,7 +106,7 @@ export class Writes {
     return length === deletedLength ? deleted : this.values.read(this.words[write + placeAt]!, length)
   }
 
-  /** Forgets all writes, and keeps the memory. Keys and values that were read stay valid. */
+  /** Forgets all writes, so that another table can use the memory. Keys and values that were read stay valid. */
   clear(): void {
     this.end = 0
     this.values.clear()
