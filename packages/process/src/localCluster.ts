@@ -5,6 +5,7 @@ import { type SchedulerEvent, SchedulerEvents } from "@reefkv/scheduler"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { Context, Effect, Layer } from "effect"
 import type { EngineKind } from "./engines.ts"
+import { keepMemoryTarget } from "./memoryTarget.ts"
 import { SchedulerServer, schedulerProcess } from "./schedulerProcess.ts"
 import { storeProcess } from "./storeProcess.ts"
 
@@ -35,6 +36,7 @@ export interface LocalClusterOptions {
  * first and the scheduler last.
  */
 export const startLocalCluster = Effect.fnUntraced(function* (options: LocalClusterOptions) {
+  yield* keepMemoryTarget(cacheBytes)
   const scheduler = yield* startScheduler(options)
   yield* startStore(options, scheduler.address, 1)
   const startRest = Effect.forEach(

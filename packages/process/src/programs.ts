@@ -3,6 +3,7 @@ import { schedulerKeys, storeKeys } from "@reefkv/config"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { Console, Effect, Layer } from "effect"
 import { configCommand } from "./command.ts"
+import { keepMemoryTarget } from "./memoryTarget.ts"
 import { layerProcessLog } from "./processLog.ts"
 import { SchedulerServer, type SchedulerValues, schedulerProcess } from "./schedulerProcess.ts"
 import { tellReach } from "./security.ts"
@@ -10,13 +11,14 @@ import { StoreServer, type StoreValues, storeProcess } from "./storeProcess.ts"
 
 type Env = Readonly<Record<string, string | undefined>>
 
-const serveStore = Effect.fnUntraced(function* ({ security, server: { addr, statusAddr } }: StoreValues) {
+const serveStore = Effect.fnUntraced(function* ({ security, server: { addr, statusAddr }, storage }: StoreValues) {
   const server = yield* StoreServer
   const status = server.statusAddress === undefined ? "" : `, status on ${server.statusAddress}`
   yield* Console.log(`store ${server.storeId} of cluster ${server.clusterId} listening on ${server.address}${status}`)
   yield* tellReach(security, [addr, statusAddr])
+  yield* keepMemoryTarget(storage.cacheBytes)
   yield* server.stopped
-})
+}, Effect.scoped)
 
 /** One store. The process exits with an error if its disk or its Raft log fails. */
 export const storeCommand = (env: Env) =>

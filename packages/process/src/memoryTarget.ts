@@ -1,0 +1,54 @@
+/**
+ * Keeps a process with stores near the memory that it needs. Bun starts a full garbage collection only when the heap has doubled,
+ * and counts the buffers of caches as heap. So each byte of a cache would take two, although a collection does not visit buffers.
+ */
+import { Effect, type Scope } from "effect"
+
+const mib = 1024 * 1024
+/** The runtime, the code and the regions of a store. */
+const baseBytes = 144 * mib
+const lookEveryMs = 100
+/** The share of the process's CPU time that these collections may take. So an idle process has hardly any. */
+const cpuShareMax = 0.05
+/** With more objects, as on the memory engine, a collection stops clients for too long. The runtime's own ones do not stop them. */
+const objectBytesMax = 96 * mib
+
+export interface Heap {
+  readonly residentBytes: () => number
+  /** The heap without buffers. */
+  readonly objectBytes: () => number
+  /** Of the process, since its start. */
+  readonly cpuMs: () => number
+  readonly collect: () => void
+}
+
+/** Undefined on other runtimes, which do not let a program collect garbage. */
+const bunHeap: Heap | undefined =
+  typeof Bun === "undefined"
+    ? undefined
+    : {
+        residentBytes: () => process.memoryUsage.rss(),
+        objectBytes: () => {
+          const { external, heapUsed } = process.memoryUsage()
+          return heapUsed - external
+        },
+        cpuMs: () => {
+          const { system, user } = process.cpuUsage()
+          return (system + user) / 1000
+        },
+        collect: () => (process.getBuiltinModule("bun:jsc") as typeof import("bun:jsc")).fullGC()
+      }
+
+/** Until the scope closes. `cacheBytes`: of all stores in the process. */
+export const keepMemoryTarget = (cacheBytes: number, heap = bunHeap): Effect.Effect<void, never, Scope.Scope> => {
+  if (heap === undefined) return Effect.void
+  let nextCpuMs = 0
+  const look = Effect.sync(() => {
+    const startCpuMs = heap.cpuMs()
+    if (startCpuMs < nextCpuMs || heap.residentBytes() <= baseBytes + cacheBytes || heap.objectBytes() > objectBytesMax)
+      return
+    heap.collect()
+    nextCpuMs = startCpuMs + (heap.cpuMs() - startCpuMs) / cpuShareMax
+  })
+  return Effect.asVoid(Effect.forkScoped(Effect.forever(Effect.delay(look, lookEveryMs))))
+}
