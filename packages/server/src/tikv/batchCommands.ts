@@ -1,6 +1,6 @@
 /**
  * BatchCommands: each message contains many commands; replies are matched by request id and can be sent in any order.
- * This is the fast path for clients. All commands of a message are started together, and replies that are ready in the
+ * This is the fast path for clients. The commands of a message are started together, and replies that are ready in the
  * same turn of the event loop are sent in one message. No reply waits for a slower one.
  *
  * States of a stream: open → draining (after a half-close or when the server stops; accepted commands are still
@@ -22,6 +22,12 @@ import type { TikvCalls } from "./TikvCalls.ts"
 
 /** While the store is slow, its clients are told so at this interval. Source: tikv `health-feedback-interval`. */
 const feedbackIntervalMs = 1_000
+
+/**
+ * When so many commands in a row were answered at once, as reads are, their replies are sent before more commands start. The client
+ * works on them meanwhile, and other connections and the store's loop get a turn.
+ */
+const repliesPerTurn = 32
 
 export const batchCommandsBinding = (calls: TikvCalls): Binding =>
   bidi(services.Tikv.methods.BatchCommands, (sink, flow, call) => new BatchStream(calls, sink, flow, call))
@@ -88,10 +94,12 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
 
   private startCommands(): void {
     const { replyBytesWaitingMax } = this.calls.parts.limits
+    const readyMax = this.ready.length + repliesPerTurn
     for (let head = this.backlog[0]; head !== undefined; head = this.backlog[0]) {
       const { requests, requestIds } = head.frame
       while (head.next < requests.length) {
         if (this.ended || this.isFull(this.running) || this.readyBytesTotal >= replyBytesWaitingMax) return
+        if (this.ready.length >= readyMax) return
         const at = head.next++
         this.startCommand(requestIds[at] ?? 0, requests[at]?.cmd, head)
       }
@@ -204,7 +212,8 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     this.ready = this.ready.slice(from)
     this.readyIds = this.readyIds.slice(from)
     this.readyBytes = this.readyBytes.slice(from)
-    this.startCommands()
+    // After the connection has passed these replies to its socket.
+    if (this.backlog.length > 0) queueMicrotask(() => this.startCommands())
     this.adjustFlow()
     this.endIfDone()
   }
