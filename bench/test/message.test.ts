@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { encode, kvrpcpb } from "@reefkv/wire"
-import { countFields, packedVarints, readVarints } from "../src/cluster/message.ts"
+import { countFields } from "../src/cluster/message.ts"
 
 test("pairs of a reply are counted, whatever their length", () => {
   const pairs = [0, 1, 100, 200, 20_000].map((length) =>
@@ -15,9 +15,4 @@ test("pairs of a reply are counted, whatever their length", () => {
 test("fields that are numbers are passed over", () => {
   // Field 3 is 300, then field 2 is the byte 7.
   expect(countFields(Uint8Array.of(0x18, 0xac, 0x02, 0x12, 0x01, 0x07), 2)).toBe(1)
-})
-
-test("varints of a packed field are read as they were written", () => {
-  const values = [0, 1, 127, 128, 300, 2 ** 40]
-  expect(readVarints(packedVarints(values))).toEqual(values)
 })

@@ -2,23 +2,31 @@
  * One BatchCommands stream to a store. The commands of one turn of the event loop are one message, as client-go and the client of
  * this project send them.
  */
+import { Reader, Writer } from "@reefkv/wire"
 import type { LightConnection, LightStream, OnReply } from "./LightConnection.ts"
-import { eachField, type Field, message, packedVarints, readVarints } from "./message.ts"
+import type { Field } from "./message.ts"
 
 /** Members of BatchCommandsRequest.Request. */
 export const commandKind = { rawGet: 13, rawBatchGet: 14, rawPut: 15, rawBatchPut: 16, rawScan: 19 } as const
 export type CommandKind = (typeof commandKind)[keyof typeof commandKind]
 
 // Fields of BatchCommandsRequest and BatchCommandsResponse.
-const commandsField = 1
-const idsField = 2
+const tagOf = (field: number): number => field * 8 + 2
+const commandsTag = tagOf(1)
+const idsTag = tagOf(2)
+
+/** A field of a request: bytes, a number, or a message. */
+export type RequestField =
+  | Field
+  | { readonly number: number; readonly value: number }
+  | { readonly number: number; readonly fields: ReadonlyArray<RequestField> }
 
 export class CommandStream {
   private readonly stream: LightStream
   private nextId = 1
   private readonly open = new Map<number, OnReply>()
-  private commands: Array<Field> = []
-  private ids: Array<number> = []
+  private commands: Array<RequestField> = []
+  private readonly writer = new Writer()
   private ended = false
 
   constructor(connection: LightConnection, headers: Buffer) {
@@ -34,45 +42,67 @@ export class CommandStream {
     )
   }
 
-  /** `request` is the encoded request of this kind; `onReply` gets its response, or undefined if the stream has ended. */
-  call(kind: CommandKind, request: Uint8Array, onReply: OnReply): void {
+  /** `fields` are a request of this kind; `onReply` gets its response, or undefined if the stream has ended. */
+  call(kind: CommandKind, fields: ReadonlyArray<RequestField>, onReply: OnReply): void {
     if (this.ended) {
       onReply(undefined)
       return
     }
-    const id = this.nextId++
-    this.open.set(id, onReply)
-    this.commands.push({ number: commandsField, bytes: message([{ number: kind, bytes: request }]) })
-    this.ids.push(id)
-    if (this.ids.length === 1) queueMicrotask(() => this.flush())
+    this.open.set(this.nextId++, onReply)
+    if (this.commands.push({ number: kind, fields }) === 1) queueMicrotask(() => this.flush())
   }
 
+  /** The writer writes backwards. */
   private flush(): void {
-    this.stream.send(message([...this.commands, { number: idsField, bytes: packedVarints(this.ids) }]))
+    const { commands, writer } = this
     this.commands = []
-    this.ids = []
+    writer.reset()
+    for (let i = 1; i <= commands.length; i++) writer.uint53(this.nextId - i)
+    writer.lengthSince(0)
+    writer.tag(idsTag)
+    for (let i = commands.length - 1; i >= 0; i--) {
+      const start = writer.mark()
+      writeField(writer, commands[i]!)
+      writer.lengthSince(start)
+      writer.tag(commandsTag)
+    }
+    this.stream.send(writer.since(0))
   }
 
   private onReplies(bytes: Uint8Array): void {
+    const reader = new Reader(bytes)
     const replies: Array<Uint8Array> = []
-    let ids: ReadonlyArray<number> = []
-    eachField(bytes, (field, content) => {
-      if (field === commandsField) replies.push(onlyField(content))
-      else if (field === idsField) ids = readVarints(content)
-    })
-    for (const [i, id] of ids.entries()) {
-      const onReply = this.open.get(id)
-      this.open.delete(id)
+    const ids: Array<number> = []
+    while (reader.pos < reader.limit) {
+      const tag = reader.tag()
+      if (tag === commandsTag) {
+        // The response is the only field of this message.
+        const end = reader.enter()
+        reader.tag()
+        replies.push(reader.bytes())
+        reader.leave(end)
+      } else if (tag === idsTag) for (const end = reader.enterPacked(); reader.pos < end; ) ids.push(reader.uint53())
+      else reader.unknown(tag, "tikvpb.BatchCommandsResponse", [])
+    }
+    for (let i = 0; i < ids.length; i++) {
+      const onReply = this.open.get(ids[i]!)
+      this.open.delete(ids[i]!)
       onReply?.(replies[i])
     }
   }
 }
 
-/** The response inside a `BatchCommandsResponse.Response`, whose only field it is. */
-const onlyField = (bytes: Uint8Array): Uint8Array => {
-  let found = bytes
-  eachField(bytes, (_, content) => {
-    found = content
-  })
-  return found
+const writeField = (writer: Writer, field: RequestField): void => {
+  if ("value" in field) {
+    writer.uint53(field.value)
+    writer.tag(field.number * 8)
+    return
+  }
+  if ("bytes" in field) writer.bytes(field.bytes)
+  else {
+    const start = writer.mark()
+    for (let i = field.fields.length - 1; i >= 0; i--) writeField(writer, field.fields[i]!)
+    writer.lengthSince(start)
+  }
+  writer.tag(tagOf(field.number))
 }

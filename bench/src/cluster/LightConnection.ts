@@ -239,9 +239,9 @@ export class LightConnection {
   private flush(): void {
     this.flushDue = false
     if (this.outLength === 0 || this.closed) return
-    // The socket may keep these bytes, so do not reuse the buffer.
     this.socket.write(this.out.subarray(0, this.outLength))
-    this.out = Buffer.allocUnsafe(outBytesMin)
+    // The socket keeps the bytes that the kernel has not taken.
+    if (this.socket.writableLength > 0) this.out = Buffer.allocUnsafe(outBytesMin)
     this.outLength = 0
   }
 
@@ -325,7 +325,7 @@ export class LightConnection {
       stream.onMessage(bytes.subarray(at + messageHeadBytes, end))
       at = end
     }
-    stream.partial = at === bytes.length ? undefined : Buffer.from(bytes.subarray(at))
+    stream.partial = at === bytes.length ? undefined : bytes.subarray(at)
   }
 
   private onSettings(payload: Buffer): void {

@@ -1,4 +1,4 @@
-/** Minimal protobuf encoding of length-delimited fields, used for the requests of both systems. */
+/** Minimal protobuf encoding of length-delimited fields, for the requests to etcd and to count the fields of replies. */
 
 export interface Field {
   readonly number: number
@@ -42,25 +42,6 @@ export const message = (fields: ReadonlyArray<Field>): Uint8Array => {
 
 /** The bytes of a field whose value is a small number, below 128. Concatenated with others they are a message. */
 export const smallNumber = (number: number, value: number): Uint8Array => Uint8Array.of(number * 8, value)
-
-/** The content of a packed field of varints. */
-export const packedVarints = (values: ReadonlyArray<number>): Uint8Array => {
-  const into = new Uint8Array(values.reduce((sum, value) => sum + varintBytes(value), 0))
-  let at = 0
-  for (const value of values) at = writeVarint(into, at, value)
-  return into
-}
-
-/** The varints of a packed field. */
-export const readVarints = (bytes: Uint8Array): ReadonlyArray<number> => {
-  const values: Array<number> = []
-  for (let at = 0; at < bytes.length; ) {
-    const { end, value } = readVarint(bytes, at)
-    values.push(value)
-    at = end
-  }
-  return values
-}
 
 /** Calls `onField` for each field with a length. Fields that are numbers are passed over. */
 export const eachField = (bytes: Uint8Array, onField: (number: number, content: Uint8Array) => void): void => {

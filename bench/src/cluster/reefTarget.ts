@@ -6,10 +6,10 @@
  */
 import { encode, kvrpcpb } from "@reefkv/wire"
 import { until } from "../process/child.ts"
-import { type CommandKind, CommandStream, commandKind } from "./CommandStream.ts"
+import { type CommandKind, CommandStream, commandKind, type RequestField } from "./CommandStream.ts"
 import { contextOf, type Route, routeOf, settleTimeoutMs } from "./control.ts"
 import { headerBlock, LightConnection } from "./LightConnection.ts"
-import { countFields, type Field, message, smallNumber } from "./message.ts"
+import { countFields, type Field } from "./message.ts"
 import type { ReefCluster } from "./reefkv.ts"
 import type { Done, Target } from "./Target.ts"
 
@@ -69,11 +69,11 @@ export const reefTarget = async (cluster: ReefCluster, name: string): Promise<Ta
   const callEach = (
     keys: ReadonlyArray<Uint8Array>,
     kind: CommandKind,
-    fieldOf: (index: number) => Field,
+    fieldOf: (index: number) => RequestField,
     isGood: (reply: Uint8Array, keys: number) => boolean,
     done: Done
   ): void => {
-    const groups = new Map<Lane, Array<Field>>()
+    const groups = new Map<Lane, Array<RequestField>>()
     for (const [i, key] of keys.entries()) {
       const lane = laneFor(key)
       const group = groups.get(lane)
@@ -83,7 +83,7 @@ export const reefTarget = async (cluster: ReefCluster, name: string): Promise<Ta
     let left = groups.size
     let allGood = true
     for (const [lane, fields] of groups) {
-      lane.commands.call(kind, message(fields), (reply) => {
+      lane.commands.call(kind, fields, (reply) => {
         allGood &&= reply !== undefined && isGood(reply, fields.length - 1)
         left--
         if (left > 0) return
@@ -94,7 +94,7 @@ export const reefTarget = async (cluster: ReefCluster, name: string): Promise<Ta
   }
   const scan = (startKey: Uint8Array, limit: number, done: Done): void => {
     const lane = laneFor(startKey)
-    const request = Buffer.concat([getRequest(lane, startKey), smallNumber(3, limit)])
+    const request = [...getRequest(lane, startKey), { number: 3, value: limit }]
     lane.commands.call(commandKind.rawScan, request, (reply) => {
       if (reply === undefined || countFields(reply, regionErrorField) > 0) return failed(done)
       const left = limit - countFields(reply, pairsField)
@@ -140,17 +140,20 @@ const valueTag = 3 * 8 + 2
 const regionErrorField = 1
 const pairsField = 2
 
-const putRequest = (lane: Lane, key: Uint8Array, value: Uint8Array): Uint8Array =>
-  message([lane.context, { number: 2, bytes: key }, { number: 3, bytes: value }])
-const getRequest = (lane: Lane, key: Uint8Array): Uint8Array => message([lane.context, { number: 2, bytes: key }])
+const putRequest = (lane: Lane, key: Uint8Array, value: Uint8Array): ReadonlyArray<Field> => [
+  lane.context,
+  { number: 2, bytes: key },
+  { number: 3, bytes: value }
+]
+const getRequest = (lane: Lane, key: Uint8Array): ReadonlyArray<Field> => [lane.context, { number: 2, bytes: key }]
 
 /** An element of RawBatchPutRequest.pairs. */
-const pairField = (key: Uint8Array, value: Uint8Array): Field => ({
+const pairField = (key: Uint8Array, value: Uint8Array): RequestField => ({
   number: 2,
-  bytes: message([
+  fields: [
     { number: 2, bytes: key },
     { number: 3, bytes: value }
-  ])
+  ]
 })
 
 /** The response to a successful put has no fields. */
