@@ -5,15 +5,16 @@ export interface RocksdbOptions {
   readonly directory: string
   /**
    * Cache of uncompressed blocks, shared by all RocksDB engines of the process: the last one that is opened sets it. Default
-   * 36 MiB.
+   * 18 MiB.
    */
   readonly cacheBytes?: number
   /**
    * A table in memory of this size is written to a file. Up to `writeBuffersMax` of them exist while files are written
-   * slower than data arrives. Default 24 MiB: smaller tables are merged more often, and rows reach a larger one more slowly.
+   * slower than data arrives. Default 48 MiB, more than most stores write between two syncs for log compaction. A smaller
+   * table is written between them too, and twice as many files are merged twice as often.
    */
   readonly writeBufferBytes?: number
-  /** Memory for locks and versions that transactional reads need (`CachedReads`). Default 24 MiB. */
+  /** Memory for locks and versions that transactional reads need (`CachedReads`). Default 18 MiB. */
   readonly versionCacheBytes?: number
   /** Memory for single rows that `latest` has read, so that the next reads need no call to RocksDB. Default 12 MiB. */
   readonly rowCacheBytes?: number
@@ -28,10 +29,10 @@ const mib = 1024 * 1024
 
 /** How a store divides its memory for caches and tables (`[storage] cache-size`). The raft log has a share of its own. */
 export const sharesOf = (bytes: number) => ({
-  cacheBytes: (bytes * 3) / 8,
+  cacheBytes: (bytes * 3) / 16,
   rowCacheBytes: bytes / 8,
-  writeBufferBytes: bytes / 4,
-  versionCacheBytes: bytes / 4
+  writeBufferBytes: bytes / 2,
+  versionCacheBytes: (bytes * 3) / 16
 })
 
 export const defaults = {
