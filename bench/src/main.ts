@@ -16,11 +16,12 @@ import { workloadNames } from "./mixed/workloads.ts"
 import { benchPath, pathDefaults } from "./path/path.ts"
 import { benchPressure, pressureDefaults } from "./pressure/pressure.ts"
 import { withPrefix } from "./report.ts"
+import { benchRestart, restartDefaults } from "./restart/restart.ts"
 import { benchSplits, splitDefaults } from "./split/split.ts"
 import { benchTxn, txnDefaults } from "./txn/txn.ts"
 import { benchWatch, watchDefaults } from "./watch/watch.ts"
 
-const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|embedded|idle|memory|split|pressure|txn|watch|backup] [options]
+const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|embedded|idle|memory|restart|split|pressure|txn|watch|backup] [options]
 
   --json FILE            also write the results to FILE; if several benchmarks run, to NAME-FILE for each
   --directory DIR        parent of the data directories (default: the system's temporary directory)
@@ -51,6 +52,7 @@ path
 fill
   --systems LIST
   --keys N               number of keys (default ${fillDefaults.keys})
+  --seconds N            also measures gets afterwards, in rounds of this duration
   --svg FILE             also draws the rate over the number of keys
 
 mixed
@@ -75,6 +77,10 @@ memory
   --engine NAME          ${engineKinds.join(" or ")} (default ${memoryDefaults.engine})
   --keys N               keys of the store; 0 measures only the playground (default ${memoryDefaults.keys})
   --only store           without the playground
+
+restart
+  --engine LIST          of sqlite, rocksdb (default both)
+  --keys N               keys of the store (default ${restartDefaults.keys})
 
 split
   --engine NAME          ${engineKinds.join(" or ")} (default all)
@@ -190,6 +196,7 @@ const benches = {
     benchFill({
       systems: listOf("systems", values.systems, fillDefaults.systems),
       keys: number("keys", values.keys, fillDefaults.keys),
+      readSeconds: number("seconds", values.seconds, 0),
       against: values.against,
       directory: values.directory,
       json,
@@ -231,6 +238,13 @@ const benches = {
       keys: number("keys", values.keys, memoryDefaults.keys),
       playground: values.only !== "store",
       against: values.against,
+      directory: values.directory,
+      json
+    }),
+  restart: (json: string | undefined) =>
+    benchRestart({
+      engines: listOf("engine", values.engine, restartDefaults.engines),
+      keys: number("keys", values.keys, restartDefaults.keys),
       directory: values.directory,
       json
     }),
@@ -291,6 +305,7 @@ const names = [
   "embedded",
   "idle",
   "memory",
+  "restart",
   "split",
   "pressure",
   "txn",

@@ -24,6 +24,8 @@ export interface ReefCluster {
   readonly schedulerAddress: string
   readonly stores: ReadonlyArray<{ readonly child: Child; readonly address: string; readonly statusAddress: string }>
   readonly control: Control
+  /** Starts the stopped store at this position of `stores` again, with its data and its address. */
+  startAgain(index: number): Promise<void>
   stop(): Promise<void>
 }
 
@@ -55,13 +57,13 @@ export const startReef = async (options: ReefOptions): Promise<ReefCluster> => {
     "storage.data-dir": join(directory, "scheduler")
   })
   const schedulerAddress = (await scheduler.line(/listening on (\S+)/))[1]!
-  const startStore = async (number: number) => {
+  const startStore = async (number: number, address = "127.0.0.1:0") => {
     const child = start(
       options.root,
       `store ${number}`,
       "store",
       {
-        "server.addr": "127.0.0.1:0",
+        "server.addr": address,
         "server.status-addr": "127.0.0.1:0",
         "pd.endpoints": schedulerAddress,
         "storage.engine": engine,
@@ -88,6 +90,9 @@ export const startReef = async (options: ReefOptions): Promise<ReefCluster> => {
     schedulerAddress,
     stores,
     control,
+    startAgain: async (index) => {
+      stores[index] = await startStore(index + 1, stores[index]?.address)
+    },
     stop: async () => {
       await control.close()
       await Promise.all(stores.map(({ child }) => child.stop()))

@@ -4,6 +4,7 @@
  * tenth would look too fast.
  */
 import { etcdVersion } from "../cluster/etcd.ts"
+import type { ClusterRow } from "../cluster/inTurns.ts"
 import { type Entrant, entrantsOf, etcdName, type SystemName, systemNames, withTargets } from "../cluster/systems.ts"
 import type { Target } from "../cluster/Target.ts"
 import { writeAll } from "../cluster/writeAll.ts"
@@ -11,11 +12,14 @@ import { plotSvg } from "../plot.ts"
 import { cpuSeconds, memoryOf } from "../process/procfs.ts"
 import { keyOf, scattered, seedDefault, seededRandom, valuesOf } from "../process/seeded.ts"
 import { environment, environmentLine, table, withPrefix, writeJson } from "../report.ts"
+import { measureReads, printReads } from "./reads.ts"
 import { countTenths, jsonRow, type Tenth, tenths } from "./tenths.ts"
 
 export interface FillOptions {
   readonly systems: ReadonlyArray<SystemName>
   readonly keys: number
+  /** The duration of a round of gets after the last write; 0 for none. */
+  readonly readSeconds: number
   /** The directory of another checkout, whose engines are measured in the same run. */
   readonly against: string | undefined
   readonly directory: string | undefined
@@ -36,10 +40,12 @@ export const benchFill = async (options: FillOptions): Promise<void> => {
   const entrants = await entrantsOf(options.systems, against)
   console.log(environmentLine(environment(etcdVersion())))
   const rows: Array<Tenth> = []
+  const reads: Array<ClusterRow> = []
   for (const entrant of entrants) {
     try {
       await withTargets({ entrants: [entrant], parent: options.directory }, async ([target]) => {
         rows.push(...(await fill(target!, keys)))
+        if (options.readSeconds > 0) reads.push(...(await measureReads(target!, keys, options.readSeconds)))
       })
     } catch (error) {
       // The other systems may have taken many minutes, so their results are kept.
@@ -48,6 +54,7 @@ export const benchFill = async (options: FillOptions): Promise<void> => {
     }
   }
   print(rows, keys)
+  if (reads.length > 0) printReads(reads)
   const rowsOf = (other: boolean) => {
     const names = entrants.filter(({ root }) => (root !== undefined) === other).map(({ name }) => name)
     return rows.filter(({ system }) => names.includes(system))

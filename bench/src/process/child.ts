@@ -19,7 +19,7 @@ export interface Child {
   line(pattern: RegExp): Promise<RegExpExecArray>
   /** Like `line`, but ignores earlier lines. */
   next(pattern: RegExp): Promise<RegExpExecArray>
-  stop(): Promise<void>
+  stop(signal?: "SIGTERM" | "SIGKILL"): Promise<void>
 }
 
 export const spawnChild = (
@@ -75,8 +75,8 @@ export const spawnChild = (
       said.length = 0
       return wait(pattern)
     },
-    stop: async () => {
-      child.kill("SIGTERM")
+    stop: async (signal = "SIGTERM") => {
+      child.kill(signal)
       const timer = setTimeout(() => child.kill("SIGKILL"), stopTimeoutMs)
       await child.exited
       clearTimeout(timer)

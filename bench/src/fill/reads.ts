@@ -1,0 +1,56 @@
+/** Single gets of a system that `bench fill` has filled: of a few keys, which its caches hold, and of all keys. */
+import { closedLoop } from "../cluster/closedLoop.ts"
+import { type ClusterRow, inTurns, ratioToEtcd } from "../cluster/inTurns.ts"
+import type { Target } from "../cluster/Target.ts"
+import { keyOf, scattered, seedDefault, seededRandom } from "../process/seeded.ts"
+import { table } from "../report.ts"
+
+/** As many as `bench cluster` has. */
+const hotKeys = 20_000
+const concurrencies = [64, 256]
+const rounds = 3
+/** Splits and merges of files go on for some time after the last write. */
+const settleMs = 20_000
+
+export const measureReads = async (
+  target: Target,
+  keys: number,
+  seconds: number
+): Promise<ReadonlyArray<ClusterRow>> => {
+  await Bun.sleep(settleMs)
+  const random = seededRandom(seedDefault)
+  const anyKey = () => keyOf(scattered(Math.floor(random() * keys)))
+  const hot = Array.from({ length: hotKeys }, anyKey)
+  const loads = [
+    { operation: `${hotKeys} keys`, key: () => hot[Math.floor(random() * hotKeys)]! },
+    { operation: "all keys", key: anyKey }
+  ]
+  const rows: Array<ClusterRow> = []
+  for (const { key, operation } of loads) {
+    for (const callers of concurrencies) {
+      const run = (roundSeconds: number) =>
+        closedLoop(target.pids, { callers, keysPerCall: 1, seconds: roundSeconds }, (done) => target.get(key(), done))
+      rows.push(...(await inTurns([{ name: target.name, run }], { operation, concurrency: callers, rounds, seconds })))
+    }
+  }
+  return rows
+}
+
+export const printReads = (rows: ReadonlyArray<ClusterRow>): void => {
+  console.log(`\nsingle gets afterwards, medians of ${rounds} rounds`)
+  console.log(
+    table(
+      ["system", "of", "c", "keys/s", "÷ etcd", "p99 ms", "server µs", "errors"],
+      rows.map((row) => [
+        row.system,
+        row.operation,
+        String(row.concurrency),
+        row.keysPerSecond,
+        ratioToEtcd(rows, row),
+        row.p99Ms,
+        row.serverCpuMicros,
+        String(row.errors)
+      ])
+    )
+  )
+}
