@@ -51,7 +51,7 @@ const loopback = "127.0.0.1"
 const usualReplicas = 3
 
 /** Memory for the caches and tables of all stores together. Such clusters are for tests and for trying out. */
-const cacheBytes = 64 * 1024 ** 2
+const cacheBytes = 48 * 1024 ** 2
 
 /** The settings of a server's address. */
 const addressFlags = ({ advertisedHost, host = loopback }: LocalClusterOptions, port: number) => ({

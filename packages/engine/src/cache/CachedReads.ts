@@ -64,6 +64,8 @@ export class CachedReads implements ReadView {
   }
 
   private getRow(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
+    // A store reads the records of its regions once, and has them in memory afterwards.
+    if (cf === "raft") return this.view.get(cf, key)
     const known = this.rows?.get(cf, key)
     if (known !== undefined) {
       this.check()

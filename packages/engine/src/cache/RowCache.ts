@@ -23,8 +23,9 @@ const ways = 4
 const slotBytes = 12
 /** There is a slot for so many bytes of memory. */
 const bytesPerSlot = 128
-/** The cache starts with at most this memory, and takes all of it when that is full. Most engines never read so much. */
+/** The cache starts with at most this memory, and starts again with more when that is full. Many engines read little. */
 const firstBytes = 64 * 1024
+const growth = 4
 const familyCodes: Readonly<Record<ColumnFamily, number>> = { default: 0, lock: 1, write: 2, raft: 3 }
 
 export class RowCache {
@@ -124,7 +125,7 @@ export class RowCache {
   private startRound(): void {
     this.roundStart += this.ring.length
     this.end = this.roundStart
-    if (this.bytes < this.bytesMax) this.allocate(this.bytesMax)
+    if (this.bytes < this.bytesMax) this.allocate(Math.min(this.bytesMax, growth * this.bytes))
   }
 
   private allocate(bytes: number): void {

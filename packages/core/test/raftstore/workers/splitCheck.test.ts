@@ -2,7 +2,8 @@ import { describe, expect, test } from "bun:test"
 import { type KeyRange, WriteBatch } from "@reefkv/engine"
 import { type MemoryEngineHandle, makeMemoryEngine } from "@reefkv/engine-memory"
 import { appendTimestamp, compareBytes, encodeMemcomparable, keyInRange } from "@reefkv/wire"
-import { Effect } from "effect"
+import { Effect, Fiber } from "effect"
+import { TestClock } from "effect/testing"
 import fc from "fast-check"
 import {
   MergedScan,
@@ -297,3 +298,39 @@ test("the merged scan visits every entry of every family once, in order, whateve
       }
     })
   ))
+
+describe("a check of a large region", () => {
+  const task: SplitCheckTask = { regionId: 1, range: everything, epoch: { confVer: 1, version: 1 }, policy: "size" }
+  const large = { ...limits, regionMaxBytes: 1e9, regionSplitBytes: 1e9, scanSliceEntries: 512 }
+  const keyAt = (n: number) => bytes(String(n).padStart(7, "0"))
+  const data: Data = Array.from({ length: 40_000 }, (_, n) => ["default", keyAt(n), 1])
+
+  test("pauses between slices, holds no snapshot, and counts every key", () =>
+    runTest(
+      Effect.gen(function* () {
+        const engine = yield* engineWith(data)
+        const checking = yield* Effect.forkChild(splitCheck(engine, task, large))
+        for (let turn = 0; turn < 200; turn++) yield* Effect.yieldNow
+        expect([checking.pollUnsafe(), engine.stats().openSnapshots]).toEqual([undefined, 0])
+        yield* TestClock.adjust("1 second")
+        expect((yield* Fiber.join(checking)).keys).toBe(data.length)
+      })
+    ))
+
+  test("ends although writes extend the region faster than it reads", () =>
+    runTest(
+      Effect.gen(function* () {
+        const engine = yield* engineWith(data)
+        const checking = yield* Effect.forkChild(
+          splitCheck(engine, task, { ...large, regionMaxKeys: 7_500, regionSplitKeys: 5_000 })
+        )
+        for (let next = data.length; checking.pollUnsafe() === undefined; yield* Effect.yieldNow) {
+          expect(next).toBeLessThan(200_000)
+          const batch = new WriteBatch()
+          for (let i = 0; i < 1_000; i++) batch.put("default", keyAt(next++), bytes("v"))
+          yield* engine.write(batch, { sync: false })
+        }
+        expect((yield* Fiber.join(checking)).splitKeys).toHaveLength(limits.batchSplitLimit)
+      })
+    ))
+})
