@@ -5,8 +5,8 @@ export interface SqliteOptions {
   readonly directory: string
   /**
    * Writes gather in a table in memory until it has this size, keys and values with 32 bytes for each operation. Then
-   * it is written to the file, while a second table receives writes. That one grows to half of this size meanwhile. Default
-   * 36 MiB.
+   * it is written to the file, while a second table receives writes. That one grows to half of this size
+   * meanwhile. Default 36 MiB; at most 1 GiB.
    */
   readonly tableBytes?: number
   /**
@@ -58,14 +58,17 @@ const mib = 1024 * 1024
 /** A random write writes whole pages, so small pages make it cheap. */
 export const pageBytes = 4096
 
-/** How a store divides its memory for caches and tables (`[storage] cache-size`). The shares add up to all of it. */
+/** A larger table takes too long to be read after a crash, and to be written at a stop. */
+const tableBytesMax = 256 * mib
+
+/** How a store divides its memory for caches and tables (`[storage] cache-size`). The shares add up to at most all of it. */
 export const sharesOf = (bytes: number) => ({
   // The system has the file in memory too.
   cacheBytes: (bytes * 3) / 64,
   rowCacheBytes: bytes / 8,
   versionCacheBytes: (bytes * 3) / 16,
   // And half as much for the next table. Each changes most pages of a large index, so fewer and larger ones are much cheaper.
-  tableBytes: (bytes * 3) / 8,
+  tableBytes: Math.min((bytes * 3) / 8, tableBytesMax),
   entryCacheBytes: (bytes * 3) / 64,
   workerCacheBytes: bytes / 64,
   raftCacheBytes: bytes / 128,

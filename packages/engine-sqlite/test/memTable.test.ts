@@ -129,6 +129,18 @@ test("after a crash both tables are read from the journal, and reach the file la
     })
   ))
 
+test("a large table from the journal is written with the next batch, although it is not full", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const { directory } = yield* crashedWithTwoTables
+      const engine = yield* makeSqliteEngine({ directory, checkpointWorker: false, tableBytes: 1_000 })
+      yield* engine.write(new WriteBatch().put("default", bytes(5), bytes(5)), { sync: false })
+      const db = new Database(join(directory, "data.db"), { readonly: true })
+      expect(db.prepare("SELECT count(*) FROM cf_default").pluck().get()).toBe(5)
+      db.close()
+    })
+  ))
+
 test("batches after a lost one do not return when a new batch has its number", () =>
   runScoped(
     Effect.gen(function* () {

@@ -29,6 +29,11 @@ import { Writes } from "./Writes.ts"
 const sizeFirst = 0.1
 const sizeWritten = 0.4
 export const sizeMax = 0.5
+/**
+ * A table from the journal counts as full from this size on. A program that never closes its embedded store would otherwise read a
+ * large journal at each start.
+ */
+const sizeRecovered = 1 / 32
 
 export interface TableStackOptions {
   readonly worker: Pick<FileWorker, "request" | "prepare">
@@ -74,7 +79,6 @@ export class TableStack {
 
   constructor(options: TableStackOptions) {
     this.options = options
-    this.fullBytes = options.tableBytes * (options.firstShare ?? 1)
     this.pool = new BlockPool(options.tableBytes)
     const recovered = (options.recovered ?? []).map(({ batches, firstBatch, isOdd }) => {
       const table = this.newTable(firstBatch, isOdd)
@@ -82,6 +86,8 @@ export class TableStack {
       return table
     })
     const [active = this.newTable(options.lastBatch + 1, false), frozen] = recovered
+    this.fullBytes =
+      options.tableBytes * (active.bytes >= sizeRecovered * options.tableBytes ? 0 : (options.firstShare ?? 1))
     this.active = active
     this.frozen = frozen
     this.tables = frozen === undefined ? [active] : [active, frozen]

@@ -26,6 +26,8 @@ const bytesPerSlot = 128
 /** The cache starts with at most this memory, and starts again with more when that is full. Many engines read little. */
 const firstBytes = 64 * 1024
 const growth = 4
+/** Runtimes limit the length of an array. */
+const largestBytes = 2 ** 31
 const familyCodes: Readonly<Record<ColumnFamily, number>> = { default: 0, lock: 1, write: 2, raft: 3 }
 
 export class RowCache {
@@ -42,7 +44,7 @@ export class RowCache {
   private readonly validFrom = perFamily(() => Number.POSITIVE_INFINITY)
 
   constructor(bytesMax: number) {
-    this.bytesMax = Math.floor(bytesMax)
+    this.bytesMax = Math.min(Math.floor(bytesMax), largestBytes)
     this.allocate(Math.min(this.bytesMax, firstBytes))
   }
 
