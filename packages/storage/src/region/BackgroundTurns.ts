@@ -6,8 +6,8 @@
  */
 import { Effect, Semaphore } from "effect"
 
-/** With the sending of what was read it is about a twelfth. */
-const shareMax = 0.06
+/** With the sending of what was read it is about a sixteenth. */
+const shareMax = 0.045
 /** How often the activity is looked at. */
 const windowMs = 100
 /** Without clients, timers and heartbeats cause less activity than this in a second. A write causes several. */
