@@ -11,6 +11,8 @@ export interface FirstWriteTimes {
   /** From the call of `open` until the first write has ended. */
   readonly writeMs: number
   readonly writeCpuMs: number
+  /** The same for another new store, when all code is loaded: what each further test of a suite takes. */
+  readonly againMs: number
 }
 
 const [wanted, directory, reefkvModule] = process.argv.slice(2)
@@ -29,11 +31,17 @@ const imported = now()
 const store = await open(directory)
 await store.put(1, rowOf(1))
 const written = now()
+// Not imported above: that would load a part of what the libraries need before their time is taken.
+process.getBuiltinModule("node:fs").mkdirSync(`${directory}/again`)
+const another = await open(`${directory}/again`)
+await another.put(1, rowOf(1))
 const times: FirstWriteTimes = {
   importMs: imported.ms - started.ms,
   importCpuMs: imported.cpuMs - started.cpuMs,
   writeMs: written.ms - imported.ms,
-  writeCpuMs: written.cpuMs - imported.cpuMs
+  writeCpuMs: written.cpuMs - imported.cpuMs,
+  againMs: now().ms - written.ms
 }
 console.log(JSON.stringify(times))
 await store.close()
+await another.close()

@@ -68,13 +68,14 @@ export const printFirstWrites = (results: ReadonlyArray<FirstWriteResult>): void
   console.log(`\na new process: milliseconds, minimum / median of ${results[0]?.runs.length} runs`)
   console.log(
     table(
-      ["runtime, library", "import", "its CPU time", "open and first write", "their CPU time"],
+      ["runtime, library", "import", "its CPU time", "open and first write", "their CPU time", "another store"],
       results.map(({ library, runs, runtime }) => [
         `${runtime}, ${library}`,
         cells(runs, "importMs"),
         cells(runs, "importCpuMs"),
         cells(runs, "writeMs"),
-        cells(runs, "writeCpuMs")
+        cells(runs, "writeCpuMs"),
+        cells(runs, "againMs")
       ])
     )
   )
