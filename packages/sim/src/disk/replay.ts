@@ -27,6 +27,7 @@ import {
   mkdtempSync,
   openSync,
   readdirSync,
+  readFileSync,
   rmSync,
   statSync,
   truncateSync,
@@ -105,6 +106,8 @@ const loseTail = (path: string, at: number, rng: Rng): void => {
   }
   const tail = new Uint8Array(length - at)
   if (kind === "noise") for (let i = 0; i < tail.length; i++) tail[i] = rng.below(256)
+  // The byte at `at` must be lost. Zeros over the end of an empty entry, which is zeros, would leave its record complete.
+  if (tail[0] === readFileSync(path)[at]) tail[0]! ^= 1
   const fd = openSync(path, "r+")
   writeSync(fd, tail, 0, tail.length, at)
   closeSync(fd)
