@@ -115,17 +115,19 @@ class SqliteEngineState {
       )
     this.worker = makeWorker()
     this.copier = makeWorker()
-    this.tables = new TableStack({
-      worker: this.worker,
-      tableBytes: options.tableBytes ?? defaults.tableBytes,
-      firstShare: options.isStaggered ? shareOf(found.pairId) : 1,
-      lastBatch: found.lastBatch,
-      recovered: found.tables,
-      toError: (cause) => this.onFlushFailed(cause),
-      onFlushed: () => this.onFlushed(),
-      // The log can only be used again from its beginning if no transaction reads from it.
-      onCheckpointed: () => this.endRead()
-    })
+    this.tables = new TableStack(
+      {
+        worker: this.worker,
+        tableBytes: options.tableBytes ?? defaults.tableBytes,
+        firstShare: options.isStaggered ? shareOf(found.pairId) : 1,
+        lastBatch: found.lastBatch,
+        toError: (cause) => this.onFlushFailed(cause),
+        onFlushed: () => this.onFlushed(),
+        // The log can only be used again from its beginning if no transaction reads from it.
+        onCheckpointed: () => this.endRead()
+      },
+      found.tables
+    )
     const tables = () => this.tables.states
     this.file = new SqliteView(db, path, () => this.beginRead())
     this.view = new LayeredView(tables, this.file, () => this.assertOpen())

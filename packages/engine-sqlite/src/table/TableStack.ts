@@ -42,8 +42,6 @@ export interface TableStackOptions {
   readonly firstShare?: number
   /** Number of the last batch in the file. */
   readonly lastBatch: number
-  /** The tables that the journal had after a crash, the newest first. */
-  readonly recovered?: ReadonlyArray<JournalTable>
   readonly toError: (cause: Error) => EngineError
   /** Called when the frozen table is in the file, before it is dropped. */
   readonly onFlushed: () => void
@@ -77,10 +75,11 @@ export class TableStack {
   private failure: EngineError | undefined
   private readonly waiting: Array<{ readonly batch: number; readonly done: Done }> = []
 
-  constructor(options: TableStackOptions) {
+  /** `journal`: its tables after a crash, the newest first. They are copied, and must not be kept: they hold whole files. */
+  constructor(options: TableStackOptions, journal: ReadonlyArray<JournalTable> = []) {
     this.options = options
     this.pool = new BlockPool(options.tableBytes)
-    const recovered = (options.recovered ?? []).map(({ batches, firstBatch, isOdd }) => {
+    const recovered = journal.map(({ batches, firstBatch, isOdd }) => {
       const table = this.newTable(firstBatch, isOdd)
       for (const ops of batches) table.write(readOps(ops))
       return table
