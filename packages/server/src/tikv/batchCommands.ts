@@ -213,7 +213,13 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     this.readyIds = this.readyIds.slice(from)
     this.readyBytes = this.readyBytes.slice(from)
     // After the connection has passed these replies to its socket.
-    if (this.backlog.length > 0) queueMicrotask(() => this.startCommands())
+    if (this.backlog.length > 0) queueMicrotask(() => this.proceed())
+    else this.proceed()
+  }
+
+  /** The backlog starts first: its bytes must count before a paused stream may deliver more. */
+  private proceed(): void {
+    this.startCommands()
     this.adjustFlow()
     this.endIfDone()
   }
