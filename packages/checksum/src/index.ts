@@ -1,6 +1,9 @@
+import { crc32 as crc32ByTable } from "./browser.ts"
+
 type Crc32 = typeof import("node:zlib").crc32
 
-/** Loaded at the first use: with zlib Node loads its streams, and a store in memory needs neither. */
+/** With zlib the runtime loads its streams, which takes up to 9 ms. So the first bytes of a process are summed without it. */
+let bytesUntilZlib = 16 * 1024
 let runtimeCrc32: Crc32 | undefined
 
 /**
@@ -11,6 +14,10 @@ let runtimeCrc32: Crc32 | undefined
  */
 export const crc32 = (bytes: Uint8Array, previous = 0): number => {
   if (bytes.length === 0) return previous
-  runtimeCrc32 ??= process.getBuiltinModule("node:zlib").crc32
+  if (runtimeCrc32 === undefined) {
+    bytesUntilZlib -= bytes.length
+    if (bytesUntilZlib > 0) return crc32ByTable(bytes, previous)
+    runtimeCrc32 = process.getBuiltinModule("node:zlib").crc32
+  }
   return runtimeCrc32(bytes, previous)
 }

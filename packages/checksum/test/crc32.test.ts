@@ -4,6 +4,9 @@ import Database from "better-sqlite3"
 import { crc32 as crc32InBrowsers } from "../src/browser.ts"
 import { crc32 } from "../src/index.ts"
 
+// After this many bytes `crc32` uses zlib, which the tests below are about.
+crc32(new Uint8Array(1024 * 1024))
+
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
 
 test("the check value of the catalogue, whole and in pieces", () => {

@@ -3,7 +3,7 @@
  * exits, these requests and all later ones run on the calling thread.
  */
 import { existsSync } from "node:fs"
-import { Worker } from "node:worker_threads"
+import type { Worker } from "node:worker_threads"
 import type { Database } from "better-sqlite3"
 import { defaults } from "./options.ts"
 import { FileServant, type Work, type WorkerAnswer, type WorkerFile, type WorkerRequest } from "./workerProtocol.ts"
@@ -103,7 +103,9 @@ export class FileWorker {
       return undefined
     }
     try {
-      const worker = new Worker(program, { workerData: this.file })
+      // Not imported above: Node takes 5 ms to load it, and a small store never starts a thread.
+      const threads = process.getBuiltinModule("node:worker_threads")
+      const worker = new threads.Worker(program, { workerData: this.file })
       worker.on("message", (answer: WorkerAnswer) => this.onAnswer(answer))
       worker.on("error", () => this.onLost(worker))
       worker.on("exit", () => this.onLost(worker))

@@ -47,6 +47,7 @@ const nodes = present([
   ...(process.env["TEST_NODES"] ?? "").split(delimiter),
   ...(hasTools ? [tool("node22/bin/node"), tool("node24/bin/node")] : [])
 ])
+const isOld = (version: string): boolean => Number(/^v(\d+)/.exec(version)?.[1] ?? 0) < oldestNode
 const denos = present([Bun.which("deno"), hasTools ? tool("deno/deno") : undefined])
 
 const built = join(root, "package")
@@ -112,8 +113,7 @@ const works = async (runtime: Runtime, program = "program.mjs"): Promise<void> =
 
 test(`Bun ${Bun.version}`, () => works([process.execPath]), installTimeoutMs)
 for (const { path, version } of nodes) {
-  const isOld = Number(/^v(\d+)/.exec(version)?.[1] ?? 0) < oldestNode
-  if (isOld) {
+  if (isOld(version)) {
     test(`Node ${version} is too old for files, and the error says so`, async () => {
       const child = Bun.spawn([path, "program.mjs", "create", "unused"], { cwd: user, stderr: "pipe" })
       expect(await new Response(child.stderr).text()).toContain(`a store with a directory needs Node ${oldestNode}`)
@@ -167,23 +167,23 @@ test("the command line has the processes of a cluster, the dashboard, and the co
   }
 })
 
-test.skipIf(nodes.length === 0)(
-  "a store in memory opens without the parts of Node that take long to load",
-  async () => {
-    const program = `
+test.skipIf(nodes.length === 0)("a new store opens without the parts of Node that take long to load", async () => {
+  const program = `
     import { collection, open, unchecked } from "reefkv"
-    const db = await open()
-    await db.in(collection("users", { key: [Number], value: unchecked() })).put([1], "Ada")
-    const slow = ["stream", "zlib", "crypto", "assert", "internal/fs/streams", "http", "http2", "net"]
+    for (const directory of [undefined, ...process.argv.slice(2)]) {
+      const db = await open(directory)
+      await db.in(collection("users", { key: [Number], value: unchecked() })).put([1], "Ada")
+    }
+    const slow = ["worker_threads", "stream", "zlib", "crypto", "assert", "internal/fs/streams", "http", "http2", "net"]
     const loaded = slow.filter((name) => process.moduleLoadList.includes("NativeModule " + name))
     process._rawDebug(JSON.stringify(loaded))`
-    writeFileSync(join(user, "loaded.mjs"), program)
-    for (const { path } of nodes) {
-      const { stderr } = Bun.spawnSync([path, "loaded.mjs"], { cwd: user })
-      expect(stderr.toString()).toBe("[]\n")
-    }
+  writeFileSync(join(user, "loaded.mjs"), program)
+  for (const { path, version } of nodes) {
+    const directories = isOld(version) ? [] : [mkdtempSync(join(root, "store-"))]
+    const { stderr } = Bun.spawnSync([path, "loaded.mjs", ...directories], { cwd: user })
+    expect(stderr.toString()).toBe("[]\n")
   }
-)
+})
 
 test("CommonJS", async () => {
   writeFileSync(join(user, "required.cjs"), 'console.log(typeof require("reefkv").open)')

@@ -54,9 +54,7 @@ export function emitModule(file: ProtoFile, moduleOf: ReadonlyMap<string, string
 export function emitServices(files: readonly ProtoFile[], moduleOf: ReadonlyMap<string, string>): string {
   const imports = new Set<string>()
   const parts: string[] = []
-  const names: string[] = []
   for (const service of files.flatMap((file) => file.services)) {
-    names.push(service.name)
     const methods = service.methodsArray.map((method) => {
       method.resolve()
       const [request, response] = [method.resolvedRequestType, method.resolvedResponseType].map((type) => {
@@ -93,8 +91,7 @@ export function emitServices(files: readonly ProtoFile[], moduleOf: ReadonlyMap<
       'import type { Service } from "../codec/Codec.ts"',
       ...[...imports].sort().map((name) => `import * as ${name} from "./${name}.ts"`)
     ].join("\n"),
-    ...parts,
-    `export const services = { ${names.join(", ")} } as const`
+    ...parts
   ]
     .join("\n\n")
     .concat("\n")

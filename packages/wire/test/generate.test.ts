@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { generate, stale } from "../scripts/generate.ts"
 import { propertyName } from "../scripts/schema.ts"
-import { services } from "../src/generated/services.ts"
+import * as services from "../src/generated/services.ts"
 
 test("the generated modules are current", () => {
   expect(stale(generate())).toEqual([])

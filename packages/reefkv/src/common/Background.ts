@@ -2,7 +2,6 @@
  * Work of an open database that no call waits for: filling indexes, deleting expired rows, consuming queues. It does not keep
  * the process alive.
  */
-import { setTimeout as wait } from "node:timers/promises"
 import { KvError } from "./errors.ts"
 
 /** How long closing waits for a step that is under way. */
@@ -29,10 +28,18 @@ export class Background {
   }
 }
 
-/** Ends early if the signal is aborted. */
-export const pause = async (ms: number, signal?: AbortSignal): Promise<void> => {
-  if (signal?.aborted === true) return
-  // The longest timeout of a JavaScript timer.
-  const timeoutMs = Math.min(ms, 2 ** 31 - 1)
-  await wait(timeoutMs, undefined, { ref: false, ...(signal === undefined ? {} : { signal }) }).catch(() => {})
-}
+/** The longest timeout of a JavaScript timer. */
+const timerMsMax = 2 ** 31 - 1
+
+/** Ends early if the signal is aborted. `node:timers/promises` does the same, but Bun takes 8 ms to load it. */
+export const pause = (ms: number, signal?: AbortSignal): Promise<void> =>
+  new Promise((resolve) => {
+    if (signal?.aborted === true) return resolve()
+    const end = (): void => {
+      clearTimeout(timer)
+      signal?.removeEventListener("abort", end)
+      resolve()
+    }
+    const timer = setTimeout(end, Math.min(ms, timerMsMax)).unref()
+    signal?.addEventListener("abort", end)
+  })

@@ -1234,5 +1234,3 @@ export const Tikv = {
     }
   }
 } as const satisfies Service
-
-export const services = { Backup, ChangeData, Deadlock, Debug, KV, Watch, Lease, Cluster, Maintenance, Auth, Health, Keyspace, MetaStorage, PD, Recovery, ResourceManager, Tikv } as const
