@@ -32,6 +32,7 @@ import { type Gone, readGone, stageGone } from "./goneRecords.ts"
 import { kind } from "./kind.ts"
 import { Later } from "./Later.ts"
 import { sizeSource } from "./measure.ts"
+import { lowerMergePriority } from "./mergePriority.ts"
 import { defaults, type RocksdbOptions } from "./options.ts"
 import { RocksdbView } from "./RocksdbView.ts"
 import { Rows, type Stage } from "./Rows.ts"
@@ -48,6 +49,13 @@ export interface RocksdbEngineHandle extends EngineService {
 
 /** A commit can meet a checkpoint that changes RocksDB's tables; then it is repeated, at most this often. */
 const commitsMax = 5
+/**
+ * A sync is welcome when the table in memory has this share of its size, shortly before RocksDB writes it anyway. After every four
+ * files RocksDB merges them with up to 256 MiB of older ones, however small they are.
+ */
+const syncShare = 7 / 8
+/** What a row takes in that table besides its key and its value. */
+const rowBytes = 32
 
 /** Opens the files of a directory whose lock the caller holds. Throws EngineError. */
 export const openRocksdbEngine = (binding: Binding, options: RocksdbOptions): RocksdbEngineHandle =>
@@ -63,6 +71,9 @@ class RocksdbEngineState {
   private readonly flusher: Flusher
   private gone: Gone
   private unsynced = false
+  /** What the writes since the last sync take in RocksDB's table in memory. */
+  private unsyncedBytes = 0
+  private readonly syncBytes: number
   private closed = false
   /** True while a write waits on a thread of RocksDB; `held` are the writes behind it. */
   private waiting = false
@@ -70,10 +81,12 @@ class RocksdbEngineState {
 
   constructor(binding: Binding, options: RocksdbOptions) {
     this.directory = options.directory
+    const writeBufferBytes = options.writeBufferBytes ?? defaults.writeBufferBytes
+    this.syncBytes = writeBufferBytes * syncShare
     this.rows = new Rows(binding, {
       path: join(options.directory, dataFolder),
       cacheBytes: options.cacheBytes ?? defaults.cacheBytes,
-      writeBufferBytes: options.writeBufferBytes ?? defaults.writeBufferBytes
+      writeBufferBytes
     })
     try {
       this.gone = readGone(this.rows)
@@ -91,6 +104,7 @@ class RocksdbEngineState {
         () => this.closedRefusal()
       )
       this.sizes = new SizeEstimate(sizeSource(this.latest), this.rows.isEmpty() ? 0 : this.rows.liveBytes())
+      lowerMergePriority()
       this.flusher = new Flusher(this.rows, options.syncThread ?? defaults.syncThread)
     } catch (cause) {
       this.rows.close()
@@ -105,6 +119,7 @@ class RocksdbEngineState {
       snapshot: this.snapshots.snapshot,
       write: (batch, { sync }) => Effect.suspend(() => this.write(batch, sync)),
       sync: Effect.suspend(() => this.sync()),
+      prefersLaterSync: () => this.unsynced && this.unsyncedBytes < this.syncBytes,
       approximateSize: (range) => {
         this.checkRead()
         return this.sizes.estimate(range)
@@ -240,6 +255,7 @@ class RocksdbEngineState {
     this.gone = gone
     this.cached.onWrite(ops)
     this.sizes.note(ops)
+    for (const op of ops) this.unsyncedBytes += rowBytes + (op.type === "put" ? op.key.length + op.value.length : 0)
     this.unsynced = true
   }
 
@@ -255,6 +271,7 @@ class RocksdbEngineState {
     if (!this.unsynced && !this.flusher.busy) return Effect.void
     // This flush covers all writes up to now. Later writes need another one.
     this.unsynced = false
+    this.unsyncedBytes = 0
     return Effect.tapError(this.flusher.flush, () =>
       Effect.sync(() => {
         this.unsynced = true

@@ -102,6 +102,11 @@ export interface EngineService {
   write(batch: WriteBatch, options: { readonly sync: boolean }): Effect.Effect<void, EngineError>
   /** Makes every earlier write durable, also while another sync for the same writes is under way. */
   readonly sync: Effect.Effect<void, EngineError>
+  /**
+   * For an engine that writes a file at each sync: true while that file would be small. Callers that can wait, such as log
+   * compaction, then sync later.
+   */
+  readonly prefersLaterSync?: () => boolean
   approximateSize(range: KeyRange): RangeEstimate
   /**
    * At most `maxKeys` keys that split the range into pieces of about `pieceBytes`, counted over the three data column

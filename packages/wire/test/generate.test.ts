@@ -63,7 +63,7 @@ test("all methods that clients need are defined", () => {
     Health: "Check Watch"
   } as const
   for (const [service, methods] of Object.entries(required)) {
-    const known = Object.keys(services[service as keyof typeof services].methods)
+    const known = Object.keys(new Map(Object.entries(services)).get(service)?.methods ?? {})
     for (const method of methods.split(" ")) expect(known).toContain(method)
   }
 })

@@ -112,7 +112,7 @@ export const defaultStoreConfig: StoreConfig = {
   scanSliceEntries: 512,
   regionHeartbeatIntervalMs: 10_000,
   storeHeartbeatIntervalMs: 3_000,
-  logGcIntervalMs: 3_000,
+  logGcIntervalMs: 1_000,
   logGcCountLimit: 20_000,
   logGcBytesLimit: 48 * mib,
   logGcThreshold: 50,

@@ -81,7 +81,8 @@ export const onTick = (store: StoreState): void => {
   }
   exchangeKeepAlives(store)
   announceStop(store)
-  if (logGc) submitLogGc(store)
+  if (logGc && store.logGcDue.size > 0) store.logGcRounds++
+  if (store.logGcRounds > 0) submitLogGc(store)
   if (isDue(store.nextStoreHeartbeatMs, nowMs)) {
     store.nextStoreHeartbeatMs = nowMs + config.storeHeartbeatIntervalMs
     heartbeatStore(store)
@@ -129,9 +130,13 @@ const compactIfWorth = (store: StoreState, peer: Peer): void => {
   proposeCompactLog(store, peer, index, store.nowMs + config.requestTimeoutMs, () => {})
 }
 
+/** The most intervals of log GC that truncations wait for an engine that prefers a later sync. */
+const logGcRoundsMax = 60
+
 /** One task for all regions that applied a compaction since the last round: the worker syncs the engine once per task. */
 const submitLogGc = (store: StoreState): void => {
-  if (store.logGcDue.size === 0) return
+  if (store.logGcRounds < logGcRoundsMax && store.engine.prefersLaterSync?.() === true) return
+  store.logGcRounds = 0
   const tasks = [...store.logGcDue].map(([regionId, mark]): LogGcTask => ({ regionId, mark }))
   store.logGcDue.clear()
   store.offLoop(store.services.workers.logGc, tasks, (answer) => {

@@ -79,6 +79,8 @@ export class StoreState {
   readSequence = 0
   nextSplitCheckMs = 0
   nextLogGcMs = 0
+  /** Intervals of log GC that have ended while `logGcDue` waited. */
+  logGcRounds = 0
   nextConsistencyCheckMs = 0
   nextScrubMs = 0
   /** The region of the last consistency check. The next check takes the region with the next id. */
