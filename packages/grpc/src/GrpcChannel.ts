@@ -11,7 +11,6 @@ import { decode, encode, type Method, WireError } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { makeCredentials } from "./credentials.ts"
 import { GrpcCode, GrpcError, notConnected } from "./GrpcStatus.ts"
-import { receiveWindow } from "./http2/frames.ts"
 import { connectionProblem } from "./tls/connectionProblem.ts"
 import { Security } from "./tls/Tls.ts"
 import { headerOfToken, type TokenSource, tokenHeader } from "./tls/TokenSource.ts"
@@ -83,13 +82,16 @@ export interface GrpcChannel {
 const passBytes = (bytes: Uint8Array): Buffer =>
   Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 const takeBytes = (bytes: Buffer): Uint8Array => bytes
-/** `10.0.0.1:20160` → `10.0.0.1`, `[::1]:20160` → `::1`. */
 /**
  * grpc-js keeps sent messages until it receives the first answer, also if it must not repeat a call. A stream of heartbeats
  * may never get one.
  */
 const sentBytesMax = 64 * 1024
 
+/** Enough for several blocks of a backup. A server has to copy what does not fit, and wait. */
+const receiveWindow = 8 * 1024 * 1024
+
+/** `10.0.0.1:20160` → `10.0.0.1`, `[::1]:20160` → `::1`. */
 const hostOf = (address: string): string => address.replace(/:\d+$/, "").replace(/^\[|\]$/g, "")
 
 /** `address` is `host:port`. Never fails: if the address cannot be reached, the calls fail with UNAVAILABLE. */

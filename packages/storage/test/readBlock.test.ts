@@ -129,10 +129,10 @@ test("a lock that may commit before the timestamp is returned, and a later one i
   ])
 })
 
-test("raw keys have their expiry, and blocks end after a mebibyte", async () => {
+test("raw keys have their expiry, and blocks end after two mebibytes", async () => {
   const world = await makeWorld({ apiVersion: "V1TTL" })
   open.push(world)
-  const value = new Uint8Array(700_000)
+  const value = new Uint8Array(2 * 700_000)
   for (const [key, ttl] of [
     ["a", 0],
     ["b", 50],

@@ -39,7 +39,7 @@ export * as services from "./generated/services.ts"
 export * as tikvpb from "./generated/tikvpb.ts"
 export * as tracepb from "./generated/tracepb.ts"
 export type { ClusterId, Flavor, MemberId, PeerId, RegionId, StoreId } from "./ids.ts"
-export { decodeItems, type Item, ItemsWriter } from "./items.ts"
+export { decodeItems, type Item, ItemsWriter, releaseItems } from "./items.ts"
 export {
   compareBytes,
   compareEnds,

@@ -98,3 +98,14 @@ export const decodeItems = (data: Uint8Array): readonly [Array<Item>, number] =>
   }
   return [items, at]
 }
+
+/** Smaller buffers may be a pool that other arrays use too. */
+const releasedBytesMin = 256 * 1024
+
+/**
+ * Frees the buffer of a block of items at once. No view of it may be used afterwards. The next block then gets the same memory. Left to
+ * the garbage collector, each block gets new pages from the system, which takes longer than to fill them.
+ */
+export const releaseItems = ({ buffer, length }: Uint8Array): void => {
+  if (length >= releasedBytesMin && buffer instanceof ArrayBuffer) buffer.transfer(0)
+}

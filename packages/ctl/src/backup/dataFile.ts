@@ -4,13 +4,15 @@
  */
 import { createHash } from "node:crypto"
 import { type FileHandle, open, rename } from "node:fs/promises"
-import { decodeItems, ItemsWriter } from "@reefkv/wire"
-import { Effect, type Scope } from "effect"
+import { decodeItems, ItemsWriter, releaseItems } from "@reefkv/wire"
+import { Effect, Fiber, type Scope } from "effect"
 import { CtlError } from "../CtlError.ts"
 import type { Pages } from "./pages.ts"
 
 const magic = Buffer.from("REEFKV-1")
 const readBytes = 1024 * 1024
+/** A file is synced in pieces while it is written. One sync at its end would delay those of a store on the same disk. */
+const syncBytes = 8 * 1024 * 1024
 
 /** Items in the form of the file. */
 export interface Chunk {
@@ -57,7 +59,10 @@ const opened = (path: string, flags: "r" | "w"): Effect.Effect<FileHandle, CtlEr
     (file) => Effect.promise(() => file.close())
   )
 
-/** The file appears under its name when it is complete and on the disk. The name itself needs `syncFolder`. */
+/**
+ * The file appears under its name when it is complete and on the disk. The name itself needs `syncFolder`. The next chunk is read while
+ * one is written, and the bytes of a written one are freed.
+ */
 export const writeDataFile = <E>(path: string, chunks: Chunks<E>): Effect.Effect<DataFile, E | CtlError> =>
   Effect.scoped(
     Effect.gen(function* () {
@@ -72,10 +77,21 @@ export const writeDataFile = <E>(path: string, chunks: Chunks<E>): Effect.Effect
         return onFile(part, () => file.writeFile(data))
       }
       yield* write(magic)
-      for (let chunk = yield* chunks; chunk !== undefined; chunk = yield* chunks) {
+      let syncedBytes = 0
+      let syncing: Effect.Effect<void, CtlError> = Effect.void
+      for (let chunk = yield* chunks; chunk !== undefined; ) {
+        const next = yield* Effect.forkScoped(chunks, { startImmediately: true })
         yield* write(chunk.bytes)
+        releaseItems(chunk.bytes)
         items += chunk.count
+        if (bytes - syncedBytes >= syncBytes) {
+          yield* syncing
+          syncedBytes = bytes
+          syncing = Fiber.join(yield* Effect.forkScoped(onFile(part, () => file.datasync())))
+        }
+        chunk = yield* Fiber.join(next)
       }
+      yield* syncing
       yield* onFile(part, () => file.sync())
       yield* onFile(path, () => rename(part, path))
       return { sha256: hash.digest("hex"), bytes, items }

@@ -41,6 +41,7 @@ const unaryCommand = <Request extends CommandRequest, Response>(
       reply.send(response)
       times.answered(kind, arrivedMs, response)
       if (trace !== undefined) traces?.end(trace, kind.type, arrivedMs)
+      command.onSent?.(response)
     }
     storage.run(command, request, calls.deadlineMs(request.context, call), answer, trace?.write)
     return command.isEndedByStop ? endedByStop : untilAnswered

@@ -6,7 +6,7 @@
  * of another region or epoch, the block has all keys and values.
  */
 import type { RegionStatus } from "@reefkv/core"
-import { backuppb, EMPTY, epochOf, kvrpcpb, sameEpoch, services, toRegionBound } from "@reefkv/wire"
+import { backuppb, EMPTY, epochOf, kvrpcpb, releaseItems, sameEpoch, services, toRegionBound } from "@reefkv/wire"
 import type { Command, Environment, Plan, WalkPlan } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
@@ -21,7 +21,7 @@ import { VersionsWalk } from "./VersionsWalk.ts"
 const { ReadBlockResponse, RegionMark } = backuppb
 
 /** A block ends with the first key after so many bytes. */
-const blockBytes = 1024 * 1024
+const blockBytes = 2 * 1024 * 1024
 
 type Request = backuppb.ReadBlockRequest
 type Response = backuppb.ReadBlockResponse
@@ -32,6 +32,7 @@ export const readBlock: Command<Request, Response> = {
   regionError: (regionError) => ReadBlockResponse.create({ regionError }),
   refused: (abort) => refused(kvrpcpb.KeyError.create({ abort })),
   isEndedByStop: true,
+  onSent: ({ items }) => releaseItems(items),
   plan: (request, env) => (request.isRaw ? planRaw(request, env) : planTxn(request, env))
 }
 

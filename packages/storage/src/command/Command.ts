@@ -36,6 +36,8 @@ export interface Command<Request extends CommandRequest, Response> {
   readonly shape?: StepShape<Request, Response>
   /** For a call that may take long and can be repeated: a stopping server ends it as UNAVAILABLE and does not wait for it. */
   readonly isEndedByStop?: true
+  /** A server calls it when it has encoded the response of a unary call, and does not use it any more. */
+  onSent?(response: Response): void
 }
 
 export interface Environment {

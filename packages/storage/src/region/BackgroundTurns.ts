@@ -6,16 +6,16 @@
  */
 import { Effect, Semaphore } from "effect"
 
-/** With the sending of what was read it is about a sixteenth. */
-const shareMax = 0.045
+/** With the sending of what was read it is about a twentieth. */
+const shareMax = 0.04
 /** How often the activity is looked at. */
 const windowMs = 100
-/** Without clients, timers and heartbeats cause less activity than this in a second. A write causes several. */
+/** Less activity than this in a second is not slowed down by the reads. A write causes two or three. */
 const busyPerSecond = 80
 
 export interface BackgroundTurnsOptions {
   readonly monotonicMs: () => number
-  /** A count that rises with each request of a client, and with each pass of the store's loop. */
+  /** A count that rises with each request of a client, and with each write of the store to its log or its engine. */
   readonly activity: () => number
 }
 
@@ -34,8 +34,8 @@ export class BackgroundTurns {
     this.seen = options.activity()
   }
 
-  /** Calls `slice` until it returns true. */
-  run(slice: () => boolean): Effect.Effect<void> {
+  /** Calls `slice` until it returns true. `isBusy`: clients use the store, so the slice must be short. */
+  run(slice: (isBusy: boolean) => boolean): Effect.Effect<void> {
     return this.reading.withPermit(
       Effect.gen({ self: this }, function* () {
         const { monotonicMs } = this.options
@@ -43,7 +43,7 @@ export class BackgroundTurns {
           yield* Effect.yieldNow
           const startMs = monotonicMs()
           this.look(startMs)
-          const isOver = slice()
+          const isOver = slice(this.isBusy)
           // Also after the last slice: another read may follow at once.
           if (this.isBusy) {
             const tookMs = monotonicMs() - startMs

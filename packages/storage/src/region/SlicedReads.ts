@@ -16,8 +16,10 @@ import type { Walk } from "./Walk.ts"
 /** Forks a fiber that is interrupted when the storage closes. */
 export type Fork = (effect: Effect.Effect<void>) => unknown
 
-/** Entries that a read in the background reads at once: well below a millisecond. SQLite reads as many in one call. */
+/** Entries that a read in the background reads at once beside clients: well below a millisecond. SQLite reads as many in one call. */
 const backgroundEntries = 128
+/** The same while hardly any client uses the store. */
+const idleEntries = 512
 
 /** The answer to what was under way when the storage closed. */
 export const storeStopping = (): errorpb.Error => regionError.otherRegionError("the store is stopping")
@@ -47,7 +49,10 @@ export class SlicedReads {
     this.options = options
     this.background = new BackgroundTurns({
       monotonicMs: options.monotonicMs,
-      activity: () => options.requests() + (router.counters().get("passes") ?? 0)
+      activity: () => {
+        const counters = router.counters()
+        return options.requests() + (counters.get("logAppends") ?? 0) + (counters.get("engineWrites") ?? 0)
+      }
     })
   }
 
@@ -91,7 +96,7 @@ export class SlicedReads {
       return failure !== undefined || walk.over
     }
     const inTurns = isBackground
-      ? this.background.run(() => slice(backgroundEntries))
+      ? this.background.run((isBusy) => slice(isBusy ? backgroundEntries : idleEntries))
       : Effect.gen(function* () {
           do yield* Effect.yieldNow
           while (!slice(sliceEntries))
