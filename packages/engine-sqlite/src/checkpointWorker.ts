@@ -18,9 +18,14 @@ db.pragma("synchronous = NORMAL")
 db.pragma(`cache_size = -${Math.ceil(cacheBytes / 1024)}`)
 const servant = new FileServant(db, path)
 
+/** The thread keeps nothing of a request, so this takes little time. Bun would wait for tens of megabytes of garbage. */
+const collectGarbage =
+  typeof Bun === "undefined" ? undefined : (process.getBuiltinModule("bun:jsc") as typeof import("bun:jsc")).edenGC
+
 port.on("message", (request: WorkerRequest) => {
   const answer = servant.answer(request)
   if (request.type === "close") db.close()
   port.postMessage(answer)
   if (request.type === "close") port.close()
+  else collectGarbage?.()
 })

@@ -7,9 +7,10 @@ import { Effect, type Scope } from "effect"
 const mib = 1024 * 1024
 /** The runtime, the code and the regions of a store. */
 const baseBytes = 144 * mib
-const lookEveryMs = 100
-/** The share of the process's CPU time that these collections may take. So an idle process has hardly any. */
-const cpuShareMax = 0.05
+const lookEveryMs = 50
+/** The share of the process's CPU time that each kind of collection may take. So an idle process has hardly any. */
+const cpuShareMax = { full: 0.05, young: 0.1 } as const
+type Collection = keyof typeof cpuShareMax
 /** With more objects, as on the memory engine, a collection stops clients for too long. The runtime's own ones do not stop them. */
 const objectBytesMax = 96 * mib
 
@@ -19,7 +20,8 @@ export interface Heap {
   readonly objectBytes: () => number
   /** Of the process, since its start. */
   readonly cpuMs: () => number
-  readonly collect: () => void
+  /** `young` visits only what was made since the last collection, mostly the buffers of requests. */
+  readonly collect: (kind: Collection) => void
 }
 
 /** Undefined on other runtimes, which do not let a program collect garbage. */
@@ -36,19 +38,28 @@ const bunHeap: Heap | undefined =
           const { system, user } = process.cpuUsage()
           return (system + user) / 1000
         },
-        collect: () => (process.getBuiltinModule("bun:jsc") as typeof import("bun:jsc")).fullGC()
+        collect: (kind) => {
+          const { edenGC, fullGC } = process.getBuiltinModule("bun:jsc") as typeof import("bun:jsc")
+          if (kind === "full") fullGC()
+          else edenGC()
+        }
       }
 
 /** Until the scope closes. `cacheBytes`: of all stores in the process. */
 export const keepMemoryTarget = (cacheBytes: number, heap = bunHeap): Effect.Effect<void, never, Scope.Scope> => {
   if (heap === undefined) return Effect.void
-  let nextCpuMs = 0
+  const nextCpuMs = { full: 0, young: 0 }
   const look = Effect.sync(() => {
     const startCpuMs = heap.cpuMs()
-    if (startCpuMs < nextCpuMs || heap.residentBytes() <= baseBytes + cacheBytes || heap.objectBytes() > objectBytesMax)
+    const kind = startCpuMs >= nextCpuMs.full ? "full" : "young"
+    if (
+      startCpuMs < nextCpuMs[kind] ||
+      heap.residentBytes() <= baseBytes + cacheBytes ||
+      heap.objectBytes() > objectBytesMax
+    )
       return
-    heap.collect()
-    nextCpuMs = startCpuMs + (heap.cpuMs() - startCpuMs) / cpuShareMax
+    heap.collect(kind)
+    nextCpuMs[kind] = startCpuMs + (heap.cpuMs() - startCpuMs) / cpuShareMax[kind]
   })
   return Effect.asVoid(Effect.forkScoped(Effect.forever(Effect.delay(look, lookEveryMs))))
 }

@@ -6,23 +6,23 @@ import { keepMemoryTarget } from "../src/memoryTarget.ts"
 test("garbage is collected above the target, within a share of the CPU time, and not in a large heap", () =>
   Effect.gen(function* () {
     const now = { residentBytes: 200e6, objectBytes: 20e6, cpuMs: 0 }
-    let collections = 0
+    const collections = { full: 0, young: 0 }
     yield* keepMemoryTarget(100e6, {
       residentBytes: () => now.residentBytes,
       objectBytes: () => now.objectBytes,
       cpuMs: () => now.cpuMs,
-      collect: () => {
-        collections++
-        now.cpuMs += 30
+      collect: (kind) => {
+        collections[kind]++
+        now.cpuMs += kind === "full" ? 30 : 2
       }
     })
     const after = (change: Partial<typeof now>) => {
       Object.assign(now, change)
       return Effect.map(TestClock.adjust("1 second"), () => collections)
     }
-    expect(yield* after({})).toBe(0)
-    expect(yield* after({ residentBytes: 280e6 })).toBe(1)
-    expect(yield* after({ cpuMs: 500 })).toBe(1)
-    expect(yield* after({ cpuMs: 700 })).toBe(2)
-    expect(yield* after({ cpuMs: 9_000, objectBytes: 500e6 })).toBe(2)
+    expect(yield* after({})).toEqual({ full: 0, young: 0 })
+    expect(yield* after({ residentBytes: 280e6 })).toEqual({ full: 1, young: 1 })
+    expect(yield* after({ cpuMs: 500 })).toEqual({ full: 1, young: 2 })
+    expect(yield* after({ cpuMs: 700 })).toEqual({ full: 2, young: 3 })
+    expect(yield* after({ cpuMs: 9_000, objectBytes: 500e6 })).toEqual({ full: 2, young: 3 })
   }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise))
