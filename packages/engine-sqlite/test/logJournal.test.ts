@@ -1,6 +1,6 @@
 /** The journal of the raft log: its size, copies of its files after a crash, and changed bytes. */
 import { heapStats } from "bun:jsc"
-import { expect, test } from "bun:test"
+import { expect, mock, spyOn, test } from "bun:test"
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { EngineError, type RaftLogService } from "@reefkv/engine"
@@ -18,6 +18,8 @@ import Database from "better-sqlite3"
 import { Cause, Effect, Exit, Scope } from "effect"
 import fc from "fast-check"
 import { makeSqliteRaftLog } from "../src/index.ts"
+import { LogSync } from "../src/LogSync.ts"
+import { RaftFile } from "../src/log/RaftFile.ts"
 import { newPath } from "./temporary.ts"
 
 const kib = 1024
@@ -280,5 +282,29 @@ test("a log that is compacted before its cache is full keeps nothing of old appe
       const before = yield* objectsAfter(1, 20)
       // After 100,000 more appends.
       expect((yield* objectsAfter(21, 220)) - before).toBeLessThan(30_000)
+    })
+  ))
+
+test("raft.db never depends on a record of the journal that a power loss could take", () =>
+  runScoped(
+    Effect.gen(function* () {
+      yield* Effect.addFinalizer(() => Effect.sync(() => mock.restore()))
+      const { syncNow } = LogSync.prototype
+      const { write } = RaftFile.prototype
+      let durable = 0
+      const unsyncedAtMoves: Array<number> = []
+      spyOn(LogSync.prototype, "syncNow").mockImplementation(function (this: LogSync) {
+        durable = Math.max(durable, this.written)
+        return syncNow.call(this)
+      })
+      spyOn(RaftFile.prototype, "write").mockImplementation(function (this: RaftFile, records, groups, end) {
+        if (end !== undefined) unsyncedAtMoves.push(end.last - durable)
+        write.call(this, records, groups, end)
+      })
+      const options = { logJournalBytes: 8_000, checkpointWorker: false, syncThread: false }
+      const log = yield* makeSqliteRaftLog({ directory: yield* newPath, ...options })
+      for (let index = 1; index <= 40; index++)
+        yield* log.append([{ groupId: 1, entries: entriesFrom(index, index, 1, kib) }])
+      expect(new Set(unsyncedAtMoves)).toEqual(new Set([0]))
     })
   ))

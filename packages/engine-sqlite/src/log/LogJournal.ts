@@ -5,7 +5,7 @@
  * A file is not truncated, so that its space remains allocated: a sync of a file that grows also waits for the journal of
  * the file system.
  */
-import { closeSync, existsSync, ftruncateSync, openSync, readFileSync, readSync, rmSync } from "node:fs"
+import { close, closeSync, existsSync, ftruncateSync, openSync, readFileSync, readSync, rmSync } from "node:fs"
 import { dirname } from "node:path"
 import { damagedFile, type EngineError, syncPath } from "@reefkv/engine"
 import { Effect } from "effect"
@@ -261,7 +261,15 @@ export class LogJournal {
 }
 
 export const removeLogJournal = (path: string): void => {
-  for (const file of journalPaths(path)) rmSync(file, { force: true })
+  for (const file of journalPaths(path).filter(existsSync)) {
+    // The system frees the space when the last descriptor is closed. That takes 80 ms for a full file, so another thread does it.
+    const fd = process.platform === "win32" ? undefined : openSync(file, "r")
+    try {
+      rmSync(file)
+    } finally {
+      if (fd !== undefined) close(fd, () => undefined)
+    }
+  }
 }
 
 /**

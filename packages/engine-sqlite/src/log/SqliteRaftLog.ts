@@ -194,6 +194,8 @@ class SqliteRaftLogState {
     const bytes = this.journal.length - before
     if (this.marks.size > 0) this.marks = new Map()
     this.note(change, (groupId) => this.flush.onChange(groupId))
+    for (const { entries, groupId } of change.appends)
+      if (entries.length > 0) this.cache.add(this.groups.get(groupId)!, entries)
     this.flush.step(bytes)
     return undefined
   }
@@ -249,7 +251,6 @@ class SqliteRaftLogState {
       this.cache.onRemoved(group.truncateTail(first))
     }
     for (const { data, term } of entries) group.push(this.nextSeq++, term, data.length)
-    this.cache.add(group, entries)
   }
 
   private entries(groupId: number, from: number, to: number, maxBytes: number): Array<LogEntry> {
