@@ -45,7 +45,9 @@ const intervalSince = (store: StoreState, startSeconds: number): pdpb.TimeInterv
 const regionHeartbeat = (store: StoreState, peer: Peer, interval: pdpb.TimeInterval): pdpb.RegionHeartbeatRequest => {
   const { region } = peer
   const pendingPeers = pendingPeersOf(peer)
-  peer.report.pendingPeerIds = pendingPeers.map((pending) => pending.id)
+  // Most peers keep the empty list that they share.
+  if (pendingPeers.length + peer.report.pendingPeerIds.length > 0)
+    peer.report.pendingPeerIds = pendingPeers.map((pending) => pending.id)
   return pdpb.RegionHeartbeatRequest.create({
     region,
     leader: peer.meta,

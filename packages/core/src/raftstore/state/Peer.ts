@@ -203,6 +203,7 @@ export class Peer {
   /** Releases the memory that a peer without requests and messages does not need. A later request gets it again. */
   rest(): void {
     this.raft.rest()
+    if (this.applyBacklog.length === 0) this.applyBacklog = none
     if (this.proposalQueue?.isEmpty) this.proposalQueue = undefined
     if (this.readQueue?.size === 0) this.readQueue = undefined
   }
