@@ -1,6 +1,6 @@
 /**
  * The Engine on one SQLite file, `data.db`: a table per column family, and in front of them tables in memory, which receive
- * all writes (table/TableStack.ts). A worker thread writes a full table to the file in key order, in one transaction. A page
+ * all writes (table/TableStack.ts). A worker thread writes a full table to the file in key order. A page
  * of the file is then written once for the keys of many batches, and not once for each scattered key.
  *
  * A write returns when it is in a journal (table/Journal.ts) and in memory. It is durable after a `sync` of the journal, or
@@ -11,6 +11,7 @@
 import { existsSync, mkdirSync, statfsSync, statSync } from "node:fs"
 import { dirname, join } from "node:path"
 import {
+  damagedFile,
   type EngineError,
   type EngineService,
   SizeEstimate,
@@ -59,6 +60,9 @@ const recover = (db: Database, path: string) => {
   // The journal drops what the file has. The process may have been killed between that commit and its sync.
   if (hasJournal(path)) syncPath(`${path}-wal`)
   const kept = readJournal(path, pairId, lastBatch)
+  const found = kept.reduce((last, { batches }) => last + batches.length, lastBatch)
+  if (found < Number(info.get("needed_batch") ?? 0))
+    throw damagedFile(`the journal (batch ${found + 1} is missing)`, path)
   return { lastBatch, pairId, tables: kept, journal: new Journal(path, pairId, kept) }
 }
 
@@ -83,6 +87,8 @@ class SqliteEngineState {
   private isReading = false
   /** Why the file cannot be written any more. */
   private fileFailure: EngineError | undefined
+  /** Copies that are requested. They get no journal, so the file must have whole tables meanwhile. */
+  private copies = 0
   private closed = false
 
   constructor(path: string, options: SqliteOptions) {
@@ -123,6 +129,7 @@ class SqliteEngineState {
         lastBatch: found.lastBatch,
         toError: (cause) => this.onFlushFailed(cause),
         onFlushed: () => this.onFlushed(),
+        mayCommitPart: (table) => this.copies === 0 && this.journal.syncTable(table),
         // The log can only be used again from its beginning if no transaction reads from it.
         onCheckpointed: () => this.endRead()
       },
@@ -277,7 +284,11 @@ class SqliteEngineState {
         }
       })
     })
-    return Effect.andThen(this.flush(), copy)
+    this.copies++
+    return Effect.ensuring(
+      Effect.andThen(this.flush(), copy),
+      Effect.sync(() => this.copies--)
+    )
   }
 
   private usedBytes(): number {

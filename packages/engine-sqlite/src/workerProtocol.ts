@@ -15,8 +15,11 @@ export type Work =
   /** Copies the write-ahead log into the file. `syncFd` is a descriptor of the log, to make its commits durable first. */
   | { readonly type: "checkpoint"; readonly syncFd?: number }
   | { readonly type: "copy"; readonly to: string }
-  /** Operations of a table, see opsCodec.ts. `isFirst` begins a transaction. */
-  | { readonly type: "write"; readonly ops: Uint8Array; readonly isFirst: boolean }
+  /**
+   * Operations of a table, see opsCodec.ts. `isFirst` begins a transaction. With `partOf`, the number of the table's last batch, they end
+   * a part of the table (`TableWriter.commitPart`).
+   */
+  | { readonly type: "write"; readonly ops: Uint8Array; readonly isFirst: boolean; readonly partOf?: number }
   /** Commits the transaction and makes it durable. */
   | { readonly type: "commit"; readonly lastBatch: number }
 
@@ -74,6 +77,7 @@ export class FileServant {
         return
       case "write":
         this.writer().write(readOps(request.ops), request.isFirst)
+        if (request.partOf !== undefined) this.writer().commitPart(request.partOf)
         return
       case "commit":
         this.writer().commit(request.lastBatch)

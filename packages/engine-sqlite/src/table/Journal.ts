@@ -170,13 +170,21 @@ export class Journal {
   }
   /** Makes everything that was appended durable. */
   sync(here: boolean): Effect.Effect<void, EngineError> {
+    const error = this.syncNames()
+    return error === undefined ? Effect.andThen(this.files[0].sync(here), this.files[1].sync(here)) : Effect.fail(error)
+  }
+  /** Makes the batches of one table durable, on the calling thread. After false, `failed` has the reason. */
+  syncTable({ isOdd }: MemTable): boolean {
+    return this.syncNames() === undefined && Effect.runSync(Effect.isSuccess(this.files[isOdd ? 1 : 0].sync(true)))
+  }
+  private syncNames(): EngineError | undefined {
     try {
       if (!this.areNamesSynced) syncPath(this.directory)
+      this.areNamesSynced = true
+      return undefined
     } catch (cause) {
-      return Effect.fail(this.files[0].fail(cause))
+      return this.files[0].fail(cause)
     }
-    this.areNamesSynced = true
-    return Effect.andThen(this.files[0].sync(here), this.files[1].sync(here))
   }
   /** Closes the files after all running syncs, then calls `last`. */
   close(last: () => void): void {

@@ -1,4 +1,7 @@
-/** Sends a frozen table to the worker thread, in pieces. The worker writes all of them to the file in one transaction. */
+/**
+ * Sends a frozen table to the worker thread, in pieces. The worker commits a large table in parts of a few pieces
+ * (docs/decisions/0026-tables-in-parts.md). Reads do not notice that, because the table hides its rows in the file until it is dropped.
+ */
 import { columnFamilies } from "@reefkv/engine"
 import type { FileWorker } from "../FileWorker.ts"
 import type { WorkerAnswer } from "../workerProtocol.ts"
@@ -10,13 +13,17 @@ import { deleted } from "./Writes.ts"
 const pieceBytes = 512 * 1024
 /** One piece is written while the next one waits, so that the worker does not wait for the calling thread. */
 const piecesAhead = 2
+/** Syncs of the raft log wait behind the sync of a part. */
+const piecesPerPart = 2
 
 export interface TableFlushOptions {
   readonly worker: Pick<FileWorker, "request">
   readonly table: MemTable
+  /** Asked before the end of each part. After false the transaction goes on. */
+  readonly mayCommitPart: () => boolean
   /** Called after each piece, with the share of the table that is written. */
   readonly onProgress: (share: number) => void
-  /** Called once: the table is in the file and durable, or the file is unchanged and `failure` says why. */
+  /** Called once: the table is in the file and durable, or `failure` says why not. It can then be written again. */
   readonly onEnd: (failure: Error | undefined) => void
 }
 
@@ -54,7 +61,7 @@ function* piecesOf({ families }: MemTable): Generator<Piece> {
   yield { ops: writer.written(), share: 1 }
 }
 
-export const flushTable = ({ onEnd, onProgress, table, worker }: TableFlushOptions): void => {
+export const flushTable = ({ mayCommitPart, onEnd, onProgress, table, worker }: TableFlushOptions): void => {
   const pieces = piecesOf(table)
   let sent = 0
   let underWay = 0
@@ -79,7 +86,9 @@ export const flushTable = ({ onEnd, onProgress, table, worker }: TableFlushOptio
       }
       const { ops, share } = next.value
       underWay++
-      worker.request({ type: "write", ops, isFirst: sent++ === 0 }, (answer) => {
+      const isFirst = sent++ === 0
+      const part = sent % piecesPerPart === 0 && mayCommitPart() ? { partOf: table.lastBatch } : {}
+      worker.request({ type: "write", ops, isFirst, ...part }, (answer) => {
         underWay--
         if (answer.type === "failed") end(answer)
         if (hasEnded) return

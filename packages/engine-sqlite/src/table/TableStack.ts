@@ -2,7 +2,7 @@
  * The tables in front of the SQLite file, and when they are written to it.
  *
  * - One table receives writes. When it has `tableBytes`, it is frozen, and a new one takes its place.
- * - The frozen table is written to the file by the worker, in one transaction. Then it is dropped, and the write-ahead log is
+ * - The frozen table is written to the file by the worker (TableFlush.ts). Then it is dropped, and the write-ahead log is
  *   copied into the file. There is at most one frozen table.
  * - While the frozen table is written, the next one may grow to half of that size. Each piece that the worker has written admits
  *   some more writes. So a write waits for a few pieces, not for a whole table.
@@ -26,8 +26,8 @@ import { Writes } from "./Writes.ts"
  * checkpoint of the previous table, and after the last piece, because it commits. Writes need room for these times: otherwise
  * they would all wait until the end of them.
  */
-const sizeFirst = 0.1
-const sizeWritten = 0.4
+const sizeFirst = 0.05
+const sizeWritten = 0.45
 export const sizeMax = 0.5
 /**
  * A table from the journal counts as full from this size on. A program that never closes its embedded store would otherwise read a
@@ -45,7 +45,9 @@ export interface TableStackOptions {
   readonly toError: (cause: Error) => EngineError
   /** Called when the frozen table is in the file, before it is dropped. */
   readonly onFlushed: () => void
-  /** Called after each pass of a checkpoint. */
+  /** True if the file may have a part of this table without the rest. Default: never. */
+  readonly mayCommitPart?: (table: MemTable) => boolean
+  /** Called after each request that may have run a checkpoint. */
   readonly onCheckpointed: () => void
 }
 
@@ -186,11 +188,14 @@ export class TableStack {
     }
     this.isFlushing = true
     this.progress = 0
+    const table = this.frozen
     flushTable({
       worker: this.options.worker,
-      table: this.frozen,
+      table,
+      mayCommitPart: () => this.options.mayCommitPart?.(table) ?? false,
       onProgress: (share) => {
         this.progress = share
+        this.options.onCheckpointed()
         this.gate.letIn()
       },
       onEnd: (cause) => this.onEnd(cause)

@@ -1,5 +1,5 @@
 /**
- * Writes a table to the SQLite file, in one transaction of many calls: first the deleted ranges of a column family, then its
+ * Writes a table to the SQLite file, in transactions of several calls: first the deleted ranges of a column family, then its
  * entries in key order. Runs on the worker thread, so it must not import Effect: that takes 16 MB for each thread.
  */
 import { closeSync, fdatasyncSync, openSync } from "node:fs"
@@ -10,8 +10,6 @@ import { defaults } from "../options.ts"
 
 /** Puts that are one statement. A call of the binding takes as long as SQLite needs for a row. */
 const putsAtOnce = 32
-/** The write-ahead log is synced after so many pieces too. Syncs of the raft log would wait behind one sync of a whole table. */
-const piecesPerSync = 4
 
 interface FamilyStatements {
   readonly puts: Statement<Array<Uint8Array | number>>
@@ -54,9 +52,8 @@ export class TableWriter {
   private readonly db: Database
   private readonly path: string
   private readonly statements: Record<ColumnFamily, FamilyStatements>
-  private readonly setLastBatch: Statement<[string]>
+  private readonly setInfo: Statement<[string, string]>
   private walFd: number | undefined
-  private pieces = 0
 
   constructor(db: Database, path: string) {
     this.db = db
@@ -69,10 +66,10 @@ export class TableWriter {
       write: familyStatements(db, "write"),
       raft: familyStatements(db, "raft")
     }
-    this.setLastBatch = db.prepare("REPLACE INTO store_info (name, value) VALUES ('last_batch', ?)")
+    this.setInfo = db.prepare("REPLACE INTO store_info (name, value) VALUES (?, ?)")
   }
 
-  /** If this or `commit` throws, the caller must call `rollback`. */
+  /** If this or a commit throws, the caller must call `rollback`. */
   write(ops: ReadonlyArray<WriteOp>, isFirst: boolean): void {
     if (isFirst) this.db.exec("BEGIN IMMEDIATE")
     else this.assertBegun()
@@ -80,7 +77,6 @@ export class TableWriter {
       const some = ops.slice(from, from + putsAtOnce)
       if (!this.putAll(some)) for (const op of some) this.apply(op)
     }
-    if (++this.pieces % piecesPerSync === 0) this.sync()
   }
 
   /** Does nothing and returns false, unless these are `putsAtOnce` puts of one column family. */
@@ -93,10 +89,23 @@ export class TableWriter {
     return true
   }
 
+  /**
+   * Commits what is written of a table, copies it from the write-ahead log into the file, and begins the next transaction. From then
+   * on the file is only right together with the journal up to `lastBatch`, which must be durable.
+   */
+  commitPart(lastBatch: number): void {
+    this.setInfo.run("needed_batch", String(lastBatch))
+    this.db.exec("COMMIT")
+    // The checkpoint does not sync while a snapshot holds it back.
+    this.sync()
+    this.db.pragma("wal_checkpoint(PASSIVE)")
+    this.db.exec("BEGIN IMMEDIATE")
+  }
+
   /** Commits and syncs. `lastBatch` is the number of the last batch that the file has afterwards. */
   commit(lastBatch: number): void {
     this.assertBegun()
-    this.setLastBatch.run(String(lastBatch))
+    this.setInfo.run("last_batch", String(lastBatch))
     this.db.exec("COMMIT")
     this.sync()
   }
