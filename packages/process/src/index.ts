@@ -1,3 +1,4 @@
+export { engineKinds } from "@reefkv/config"
 export { type EventLevel, type EventLine, schedulerEventLine, storeEventLine } from "@reefkv/server"
 export { type HostPort, parseAddress } from "./address.ts"
 export { configCommand, StartError } from "./command.ts"

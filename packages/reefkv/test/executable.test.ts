@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { join } from "node:path"
+import { dirname, join } from "node:path"
 import { type RealProcess, spawnProcess } from "@reefkv/process/testing"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-executable-"))
@@ -68,6 +68,25 @@ for (const engine of ["sqlite", "rocksdb"]) {
     })
   }, 60_000)
 }
+
+test("start --engine chooses the engine, and refuses a directory for the one in memory", async () => {
+  const data = join(dirname(executable), "chosen")
+  const run = (engine: string) =>
+    start("start", [
+      "start",
+      "--stores",
+      "1",
+      "--engine",
+      engine,
+      "--data",
+      data,
+      "--",
+      "cat",
+      join(data, "store-1/engine")
+    ]).awaitEnd()
+  expect(await run("rocksdb")).toMatchObject({ code: 0, lines: ["rocksdb"] })
+  expect(await run("memory")).toMatchObject({ code: 1, stderr: expect.stringContaining("leave out --data") })
+}, 60_000)
 
 test("a cluster for one command: the command has its address, and decides the exit code", async () => {
   const run = (...command: ReadonlyArray<string>) =>

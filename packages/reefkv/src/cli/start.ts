@@ -5,7 +5,14 @@
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { type EventLine, StartError, schedulerEventLine, startLocalCluster, storeEventLine } from "@reefkv/process"
+import {
+  type EventLine,
+  engineKinds,
+  StartError,
+  schedulerEventLine,
+  startLocalCluster,
+  storeEventLine
+} from "@reefkv/process"
 import { Console, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { dashboardFiles } from "./dashboardFiles.ts"
@@ -40,6 +47,10 @@ const flags = {
     Flag.withDescription("A directory for the data, which needs the package better-sqlite3; default is memory"),
     Flag.optional
   ),
+  engine: Flag.Literals("engine", engineKinds).pipe(
+    Flag.withDescription("Default: sqlite with --data, otherwise memory"),
+    Flag.optional
+  ),
   apiVersion: Flag.Literals("api-version", ["v1", "v1ttl", "v2"]).pipe(
     Flag.withDescription("As for TiKV: v1 and v2 have transactions, v1ttl and v2 raw keys that expire"),
     Flag.withDefault("v1")
@@ -47,7 +58,7 @@ const flags = {
   verbose: Flag.Boolean("verbose").pipe(Flag.withDescription("Print what happens"), Flag.withDefault(false))
 }
 
-/** The engine in memory still needs a path. Nothing is written there. */
+/** For a cluster without `--data`. The engine in memory writes nothing there. */
 const temporaryDirectory = Effect.acquireRelease(
   Effect.sync(() => mkdtempSync(join(tmpdir(), "reefkv-"))),
   (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
@@ -64,6 +75,12 @@ export const start = Command.make("start", flags, (input) =>
       if (stores < 1 || stores > storesMax) {
         return yield* new StartError({ message: `--stores: expected 1 to ${storesMax}, found ${stores}` })
       }
+      const engine = Option.getOrUndefined(input.engine) ?? (Option.isSome(data) ? "sqlite" : "memory")
+      if (engine === "memory" && Option.isSome(data)) {
+        return yield* new StartError({
+          message: "--engine memory keeps no files: leave out --data, or choose another engine"
+        })
+      }
       const print = (event: EventLine | undefined) => {
         if (verbose && event !== undefined && event.level !== "debug") console.log(event.text)
       }
@@ -74,7 +91,7 @@ export const start = Command.make("start", flags, (input) =>
         ...(Option.isSome(advertise) ? { advertisedHost: advertise.value } : {}),
         port,
         storePort,
-        engine: Option.isSome(data) ? "sqlite" : "memory",
+        engine,
         directory: Option.isSome(data) ? data.value : yield* temporaryDirectory,
         storeFlags: { "storage.api-version": apiVersion },
         dashboardFiles: files,
@@ -88,7 +105,9 @@ export const start = Command.make("start", flags, (input) =>
         `A cluster of ${stores === 1 ? "one store" : `${stores} stores`} is ready: connect("${schedulerAddress}"${options})`
       )
       if (files !== undefined) yield* Console.log(`The dashboard is at http://${schedulerAddress}/dashboard/`)
-      yield* Console.log(Option.isSome(data) ? `The data is in ${data.value}.` : "The data is in memory.")
+      const place =
+        engine === "memory" ? "memory" : Option.getOrElse(data, () => "a directory that is deleted at the end")
+      yield* Console.log(`The data is in ${place}.`)
       yield* Effect.never
     })
   )
