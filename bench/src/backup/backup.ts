@@ -33,6 +33,8 @@ const fillAtOnce = 200
 const fillCallers = 4
 /** The load is measured in pieces of this length, and only those count that the backup outlasts. */
 const pieceSeconds = 1
+/** Plain files and backups without clients in each round. They take seconds, and their speed varies much. */
+const quietRuns = 3
 /** The project's goals. */
 const diskShareGoal = 0.5
 const loadRatioGoal = 0.9
@@ -131,8 +133,10 @@ export const benchBackup = async (options: BackupOptions): Promise<void> => {
     const rates: Array<{ readonly during: number; readonly without: number }> = []
     for (let round = 0; round < options.rounds; round++) {
       const folder = join(directory, `backup-${round}`)
-      disk.push(await writeFile(join(directory, "plain"), options.megabytes))
-      alone.push(await backUp(cluster.schedulerAddress, folder, pids))
+      for (let i = 0; i < quietRuns; i++) {
+        disk.push(await writeFile(join(directory, "plain"), options.megabytes))
+        alone.push(await backUp(cluster.schedulerAddress, folder, pids))
+      }
       const during: Array<number> = []
       let isRunning = true
       const running = backUp(cluster.schedulerAddress, folder, pids).finally(() => {

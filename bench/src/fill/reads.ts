@@ -11,6 +11,8 @@ const concurrencies = [64, 256]
 const rounds = 3
 /** Splits and merges of files go on for some time after the last write. */
 const settleMs = 20_000
+/** The servers have not read anything yet: their caches are empty, and the code of a get is not optimised. */
+const warmUpSeconds = 6
 
 export const measureReads = async (
   target: Target,
@@ -30,6 +32,7 @@ export const measureReads = async (
     for (const callers of concurrencies) {
       const run = (roundSeconds: number) =>
         closedLoop(target.pids, { callers, keysPerCall: 1, seconds: roundSeconds }, (done) => target.get(key(), done))
+      if (rows.length === 0) await run(warmUpSeconds)
       rows.push(...(await inTurns([{ name: target.name, run }], { operation, concurrency: callers, rounds, seconds })))
     }
   }

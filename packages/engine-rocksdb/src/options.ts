@@ -10,8 +10,8 @@ export interface RocksdbOptions {
   readonly cacheBytes?: number
   /**
    * A table in memory of this size is written to a file. Up to `writeBuffersMax` of them exist while files are written
-   * slower than data arrives. Default 48 MiB, more than most stores write between two syncs for log compaction. A smaller
-   * table is written between them too, and twice as many files are merged twice as often.
+   * slower than data arrives. Default 48 MiB. With half of it, files are merged twice as often; after a crash a store
+   * applies up to this much of its raft log again.
    */
   readonly writeBufferBytes?: number
   /** Memory for locks and versions that transactional reads need (`CachedReads`). Default 18 MiB. */

@@ -32,7 +32,7 @@ export interface SqliteOptions {
   readonly snapshotConnectionsMax?: number
   /**
    * When a file of the raft log's journal has this size, the entries of the other file are written to `raft.db`, unless they are
-   * compacted by then. Default 64 MiB: raft logs are compacted every few seconds.
+   * compacted by then. Default 64 MiB: raft logs are compacted before that.
    */
   readonly logJournalBytes?: number
   /**
