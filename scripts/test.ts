@@ -7,16 +7,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { type Outcome, runChecks } from "./checks.ts"
-
-/** Counts from the report's root element; a report that is missing or counts nothing is a failure of the run. */
-const readReport = async (path: string): Promise<Outcome> => {
-  const report = await readFile(path, "utf8").catch(() => "")
-  const root = /<testsuites\b[^>]*>/.exec(report)?.[0] ?? ""
-  const number = (name: string): number => Number(new RegExp(`\\b${name}="(\\d+)"`).exec(root)?.[1] ?? 0)
-  const failed = number("failures") + number("errors")
-  const passed = number("tests") - failed - number("skipped")
-  return passed + failed === 0 ? { passed: 0, failed: 1 } : { passed, failed }
-}
+import { parseReport } from "./report.ts"
 
 /** The real clients' own counts; where their language is absent they say so and count nothing. */
 const runConformance = async (): Promise<Outcome> => {
@@ -55,13 +46,16 @@ const runner = Bun.spawn(
   { stdout: "inherit", stderr: "inherit" }
 )
 const code = await runner.exited
-const tested = await readReport(reportPath)
+const tested = parseReport(await readFile(reportPath, "utf8").catch(() => ""))
 await rm(folder, { recursive: true })
 const none: Outcome = { passed: 0, failed: 0 }
 if (build !== undefined) console.log(await new Response(build.stdout).text())
 const clients = conformance ? await runConformance() : none
 // A runner that exits badly without a failed test (a crash, an error between tests) must not look like a success.
 const failed = checked.failed + Math.max(tested.failed, code === 0 ? 0 : 1) + clients.failed
+// Thousands of lines may have followed a failure, and logs of CI keep only their end.
+if (checked.failed > 0) console.log(`failed: ${checked.failed} of the checks; \`bun run check\` shows them`)
+for (const failure of tested.failures) console.log(`failed: ${failure}`)
 console.log(`${((performance.now() - started) / 1000).toFixed(1)} s`)
 console.log(`${checked.passed + tested.passed + clients.passed} passed, ${failed} failed`)
 process.exit(failed === 0 ? 0 : 1)

@@ -1,0 +1,35 @@
+/** Reads the JUnit report of `bun test`. */
+
+export interface Report {
+  readonly passed: number
+  readonly failed: number
+  /** One line for each failed test: its file, its name, and the start of its message. */
+  readonly failures: ReadonlyArray<string>
+}
+
+const messageLengthMax = 300
+const entities: Readonly<Record<string, string>> = { amp: "&", apos: "'", gt: ">", lt: "<", quot: '"' }
+
+/** On one line. Empty if the tag has no such attribute. */
+const attribute = (tag: string, name: string): string =>
+  (new RegExp(`\\s${name}="([^"]*)"`).exec(tag)?.[1] ?? "")
+    .replace(/&(#?\w+);/g, (_, entity: string) => entities[entity] ?? " ")
+    .replace(/\s+/g, " ")
+    .trim()
+
+/** A report that counts no test is a failure. */
+export const parseReport = (xml: string): Report => {
+  const root = /<testsuites\b[^>]*>/.exec(xml)?.[0] ?? ""
+  const count = (name: string): number => Number(attribute(root, name))
+  const failed = count("failures") + count("errors")
+  const passed = count("tests") - failed - count("skipped")
+  if (passed + failed === 0) return { passed: 0, failed: 1, failures: ["bun test reported no test"] }
+  const failures = Array.from(
+    xml.matchAll(/(<testcase\b[^>]*>)\s*(<(?:failure|error)\b[^>]*>)/g),
+    ([, test = "", failure = ""]) => {
+      const why = attribute(failure, "message") || attribute(failure, "type")
+      return `${attribute(test, "file")}: ${attribute(test, "name")}: ${why.slice(0, messageLengthMax)}`
+    }
+  )
+  return { passed, failed, failures }
+}
