@@ -89,7 +89,7 @@ const takeBytes = (bytes: Buffer): Uint8Array => bytes
 const sentBytesMax = 64 * 1024
 
 /** Enough for several blocks of a backup. A server has to copy what does not fit, and wait. */
-const receiveWindow = 8 * 1024 * 1024
+export const channelWindowBytes = 8 * 1024 * 1024
 
 /** `10.0.0.1:20160` → `10.0.0.1`, `[::1]:20160` → `::1`. */
 const hostOf = (address: string): string => address.replace(/:\d+$/, "").replace(/^\[|\]$/g, "")
@@ -113,7 +113,7 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
           "grpc.per_rpc_retry_buffer_size": sentBytesMax,
           "grpc.enable_http_proxy": 0,
           // With the default of 64 KB a large response takes half as long again, because the server waits for each piece.
-          "grpc-node.flow_control_window": receiveWindow,
+          "grpc-node.flow_control_window": channelWindowBytes,
           "grpc.service_config_disable_resolution": 1,
           "grpc.initial_reconnect_backoff_ms": options.reconnectBackoffMs ?? 100,
           "grpc.max_reconnect_backoff_ms": options.reconnectBackoffMaxMs ?? 3_000,

@@ -6,6 +6,7 @@ import { expect, test } from "bun:test"
 import type { Socket } from "node:net"
 import { type Codec, encode, kvrpcpb, services, tikvpb, WireError } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Scope } from "effect"
+import { channelWindowBytes } from "../src/GrpcChannel.ts"
 import {
   bidi,
   clientStream,
@@ -27,7 +28,7 @@ const { BatchCommands, BatchRaft, KvCommit, KvGet, RawGet } = Tikv.methods
 /** How many calls of each kind run at the same time. */
 const callsOfEach = 20
 /** How long one side may take to notice the end of a call by the other. */
-const noticeMs = 5_000
+const noticeMs = 30_000
 const soon = { timeoutMs: 30 }
 
 // ---- the server does what its requests ask for
@@ -43,7 +44,9 @@ const failed = frameOf(2)
 const floods = frameOf(3)
 /** Larger than the client's windows. */
 const flood = tikvpb.BatchCommandsResponse.create({
-  responses: [{ cmd: { case: "rawGet", value: kvrpcpb.RawGetResponse.create({ value: new Uint8Array(1024 * 1024) }) } }]
+  responses: [
+    { cmd: { case: "rawGet", value: kvrpcpb.RawGetResponse.create({ value: new Uint8Array(channelWindowBytes) }) } }
+  ]
 })
 
 const makeServer = Effect.gen(function* () {
