@@ -1,5 +1,5 @@
 /** Virtual time for tests with real sockets. */
-import { Effect, Fiber } from "effect"
+import { type Clock, Duration, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 
 const STEP_MS = 10
@@ -12,15 +12,34 @@ export const turn = Effect.callback<void>((resume) => {
 /**
  * Runs `call` and advances the test clock with each turn of the event loop. So long waits take no real time, and the
  * result does not depend on the speed of the machine. The client must be created with the same test clock.
- *
- * Real sockets need some turns for each answer. Where a test measures the time, `turnsPerStep` keeps their part of it small.
  */
-export const advancing = <A, E, R>(call: Effect.Effect<A, E, R>, turnsPerStep = 1): Effect.Effect<A, E, R> =>
+export const advancing = <A, E, R>(call: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.gen(function* () {
     const fiber = yield* Effect.forkChild(call)
     while (fiber.pollUnsafe() === undefined) {
-      for (let i = 0; i < turnsPerStep; i++) yield* turn
+      yield* turn
       yield* TestClock.adjust(STEP_MS)
     }
     return yield* Fiber.join(fiber)
   })
+
+/**
+ * A clock that only a sleep advances, which then ends at once. The time that real sockets take does not count, so a test can
+ * measure the pauses of one fiber.
+ */
+export const clockOfSleeps = (): Clock.Clock => {
+  let nowMs = 0
+  const nanos = () => BigInt(Math.round(nowMs * 1e6))
+  return {
+    currentTimeMillisUnsafe: () => nowMs,
+    currentTimeMillis: Effect.sync(() => nowMs),
+    currentTimeNanosUnsafe: nanos,
+    currentTimeNanos: Effect.sync(nanos),
+    monotonicTimeNanosUnsafe: nanos,
+    monotonicTimeNanos: Effect.sync(nanos),
+    sleep: (duration) =>
+      Effect.map(turn, () => {
+        nowMs += Duration.toMillis(duration)
+      })
+  }
+}

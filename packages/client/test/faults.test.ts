@@ -5,7 +5,7 @@ import { metapb, regionError } from "@reefkv/wire"
 import { Clock, Deferred, Effect, Exit, Fiber, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { KvError, makeNetworkClient, type NetworkClientOptions, type RawClientService, toText } from "../src/index.ts"
-import { advancing } from "./clock.ts"
+import { advancing, clockOfSleeps } from "./clock.ts"
 import { bytes, type FakeCluster, makeFakeCluster, startPd, startStore } from "./FakeCluster.ts"
 
 const run = <A, E>(body: Effect.Effect<A, E, Scope.Scope>) => Effect.runPromise(Effect.scoped(body))
@@ -507,9 +507,10 @@ describe("the scheduler", () => {
           [{}, 0, 1_000],
           [{ connectTimeoutMs: 5_000 }, 5_000, 6_000]
         ] as const) {
-          const startMs = yield* Clock.currentTimeMillis
-          const error = yield* advancing(Effect.flip(makeNetworkClient({ endpoints: address, ...options })), 30)
-          const ms = (yield* Clock.currentTimeMillis) - startMs
+          const clock = clockOfSleeps()
+          const connecting = makeNetworkClient({ endpoints: address, ...options })
+          const error = yield* Effect.flip(Effect.provideService(connecting, Clock.Clock, clock))
+          const ms = clock.currentTimeMillisUnsafe()
           expect(error).toBeInstanceOf(KvError)
           expect(error.reason).toBe("unavailable")
           expect(error.message).toContain(`${address} refuses connections`)
