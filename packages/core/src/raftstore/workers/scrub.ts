@@ -5,7 +5,7 @@
  */
 import { EngineError, type EngineService, type KeyRange, type RaftLogService } from "@reefkv/engine"
 import { type metapb, nextKey, type RegionId } from "@reefkv/wire"
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
 import { readEngine } from "../disk/readEngine.ts"
 import { recordsRange } from "../disk/records.ts"
 import { dataFamilies } from "../workers/snapshot/format.ts"
@@ -19,8 +19,11 @@ export interface ScrubTask {
 
 /** Bytes of the log that are read before other fibers run. */
 const logPageBytes = 256 * 1024
-/** With the default slices, half a million entries take about the default interval between two tasks. */
-const pauseMs = 50
+/** The share of the thread's time that the scan of a large region takes. No client waits for it. */
+const timeShare = 0.02
+const pauseMsMin = 50
+/** A slice can take very long if the process stands still meanwhile. */
+const pauseMsMax = 1_000
 const everything: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) }
 
 /**
@@ -34,11 +37,13 @@ export const scrub = Effect.fnUntraced(function* (
   sliceEntries: number
 ): Effect.fn.Return<ReadonlyArray<EngineError>, EngineError> {
   const found: Array<EngineError> = []
+  const clock = yield* Clock.Clock
   let entries = 0
   const walk = Effect.fnUntraced(function* (family: "raft" | (typeof dataFamilies)[number], range: KeyRange) {
     let from: Uint8Array | undefined = range.start
     while (from !== undefined) {
       const start: Uint8Array = from
+      const startNanos = clock.monotonicTimeNanosUnsafe()
       from = yield* readEngine(() => {
         let visited = 0
         let last: Uint8Array | undefined
@@ -55,7 +60,8 @@ export const scrub = Effect.fnUntraced(function* (
         }
         return visited < sliceEntries || last === undefined ? undefined : nextKey(last)
       })
-      yield* scanPause(entries, pauseMs)
+      const tookMs = Number(clock.monotonicTimeNanosUnsafe() - startNanos) / 1e6
+      yield* scanPause(entries, Math.min(pauseMsMax, Math.max(pauseMsMin, tookMs / timeShare - tookMs)))
     }
   })
   if (region !== undefined) {
