@@ -1,10 +1,12 @@
-/** Counts rows and bytes of the latest state, a few rows at a time, for SizeEstimate. Does not read or check the values. */
-import type { DataFamily, Measured, SizeSource } from "@reefkv/engine"
+/** Counts rows and bytes of the latest state, a few rows at a time, for estimates. Does not read the values, and checks nothing. */
+import type { ColumnFamily, KeyRange, Measured, SizeSource, Skipped } from "@reefkv/engine"
+import { compareBytes, successor } from "@reefkv/engine/tree"
 import type { Database, Statement } from "better-sqlite3"
 import { prepareRows } from "./SqliteView.ts"
 import { mergeRows } from "./table/LayeredView.ts"
 import type { TableState } from "./table/MemTable.ts"
 import { Overlay } from "./table/Overlay.ts"
+import { deleted } from "./table/Writes.ts"
 
 type Bound = Uint8Array | number
 type Sums = readonly [count: number, bytes: number | null, last: Uint8Array | null]
@@ -19,9 +21,11 @@ interface Ranged<R> {
 interface FamilyStatements {
   readonly sums: Ranged<Sums>
   readonly rows: Ranged<SizeRow>
+  /** The key so many rows after a start. Reads only the index. */
+  readonly keyAfter: Statement<Array<Bound>, readonly [key: unknown]>
 }
 
-const familyStatements = (db: Database, cf: DataFamily): FamilyStatements => {
+const familyStatements = (db: Database, cf: ColumnFamily): FamilyStatements => {
   const rows = (where: string) =>
     `SELECT key, length(key) + length(value) AS n FROM cf_${cf} WHERE ${where} ORDER BY key LIMIT +?`
   // Compute the lengths in the inner query, so that SQLite does not read the values.
@@ -30,13 +34,20 @@ const familyStatements = (db: Database, cf: DataFamily): FamilyStatements => {
     bounded: prepareRows<R>(db, sql("key >= ? AND key < ?")),
     open: prepareRows<R>(db, sql("key >= ?"))
   })
-  return { sums: ranged<Sums>(sums), rows: ranged<SizeRow>(rows) }
+  return {
+    sums: ranged<Sums>(sums),
+    rows: ranged<SizeRow>(rows),
+    keyAfter: prepareRows(db, `SELECT key FROM cf_${cf} WHERE key >= ? ORDER BY key LIMIT 1 OFFSET +?`)
+  }
 }
+
+/** `skip` passes at most this many keys of a table in memory for each row of the file. */
+const writtenPerRowMax = 2
 
 export class RowCounter implements SizeSource {
   private readonly db: Database
   /** Prepared at their first use: a new store has nothing to count. */
-  private readonly statements: Partial<Record<DataFamily, FamilyStatements>> = {}
+  private readonly statements: Partial<Record<ColumnFamily, FamilyStatements>> = {}
   private readonly tables: () => ReadonlyArray<TableState>
 
   /** `tables` from the newest to the oldest. */
@@ -45,13 +56,41 @@ export class RowCounter implements SizeSource {
     this.tables = tables
   }
 
-  firstKey(cf: DataFamily, key: Uint8Array): Uint8Array | undefined {
+  firstKey(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
     return this.measure(cf, key, undefined, 1).last
   }
 
-  measure(cf: DataFamily, start: Uint8Array, end: Uint8Array | undefined, limit: number): Measured {
+  /** See `Skip`. The first key that a table has among the passed rows stands for all of its keys there: new, replaced or deleted. */
+  skip(cf: ColumnFamily, { end, start }: KeyRange, count: number): Skipped | undefined {
+    const last = this.keyAfter(cf, start, count - 1)
+    if (last === undefined || (end.length > 0 && compareBytes(last, end) >= 0)) return undefined
+    const passed = { start, end: successor(last), reverse: false }
+    let keys = count
+    for (const { [cf]: table } of this.tables()) {
+      const written = table.sorted.countOf(start, passed.end)
+      if (table.ranges.count > 0 || written > writtenPerRowMax * count) return undefined
+      const first = table.cursor(passed)
+      if (first.key === undefined) continue
+      const inFile = this.keyAfter(cf, first.key, 0)
+      if (inFile !== undefined && compareBytes(inFile, first.key) === 0) keys -= written
+      if (first.value() !== deleted) keys += written
+    }
+    return { last, keys: Math.max(0, keys) }
+  }
+
+  /** Undefined also for a key that is corrupt, as far as its type and its order show that. */
+  private keyAfter(cf: ColumnFamily, start: Uint8Array, rows: number): Uint8Array | undefined {
+    const key = this.statementsOf(cf).keyAfter.get(start, rows)?.[0]
+    return key instanceof Uint8Array && compareBytes(key, start) >= 0 ? key : undefined
+  }
+
+  private statementsOf(cf: ColumnFamily): FamilyStatements {
     this.statements[cf] ??= familyStatements(this.db, cf)
-    const { rows, sums } = this.statements[cf]
+    return this.statements[cf]
+  }
+
+  measure(cf: ColumnFamily, start: Uint8Array, end: Uint8Array | undefined, limit: number): Measured {
+    const { rows, sums } = this.statementsOf(cf)
     const families = this.tables().map((table) => table[cf])
     const overlay = Overlay.of(families, start, end, false)
     if (overlay === undefined) {

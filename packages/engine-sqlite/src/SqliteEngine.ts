@@ -81,6 +81,7 @@ class SqliteEngineState {
   private readonly copier: FileWorker
   private readonly tables: TableStack
   private readonly journal: Journal
+  private readonly counter: RowCounter
   private readonly sizes: SizeEstimate
   private readonly syncHere: boolean
   /** True while the connection has an open read transaction. */
@@ -157,7 +158,8 @@ class SqliteEngineState {
         return { view, release }
       }
     })
-    this.sizes = new SizeEstimate(new RowCounter(db, tables), this.usedBytes())
+    this.counter = new RowCounter(db, tables)
+    this.sizes = new SizeEstimate(this.counter, this.usedBytes())
   }
 
   service(): SqliteEngineHandle {
@@ -167,6 +169,7 @@ class SqliteEngineState {
       snapshot: this.readers.snapshot,
       write: (batch, { sync }) => Effect.suspend(() => this.write(batch, sync)),
       sync: Effect.suspend(() => this.sync()),
+      skip: (cf, range, count) => this.estimate(() => this.counter.skip(cf, range, count)),
       approximateSize: (range) => this.estimate(() => this.sizes.estimate(range)),
       splitKeys: (range, pieceBytes, maxKeys) => this.estimate(() => this.sizes.splitKeys(range, pieceBytes, maxKeys)),
       checkpoint: (target) => Effect.suspend(() => this.copyTo(target)),

@@ -69,6 +69,17 @@ export interface RangeEstimate {
   readonly keys: number
 }
 
+/**
+ * Passes about `count` entries at the start of a range without reading them. Returns the last key that it passed, which is in the range
+ * but may be deleted, and the estimated number of entries up to it. Undefined if the range has too few, or if the estimate would be
+ * poor. Throws EngineError.
+ */
+export type Skip = (cf: ColumnFamily, range: KeyRange, count: number) => Skipped | undefined
+export interface Skipped {
+  readonly last: Uint8Array
+  readonly keys: number
+}
+
 export interface EngineStats {
   readonly kind: string
   /** Bytes on disk (or in memory), all column families. */
@@ -107,6 +118,8 @@ export interface EngineService {
    * compaction, then sync later.
    */
   readonly prefersLaterSync?: () => boolean
+  /** In the latest state. Only for an engine in which that takes much less time than a scan. */
+  readonly skip?: Skip
   approximateSize(range: KeyRange): RangeEstimate
   /**
    * At most `maxKeys` keys that split the range into pieces of about `pieceBytes`, counted over the three data column

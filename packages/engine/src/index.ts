@@ -20,6 +20,8 @@ export {
   type RangeEstimate,
   type ReadView,
   type ScanOptions,
+  type Skip,
+  type Skipped,
   type Visit,
   versionBytes
 } from "./Engine.ts"

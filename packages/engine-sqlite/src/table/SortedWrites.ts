@@ -58,6 +58,15 @@ export class SortedWrites {
     return [index, at < 0 ? ~at : at]
   }
 
+  /** The number of keys in `[start, end)`, with deleted ones. */
+  countOf(start: Uint8Array, end: Uint8Array): number {
+    const [first, from] = this.find(start)
+    const [last, to] = this.find(end)
+    let count = to - from
+    for (let leaf = first; leaf < last; leaf++) count += this.leaves[leaf]!.length
+    return count
+  }
+
   private leafOf(wanted: Write): number {
     const at = this.search(this.bounds, wanted)
     return at < 0 ? ~at : at + 1

@@ -3,16 +3,18 @@
  * (regionSize.ts), or when the scheduler asks for a split in the middle. With the result the leader checks the epoch and asks
  * the scheduler for ids (split.ts).
  *
- * The scan reads in slices. It merges the three data column families in key order, because the limits apply to their sum.
+ * The scan reads in slices. It merges the three data column families in key order, because the limits apply to their sum. Of a large
+ * region it first reads only samples, if the engine can skip entries (MergedScan.ts).
  *
  * A check by size reads the newest state in each slice. It takes seconds, and a snapshot would make the engine keep everything that
  * is written meanwhile. So it may count writes that arrive during the scan, and must end although they extend the region.
  */
-import type { ColumnFamily, EngineError, EngineService, KeyRange, ReadView } from "@reefkv/engine"
-import { compareBytes, type metapb, nextKey, type RegionId } from "@reefkv/wire"
+import type { EngineError, EngineService, KeyRange, ReadView, Skip } from "@reefkv/engine"
+import { compareBytes, type metapb, type RegionId } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import { readEngine } from "../disk/readEngine.ts"
+import { MergedScan } from "./MergedScan.ts"
 import { scanPause, shortScanEntries } from "./scanPause.ts"
 
 /** A copy: the region may change while the task runs. */
@@ -34,7 +36,7 @@ export interface SplitCheckResult {
   readonly epoch: metapb.RegionEpoch
   /** Ascending, strictly inside the range, never between two versions of a user key. Empty if there is nothing to split. */
   readonly splitKeys: ReadonlyArray<Uint8Array>
-  /** Exact without writes during the scan. Too low for a region that is too large for one split. */
+  /** Exact without writes during the scan, unless a large region has split keys. Too low for a region that is too large for one split. */
   readonly bytes: number
   readonly keys: number
 }
@@ -44,23 +46,35 @@ export const splitCheck = (
   task: SplitCheckTask,
   limits: SplitCheckLimits
 ): Effect.Effect<SplitCheckResult, EngineError> =>
-  task.policy === "size" ? checkSize(engine.latest, task, limits) : findMiddle(engine, task, limits)
+  task.policy === "size" ? checkSize(engine, task, limits) : findMiddle(engine, task, limits)
 
 /** Between two slices of a large region. */
 const pauseMs = 8
 /** From this multiple of its limit on, a region grows faster than a scan with pauses reads it. */
 const urgentAt = 2
 
-const checkSize = Effect.fnUntraced(function* (view: ReadView, task: SplitCheckTask, limits: SplitCheckLimits) {
+/** A sample can be a little too small. So it splits a region from this share of its limit on. */
+const sampledShare = 7 / 8
+
+/** A sample can miss a few large values. So only a scan of all entries may find that a region is below its limits. */
+const checkSize = Effect.fnUntraced(function* (engine: EngineService, task: SplitCheckTask, limits: SplitCheckLimits) {
+  const scanWith = (skip?: Skip) => new MergedScan(engine.latest, task.range, limits.scanSliceEntries, skip)
+  const scan = scanWith(engine.skip)
+  const finder = yield* measure(scan, task, limits)
+  if (!scan.hasSkipped) return finder.result()
+  const sampled = finder.result(sampledShare)
+  return sampled.splitKeys.length > 0 ? sampled : (yield* measure(scanWith(), task, limits)).result()
+})
+
+const measure = Effect.fnUntraced(function* (scan: MergedScan, task: SplitCheckTask, limits: SplitCheckLimits) {
   const finder = new SplitKeyFinder(task, limits)
-  const scan = new MergedScan(view, task.range, limits.scanSliceEntries)
-  while (yield* readEngine(() => scan.slice((key, bytes) => finder.onEntry(key, bytes)))) {
+  while (yield* readEngine(() => scan.slice((key, bytes, keys) => finder.onEntry(key, bytes, keys)))) {
     const { bytes, keys, splitKeys } = finder.result()
     if (keys >= shortScanEntries && splitKeys.length === limits.batchSplitLimit) break
     const isUrgent = bytes > urgentAt * limits.regionMaxBytes || keys > urgentAt * limits.regionMaxKeys
     yield* isUrgent ? Effect.yieldNow : scanPause(keys, pauseMs)
   }
-  return finder.result()
+  return finder
 })
 
 const findMiddle = (engine: EngineService, task: SplitCheckTask, limits: SplitCheckLimits) =>
@@ -125,13 +139,14 @@ export class SplitKeyFinder {
     this.limits = limits
   }
 
-  onEntry(key: Uint8Array, bytes: number): void {
+  /** With several `keys`, `key` is the last of them. */
+  onEntry(key: Uint8Array, bytes: number, keys = 1): void {
     const full = this.pieceBytes >= this.limits.regionSplitBytes || this.pieceKeys >= this.limits.regionSplitKeys
     if (full && this.splitKeys.length < this.limits.batchSplitLimit) this.maybeCut(key)
     this.bytes += bytes
-    this.keys += 1
+    this.keys += keys
     this.pieceBytes += bytes
-    this.pieceKeys += 1
+    this.pieceKeys += keys
     this.previous = key
   }
 
@@ -148,10 +163,11 @@ export class SplitKeyFinder {
     this.pieceKeys = 0
   }
 
-  result(): SplitCheckResult {
+  /** Has no split keys if the region is within `share` of its limits. */
+  result(share = 1): SplitCheckResult {
     const { regionMaxBytes, regionMaxKeys, batchSplitLimit } = this.limits
     let splitKeys = this.splitKeys
-    if (this.bytes <= regionMaxBytes && this.keys <= regionMaxKeys) splitKeys = []
+    if (this.bytes <= share * regionMaxBytes && this.keys <= share * regionMaxKeys) splitKeys = []
     else if (
       // Join a small last piece with the one before it. A single split key must stay, because the region is over a limit.
       splitKeys.length > 1 &&
@@ -193,64 +209,3 @@ export const userKeyOf = (key: Uint8Array): Uint8Array => {
 const groupBytes = 9
 const moreMarker = 0xff
 const timestampBytes = 8
-
-const dataFamilies = ["default", "lock", "write"] as const satisfies ReadonlyArray<ColumnFamily>
-
-interface FamilyCursor {
-  readonly cf: (typeof dataFamilies)[number]
-  /** Start of the next refill; undefined after the last entry. */
-  from: Uint8Array | undefined
-  keys: Array<Uint8Array>
-  bytes: Array<number>
-  at: number
-}
-
-/**
- * Merges the three data families into one ascending sequence of (key, entry bytes). Holds at most one slice of keys per family.
- */
-export class MergedScan {
-  private readonly view: ReadView
-  private readonly end: Uint8Array
-  private readonly sliceEntries: number
-  private readonly cursors: ReadonlyArray<FamilyCursor>
-
-  constructor(view: ReadView, range: KeyRange, sliceEntries: number) {
-    this.view = view
-    this.end = range.end
-    this.sliceEntries = sliceEntries
-    this.cursors = dataFamilies.map((cf) => ({ cf, from: range.start, keys: [], bytes: [], at: 0 }))
-  }
-
-  /** Visits about one slice of entries. False after the last one. Throws EngineError. */
-  slice(visit: (key: Uint8Array, bytes: number) => void): boolean {
-    for (const cursor of this.cursors) if (cursor.at === cursor.keys.length) this.refill(cursor)
-    for (;;) {
-      let least: FamilyCursor | undefined
-      for (const cursor of this.cursors) {
-        // This family's next key is unknown until its cursor is refilled, so the least key is unknown too.
-        if (cursor.at === cursor.keys.length) {
-          if (cursor.from !== undefined) return true
-          continue
-        }
-        if (least === undefined || compareBytes(cursor.keys[cursor.at]!, least.keys[least.at]!) < 0) least = cursor
-      }
-      if (least === undefined) return false
-      visit(least.keys[least.at]!, least.bytes[least.at]!)
-      least.at += 1
-    }
-  }
-
-  private refill(cursor: FamilyCursor): void {
-    if (cursor.from === undefined) return
-    const keys: Array<Uint8Array> = []
-    const bytes: Array<number> = []
-    this.view.scan(cursor.cf, { start: cursor.from, end: this.end, limit: this.sliceEntries }, (key, value) => {
-      keys.push(key)
-      bytes.push(key.length + value.length)
-    })
-    cursor.from = keys.length < this.sliceEntries ? undefined : nextKey(keys[keys.length - 1]!)
-    cursor.keys = keys
-    cursor.bytes = bytes
-    cursor.at = 0
-  }
-}

@@ -1,12 +1,12 @@
 import { describe, expect, test } from "bun:test"
-import { type KeyRange, WriteBatch } from "@reefkv/engine"
+import { type KeyRange, type Skip, WriteBatch } from "@reefkv/engine"
 import { type MemoryEngineHandle, makeMemoryEngine } from "@reefkv/engine-memory"
 import { appendTimestamp, compareBytes, encodeMemcomparable, keyInRange } from "@reefkv/wire"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import fc from "fast-check"
+import { MergedScan } from "../../../src/raftstore/workers/MergedScan.ts"
 import {
-  MergedScan,
   type SplitCheckLimits,
   type SplitCheckResult,
   type SplitCheckTask,
@@ -331,6 +331,64 @@ describe("a check of a large region", () => {
           yield* engine.write(batch, { sync: false })
         }
         expect((yield* Fiber.join(checking)).splitKeys).toHaveLength(limits.batchSplitLimit)
+      })
+    ))
+})
+
+describe("a check of a large region on an engine that can skip entries", () => {
+  const count = 100_000
+  const entryBytes = 10
+  const keyAt = (n: number) => bytes(String(n).padStart(7, "0"))
+  const small: Data = Array.from({ length: count }, (_, n) => ["default", keyAt(n), entryBytes - 7])
+
+  /** Returns the result, and how many entries were read for it. */
+  const checkWithSkips = (data: Data, regionMaxBytes: number) =>
+    Effect.gen(function* () {
+      const engine = yield* engineWith(data)
+      let read = 0
+      const skip: Skip = (cf, range, limit) => {
+        const keys: Array<Uint8Array> = []
+        engine.latest.scan(cf, { ...range, limit }, (key) => void keys.push(key))
+        return keys.length < limit ? undefined : { last: keys.at(-1)!, keys: limit }
+      }
+      const latest: typeof engine.latest = {
+        get: () => undefined,
+        getMany: () => [],
+        scan: (cf, options, visit) =>
+          engine.latest.scan(cf, options, (key, value) => {
+            read++
+            return visit(key, value)
+          })
+      }
+      const checking = yield* Effect.forkChild(
+        splitCheck(
+          { ...engine, latest, skip },
+          { regionId: 1, range: everything, epoch: { confVer: 1, version: 1 }, policy: "size" },
+          { ...limits, regionMaxBytes, regionSplitBytes: (regionMaxBytes * 2) / 3, scanSliceEntries: 512 }
+        )
+      )
+      while (checking.pollUnsafe() === undefined) yield* TestClock.adjust(10)
+      return { ...(yield* Fiber.join(checking)), read }
+    })
+
+  test("finds a split key from samples, also just below the limit", () =>
+    runTest(
+      Effect.gen(function* () {
+        const { bytes, keys, read, splitKeys } = yield* checkWithSkips(small, 1_050_000)
+        expect([keys, bytes]).toEqual([count, count * entryBytes])
+        expect(read).toBeLessThan(40_000)
+        expect(splitKeys).toHaveLength(1)
+        expect(Number(text(splitKeys[0]))).toBeWithin(70_000, 71_024)
+      })
+    ))
+
+  test("reads all entries if the samples are small, and so finds a large value between them", () =>
+    runTest(
+      Effect.gen(function* () {
+        const data = small.with(50_000, ["default", keyAt(50_000), 3_000_000])
+        const { read, splitKeys } = yield* checkWithSkips(data, 3_000_000)
+        expect(read).toBeGreaterThan(count + 30_000)
+        expect(splitKeys.map(text)).toEqual(["0050001"])
       })
     ))
 })

@@ -1,0 +1,107 @@
+/**
+ * Merges the three data families of a range into one ascending sequence of keys with their sizes, for split checks. Holds at most
+ * one slice of keys per family.
+ *
+ * With `skip` it reads only samples of a large family. The entries between two samples count as one, which has the last of their
+ * keys, and for each of them the mean size of the sample before.
+ */
+import type { ColumnFamily, KeyRange, ReadView, Skip } from "@reefkv/engine"
+import { compareBytes, nextKey } from "@reefkv/wire"
+import { shortScanEntries } from "./scanPause.ts"
+
+const dataFamilies = ["default", "lock", "write"] as const satisfies ReadonlyArray<ColumnFamily>
+
+const sampleEntries = 64
+/** What is skipped after a sample. The bytes limit how far a split key can be from the exact one. */
+const skippedKeysMax = 15 * sampleEntries
+const skippedBytesMax = 1024 * 1024
+
+interface Entry {
+  readonly key: Uint8Array
+  readonly bytes: number
+  readonly keys: number
+}
+
+interface FamilyCursor {
+  readonly cf: (typeof dataFamilies)[number]
+  /** Start of the next read; undefined after the last entry. */
+  from: Uint8Array | undefined
+  entries: Array<Entry>
+  at: number
+  /** Entries that were read so far. */
+  read: number
+}
+
+export class MergedScan {
+  private readonly view: ReadView
+  private readonly end: Uint8Array
+  private readonly sliceEntries: number
+  private readonly skip: Skip | undefined
+  private readonly cursors: ReadonlyArray<FamilyCursor>
+  /** False: all sizes are exact. */
+  hasSkipped = false
+
+  constructor(view: ReadView, range: KeyRange, sliceEntries: number, skip?: Skip) {
+    this.view = view
+    this.end = range.end
+    this.sliceEntries = sliceEntries
+    this.skip = skip
+    this.cursors = dataFamilies.map((cf) => ({ cf, from: range.start, entries: [], at: 0, read: 0 }))
+  }
+
+  /** Visits about one slice of entries. False after the last one. Throws EngineError. */
+  slice(visit: (key: Uint8Array, bytes: number, keys: number) => void): boolean {
+    for (const cursor of this.cursors) if (cursor.at === cursor.entries.length) this.refill(cursor)
+    for (;;) {
+      let least: FamilyCursor | undefined
+      for (const cursor of this.cursors) {
+        // This family's next key is unknown until its cursor is refilled, so the least key is unknown too.
+        if (cursor.at === cursor.entries.length) {
+          if (cursor.from !== undefined) return true
+          continue
+        }
+        if (least === undefined || compareBytes(cursor.entries[cursor.at]!.key, least.entries[least.at]!.key) < 0)
+          least = cursor
+      }
+      if (least === undefined) return false
+      const { bytes, key, keys } = least.entries[least.at++]!
+      visit(key, bytes, keys)
+    }
+  }
+
+  private refill(cursor: FamilyCursor): void {
+    cursor.entries = []
+    cursor.at = 0
+    if (this.skip === undefined || cursor.read < shortScanEntries) {
+      this.read(cursor, this.sliceEntries)
+      return
+    }
+    while (cursor.entries.length < this.sliceEntries) {
+      const meanBytes = this.read(cursor, sampleEntries) / sampleEntries
+      if (cursor.from === undefined) return
+      const count = Math.min(skippedKeysMax, Math.ceil(skippedBytesMax / meanBytes))
+      const skipped = this.skip(cursor.cf, { start: cursor.from, end: this.end }, count)
+      if (skipped === undefined) continue
+      cursor.entries.push({ key: skipped.last, bytes: Math.round(skipped.keys * meanBytes), keys: skipped.keys })
+      cursor.from = nextKey(skipped.last)
+      this.hasSkipped = true
+    }
+  }
+
+  /** Adds up to `limit` entries to the cursor, and returns their bytes. */
+  private read(cursor: FamilyCursor, limit: number): number {
+    const { cf, entries, from } = cursor
+    if (from === undefined) return 0
+    const before = entries.length
+    let sum = 0
+    this.view.scan(cf, { start: from, end: this.end, limit }, (key, value) => {
+      const bytes = key.length + value.length
+      entries.push({ key, bytes, keys: 1 })
+      sum += bytes
+    })
+    const count = entries.length - before
+    cursor.read += count
+    cursor.from = count < limit ? undefined : nextKey(entries.at(-1)!.key)
+    return sum
+  }
+}
