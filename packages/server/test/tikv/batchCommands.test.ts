@@ -287,6 +287,30 @@ describe("BatchCommands", () => {
       })
     ))
 
+  test("a paused stream delivers its next frame only when the commands of the last one have started", () =>
+    run(
+      Effect.gen(function* () {
+        const requestBytesMax = 64 * 1024
+        const { channel, context, router, tikv } = yield* makeStore({ limits: { requestBytesMax } })
+        const make = commands(context())
+        const batch = yield* openBatch(channel)
+        const value = "x".repeat(requestBytesMax / 4)
+        router.hold()
+        for (let frame = 0; frame < 3; frame++) {
+          batch.send(Array.from({ length: 20 }, (_, i) => [frame * 20 + i, make.put(`k${i}`, value)] as const))
+        }
+        for (let started = 4; started <= 20; started += 4) {
+          while (router.heldCount < 4) yield* turn
+          yield* channel.unary(methods.GetStoreSafeTS, kvrpcpb.StoreSafeTSRequest.create())
+          expect(tikv.counters().get("BatchCommands")).toBe(1)
+          router.release()
+          router.hold()
+        }
+        router.release()
+        expect((yield* batch.take(60)).size).toBe(60)
+      })
+    ))
+
   test("a client that stops reading pauses the stream, and gets all replies once it reads again", () =>
     run(
       Effect.gen(function* () {
