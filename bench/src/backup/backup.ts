@@ -1,10 +1,12 @@
 /**
  * `bench backup`: how fast a cluster is backed up, and what its clients notice.
  *
- *   each round: write a plain file ─▶ back up, without clients ─▶ back up under load ─▶ the same load alone
+ *   without clients, in turns: write a plain file ─▶ back up
+ *   under load, in turns:      some seconds of a backup ─▶ some seconds without one
  *
  * The backup is the command that operators run, as a process of its own. Its speed is compared with the plain file on the same disk.
  */
+import { existsSync, readdirSync, statSync } from "node:fs"
 import { mkdtemp, open, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -31,10 +33,12 @@ const megabyte = 1_000_000
 const valueBytes = 1_000
 const fillAtOnce = 200
 const fillCallers = 4
-/** The load is measured in pieces of this length, and only those count that the backup outlasts. */
-const pieceSeconds = 1
-/** Plain files and backups without clients in each round. They take seconds, and their speed varies much. */
-const quietRuns = 3
+/** Short turns, because the speed of a shared machine changes more within a minute than a backup changes it. */
+const turnSeconds = 4
+const turnsPerRound = 3
+/** The stores finish the blocks that a killed backup has asked for. */
+const settleSeconds = 3
+const warmUpSeconds = 15
 /** The project's goals. */
 const diskShareGoal = 0.5
 const loadRatioGoal = 0.9
@@ -84,17 +88,47 @@ interface Done {
   readonly commandMs: number
 }
 
+/** With `nice` as docs/guide/operate.md says, because the stores are on the same machine. */
+const startBackup = (pd: string, folder: string) =>
+  Bun.spawn(["nice", "-n", "19", process.execPath, program, "ctl", "--pd", pd, "--json", "backup", folder], {
+    stdout: "pipe",
+    stderr: "ignore"
+  })
+
+const megabytesIn = (folder: string): number =>
+  (existsSync(folder) ? readdirSync(folder) : []).reduce(
+    (sum, name) => sum + (statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0) / megabyte,
+    0
+  )
+
+/** Calls per second of clients with and without a backup, and the speed of that backup. */
+interface Turn {
+  readonly during: number
+  readonly without: number
+  readonly megabytesPerSecond: number
+}
+
+/** `load` runs the clients for so many seconds, and returns their rate. */
+const takeTurn = async (pd: string, folder: string, load: (seconds: number) => Promise<number>): Promise<Turn> => {
+  const child = startBackup(pd, folder)
+  while (child.exitCode === null && megabytesIn(folder) < 1) await load(1)
+  const before = megabytesIn(folder)
+  const during = await load(turnSeconds)
+  const megabytesPerSecond = (megabytesIn(folder) - before) / turnSeconds
+  if (child.exitCode !== null) {
+    throw new Error(child.exitCode === 0 ? "the backup is too short: raise --megabytes" : "the backup has failed")
+  }
+  child.kill("SIGKILL")
+  await child.exited
+  await rm(folder, { recursive: true })
+  await load(settleSeconds)
+  return { during, without: await load(turnSeconds), megabytesPerSecond }
+}
+
 const backUp = async (pd: string, folder: string, stores: ReadonlyArray<number>): Promise<Done> => {
   const startMs = performance.now()
   const cpuBefore = cpuSeconds(stores)
-  // As docs/guide/operate.md says, because the stores are on the same machine.
-  const child = Bun.spawn(
-    ["nice", "-n", "19", process.execPath, program, "ctl", "--pd", pd, "--json", "backup", folder],
-    {
-      stdout: "pipe",
-      stderr: "ignore"
-    }
-  )
+  const child = startBackup(pd, folder)
   const [text, code] = await Promise.all([new Response(child.stdout).text(), child.exited])
   if (code !== 0) throw new Error(`the backup ended with ${code}`)
   const seconds = (performance.now() - startMs) / 1_000
@@ -125,42 +159,30 @@ export const benchBackup = async (options: BackupOptions): Promise<void> => {
     // Of the raw keys, so that gets find something.
     const key = () => keyOf(Math.floor((random() * keys) / (2 * fillAtOnce)) * 2 * fillAtOnce)
     const call = () => (random() < 0.5 ? kv.put(key(), value) : kv.get(key()))
-    const load = async () => (await loop(call, options.concurrency, pieceSeconds, pids)).keysPerSecond
+    const load = async (seconds: number) => (await loop(call, options.concurrency, seconds, pids)).keysPerSecond
 
+    const folder = join(directory, "backup")
     const disk: Array<number> = []
     const alone: Array<Done> = []
-    const loaded: Array<Done> = []
-    const rates: Array<{ readonly during: number; readonly without: number }> = []
     for (let round = 0; round < options.rounds; round++) {
-      const folder = join(directory, `backup-${round}`)
-      for (let i = 0; i < quietRuns; i++) {
-        disk.push(await writeFile(join(directory, "plain"), options.megabytes))
-        alone.push(await backUp(cluster.schedulerAddress, folder, pids))
-      }
-      const during: Array<number> = []
-      let isRunning = true
-      const running = backUp(cluster.schedulerAddress, folder, pids).finally(() => {
-        isRunning = false
-      })
-      while (isRunning) {
-        const rate = await load()
-        if (isRunning) during.push(rate)
-      }
-      loaded.push(await running)
-      const without: Array<number> = []
-      for (let i = 0; i < Math.max(1, during.length); i++) without.push(await load())
-      if (during.length > 0) rates.push({ during: median(during), without: median(without) })
-      process.stderr.write(`  round ${round + 1} of ${options.rounds}\n`)
+      disk.push(await writeFile(join(directory, "plain"), options.megabytes))
+      alone.push(await backUp(cluster.schedulerAddress, folder, pids))
     }
+    process.stderr.write("  measured without clients\n")
+    await load(warmUpSeconds)
+    const rates: Array<Turn> = []
+    while (rates.length < turnsPerRound * options.rounds)
+      rates.push(await takeTurn(cluster.schedulerAddress, folder, load))
     const of = (all: ReadonlyArray<Done>, part: keyof Done) => median(all.map((one) => one[part]))
     const speed = (all: ReadonlyArray<Done>) => of(all, "megabytesPerSecond")
+    const loadedSpeed = median(rates.map(({ megabytesPerSecond }) => megabytesPerSecond))
     const diskSpeed = median(disk)
     const rows = [
       ["plain file, MB/s", diskSpeed, undefined, undefined],
       ["backup, MB/s", speed(alone), speed(alone) / diskSpeed, diskShareGoal],
       ["CPU time of the stores, ms/MB", of(alone, "storesMs"), undefined, undefined],
       ["CPU time of the command, ms/MB", of(alone, "commandMs"), undefined, undefined],
-      ["backup under load, MB/s", speed(loaded), speed(loaded) / diskSpeed, undefined],
+      ["backup under load, MB/s", loadedSpeed, loadedSpeed / diskSpeed, undefined],
       ["calls per second without a backup", median(rates.map(({ without }) => without)), undefined, undefined],
       [
         "calls per second during a backup",
