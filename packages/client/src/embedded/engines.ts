@@ -9,7 +9,7 @@
 import { existsSync, readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
 import type { Engine, EngineError, RaftLog } from "@reefkv/engine"
-import { Effect, type Layer } from "effect"
+import { Effect, Layer } from "effect"
 import { invalidArgument, KvError } from "../KvError.ts"
 
 export type EmbeddedEngine = "memory" | "sqlite"
@@ -31,8 +31,11 @@ export const engineLayers = (engine: EmbeddedEngine, directory: string | undefin
             'the memory engine has no directory; leave the directory out, or use engine: "sqlite"'
           )
         }
-        const { engineFactory, MemoryEngine } = yield* load(() => import("@reefkv/engine-memory"))
-        const layers: EngineLayers = { store: engineFactory.layer({ directory: "" }), scheduler: MemoryEngine.layer() }
+        const { MemoryEngine, MemoryRaftLog } = yield* load(() => import("@reefkv/engine-memory"))
+        const layers: EngineLayers = {
+          store: Layer.merge(MemoryEngine.layer(), MemoryRaftLog.layer()),
+          scheduler: MemoryEngine.layer()
+        }
         return layers
       }
       case "sqlite": {
