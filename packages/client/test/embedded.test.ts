@@ -25,6 +25,50 @@ watchSuite("open, in a directory", async () => ({ kv: await open(newDirectory())
 kvSuite("open, in a directory", async () => ({ kv: await open(newDirectory()), cleanUp: nothing }))
 
 describe("open", () => {
+  test("a store in memory does not look at the files of the working directory", async () => {
+    const directory = newDirectory()
+    mkdirSync(join(directory, "engine"), { recursive: true })
+    const before = process.cwd()
+    process.chdir(directory)
+    await using kv = await open().finally(() => process.chdir(before))
+    expect(await kv.get("a")).toBeUndefined()
+  })
+
+  test("a transaction has each commit limit once, however often it is given", async () => {
+    await using kv = await open()
+    let renewals = 0
+    const renew = async () => {
+      renewals++
+      return 2n ** 63n
+    }
+    const limit = { timestamp: 1n, renew }
+    await kv.transaction((txn) => {
+      for (const key of ["a", "b", "c"]) {
+        txn.limitCommit(limit)
+        txn.put(key, "1")
+      }
+    })
+    expect(renewals).toBe(1)
+  })
+
+  test("transactions in conflict at one key run again one after the other", async () => {
+    await using kv = await open()
+    const callers = 1_500
+    let runs = 0
+    const add = () =>
+      kv.transaction(
+        async (txn) => {
+          runs++
+          txn.put("hot", String(Number((await txn.getString("hot")) ?? 0) + 1))
+        },
+        { timeoutMs: 100_000 }
+      )
+    await Promise.all(Array.from({ length: callers }, add))
+    expect(await kv.snapshot().getString("hot")).toBe(String(callers))
+    // Two runs each, and some more if a turn takes very long.
+    expect(runs).toBeLessThan(3 * callers)
+  })
+
   test("data and regions exist after closing and opening again", async () => {
     const directory = newDirectory()
     {

@@ -77,8 +77,19 @@ class PromisedTransaction implements KvTransaction {
     return (keys) => run(this.txn.lock(keys))
   }
   get limitCommit(): KvTransaction["limitCommit"] {
-    return ({ renew, timestamp }) => this.txn.limitCommit({ timestamp, renew: renewalOf(renew) })
+    return (limit) => this.txn.limitCommit(limitOf(limit))
   }
+}
+
+type PromisedLimit = Parameters<KvTransaction["limitCommit"]>[0]
+type Limit = Parameters<Transaction["limitCommit"]>[0]
+
+/** A collection gives the same limit for each row, and a transaction recognises it by its identity. */
+const limits = new WeakMap<PromisedLimit, Limit>()
+const limitOf = (promised: PromisedLimit): Limit => {
+  const limit = limits.get(promised) ?? { timestamp: promised.timestamp, renew: renewalOf(promised.renew) }
+  limits.set(promised, limit)
+  return limit
 }
 
 const renewalOf = (renew: () => Promise<bigint>): Effect.Effect<bigint, KvError> =>

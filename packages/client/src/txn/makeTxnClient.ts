@@ -2,8 +2,8 @@
  * Runs transactions: the body, then the commit, and both again after a conflict.
  *
  *   body ─▶ commit ─▶ done
- *    ▲  └─────┴─▶ conflict ─▶ remove the locks, wait ─┐
- *    └─────────────────────────────────────────────────┘
+ *    ▲  └─────┴─▶ conflict ─▶ remove the locks, pause, wait for the turn (RetryTurns.ts) ─┐
+ *    └────────────────────────────────────────────────────────────────────────────────────┘
  */
 import { makeAllKeyspacesCodec, mapKey } from "@reefkv/wire"
 import { Cause, Effect, Exit, FiberSet, Random, type Scope } from "effect"
@@ -20,6 +20,7 @@ import { makeCommit } from "./commit.ts"
 import { type Begun, commitAtOnce } from "./commitAtOnce.ts"
 import { OpenTransaction } from "./OpenTransaction.ts"
 import { ReadTimestamp } from "./ReadTimestamp.ts"
+import { RetryTurns } from "./RetryTurns.ts"
 import { SnapshotReads } from "./SnapshotReads.ts"
 import type { Transaction, TxnClientService } from "./TxnClient.ts"
 import { TxnParts } from "./TxnParts.ts"
@@ -67,6 +68,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   const parts = new TxnParts(routing, random, (effect) => void run(effect))
   const clearLocks = makeClearLocks(parts)
   const commit = makeCommit(parts, clearLocks)
+  const retries = new RetryTurns(routing.fork)
   const watch = yield* makeWatch(parts, clearLocks)
   let collecting: TxnParts | undefined
   /** All keyspaces share the safe point, so old transactions end in each of them. */
@@ -96,24 +98,40 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   ): Effect.fn.Return<A, E | KvError, R> {
     const backoff = new Backoff()
     let known = ended
-    for (let attempt = 1; ; attempt++) {
-      const open = known?.open ?? new OpenTransaction(parts, clearLocks, deadlineMs)
-      const exit = known?.exit ?? (yield* Effect.exit(restore(Effect.suspend(() => body(open)))))
-      open.end()
-      let { conflict } = open
-      if (conflict === undefined) {
-        if (Exit.isFailure(exit)) {
-          open.unlock()
-          return yield* exit
-        }
-        conflict = yield* known === undefined ? end(open) : commit(open, known.begun)
-        if (conflict === undefined) return exit.value
-      } else open.unlock()
-      known = undefined
-      const error = conflict
-      if (attempt === attemptsMax) return yield* error
-      yield* restore(parts.pause(backoff, deadlineMs, () => error))
+    let endTurn: (() => void) | undefined
+    const turnAfter = (conflict: KvError): Effect.Effect<void, KvError> => {
+      if (conflict.keyHex === undefined) return Effect.void
+      const turn = retries.take(conflict.keyHex, (end) => {
+        endTurn = end
+      })
+      return Effect.timeoutOrElse(turn, { duration: deadlineMs - runner.nowMs(), orElse: () => Effect.fail(conflict) })
     }
+    const all = Effect.gen(function* () {
+      for (let attempt = 1; ; attempt++) {
+        const open = known?.open ?? new OpenTransaction(parts, clearLocks, deadlineMs)
+        const exit = known?.exit ?? (yield* Effect.exit(restore(Effect.suspend(() => body(open)))))
+        open.end()
+        let { conflict } = open
+        if (conflict === undefined) {
+          if (Exit.isFailure(exit)) {
+            open.unlock()
+            return yield* exit
+          }
+          conflict = yield* known === undefined ? end(open) : commit(open, known.begun)
+          if (conflict === undefined) return exit.value
+        } else open.unlock()
+        endTurn?.()
+        known = undefined
+        const error = conflict
+        if (attempt === attemptsMax) return yield* error
+        yield* restore(parts.pause(backoff, deadlineMs, () => error))
+        yield* restore(turnAfter(error))
+      }
+    })
+    return yield* Effect.ensuring(
+      all,
+      Effect.sync(() => endTurn?.())
+    )
   })
 
   const limitsOf = (options: TransactionOptions = {}): Limits => ({
