@@ -47,6 +47,26 @@ describe("rows", () => {
     expect(Buffer.from((await db.in(things).get("b")) as Uint8Array).toString("hex")).toBe("0102")
   })
 
+  class Secret {
+    readonly #text = "a"
+    get text() {
+      return this.#text
+    }
+  }
+  test.each([
+    [{ links: [new URL("http://x.org")] }, "links.0: the content of a URL would be lost"],
+    [new Map([["a", new WeakSet()]]), "a: the content of a WeakSet would be lost"],
+    [{ secret: new Secret() }, "secret: the content of a Secret would be lost"],
+    [{ text: "😀".slice(0, 1) }, "text: the string has a lone surrogate"],
+    [new Set(["\ud800"]), "the string has a lone surrogate"],
+    [JSON.parse('{ "__proto__": 1 }'), "a property must not be named __proto__"]
+  ])("are refused if they would be read as something else: %#", async (value, problem) => {
+    const things = db.in(collection("things", { key: [String], value: unchecked<unknown>() }))
+    const { message, reason } = await failure(things.put(["a"], value))
+    expect([reason, message]).toEqual(["invalid-value", expect.stringContaining(problem)])
+    expect(await things.get("a")).toBeUndefined()
+  })
+
   test("are stored as the schema gives them", async () => {
     const tags = collection("tags", {
       key: [String],
@@ -132,6 +152,8 @@ describe("lists", () => {
     await page.toArray()
     const { cursor } = page
     expect(() => db.in(accounts).list({ prefix: [1], cursor })).toThrow("the cursor belongs to another list")
+    expect(() => db.in(users).list({ cursor })).toThrow("the cursor belongs to another list")
+    expect(() => db.in(accounts).list({ cursor: "zzz" })).toThrow("the cursor belongs to another list")
     // @ts-expect-error: there is no such option
     expect(() => db.in(accounts).list({ start: [1] })).toThrow("unknown option start")
     expect(() => db.in(accounts).list({ prefix: [1], from: [1] })).toThrow(KvError)

@@ -46,8 +46,9 @@ export const makeTableReader = <K extends Key, I, O, F extends string>(
     if (cursor === undefined) return { start, end }
     if (typeof cursor !== "string")
       throw invalid(name, `the cursor is the one of an earlier list, this is ${typeof cursor}`)
-    const last = join(rows, Buffer.from(cursor, "base64url"))
-    if (Buffer.compare(last, start) < 0 || Buffer.compare(last, end) >= 0) {
+    const packed = Buffer.from(cursor, "base64url")
+    const last = join(rows, packed)
+    if (!isKeyOf(definition, packed) || Buffer.compare(last, start) < 0 || Buffer.compare(last, end) >= 0) {
       throw invalid(name, "the cursor belongs to another list")
     }
     return restOf({ start, end }, last, reverse)
@@ -147,6 +148,16 @@ const limitOf = (collection: string, { limit }: FindOptions): number | undefined
 }
 
 type Definition = Pick<Collection<Key, never, unknown, string>, "keyTypes" | "name">
+
+const isKeyOf = (definition: Definition, packed: Uint8Array): boolean => {
+  try {
+    checkedKey(definition, unpackKey(packed, definition.keyTypes))
+    return true
+  } catch {
+    // The bytes are no tuple, or one of other types.
+    return false
+  }
+}
 
 const rowKey = (rows: Uint8Array, definition: Definition, key: Key): Uint8Array =>
   join(rows, packedKey(rows, definition, key))

@@ -3,6 +3,7 @@ import type { KvTransaction } from "@reefkv/client/facade"
 import { CollectionError, describeKey, tooLong } from "../common/errors.ts"
 import { type KeyPart, unpackKey } from "../format/key.ts"
 import { decodeRow, encodeRow, expiryKey, join, keyBytesMax, type Row, rowsOf } from "../format/layout.ts"
+import { lossOf } from "../format/lossOf.ts"
 import { hasExpired } from "../format/rows.ts"
 import { entryOf, type Index } from "./indexEntries.ts"
 
@@ -100,7 +101,10 @@ const encoded = (collection: string, key: () => ReadonlyArray<KeyPart>, row: Row
   } catch (error) {
     throw new CollectionError("invalid-value", `it cannot be stored: ${String(error)}`, { collection, key: key() })
   }
-  if (bytes.length <= rowBytesMax) return bytes
-  const problem = `${tooLong("the row", bytes.length, rowBytesMax)}. Divide it into several rows`
+  const problem =
+    bytes.length > rowBytesMax
+      ? `${tooLong("the row", bytes.length, rowBytesMax)}. Divide it into several rows`
+      : lossOf(row.value)
+  if (problem === undefined) return bytes
   throw new CollectionError("invalid-value", problem, { collection, key: key() })
 }
