@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { open as openStore } from "@reefkv/client"
-import { readShape } from "../src/collections/shapes.ts"
+import { readShape, Shapes } from "../src/collections/shapes.ts"
 import { makeDatabase } from "../src/Database.ts"
 import { collection, unchecked } from "../src/index.ts"
 
@@ -32,4 +32,26 @@ test("a collection that could not be checked is checked again", async () => {
   await db.in(rows).put([3], "row")
   expect(await db.in(rows).list().toArray()).toEqual([[[3], "row"]])
   await db.close()
+})
+
+test("a renewed limit is not that of a read which began before the commit", async () => {
+  await using store = await openStore()
+  let held = Promise.resolve()
+  const snapshot = () => {
+    const real = store.snapshot()
+    const timestamp = async () => (await Promise.all([real.timestamp(), held]))[0]
+    return { ...real, timestamp }
+  }
+  const shapes = new Shapes({ ...store, snapshot }, 0, () => {})
+  await shapes.check(collection("rows", { key: [Number], value: unchecked<string>() }))
+  const { limit } = await shapes.current("rows")
+  const { promise, resolve } = Promise.withResolvers<void>()
+  held = promise
+  const earlier = limit.renew()
+  await store.transaction((txn) => txn.put("a", "1"))
+  const commitTs = await store.snapshot().timestamp()
+  const renewed = limit.renew()
+  resolve()
+  expect(await earlier).toBeLessThan(commitTs)
+  expect(await renewed).toBeGreaterThan(commitTs)
 })

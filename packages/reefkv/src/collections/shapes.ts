@@ -150,6 +150,8 @@ export class Shapes {
       limit: {
         timestamp,
         renew: async () => {
+          // A read that began before the commit's timestamp was taken may give a limit below it.
+          await this.reading.get(collection)
           const now = await this.read(collection)
           return now?.stored.changes === stored.changes ? now.limit.timestamp : timestamp
         }
