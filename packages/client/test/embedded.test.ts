@@ -34,6 +34,37 @@ describe("open", () => {
     expect(await kv.get("a")).toBeUndefined()
   })
 
+  test("values that do not fit into one reply are read in smaller pages", async () => {
+    await using kv = await open({ timeoutMs: 100_000 })
+    const keys = Array.from({ length: 14 }, (_, i) => `k${i + 10}`)
+    const value = new Uint8Array(5 * 1024 * 1024)
+    for (const key of keys) {
+      await kv.put(key, value)
+      await kv.transaction((txn) => txn.put(key, value))
+    }
+    const lengths = keys.map(() => value.length)
+    for (const reader of [kv, kv.snapshot()]) {
+      expect((await reader.scan().toArray()).map(([, found]) => found.length)).toEqual(lengths)
+      expect((await reader.getMany(keys)).map((found) => found?.length)).toEqual(lengths)
+    }
+  })
+
+  test("a transaction whose body outlasts its deadline writes nothing, and says so", async () => {
+    await using kv = await open()
+    const late = kv.transaction(
+      (txn) => {
+        txn.put("late", "1")
+        for (const endMs = performance.now() + 3; performance.now() < endMs; );
+      },
+      { timeoutMs: 1 }
+    )
+    await expect(late).rejects.toMatchObject({
+      reason: "deadline",
+      message: expect.stringContaining("nothing was written")
+    })
+    expect(await kv.snapshot().get("late")).toBeUndefined()
+  })
+
   test("a transaction has each commit limit once, however often it is given", async () => {
     await using kv = await open()
     let renewals = 0

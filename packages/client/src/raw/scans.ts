@@ -8,6 +8,7 @@ import { Effect, Option, Stream } from "effect"
 import { cfOf, countOf, nonEmpty, rangeOf, timeoutOf } from "../arguments.ts"
 import { KvError } from "../KvError.ts"
 import type { Entry, ScanOptions } from "../options.ts"
+import { readSized } from "../pages.ts"
 import type { Range } from "../routing/keys.ts"
 import type { Runner } from "../routing/Runner.ts"
 import { type PageOptions, scanCommand } from "./commands.ts"
@@ -16,12 +17,6 @@ import { entriesOf } from "./replies.ts"
 /** The default page size. A store returns at most `PAGE_ENTRIES_MAX` entries. */
 const PAGE_ENTRIES = 512
 const PAGE_ENTRIES_MAX = 10_240
-/**
- * A rejected page is requested again with this many times fewer entries. After that the page size doubles each time, up
- * to the original one.
- */
-const SHRINK = 8
-const GROW = 2
 
 interface Position {
   readonly range: Range | undefined
@@ -44,26 +39,15 @@ export const scan = (
       const pageSize = Math.min(PAGE_ENTRIES_MAX, countOf("pageSize", options.pageSize ?? PAGE_ENTRIES, 1))
       const { keysOnly = false, reverse = false } = options
       const cf = cfOf(options)
-      const ask = Effect.fnUntraced(function* (range: Range, limit: number) {
-        for (let asked = limit; ; asked = Math.ceil(asked / SHRINK)) {
-          const page = yield* Effect.result(
-            readPage(codec, runner, range, { cf, limit: asked, reverse, keysOnly }, timeoutMs)
-          )
-          if (page._tag === "Success") return { ...page.success, asked }
-          // The response may have been too large, which only a smaller request can show.
-          if (page.failure.reason !== "refused" || asked === 1) return yield* page.failure
-        }
-      })
       const first: Position = { range: rangeOf(options), left, pageSize }
       return Effect.succeed(
         Stream.paginate(first, (at) => {
           if (at.range === undefined || at.left === 0) return Effect.succeed([[], Option.none()] as const)
-          return Effect.map(ask(at.range, Math.min(at.left, at.pageSize)), ({ asked, entries, rest }) => {
-            const next: Position = {
-              range: rest,
-              left: at.left - entries.length,
-              pageSize: asked < at.pageSize ? Math.min(pageSize, asked * GROW) : at.pageSize
-            }
+          const { range } = at
+          const read = (limit: number) => readPage(codec, runner, range, { cf, limit, reverse, keysOnly }, timeoutMs)
+          return Effect.map(readSized(Math.min(at.left, at.pageSize), pageSize, read), ({ nextSize, page }) => {
+            const { entries, rest } = page
+            const next: Position = { range: rest, left: at.left - entries.length, pageSize: nextSize }
             return [entries, next.range === undefined || next.left === 0 ? Option.none() : Option.some(next)]
           })
         })

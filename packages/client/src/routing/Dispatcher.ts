@@ -316,7 +316,7 @@ export class Dispatcher implements CallOwner {
       }
       const sent = this.abandonAttempt(call)
       call.trouble = isLeaderElsewhere
-        ? `store ${peer.storeId} did not answer, and another one leads the region now`
+        ? `store ${peer.storeId} did not answer, and the region has changed or has another leader now`
         : `store ${peer.storeId} did not answer within ${this.options.attemptTimeoutMs} ms`
       this.afterSilence(call, "noAnswer", call.region as CachedRegion, peer, sent)
       return

@@ -54,18 +54,22 @@ export const runBatch = Effect.fnUntraced(function* <Reply extends RegionReply, 
       groups,
       (group) => {
         const { command, taken } = make(group)
-        return Effect.flatMap(parts.runner.runUntil(command, deadlineMs), ({ region, reply }) => {
-          const items = taken()
-          const refusal = onReply(reply, region, items)
-          if (refusal === undefined) {
-            const done = new Set(items)
-            if (done.size < group.length) left.push(...group.filter((item) => !done.has(item)))
-            return Effect.void
-          }
+        const onRefusal = (refusal: KvError): Effect.Effect<void, KvError> => {
           if (!shrink || group.length === 1) return Effect.fail(refusal)
           itemsMax = Math.min(itemsMax, Math.ceil(group.length / SHRINK))
           left.push(...group)
           return Effect.void
+        }
+        return Effect.matchEffect(parts.runner.runUntil(command, deadlineMs), {
+          onFailure: (error) => (error.reason === "refused" ? onRefusal(error) : Effect.fail(error)),
+          onSuccess: ({ region, reply }) => {
+            const items = taken()
+            const refusal = onReply(reply, region, items)
+            if (refusal !== undefined) return onRefusal(refusal)
+            const done = new Set(items)
+            if (done.size < group.length) left.push(...group.filter((item) => !done.has(item)))
+            return Effect.void
+          }
         })
       },
       { concurrency: BATCH_CONCURRENCY, discard: true }

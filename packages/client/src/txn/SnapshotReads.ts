@@ -7,6 +7,7 @@ import { own } from "../Bytes.ts"
 import { type Block, type BlockSince, blockCommand, blockOf } from "../backup/blocks.ts"
 import { KvError } from "../KvError.ts"
 import type { Entry, FoundNow, TxnScanOptions } from "../options.ts"
+import { readSized } from "../pages.ts"
 import { Backoff } from "../routing/backoff.ts"
 import type { KeyItem, Range } from "../routing/keys.ts"
 import type { ClearLocks } from "./clearLocks.ts"
@@ -131,7 +132,8 @@ export class SnapshotReads {
             }
           }
           return undefined
-        }
+        },
+        { shrink: true }
       )
       return Effect.map(asked, () => {
         left = locked
@@ -145,13 +147,14 @@ export class SnapshotReads {
       this.parts.routing.runner.started(() => {
         const wanted = countOf("limit", options.limit ?? Number.MAX_SAFE_INTEGER)
         const { keysOnly = false, reverse = false } = options
-        const first = { range: rangeOf(options), left: wanted }
+        const first = { range: rangeOf(options), left: wanted, size: pageEntries }
         return Effect.succeed(
-          Stream.paginate(first, ({ left, range }) => {
+          Stream.paginate(first, ({ left, range, size }) => {
             if (range === undefined || left === 0) return Effect.succeed([[], Option.none()] as const)
-            return Effect.map(this.page(range, Math.min(left, pageEntries), reverse, keysOnly), (page) => {
+            const read = (limit: number) => this.page(range, limit, reverse, keysOnly)
+            return Effect.map(readSized(Math.min(left, size), pageEntries, read), ({ nextSize, page }) => {
               const entries = change(page).slice(0, left)
-              const next = { range: page.rest, left: left - entries.length }
+              const next = { range: page.rest, left: left - entries.length, size: nextSize }
               return [entries, next.range === undefined || next.left === 0 ? Option.none() : Option.some(next)]
             })
           })

@@ -40,7 +40,9 @@ export class TxnParts {
     items: ReadonlyArray<Item>,
     deadlineMs: number,
     make: (group: ReadonlyArray<Item>) => BatchCommand<Reply, Item>,
-    onReply: (reply: Reply, taken: ReadonlyArray<Item>) => KvError | undefined = () => undefined
+    onReply: (reply: Reply, taken: ReadonlyArray<Item>) => KvError | undefined = () => undefined,
+    /** See `Batch.shrink`. */
+    { shrink = false } = {}
   ): Effect.Effect<void, KvError> {
     const [only] = items
     // A single key needs no division by region.
@@ -56,7 +58,7 @@ export class TxnParts {
       deadlineMs,
       make,
       onReply: (reply, _, taken) => onReply(reply, taken),
-      shrink: false
+      shrink
     })
   }
 }

@@ -1,6 +1,6 @@
 /** What a transaction will write, by key, until it commits. */
 
-import { compareBytes, keyInRange, mapKey } from "@reefkv/wire"
+import { compareBytes, mapKey } from "@reefkv/wire"
 import { own } from "../Bytes.ts"
 import type { Entry } from "../options.ts"
 import type { KeyItem, Range } from "../routing/keys.ts"
@@ -19,9 +19,12 @@ export class WriteBuffer {
   private readonly items = new Map<string, Mutation>()
   /** Keys that are locked, with their values at that time; undefined for a key that does not exist. */
   private readonly locked = new Map<string, Known & { readonly key: Uint8Array }>()
+  /** The ids of both maps in key order, from the first scan on. */
+  private sorted: Array<string> | undefined
 
   set(op: "put" | "insert" | "delete", key: Uint8Array, value?: Uint8Array): void {
     const id = mapKey(key)
+    this.keepSorted(id)
     const before = this.items.get(id)
     const isLocked = before?.isLocked ?? this.locked.has(id)
     const kept = op === "put" && before?.op === "insert" ? before.op : op
@@ -29,7 +32,9 @@ export class WriteBuffer {
   }
 
   setLocked(key: Uint8Array, value: Uint8Array | undefined): void {
-    this.locked.set(mapKey(key), { key, value })
+    const id = mapKey(key)
+    this.keepSorted(id)
+    this.locked.set(id, { key, value })
   }
   isLocked(key: Uint8Array): boolean {
     return this.locked.has(mapKey(key))
@@ -64,10 +69,7 @@ export class WriteBuffer {
 
   /** `entries` are all that the snapshot has in `range`. Returns what the transaction sees there. */
   merge(entries: ReadonlyArray<Entry>, range: Range, { keysOnly, reverse }: MergeOptions): ReadonlyArray<Entry> {
-    // The writes come last, because they replace what was read with a lock.
-    const known = [...this.locked.values(), ...this.items.values()].filter(({ key }) =>
-      keyInRange(key, range.start, range.end)
-    )
+    const known = this.idsIn(range).flatMap((id) => this.items.get(id) ?? this.locked.get(id) ?? [])
     if (known.length === 0) return entries
     const merged = new Map(entries.map((entry) => [mapKey(entry[0]), entry]))
     for (const { key, value } of known) {
@@ -77,6 +79,30 @@ export class WriteBuffer {
     const order = reverse ? -1 : 1
     return [...merged.values()].sort((a, b) => order * compareBytes(a[0], b[0]))
   }
+
+  private idsIn({ end, start }: Range): ReadonlyArray<string> {
+    this.sorted ??= [...new Set([...this.items.keys(), ...this.locked.keys()])].sort()
+    const { sorted } = this
+    return sorted.slice(placeOf(sorted, mapKey(start)), end.length === 0 ? undefined : placeOf(sorted, mapKey(end)))
+  }
+
+  private keepSorted(id: string): void {
+    if (this.sorted === undefined) return
+    const at = placeOf(this.sorted, id)
+    if (this.sorted[at] !== id) this.sorted.splice(at, 0, id)
+  }
+}
+
+/** The position of the first id that is not less than this one. Ids have the order of their keys. */
+const placeOf = (sorted: ReadonlyArray<string>, id: string): number => {
+  let low = 0
+  let high = sorted.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if ((sorted[middle] as string) < id) low = middle + 1
+    else high = middle
+  }
+  return low
 }
 
 interface Known {

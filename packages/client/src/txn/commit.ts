@@ -181,6 +181,12 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
         Effect.sync(() => open.unlock())
       )
     }
+    if (begun === undefined && runner.nowMs() >= open.deadlineMs) {
+      // A prewrite would get no time for its answer, and the caller could not tell whether it has committed.
+      open.unlock()
+      const message = "transaction: its time was over before the commit; nothing was written. Raise timeoutMs"
+      return yield* new KvError({ reason: "deadline", message })
+    }
     const existing = open.writes.insertOfExisting()
     if (existing !== undefined) {
       open.unlock()

@@ -92,7 +92,12 @@ export const commitAtOnce = (
     onCommitted()
     return
   }
-  if (open.holdsLocks || !isSmall(mutations) || !fitsOneRequest(cache, mutations)) {
+  if (
+    runner.nowMs() >= open.deadlineMs ||
+    open.holdsLocks ||
+    !isSmall(mutations) ||
+    !fitsOneRequest(cache, mutations)
+  ) {
     goOn(undefined)
     return
   }

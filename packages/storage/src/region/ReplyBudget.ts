@@ -1,4 +1,5 @@
 /** The bytes that the pairs of one reply may take. */
+import { REPLY_TOO_LARGE } from "@reefkv/wire"
 import type { Refused } from "./Walk.ts"
 
 /** Bytes a pair costs in a reply besides its key and value. */
@@ -18,6 +19,6 @@ export class ReplyBudget {
     return this.left >= 0
   }
   get refusal(): Refused {
-    return { refused: `the reply would be over ${this.max} bytes; ask for fewer pairs at once` }
+    return { refused: `${REPLY_TOO_LARGE} ${this.max} bytes; ask for fewer pairs at once` }
   }
 }
