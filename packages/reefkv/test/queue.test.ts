@@ -1,7 +1,9 @@
-import { afterEach, beforeEach, expect, test } from "bun:test"
+import { afterEach, beforeEach, expect, setSystemTime, test } from "bun:test"
 import { type Kv, open as openStore } from "@reefkv/client"
+import type { KvTransaction } from "@reefkv/client/facade"
 import { z } from "zod"
 import { makeDatabase } from "../src/Database.ts"
+import { unpackKey } from "../src/format/key.ts"
 import { type Consumer, collection, type Database, type Job, queue, unchecked } from "../src/index.ts"
 
 const mail = queue("mail", { value: z.object({ to: z.string() }) })
@@ -225,6 +227,46 @@ test("many consumers process each message once, and no more at a time than they 
   expect(got).toHaveLength(count)
   expect(runningMax).toBeGreaterThan(5)
   expect(runningMax).toBeLessThanOrEqual(15)
+})
+
+test("a backlog is read from the last message on, not across the deleted ones each time", async () => {
+  const { add, got, until } = collector()
+  const count = 50
+  const starts: Array<number> = []
+  const recording = (txn: KvTransaction): KvTransaction => {
+    const scan: KvTransaction["scan"] = (options) => {
+      starts.push(Number(unpackKey(options?.start as Uint8Array, [])[3]))
+      return txn.scan(options)
+    }
+    return new Proxy(txn, { get: (_, name) => (name === "scan" ? scan : Reflect.get(txn, name)) })
+  }
+  const transaction: Kv["transaction"] = (body, options) => store.transaction((txn) => body(recording(txn)), options)
+  const nowMs = Date.now()
+  setSystemTime(nowMs)
+  try {
+    await db.transaction(async (tx) => {
+      for (let i = 0; i < count; i++) await tx.in(mail).send({ to: `${i}` })
+    })
+    const consumer = consume(({ value }) => add(value.to), {}, program({ ...store, transaction }))
+    await until(count)
+    await consumer.stop()
+  } finally {
+    setSystemTime()
+  }
+  expect(got).toEqual(Array.from({ length: count }, (_, i) => `${i}`))
+  expect(starts.slice(0, count).filter((startMs) => startMs < nowMs - 1_000)).toHaveLength(1)
+})
+
+test("a message whose transaction commits after later messages were taken is processed too", async () => {
+  const { add, got, until } = collector()
+  await db.transaction(async (tx) => {
+    await tx.in(mail).send({ to: "slow" })
+    for (const to of ["a", "b", "c"]) await db.in(mail).send({ to })
+    consume(({ value }) => add(value.to))
+    await until(2)
+  })
+  await until(4)
+  expect(got.toSorted()).toEqual(["a", "b", "c", "slow"])
 })
 
 test("nonsense is refused, and named", async () => {

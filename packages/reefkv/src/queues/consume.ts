@@ -67,6 +67,11 @@ const pauseMs = 1_000
  * be older, since a transaction takes time to commit. Those that took longer than this are found by a look at all, at intervals.
  */
 const overlapMs = 60_000
+/**
+ * While more messages are due, a consumer goes on from the last ones for this time, without the overlap. Otherwise each message of a
+ * backlog would cost a scan across all that were deleted before it.
+ */
+const backlogMs = 5_000
 
 interface Taken {
   readonly key: MessageKey
@@ -128,6 +133,7 @@ export const consume = <Input, Output>(
 
   let fromMs = 0
   let lookedAtAllMs = 0
+  let backlog: { readonly from: MessageKey; readonly untilMs: number } | undefined
   /** Takes up to `count` messages that are due. `nextMs`: the time until another one is. */
   const take = (count: number) => {
     let attempt = 0
@@ -138,12 +144,14 @@ export const consume = <Input, Output>(
       if (nowMs - lookedAtAllMs > overlapMs) {
         fromMs = 0
         lookedAtAllMs = nowMs
+        backlog = undefined
       }
       // Consumers that have tried to take the same messages try different ones.
       const isCrowded = attempt++ > 0
       const limit = isCrowded ? count * 10 : count
-      const rows = await table.list({ from: ["waiting", fromMs], limit: limit + 1 }).toArray()
-      fromMs = Math.max(0, Math.min(nowMs, rows[0]?.[0][1] ?? nowMs) - overlapMs)
+      const known = backlog !== undefined && nowMs < backlog.untilMs ? backlog : undefined
+      const rows = await table.list({ from: known?.from ?? ["waiting", fromMs], limit: limit + 1 }).toArray()
+      if (known === undefined) fromMs = Math.max(0, Math.min(nowMs, rows[0]?.[0][1] ?? nowMs) - overlapMs)
       const due = rows.filter(([[, dueMs]]) => dueMs <= nowMs)
       const next = rows[due.length]
       const first = isCrowded ? Math.floor(Math.random() * Math.max(1, due.length - count)) : 0
@@ -162,7 +170,11 @@ export const consume = <Input, Output>(
         taken.push({ key: leased, message, endMs })
       }
       const isMoreDue = due.length > first + count || first > 0
-      return { taken, nextMs: isMoreDue ? 0 : next === undefined ? Number.POSITIVE_INFINITY : next[0][1] - nowMs }
+      const from = isMoreDue ? due[0]?.[0] : undefined
+      backlog = from && { from, untilMs: known?.untilMs ?? nowMs + backlogMs }
+      // After a backlog, the overlap is read before the consumer waits.
+      if (isMoreDue || known !== undefined) return { taken, nextMs: 0 }
+      return { taken, nextMs: next === undefined ? Number.POSITIVE_INFINITY : next[0][1] - nowMs }
     })
   }
 
