@@ -269,6 +269,28 @@ test("a message whose transaction commits after later messages were taken is pro
   expect(got.toSorted()).toEqual(["a", "b", "c", "slow"])
 })
 
+test.each(["without", "with"])("done works if the lease was renewed during its transaction, %s locks", async (form) => {
+  const due = async () => (await db.in(mail.messages).list().toArray()).map(([[, dueMs]]) => dueMs)
+  await db.in(mail).send({ to: "ada" })
+  const ended = Promise.withResolvers<unknown>()
+  const handle: Handle = (job) => {
+    let isFirst = true
+    const writing = db.transaction(async (tx) => {
+      await tx.in(sent).put([job.value.to], job.attempt)
+      await tx.timestamp()
+      const [before] = await due()
+      while (isFirst && (await due())[0] === before) await new Promise(setImmediate)
+      isFirst = false
+      if (form === "with") await tx.add(["mails"], 1n)
+      await job.done(tx)
+    })
+    return writing.then(due, String).then(ended.resolve)
+  }
+  consume(handle, { lease: "3s" })
+  expect(await ended.promise).toEqual([])
+  expect(await db.in(sent).get("ada")).toBe(1)
+})
+
 test("nonsense is refused, and named", async () => {
   // @ts-expect-error: the value is wrong
   await expect(db.in(mail).send({ for: "ada" })).rejects.toThrow("mail: to: ")

@@ -37,7 +37,8 @@ export interface Job<Value> {
   readonly signal: AbortSignal
   /**
    * Removes the message in a transaction. So the other writes of this transaction happen exactly once, also if the process stops
-   * before the function has returned.
+   * before the function has returned. The transaction runs again if the lease was renewed meanwhile, so it must take less than a
+   * third of the lease.
    */
   done(tx: Pick<QueueTransaction, "in">): Promise<void>
 }
@@ -60,6 +61,8 @@ const retryMsMax = 3_600_000
 const errorLengthMax = 1_000
 /** Renewals in the time of a lease. */
 const renewals = 3
+/** The keys of a message that `done` looks for. Each renewal gives the message a new one. */
+const keysMax = 8
 /** After an error of the store. */
 const pauseMs = 1_000
 /**
@@ -180,6 +183,8 @@ export const consume = <Input, Output>(
 
   const run = async ({ endMs: firstEndMs, key: taken, message }: Taken): Promise<void> => {
     let key = taken
+    /** Newest first. A transaction sees the key of its start, which can be older than `key`, or be committed but not reported yet. */
+    let keys = [taken]
     let isDone = false
     const finished = new AbortController()
     const lost = new AbortController()
@@ -196,7 +201,12 @@ export const consume = <Input, Output>(
         try {
           const [, , sent, number] = key
           const timeoutMs = endMs - startMs
-          const next = await move(key, (nowMs) => [["waiting", nowMs + leaseMs, sent, number], message], { timeoutMs })
+          const extended = (nowMs: number): readonly [MessageKey, Message] => {
+            const leased: MessageKey = ["waiting", nowMs + leaseMs, sent, number]
+            keys = [leased, ...keys].slice(0, keysMax)
+            return [leased, message]
+          }
+          const next = await move(key, extended, { timeoutMs })
           if (next === undefined) return isDone ? undefined : lose()
           key = next
           endMs = startMs + leaseMs
@@ -218,6 +228,7 @@ export const consume = <Input, Output>(
         done: async (tx) => {
           isDone = true
           if (await tx.in(messages).delete(...key)) return
+          for (const other of keys) if (await tx.in(messages).delete(...other)) return
           throw new KvError({ reason: "conflict", message: `${name}: another consumer has taken the message` })
         }
       })
