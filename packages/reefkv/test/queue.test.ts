@@ -291,6 +291,19 @@ test.each(["without", "with"])("done works if the lease was renewed during its t
   expect(await db.in(sent).get("ada")).toBe(1)
 })
 
+test("the next attempt gets the message as it was sent, also if the function has changed its value", async () => {
+  const { add, got, until } = collector()
+  await db.in(mail).send({ to: "ada" })
+  const handle: Handle = ({ attempt, value }) => {
+    add(value.to)
+    value.to = "changed"
+    if (attempt === 1) throw new Error("once")
+  }
+  consume(handle, { retry: "1ms" })
+  await until(2)
+  expect(got).toEqual(["ada", "ada"])
+})
+
 test("nonsense is refused, and named", async () => {
   // @ts-expect-error: the value is wrong
   await expect(db.in(mail).send({ for: "ada" })).rejects.toThrow("mail: to: ")

@@ -11,7 +11,7 @@ import { KvError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
 import { checkOptions } from "../common/options.ts"
 import { packKey } from "../format/key.ts"
-import { join, rowsOf } from "../format/layout.ts"
+import { decodeValue, encodeValue, join, rowsOf } from "../format/layout.ts"
 import { msOf } from "../format/timestamps.ts"
 import { idOf, type Message, type MessageKey, type Queue, type QueueTransaction } from "./queue.ts"
 
@@ -221,8 +221,8 @@ export const consume = <Input, Output>(
     try {
       await handle({
         id: idOf(sent, number),
-        // It was checked when it was sent.
-        value: message.value as Output,
+        // It was checked when it was sent. The function gets a copy, because `message` is written again for the next attempt.
+        value: decodeValue(encodeValue(message.value)) as Output,
         attempt: message.attempts,
         signal: AbortSignal.any([lost.signal, background.signal]),
         done: async (tx) => {
