@@ -304,6 +304,19 @@ test("the next attempt gets the message as it was sent, also if the function has
   expect(got).toEqual(["ada", "ada"])
 })
 
+test("a thrown value that cannot become a string is a failed attempt like others", async () => {
+  const { add, until } = collector()
+  await db.in(mail).send({ to: "ada" })
+  const handle: Handle = ({ value }) => {
+    add(value.to)
+    throw Object.create(null)
+  }
+  const consumer = consume(handle, { attempts: 1 })
+  await until(1)
+  await consumer.stop()
+  expect(await dead()).toMatchObject([{ attempts: 1, error: "[object Object]" }])
+})
+
 test("nonsense is refused, and named", async () => {
   // @ts-expect-error: the value is wrong
   await expect(db.in(mail).send({ for: "ada" })).rejects.toThrow("mail: to: ")

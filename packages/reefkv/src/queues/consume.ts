@@ -233,7 +233,7 @@ export const consume = <Input, Output>(
         }
       })
     } catch (error) {
-      failure = { error: String(error).slice(0, errorLengthMax) }
+      failure = { error: textOf(error).slice(0, errorLengthMax) }
     }
     finished.abort()
     await renewing
@@ -277,6 +277,15 @@ export const consume = <Input, Output>(
     return looping
   }
   return { stop, [Symbol.asyncDispose]: stop }
+}
+
+/** `String` throws for an object without a prototype. */
+const textOf = (error: unknown): string => {
+  try {
+    return String(error)
+  } catch {
+    return Object.prototype.toString.call(error)
+  }
 }
 
 const invalid = (name: string, problem: string): KvError =>
