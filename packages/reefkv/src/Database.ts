@@ -97,7 +97,7 @@ export const makeDatabase = (
   const adder = new Adder(store)
   const tables = { shapes, reader: () => store.snapshot(), getNow: newestNow, write: store.transaction }
   const close = async (): Promise<void> => {
-    await background.close()
+    await hold(background.close())
     await store.close()
   }
 

@@ -317,6 +317,18 @@ test("a thrown value that cannot become a string is a failed attempt like others
   expect(await dead()).toMatchObject([{ attempts: 1, error: "[object Object]" }])
 })
 
+test("closing the database ends a consumer whose function never returns, so that the process can exit", async () => {
+  const { add, until } = collector()
+  for (const to of ["ada", "bob"]) await db.in(mail).send({ to })
+  const consumer = db.in(mail).consume(({ value }) => {
+    add(value.to)
+    return new Promise(() => {})
+  })
+  await until(1)
+  await db.close()
+  await consumer.stop()
+})
+
 test("nonsense is refused, and named", async () => {
   // @ts-expect-error: the value is wrong
   await expect(db.in(mail).send({ for: "ada" })).rejects.toThrow("mail: to: ")

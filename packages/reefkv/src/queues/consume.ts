@@ -44,7 +44,10 @@ export interface Job<Value> {
 }
 
 export interface Consumer extends AsyncDisposable {
-  /** Takes no more messages, and waits for those that are being processed. */
+  /**
+   * Takes no more messages, and waits for those that are being processed, until the database is closed. The function of the consumer
+   * may call it, but must not wait for it.
+   */
   stop(): Promise<void>
 }
 
@@ -247,17 +250,30 @@ export const consume = <Input, Output>(
     }
   }
 
+  let wake = (): void => {}
+  /** Ends when a function has ended, or the database is closed. `Promise.race` would keep memory for each call while one function runs. */
+  const oneEnded = async (): Promise<void> => {
+    await new Promise<void>((resolve) => {
+      wake = resolve
+      background.signal.addEventListener("abort", wake)
+    })
+    background.signal.removeEventListener("abort", wake)
+  }
+
   const loop = async (): Promise<void> => {
     while (!ended.aborted) {
       const free = concurrency - running.size
       if (free === 0) {
-        await Promise.race(running)
+        await oneEnded()
         continue
       }
       try {
         const { nextMs, taken } = await take(free)
         for (const one of taken) {
-          const processing = run(one).finally(() => running.delete(processing))
+          const processing = run(one).finally(() => {
+            running.delete(processing)
+            wake()
+          })
           running.add(processing)
         }
         if (nextMs > 0) await changes.next(nextMs)
@@ -266,12 +282,16 @@ export const consume = <Input, Output>(
         await pause(pauseMs, ended)
       }
     }
-    // When the database is closed, the functions cannot end their messages any more.
-    if (!background.signal.aborted) await Promise.all(running)
+    // After the database is closed, a function that never returns must not keep the process alive.
+    while (running.size > 0 && !background.signal.aborted) await oneEnded()
   }
 
   const looping = hold(loop())
-  background.run(() => looping)
+  background.run(async () => {
+    await looping
+    // Closing waits a moment for them, so that their messages are not processed again.
+    await Promise.all(running)
+  })
   const stop = (): Promise<void> => {
     stopping.abort()
     return looping
