@@ -57,7 +57,7 @@ export const withLock = async <A>(
   if (typeof body !== "function") {
     throw new KvError({ reason: "invalid-argument", message: `lock ${name}: the last argument must be a function` })
   }
-  const { endMs, token } = await acquire(store, key, name, ttlMs, waitMs, closing)
+  const { endMs, token } = await acquireInTurn(store, key, name, ttlMs, waitMs, closing)
   const done = new AbortController()
   const lost = new AbortController()
   const renewing = renew(store, key, token, ttlMs, endMs, done.signal, lost)
@@ -77,7 +77,11 @@ interface Acquired {
   readonly endMs: number
 }
 
-const acquire = async (
+/** The calls that wait, by database and lock, in the order of their arrival. Its controller wakes a call that has become the first. */
+const lines = new WeakMap<ByteStore, Map<string, Set<AbortController>>>()
+
+/** Only the first call of a line tries to take the lock. Otherwise each release would start a transaction in every call. */
+const acquireInTurn = async (
   store: ByteStore,
   key: Uint8Array,
   name: string,
@@ -86,6 +90,31 @@ const acquire = async (
   closing: AbortSignal
 ): Promise<Acquired> => {
   const giveUpMs = performance.now() + waitMs
+  const id = Buffer.from(key).toString("latin1")
+  const byLock = lines.get(store) ?? new Map<string, Set<AbortController>>()
+  const line = byLock.get(id) ?? new Set()
+  const turn = new AbortController()
+  lines.set(store, byLock.set(id, line.add(turn)))
+  try {
+    // A call whose time is over tries once too. If the database is closed, each call fails and wakes the next one.
+    if (line.size > 1) await pause(waitMs, turn.signal)
+    return await acquire(store, key, name, ttlMs, { waitMs, giveUpMs }, closing)
+  } finally {
+    line.delete(turn)
+    const [first] = line
+    if (first === undefined) byLock.delete(id)
+    else first.abort()
+  }
+}
+
+const acquire = async (
+  store: ByteStore,
+  key: Uint8Array,
+  name: string,
+  ttlMs: number,
+  { giveUpMs, waitMs }: { readonly giveUpMs: number; readonly waitMs: number },
+  closing: AbortSignal
+): Promise<Acquired> => {
   const ended = new AbortController()
   // A lock that is free needs no watch.
   let changes: ReturnType<typeof changesUnder> | undefined

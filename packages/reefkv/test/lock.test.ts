@@ -95,6 +95,33 @@ test("closing the database ends the waiting for a lock", async () => {
   })
 })
 
+test("calls of one process wait in line, so that a free lock does not start a transaction in each of them", async () => {
+  const count = 30
+  let attempts = 0
+  const transaction: Kv["transaction"] = (body, options) =>
+    store.transaction((txn) => {
+      attempts += 1
+      return body(txn)
+    }, options)
+  const db = makeDatabase({ ...store, transaction }, { leaseMs: 100, onEvent: () => {} })
+  const calls = Array.from({ length: count }, () =>
+    db.lock(["report"], { ttl: "1h", wait: "1h" }, ({ token }) => token)
+  )
+  const tokens = await Promise.all(calls)
+  expect(attempts).toBeLessThan(count * 8)
+  expect(tokens).toEqual(Array.from({ length: count }, (_, i) => BigInt(i + 1)))
+})
+
+test("a call in the line is refused when its own waiting time is over, and the others go on", async () => {
+  const lock = (wait: "0s" | "1h") => one.lock(["report"], { ttl: "1h", wait }, ({ token }) => token)
+  const waiting = await other.lock(["report"], { ttl: "1h" }, async () => {
+    const [first, hasty, last] = [lock("1h"), lock("0s"), lock("1h")]
+    expect(await failure(hasty)).toMatchObject({ reason: "deadline" })
+    return [first, last]
+  })
+  expect(await Promise.all(waiting)).toEqual([2n, 3n])
+})
+
 test("wrong arguments are named", async () => {
   const lock = (key: unknown, options: unknown, body: unknown) =>
     failure(one.lock(key as [], options as never, body as never)).then(String)
