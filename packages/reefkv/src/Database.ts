@@ -158,7 +158,12 @@ export const makeDatabase = (
     indexed: (collection) => hold(indexer.whole(shapes, collection)),
     lock: async (key, options, body) => {
       const packed = lockKey(checkedParts(key, "lock"))
-      return hold(withLock(store, packed, describeKey(key), options, background.signal, body))
+      const locking = withLock(store, packed, describeKey(key), options, background.signal, body)
+      // Closing waits a moment for the release. Otherwise the next process would wait until the lease has ended.
+      background.run(async () => {
+        await Promise.allSettled([locking])
+      })
+      return hold(locking)
     },
     raw,
     close,

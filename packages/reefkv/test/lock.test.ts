@@ -122,6 +122,23 @@ test("a call in the line is refused when its own waiting time is over, and the o
   expect(await Promise.all(waiting)).toEqual([2n, 3n])
 })
 
+test("closing the database frees a lock whose function ends at its signal", async () => {
+  let atClose: unknown
+  const close = async () => {
+    atClose = await record()
+  }
+  const db = makeDatabase({ ...store, close }, { leaseMs: 100, onEvent: () => {} })
+  const started = Promise.withResolvers<void>()
+  const holding = db.lock(["report"], { ttl: "1h" }, ({ signal }) => {
+    started.resolve()
+    return new Promise((resolve) => signal.addEventListener("abort", resolve))
+  })
+  await started.promise
+  await db.close()
+  await holding
+  expect(atClose).toEqual({ token: 1n, until: 0 })
+})
+
 test("wrong arguments are named", async () => {
   const lock = (key: unknown, options: unknown, body: unknown) =>
     failure(one.lock(key as [], options as never, body as never)).then(String)
