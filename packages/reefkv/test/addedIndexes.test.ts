@@ -138,6 +138,21 @@ test("rows that do not fit a unique index are named, and writes are not refused 
   expect(events).toContain("index-refused")
 })
 
+test.each([
+  ["of another type", { address: "ada@x.org" }],
+  ["too long", "a".repeat(5_000)]
+])("a row whose field is %s for an added index is named, and can be corrected or deleted", async (_, email) => {
+  for (const id of [1, 2]) await older.in(before).put([id], { email: email as string })
+  await older.in(before).put([3], { email: "eve@x.org" })
+  const error = await newer.indexed(after).catch((reason: unknown) => reason)
+  expect(error).toMatchObject({ name: "CollectionError", reason: "invalid-value", key: [1], field: "email" })
+  expect(await idsBy(newer, "email", "eve@x.org")).toEqual([3])
+  await newer.in(after).put([1], { email: "ada@x.org" })
+  await newer.in(after).delete(2)
+  await newer.indexed(after)
+  expect(await entries("email")).toEqual(["ada@x.org → 1", "eve@x.org → 3"])
+})
+
 test("an index cannot become unique, or stop being so", async () => {
   await newer.in(after).put([1], { email: "ada@x.org" })
   const other = collection("users", { key: [Number], value, index: ["email"] })

@@ -8,9 +8,9 @@
  */
 import type { ByteStore } from "@reefkv/client/facade"
 import { pause } from "../common/Background.ts"
-import { CollectionError, KvError } from "../common/errors.ts"
+import { CollectionError, KvError, tooLong } from "../common/errors.ts"
 import { unpackKey } from "../format/key.ts"
-import { decodeRow, type Range, restOf, rowsOf, tuplesWith } from "../format/layout.ts"
+import { decodeRow, keyBytesMax, type Range, restOf, rowsOf, tuplesWith } from "../format/layout.ts"
 import { hasExpired } from "../format/rows.ts"
 import { later, msOf } from "../format/timestamps.ts"
 import { entryOf } from "./indexEntries.ts"
@@ -84,8 +84,13 @@ const fill = async (
           const row = decodeRow(bytes)
           if (await hasExpired(row, txn)) continue
           const packed = key.subarray(rows.length)
-          const entry = entryOf(collection, { field, isUnique }, row.value, packed, unpackKey(packed, shape.key))
+          const parts = unpackKey(packed, shape.key)
+          const entry = entryOf(collection, { field, isUnique }, row.value, packed, parts)
           if (entry === undefined) continue
+          if (entry.length > keyBytesMax) {
+            const problem = `${field} has an index: ${tooLong("its entry", entry.length, keyBytesMax)}`
+            throw new CollectionError("invalid-value", problem, { collection, key: parts, field })
+          }
           if (isUnique) await claimEntry(txn, target, entry, packed, field)
           txn.put(entry, packed)
         }

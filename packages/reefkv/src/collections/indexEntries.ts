@@ -1,7 +1,7 @@
 /** The index entries of rows. */
 import { CollectionError } from "../common/errors.ts"
 import { type KeyPart, problemOf } from "../format/key.ts"
-import { entriesOf, join } from "../format/layout.ts"
+import { entriesOf, join, keyBytesMax } from "../format/layout.ts"
 
 export interface Index {
   readonly field: string
@@ -28,7 +28,12 @@ export const indexedPart = (
   })
 }
 
-/** The key of the entry, or undefined if the row is not in the index. `packed` is the row's key. */
+/**
+ * The key of the entry, or undefined if the row is not in the index. `packed` is the row's key.
+ *
+ * With `key`, the entry is to be written, and a field that does not fit an index is a CollectionError. Without `key`, the entry of a
+ * stored row is looked for. That row can be older than the index; if its field does not fit, it has no entry.
+ */
 export const entryOf = (
   collection: string,
   { field, isUnique }: Index,
@@ -36,8 +41,11 @@ export const entryOf = (
   packed: Uint8Array,
   key?: ReadonlyArray<KeyPart>
 ): Uint8Array | undefined => {
-  const part = indexedPart(collection, field, fieldOf(row, field), key)
+  const value = fieldOf(row, field)
+  if (key === undefined && problemOf(value) !== undefined) return undefined
+  const part = indexedPart(collection, field, value, key)
   if (part === undefined) return undefined
-  const entry = entriesOf(collection, field, part)
-  return isUnique ? entry : join(entry, packed)
+  const entries = entriesOf(collection, field, part)
+  const entry = isUnique ? entries : join(entries, packed)
+  return key === undefined && entry.length > keyBytesMax ? undefined : entry
 }
