@@ -4,6 +4,7 @@
 import { collection, unchecked } from "./collections/Collection.ts"
 import type { PutOptions } from "./collections/Table.ts"
 import { KvError } from "./common/errors.ts"
+import { checkOptions } from "./common/options.ts"
 import type { Database } from "./Database.ts"
 import { type ConnectOptions, connect, open } from "./open.ts"
 import { deletePrefix, rowsWithPrefix } from "./stringKeys.ts"
@@ -51,6 +52,8 @@ export interface StorageDriver {
 }
 
 const driver = (options: DriverOptions = {}): StorageDriver => {
+  // Nitro passes on `driver`, the name of this module.
+  checkOptions("the driver", options, ["collection", "connect", "database", "directory", "driver", "endpoints", "ttl"])
   const { collection: name = "unstorage", database, directory, endpoints } = options
   if ([database, directory, endpoints].filter((one) => one !== undefined).length > 1) {
     const message = "the driver has a database, a directory or endpoints, not several of them"

@@ -76,6 +76,13 @@ describe("unstorage", () => {
     }
   })
 
+  test("an unknown option is refused, because the data would be in memory only", () => {
+    expect(() => driver({ dir: "app.db" } as object)).toThrow("unknown option dir")
+    expect(() => driver("app.db" as never)).toThrow("the options must be an object")
+    // Nitro passes on the name of the driver.
+    expect(driver({ driver: "reefkv/unstorage" } as object).name).toBe("reefkv")
+  })
+
   test("two places for the data are refused", () =>
     expect(() => driver({ directory: "a", endpoints: "b" })).toThrow("not several of them"))
 })

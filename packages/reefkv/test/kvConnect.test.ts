@@ -194,3 +194,9 @@ describe("refusals", () => {
     expect((await fetch(server.url)).status).toBe(405)
   })
 })
+
+test("a misspelt option is refused, because the server would accept every token", async () => {
+  await using own = await open()
+  const serving = serveKvConnect(own, { port: 0, accessToken: "secret" } as object).then((started) => started.close())
+  await expect(serving).rejects.toThrow("unknown option accessToken")
+})

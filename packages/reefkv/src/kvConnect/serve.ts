@@ -5,6 +5,7 @@
 import { createHash, timingSafeEqual } from "node:crypto"
 import { type Codec, denokv, encode } from "@reefkv/wire"
 import { KvError } from "../common/errors.ts"
+import { checkOptions } from "../common/options.ts"
 import type { Database } from "../Database.ts"
 import { DenoStore } from "./DenoStore.ts"
 import { listen, type Request, type Response } from "./listen.ts"
@@ -35,6 +36,7 @@ const sweepEveryMs = 60_000
 const versions = [3, 2]
 
 export const serveKvConnect = async (db: Database, options: KvConnectOptions = {}): Promise<KvConnectServer> => {
+  checkOptions("serveKvConnect", options, ["host", "port", "token"])
   const { host = "127.0.0.1", port = portDefault, token } = options
   const store = new DenoStore(db.raw)
   const databaseId = await store.id()
