@@ -1,6 +1,7 @@
 /** `reefkv/keyv`: a database as the store of Keyv 5 and 6. */
 import { collection, unchecked } from "./collections/Collection.ts"
 import type { PutOptions } from "./collections/Table.ts"
+import { msMax } from "./common/duration.ts"
 import type { Database } from "./Database.ts"
 import { deletePrefix, rowsWithPrefix } from "./stringKeys.ts"
 
@@ -59,5 +60,6 @@ export const keyvStore = (db: Database, { collection: name = "keyv" }: KeyvStore
 /** Keyv 5 writes one colon after the namespace, Keyv 6 two. */
 const prefixOf = (namespace: string | undefined): string => (namespace === undefined ? "" : `${namespace}:`)
 
+/** Programs write `Infinity` for an entry that does not expire. */
 const ttlOf = (ttlMs: number | undefined): PutOptions =>
-  ttlMs === undefined || ttlMs <= 0 ? {} : { ttl: `${Math.ceil(ttlMs)}ms` }
+  ttlMs === undefined || ttlMs <= 0 || ttlMs > msMax ? {} : { ttl: `${Math.ceil(ttlMs)}ms` }

@@ -3,6 +3,7 @@
  */
 import { collection, unchecked } from "./collections/Collection.ts"
 import type { PutOptions } from "./collections/Table.ts"
+import { msMax } from "./common/duration.ts"
 import { KvError } from "./common/errors.ts"
 import { checkOptions } from "./common/options.ts"
 import type { Database } from "./Database.ts"
@@ -113,5 +114,6 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
 
 export default driver
 
+/** Programs write `Infinity` for an item that does not expire. */
 const ttlOf = (seconds: number | undefined): PutOptions =>
-  seconds === undefined || seconds <= 0 ? {} : { ttl: `${seconds}s` }
+  seconds === undefined || seconds <= 0 || seconds * 1_000 > msMax ? {} : { ttl: `${seconds}s` }

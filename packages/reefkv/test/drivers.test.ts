@@ -107,3 +107,12 @@ test("items expire after their TTL", async () => {
     setSystemTime()
   }
 })
+
+test.each([Number.POSITIVE_INFINITY, Number.MAX_SAFE_INTEGER])("an item with the TTL %d is stored", async (ttl) => {
+  await using db = await open()
+  const cache = keyvStore(db)
+  const storage = createStorage({ driver: driver({ database: db }) })
+  await cache.set("forever", "kept", ttl)
+  await storage.setItem("forever", "kept", { ttl })
+  expect([await cache.get<string>("forever"), await storage.getItem("forever")]).toEqual(["kept", "kept"])
+})

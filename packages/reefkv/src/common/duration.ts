@@ -7,7 +7,7 @@ const unitMs = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 export type Duration = `${number}${keyof typeof unitMs}`
 
 /** A thousand years. Later times have no date. */
-const msMax = 365_000 * unitMs.d
+export const msMax = 365_000 * unitMs.d
 
 /** Milliseconds. `option` is named in the error. */
 export const millisOf = (option: string, duration: Duration, leastMs = 1): number => {
