@@ -48,6 +48,15 @@ test("a signal ends the loop", async () => {
   expect(seen).toEqual(["general/1"])
 })
 
+test("calls of next that overlap get one change each, and those that wait end with the watch", async () => {
+  const iterator = db.in(messages).watch()[Symbol.asyncIterator]()
+  const calls = Array.from({ length: 5 }, () => iterator.next())
+  for (const id of [1, 2, 3]) await db.in(messages).put(["general", id], { text: "hello" })
+  expect((await Promise.all(calls.slice(0, 3))).map(({ value }) => value.key[1])).toEqual([1, 2, 3])
+  await iterator.return?.()
+  expect((await Promise.all(calls.slice(3))).map(({ done }) => done)).toEqual([true, true])
+})
+
 test("a wrong prefix and an unknown option are refused at once", () => {
   expect(() => db.in(messages).watch({ prefix: [1] as unknown as [string] })).toThrow(CollectionError)
   expect(() => db.in(messages).watch({ from: 5n } as object)).toThrow(KvError)

@@ -18,5 +18,13 @@ export const scanOf = (stream: Stream.Stream<Entry, KvError>): Scan => ({
 export const iterate = <A>(stream: Stream.Stream<A, KvError>): AsyncIterator<A> => {
   const iterator = Stream.toAsyncIterable(stream)[Symbol.asyncIterator]()
   const stop = iterator.return?.bind(iterator)
-  return { next: () => hold(iterator.next()), ...(stop === undefined ? {} : { return: () => hold(stop()) }) }
+  // Effect's iterator gives the same item to calls that overlap, so each call waits for the one before it.
+  let last: Promise<unknown> | undefined
+  const next = (): Promise<IteratorResult<A>> => {
+    const pull = () => iterator.next()
+    const item = last === undefined ? pull() : last.then(pull, pull)
+    last = item
+    return hold(item)
+  }
+  return { next, ...(stop === undefined ? {} : { return: () => hold(stop()) }) }
 }
