@@ -65,6 +65,37 @@ describe("open", () => {
     expect(await kv.snapshot().get("late")).toBeUndefined()
   })
 
+  test("of a burst of transactions the first ones commit before the last ones begin", async () => {
+    await using kv = await open({ timeoutMs: 100_000 })
+    const begun: Array<number> = []
+    let begunAtFirstCommit = 0
+    const put = async (i: number) => {
+      await kv.transaction((txn) => {
+        begun.push(i)
+        txn.put(`k${i}`, "1")
+      })
+      begunAtFirstCommit ||= begun.length
+    }
+    const all = Array.from({ length: 3_000 }, (_, i) => i)
+    await Promise.all(all.map(put))
+    expect(begun).toEqual(all)
+    expect(begunAtFirstCommit).toBeLessThan(all.length / 2)
+  })
+
+  test("transactions that wait for each other all begin, however many they are", async () => {
+    await using kv = await open()
+    const { promise, resolve } = Promise.withResolvers<number>()
+    const count = 1_000
+    let begun = 0
+    const meet = () => {
+      if (++begun === count) resolve(begun)
+      return promise
+    }
+    expect(await Promise.all(Array.from({ length: count }, () => kv.transaction(meet)))).toEqual(
+      Array(count).fill(count)
+    )
+  })
+
   test("a transaction has each commit limit once, however often it is given", async () => {
     await using kv = await open()
     let renewals = 0

@@ -7,6 +7,7 @@ import type { Snapshot, Transaction, TxnClientService } from "../txn/TxnClient.t
 import type { KvSnapshot, KvTransaction } from "./ByteStore.ts"
 import { checkOptions, optionNames } from "./checkOptions.ts"
 import { hold, run } from "./idle.ts"
+import { paced } from "./paced.ts"
 import { scanOf } from "./Scan.ts"
 
 export const snapshotOf = (snapshot: Snapshot): KvSnapshot => ({
@@ -108,5 +109,5 @@ export const runTransaction = <A>(
   if (typeof body !== "function") {
     return Promise.reject(invalidArgument(`transaction needs a function, this is ${typeof body}`))
   }
-  return client.transactionAsync((txn) => body(new PromisedTransaction(txn)), options)
+  return paced(() => client.transactionAsync((txn) => body(new PromisedTransaction(txn)), options))
 }
