@@ -22,27 +22,28 @@ export const scanRows = async function* (
   reverse = false
 ): AsyncGenerator<readonly [key: Uint8Array, value: unknown]> {
   let range = all
-  let wanted = limit
-  for (;;) {
+  let wanted = limit ?? Number.POSITIVE_INFINITY
+  let expired = 0
+  while (wanted > 0) {
+    // Expired rows take the places of others. The more there were, the more will probably follow.
+    const asked = wanted + expired
     let last: Uint8Array | undefined
-    let found = 0
-    let expired = 0
+    let seen = 0
     for await (const [key, bytes] of reader.scan({
       ...range,
       reverse,
-      ...(wanted === undefined ? {} : { limit: wanted })
+      ...(limit === undefined ? {} : { limit: asked })
     })) {
       last = key
+      seen += 1
       const row = decodeRow(bytes)
       if (await hasExpired(row, reader)) expired += 1
       else {
-        found += 1
         yield [key, row.value]
+        if (--wanted === 0) return
       }
     }
-    // Expired rows took the places of others.
-    if (wanted === undefined || last === undefined || expired === 0 || found + expired < wanted) return
-    wanted -= found
+    if (last === undefined || seen < asked) return
     range = restOf(range, last, reverse)
   }
 }
