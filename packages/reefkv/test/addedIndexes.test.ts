@@ -1,8 +1,9 @@
 /** Indexes that are added to a collection with rows, while programs that do not know them write. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import { type Kv, open as openStore } from "@reefkv/client"
+import { changeShape, readShape } from "../src/collections/shapes.ts"
 import { makeDatabase } from "../src/Database.ts"
-import { unpackKey } from "../src/format/key.ts"
+import { packKey, unpackKey } from "../src/format/key.ts"
 import { entriesOf, tuplesWith } from "../src/format/layout.ts"
 import { type Collection, CollectionError, collection, type Database, unchecked } from "../src/index.ts"
 
@@ -136,6 +137,18 @@ test("rows that do not fit a unique index are named, and writes are not refused 
   expect(await entries("email")).toEqual(["ada@x.org → 1"])
   await expect(older.in(before).put([2], { email: "ada@x.org" })).rejects.toThrow("the row [1] has the same email")
   expect(events).toContain("index-refused")
+})
+
+test("a row with the same value as one in an unfinished unique index does not take that row's entry with it", async () => {
+  await older.in(before).put([1], { email: "ada@x.org" })
+  await older.in(before).put([2], { email: "ada@x.org" })
+  const shape = await readShape(store.snapshot(), "users")
+  if (shape === undefined) throw new Error("the collection has no shape")
+  await changeShape(store, "users", shape, { adding: [{ field: "email", unique: true, state: "writes" }] })
+  // As after the page with the first row was filled.
+  await store.transaction((txn) => txn.put(entriesOf("users", "email", "ada@x.org"), packKey([1])))
+  await newer.in(before).delete(2)
+  expect(await entries("email")).toEqual(["ada@x.org → 1"])
 })
 
 test.each([

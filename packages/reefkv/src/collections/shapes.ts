@@ -77,9 +77,14 @@ export const targetOf = (collection: string, { adding, index, key, unique }: Sto
   collection,
   keyTypes: key,
   indexes: [
-    ...unique.map((field) => ({ field, isUnique: true, isAddedTo: true })),
-    ...index.map((field) => ({ field, isUnique: false, isAddedTo: true })),
-    ...adding.map(({ field, state, unique }) => ({ field, isUnique: unique, isAddedTo: state === "writes" }))
+    ...unique.map((field) => ({ field, isUnique: true, isAddedTo: true, isWhole: true })),
+    ...index.map((field) => ({ field, isUnique: false, isAddedTo: true, isWhole: true })),
+    ...adding.map(({ field, state, unique }) => ({
+      field,
+      isUnique: unique,
+      isAddedTo: state === "writes",
+      isWhole: false
+    }))
   ]
 })
 

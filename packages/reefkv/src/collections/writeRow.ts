@@ -14,7 +14,7 @@ const rowBytesMax = 6 * 2 ** 20
 export interface Target {
   readonly collection: string
   readonly keyTypes: ReadonlyArray<string>
-  readonly indexes: ReadonlyArray<Index & { readonly isAddedTo: boolean }>
+  readonly indexes: ReadonlyArray<Index & { readonly isAddedTo: boolean; readonly isWhole: boolean }>
 }
 
 export interface Found extends Row {
@@ -50,9 +50,11 @@ export const writeRow = async (
   const key = () => unpackKey(packed, keyTypes)
   for (const index of indexes) {
     const before = previous && entryOf(collection, index, previous.value, packed)
-    const after = next && entryOf(collection, index, next.value, packed, key())
+    const after = next && entryOf(collection, index, next.value, packed, index.isAddedTo ? key() : undefined)
     if (before !== undefined && after !== undefined && Buffer.compare(before, after) === 0) continue
-    if (before !== undefined) removed.push(before)
+    // Until a unique index is whole, rows from before it can have the same value, and the entry may be that of another one.
+    const mayBeShared = index.isUnique && !index.isWhole
+    if (before !== undefined && !(mayBeShared && (await otherHolder(txn, before, packed)))) removed.push(before)
     if (after === undefined || !index.isAddedTo) continue
     if (after.length > keyBytesMax) {
       const problem = `${index.field} has an index: ${tooLong("its entry", after.length, keyBytesMax)}`
@@ -80,12 +82,18 @@ export const claimEntry = async (
   field: string
 ): Promise<void> => {
   const { collection, keyTypes } = target
-  const holder = await txn.get(entry)
-  if (holder === undefined || Buffer.compare(holder, packed) === 0) return
+  const holder = await otherHolder(txn, entry, packed)
+  if (holder === undefined) return
   const row = await findRow(txn, collection, holder)
   if (row?.isExpired === true) return writeRow(txn, target, holder, row, undefined)
   const problem = `the row ${describeKey(unpackKey(holder, keyTypes))} has the same ${field}`
   throw new CollectionError("taken", problem, { collection, key: unpackKey(packed, keyTypes), field })
+}
+
+/** The key of the row that has the entry, unless that is `packed`. */
+const otherHolder = async (txn: KvTransaction, entry: Uint8Array, packed: Uint8Array) => {
+  const holder = await txn.get(entry)
+  return holder === undefined || Buffer.compare(holder, packed) === 0 ? undefined : holder
 }
 
 const expiryOf = ({ collection }: Target, packed: Uint8Array, { expiresMs }: Row): ReadonlyArray<Uint8Array> =>
