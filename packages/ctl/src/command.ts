@@ -1,5 +1,5 @@
 /** All commands of the tool. */
-import { version } from "@reefkv/process"
+import { Shell, version } from "@reefkv/process"
 import { Command, Completions } from "effect/cli"
 import { backup, restore } from "./commands/backup.ts"
 import { certs } from "./commands/certs.ts"
@@ -56,6 +56,8 @@ const lines = root.pipe(Command.withSubcommands(groups), (command) =>
 )
 const prompt = makePrompt(Completions.fromCommand(lines), Command.runWith(lines, { version }))
 
-export const ctl = root.pipe(Command.withSubcommands([prompt, ...groups]), (command) =>
-  Command.provide(command, (input) => connections(input))
+export const ctl = root.pipe(
+  Command.withSubcommands([prompt, ...groups]),
+  (command) => Command.provide(command, (input) => connections(input)),
+  Command.provideEffectDiscard(Shell.use(({ mustFinish }) => mustFinish))
 )

@@ -1,5 +1,6 @@
 /** The root command: what all commands share. */
-import { Config, Console, Effect } from "effect"
+import { Shell } from "@reefkv/process"
+import { Config, Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import { tlsFlags, tokenFlag } from "./connections.ts"
 import { makePdApi } from "./PdApi.ts"
@@ -29,8 +30,10 @@ export const pdApi = Effect.flatMap(root, ({ pd }) => makePdApi(pd))
 /** By id; fails with the scheduler's message if it knows no such store. */
 export const storeOf = (id: number) => Effect.flatMap(pdApi, (api) => api.store(id))
 
+export const printLine = (text: string) => Shell.use((shell) => shell.printLine(text))
+
 /** Prints `value` as JSON, or what `text` makes of it. */
 export const print = Effect.fnUntraced(function* (value: unknown, text: () => string) {
   const { json } = yield* root
-  yield* Console.log(json ? JSON.stringify(value, null, 2) : text())
+  yield* printLine(json ? JSON.stringify(value, null, 2) : text())
 })

@@ -4,16 +4,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
-import { MemoryDisk, MemoryEngine, MemoryRaftLog } from "@reefkv/engine-memory"
-import {
-  GrpcSchedulerClient,
-  SchedulerServer,
-  StoreServer,
-  type StoreServerOptions,
-  schedulerServerLayer,
-  storeServerLayer
-} from "@reefkv/server"
-import { Context, Effect, Exit, Layer, Scope } from "effect"
+import type { StoreServerOptions } from "@reefkv/server"
+import { Effect, Exit, Scope } from "effect"
+import { startClusterIn } from "./support/cluster.ts"
 import { runAt } from "./support/runCtl.ts"
 
 const directory = mkdtempSync(join(tmpdir(), "reefkv-ctl-"))
@@ -24,21 +17,7 @@ const scope = Scope.makeUnsafe()
 let pd = ""
 let storeId = 0
 
-const startCluster = (options: Partial<StoreServerOptions> = {}) =>
-  Effect.gen(function* () {
-    const scheduler = yield* Layer.build(
-      schedulerServerLayer({ host: "127.0.0.1", port: 0 }).pipe(Layer.provide(MemoryEngine.layer()))
-    )
-    const { address } = Context.get(scheduler, SchedulerServer)
-    const disk = new MemoryDisk()
-    const store = yield* Layer.build(
-      storeServerLayer({ host: "127.0.0.1", port: 0, gracefulShutdownMs: 0, ...options }).pipe(
-        Layer.provide(GrpcSchedulerClient.layer({ endpoints: [address] })),
-        Layer.provide(Layer.merge(MemoryEngine.layer({ disk }), MemoryRaftLog.layer({ disk })))
-      )
-    )
-    return { address, storeId: Context.get(store, StoreServer).storeId }
-  }).pipe(Scope.provide(scope), Effect.runPromise)
+const startCluster = (options: Partial<StoreServerOptions> = {}) => startClusterIn(scope, options)
 
 beforeAll(async () => {
   ;({ address: pd, storeId } = await startCluster())

@@ -4,7 +4,8 @@
  * trace.
  *
  * Exit codes: 0 success or stopped by a signal, 1 the command failed, 2 invalid flags or configuration, 3 no answer from the
- * cluster, 70 a bug, 128 + the number of the signal after a second signal. An error with an `exitCode` chooses it.
+ * cluster, 70 a bug, 128 + the number of the signal after a second signal, or after the first one if the command must finish
+ * (`Shell.ts`). An error with an `exitCode` chooses it.
  */
 import { constants } from "node:os"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
@@ -13,6 +14,7 @@ import { Cause, Effect, Exit, Predicate } from "effect"
 import type { CliError } from "effect/cli"
 import { CliConfig, Command, GlobalFlag } from "effect/cli"
 import { layerProcessLog } from "./processLog.ts"
+import { printToStdout, Shell } from "./Shell.ts"
 import { version } from "./version.ts"
 
 /** Without the library's `--log-level`: a process has a configuration key for that. */
@@ -24,14 +26,18 @@ const globalFlags = [GlobalFlag.Help, GlobalFlag.Version, GlobalFlag.Completions
  */
 const repeatedSignalMs = 500
 
-const endAtSecondSignal = (): void => {
-  let firstMs: number | undefined
+const exitCodeOf = (signal: NodeJS.Signals): number => 128 + constants.signals[signal]
+
+/** Returns a function that gives the first signal, if one was received. */
+const endAtSecondSignal = (): (() => NodeJS.Signals | undefined) => {
+  let first: { readonly signal: NodeJS.Signals; readonly ms: number } | undefined
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
     process.on(signal, () => {
-      firstMs ??= performance.now()
-      if (performance.now() - firstMs > repeatedSignalMs) process.exit(128 + constants.signals[signal])
+      first ??= { signal, ms: performance.now() }
+      if (performance.now() - first.ms > repeatedSignalMs) process.exit(exitCodeOf(signal))
     })
   }
+  return () => first?.signal
 }
 
 const exitCodes = { done: 0, failed: 1, usage: 2, noAnswer: 3, bug: 70 } as const
@@ -47,15 +53,29 @@ export const runProcess = <
 ): void => {
   // A closed stdout or stderr must not stop a store, so ignore errors of writing to them.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => {})
-  endAtSecondSignal()
+  const firstSignal = endAtSecondSignal()
+  let mustFinish = false
+  const shell: Shell = {
+    printLine: printToStdout,
+    mustFinish: Effect.sync(() => {
+      mustFinish = true
+    })
+  }
+  const failed = (cause: Cause.Cause<unknown>): number => {
+    const signal = firstSignal()
+    if (!mustFinish || signal === undefined || !Cause.hasInterruptsOnly(cause)) return printFailure(cause)
+    console.error(`error: stopped by ${signal} before the command was complete`)
+    return exitCodeOf(signal)
+  }
   const program = Command.run(command, { version }).pipe(
+    Effect.provideService(Shell, shell),
     Effect.provide(NodeServices.layer),
     Effect.provide(CliConfig.layer({ builtIns: globalFlags })),
     Effect.provide(layerProcessLog({ level: "info", format: "text" }))
   )
   NodeRuntime.runMain(program as Effect.Effect<void, E | CliError.CliError>, {
     disableErrorReporting: true,
-    teardown: (exit, onExit) => onExit(Exit.isSuccess(exit) ? exitCodes.done : printFailure(exit.cause))
+    teardown: (exit, onExit) => onExit(Exit.isSuccess(exit) ? exitCodes.done : failed(exit.cause))
   })
 }
 

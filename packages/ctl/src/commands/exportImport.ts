@@ -2,12 +2,12 @@
 
 import type { Item } from "@reefkv/wire"
 import { EMPTY, fromHex, prefixEnd, textOf } from "@reefkv/wire"
-import { Console, Effect, FileSystem, Option, Schema, Stream } from "effect"
+import { Effect, FileSystem, Option, Schema, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { type ClusterData, type KindData, openCluster } from "../backup/clusterData.ts"
 import { CtlError } from "../CtlError.ts"
 import { bytesFlag } from "../keys.ts"
-import { print } from "../root.ts"
+import { print, printLine } from "../root.ts"
 import { plural } from "../units.ts"
 
 const linesAtOnce = 1_000
@@ -57,7 +57,7 @@ export const exportLines = Command.make(
           ...(expiresAt > 0 ? { expires_at: expiresAt } : {})
         })
       )
-      if (lines.length > 0) yield* Console.log(lines.join("\n"))
+      if (lines.length > 0) yield* printLine(lines.join("\n"))
     }
   }, Effect.scoped)
 ).pipe(

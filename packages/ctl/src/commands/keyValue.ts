@@ -1,10 +1,10 @@
 /** `get`, `put`, `delete`, `scan`. */
-import { Console, Effect, FileSystem, Option, Stream } from "effect"
+import { Effect, FileSystem, Option, Stream } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
 import { client } from "../client.ts"
 import { bytesArgument, bytesFlag, bytesJson, showBytes, showValue } from "../keys.ts"
-import { print, root } from "../root.ts"
+import { print, printLine, root } from "../root.ts"
 
 const keyArgument = bytesArgument("key").pipe(Argument.withDescription("Text, escaped text, or hex as 0x…"))
 const SCAN_LIMIT = 100
@@ -102,7 +102,7 @@ export const scan = Command.make(
         : keysOnly
           ? showBytes(key)
           : `${showBytes(key)}\t${showBytes(value)}`
-      return Console.log(line)
+      return printLine(line)
     })
   }, Effect.scoped)
 ).pipe(

@@ -1,0 +1,67 @@
+/** The tool as a process in a shell script: pipes, signals and exit codes. */
+import { afterAll, beforeAll, expect, test } from "bun:test"
+import { existsSync } from "node:fs"
+import { join } from "node:path"
+import { Effect, Exit, Scope } from "effect"
+import { startClusterIn } from "./support/cluster.ts"
+import { runAt } from "./support/runCtl.ts"
+
+const timeoutMs = 60_000
+const main = join(import.meta.dir, "../../../apps/ctl/src/main.ts")
+const scope = Scope.makeUnsafe()
+let pd = ""
+
+beforeAll(async () => {
+  pd = (await startClusterIn(scope)).address
+  await runAt(pd, "put", "a", "1")
+}, timeoutMs)
+afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
+
+/** The script can call `ctl`. */
+const shell = async (script: string) => {
+  const define = `ctl() { "${process.execPath}" "${main}" --pd ${pd} "$@"; }`
+  const child = Bun.spawn(["bash", "-c", `set -o pipefail; ${define}; ${script}`], { stderr: "pipe" })
+  const [stdout, stderr, exitCode] = await Promise.all([child.stdout.text(), child.stderr.text(), child.exited])
+  return { stdout, stderr, exitCode }
+}
+
+test(
+  "a command that a signal stops does not exit with 0",
+  async () => {
+    const asked = Promise.withResolvers<void>()
+    await using silent = Bun.serve({
+      hostname: "127.0.0.1",
+      port: 0,
+      fetch: () => {
+        asked.resolve()
+        return child.exited.then(() => new Response())
+      }
+    })
+    const child: Bun.Subprocess = Bun.spawn([process.execPath, main, "--pd", `127.0.0.1:${silent.port}`, "export"])
+    await asked.promise
+    child.kill("SIGTERM")
+    expect(await child.exited).toBe(143)
+  },
+  timeoutMs
+)
+
+test.skipIf(!existsSync("/dev/full")).each(["export", "scan", "stores"])(
+  "%s fails if the disk for its output is full",
+  async (command) => {
+    expect(await shell(`ctl ${command} > /dev/full`)).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringMatching(/^error: the output is not complete: .*ENOSPC.*\n$/)
+    })
+  },
+  timeoutMs
+)
+
+test(
+  "export ends without a message when its pipe is closed",
+  async () => {
+    // The first loop ends when the pipe has no reader any more.
+    const closed = "(while echo; do :; done) 2> /dev/null"
+    expect(await shell(`{ ${closed}; ctl export; } | true`)).toEqual({ stdout: "", stderr: "", exitCode: 141 })
+  },
+  timeoutMs
+)
