@@ -65,3 +65,14 @@ test(
   },
   timeoutMs
 )
+
+test(
+  "import reads from a pipe",
+  async () => {
+    const stored = { stdout: "1 key stored\n", stderr: "", exitCode: 0 }
+    expect(await shell(`echo '{"key":"b","value":"2"}' | ctl import /dev/stdin`)).toEqual(stored)
+    expect(await shell(`ctl import <(echo '{"key":"c","value":"3"}')`)).toEqual(stored)
+    expect(await runAt(pd, "scan", "--start", "b")).toEqual(["b\t2", "c\t3"])
+  },
+  timeoutMs
+)

@@ -1,8 +1,10 @@
 /** `export` and `import`: a range of keys as JSON lines, for other programs and for a look with an editor. */
 
+import { createReadStream } from "node:fs"
+import * as NodeStream from "@effect/platform-node/NodeStream"
 import type { Item } from "@reefkv/wire"
-import { EMPTY, fromHex, prefixEnd, textOf } from "@reefkv/wire"
-import { Effect, FileSystem, Option, Schema, Stream } from "effect"
+import { EMPTY, fromHex, hex, prefixEnd, textOf } from "@reefkv/wire"
+import { Effect, Option, Schema, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { type ClusterData, type KindData, openCluster } from "../backup/clusterData.ts"
 import { CtlError } from "../CtlError.ts"
@@ -11,6 +13,8 @@ import { print, printLine } from "../root.ts"
 import { plural } from "../units.ts"
 
 const linesAtOnce = 1_000
+/** Reads of a file, of 64 KiB each. */
+const chunksAtOnce = 16
 
 const rawFlag = Flag.Boolean("raw").pipe(
   Flag.withDescription("Raw keys, in a cluster that has both kinds or is empty; default are those of transactions"),
@@ -49,7 +53,9 @@ export const exportLines = Command.make(
       ? { start: prefix.value, end: prefixEnd(prefix.value) }
       : { start: Option.getOrElse(start, () => EMPTY), end: Option.getOrElse(end, () => EMPTY) }
     const pages = data.pages(range, yield* cluster.timestamp)
+    let isEmpty = true
     for (let page = yield* pages; page !== undefined; page = yield* pages) {
+      isEmpty &&= page.length === 0
       const lines = page.map(({ expiresAt, key, value = EMPTY }) =>
         JSON.stringify({
           ...part("key", key),
@@ -59,6 +65,10 @@ export const exportLines = Command.make(
       )
       if (lines.length > 0) yield* printLine(lines.join("\n"))
     }
+    const rawData = cluster.kinds.find(({ kind }) => kind === "raw")
+    if (isEmpty && data.kind === "txn" && rawData !== undefined && (yield* rawData.pages(range, 0n))?.length) {
+      return yield* new CtlError({ message: "there are only raw keys to export, and none of transactions: add --raw" })
+    }
   }, Effect.scoped)
 ).pipe(
   Command.withDescription("Print keys and values as JSON lines, all as of one timestamp"),
@@ -66,20 +76,21 @@ export const exportLines = Command.make(
 )
 
 const Hex = Schema.String.check(Schema.isPattern(/^(?:[0-9a-fA-F]{2})*$/))
-const Text = Schema.optionalKey(Schema.NullOr(Schema.String))
+/** Half of a surrogate pair has no form in UTF-8. */
+const Text = Schema.optionalKey(Schema.NullOr(Schema.String.check(Schema.makeFilter((text) => !/\p{Cs}/u.test(text)))))
 const Line = Schema.fromJsonString(
   Schema.Struct({
     key: Text,
     key_hex: Schema.optionalKey(Hex),
     value: Text,
     value_hex: Schema.optionalKey(Hex),
-    expires_at: Schema.optionalKey(Schema.Number)
+    expires_at: Schema.optionalKey(Schema.Finite.check(Schema.isGreaterThanOrEqualTo(0)))
   })
 )
 const decodeLine = Schema.decodeUnknownOption(Line)
 
-const bytesOf = (text: string | null | undefined, hex: string | undefined): Uint8Array | undefined =>
-  hex !== undefined ? fromHex(hex) : typeof text === "string" ? new TextEncoder().encode(text) : undefined
+const bytesOf = (text: string | null | undefined, digits: string | undefined): Uint8Array | undefined =>
+  digits !== undefined ? fromHex(digits) : typeof text === "string" ? new TextEncoder().encode(text) : undefined
 
 const itemOf = (line: string): Item | undefined => {
   const decoded = decodeLine(line)
@@ -89,23 +100,43 @@ const itemOf = (line: string): Item | undefined => {
   const value = bytesOf(valueText, value_hex)
   return key === undefined || key.length === 0 || value === undefined
     ? undefined
-    : { key, value, expiresAt: expires_at }
+    : { key, value, expiresAt: Math.ceil(expires_at) }
 }
+
+/** The bytes of each line. The file can be a pipe, which `FileSystem.stream` cannot read. */
+const linesIn = (file: string): Stream.Stream<Uint8Array, CtlError> =>
+  NodeStream.fromReadable<Buffer, CtlError>({
+    evaluate: () => (file === "/dev/stdin" ? process.stdin : createReadStream(file)),
+    onError: (error) => new CtlError({ message: `${file}: ${error instanceof Error ? error.message : String(error)}` }),
+    chunkSize: chunksAtOnce
+  }).pipe(
+    // Latin-1 has a character for each byte, so no byte is changed.
+    Stream.map((chunk) => chunk.toString("latin1")),
+    Stream.splitLines,
+    Stream.map((line) => Buffer.from(line, "latin1"))
+  )
 
 export const importLines = Command.make(
   "import",
   { file: Argument.String("file").pipe(Argument.withDescription("/dev/stdin for standard input")), raw: rawFlag },
   Effect.fnUntraced(function* ({ file, raw }) {
-    const files = yield* FileSystem.FileSystem
     const cluster = yield* openCluster
     const data = yield* chosen(cluster, raw)
     let lineNumber = 0
     let stored = 0
-    const store = Effect.fnUntraced(function* (lines: ReadonlyArray<string>) {
+    let expired = 0
+    const store = Effect.fnUntraced(function* (lines: ReadonlyArray<Uint8Array>) {
       const items: Array<Item> = []
-      for (const line of lines) {
+      for (const bytes of lines) {
         lineNumber++
-        if (line.trim() === "") continue
+        // `trim` also removes a byte order mark.
+        const line = textOf(bytes)?.trim()
+        if (line === undefined) {
+          return yield* new CtlError({
+            message: `${file}, line ${lineNumber}: the text is not UTF-8; write other bytes as key_hex and value_hex. ${plural(stored, "key")} before it are stored`
+          })
+        }
+        if (line === "") continue
         const item = itemOf(line)
         if (item === undefined) {
           return yield* new CtlError({
@@ -117,18 +148,15 @@ export const importLines = Command.make(
             message: `${file}, line ${lineNumber}: these keys cannot expire in this cluster`
           })
         }
-        items.push(item)
+        if (item.expiresAt > 0 && item.expiresAt * 1_000 <= Date.now()) expired++
+        else items.push(item)
       }
-      yield* data.write(items)
+      // `write` keeps no order, so it gets only the last line of each key.
+      yield* data.write([...new Map(items.map((item) => [hex(item.key), item])).values()])
       stored += items.length
     })
-    yield* files.stream(file).pipe(
-      Stream.mapError(({ message }) => new CtlError({ message: `${file}: ${message}` })),
-      Stream.decodeText(),
-      Stream.splitLines,
-      Stream.grouped(linesAtOnce),
-      Stream.runForEach(store)
-    )
-    yield* print({ stored }, () => `${plural(stored, "key")} stored`)
+    yield* linesIn(file).pipe(Stream.grouped(linesAtOnce), Stream.runForEach(store))
+    const leftOut = expired === 0 ? "" : `, ${expired.toLocaleString("en")} left out: expires_at is in the past`
+    yield* print({ stored, expired }, () => `${plural(stored, "key")} stored${leftOut}`)
   }, Effect.scoped)
 ).pipe(Command.withDescription("Store the keys of a file that `export` or `scan --json` has written"))

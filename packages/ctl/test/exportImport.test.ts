@@ -1,0 +1,62 @@
+/** `export` and `import` with files that other programs have written. */
+import { afterAll, beforeAll, expect, test } from "bun:test"
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { Effect, Exit, Scope } from "effect"
+import { startClusterIn } from "./support/cluster.ts"
+import { runAt } from "./support/runCtl.ts"
+
+const directory = mkdtempSync(join(tmpdir(), "reefkv-import-"))
+const file = join(directory, "lines.jsonl")
+const scope = Scope.makeUnsafe()
+let pd = ""
+
+beforeAll(async () => {
+  pd = (await startClusterIn(scope, { apiVersion: "V2", status: { host: "127.0.0.1", port: 0 } })).address
+}, 60_000)
+afterAll(async () => {
+  await Effect.runPromise(Scope.close(scope, Exit.void))
+  rmSync(directory, { recursive: true })
+})
+
+const importRaw = (content: string | Uint8Array) => {
+  writeFileSync(file, content)
+  return runAt(pd, "import", "--raw", file)
+}
+const linesOf = (...objects: ReadonlyArray<object>): string => objects.map((one) => JSON.stringify(one)).join("\n")
+const inAnHour = Math.floor(Date.now() / 1_000) + 3_600
+
+test("import refuses text that is not UTF-8, instead of storing other bytes", async () => {
+  const latin1 = Buffer.from(linesOf({ key: "cafe", value: "1" }, { key: "café", value: "2" }), "latin1")
+  expect(await importRaw(latin1)).toContain("line 2: the text is not UTF-8")
+  expect(await importRaw(linesOf({ key: "caf\ud800", value: "3" }))).toContain("line 1: expected an object")
+  expect(await runAt(pd, "scan", "--prefix", "caf")).toEqual([])
+})
+
+test("import reads a file with a byte order mark, CRLF, and characters across its chunks", async () => {
+  const value = "€\u0085".repeat(100_000)
+  expect(await importRaw(`\ufeff${linesOf({ key: "long", value })}\r\n\r\n`)).toEqual(["1 key stored"])
+  expect(await runAt(pd, "export", "--raw", "--prefix", "long")).toEqual([linesOf({ key: "long", value })])
+})
+
+test("import stores the last line of a key, also if an earlier one has an expiry", async () => {
+  await importRaw(linesOf({ key: "twice", value: "old", expires_at: inAnHour }, { key: "twice", value: "new" }))
+  expect(await runAt(pd, "get", "twice")).toEqual(["new"])
+})
+
+test("import does not count expired keys as stored, and takes fractions of a second", async () => {
+  const lines = linesOf(
+    { key: "t/1", value: "", expires_at: 60 },
+    { key: "t/2", value: "", expires_at: inAnHour + 0.5 }
+  )
+  expect(await importRaw(lines)).toEqual(["1 key stored, 1 left out: expires_at is in the past"])
+  expect(await runAt(pd, "scan", "--prefix", "t/", "--keys-only")).toEqual(["t/2"])
+  expect(await importRaw(linesOf({ key: "t/3", value: "", expires_at: -1 }))).toContain("line 1: expected an object")
+})
+
+test("export of a range that has only raw keys asks for --raw, instead of printing nothing", async () => {
+  await runAt(pd, "put", "city/delft", "Delft")
+  expect(await runAt(pd, "export", "--prefix", "city/")).toContain("add --raw")
+  expect(await runAt(pd, "export", "--prefix", "village/")).toEqual([])
+})
