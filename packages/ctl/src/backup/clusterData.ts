@@ -2,8 +2,8 @@
  * The data of a cluster as sorted pages, for backups. Transactional data is read at one timestamp. Raw keys have no versions, so each
  * is read as it is at that moment.
  *
- * With API version V1 both kinds are in the same regions, and a store cannot tell them apart. `findKinds` looks at the form of the
- * keys that the regions begin with, and refuses a mixture.
+ * With API version V1 both kinds are in the same regions, and a store cannot tell them apart. `findKind` looks at the form of the
+ * keys that the regions begin and end with, and refuses a mixture.
  */
 import {
   type Block,
@@ -17,6 +17,7 @@ import {
 import { type Item, isMemcomparable, type KeyRange, nextKey } from "@reefkv/wire"
 import { Effect, Schedule, Stream } from "effect"
 import { CtlError } from "../CtlError.ts"
+import { showBytes } from "../keys.ts"
 import { root } from "../root.ts"
 import { type KeyForm, keyForm } from "../txnKeys.ts"
 import type { Kind } from "./Manifest.ts"
@@ -30,6 +31,8 @@ const writeItems = 1_000
 const callsMax = 64
 const timestampBytes = 8
 const retriesMax = 6
+/** `findKind` looks at so many keys from the starts of all regions together, and as many from their ends. */
+const sampleKeys = 256
 
 /** A store that dies or restarts ends no backup. All writes here can be repeated. */
 const patiently = <A>(effect: Effect.Effect<A, KvError>): Effect.Effect<A, KvError> =>
@@ -151,18 +154,24 @@ const isOfTransaction = (key: Uint8Array): boolean =>
 
 /** Which kind of data a cluster with API version V1 has; `txn` if it is empty. */
 export const findKind = Effect.fnUntraced(function* (raw: RawClientService) {
-  const first = (columnFamily: string) => Stream.runCollect(raw.scan({ columnFamily, limit: 1, keysOnly: true }))
-  const hasTxn = (yield* first("write")).length + (yield* first("lock")).length > 0
   const ranges = (yield* raw.regions()).map(({ end, start }) => ({ start, ...(end.length === 0 ? {} : { end }) }))
-  const found = yield* raw.scanBatch(ranges, { eachLimit: 1, keysOnly: true })
-  const hasRaw = found.some((entries) => entries.some(([key]) => !isOfTransaction(key)))
-  if (hasTxn && hasRaw) {
+  const eachLimit = Math.ceil(sampleKeys / ranges.length)
+  const sample = (options: { readonly reverse: boolean }) =>
+    raw.scanBatch(ranges, { ...options, eachLimit, keysOnly: true })
+  const keys = [...(yield* sample({ reverse: false })), ...(yield* sample({ reverse: true }))]
+    .flat()
+    .map(([key]) => key)
+  // In this order: a transaction writes its value together with a lock, which then becomes a write record.
+  const first = (columnFamily: string) => Stream.runCollect(raw.scan({ columnFamily, limit: 1, keysOnly: true }))
+  const hasTxn = (yield* first("lock")).length + (yield* first("write")).length > 0
+  if (!hasTxn) return keys.length > 0 ? "raw" : "txn"
+  const rawKey = keys.find((key) => !isOfTransaction(key))
+  if (rawKey !== undefined) {
     return yield* new CtlError({
-      message:
-        "the cluster has raw and transactional keys in the same regions. With API version V1 they cannot be told apart"
+      message: `the cluster has raw and transactional keys in the same regions. With API version V1 they cannot be told apart. One raw key is ${showBytes(rawKey)}`
     })
   }
-  return hasRaw ? "raw" : "txn"
+  return "txn"
 })
 
 export const openCluster = Effect.gen(function* () {
