@@ -1,6 +1,6 @@
 /** Backups of a cluster of real processes that serves writes, restored into another one with another engine. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { cpSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { connect, type Kv } from "@reefkv/client"
 import { startCluster, type TestCluster } from "@reefkv/process/testing"
@@ -24,8 +24,8 @@ const backup = async (...args: ReadonlyArray<string>): Promise<Done> => {
   if (typeof printed === "string") throw new Error(printed)
   return JSON.parse(printed.join("\n"))
 }
-const restore = (keyspace: string, name: string) =>
-  runAt(target.scheduler.address, "--keyspace", keyspace, "restore", folder(name))
+const restore = (keyspace: string, name: string, ...flags: ReadonlyArray<string>) =>
+  runAt(target.scheduler.address, "--keyspace", keyspace, "restore", folder(name), ...flags)
 
 type Data = ReadonlyMap<string, string>
 const dataOf = async (kv: Kv, timestamp?: string): Promise<Data> => {
@@ -45,7 +45,7 @@ beforeAll(async () => {
   // One after the other, because starting takes much CPU time.
   source = await startCluster({ stores: 1, engine: "memory", storeFlags: { "storage.api-version": "v1" } })
   target = await startCluster({ stores: 1, engine: "sqlite", storeFlags: { "storage.api-version": "v2" } })
-  for (const name of ["first", "second", "damaged", "third", "fourth", "raw", "copy"]) {
+  for (const name of ["first", "second", "damaged", "third", "fourth", "raw", "copy", "lost", "readonly"]) {
     const body = JSON.stringify({ name })
     await fetch(`http://${target.scheduler.address}/pd/api/v2/keyspaces`, { method: "POST", body })
   }
@@ -158,6 +158,38 @@ test(
     expect(await restore("third", "interrupted")).toBeArray()
     const atFull = await dataOf(db, plan.timestamp)
     expect((await restoredIn("third")).size).toBe(atFull.size - files[0].items)
+  },
+  setupMs
+)
+
+test(
+  "an interrupted backup reads a finished file again if it is damaged or missing",
+  async () => {
+    const name = folder("lost")
+    cpSync(folder("full"), name, { recursive: true })
+    const { files, ...plan } = JSON.parse(readFileSync(join(name, "manifest.json"), "utf8")).backup
+    const parts = files.map(({ end, kind, start }: (typeof files)[0]) => ({ end, kind, start, keys: 1 }))
+    const lines = [{ ...plan, parts }, ...files].map((line) => `${JSON.stringify(line)}\n`)
+    writeFileSync(join(name, "progress.jsonl"), lines.join(""))
+    for (const file of ["manifest.json", "000002.txn"]) rmSync(join(name, file))
+    writeFileSync(join(name, "000003.txn"), "REEFKV-1")
+    await backup(name)
+    expect(await restore("lost", "lost")).toBeArray()
+    expect(await restoredIn("lost")).toEqual(await dataOf(db, plan.timestamp))
+  },
+  setupMs
+)
+
+test(
+  "a backup in a folder that cannot be written is restored with --progress-dir",
+  async () => {
+    const name = folder("read-only")
+    cpSync(folder("full"), name, { recursive: true })
+    // Permissions do not stop root. A link into a missing folder does.
+    symlinkSync(folder("missing/file"), join(name, `restore-${await clusterIdOf(target)}.jsonl`))
+    expect(await restore("readonly", "read-only")).toContain("--progress-dir")
+    expect(await restore("readonly", "read-only", "--progress-dir", folder("."))).toBeArray()
+    expect((await restoredIn("readonly")).size).toBeGreaterThan(0)
   },
   setupMs
 )

@@ -15,7 +15,7 @@ import { pdApi } from "../root.ts"
 import { codecOf } from "../txnKeys.ts"
 import { bytesText, plural } from "../units.ts"
 import { type ClusterData, type KindData, openCluster } from "./clusterData.ts"
-import { type Chunks, decoded, encoded, onFile, writeDataFile } from "./dataFile.ts"
+import { type Chunks, checksumOf, decoded, encoded, onFile, writeDataFile } from "./dataFile.ts"
 import { holdVersions } from "./holdVersions.ts"
 import { openJournal, readJournal } from "./Journal.ts"
 import { backedUp, rangeOf } from "./layerPages.ts"
@@ -57,6 +57,12 @@ const partsOf = Effect.fnUntraced(function* ({ form, kinds }: ClusterData) {
 
 const counted = <E>(chunks: Chunks<E>, onItems: (items: number) => void): Chunks<E> =>
   Effect.tap(chunks, (chunk) => Effect.sync(() => onItems(chunk?.count ?? 0)))
+
+/** A finished file may have been deleted or damaged since the interruption. Its range is then read again. */
+const intactFiles = (folder: string, files: ReadonlyArray<FileEntry>) =>
+  Effect.filter(files, ({ name, sha256 }) =>
+    Effect.match(checksumOf(join(folder, name)), { onFailure: () => false, onSuccess: (found) => found === sha256 })
+  )
 
 export interface BackupOptions {
   readonly folder: string
@@ -114,7 +120,7 @@ export const backUp = Effect.fnUntraced(function* ({ folder, jobs, keepHours, si
   const { parts, ...plan } = journal.plan
 
   const progress = new Progress("backup")
-  const files = new Map(journal.done.map((file) => [file.name, file]))
+  const files = new Map((yield* intactFiles(folder, journal.done)).map((file) => [file.name, file]))
   const total = parts.reduce((sum, { keys }) => sum + keys + 1, 0)
   let read = 0
   let bytes = 0

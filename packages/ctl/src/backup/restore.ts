@@ -3,7 +3,8 @@
  *
  *   checksums of all files ─▶ several ranges at a time: write, read again, compare ─▶ done
  *
- * Nothing is written before all checksums are right. The journal, in the folder of the backup, has the finished ranges.
+ * Nothing is written before all checksums are right. The journal, by default in the folder of the backup, has the finished
+ * ranges.
  */
 import { join, resolve } from "node:path"
 import { EMPTY } from "@reefkv/wire"
@@ -82,9 +83,11 @@ const compare = Effect.fnUntraced(function* <E>(expected: Pages<E>, found: Pages
 export interface RestoreOptions {
   readonly folder: string
   readonly jobs: number
+  /** The folder for the journal. */
+  readonly progressDir: string
 }
 
-export const restore = Effect.fnUntraced(function* ({ folder, jobs }: RestoreOptions) {
+export const restore = Effect.fnUntraced(function* ({ folder, jobs, progressDir }: RestoreOptions) {
   const layers = yield* readLayers(resolve(folder))
   const newest = layers[0]!
   const checking = new Progress("check  ")
@@ -94,13 +97,20 @@ export const restore = Effect.fnUntraced(function* ({ folder, jobs }: RestoreOpt
 
   const cluster = yield* openCluster
   const { clusterId } = yield* findLeader
-  const journalPath = join(folder, `restore-${clusterId}.jsonl`)
+  const journalPath = join(progressDir, `restore-${clusterId}.jsonl`)
   const found = yield* readJournal(journalPath, { plan: Plan, part: Part })
   const plan = { backup: newest.sha256, keyspace: cluster.form.keyspace?.name ?? "" }
   const earlier = found?.plan.backup === plan.backup && found.plan.keyspace === plan.keyspace ? found : undefined
   if (earlier === undefined) yield* refuseUnlessEmpty(cluster)
   const targets = yield* targetsOf(layers, cluster)
-  const journal = yield* openJournal<typeof Plan.Type, typeof Part.Type>(journalPath, earlier, plan)
+  const journal = yield* openJournal<typeof Plan.Type, typeof Part.Type>(journalPath, earlier, plan).pipe(
+    Effect.mapError(
+      ({ message }) =>
+        new CtlError({
+          message: `${message}. A restore notes its progress in this file: name a folder that can be written with --progress-dir`
+        })
+    )
+  )
 
   const isDone = new Set(journal.done.map(({ name }) => name))
   let items = journal.done.reduce((sum, part) => sum + part.items, 0)

@@ -59,9 +59,18 @@ export const backup = Command.make(
 
 export const restore = Command.make(
   "restore",
-  { folder: Argument.String("folder").pipe(Argument.withDescription("The folder of a backup")), jobs },
-  Effect.fnUntraced(function* ({ folder, jobs }) {
-    const done = yield* restoreBackup({ folder, jobs })
+  {
+    folder: Argument.String("folder").pipe(Argument.withDescription("The folder of a backup")),
+    progressDir: Flag.String("progress-dir").pipe(
+      Flag.withDescription(
+        "Where the progress is noted, to go on after an interruption. Default: the folder of the backup"
+      ),
+      Flag.optional
+    ),
+    jobs
+  },
+  Effect.fnUntraced(function* ({ folder, jobs, progressDir }) {
+    const done = yield* restoreBackup({ folder, jobs, progressDir: Option.getOrElse(progressDir, () => folder) })
     yield* print(done, () => `${plural(done.keys, "key")} restored, read again and found equal`)
   }, Effect.scoped)
 ).pipe(Command.withDescription("Restore a backup into an empty cluster. Run it again to go on after an interruption"))
