@@ -1,4 +1,5 @@
 /** `certs`: certificates for a cluster, without another program. It asks no cluster. */
+import { isIP } from "node:net"
 import { hostname } from "node:os"
 import { filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
 import { Effect } from "effect"
@@ -8,8 +9,9 @@ import { print } from "../root.ts"
 import { table } from "../table.ts"
 
 const daysDefault = 365
-/** They are names of files too. */
-const clientName = /^[\w][\w.-]*$/
+/** They are names of files too, and `NAME-key.pem` is the key of `NAME`. */
+const clientName = /^[\w][\w.-]*(?<!-key)$/
+const hostName = /^(?:\*\.)?[\w.-]+$/
 const taken = ["ca", "server", "token"]
 
 const listFlag = (name: string, description: string, defaultText: string) =>
@@ -37,6 +39,12 @@ export const certs = Command.make(
     const wrong = clients.find((name) => !clientName.test(name) || taken.includes(name))
     if (wrong !== undefined) {
       return yield* new CtlError({ message: `--clients: ${JSON.stringify(wrong)} cannot be the name of a client` })
+    }
+    const wrongHost = hosts.find((host) => !hostName.test(host) && isIP(host) === 0)
+    if (wrongHost !== undefined) {
+      return yield* new CtlError({
+        message: `--hosts: expected a name or an IP address without a port, found ${JSON.stringify(wrongHost)}`
+      })
     }
     if (days < 1) return yield* new CtlError({ message: `--days: expected at least 1, found ${days}` })
     const made = yield* Effect.tryPromise({

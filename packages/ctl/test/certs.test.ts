@@ -1,0 +1,20 @@
+/** `certs` refuses names of which it would make a certificate that cannot work. */
+import { afterAll, expect, test } from "bun:test"
+import { mkdtempSync, readdirSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { runAt } from "./support/runCtl.ts"
+
+const directory = mkdtempSync(join(tmpdir(), "reefkv-certs-"))
+afterAll(() => rmSync(directory, { recursive: true }))
+
+const certs = (...flags: ReadonlyArray<string>) => runAt("127.0.0.1:1", "certs", directory, ...flags)
+
+test("certs refuses a host with a port, and a client whose certificate would have the name of a key file", async () => {
+  for (const host of ["10.0.0.1:2379", "https://db", "[::1]", "db1 db2"]) {
+    expect(await certs("--hosts", host)).toContain(`--hosts: expected a name or an IP address without a port`)
+  }
+  expect(await certs("--clients", "shop-key,shop")).toContain('"shop-key" cannot be the name of a client')
+  expect(readdirSync(directory)).toEqual([])
+  expect(await certs("--hosts", "10.0.0.1,fd00::1,db_1.example.com,*.example.com")).toBeArray()
+})
