@@ -1,6 +1,7 @@
 /** Backups of a cluster of real processes that serves writes, restored into another one with another engine. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
-import { cpSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { hostname } from "node:os"
 import { join } from "node:path"
 import { connect, type Kv } from "@reefkv/client"
 import { startCluster, type TestCluster } from "@reefkv/process/testing"
@@ -176,6 +177,22 @@ test(
     await backup(name)
     expect(await restore("lost", "lost")).toBeArray()
     expect(await restoredIn("lost")).toEqual(await dataOf(db, plan.timestamp))
+  },
+  setupMs
+)
+
+test(
+  "a backup refuses the folder of a backup that still runs, and takes that of a killed one",
+  async () => {
+    const name = folder("twice")
+    mkdirSync(name)
+    await using other = Bun.spawn(["cat"], { stdin: "pipe" })
+    writeFileSync(join(name, "running"), `${hostname()} ${other.pid}\n`)
+    expect(await runAt(source.scheduler.address, "backup", name)).toContain(`process ${other.pid} is writing a backup`)
+    other.kill("SIGKILL")
+    await other.exited
+    await backup(name)
+    expect(readdirSync(name)).not.toContain("running")
   },
   setupMs
 )

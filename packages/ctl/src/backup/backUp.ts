@@ -19,6 +19,7 @@ import { type Chunks, checksumOf, decoded, encoded, onFile, writeDataFile } from
 import { holdVersions } from "./holdVersions.ts"
 import { openJournal, readJournal } from "./Journal.ts"
 import { backedUp, rangeOf } from "./layerPages.ts"
+import { lockFolder, lockName } from "./lockFolder.ts"
 import { checkFiles, FileEntry, Kind, Manifest, readLayers, writeManifest } from "./Manifest.ts"
 import { changes } from "./pages.ts"
 import { type Earlier, readRange } from "./readRange.ts"
@@ -81,9 +82,10 @@ export const backUp = Effect.fnUntraced(function* ({ folder, jobs, keepHours, si
     return yield* new CtlError({ message: `${folder} holds a complete backup: name another folder` })
   }
   const earlier = yield* readJournal(journalPath, { plan: Plan, part: FileEntry })
-  if (earlier === undefined && present.some((name) => name !== journalName)) {
+  if (earlier === undefined && present.some((name) => name !== journalName && name !== lockName)) {
     return yield* new CtlError({ message: `${folder} is not empty: name a new folder` })
   }
+  yield* lockFolder(folder)
   const base = since === undefined ? [] : yield* readLayers(resolve(since))
   const baseEntry = base[0] && { folder: relative(resolve(folder), base[0].folder), sha256: base[0].sha256 }
   if (earlier !== undefined && earlier.plan.since?.sha256 !== baseEntry?.sha256) {

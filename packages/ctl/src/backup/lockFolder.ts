@@ -1,0 +1,41 @@
+/**
+ * Keeps two backups on one machine out of the same folder. The second one would take the first for an interrupted backup, and both
+ * would write the same files. The lock is a file with the host name and the process id, so that of a killed process does not count.
+ */
+import { readFile, rm, writeFile } from "node:fs/promises"
+import { hostname } from "node:os"
+import { join } from "node:path"
+import { Effect } from "effect"
+import { CtlError } from "../CtlError.ts"
+import { onFile } from "./dataFile.ts"
+
+export const lockName = "running"
+
+const isRunning = (pid: number): boolean => {
+  try {
+    // Signal 0 only checks that the process exists.
+    return process.kill(pid, 0)
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "EPERM"
+  }
+}
+
+/** Until the scope closes. */
+export const lockFolder = (folder: string) => {
+  const path = join(folder, lockName)
+  const create = onFile(path, () => writeFile(path, `${hostname()} ${process.pid}\n`, { flag: "wx" }))
+  const takeOver = Effect.fnUntraced(function* (error: CtlError) {
+    if (!error.message.includes("EEXIST")) return yield* error
+    const [host, id] = (yield* onFile(path, () => readFile(path, "utf8"))).split(" ")
+    const pid = Number(id)
+    // In a container, each start can have the same process id.
+    if (host === hostname() && pid !== process.pid && isRunning(pid)) {
+      return yield* new CtlError({
+        message: `process ${pid} is writing a backup into ${folder}. If that process is not a backup, delete ${path}`
+      })
+    }
+    yield* onFile(path, () => rm(path))
+    yield* create
+  })
+  return Effect.acquireRelease(Effect.catch(create, takeOver), () => Effect.ignore(onFile(path, () => rm(path))))
+}
