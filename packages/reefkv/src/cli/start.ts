@@ -8,6 +8,7 @@ import { join } from "node:path"
 import {
   type EventLine,
   engineKinds,
+  Shell,
   StartError,
   schedulerEventLine,
   startLocalCluster,
@@ -68,6 +69,7 @@ export const start = Command.make("start", flags, (input) =>
   Effect.scoped(
     Effect.gen(function* () {
       const { advertise, apiVersion, command, data, host, storePort, stores, verbose } = input
+      if (command.length > 0) yield* (yield* Shell).mustFinish
       const port = Option.getOrElse(input.port, () => (command.length === 0 ? usualPort : 0))
       if (Option.isSome(advertise) && (port === 0 || storePort === 0)) {
         return yield* new StartError({ message: "--advertise needs fixed ports: give --port and --store-port" })
