@@ -47,6 +47,9 @@ export const startLocalCluster = Effect.fnUntraced(function* (options: LocalClus
   return { schedulerAddress: scheduler.address, startRest }
 })
 
+/** `number` counts from 1. */
+export const storeDirectory = (directory: string, number: number): string => `${directory}/store-${number}`
+
 const loopback = "127.0.0.1"
 const usualReplicas = 3
 
@@ -91,7 +94,7 @@ const startStore = Effect.fnUntraced(function* (
       "server.status-addr": `${loopback}:0`,
       "pd.endpoints": schedulerAddress,
       "storage.engine": options.engine,
-      "storage.data-dir": `${options.directory}/store-${number}`
+      "storage.data-dir": storeDirectory(options.directory, number)
     }
   })
   const events = { listening: () => true, emit: options.onStoreEvent }

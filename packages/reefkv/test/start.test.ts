@@ -1,5 +1,7 @@
 /** `reefkv start -- command`, as CI calls it. */
 import { expect, test } from "bun:test"
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 const main = join(import.meta.dir, "../src/cli/reefkv.ts")
@@ -12,4 +14,17 @@ test("start does not exit with 0 if a signal stops its command", async () => {
   await child.stdout.getReader().read()
   child.kill("SIGTERM")
   expect(await child.exited).toBe(143)
+}, 60_000)
+
+test("start refuses fewer stores than its directory has, because regions would have no quorum", async () => {
+  const data = mkdtempSync(join(tmpdir(), "reefkv-start-"))
+  try {
+    for (const name of ["store-1", "store-2", "store-3"]) mkdirSync(join(data, name))
+    const command = [process.execPath, main, "start", "--data", data, "--stores", "1", "--", "true"]
+    await using child = Bun.spawn(command, { stderr: "pipe" })
+    expect(await child.stderr.text()).toContain("has the data of 3 stores: give --stores 3")
+    expect(await child.exited).toBe(1)
+  } finally {
+    rmSync(data, { recursive: true })
+  }
 }, 60_000)

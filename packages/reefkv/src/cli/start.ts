@@ -2,7 +2,7 @@
  * `reefkv start`: a scheduler and stores in one process, for development and CI. `reefkv start -- go test ./...` starts them
  * for one command and ends with its exit code.
  */
-import { mkdtempSync, rmSync } from "node:fs"
+import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import {
@@ -12,6 +12,7 @@ import {
   StartError,
   schedulerEventLine,
   startLocalCluster,
+  storeDirectory,
   storeEventLine
 } from "@reefkv/process"
 import { Console, Effect, Option } from "effect"
@@ -65,6 +66,13 @@ const temporaryDirectory = Effect.acquireRelease(
   (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
 )
 
+/** The number of stores that have used the directory. */
+const storesIn = (directory: string): number => {
+  let count = 0
+  while (existsSync(storeDirectory(directory, count + 1))) count++
+  return count
+}
+
 export const start = Command.make("start", flags, (input) =>
   Effect.scoped(
     Effect.gen(function* () {
@@ -76,6 +84,12 @@ export const start = Command.make("start", flags, (input) =>
       }
       if (stores < 1 || stores > storesMax) {
         return yield* new StartError({ message: `--stores: expected 1 to ${storesMax}, found ${stores}` })
+      }
+      if (Option.isSome(data) && storesIn(data.value) > stores) {
+        const found = storesIn(data.value)
+        return yield* new StartError({
+          message: `${data.value} has the data of ${found} stores: give --stores ${found}`
+        })
       }
       const engine = Option.getOrUndefined(input.engine) ?? (Option.isSome(data) ? "sqlite" : "memory")
       if (engine === "memory" && Option.isSome(data)) {
