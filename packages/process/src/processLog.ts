@@ -5,6 +5,7 @@
  *   text   `<UTC time> <LEVEL> <text>`
  *   json   `{"time":…,"level":…,"message":…}`, and for an event its type and the ids of its store and region
  */
+import { inspect } from "node:util"
 import { type StoreEvent, StoreEvents } from "@reefkv/core"
 import { type SchedulerEvent, SchedulerEvents } from "@reefkv/scheduler"
 import { type EventLevel, schedulerEventLine, storeEventLine } from "@reefkv/server"
@@ -52,7 +53,7 @@ export const layerProcessLog = ({ format, level }: LogOptions): Layer.Layer<neve
   /** Lines logged through Effect. A message of several parts becomes one line. */
   const logger = Logger.make<unknown, void>(({ date, logLevel, message }) => {
     const parts = Array.isArray(message) ? message : [message]
-    const text = parts.map((part) => (typeof part === "string" ? part : Bun.inspect(part))).join(" ")
+    const text = parts.map((part) => (typeof part === "string" ? part : inspect(part))).join(" ")
     write({ date, level: logLevel, message: text })
   })
   const print = <Event extends StoreEvent | SchedulerEvent>(
