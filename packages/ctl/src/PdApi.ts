@@ -125,8 +125,8 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string) {
     regionOf: (key: Uint8Array) =>
       get(`${v1}/region/key/${Buffer.from(key).toString("hex")}?format=hex`, Schema.NullOr(formats.PdRegion)),
     /**
-     * The API version of the stores. PD does not know it, so this asks the stores' status ports one after another. V1 if none of
-     * them responds.
+     * The API version of the stores. PD does not know it, so this asks the stores' status ports one after another. Undefined if
+     * none of them responds.
      */
     apiVersion: Effect.gen(function* () {
       for (const store of yield* stores) {
@@ -135,7 +135,7 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string) {
         const { "api-version": version, "enable-ttl": hasTtl } = settings.value.storage
         return (version === 2 ? "V2" : hasTtl === true ? "V1TTL" : "V1") satisfies ApiVersion
       }
-      return "V1" satisfies ApiVersion as ApiVersion
+      return undefined
     }).pipe(Effect.provideService(HttpClient.HttpClient, http)),
     keyspace: (name: string) =>
       Effect.map(get(`/pd/api/v2/keyspaces/${encodeURIComponent(name)}`, formats.Keyspace), ({ id }) => id),

@@ -1,6 +1,7 @@
 /** How the cluster writes transactional keys in requests and in region bounds. */
 import { type ApiVersion, type KeyCodec, makeKeyCodec } from "@reefkv/wire"
 import { Effect, Option } from "effect"
+import { findApiVersion } from "./apiVersion.ts"
 import { pdApi, root } from "./root.ts"
 
 export interface KeyForm {
@@ -12,7 +13,7 @@ export interface KeyForm {
 export const keyForm = Effect.gen(function* () {
   const { keyspace } = yield* root
   const api = yield* pdApi
-  const apiVersion: ApiVersion = Option.isSome(keyspace) ? "V2" : yield* api.apiVersion
+  const apiVersion: ApiVersion = Option.isSome(keyspace) ? "V2" : yield* findApiVersion
   if (apiVersion !== "V2") return { apiVersion, keyspace: undefined } satisfies KeyForm as KeyForm
   const name = Option.getOrElse(keyspace, () => "DEFAULT")
   return { apiVersion, keyspace: { id: yield* api.keyspace(name), name } } satisfies KeyForm as KeyForm

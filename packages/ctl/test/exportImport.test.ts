@@ -60,3 +60,9 @@ test("export of a range that has only raw keys asks for --raw, instead of printi
   expect(await runAt(pd, "export", "--prefix", "city/")).toContain("add --raw")
   expect(await runAt(pd, "export", "--prefix", "village/")).toEqual([])
 })
+
+test("commands find out that a cluster has API V2, also without a status port", async () => {
+  const { address } = await startClusterIn(scope, { apiVersion: "V2" })
+  expect(await runAt(address, "put", "a", "1")).toEqual(["stored"])
+  expect(await runAt(address, "export", "--raw")).toEqual([linesOf({ key: "a", value: "1" })])
+})
