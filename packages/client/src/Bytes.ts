@@ -4,7 +4,8 @@ import { invalidArgument } from "./KvError.ts"
 export type Bytes = Uint8Array | string
 
 const utf8 = new TextEncoder()
-const text = new TextDecoder()
+// By default a decoder removes a byte order mark at the start.
+const text = new TextDecoder("utf-8", { ignoreBOM: true })
 
 export const toBytes = (value: Bytes): Uint8Array => (typeof value === "string" ? utf8.encode(value) : value)
 

@@ -44,6 +44,11 @@ export const kvSuite = (name: string, open: () => Promise<Opened>): void => {
       expect(await kv.scan().toArray()).toEqual([[key, value]])
     })
 
+    test("a text keeps its byte order mark", async () => {
+      await kv.put("file", "\ufeffid,name")
+      expect(await kv.getString("file")).toBe("\ufeffid,name")
+    })
+
     test("a returned value is a copy", async () => {
       const value = bytes("one")
       await kv.put("a", value)
