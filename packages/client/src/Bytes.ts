@@ -22,17 +22,20 @@ export const own = (view: Uint8Array): Uint8Array => new Uint8Array(view)
  * The bytes of a key. Throws KvError if the key is neither a string nor bytes, or is empty. Stores accept the empty
  * key, but in a program it is almost always a variable that was never set.
  */
-export const toKey = (key: Bytes): Uint8Array => {
+export const checkedKey = (key: Bytes): Uint8Array => {
   const bytes = toBytes(key)
   if (!(bytes instanceof Uint8Array)) throw invalidArgument(`a key must be a string or bytes, this is ${typeof key}`)
   if (bytes.length === 0) throw invalidArgument("the key is empty")
   return bytes
 }
 
-/** The bytes of a value, which may be empty. Throws KvError if it is neither a string nor bytes. */
+/** As `checkedKey`, but a copy: a request is encoded later, and the caller may have filled its buffer again by then. */
+export const toKey = (key: Bytes): Uint8Array => (typeof key === "string" ? checkedKey(key) : own(checkedKey(key)))
+
+/** A copy of the bytes of a value, which may be empty. Throws KvError if it is neither a string nor bytes. */
 export const toValue = (value: Bytes): Uint8Array => {
   const bytes = toBytes(value)
   if (!(bytes instanceof Uint8Array))
     throw invalidArgument(`a value must be a string or bytes, this is ${typeof value}`)
-  return bytes
+  return typeof value === "string" ? bytes : own(bytes)
 }

@@ -59,6 +59,25 @@ export const kvSuite = (name: string, open: () => Promise<Opened>): void => {
       expect(await kv.get("a")).toEqual(bytes("one"))
     })
 
+    test("a buffer can be used again as soon as the call has returned", async () => {
+      const buffer = new Uint8Array(1)
+      const holding = (text: string) => buffer.fill(text.charCodeAt(0))
+      const entries = function* () {
+        for (const text of "de") yield [holding(text), buffer] as const
+      }
+      await Promise.all([
+        kv.put(holding("a"), buffer),
+        kv.put(holding("b"), buffer),
+        kv.compareAndSwap(holding("c"), undefined, buffer),
+        kv.putMany(entries())
+      ])
+      expect(await Array.fromAsync(kv.scan().strings())).toEqual([..."abcde"].map((text) => [text, text]))
+      const reads = [kv.get(holding("a")), kv.getMany([holding("b")]), kv.get(holding("x"))]
+      expect(await Promise.all(reads)).toEqual([bytes("a"), [bytes("b")], undefined])
+      await Promise.all([kv.delete(holding("a")), kv.deleteRange({ prefix: holding("b") }), kv.get(holding("c"))])
+      expect(await Array.fromAsync(kv.scan().strings())).toEqual([..."cde"].map((text) => [text, text]))
+    })
+
     test("batches over several regions", async () => {
       await split("b", "c")
       await kv.putMany([

@@ -9,7 +9,7 @@
 import { type kvrpcpb, mapKey } from "@reefkv/wire"
 import { Effect, type Fiber, Stream } from "effect"
 import { keyItems } from "../arguments.ts"
-import { own, toKey, toValue } from "../Bytes.ts"
+import { checkedKey, own, toKey, toValue } from "../Bytes.ts"
 import { invalidArgument, type KvError, reasonOfText } from "../KvError.ts"
 import { Backoff } from "../routing/backoff.ts"
 import type { KeyItem } from "../routing/keys.ts"
@@ -77,7 +77,7 @@ export class OpenTransaction implements Transaction {
   get getNow(): Transaction["getNow"] {
     return (key) => {
       this.checkOpen()
-      const bytes = toKey(key)
+      const bytes = checkedKey(key)
       const known = this.writes.find(bytes)
       return known === undefined ? this.reads.getNow(bytes) : { value: known.value && own(known.value) }
     }
@@ -110,25 +110,25 @@ export class OpenTransaction implements Transaction {
   get put(): Transaction["put"] {
     return (key, value) => {
       this.checkOpen()
-      this.writes.set("put", own(toKey(key)), own(toValue(value)))
+      this.writes.set("put", toKey(key), toValue(value))
     }
   }
   get insert(): Transaction["insert"] {
     return (key, value) => {
       this.checkOpen()
-      this.writes.set("insert", own(toKey(key)), own(toValue(value)))
+      this.writes.set("insert", toKey(key), toValue(value))
     }
   }
   get delete(): Transaction["delete"] {
     return (key) => {
       this.checkOpen()
-      this.writes.set("delete", own(toKey(key)))
+      this.writes.set("delete", toKey(key))
     }
   }
   get getForUpdate(): Transaction["getForUpdate"] {
     return (key) =>
       this.started(() => {
-        const bytes = own(toKey(key))
+        const bytes = toKey(key)
         const locked = this.writes.isLocked(bytes) ? Effect.void : this.lockAll([{ key: bytes }])
         return Effect.map(locked, () => {
           const found = this.writes.find(bytes)?.value
@@ -139,9 +139,7 @@ export class OpenTransaction implements Transaction {
   get lock(): Transaction["lock"] {
     return (keys) =>
       this.started(() => {
-        const items = keyItems(keys)
-          .filter(({ key }) => !this.writes.isLocked(key))
-          .map(({ key }) => ({ key: own(key) }))
+        const items = keyItems(keys).filter(({ key }) => !this.writes.isLocked(key))
         const [first, ...others] = items
         if (first === undefined) return Effect.void
         // The primary key must be locked before the others name it.

@@ -8,7 +8,7 @@
 import { makeAllKeyspacesCodec, mapKey } from "@reefkv/wire"
 import { Cause, Effect, Exit, FiberSet, Random, type Scope } from "effect"
 import { countOf, keyItems, timeoutOf } from "../arguments.ts"
-import { toKey } from "../Bytes.ts"
+import { checkedKey, toKey } from "../Bytes.ts"
 import type { KvError } from "../KvError.ts"
 import type { TransactionOptions } from "../options.ts"
 import { Backoff } from "../routing/backoff.ts"
@@ -185,7 +185,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
         getAsync: async (key) => reads.getAsync(toKey(key)),
         getNow: (key) => {
           runner.check()
-          return reads.getNow(toKey(key))
+          return reads.getNow(checkedKey(key))
         },
         batchGet: (keys) =>
           runner.started(() => {
