@@ -25,6 +25,22 @@ watchSuite("open, in a directory", async () => ({ kv: await open(newDirectory())
 kvSuite("open, in a directory", async () => ({ kv: await open(newDirectory()), cleanUp: nothing }))
 
 describe("open", () => {
+  test("a relative directory stays the same when the working directory changes", async () => {
+    const [first, second] = [newDirectory(), newDirectory()]
+    for (const directory of [first, second]) mkdirSync(directory)
+    const before = process.cwd()
+    try {
+      process.chdir(first)
+      const opening = open("app.db")
+      process.chdir(second)
+      await using kv = await opening
+      await kv.put("a", "1")
+    } finally {
+      process.chdir(before)
+    }
+    expect([readdirSync(first), readdirSync(second)]).toEqual([["app.db"], []])
+  })
+
   test("a store in memory does not look at the files of the working directory", async () => {
     const directory = newDirectory()
     mkdirSync(join(directory, "engine"), { recursive: true })

@@ -2,6 +2,7 @@
  * `open`: an embedded store, without Effect. The store's code is imported by the first call, so a program that only
  * uses `connect` does not load it.
  */
+import { resolve } from "node:path"
 import { Clock, Effect, Exit, Scope } from "effect"
 import type { EmbeddedOptions } from "../embedded/index.ts"
 import { checkOptions, optionNames } from "./checkOptions.ts"
@@ -15,11 +16,13 @@ import { type Kv, makeKv } from "./Kv.ts"
 export const open = async (directoryOrOptions: string | EmbeddedOptions = {}): Promise<Kv> => {
   const options = typeof directoryOrOptions === "string" ? { directory: directoryOrOptions } : directoryOrOptions
   checkOptions("open", options, optionNames.open)
+  // Engines open more files later, and the program may have changed its working directory by then.
+  const absolute = options.directory ? { ...options, directory: resolve(options.directory) } : options
   const { makeEmbeddedClient } = await import("../embedded/index.ts")
   const scope = Scope.makeUnsafe()
   const close = () => Effect.runPromise(Scope.close(scope, Exit.void))
   try {
-    const opening = Effect.provideServiceEffect(makeEmbeddedClient(options), Clock.Clock, backgroundClock)
+    const opening = Effect.provideServiceEffect(makeEmbeddedClient(absolute), Clock.Clock, backgroundClock)
     const clients = await run(Effect.provideService(opening, Scope.Scope, scope))
     return makeKv(clients, close)
   } catch (error) {
