@@ -38,6 +38,13 @@ describe("a call from JavaScript with wrong arguments is refused, and changes no
     ["snapshot({ ts: 1n })", (kv) => kv.snapshot({ ts: 1n }), "snapshot: unknown option ts; there are timestamp"],
     ["collectGarbage()", (kv) => kv.collectGarbage(), "collectGarbage: the options must be an object with historyMs"],
     ["open({ dir })", () => open({ dir: "x" } as object), "open: unknown option dir; there are directory"],
+    ["open(URL)", () => open(new URL("file:///x") as object), "this is file:///x"],
+    ["open(Promise)", () => open(Promise.resolve("x") as object), "this is [object Promise]"],
+    [
+      "open({ directory: URL })",
+      () => open({ directory: new URL("file:///x") } as object),
+      "directory must be a string"
+    ],
     ["connect(…, { timeout })", () => connect("a:1", { timeout: 1 } as object), "connect: unknown option timeout"],
     ["connect()", () => connect(undefined as never), "endpoints"]
   ]

@@ -21,6 +21,8 @@ const mails = queue("mails", { value: unchecked<string>() })
 // biome-ignore lint/suspicious/noExplicitAny: as in a program without types
 const calls: ReadonlyArray<[string, (db: any) => unknown, string]> = [
   ["in('users')", (db) => db.in("users"), "in needs what collection() or queue() has returned, this is string"],
+  ["open(URL)", () => open(new URL("file:///x") as object), "this is file:///x"],
+  ["open(Promise)", () => open(Promise.resolve("x") as object), "this is [object Promise]"],
   ["get()", (db) => db.in(users).get(), "a key has the parts [number]"],
   ["get('1')", (db) => db.in(users).get("1"), "expected a number, this is string"],
   ["getMany(1)", (db) => db.in(users).getMany(1), "getMany needs an array of keys"],

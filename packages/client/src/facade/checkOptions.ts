@@ -27,7 +27,7 @@ export const wrongOptions = (
   known: Readonly<Record<string, true>>
 ): KvError | undefined => {
   const names = Object.keys(known).join(", ")
-  if (typeof options !== "object" || options === null || Array.isArray(options)) {
+  if (!isObject(options)) {
     const shown = typeof options === "string" ? JSON.stringify(options) : String(options)
     return invalidArgument(`${where}: the options must be an object with ${names}, this is ${shown}`)
   }
@@ -91,3 +91,6 @@ export const optionNames = {
   open,
   connect
 }
+
+/** A URL, a promise or a map has no properties of its own, so it would count as empty options. */
+const isObject = (value: unknown): value is object => Object.prototype.toString.call(value) === "[object Object]"

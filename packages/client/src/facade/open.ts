@@ -5,6 +5,7 @@
 import { resolve } from "node:path"
 import { Clock, Effect, Exit, Scope } from "effect"
 import type { EmbeddedOptions } from "../embedded/index.ts"
+import { invalidArgument } from "../KvError.ts"
 import { checkOptions, optionNames } from "./checkOptions.ts"
 import { backgroundClock, run } from "./idle.ts"
 import { type Kv, makeKv } from "./Kv.ts"
@@ -16,6 +17,9 @@ import { type Kv, makeKv } from "./Kv.ts"
 export const open = async (directoryOrOptions: string | EmbeddedOptions = {}): Promise<Kv> => {
   const options = typeof directoryOrOptions === "string" ? { directory: directoryOrOptions } : directoryOrOptions
   checkOptions("open", options, optionNames.open)
+  if (options.directory !== undefined && typeof options.directory !== "string") {
+    throw invalidArgument(`open: directory must be a string, this is ${String(options.directory)}`)
+  }
   // Engines open more files later, and the program may have changed its working directory by then.
   const absolute = options.directory ? { ...options, directory: resolve(options.directory) } : options
   const { makeEmbeddedClient } = await import("../embedded/index.ts")

@@ -4,7 +4,7 @@ import { KvError } from "./errors.ts"
 /** `where` begins the message. */
 export const checkOptions = (where: string, options: unknown, known: ReadonlyArray<string>): void => {
   const invalid = (problem: string) => new KvError({ reason: "invalid-argument", message: `${where}: ${problem}` })
-  if (typeof options !== "object" || options === null || Array.isArray(options)) {
+  if (!isObject(options)) {
     throw invalid(`the options must be an object with ${known.join(", ")}, this is ${shown(options)}`)
   }
   const unknown = Object.keys(options).filter((option) => !known.includes(option))
@@ -12,3 +12,6 @@ export const checkOptions = (where: string, options: unknown, known: ReadonlyArr
 }
 
 const shown = (value: unknown): string => (typeof value === "string" ? JSON.stringify(value) : String(value))
+
+/** A URL, a promise or a map has no properties of its own, so it would count as empty options. */
+const isObject = (value: unknown): value is object => Object.prototype.toString.call(value) === "[object Object]"
