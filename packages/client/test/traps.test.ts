@@ -37,6 +37,8 @@ describe("a call from JavaScript with wrong arguments is refused, and changes no
     ["transaction()", (kv) => kv.transaction(), "transaction needs a function"],
     ["snapshot({ ts: 1n })", (kv) => kv.snapshot({ ts: 1n }), "snapshot: unknown option ts; there are timestamp"],
     ["collectGarbage()", (kv) => kv.collectGarbage(), "collectGarbage: the options must be an object with historyMs"],
+    ["collectGarbage({ historyMs: -1 })", (kv) => kv.collectGarbage({ historyMs: -1 }), "historyMs must be"],
+    ["open({ historyMs: '1h' })", () => open({ historyMs: "1h" } as object), "historyMs must be"],
     ["open({ dir })", () => open({ dir: "x" } as object), "open: unknown option dir; there are directory"],
     ["open(URL)", () => open(new URL("file:///x") as object), "this is file:///x"],
     ["open(Promise)", () => open(Promise.resolve("x") as object), "this is [object Promise]"],

@@ -23,7 +23,7 @@ import { makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler
 import { defaultStorageConfig, makeStorage } from "@reefkv/storage"
 import { kvrpcpb, makeKeyCodec, metapb } from "@reefkv/wire"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
-import { KvError } from "../KvError.ts"
+import { invalidArgument, KvError } from "../KvError.ts"
 import { type Clients, contextOf, makeClients } from "../makeClients.ts"
 import type { RawClient } from "../raw/RawClient.ts"
 import type { ClientOptions } from "../routing/makeRouting.ts"
@@ -60,7 +60,11 @@ const noTransport: TransportService = {
 export const makeEmbeddedClient = Effect.fnUntraced(function* (
   options: EmbeddedOptions
 ): Effect.fn.Return<Clients, KvError, Scope.Scope> {
-  const { directory } = options
+  const { directory, historyMs = historyMsDefault } = options
+  // The collection of garbage runs in the background, where its errors are ignored.
+  if (!(Number.isSafeInteger(historyMs) && historyMs >= 0) && historyMs !== Number.POSITIVE_INFINITY) {
+    return yield* invalidArgument(`historyMs must be a whole number from 0 on, this is ${historyMs}`)
+  }
   const kind = options.engine ?? (directory === undefined ? "memory" : "sqlite")
   const engines = yield* engineLayers(kind, directory)
   return yield* start(engines, options).pipe(Effect.mapError((error) => openError(error, directory)))
