@@ -10,13 +10,12 @@ import { Shapes } from "./collections/shapes.ts"
 import type { LiveTable, Table, TableReader } from "./collections/Table.ts"
 import { watchRows } from "./collections/watchRows.ts"
 import { Background } from "./common/Background.ts"
-import { checkedParts } from "./common/checkedParts.ts"
 import { describeKey, KvError } from "./common/errors.ts"
 import type { OnEvent } from "./common/events.ts"
 import { withNamedKeys } from "./common/namedKeys.ts"
+import { storedKey } from "./common/storedKey.ts"
 import { Adder, add, total } from "./counters.ts"
 import type { KeyPart } from "./format/key.ts"
-import { lockKey } from "./format/layout.ts"
 import { type Lease, type LockOptions, withLock } from "./lock.ts"
 import { type ConsumeOptions, type Consumer, consume, type Job } from "./queues/consume.ts"
 import { type DeadLetters, isQueue, makeDeadLetters, makeSender, type Queue, type QueueSender } from "./queues/queue.ts"
@@ -157,7 +156,7 @@ export const makeDatabase = (
     },
     indexed: (collection) => hold(indexer.whole(shapes, collection)),
     lock: async (key, options, body) => {
-      const packed = lockKey(checkedParts(key, "lock"))
+      const packed = storedKey(key, "lock")
       const locking = withLock(store, packed, describeKey(key), options, background.signal, body)
       // Closing waits a moment for the release. Otherwise the next process would wait until the lease has ended.
       background.run(async () => {

@@ -1,14 +1,14 @@
 /** Counters: a bigint for each key. */
 import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
-import { checkedParts } from "./common/checkedParts.ts"
 import { CollectionError, KvError } from "./common/errors.ts"
+import { storedKey } from "./common/storedKey.ts"
 import type { KeyPart } from "./format/key.ts"
-import { counterKey, decodeValue, encodeValue } from "./format/layout.ts"
+import { decodeValue, encodeValue } from "./format/layout.ts"
 
 type Key = ReadonlyArray<KeyPart>
 
 const checked = (key: Key, amount: bigint): Uint8Array => {
-  const packed = counterKey(checkedParts(key, "counter"))
+  const packed = storedKey(key, "counter")
   if (typeof amount === "bigint") return packed
   const problem = `an amount is a bigint, this is ${typeof amount}`
   throw new CollectionError("invalid-value", problem, { collection: "counter", key })
@@ -91,7 +91,7 @@ export class Adder {
 }
 
 export const total = async (reader: KvSnapshot, key: Key): Promise<bigint> =>
-  totalIn(await reader.get(counterKey(checkedParts(key, "counter"))))
+  totalIn(await reader.get(storedKey(key, "counter")))
 
 const totalIn = (bytes: Uint8Array | undefined): bigint => {
   if (bytes === undefined) return 0n

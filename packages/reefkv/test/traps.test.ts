@@ -91,6 +91,28 @@ test("a row, a key or an indexed field that is too large is refused with the lim
   expect(await db.in(files).list({ limit: 5 }).toArray()).toHaveLength(2)
 })
 
+test("a key that is too long for a counter, a lock or an expiry is a CollectionError", async () => {
+  await using db = await open()
+  const files = collection("files", { key: [String], value: unchecked<number>() })
+  const long = ["k".repeat(4_088)]
+  const calls = [
+    () => db.add(long, 1n),
+    () => db.total(long),
+    () => db.transaction((tx) => tx.add(long, 1n)),
+    () => db.lock(long, { ttl: "10s" }, () => {}),
+    () => db.in(files).put(["k".repeat(4_082)], 1, { ttl: "1h" })
+  ]
+  for (const call of calls) {
+    await expect(call()).rejects.toMatchObject({
+      name: "CollectionError",
+      reason: "invalid-key",
+      message: expect.stringContaining("the limit is 4092")
+    })
+  }
+  expect(await db.in(files).list().toArray()).toEqual([])
+  expect(await db.add(["k".repeat(4_087)], 1n)).toBe(1n)
+})
+
 test("damaged files are reported to onEvent, and by the calls that need them", async () => {
   const directory = mkdtempSync(join(tmpdir(), "reefkv-damaged-"))
   try {

@@ -48,6 +48,11 @@ export const writeRow = async (
   const removed: Array<Uint8Array> = []
   const added: Array<Uint8Array> = []
   const key = () => unpackKey(packed, keyTypes)
+  const expiries = next === undefined ? [] : expiryOf(target, packed, next)
+  for (const { length } of expiries) {
+    if (length <= keyBytesMax) continue
+    throw new CollectionError("invalid-key", tooLong("with a ttl the key", length, keyBytesMax), { collection })
+  }
   for (const index of indexes) {
     const before = previous && entryOf(collection, index, previous.value, packed)
     const after = next && entryOf(collection, index, next.value, packed, index.isAddedTo ? key() : undefined)
@@ -67,7 +72,7 @@ export const writeRow = async (
   if (previous !== undefined && previous.expiresMs !== next?.expiresMs)
     removed.push(...expiryOf(target, packed, previous))
   for (const entry of removed) txn.delete(entry)
-  for (const entry of [...added, ...(next === undefined ? [] : expiryOf(target, packed, next))]) txn.put(entry, packed)
+  for (const entry of [...added, ...expiries]) txn.put(entry, packed)
   const row = join(rowsOf(collection), packed)
   if (value === undefined) txn.delete(row)
   else txn.put(row, value)
