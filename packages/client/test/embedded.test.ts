@@ -50,6 +50,22 @@ describe("open", () => {
     expect(await kv.get("a")).toBeUndefined()
   })
 
+  test("a scan continues after a key of the greatest length", async () => {
+    await using kv = await open()
+    const keys = Array.from({ length: 513 }, (_, i) => `${1_000 + i}`.padEnd(4_092, "k"))
+    await kv.putMany(keys.map((key) => [key, ""]))
+    await kv.transaction((txn) => {
+      for (const key of keys) txn.put(key, "")
+    })
+    const counts = [kv, kv.snapshot()].map((reader) =>
+      reader
+        .scan()
+        .toArray()
+        .then(({ length }) => length, String)
+    )
+    expect(await Promise.all(counts)).toEqual([513, 513])
+  })
+
   test("values that do not fit into one reply are read in smaller pages", async () => {
     await using kv = await open({ timeoutMs: 100_000 })
     const keys = Array.from({ length: 14 }, (_, i) => `k${i + 10}`)

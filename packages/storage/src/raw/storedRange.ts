@@ -19,7 +19,8 @@ export const storedRange = (
   range: KeyRange
 ): KeyRange | Refused => {
   const { start, end } = range
-  if (start.length > config.keyMaxBytes || end.length > config.keyMaxBytes) {
+  // A client continues a scan at the last key and a zero byte, so a bound can be one byte longer than a key.
+  if (start.length > config.keyMaxBytes + 1 || end.length > config.keyMaxBytes + 1) {
     const size = Math.max(start.length, end.length)
     return { refused: `max key size exceeded, size: ${size}, limit: ${config.keyMaxBytes}` }
   }

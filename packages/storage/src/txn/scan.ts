@@ -23,7 +23,10 @@ export const kvScan: Command<kvrpcpb.ScanRequest, kvrpcpb.ScanResponse> = {
     const { context, endKey, keyOnly, limit, reverse, startKey, version } = request
     const refuse = (error: kvrpcpb.KeyError) =>
       ({ type: "answer", reply: ScanResponse.create(failedPairs(error)) }) as const
-    const bounds = [startKey, endKey].filter(({ length }) => length > 0)
+    // A client continues a scan at the last key and a zero byte, so a bound can be one byte longer than a key.
+    const bounds = [startKey, endKey]
+      .filter(({ length }) => length > 0)
+      .map((bound) => (bound.length === config.keyMaxBytes + 1 ? bound.subarray(0, -1) : bound))
     const refusal = refusalOfRead(env, context, bounds, version)
     if (refusal !== undefined) return refuse(refusal)
     return orKeyError<Plan<kvrpcpb.ScanResponse>>(() => {
