@@ -21,16 +21,18 @@ export interface TestHooks {
  * For tests that run concurrently in one file, call `open()` in each of them instead.
  */
 export const databaseForEachTest = ({ afterEach, beforeEach }: TestHooks, options?: OpenOptions): Database => {
-  let current: Database | undefined
+  // `node:test` runs the hooks for subtests too, while their parent is running. The last entry is that of the innermost test.
+  const running: Array<{ database?: Database }> = []
   beforeEach(async () => {
-    current = await open(options)
+    const entry: { database?: Database } = {}
+    running.push(entry)
+    entry.database = await open(options)
   })
   afterEach(async () => {
-    const ended = current
-    current = undefined
-    await ended?.close()
+    await running.pop()?.database?.close()
   })
   const find = (_: object, name: string | symbol): unknown => {
+    const current = running.at(-1)?.database
     if (current !== undefined) return Reflect.get(current, name)
     const message = `there is a database during a test only; ${String(name)} was used before or after it`
     throw new KvError({ reason: "closed", message })
