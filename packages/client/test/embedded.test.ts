@@ -109,7 +109,9 @@ describe("open", () => {
       begunAtFirstCommit ||= begun.length
     }
     const all = Array.from({ length: 3_000 }, (_, i) => i)
-    await Promise.all(all.map(put))
+    const burst = Promise.all(all.map(put))
+    expect(await kv.transaction(() => begun.length, { timeoutMs: 100_000 })).toBeLessThanOrEqual(256)
+    await burst
     expect(begun).toEqual(all)
     expect(begunAtFirstCommit).toBeLessThan(all.length / 2)
   })

@@ -109,5 +109,7 @@ export const runTransaction = <A>(
   if (typeof body !== "function") {
     return Promise.reject(invalidArgument(`transaction needs a function, this is ${typeof body}`))
   }
-  return paced(() => client.transactionAsync((txn) => body(new PromisedTransaction(txn)), options))
+  const transaction = () => client.transactionAsync((txn) => body(new PromisedTransaction(txn)), options)
+  // A call with a deadline of its own must not wait behind a burst: it may be the renewal of a lease.
+  return options?.timeoutMs === undefined ? paced(transaction) : transaction()
 }
