@@ -1,6 +1,6 @@
 /** What transactions promise, tested for every implementation of Kv. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { type Kv, KvError } from "../src/index.ts"
+import { type Kv, KvError, toText } from "../src/index.ts"
 import { bytes } from "./FakeCluster.ts"
 import type { Opened } from "./kvSuite.ts"
 
@@ -89,6 +89,19 @@ export const txnSuite = (name: string, open: () => Promise<Opened>): void => {
         expect(await read({ limit: 3 })).toBe("b bb c")
         expect(await read({ reverse: true, limit: 2 })).toBe("f e")
         expect(await read({ prefix: "b", keysOnly: true })).toBe("b bb")
+      })
+    })
+
+    test("a scan sees what the transaction has written since its last scan", async () => {
+      await fill({ b: "0", d: "0" })
+      await kv.transaction(async (tx) => {
+        const seen = async () =>
+          (await tx.scan({ start: "b", end: "e" }).toArray()).map((entry) => entry.map(toText).join("="))
+        tx.put("d", "1")
+        expect(await seen()).toEqual(["b=0", "d=1"])
+        for (const key of ["e", "c", "a", "d"]) tx.put(key, "2")
+        tx.delete("b")
+        expect(await seen()).toEqual(["c=2", "d=2"])
       })
     })
 
