@@ -6,7 +6,10 @@
  * doubles after each second in which few have ended. So transactions that wait for each other all begin, and none waits long for a
  * dead cluster.
  */
+import { KvError } from "../KvError.ts"
 
+/** More transactions are refused. */
+const waitingMax = 1_048_576
 /** Transactions begin at once while the process has fewer open ones. */
 const openMax = 256
 const startsPerTurn = 64
@@ -49,6 +52,10 @@ const startSome = (): void => {
 }
 
 export const paced = async <A>(transaction: () => Promise<A>): Promise<A> => {
+  if (waiting.length - next >= waitingMax) {
+    const message = `transaction: ${waitingMax} others have not begun yet; wait for some of them`
+    throw new KvError({ reason: "unavailable", message })
+  }
   if (open >= openMax || waiting.length > 0) {
     await new Promise<void>((resolve) => {
       if (waiting.push(resolve) === 1) setImmediate(startSome)
