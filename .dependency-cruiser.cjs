@@ -40,7 +40,7 @@ module.exports = {
     only("process", "packages/process", ["client", "config", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "scheduler", "server", "storage", "wire"]),
     only("grpc", "packages/grpc", ["wire"]),
     only("sim", "packages/sim", ["client", "config", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "process", "scheduler", "server", "storage", "wire"]),
-    only("ctl", "packages/ctl", ["client", "core", "engine", "grpc", "process", "storage", "wire"]),
+    only("ctl", "packages/ctl", ["checksum", "client", "core", "engine", "grpc", "process", "storage", "wire"]),
     only("reefkv", "packages/reefkv", ["client", "ctl", "process", "wire"]),
     only("server", "packages/server", ["core", "engine", "grpc", "scheduler", "storage", "wire"]),
     {

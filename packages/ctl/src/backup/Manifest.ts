@@ -7,7 +7,7 @@ import { open, readFile, rename } from "node:fs/promises"
 import { join, resolve } from "node:path"
 import { Effect, Schema } from "effect"
 import { CtlError } from "../CtlError.ts"
-import { checksumOf, onFile, syncFolder } from "./dataFile.ts"
+import { isIntact, onFile, syncFolder } from "./dataFile.ts"
 
 export const Kind = Schema.Literals(["txn", "raw"])
 export type Kind = typeof Kind.Type
@@ -31,7 +31,7 @@ export const FileEntry = Schema.Struct({
   /** With those that are deleted, in an incremental backup. */
   items: Schema.Int,
   bytes: Schema.Int,
-  sha256: Schema.String,
+  crc32: Schema.Int,
   /** Absent if the range was in several regions. */
   mark: Schema.optionalKey(Mark)
 })
@@ -46,7 +46,7 @@ const Since = Schema.Struct({
 export type Since = typeof Since.Type
 
 export const Manifest = Schema.Struct({
-  format: Schema.Literal(1),
+  format: Schema.Literal(2),
   cluster: Schema.String,
   apiVersion: Schema.Literals(["V1", "V1TTL", "V2"]),
   keyspace: Schema.optionalKey(Schema.String),
@@ -54,6 +54,7 @@ export const Manifest = Schema.Struct({
   timestamp: Schema.String,
   /** An incremental backup has only what has changed since this one. */
   since: Schema.optionalKey(Since),
+  /** In the order of `Kind`, and then of their keys. */
   files: Schema.Array(FileEntry)
 })
 export type Manifest = typeof Manifest.Type
@@ -132,13 +133,13 @@ export const checkFiles = Effect.fnUntraced(function* (
   onFileDone: (done: number, total: number) => void
 ) {
   const files = layers.flatMap(({ folder, manifest }) =>
-    manifest.files.map(({ name, sha256 }) => ({ path: join(folder, name), sha256 }))
+    manifest.files.map((file) => ({ path: join(folder, file.name), file }))
   )
   const damaged: Array<string> = []
-  for (const [index, { path, sha256 }] of files.entries()) {
-    const found = yield* Effect.result(checksumOf(path))
+  for (const [index, { file, path }] of files.entries()) {
+    const found = yield* Effect.result(isIntact(path, file))
     if (found._tag === "Failure") damaged.push(found.failure.message)
-    else if (found.success !== sha256) damaged.push(`${path} is damaged`)
+    else if (!found.success) damaged.push(`${path} is damaged`)
     onFileDone(index + 1, files.length)
   }
   if (damaged.length > 0)

@@ -15,10 +15,10 @@ import { pdApi } from "../root.ts"
 import { codecOf } from "../txnKeys.ts"
 import { bytesText, plural } from "../units.ts"
 import { type ClusterData, type KindData, openCluster } from "./clusterData.ts"
-import { type Chunks, checksumOf, decoded, encoded, onFile, writeDataFile } from "./dataFile.ts"
+import { type Chunks, decoded, encoded, isIntact, onFile, writeDataFile } from "./dataFile.ts"
 import { holdVersions } from "./holdVersions.ts"
 import { openJournal, readJournal } from "./Journal.ts"
-import { backedUp, rangeOf } from "./layerPages.ts"
+import { backedUp, filesIn, rangeOf } from "./layerPages.ts"
 import { lockFolder, lockName } from "./lockFolder.ts"
 import { checkFiles, FileEntry, Kind, Manifest, readLayers, writeManifest } from "./Manifest.ts"
 import { changes } from "./pages.ts"
@@ -61,9 +61,7 @@ const counted = <E>(chunks: Chunks<E>, onItems: (items: number) => void): Chunks
 
 /** A finished file may have been deleted or damaged since the interruption. Its range is then read again. */
 const intactFiles = (folder: string, files: ReadonlyArray<FileEntry>) =>
-  Effect.filter(files, ({ name, sha256 }) =>
-    Effect.match(checksumOf(join(folder, name)), { onFailure: () => false, onSuccess: (found) => found === sha256 })
-  )
+  Effect.filter(files, (file) => Effect.orElseSucceed(isIntact(join(folder, file.name), file), () => false))
 
 export interface BackupOptions {
   readonly folder: string
@@ -111,7 +109,7 @@ export const backUp = Effect.fnUntraced(function* ({ folder, jobs, keepHours, si
     checking.end()
   }
   const journal = yield* openJournal<Plan, FileEntry>(journalPath, earlier, {
-    format: 1,
+    format: 2,
     cluster: String(clusterId),
     apiVersion,
     ...(keyspace === undefined ? {} : { keyspace: keyspace.name }),
@@ -129,8 +127,8 @@ export const backUp = Effect.fnUntraced(function* ({ folder, jobs, keepHours, si
   const show = () =>
     progress.show(read, total, `${files.size} of ${plural(parts.length, "region")}, ${bytesText(bytes)}`)
 
-  const earlierOf = ({ end, kind, start }: Part): Earlier | undefined => {
-    const same = base[0]?.manifest.files.find((file) => file.kind === kind && file.start === start && file.end === end)
+  const earlierOf = (part: Part): Earlier | undefined => {
+    const same = base[0] && filesIn(base[0], part).find(({ end, start }) => start === part.start && end === part.end)
     return same?.mark && { mark: same.mark, timestamp: hasAllSince ? (sinceTimestamp ?? 0n) : 0n }
   }
 
@@ -150,7 +148,7 @@ export const backUp = Effect.fnUntraced(function* ({ folder, jobs, keepHours, si
       path,
       isComplete
         ? now
-        : encoded(changes<Effect.Error<typeof now> | CtlError>(yield* backedUp(base, part.kind, range), decoded(now)))
+        : encoded(changes<Effect.Error<typeof now> | CtlError>(yield* backedUp(base, part), decoded(now)))
     )
     const mark = reading.mark()
     return reading.isBroken() ? undefined : { ...written, ...(mark && { mark }) }
@@ -196,7 +194,7 @@ export const backUp = Effect.fnUntraced(function* ({ folder, jobs, keepHours, si
     { concurrency: jobs, discard: true }
   ).pipe(Effect.ensuring(Effect.sync(() => progress.end())))
 
-  const all = [...files.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
+  const all = [...files.values()].sort((a, b) => Number.parseInt(a.name, 10) - Number.parseInt(b.name, 10))
   yield* writeManifest(folder, { ...plan, files: all })
   yield* journal.remove
   yield* release(keepHours * 3_600)

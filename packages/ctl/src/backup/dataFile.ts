@@ -1,9 +1,10 @@
 /**
  * A file with sorted keys and values: "REEFKV-1", and then items as in `items.ts` of @reefkv/wire. The checksum of the whole file
- * is in the manifest.
+ * is in the manifest. It is a CRC-32, as in PostgreSQL's backups: it has to find damage, and SHA-256 takes longer than all other work of
+ * the command on processors without instructions for it.
  */
-import { createHash } from "node:crypto"
 import { type FileHandle, open, rename } from "node:fs/promises"
+import { crc32 } from "@reefkv/checksum"
 import { decodeItems, ItemsWriter, releaseItems } from "@reefkv/wire"
 import { Effect, Fiber, type Scope } from "effect"
 import { CtlError } from "../CtlError.ts"
@@ -34,7 +35,7 @@ export const decoded = <E>(chunks: Chunks<E>): Pages<E> =>
   Effect.map(chunks, (chunk) => chunk && decodeItems(chunk.bytes)[0])
 
 export interface DataFile {
-  readonly sha256: string
+  readonly crc32: number
   readonly bytes: number
   readonly items: number
 }
@@ -68,11 +69,11 @@ export const writeDataFile = <E>(path: string, chunks: Chunks<E>): Effect.Effect
     Effect.gen(function* () {
       const part = `${path}.part`
       const file = yield* opened(part, "w")
-      const hash = createHash("sha256")
+      let sum = 0
       let bytes = 0
       let items = 0
       const write = (data: Uint8Array) => {
-        hash.update(data)
+        sum = crc32(data, sum)
         bytes += data.length
         return onFile(part, () => file.writeFile(data))
       }
@@ -94,21 +95,23 @@ export const writeDataFile = <E>(path: string, chunks: Chunks<E>): Effect.Effect
       yield* syncing
       yield* onFile(part, () => file.sync())
       yield* onFile(path, () => rename(part, path))
-      return { sha256: hash.digest("hex"), bytes, items }
+      return { crc32: sum, bytes, items }
     })
   )
 
-/** Reads the whole file. */
-export const checksumOf = (path: string): Effect.Effect<string, CtlError> =>
+/** Reads the whole file, and compares its length and its checksum. */
+export const isIntact = (path: string, expected: Omit<DataFile, "items">): Effect.Effect<boolean, CtlError> =>
   Effect.scoped(
     Effect.gen(function* () {
       const file = yield* opened(path, "r")
-      const hash = createHash("sha256")
+      let sum = 0
+      let bytes = 0
       const buffer = Buffer.allocUnsafe(readBytes)
       for (;;) {
         const { bytesRead } = yield* onFile(path, () => file.read(buffer, 0, readBytes))
-        if (bytesRead === 0) return hash.digest("hex")
-        hash.update(buffer.subarray(0, bytesRead))
+        if (bytesRead === 0) return bytes === expected.bytes && sum === expected.crc32
+        sum = crc32(buffer.subarray(0, bytesRead), sum)
+        bytes += bytesRead
       }
     })
   )

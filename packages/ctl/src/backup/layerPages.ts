@@ -4,7 +4,7 @@ import { compareBytes, fromHex, type KeyRange } from "@reefkv/wire"
 import { Effect, Scope } from "effect"
 import type { CtlError } from "../CtlError.ts"
 import { readDataFile } from "./dataFile.ts"
-import type { FileEntry, Kind, Layer } from "./Manifest.ts"
+import { type FileEntry, Kind, type Layer } from "./Manifest.ts"
 import { merged, type Pages } from "./pages.ts"
 
 export const rangeOf = ({ end, start }: { readonly start: string; readonly end: string }): KeyRange => ({
@@ -14,17 +14,32 @@ export const rangeOf = ({ end, start }: { readonly start: string; readonly end: 
 
 const isBefore = (key: Uint8Array, end: Uint8Array): boolean => end.length === 0 || compareBytes(key, end) < 0
 
-/** In key order. */
-export const filesIn = ({ manifest }: Layer, kind: Kind, range: KeyRange): ReadonlyArray<FileEntry> =>
-  manifest.files
-    .filter((file) => {
-      const { end, start } = rangeOf(file)
-      return file.kind === kind && isBefore(start, range.end) && isBefore(range.start, end)
-    })
-    .sort((a, b) => compareBytes(fromHex(a.start), fromHex(b.start)))
+/** Keys of one kind in `[start, end)`. The bounds are in hex, which sorts like the bytes. */
+export type Span = Pick<FileEntry, "kind" | "start" | "end">
 
-const layerPages = Effect.fnUntraced(function* (layer: Layer, kind: Kind, range: KeyRange) {
-  const files = [...filesIn(layer, kind, range)]
+/** In key order. A binary search, because a backup has a file for each region, and each is looked for. */
+export const filesIn = ({ manifest: { files } }: Layer, { end, kind, start }: Span): ReadonlyArray<FileEntry> => {
+  const kindOrder = Kind.literals.indexOf(kind)
+  const firstNot = (isEarlier: (file: FileEntry) => boolean): number => {
+    let low = 0
+    let high = files.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      const file = files[middle]!
+      if (file.kind === kind ? isEarlier(file) : Kind.literals.indexOf(file.kind) < kindOrder) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+  return files.slice(
+    firstNot((file) => file.end !== "" && file.end <= start),
+    firstNot((file) => end === "" || file.start < end)
+  )
+}
+
+const layerPages = Effect.fnUntraced(function* (layer: Layer, span: Span) {
+  const range = rangeOf(span)
+  const files = [...filesIn(layer, span)]
   const scope = yield* Effect.scope
   let current: Pages<CtlError> | undefined
   const next: Pages<CtlError> = Effect.gen(function* () {
@@ -45,6 +60,6 @@ const layerPages = Effect.fnUntraced(function* (layer: Layer, kind: Kind, range:
 })
 
 /** `layers`: the newest first. The files stay open until the scope closes. */
-export const backedUp = Effect.fnUntraced(function* (layers: ReadonlyArray<Layer>, kind: Kind, range: KeyRange) {
-  return merged(yield* Effect.forEach(layers, (layer) => layerPages(layer, kind, range)))
+export const backedUp = Effect.fnUntraced(function* (layers: ReadonlyArray<Layer>, span: Span) {
+  return merged(yield* Effect.forEach(layers, (layer) => layerPages(layer, span)))
 })

@@ -117,10 +117,7 @@ export const restore = Effect.fnUntraced(function* ({ folder, jobs, progressDir 
   const parts = newest.manifest.files.map((file) => ({
     file,
     /** At most; a value can be in several backups. */
-    keys: layers.reduce(
-      (sum, layer) => filesIn(layer, file.kind, rangeOf(file)).reduce((so, one) => so + one.items, sum),
-      0
-    )
+    keys: layers.reduce((sum, layer) => filesIn(layer, file).reduce((so, one) => so + one.items, sum), 0)
   }))
   const total = parts.reduce((sum, { keys }) => sum + keys + 1, 0)
   const progress = new Progress("restore")
@@ -130,14 +127,14 @@ export const restore = Effect.fnUntraced(function* ({ folder, jobs, progressDir 
   const restorePart = Effect.fnUntraced(function* (file: FileEntry, keys: number, data: KindData) {
     const range = rangeOf(file)
     let own = 0
-    yield* writeAll(data, yield* backedUp(layers, file.kind, range), (count) => {
+    yield* writeAll(data, yield* backedUp(layers, file), (count) => {
       own += count
       items += count
       written += Math.min(count, keys)
       show()
     })
     yield* compare<Effect.Error<ReturnType<KindData["pages"]>> | CtlError>(
-      yield* backedUp(layers, file.kind, range),
+      yield* backedUp(layers, file),
       data.pages(range, yield* cluster.timestamp)
     )
     yield* journal.add({ name: file.name, items: own })

@@ -1,0 +1,54 @@
+import { afterAll, expect, test } from "bun:test"
+import { appendFileSync, mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { crc32 } from "@reefkv/checksum"
+import { Effect } from "effect"
+import { isIntact, writeDataFile } from "../src/backup/dataFile.ts"
+import { filesIn } from "../src/backup/layerPages.ts"
+import { type FileEntry, Kind, type Layer } from "../src/backup/Manifest.ts"
+
+const folder = mkdtempSync(join(tmpdir(), "reefkv-backup-files-"))
+afterAll(() => rmSync(folder, { recursive: true }))
+
+test("a file is intact only with its length and its checksum", async () => {
+  const path = join(folder, "file")
+  const chunks = [{ bytes: Uint8Array.of(1, 2, 3), count: 1 }]
+  const written = await Effect.runPromise(
+    writeDataFile(
+      path,
+      Effect.sync(() => chunks.shift())
+    )
+  )
+  const check = (expected: typeof written) => Effect.runPromise(isIntact(path, expected))
+  expect(await check(written)).toBe(true)
+  expect(await check({ ...written, crc32: written.crc32 ^ 1 })).toBe(false)
+  const more = Uint8Array.of(0)
+  appendFileSync(path, more)
+  expect(await check({ ...written, crc32: crc32(more, written.crc32) })).toBe(false)
+})
+
+test("the files of a range are those of its kind that overlap it", () => {
+  const bounds = ["", "10", "1000", "20", "ff", ""]
+  const files = Kind.literals.flatMap((kind) =>
+    bounds
+      .slice(1)
+      .map(
+        (end, i): FileEntry => ({ name: `${i}.${kind}`, kind, start: bounds[i]!, end, items: 0, bytes: 0, crc32: 0 })
+      )
+  )
+  const layer: Layer = {
+    folder,
+    sha256: "",
+    manifest: { format: 2, cluster: "1", apiVersion: "V2", timestamp: "1", files }
+  }
+  const names = (kind: Kind, start: string, end: string) =>
+    filesIn(layer, { kind, start, end })
+      .map(({ name }) => name)
+      .join(" ")
+  expect(names("txn", "", "")).toBe("0.txn 1.txn 2.txn 3.txn 4.txn")
+  expect(names("raw", "", "10")).toBe("0.raw")
+  expect(names("raw", "10", "20")).toBe("1.raw 2.raw")
+  expect(names("txn", "0f", "1001")).toBe("0.txn 1.txn 2.txn")
+  expect(names("txn", "ff00", "")).toBe("4.txn")
+})
