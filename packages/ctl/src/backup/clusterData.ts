@@ -15,13 +15,14 @@ import {
   type TxnClientService
 } from "@reefkv/client"
 import { type Item, isMemcomparable, type KeyRange, nextKey } from "@reefkv/wire"
-import { Effect, Schedule, Stream } from "effect"
+import { Effect, Stream } from "effect"
 import { CtlError } from "../CtlError.ts"
 import { showBytes } from "../keys.ts"
 import { root } from "../root.ts"
 import { type KeyForm, keyForm } from "../txnKeys.ts"
 import type { Kind } from "./Manifest.ts"
 import type { Pages } from "./pages.ts"
+import { patiently } from "./patiently.ts"
 
 const pageItems = 512
 /** A page ends early at this size, so that large values do not fill the memory. */
@@ -30,17 +31,8 @@ const writeItems = 1_000
 /** Calls for single keys at the same time. */
 const callsMax = 64
 const timestampBytes = 8
-const retriesMax = 6
 /** `findKind` looks at so many keys from the starts of all regions together, and as many from their ends. */
 const sampleKeys = 256
-
-/** A store that dies or restarts ends no backup. All writes here can be repeated. */
-const patiently = <A>(effect: Effect.Effect<A, KvError>): Effect.Effect<A, KvError> =>
-  Effect.retry(effect, {
-    while: ({ reason }) => ["conflict", "deadline", "unavailable", "undetermined"].includes(reason),
-    times: retriesMax,
-    schedule: Schedule.exponential("200 millis")
-  })
 
 export interface KindData {
   readonly kind: Kind

@@ -1,0 +1,20 @@
+/** Repeats a call of a backup or a restore, so that a store that dies or restarts does not end the command. */
+import type { KvError } from "@reefkv/client"
+import { Console, Effect } from "effect"
+
+export const attemptsMax = 7
+const firstPauseMs = 200
+const repeated: ReadonlyArray<KvError["reason"]> = ["conflict", "deadline", "unavailable", "undetermined"]
+
+/** `call` must be safe to repeat. All attempts together can take minutes, so each failure but a conflict is printed. */
+export const patiently = <A>(call: Effect.Effect<A, KvError>, attempt = 1): Effect.Effect<A, KvError> =>
+  Effect.catch(
+    call,
+    Effect.fnUntraced(function* (error) {
+      if (attempt === attemptsMax || !repeated.includes(error.reason)) return yield* error
+      if (error.reason !== "conflict")
+        yield* Console.error(`warning: ${error.message}; attempt ${attempt + 1} of ${attemptsMax} follows`)
+      yield* Effect.sleep(firstPauseMs * 2 ** (attempt - 1))
+      return yield* patiently(call, attempt + 1)
+    })
+  )
