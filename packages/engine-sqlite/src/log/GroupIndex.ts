@@ -2,13 +2,17 @@
  * The in-memory index of one group's log: for each stored entry its row number in the file (`seq`), its term and its size.
  * The newest entries are cached as a whole, as long as the store's cache has room.
  *
- * The entry with log index `i` is at position `i - truncated.index - 1` of the arrays. Changed only after the file was
- * written.
+ * Changed only after the file was written.
  */
 import type { EngineError, GroupLog, LogEntry, TruncationMark } from "@reefkv/engine"
 
 /** Rows `[from, to]` of the file that hold replaced, compacted or destroyed entries and can be deleted. */
 export type DeadRun = readonly [from: number, to: number]
+
+/** The numbers of one entry in `GroupIndex.rows`: its `seq` first, then its term and its size. */
+const termAt = 1
+const sizeAt = 2
+const rowLength = 3
 
 export class GroupIndex {
   truncated: TruncationMark
@@ -17,9 +21,8 @@ export class GroupIndex {
   state: Uint8Array | undefined
   /** Set if the state in the file is corrupt, until it is written again. */
   damage: EngineError | undefined
-  private seqs: Array<number> = []
-  private terms: Array<number> = []
-  private sizes: Array<number> = []
+  /** The entries after `truncated`. One array and not three, because each array takes 64 bytes in every idle region. */
+  private rows: Array<number> = []
   /** The cached entries, which end with `lastIndex`; may be empty. */
   private recent: Array<LogEntry> = []
 
@@ -33,10 +36,15 @@ export class GroupIndex {
     return this.truncated.index
   }
   get lastIndex(): number {
-    return this.truncated.index + this.seqs.length
+    return this.truncated.index + this.count
   }
   get count(): number {
-    return this.seqs.length
+    return this.rows.length / rowLength
+  }
+
+  /** Where the entry's numbers start in `rows`; outside of it if the log does not have the entry. */
+  private rowOf(index: number): number {
+    return (index - this.truncated.index - 1) * rowLength
   }
 
   /** Throws if the state is corrupt. */
@@ -45,21 +53,21 @@ export class GroupIndex {
     return {
       truncated: this.truncated,
       lastIndex: this.lastIndex,
-      lastTerm: this.terms[this.terms.length - 1] ?? this.truncated.term,
+      lastTerm: this.term(this.lastIndex) ?? this.truncated.term,
       state: this.state
     }
   }
 
   term(index: number): number | undefined {
-    return index === this.truncated.index ? this.truncated.term : this.terms[index - this.truncated.index - 1]
+    return index === this.truncated.index ? this.truncated.term : this.rows[this.rowOf(index) + termAt]
   }
 
   /** Rows of the entries from `index` on, the last first. Deleted in this order, the rest never has a gap. */
   tailRuns(index: number): Array<DeadRun> {
     const runs: Array<DeadRun> = []
-    const first = Math.max(0, index - this.truncated.index - 1)
-    for (let i = this.seqs.length - 1; i >= first; i--) {
-      const seq = this.seqs[i]!
+    const first = Math.max(index, this.truncated.index + 1)
+    for (let i = this.lastIndex; i >= first; i--) {
+      const seq = this.seq(i)
       const last = runs[runs.length - 1]
       if (last !== undefined && last[0] === seq + 1) runs[runs.length - 1] = [seq, last[1]]
       else runs.push([seq, seq])
@@ -69,19 +77,15 @@ export class GroupIndex {
 
   /** Removes the entries from `index` on; returns the bytes removed from the cache. */
   truncateTail(index: number): number {
-    const keep = index - this.truncated.index - 1
-    if (keep >= this.seqs.length) return 0
-    const dropped = this.recent.splice(Math.max(0, this.recent.length - (this.seqs.length - keep)))
-    this.seqs.length = keep
-    this.terms.length = keep
-    this.sizes.length = keep
+    const removed = this.lastIndex - index + 1
+    if (removed <= 0) return 0
+    const dropped = this.recent.splice(Math.max(0, this.recent.length - removed))
+    this.rows.length = this.rowOf(index)
     return bytesOf(dropped)
   }
 
   push(seq: number, term: number, size: number): void {
-    this.seqs.push(seq)
-    this.terms.push(term)
-    this.sizes.push(size)
+    this.rows.push(seq, term, size)
   }
 
   /** Adds a pushed entry to the cache, which must get all entries up to the last one. */
@@ -98,22 +102,19 @@ export class GroupIndex {
   /** Returns the rows to delete and the bytes removed from the cache. */
   compact(mark: TruncationMark): { readonly dead: Array<DeadRun>; readonly uncached: number } {
     const uncached = this.uncacheUpTo(mark.index)
-    const count = mark.index - this.truncated.index
-    const dead = runsOf(this.seqs, count)
-    this.seqs = this.seqs.slice(count)
-    this.terms = this.terms.slice(count)
-    this.sizes = this.sizes.slice(count)
+    const end = this.rowOf(mark.index + 1)
+    const dead = runsOf(this.rows, end)
+    this.rows = this.rows.slice(end)
     this.truncated = mark
     return { dead, uncached }
   }
 
   /** The end of a read from `from` that fits in `maxBytes`: at least one entry, at most up to `to`. */
   cut(from: number, to: number, maxBytes: number): number {
-    const base = this.truncated.index + 1
     let bytes = 0
     let end = from
     while (end < to) {
-      bytes += this.sizes[end - base]!
+      bytes += this.rows[this.rowOf(end) + sizeAt]!
       if (bytes > maxBytes && end > from) break
       end++
     }
@@ -130,16 +131,18 @@ export class GroupIndex {
 
   /** True if this is the entry's row. An entry that is replaced or compacted has none. */
   has(index: number, seq: number): boolean {
-    return this.seqs[index - this.truncated.index - 1] === seq
+    return this.rows[this.rowOf(index)] === seq
   }
 
   /** The first row from `seq` on that has an entry of this group. */
   seqFrom(seq: number): number | undefined {
-    return this.seqs.find((one) => one >= seq)
+    const { rows } = this
+    for (let at = 0; at < rows.length; at += rowLength) if (rows[at]! >= seq) return rows[at]
+    return undefined
   }
 
   seq(index: number): number {
-    return this.seqs[index - this.truncated.index - 1]!
+    return this.rows[this.rowOf(index)]!
   }
 }
 
@@ -152,10 +155,10 @@ const bytesOf = (entries: ReadonlyArray<LogEntry>): number => {
   return bytes
 }
 
-const runsOf = (seqs: ReadonlyArray<number>, count: number): Array<DeadRun> => {
+const runsOf = (rows: ReadonlyArray<number>, end: number): Array<DeadRun> => {
   const runs: Array<DeadRun> = []
-  for (let i = 0; i < count; i++) {
-    const seq = seqs[i]!
+  for (let at = 0; at < end; at += rowLength) {
+    const seq = rows[at]!
     const last = runs[runs.length - 1]
     if (last !== undefined && last[1] === seq - 1) runs[runs.length - 1] = [last[0], seq]
     else runs.push([seq, seq])
