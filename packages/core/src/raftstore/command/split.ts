@@ -285,6 +285,7 @@ export const applySplit = (
 const cut = (region: metapb.Region, split: Split): { parent: metapb.Region; children: Array<metapb.Region> } => {
   const { pieces, rightDerive } = split
   const epoch = epochOf(region)
+  // One object for all resulting regions, which never change it.
   const regionEpoch = { confVer: epoch.confVer, version: epoch.version + pieces.length }
   // Copy the keys: they are views into the bytes of the entry, and the regions would keep all of these in memory.
   const keys = pieces.map((piece) => copyBytes(piece.splitKey))
@@ -295,7 +296,7 @@ const cut = (region: metapb.Region, split: Split): { parent: metapb.Region; chil
       id: piece.newRegionId,
       startKey: bounds[at]!,
       endKey: bounds[at + 1]!,
-      regionEpoch: { ...regionEpoch },
+      regionEpoch,
       peers: region.peers.map((peer, n) => ({ ...peer, id: piece.newPeerIds[n]! }))
     })
   })
