@@ -88,7 +88,7 @@ export class MemoryRouter implements RouterService {
     this.refusals.push({ kind, error })
   }
   regionOf(id: RegionId): metapb.Region {
-    const region = this.regionMap.get(id)
+    const region = this.findRegion(id)
     if (region === undefined) throw new Error(`MemoryRouter has no region ${id}`)
     return region
   }
@@ -225,7 +225,7 @@ export class MemoryRouter implements RouterService {
         peers
       }
     })
-    this.regionMap.replace([id], regions)
+    this.regionMap.replace([parent], regions)
     for (const observer of this.observers) {
       for (const region of regions) {
         observer.onRegion?.(region.id, region)
@@ -277,7 +277,7 @@ export class MemoryRouter implements RouterService {
     return this.regionMap.all().map((region) => this.statusOf(region))
   }
   region(id: RegionId): RegionStatus | undefined {
-    const region = this.regionMap.get(id)
+    const region = this.findRegion(id)
     return region === undefined ? undefined : this.statusOf(region)
   }
   regionByKey(key: Uint8Array): RegionStatus | undefined {
@@ -307,11 +307,17 @@ export class MemoryRouter implements RouterService {
     return deadlineMs !== 0 && deadlineMs <= nowMs ? { _tag: "DeadlineExceeded" } : undefined
   }
   private get checked(): CheckedStore {
-    return { storeId: this.options.storeId, regions: this.regionMap }
+    return {
+      storeId: this.options.storeId,
+      regions: { get: (id) => this.findRegion(id), endingAt: (key) => this.regionMap.endingAt(key) }
+    }
+  }
+  private findRegion(id: RegionId): metapb.Region | undefined {
+    return this.regionMap.all().find((region) => region.id === id)
   }
   /** The region's replica here, as the checks see one. */
   private peerOf({ regionId }: RequestHeader): CheckedPeer | undefined {
-    const region = this.regionMap.get(regionId)
+    const region = this.findRegion(regionId)
     if (region === undefined) return undefined
     return {
       id: this.peerIdOf(region),

@@ -7,12 +7,12 @@
 import { epochOf, keyInRange, type metapb, type PeerId, type RegionId, type StoreId } from "@reefkv/wire"
 import type { RegionError } from "../contract/RegionError.ts"
 import type { ReadRequest, RequestHeader, WriteCommand } from "../contract/Router.ts"
-import type { RegionMap } from "../state/regionMap.ts"
+import type { Regions } from "../state/Regions.ts"
 
 /** What the checks read of a store (StoreState), so that a router without Raft can run the same checks. */
 export interface CheckedStore {
   readonly storeId: StoreId
-  readonly regions: Pick<RegionMap, "get" | "endingAt">
+  readonly regions: Pick<Regions, "get" | "endingAt">
 }
 /** What the checks read of a peer (Peer). */
 export interface CheckedPeer {

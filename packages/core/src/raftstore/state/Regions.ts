@@ -34,8 +34,10 @@ export class Regions {
   get size(): number {
     return this.ranges.size
   }
+  /** Undefined if the region has no range here. */
   get(regionId: RegionId): metapb.Region | undefined {
-    return this.ranges.get(regionId)
+    const peer = this.byId.get(regionId)
+    return peer?.isInitialized ? peer.region : undefined
   }
   /** Ascending by start key. */
   all(): ReadonlyArray<metapb.Region> {
@@ -70,22 +72,22 @@ export class Regions {
     this.assertInLoop()
     old.destroyed = true
     if (old.seen.ledTerm !== 0) this.onRole(old.regionId, false, old.seen.ledTerm)
+    this.replaceRange(old.regionId, [peer.region])
     this.byId.set(peer.regionId, peer)
-    this.ranges.replace([old.regionId], [peer.region])
     this.onRegion(peer)
   }
 
   /** Gives the peer a new version of its region: another range, epoch or membership. */
   change(peer: Peer, region: metapb.Region): void {
     this.assertInLoop()
-    this.ranges.replace([peer.regionId], [region])
+    this.replaceRange(peer.regionId, [region])
     this.setRegion(peer, region)
   }
 
   /** `region` is the parent after the split. A child replaces the uninitialised peer of its region, if there is one. */
   split(parent: Peer, region: metapb.Region, children: ReadonlyArray<Peer>): void {
     this.assertInLoop()
-    this.ranges.replace([parent.regionId], [region, ...children.map((child) => child.region)])
+    this.replaceRange(parent.regionId, [region, ...children.map((child) => child.region)])
     this.setRegion(parent, region)
     for (const child of children) this.onAdded(child, "split")
   }
@@ -93,8 +95,8 @@ export class Regions {
   remove(peer: Peer, cause: DestroyCause): void {
     this.assertInLoop()
     peer.destroyed = true
+    this.replaceRange(peer.regionId, [])
     this.byId.delete(peer.regionId)
-    this.ranges.replace([peer.regionId], [])
     const { id: peerId, regionId, storeId } = { ...peer.meta, regionId: peer.regionId }
     this.emit({ type: "RegionDestroyed", storeId, regionId, peerId, cause })
     for (const observer of this.observers) observer.onRegion?.(regionId, undefined)
@@ -109,6 +111,11 @@ export class Regions {
     return this.observers.every((observer) => observer.onReplicaRead?.(regionId, ts, askAgain) ?? true)
   }
 
+  /** Call it before the peer is changed or removed, because the peer has the old range. */
+  private replaceRange(regionId: RegionId, added: ReadonlyArray<metapb.Region>): void {
+    const old = this.get(regionId)
+    this.ranges.replace(old === undefined ? [] : [old], added)
+  }
   private onAdded(peer: Peer, cause: CreateCause): void {
     const { id: peerId, storeId } = peer.meta
     this.byId.set(peer.regionId, peer)
@@ -131,14 +138,13 @@ export class Regions {
     for (const [regionId, peer] of this.byId) {
       if (peer.regionId !== regionId) throw new Error(`the peer of region ${peer.regionId} is filed under ${regionId}`)
       if (peer.destroyed) throw new Error(`region ${regionId}: a destroyed peer is in the map`)
-      const mapped = this.ranges.get(regionId)
-      if (peer.isInitialized ? mapped !== peer.region : mapped !== undefined) {
+      if (peer.isInitialized && this.ranges.byKey(peer.region.startKey) !== peer.region) {
         throw new Error(`region ${regionId}: the peer's region is not the one in the map of ranges`)
       }
       peer.invariants()
     }
     for (const region of this.ranges.all()) {
-      if (!this.byId.has(region.id)) throw new Error(`region ${region.id} has a range and no peer`)
+      if (this.get(region.id) !== region) throw new Error(`region ${region.id} has a range and no peer with that range`)
     }
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The initialised regions of a store, by id and by range. Uninitialised peers have no range and are not in this map.
+ * The initialised regions of a store, by range. Uninitialised peers have no range and are not in this map.
  *
  * Regions are immutable values: a change of range or membership replaces the value. The store's loop does that in the
  * synchronous step in which it publishes the engine batch with the region states, so other fibers always read matching data.
@@ -11,20 +11,15 @@ import {
   formatRegion,
   freezeRegion,
   type metapb,
-  type RegionId,
   regionContains
 } from "@reefkv/wire"
 
 export class RegionMap {
-  private readonly byId = new Map<RegionId, metapb.Region>()
   /** Ascending by start key; ranges do not overlap. */
   private readonly byStart: Array<metapb.Region> = []
 
   get size(): number {
-    return this.byId.size
-  }
-  get(regionId: RegionId): metapb.Region | undefined {
-    return this.byId.get(regionId)
+    return this.byStart.length
   }
   /** Ascending by start key. */
   all(): ReadonlyArray<metapb.Region> {
@@ -58,20 +53,18 @@ export class RegionMap {
     return found
   }
 
-  /** Throws if a region of `added` overlaps one that stays: two peers of this store would write the same keys. */
-  replace(removed: ReadonlyArray<RegionId>, added: ReadonlyArray<metapb.Region>): void {
-    for (const id of removed) this.remove(id)
-    for (const region of added) this.remove(region.id)
+  /**
+   * `removed` are values of this map. Throws if a region of `added` overlaps one that stays: two peers of this store would write
+   * the same keys.
+   */
+  replace(removed: ReadonlyArray<metapb.Region>, added: ReadonlyArray<metapb.Region>): void {
+    for (const region of removed) this.remove(region)
     for (const region of added) this.insert(region)
   }
 
-  private remove(id: RegionId): void {
-    const region = this.byId.get(id)
-    if (region === undefined) return
-    this.byId.delete(id)
+  private remove(region: metapb.Region): void {
     const at = this.lastAtOrBefore(region.startKey)
-    if (this.byStart[at] !== region)
-      throw new Error(`${formatRegion(region)} is in the id map and not in the range map`)
+    if (this.byStart[at] !== region) throw new Error(`${formatRegion(region)} is not in the map of ranges`)
     this.byStart.splice(at, 1)
   }
 
@@ -82,7 +75,6 @@ export class RegionMap {
     }
     // Readers keep references to this value.
     freezeRegion(region)
-    this.byId.set(region.id, region)
     this.byStart.splice(this.lastAtOrBefore(region.startKey) + 1, 0, region)
   }
 
@@ -98,14 +90,10 @@ export class RegionMap {
     return low - 1
   }
 
-  /** Throws if the two maps do not match, or if ranges overlap or are empty. Slow: for tests and the simulator. */
+  /** Throws if ranges overlap or are empty. Slow: for tests and the simulator. */
   invariants(): void {
-    if (this.byId.size !== this.byStart.length) {
-      throw new Error(`${this.byId.size} regions by id, ${this.byStart.length} by range`)
-    }
     for (let i = 0; i < this.byStart.length; i++) {
       const region = this.byStart[i]!
-      if (this.byId.get(region.id) !== region) throw new Error(`${formatRegion(region)} differs between the two maps`)
       if (region.endKey.length > 0 && compareBytes(region.startKey, region.endKey) >= 0) {
         throw new Error(`${formatRegion(region)} has an empty range`)
       }

@@ -1,4 +1,4 @@
-/** The regions by id and by range always match, and ranges never overlap. */
+/** A key is found in its region, and ranges never overlap. */
 import { describe, expect, test } from "bun:test"
 import { compareBytes, metapb } from "@reefkv/wire"
 import fc from "fast-check"
@@ -43,7 +43,7 @@ describe("5.2 the map of regions", () => {
 
   test("a split replaces the parent by all new regions at once", () => {
     const m = map()
-    m.replace([1], [region(1, "c", "g"), region(4, "", "c")])
+    m.replace([m.byKey(bytes("a"))!], [region(1, "c", "g"), region(4, "", "c")])
     m.invariants()
     expect(m.all().map(({ id }) => id)).toEqual([4, 1, 2, 3])
   })
@@ -54,9 +54,13 @@ describe("5.2 the map of regions", () => {
     expect(() => m.replace([], [region(9, "q", "")])).toThrow("overlaps")
   })
 
+  test("an outdated value of a region cannot be removed", () => {
+    expect(() => map().replace([region(1, "", "g")], [])).toThrow("is not in the map of ranges")
+  })
+
   test("5.2 regions are immutable: a reader cannot change one", () => {
     const m = map()
-    const found = m.get(1)!
+    const found = m.byKey(bytes("a"))!
     expect(() => {
       found.peers[0]!.storeId = 9
     }).toThrow()
@@ -84,13 +88,13 @@ describe("5.2 the map of regions", () => {
           )
           if (hit === undefined) continue
           if (remove) {
-            m.replace([hit.id], [])
+            m.replace([hit], [])
             list = list.filter((one) => one !== hit)
           } else {
             const text = (key: Uint8Array): string => new TextDecoder().decode(key)
             const left = region(nextId++, text(hit.startKey), at)
             const right = region(hit.id, at, text(hit.endKey))
-            m.replace([hit.id], [left, right])
+            m.replace([hit], [left, right])
             list = list.filter((one) => one !== hit).concat(left, right)
           }
           m.invariants()

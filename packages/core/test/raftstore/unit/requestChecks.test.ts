@@ -10,7 +10,6 @@ import {
   checkRequest,
   needsOfWrite
 } from "../../../src/raftstore/peer/requestChecks.ts"
-import { RegionMap } from "../../../src/raftstore/state/regionMap.ts"
 import { bytes, regionOf } from "../support/values.ts"
 
 const inner = regionOf(7, "b", "y")
@@ -90,7 +89,8 @@ describe("a request contains the term in which its caller read", () => {
   })
   const check = (term: number, leaderTerm: number) => {
     const header = { regionId: inner.id, epoch: { confVer: 1, version: 1 }, peer: undefined, term, deadlineMs: 0 }
-    return checkRequest({ storeId: 1, regions: new RegionMap() }, leaderIn(leaderTerm), header, needsOfWrite)?._tag
+    const regions = { get: () => undefined, endingAt: () => undefined }
+    return checkRequest({ storeId: 1, regions }, leaderIn(leaderTerm), header, needsOfWrite)?._tag
   }
 
   test("accepted in that term and in the next one: this peer led both, so no other peer wrote in between", () => {
