@@ -18,11 +18,20 @@ export const toText = (value: Uint8Array): string => text.decode(value)
  */
 export const own = (view: Uint8Array): Uint8Array => new Uint8Array(view)
 
+/** UTF-8 encodes every lone surrogate as U+FFFD, so different strings would be the same key. `name` begins the message. */
+export const checkWellFormed = (name: string, key: Bytes): void => {
+  if (typeof key !== "string" || key.isWellFormed()) return
+  throw invalidArgument(
+    `${name} has a lone surrogate, which UTF-8 cannot encode; pass bytes, or replace it with toWellFormed()`
+  )
+}
+
 /**
  * The bytes of a key. Throws KvError if the key is neither a string nor bytes, or is empty. Stores accept the empty
  * key, but in a program it is almost always a variable that was never set.
  */
 export const checkedKey = (key: Bytes): Uint8Array => {
+  checkWellFormed("a key", key)
   const bytes = toBytes(key)
   if (!(bytes instanceof Uint8Array)) throw invalidArgument(`a key must be a string or bytes, this is ${typeof key}`)
   if (bytes.length === 0) throw invalidArgument("the key is empty")

@@ -3,7 +3,7 @@
  */
 
 import { compareBytes, EMPTY, prefixEnd, TIMESTAMP_MAX } from "@reefkv/wire"
-import { type Bytes, own, toBytes, toKey, toValue } from "./Bytes.ts"
+import { type Bytes, checkWellFormed, own, toBytes, toKey, toValue } from "./Bytes.ts"
 import { invalidArgument } from "./KvError.ts"
 import type { CallOptions, KeyRangeOptions, PutOptions, WatchOptions } from "./options.ts"
 import type { KeyItem, PairItem, Range } from "./routing/keys.ts"
@@ -61,6 +61,7 @@ export const pairItems = (entries: Iterable<readonly [Bytes, Bytes]>): Array<Pai
 
 /** A copy of the bytes of a bound, which may be empty. */
 const boundOf = (name: string, bound: Bytes): Uint8Array => {
+  checkWellFormed(name, bound)
   const bytes = toBytes(bound)
   if (bytes instanceof Uint8Array) return own(bytes)
   throw invalidArgument(`${name} must be a string or bytes, this is ${typeof bound}`)

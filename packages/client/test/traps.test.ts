@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test"
 import { join } from "node:path"
 import { Effect } from "effect"
+import type { KvTransaction } from "../src/facade/index.ts"
 import { connect, KvError, open } from "../src/index.ts"
 import { makeRealCluster } from "./RealCluster.ts"
 
@@ -32,6 +33,13 @@ describe("a call from JavaScript with wrong arguments is refused, and changes no
     ["put(…, { ttl: 1 })", (kv) => kv.put("a", "1", { ttl: 1 }), "put: unknown option ttl; there are ttlSeconds"],
     ["put('a')", (kv) => kv.put("b"), "a value must be"],
     ["get()", (kv) => kv.get(), "a key must be"],
+    ["a key with a lone surrogate", (kv) => kv.put("a\ud800", "2"), "a key has a lone surrogate"],
+    [
+      "a key with a lone surrogate in a transaction",
+      (kv) => kv.transaction((txn: KvTransaction) => txn.put("a\udc00", "2")),
+      "a key has a lone surrogate"
+    ],
+    ["a bound with a lone surrogate", (kv) => kv.deleteRange({ end: "b\ud800" }), "end has a lone surrogate"],
     ["getMany('a')", (kv) => kv.getMany("a"), "this is a single key"],
     ["deleteMany()", (kv) => kv.deleteMany(), "expected several keys"],
     ["transaction()", (kv) => kv.transaction(), "transaction needs a function"],
