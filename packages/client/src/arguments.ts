@@ -33,6 +33,10 @@ export const countOf = (name: string, count: number, least = 0): number => {
   throw invalidArgument(`${name} must be a whole number from ${least} on, this is ${count}`)
 }
 
+/** The most entries of a scan. */
+export const limitOf = (limit: number | undefined): number =>
+  limit === Number.POSITIVE_INFINITY ? Number.MAX_SAFE_INTEGER : countOf("limit", limit ?? Number.MAX_SAFE_INTEGER)
+
 /** Without types an object is easily given for a list. */
 const checkIterable = (what: string, items: unknown): void => {
   if (typeof items === "object" && items !== null && Symbol.iterator in items) return

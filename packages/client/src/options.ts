@@ -31,7 +31,7 @@ export interface KeyRangeOptions {
 }
 
 export interface ScanOptions extends CallOptions, KeyRangeOptions {
-  /** The most entries; without it all. */
+  /** The most entries; without it, or with `Infinity`, all. */
   readonly limit?: number
   /** Reads in descending key order. */
   readonly reverse?: boolean
@@ -64,7 +64,7 @@ export interface RangeChecksum {
 }
 
 export interface TxnScanOptions extends KeyRangeOptions {
-  /** The most entries; without it all. */
+  /** The most entries; without it, or with `Infinity`, all. */
   readonly limit?: number
   /** Reads in descending key order. */
   readonly reverse?: boolean

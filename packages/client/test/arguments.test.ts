@@ -31,7 +31,15 @@ test("ttlSeconds of a batch", () =>
   refusedWith("ttlSeconds", (c, ttlSeconds) => c.batchPut([["k", "v"]], { ttlSeconds })))
 test("ttlSeconds of a swap", () =>
   refusedWith("ttlSeconds", (c, ttlSeconds) => c.compareAndSwap("k", undefined, "v", { ttlSeconds })))
-test("the limit of a scan", () => refusedWith("limit", (c, limit) => Stream.runCollect(c.scan({ limit }))))
+test("the limit of a scan", () =>
+  refusedWith("limit", (c, limit) => Stream.runCollect(c.scan({ limit })), [
+    -1,
+    -0.5,
+    0.5,
+    Number.NaN,
+    Number.NEGATIVE_INFINITY,
+    2 ** 53
+  ]))
 test("the page size of a scan", () => refusedWith("pageSize", (c, pageSize) => Stream.runCollect(c.scan({ pageSize }))))
 test("timeoutMs", () =>
   refusedWith("timeoutMs", (c, timeoutMs) => c.get("k", { timeoutMs }), [-1, -0.5, 0, Number.NaN]))

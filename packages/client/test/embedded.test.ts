@@ -50,6 +50,15 @@ describe("open", () => {
     expect(await kv.get("a")).toBeUndefined()
   })
 
+  test("a scan with the limit Infinity returns all entries", async () => {
+    await using kv = await open()
+    await kv.put("a", "1")
+    await kv.transaction((txn) => txn.put("a", "1"))
+    for (const reader of [kv, kv.snapshot()]) {
+      expect(await Array.fromAsync(reader.scan({ limit: Number.POSITIVE_INFINITY }).strings())).toEqual([["a", "1"]])
+    }
+  })
+
   test("a scan continues after a key of the greatest length", async () => {
     await using kv = await open()
     const keys = Array.from({ length: 513 }, (_, i) => `${1_000 + i}`.padEnd(4_092, "k"))

@@ -5,7 +5,7 @@
 
 import { type KeyCodec, nextKey } from "@reefkv/wire"
 import { Effect, Option, Stream } from "effect"
-import { cfOf, countOf, nonEmpty, rangeOf, timeoutOf } from "../arguments.ts"
+import { cfOf, countOf, limitOf, nonEmpty, rangeOf, timeoutOf } from "../arguments.ts"
 import { KvError } from "../KvError.ts"
 import type { Entry, ScanOptions } from "../options.ts"
 import { readSized } from "../pages.ts"
@@ -35,7 +35,7 @@ export const scan = (
   Stream.unwrap(
     runner.started(() => {
       const timeoutMs = timeoutOf(options, defaultTimeoutMs)
-      const left = countOf("limit", options.limit ?? Number.MAX_SAFE_INTEGER)
+      const left = limitOf(options.limit)
       const pageSize = Math.min(PAGE_ENTRIES_MAX, countOf("pageSize", options.pageSize ?? PAGE_ENTRIES, 1))
       const { keysOnly = false, reverse = false } = options
       const cf = cfOf(options)

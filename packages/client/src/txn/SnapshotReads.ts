@@ -2,7 +2,7 @@
 
 import { type kvrpcpb, mapKey, nextKey, printable } from "@reefkv/wire"
 import { Effect, Option, Stream } from "effect"
-import { countOf, nonEmpty, rangeOf } from "../arguments.ts"
+import { limitOf, nonEmpty, rangeOf } from "../arguments.ts"
 import { own } from "../Bytes.ts"
 import { type Block, type BlockSince, blockCommand, blockOf } from "../backup/blocks.ts"
 import { KvError } from "../KvError.ts"
@@ -145,7 +145,7 @@ export class SnapshotReads {
   scan(options: TxnScanOptions, change: ChangePage = ({ entries }) => entries): Stream.Stream<Entry, KvError> {
     return Stream.unwrap(
       this.parts.routing.runner.started(() => {
-        const wanted = countOf("limit", options.limit ?? Number.MAX_SAFE_INTEGER)
+        const wanted = limitOf(options.limit)
         const { keysOnly = false, reverse = false } = options
         const first = { range: rangeOf(options), left: wanted, size: pageEntries }
         return Effect.succeed(
