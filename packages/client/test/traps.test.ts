@@ -49,6 +49,7 @@ describe("a call from JavaScript with wrong arguments is refused, and changes no
     ["open({ historyMs: '1h' })", () => open({ historyMs: "1h" } as object), "historyMs must be"],
     ["open({ dir })", () => open({ dir: "x" } as object), "open: unknown option dir; there are directory"],
     ["open(URL)", () => open(new URL("file:///x") as object), "this is file:///x"],
+    ["a path with NUL", () => open("a\0b"), "a path cannot contain a NUL character"],
     ["open(Promise)", () => open(Promise.resolve("x") as object), "this is [object Promise]"],
     [
       "open({ directory: URL })",

@@ -41,6 +41,9 @@ export const engineLayers = (engine: EmbeddedEngine, directory: string | undefin
       case "sqlite": {
         if (directory === undefined || directory === "")
           return yield* invalidArgument("the sqlite engine needs a directory")
+        if (directory.includes("\0")) {
+          return yield* invalidArgument(`a path cannot contain a NUL character, this is ${JSON.stringify(directory)}`)
+        }
         yield* checkRuntime
         yield* checkDirectory(directory)
         const { engineFactory, SqliteEngine } = yield* load(() => import("@reefkv/engine-sqlite"))
