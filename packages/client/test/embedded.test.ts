@@ -279,6 +279,29 @@ describe("open", () => {
     expect(readdirSync(directory)).toEqual(["data.db"])
   })
 
+  test.each(["store/index.ts", "scheduler/jobs.ts", "store"])(
+    "a project with %s is rejected and not changed",
+    async (path) => {
+      const directory = newDirectory()
+      await Bun.write(join(directory, path), "mine")
+      const before = readdirSync(directory, { recursive: true })
+      await expect(open(directory)).rejects.toMatchObject({
+        reason: "refused",
+        message: expect.stringContaining("is not part of a store")
+      })
+      expect(readdirSync(directory, { recursive: true })).toEqual(before)
+    }
+  )
+
+  test("a store is opened after a crash during its creation, and with other files beside its own", async () => {
+    const directory = newDirectory()
+    await Bun.write(join(directory, "store", "raft.lock"), "")
+    mkdirSync(join(directory, "scheduler"))
+    await (await open(directory)).close()
+    for (const path of ["notes.txt", "store/notes.txt"]) await Bun.write(join(directory, path), "mine")
+    await (await open(directory)).close()
+  })
+
   test.each([
     ["memory engine", { engine: "memory" as const, directory: "x" }],
     ["needs a directory", { engine: "sqlite" as const }],

@@ -16,6 +16,9 @@ export type EmbeddedEngine = "memory" | "sqlite"
 
 /** Files at the top of a data directory of a store or scheduler process. An embedded store has only folders there. */
 const PROCESS_FILES = ["data.db", "raft.db", "engine"]
+const PARTS = ["store", "scheduler"]
+/** An engine creates a lock file first, so a part has one of these files also after a crash during its creation. */
+const PART_FILES = ["data.lock", "raft.lock", "data.db", "raft.db"]
 
 export interface EngineLayers {
   readonly store: Layer.Layer<Engine | RaftLog, EngineError>
@@ -87,19 +90,31 @@ const checkDirectory = (directory: string): Effect.Effect<void, KvError> =>
     if (!statSync(directory).isDirectory()) {
       return Effect.fail(invalidArgument(`${directory} is a file; a store needs a directory`))
     }
-    let names: ReadonlyArray<string>
+    let problem: string | undefined
     try {
-      names = readdirSync(directory)
+      problem = foreignContent(directory)
     } catch (cause) {
       const message = `cannot open the store in ${directory}: ${String(cause)}; make the directory readable and writable for this user`
       return Effect.fail(new KvError({ reason: "refused", message, cause }))
     }
-    const foreign = PROCESS_FILES.find((name) => names.includes(name))
-    if (foreign === undefined) return Effect.void
-    return Effect.fail(
-      new KvError({
-        reason: "refused",
-        message: `${directory} contains ${foreign}: it belongs to a store or scheduler process, or to an engine; choose another directory`
-      })
-    )
+    if (problem === undefined) return Effect.void
+    return Effect.fail(new KvError({ reason: "refused", message: `${problem}; choose another directory` }))
   })
+
+/** Describes what the directory contains that a store must not write into. Throws if the directory cannot be read. */
+const foreignContent = (directory: string): string | undefined => {
+  const names = readdirSync(directory)
+  const file = PROCESS_FILES.find((name) => names.includes(name))
+  if (file !== undefined) {
+    return `${directory} contains ${file}: it belongs to a store or scheduler process, or to an engine`
+  }
+  const part = PARTS.map((name) => join(directory, name)).find((path) => existsSync(path) && !isPart(path))
+  return part === undefined ? undefined : `${part} exists and is not part of a store`
+}
+
+/** True for a folder that is empty or has files of an engine. An empty file system has `lost+found`. */
+const isPart = (path: string): boolean => {
+  if (!statSync(path).isDirectory()) return false
+  const names = readdirSync(path).filter((name) => name !== "lost+found")
+  return names.length === 0 || names.some((name) => PART_FILES.includes(name))
+}
