@@ -264,6 +264,22 @@ describe("open", () => {
     })
   })
 
+  test.each(["deleted", "replaced"])("calls fail after the directory of an open store was %s", async (how) => {
+    const directory = newDirectory()
+    const reported = Promise.withResolvers<string>()
+    await using kv = await open({ directory, onDamage: reported.resolve })
+    await kv.put("a", "1")
+    rmSync(directory, { recursive: true })
+    if (how === "replaced") {
+      mkdirSync(join(directory, "store"), { recursive: true })
+      writeFileSync(join(directory, "store", "data.db"), "")
+    }
+    const message = expect.stringContaining("was deleted, moved or replaced while the store was open")
+    expect(await reported.promise).toEqual(message)
+    await expect(kv.put("a", "2")).rejects.toMatchObject({ reason: "refused", message })
+    await expect(kv.transaction((txn) => txn.put("a", "2"))).rejects.toMatchObject({ reason: "refused", message })
+  })
+
   test("a file instead of a directory is rejected and not changed", async () => {
     const file = join(root, "file")
     writeFileSync(file, "mine")

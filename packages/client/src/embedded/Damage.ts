@@ -25,8 +25,8 @@ export class Damage {
   }
 
   /** The store has stopped, because the file cannot be trusted or written any more. */
-  onStopped(error: EngineError): void {
-    const message = embeddedMessage(error)
+  onStopped(message: string): void {
+    if (this.stopped !== undefined) return
     this.stopped = new KvError({ reason: "refused", message: `the store has stopped: ${message}` })
     this.onDamage(message)
   }

@@ -32,6 +32,7 @@ import { Damage, embeddedMessage } from "./Damage.ts"
 import { type EmbeddedEngine, engineLayers } from "./engines.ts"
 import { makeInProcessPd } from "./InProcessPd.ts"
 import { makeInProcessStores } from "./InProcessStores.ts"
+import { noticeDeletion } from "./noticeDeletion.ts"
 
 export interface EmbeddedOptions extends Partial<ClientOptions> {
   /** Default: `sqlite` if a directory is given, otherwise `memory`. */
@@ -99,7 +100,12 @@ const start = Effect.fnUntraced(function* (
     const message = `cannot open the store in ${options.directory}: its data is damaged: ${reason}. It has no other replica, so restore a backup`
     return yield* new KvError({ reason: "refused", message })
   }
-  yield* Effect.forkScoped(Effect.catch(stopped, (error) => Effect.sync(() => damage.onStopped(error))))
+  yield* Effect.forkScoped(
+    Effect.catch(stopped, (error) => Effect.sync(() => damage.onStopped(embeddedMessage(error))))
+  )
+  if (options.directory !== undefined) {
+    yield* Effect.forkScoped(Effect.map(noticeDeletion(options.directory), (message) => damage.onStopped(message)))
+  }
   const storage = yield* makeStorage({
     config: { ...defaultStorageConfig, apiVersion: "V2" },
     clocks: {
