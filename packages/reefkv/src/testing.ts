@@ -1,5 +1,7 @@
-/** `reefkv/testing`: an empty database in memory for each test, for vitest, `bun test` and `node:test`. */
+/** `reefkv/testing`: an empty database for each test, for vitest, `bun test` and `node:test`. */
 
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
+import { join, resolve } from "node:path"
 import { KvError } from "./common/errors.ts"
 import type { Database } from "./Database.ts"
 import { type OpenOptions, open } from "./open.ts"
@@ -12,24 +14,38 @@ export interface TestHooks {
   readonly afterEach: Hook
 }
 
+interface Running {
+  database?: Database
+  folder?: string
+}
+
 /**
  * Opens a database before each test and closes it afterwards. The result is that of the running test:
  *
  *    const db = databaseForEachTest({ beforeEach, afterEach })
  *    test("…", async () => { await db.in(users).insert([1], ada) })
  *
+ * The data is in memory. With the option `directory` each test gets a new folder in that directory, which is removed afterwards.
+ *
  * For tests that run concurrently in one file, call `open()` in each of them instead.
  */
 export const databaseForEachTest = ({ afterEach, beforeEach }: TestHooks, options?: OpenOptions): Database => {
   // `node:test` runs the hooks for subtests too, while their parent is running. The last entry is that of the innermost test.
-  const running: Array<{ database?: Database }> = []
+  const running: Array<Running> = []
   beforeEach(async () => {
-    const entry: { database?: Database } = {}
+    const entry: Running = {}
     running.push(entry)
-    entry.database = await open(options)
+    // `open` refuses an empty path.
+    if (options?.directory) {
+      mkdirSync(options.directory, { recursive: true })
+      entry.folder = mkdtempSync(join(resolve(options.directory), "test-"))
+    }
+    entry.database = await open(entry.folder === undefined ? options : { ...options, directory: entry.folder })
   })
   afterEach(async () => {
-    await running.pop()?.database?.close()
+    const entry = running.pop()
+    await entry?.database?.close()
+    if (entry?.folder !== undefined) rmSync(entry.folder, { recursive: true, force: true })
   })
   const find = (_: object, name: string | symbol): unknown => {
     const current = running.at(-1)?.database
