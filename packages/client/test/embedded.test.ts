@@ -90,6 +90,21 @@ describe("open", () => {
     }
   })
 
+  test("a burst of large puts waits in order, and does not make the store busy", async () => {
+    await using kv = await open({ timeoutMs: 100_000 })
+    // Together they exceed the 128 MiB of writes from which a store answers that it is busy.
+    const count = 140
+    const value = new Uint8Array(1024 * 1024)
+    let done = 0
+    const puts = Array.from({ length: count }, () => kv.put("a", value).then(() => done++))
+    const deleted = kv.delete("a")
+    await kv.get("b")
+    expect(done).toBeLessThan(count / 2)
+    await Promise.all([...puts, deleted])
+    expect(kv.client.stats().retries).toEqual({})
+    expect(await kv.get("a")).toBeUndefined()
+  }, 100_000)
+
   test("a transaction whose body outlasts its deadline writes nothing, and says so", async () => {
     await using kv = await open()
     const late = kv.transaction(

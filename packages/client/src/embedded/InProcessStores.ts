@@ -6,16 +6,13 @@ import { GrpcCode, GrpcError } from "@reefkv/grpc"
 import { commandOf, type Storage } from "@reefkv/storage"
 import { type kvrpcpb, type StoreId, services } from "@reefkv/wire"
 import { Effect, Result } from "effect"
-import type { Lane } from "../store/BatchLane.ts"
 import type { OpenFeed, StoreCall } from "../store/StoreCall.ts"
 import type { StoreConnection, Stores } from "../store/Stores.ts"
 import type { Damage } from "./Damage.ts"
-
-/** The store uses its own limit; the dispatcher enforces the caller's timeout. */
-const noDeadline = 0
+import { InProcessLane, noDeadline } from "./InProcessLane.ts"
 
 export const makeInProcessStores = (storeId: StoreId, storage: Storage, damage: Damage): Stores => {
-  const lane = inProcessLane(storage)
+  const lane = new InProcessLane(storage)
   const call = inProcessCall(storage)
   const connection: StoreConnection = {
     storeId,
@@ -39,20 +36,6 @@ export const makeInProcessStores = (storeId: StoreId, storage: Storage, damage: 
     stats: () => ({ openRequests: 0, lookUps: 0 })
   }
 }
-
-const inProcessLane = (storage: Storage): Lane => ({
-  send: (ticket) => {
-    const { request } = ticket
-    if (!storage.runBatched(request, noDeadline, (reply) => ticket.waiter?.onReply(reply))) {
-      throw new Error(`no storage command serves ${request.case}`)
-    }
-  },
-  // The store has received the request already, so its answer is dropped.
-  withdraw: (ticket) => {
-    ticket.waiter = undefined
-    return true
-  }
-})
 
 /** With a lease the leader answers within the call, unless the read has to wait for a commit. */
 const inProcessGet = (storage: Storage): NonNullable<Stores["getNow"]> => {
