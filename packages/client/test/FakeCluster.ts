@@ -63,6 +63,8 @@ export class FakeCluster {
   /** The number of requests in each BatchCommands message. */
   readonly batches: Array<number> = []
   misbehave: (storeId: number, name: string, key: Uint8Array) => Misbehaviour = () => undefined
+  /** The reply to a request instead of the usual one. The cluster itself serves no transactions. */
+  replyTo: (request: Request) => Response | undefined = () => undefined
   /** The most pairs in one response. A larger one is rejected, as a real store does. */
   replyPairsMax = Number.POSITIVE_INFINITY
   /** The regions that PD returns, if not the current ones. */
@@ -206,7 +208,7 @@ const storeBindings = (cluster: FakeCluster, storeId: number): ReadonlyArray<Bin
       return
     }
     const refusal = typeof wish === "object" ? wish.regionError : check(cluster, storeId, request)
-    const response = serve(cluster, request, refusal)
+    const response = cluster.replyTo(request) ?? serve(cluster, request, refusal)
     if (wish === "apply-and-break") breakOff()
     else answer(response)
   }
@@ -500,6 +502,14 @@ const pdBindings = (
     }
   }
   return [
+    bidi(methods.Tso, (sink: Sink<pdpb.TsoResponse>) => ({
+      message: ({ count }) => {
+        const timestamp = pdpb.Timestamp.create({ physical: cluster.nextId(), logical: count })
+        sink.write(pdpb.TsoResponse.create({ header, count, timestamp }))
+      },
+      halfClosed: () => sink.end(),
+      cancelled: () => {}
+    })),
     unary(methods.GetMembers, (_, reply) => {
       cluster.count("GetMembers")
       const leader = pdpb.Member.create({

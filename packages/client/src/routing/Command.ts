@@ -24,6 +24,7 @@ export interface Command<Reply extends RegionReply> {
    * True: use the region that contains the keys just below `key` (an empty key is +∞), not the region of `key` itself.
    */
   readonly before: boolean
+  /** True if it can change data of the caller. Only such a command can fail as `undetermined`. */
   readonly write: boolean
   /** A read that any replica may serve. It is sent to one of them first, and after a failure to the leader. */
   readonly isReplicaRead?: boolean

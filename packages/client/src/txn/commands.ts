@@ -58,6 +58,12 @@ interface Kind {
   readonly isReplicaRead?: boolean
 }
 
+/**
+ * For commands that take or remove pessimistic locks, or end another transaction. They commit nothing of the caller, so a lost answer
+ * does not make its call `undetermined`.
+ */
+const onLocks: Kind = { write: false }
+
 /** For those of the items that are in the region of the first one; see BatchCommand. */
 const forItems = <Name extends TxnName, Item extends KeyItem>(
   name: Name,
@@ -243,35 +249,47 @@ export const rollbackCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, 
 
 /** Locks the keys and returns their values. The store waits for other transactions for `waitMs`, but no longer than a second. */
 export const pessimisticLockCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, txn: Writing, waitMs: number) =>
-  forItems("pessimisticLock", items, ({ context }, taken) => ({
-    case: "pessimisticLock",
-    value: kvrpcpb.PessimisticLockRequest.create({
-      context,
-      mutations: taken.map(({ key }) => kvrpcpb.Mutation.create({ op: Op.PessimisticLock, key: codec.encodeKey(key) })),
-      primaryLock: codec.encodeKey(txn.primary),
-      startVersion: txn.startTs,
-      lockTtl: txn.lockTtlMs,
-      forUpdateTs: txn.forUpdateTs,
-      minCommitTs: txn.forUpdateTs + 1n,
-      waitTimeout: BigInt(waitMs),
-      returnValues: true,
-      // The lock is taken also if the key has a newer version, which saves a second request after each wait. Stores do that for
-      // single keys only.
-      wakeUpMode: taken.length === 1 ? WakeUpMode.WakeUpModeForceLock : WakeUpMode.WakeUpModeNormal
-    })
-  }))
+  forItems(
+    "pessimisticLock",
+    items,
+    ({ context }, taken) => ({
+      case: "pessimisticLock",
+      value: kvrpcpb.PessimisticLockRequest.create({
+        context,
+        mutations: taken.map(({ key }) =>
+          kvrpcpb.Mutation.create({ op: Op.PessimisticLock, key: codec.encodeKey(key) })
+        ),
+        primaryLock: codec.encodeKey(txn.primary),
+        startVersion: txn.startTs,
+        lockTtl: txn.lockTtlMs,
+        forUpdateTs: txn.forUpdateTs,
+        minCommitTs: txn.forUpdateTs + 1n,
+        waitTimeout: BigInt(waitMs),
+        returnValues: true,
+        // The lock is taken also if the key has a newer version, which saves a second request after each wait. Stores do that for
+        // single keys only.
+        wakeUpMode: taken.length === 1 ? WakeUpMode.WakeUpModeForceLock : WakeUpMode.WakeUpModeNormal
+      })
+    }),
+    onLocks
+  )
 
 /** Removes pessimistic locks of the transaction `startVersion`, whatever statement has taken them. */
 export const unlockCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, startVersion: bigint) =>
-  forItems("pessimisticRollback", items, ({ context }, taken) => ({
-    case: "pessimisticRollback",
-    value: kvrpcpb.PessimisticRollbackRequest.create({
-      context,
-      startVersion,
-      forUpdateTs: TIMESTAMP_MAX,
-      keys: taken.map(({ key }) => codec.encodeKey(key))
-    })
-  }))
+  forItems(
+    "pessimisticRollback",
+    items,
+    ({ context }, taken) => ({
+      case: "pessimisticRollback",
+      value: kvrpcpb.PessimisticRollbackRequest.create({
+        context,
+        startVersion,
+        forUpdateTs: TIMESTAMP_MAX,
+        keys: taken.map(({ key }) => codec.encodeKey(key))
+      })
+    }),
+    onLocks
+  )
 
 export const heartBeatCommand = (codec: KeyCodec, { lockTtlMs, primary, startTs }: Writing) =>
   commandFor("txnHeartBeat", primary, ({ context }) => ({
@@ -295,26 +313,36 @@ export const checkTxnStatusCommand = (
     "callerStartTs" | "currentTs" | "rollbackIfNotExist" | "forceSyncCommit" | "resolvingPessimisticLock"
   >
 ) =>
-  commandFor("checkTxnStatus", codec.decodeKey(lock.primaryLock), ({ context }) => ({
-    case: "checkTxnStatus",
-    value: kvrpcpb.CheckTxnStatusRequest.create({
-      ...request,
-      context,
-      primaryKey: lock.primaryLock,
-      lockTs: lock.lockVersion,
-      verifyIsPrimary: true
-    })
-  }))
+  commandFor(
+    "checkTxnStatus",
+    codec.decodeKey(lock.primaryLock),
+    ({ context }) => ({
+      case: "checkTxnStatus",
+      value: kvrpcpb.CheckTxnStatusRequest.create({
+        ...request,
+        context,
+        primaryKey: lock.primaryLock,
+        lockTs: lock.lockVersion,
+        verifyIsPrimary: true
+      })
+    }),
+    onLocks
+  )
 
 export const checkSecondaryLocksCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, startVersion: bigint) =>
-  forItems("checkSecondaryLocks", items, ({ context }, taken) => ({
-    case: "checkSecondaryLocks",
-    value: kvrpcpb.CheckSecondaryLocksRequest.create({
-      context,
-      keys: taken.map(({ key }) => codec.encodeKey(key)),
-      startVersion
-    })
-  }))
+  forItems(
+    "checkSecondaryLocks",
+    items,
+    ({ context }, taken) => ({
+      case: "checkSecondaryLocks",
+      value: kvrpcpb.CheckSecondaryLocksRequest.create({
+        context,
+        keys: taken.map(({ key }) => codec.encodeKey(key)),
+        startVersion
+      })
+    }),
+    onLocks
+  )
 
 /** The first `limit` locks in the range of transactions that began at or before `maxVersion`. */
 export const scanLockCommand = (codec: KeyCodec, range: Range, maxVersion: bigint, limit: number) =>
@@ -337,12 +365,17 @@ export const resolveLocksCommand = (
   startVersion: bigint,
   commitVersion: bigint
 ) =>
-  forItems("resolveLock", items, ({ context }, taken) => ({
-    case: "resolveLock",
-    value: kvrpcpb.ResolveLockRequest.create({
-      context,
-      startVersion,
-      commitVersion,
-      keys: taken.map(({ key }) => codec.encodeKey(key))
-    })
-  }))
+  forItems(
+    "resolveLock",
+    items,
+    ({ context }, taken) => ({
+      case: "resolveLock",
+      value: kvrpcpb.ResolveLockRequest.create({
+        context,
+        startVersion,
+        commitVersion,
+        keys: taken.map(({ key }) => codec.encodeKey(key))
+      })
+    }),
+    onLocks
+  )
