@@ -112,6 +112,19 @@ describe("atomic writes", () => {
     ).toMatchObject({ ok: true })
   })
 
+  test("an atomic write can have 100 checks, as in Deno", async () => {
+    const write = (count: number) => {
+      const checks = Array.from({ length: count }, (_, i) => ({ key: ["absent", i], versionstamp: null }))
+      return kv
+        .atomic()
+        .check(...checks)
+        .set(["many checks"], "1")
+        .commit()
+    }
+    expect((await write(100)).ok).toBe(true)
+    await expect(write(101)).rejects.toThrow("at most 100 checks")
+  })
+
   test("of two writes that each check what the other changes, one fails", async () => {
     for (let round = 0; round < 20; round++) {
       const [a, b] = [
