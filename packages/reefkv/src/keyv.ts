@@ -10,7 +10,10 @@ export interface KeyvStoreOptions {
   readonly collection?: string
 }
 
-/** What Keyv calls. Keys arrive with their namespace in front. */
+/**
+ * What Keyv calls. Keys arrive with their namespace in front. There is no `deleteMany`: Keyv 5 expects one boolean from it and Keyv 6
+ * one for each key, and without it both call `delete`.
+ */
 export interface KeyvStore {
   /** Keyv 5 sets it, for `clear`. */
   namespace?: string | undefined
@@ -21,7 +24,6 @@ export interface KeyvStore {
   set(key: string, value: unknown, ttlMs?: number): Promise<boolean>
   has(key: string): Promise<boolean>
   delete(key: string): Promise<boolean>
-  deleteMany(keys: Array<string>): Promise<boolean>
   clear(): Promise<void>
   iterator(namespace?: string): AsyncGenerator<[string, unknown], void>
 }
@@ -43,12 +45,6 @@ export const keyvStore = (db: Database, { collection: name = "keyv" }: KeyvStore
     },
     has: async (key: string) => (await table.get(key)) !== undefined,
     delete: (key: string) => table.delete(key),
-    deleteMany: (keys: Array<string>) =>
-      db.transaction(async (tx) => {
-        let isAny = false
-        for (const key of keys) isAny = (await tx.in(entries).delete(key)) || isAny
-        return isAny
-      }),
     clear: () => deletePrefix(db, entries, prefixOf(store.namespace)),
     iterator: async function* (namespace) {
       for await (const [[key], value] of rowsWithPrefix(table, prefixOf(namespace))) yield [key, value]

@@ -25,6 +25,14 @@ describe("keyv 6", () => {
     expect([await users.get("1"), await teams.get("1")]).toEqual([undefined, "red"])
     expect([await teams.delete("1"), await teams.delete("1")]).toEqual([true, false])
   })
+
+  test("deleteMany says of each key whether it existed", async () => {
+    await using db = await open()
+    const cache = new Keyv({ store: keyvStore(db) })
+    await cache.set("a", 1)
+    expect(await cache.deleteMany(["a", "absent"])).toEqual([true, false])
+    expect(await cache.has("a")).toBe(false)
+  })
 })
 
 describe("unstorage", () => {
