@@ -80,7 +80,7 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
     name: "reefkv",
     options,
     getInstance: instance,
-    hasItem: async (key) => (await read(key)) !== null,
+    hasItem: async (key) => (await (await table()).get(key)) !== undefined,
     getItem: async (key) => (await read(key)) as string | null,
     getItems: async (wanted) => {
       const values = await (await table()).getMany(wanted.map(({ key }) => [key]))

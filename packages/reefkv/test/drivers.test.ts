@@ -60,6 +60,13 @@ describe("unstorage", () => {
     await storage.dispose()
   })
 
+  test("a raw item with the value null exists", async () => {
+    await using db = await open()
+    const storage = createStorage({ driver: driver({ database: db }) })
+    await storage.setItemRaw("nothing", null)
+    expect(await storage.hasItem("nothing")).toBe(true)
+  })
+
   test("more items than one transaction deletes", async () => {
     await using db = await open()
     // unstorage 1.17 itself clears only whole drivers, also if the program names a base.
