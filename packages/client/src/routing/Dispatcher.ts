@@ -327,7 +327,7 @@ export class Dispatcher implements CallOwner {
     }
     const last = call.trouble === "" ? "" : `; last: ${call.trouble}`
     const tried = call.attempts === 1 ? "1 attempt" : `${call.attempts} attempts`
-    this.fail(call, "deadline", `no answer within ${call.timeoutMs} ms (${tried}${last})`)
+    this.fail(call, "deadline", `no answer within ${Math.round(call.timeoutMs)} ms (${tried}${last})`)
   }
 
   private giveTime<Reply extends RegionReply>(call: Call<Reply>, nowMs: number): void {
