@@ -226,6 +226,19 @@ describe("the cluster", () => {
     expect(await run("remove-store", "99")).toBe("CtlError: store 99 not found")
   })
 
+  test("a negative count is an invalid argument", async () => {
+    for (const args of [
+      ["regions", "--limit=-1"],
+      ["scan", "--limit=-1"],
+      ["put", "k", "v", "--ttl=-1"],
+      ["gc", "--keep-minutes=-1"],
+      ["raft", "log", "2", "--last=-1"],
+      ["raft", "log", "2", "--from=-1"]
+    ]) {
+      expect(await run(...args)).toMatch(/^(InvalidValue|ShowHelp)/)
+    }
+  })
+
   test("stores", async () => {
     const lines = await run("stores")
     const [head, row] = String(lines[0]).split("\n")

@@ -2,6 +2,7 @@
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import { txnClient } from "../client.ts"
+import { countFlag } from "../countFlag.ts"
 import { print } from "../root.ts"
 
 const minuteMs = 60_000
@@ -10,7 +11,7 @@ const historyMinutes = 10
 export const gc = Command.make(
   "gc",
   {
-    keepMinutes: Flag.Int("keep-minutes").pipe(
+    keepMinutes: countFlag("keep-minutes", 0).pipe(
       Flag.withDescription("Older versions of transactional data are deleted, and older transactions ended"),
       Flag.withDefault(historyMinutes)
     )

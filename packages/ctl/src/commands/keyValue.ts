@@ -3,6 +3,7 @@ import { Effect, FileSystem, Option, Stream } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
 import { client } from "../client.ts"
+import { countFlag } from "../countFlag.ts"
 import { bytesArgument, bytesFlag, bytesJson, showBytes, showValue } from "../keys.ts"
 import { print, printLine, root } from "../root.ts"
 
@@ -48,7 +49,7 @@ export const put = Command.make(
       Argument.optional
     ),
     file: fileFlag.pipe(Flag.withDescription("Store the bytes of this file instead; /dev/stdin for standard input")),
-    ttl: Flag.Int("ttl").pipe(Flag.withDescription("Seconds until the value expires"), Flag.optional)
+    ttl: countFlag("ttl", 1).pipe(Flag.withDescription("Seconds until the value expires"), Flag.optional)
   },
   Effect.fnUntraced(function* ({ file, key, ttl, value: text }) {
     const value = yield* valueOf(text, file)
@@ -81,7 +82,7 @@ export const scan = Command.make(
       Flag.withDescription("Only keys with this prefix; replaces start and end"),
       Flag.optional
     ),
-    limit: Flag.Int("limit").pipe(Flag.withDescription("The most entries to print"), Flag.withDefault(SCAN_LIMIT)),
+    limit: countFlag("limit", 0).pipe(Flag.withDescription("The most entries to print"), Flag.withDefault(SCAN_LIMIT)),
     reverse: Flag.Boolean("reverse").pipe(Flag.withDescription("In descending order"), Flag.withDefault(false)),
     keysOnly: Flag.Boolean("keys-only").pipe(Flag.withDescription("Without values"), Flag.withDefault(false))
   },

@@ -3,6 +3,7 @@ import { readLogText } from "@reefkv/core"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
+import { countFlag } from "../countFlag.ts"
 import { showEnd, showStart } from "../keys.ts"
 import { type LedReplica, LedReplica as LedReplicaFormat, LogEntries, replicaOf } from "../raft/Replica.ts"
 import { dataDir, readStopped } from "../raft/stopped.ts"
@@ -117,8 +118,11 @@ const log = Command.make(
     id: regionId,
     store: storeFlag.pipe(Flag.withDescription("The store whose log is read; the region's leader if left out")),
     dataDir,
-    last: Flag.Int("last").pipe(Flag.withDescription("How many entries, up to 1000"), Flag.withDefault(20)),
-    from: Flag.Int("from").pipe(Flag.withDescription("The first index, instead of the newest entries"), Flag.optional)
+    last: countFlag("last", 1).pipe(Flag.withDescription("How many entries, up to 1000"), Flag.withDefault(20)),
+    from: countFlag("from", 1).pipe(
+      Flag.withDescription("The first index, instead of the newest entries"),
+      Flag.optional
+    )
   },
   Effect.fnUntraced(function* ({ dataDir, from, id, last, store }) {
     const first = Option.getOrUndefined(from)

@@ -5,6 +5,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import { findKind } from "../backup/clusterData.ts"
 import { CtlError } from "../CtlError.ts"
 import { client } from "../client.ts"
+import { countFlag } from "../countFlag.ts"
 import { bytesArgument, showBytes, showEnd, showStart } from "../keys.ts"
 import type { PdRegion } from "../pdFormats.ts"
 import { pdApi, print } from "../root.ts"
@@ -106,7 +107,7 @@ export const regions = Command.make(
       Flag.withDescription("The largest first, instead of key order; traffic is in bytes since the last report"),
       Flag.optional
     ),
-    limit: Flag.Int("limit").pipe(Flag.withDescription("The most regions to print"), Flag.optional)
+    limit: countFlag("limit", 0).pipe(Flag.withDescription("The most regions to print"), Flag.optional)
   },
   Effect.fnUntraced(function* ({ limit, store, top, unwell }) {
     const api = yield* pdApi
