@@ -239,6 +239,14 @@ describe("the cluster", () => {
     }
   })
 
+  test("export and scan reject a prefix together with a start or an end", async () => {
+    for (const command of ["export", "scan"]) {
+      for (const bound of ["--start", "--end"]) {
+        expect(await run(command, "--prefix", "a", bound, "b")).toEndWith("by prefix or by start and end")
+      }
+    }
+  })
+
   test("stores", async () => {
     const lines = await run("stores")
     const [head, row] = String(lines[0]).split("\n")

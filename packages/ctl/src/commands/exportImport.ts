@@ -43,10 +43,16 @@ export const exportLines = Command.make(
   {
     start: bytesFlag("start").pipe(Flag.withDescription("The first key"), Flag.optional),
     end: bytesFlag("end").pipe(Flag.withDescription("The key to stop before"), Flag.optional),
-    prefix: bytesFlag("prefix").pipe(Flag.withDescription("Only keys with this prefix"), Flag.optional),
+    prefix: bytesFlag("prefix").pipe(
+      Flag.withDescription("Only keys with this prefix; not with start or end"),
+      Flag.optional
+    ),
     raw: rawFlag
   },
   Effect.fnUntraced(function* ({ end, prefix, raw, start }) {
+    if (Option.isSome(prefix) && (Option.isSome(start) || Option.isSome(end))) {
+      return yield* new CtlError({ message: "a range is given by prefix or by start and end", exitCode: 2 })
+    }
     const cluster = yield* openCluster
     const data = yield* chosen(cluster, raw)
     const range = Option.isSome(prefix)

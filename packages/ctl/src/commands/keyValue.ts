@@ -79,7 +79,7 @@ export const scan = Command.make(
     start: bytesFlag("start").pipe(Flag.withDescription("The first key"), Flag.optional),
     end: bytesFlag("end").pipe(Flag.withDescription("The key to stop before"), Flag.optional),
     prefix: bytesFlag("prefix").pipe(
-      Flag.withDescription("Only keys with this prefix; replaces start and end"),
+      Flag.withDescription("Only keys with this prefix; not with start or end"),
       Flag.optional
     ),
     limit: countFlag("limit", 0).pipe(Flag.withDescription("The most entries to print"), Flag.withDefault(SCAN_LIMIT)),
