@@ -247,6 +247,13 @@ describe("the cluster", () => {
     }
   })
 
+  test("consistency-check says nothing of equal data if no region was checked", async () => {
+    // This store has no status port, so its hashes cannot be read.
+    const [text] = await runAt((await startCluster()).address, "consistency-check")
+    expect(text).toContain("unchecked")
+    expect(text).not.toContain("the same data")
+  })
+
   test("stores", async () => {
     const lines = await run("stores")
     const [head, row] = String(lines[0]).split("\n")

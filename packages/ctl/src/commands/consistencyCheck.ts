@@ -104,7 +104,8 @@ const show = (all: ReadonlyArray<Checked>): string => {
   const well = `${plural(all.length - unwell.length, "region")} of ${all.length}: all replicas have the same data`
   if (unwell.length === 0) return well
   const rows = unwell.map((one) => [`${one.region_id}`, one.result, noteOf(one)])
-  return [table(["REGION", "RESULT", "NOTE"], rows, new Set(["REGION"])), well].join("\n")
+  const notes = table(["REGION", "RESULT", "NOTE"], rows, new Set(["REGION"]))
+  return unwell.length === all.length ? notes : `${notes}\n${well}`
 }
 
 export const consistencyCheck = Command.make(
