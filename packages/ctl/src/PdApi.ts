@@ -21,10 +21,12 @@ export type OperatorRequest =
   | { readonly name: "add-peer" | "remove-peer"; readonly region_id: number; readonly store_id: number }
   | { readonly name: "scatter-region"; readonly region_id: number }
 
+const schedulerHint = "is a scheduler running there? (--pd host:port, or REEFKV_PD)"
+
 type Send = (endpoint: string) => HttpClientRequest.HttpClientRequest
 
-/** `endpoints`: addresses of schedulers with commas between them. The first that answers is used. */
-export const makePdApi = Effect.fnUntraced(function* (endpoints: string) {
+/** `endpoints`: addresses of schedulers with commas between them. The first that answers is used. `hint` ends the error if none does. */
+export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: string = schedulerHint) {
   const http = yield* HttpClient.HttpClient
   const addresses = endpoints
     .split(",")
@@ -45,9 +47,7 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string) {
       const problem = connectionProblem(Inspectable.toStringUnknown(response.failure), usesTls)
       if (problem !== undefined) return yield* unanswered(`${address}: ${problem}`)
     }
-    return yield* unanswered(
-      `no answer from ${addresses.join(" or ")}: is a scheduler running there? (--pd host:port, or REEFKV_PD)`
-    )
+    return yield* unanswered(`no answer from ${addresses.join(" or ")}: ${hint}`)
   })
 
   const answer = Effect.fnUntraced(function* (send: Send) {

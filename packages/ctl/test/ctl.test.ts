@@ -202,7 +202,9 @@ describe("the cluster", () => {
     const store = Bun.serve({ port: 0, hostname: "127.0.0.1", fetch: () => Response.json(body, { status: 503 }) })
     expect(await run("ready", `127.0.0.1:${store.port}`)).toEqual(["not ready: the disk is full"])
     await store.stop(true)
-    expect(await run("ready", `127.0.0.1:${store.port}`)).toContain("no answer from")
+    expect(await run("ready", `127.0.0.1:${store.port}`)).toBe(
+      `CtlError: no answer from 127.0.0.1:${store.port}: is a store's status port or a scheduler there?`
+    )
   })
 
   test("settings are listed and changed; schedulers are paused and resumed", async () => {

@@ -15,7 +15,9 @@ export const ready = Command.make(
   },
   Effect.fnUntraced(function* ({ address }) {
     const { pd } = yield* root
-    const { readiness } = yield* makePdApi(Option.getOrElse(address, () => pd))
+    const { readiness } = yield* Option.isSome(address)
+      ? makePdApi(address.value, "is a store's status port or a scheduler there?")
+      : makePdApi(pd)
     const { ready, reasons = [] } = yield* readiness
     yield* print({ ready, reasons }, () => (ready ? "ready" : `not ready: ${reasons.join("; ")}`))
     if (!ready) return yield* new CtlError({ message: "" })
