@@ -256,6 +256,15 @@ describe("the cluster", () => {
     expect(text).not.toContain("the same data")
   })
 
+  test("config rejects values that would damage the cluster, by the names that it lists", async () => {
+    expect(await run("config", "max-replicas", "0")).toBe(
+      "CtlError: max-replicas must be a whole number of at least 1, is 0"
+    )
+    expect(await run("config", "max-store-down-time", "5m")).toBe(
+      "CtlError: store-disconnected-ms (20000), store-unhealthy-ms (600000) and max-store-down-time (300000) must rise in this order"
+    )
+  })
+
   test("stores", async () => {
     const lines = await run("stores")
     const [head, row] = String(lines[0]).split("\n")

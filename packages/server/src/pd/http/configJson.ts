@@ -29,6 +29,15 @@ const keys = Object.keys(defaultSchedulerConfig) as ReadonlyArray<Key>
 const pdKeys = new Set<Key>(Object.values(pdNames).map(({ key }) => key))
 const ownNames = new Map<string, Key>(keys.filter((key) => !pdKeys.has(key)).map((key) => [kebab(key), key]))
 
+const namesOfKeys = new Map<string, string>([
+  ...Object.entries(pdNames).map(([name, { key }]) => [key, name] as const),
+  ...[...ownNames].map(([name, key]) => [key, name] as const)
+])
+
+/** Replaces the fields in an error of the scheduler (`maxReplicas`) by the names of this API (`max-replicas`). */
+export const withApiNames = (message: string): string =>
+  message.replace(/\b[a-z]+[A-Z]\w*/g, (word) => namesOfKeys.get(word) ?? word)
+
 export const configSection = (config: SchedulerConfig, section: "schedule" | "replication") =>
   Object.fromEntries(
     Object.entries(pdNames)

@@ -10,7 +10,7 @@ import { idOf, type Keyspaces, stateName } from "../Keyspaces.ts"
 import type { PdCounts } from "../PdCounts.ts"
 import { CLUSTER_VERSION } from "../stores.ts"
 import { clusterStatusJson } from "./clusterStatus.ts"
-import { configChangeOf, configJson, configSection } from "./configJson.ts"
+import { configChangeOf, configJson, configSection, withApiNames } from "./configJson.ts"
 import { pdMetrics } from "./metrics.ts"
 import { operatorJson, operatorRequestOf, operatorStatusText, operatorText } from "./operatorJson.ts"
 import { idParam, jsonBody, type Route, refuse } from "./Routes.ts"
@@ -268,7 +268,12 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
       Effect.gen(function* () {
         const change = configChangeOf(yield* jsonBody(request))
         if (Result.isFailure(change)) return yield* refuse(400, change.failure)
-        yield* scheduler.updateConfig(change.success)
+        yield* scheduler.updateConfig(change.success).pipe(
+          Effect.catchIf(
+            ({ reason }) => reason === "refused",
+            ({ message }) => refuse(400, withApiNames(message))
+          )
+        )
         return json("The config is updated.")
       })
     ),
