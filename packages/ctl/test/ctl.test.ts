@@ -263,6 +263,9 @@ describe("the cluster", () => {
     expect(await run("config", "max-store-down-time", "5m")).toBe(
       "CtlError: store-disconnected-ms (20000), store-unhealthy-ms (600000) and max-store-down-time (300000) must rise in this order"
     )
+    expect(await run("config", "tso-save-interval-ms", "100000h")).toContain("must be at most")
+    expect(await run("config", "id-reserve-step", String(Number.MAX_SAFE_INTEGER))).toContain("must be at most")
+    expect(await run("config", "evict-leader-stores", '["a",null,-1]')).toContain("must be store ids")
   })
 
   test("stores", async () => {

@@ -157,6 +157,15 @@ const positive = [
 const notNegative = ["leaderScheduleLimit", "regionScheduleLimit", "replicaScheduleLimit"] as const
 const ratios = ["prepareRegionsRatio", "lowSpaceRatio", "leaderToleranceRatio", "regionToleranceRatio"] as const
 
+/**
+ * A restart skips the rest of the reserved timestamps and ids, and that cannot be undone. With larger steps, timestamps would
+ * stay far ahead of the clock, so that locks do not expire, and ids would leave the safe integers.
+ */
+const reserveMax = [
+  ["tsoSaveIntervalMs", minute],
+  ["idReserveStep", 1_000_000]
+] as const
+
 /** One sentence for each rule that the configuration violates; empty if it is valid. */
 export const validateSchedulerConfig = (config: SchedulerConfig): ReadonlyArray<string> => {
   const broken: Array<string> = []
@@ -173,6 +182,12 @@ export const validateSchedulerConfig = (config: SchedulerConfig): ReadonlyArray<
   for (const name of ratios) {
     const value = config[name]
     if (!(value >= 0 && value <= 1)) broken.push(`${name} must be between 0 and 1, is ${value}`)
+  }
+  for (const [name, most] of reserveMax) {
+    if (config[name] > most) broken.push(`${name} must be at most ${most}, is ${config[name]}`)
+  }
+  if (!config.evictLeaderStores.every((id) => Number.isSafeInteger(id) && id >= 1)) {
+    broken.push(`evictLeaderStores must be store ids, is ${JSON.stringify(config.evictLeaderStores)}`)
   }
   if (config.scheduleIntervalMinMs > config.scheduleIntervalMaxMs) {
     broken.push(
