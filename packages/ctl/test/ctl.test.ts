@@ -268,6 +268,12 @@ describe("the cluster", () => {
     expect(await run("config", "evict-leader-stores", '["a",null,-1]')).toContain("must be store ids")
   })
 
+  test("the HTTP API rejects an unknown scheduler and an unknown state of stores", async () => {
+    const removed = await fetch(`http://${pd}/pd/api/v1/schedulers/balance-regoin-scheduler`, { method: "DELETE" })
+    expect(removed.status).toBe(404)
+    expect((await fetch(`http://${pd}/pd/api/v1/stores?state=Up`)).status).toBe(400)
+  })
+
   test("stores", async () => {
     const lines = await run("stores")
     const [head, row] = String(lines[0]).split("\n")

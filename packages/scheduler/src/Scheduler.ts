@@ -13,7 +13,12 @@ import { makeEtcd } from "./etcd/EtcdService.ts"
 import { OperatorController } from "./operators/OperatorController.ts"
 import { makeCommandLog } from "./persist.ts"
 import { findProblems } from "./problems/findProblems.ts"
-import { defaultSchedulerConfig, type SchedulerConfig, validateSchedulerConfig } from "./SchedulerConfig.ts"
+import {
+  defaultSchedulerConfig,
+  type SchedulerConfig,
+  schedulerNames,
+  validateSchedulerConfig
+} from "./SchedulerConfig.ts"
 import { type SchedulerError, schedulerError } from "./SchedulerError.ts"
 import { SchedulerEvents } from "./SchedulerEvent.ts"
 import { type MemberInfo, SchedulerService, type SchedulerServiceShape } from "./SchedulerService.ts"
@@ -192,6 +197,9 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
         return { evictLeaderStores: on ? [...others, storeId] : others }
       })
       return
+    }
+    if (!on && !schedulerNames.some((known) => known === name)) {
+      return yield* schedulerError("notFound", `unknown scheduler ${name}; known are ${schedulerNames.join(", ")}`)
     }
     yield* changeConfig(({ schedulers }) => {
       const others = schedulers.filter((other) => other !== name)

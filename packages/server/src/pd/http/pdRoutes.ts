@@ -128,6 +128,7 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         yield* requireBootstrap
         const now = yield* Clock.currentTimeMillis
         const asked = request.query.getAll("state").map(Number)
+        if (asked.some(Number.isNaN)) return yield* refuse(400, "state must be 0 (Up), 1 (Offline) or 2 (Tombstone)")
         const states = asked.length > 0 ? asked : [metapb.StoreState.Up, metapb.StoreState.Offline]
         const stores = (yield* scheduler.stores).filter((status) => states.includes(status.store.state))
         return json({ count: stores.length, stores: stores.map((status) => storeJson(status, now)) })
