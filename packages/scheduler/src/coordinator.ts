@@ -33,6 +33,8 @@ import type { IdAllocator } from "./service/IdAllocator.ts"
 const operatorTickMs = 200
 const storeTickMs = 500
 const scatterTickMs = 100
+/** The longest sleep of a timer, after which it reads its interval again. */
+const sleepMsMax = 5_000
 
 /** Peer ids reserved for one patrol batch, besides one per region. */
 const peerIdsReady = 16
@@ -177,9 +179,18 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
         .pipe(Effect.tapError(() => Effect.sync(() => cluster.restoreRegionChanges(changes))))
     })
 
+  /** Sleeps in parts, because the interval can be changed meanwhile: one that was set too long must not outlast its correction. */
+  const pause = Effect.fnUntraced(function* (intervalMs: () => number) {
+    for (let sleptMs = 0; sleptMs < intervalMs(); ) {
+      const partMs = Math.min(intervalMs() - sleptMs, sleepMsMax)
+      yield* Effect.sleep(partMs)
+      sleptMs += partMs
+    }
+  })
+
   /** A turn that fails because of the engine is logged, and retried after the next interval. */
   const every = (name: string, intervalMs: () => number, turn: Effect.Effect<void, SchedulerError>) =>
-    Effect.suspend(() => Effect.sleep(intervalMs())).pipe(
+    Effect.suspend(() => pause(intervalMs)).pipe(
       Effect.andThen(turn),
       Effect.catch((error) => Effect.logWarning(`scheduler ${name}: ${error.message}`)),
       Effect.forever,

@@ -587,3 +587,14 @@ test("PickUp: a region on an unknown store does no harm", () =>
       expect(cluster.storesOf(700).length).toBe(3)
     })
   ))
+
+test("a patrol interval that is shortened takes effect without a restart", () =>
+  run(
+    Effect.gen(function* () {
+      const { cluster, region, service } = yield* makeWorld(3, { patrolIntervalMs: 24 * 3_600_000 })
+      yield* cluster.settle(1_000)
+      yield* service.updateConfig({ patrolIntervalMs: 100 })
+      yield* cluster.settle(10_000)
+      expect(cluster.storesOf(region.id)).toEqual([1, 101, 102])
+    })
+  ))
