@@ -220,6 +220,7 @@ describe("the cluster", () => {
     expect(await isOn()).toBe(false)
     await run("resume", "balance-region")
     expect(await isOn()).toBe(true)
+    expect(await run("pause", "patrol")).toContain("halt-scheduling")
     expect(await run("pause", "nonsense")).toMatch(/^CtlError: there is no scheduler "nonsense"; there are /)
   })
 

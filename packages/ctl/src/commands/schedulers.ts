@@ -7,8 +7,13 @@ import { table } from "../table.ts"
 
 const name = Argument.String("name").pipe(Argument.withDescription("As `ctl schedulers` lists it"))
 
-/** The scheduler accepts any name. */
 const checkName = Effect.fnUntraced(function* (name: string) {
+  // The patrol is listed with the schedulers, but has no switch of its own.
+  if (name === "patrol") {
+    return yield* new CtlError({
+      message: "the patrol stops only with all scheduling: `ctl config halt-scheduling true`"
+    })
+  }
   const known = (yield* (yield* pdApi).schedulers).map((one) => one.name)
   if (!known.includes(name)) {
     return yield* new CtlError({
