@@ -98,8 +98,9 @@ export const removeStore = Command.make(
   Effect.fnUntraced(function* ({ id, noWait }) {
     const api = yield* pdApi
     const { status, store } = yield* api.store(id)
-    // A command that was interrupted can be repeated.
-    if (store.state_name !== "Offline") {
+    // A command that was interrupted can be repeated, also after the removal has ended.
+    const isRemoved = store.state_name === "Tombstone"
+    if (!isRemoved && store.state_name !== "Offline") {
       const others = (yield* api.stores).filter((one) => one.store.id !== id && one.store.state_name === "Up")
       const needed = (yield* api.health).regions.replicas_wanted
       if (others.length === 0) {
@@ -110,9 +111,10 @@ export const removeStore = Command.make(
       }
       yield* api.removeStore(id)
     }
-    if (!noWait) yield* awaitRemoved(id, status.region_count ?? 0)
-    yield* print({ id, removed: !noWait }, () =>
-      noWait
+    if (!isRemoved && !noWait) yield* awaitRemoved(id, status.region_count ?? 0)
+    const isMoving = !isRemoved && noWait
+    yield* print({ id, removed: !isMoving }, () =>
+      isMoving
         ? `the replicas of store ${id} move to other stores; \`ctl store ${id}\` shows how many are left`
         : `store ${id} is removed: stop its process, and delete its data directory`
     )
