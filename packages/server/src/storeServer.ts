@@ -135,6 +135,22 @@ const makeStoreServer = Effect.fnUntraced(function* (
   // From here on the store measures them, so that the first request of /metrics has values.
   router.durations()
   const transport = yield* Effect.provideContext(GrpcTransport.make(), routerContext)
+  const scheduler = yield* SchedulerClient
+  let rejection: string | undefined
+  const storeHeartbeat: typeof scheduler.storeHeartbeat = (stats) =>
+    scheduler.storeHeartbeat(stats).pipe(
+      Effect.tap(() =>
+        Effect.sync(() => {
+          rejection = undefined
+        })
+      ),
+      // A store serves without its scheduler, so it stays ready if there is no answer.
+      Effect.tapError(({ message, reason }) =>
+        Effect.sync(() => {
+          if (reason !== "unavailable") rejection = message
+        })
+      )
+    )
   const storeContext = yield* Layer.build(
     layerStore({
       store: metapb.Store.create({
@@ -148,7 +164,11 @@ const makeStoreServer = Effect.fnUntraced(function* (
       }),
       apiVersion
     })
-  ).pipe(Effect.provideContext(routerContext), Effect.provideService(Transport, transport))
+  ).pipe(
+    Effect.provideContext(routerContext),
+    Effect.provideService(Transport, transport),
+    Effect.provideService(SchedulerClient, { ...scheduler, storeHeartbeat })
+  )
   const store = Context.get(storeContext, Store)
 
   const clocks = {
@@ -162,7 +182,6 @@ const makeStoreServer = Effect.fnUntraced(function* (
     keyMaxBytes: config.keyMaxBytes,
     valueMaxBytes: config.valueMaxBytes
   }
-  const scheduler = yield* SchedulerClient
   const steps: TransactionStepSink = { listening: () => events.listening, emit: (step) => events.add(step) }
   const deadlocks = yield* makeDeadlockLink({ scheduler, connect: connectByAddress(yield* makeAddressBook(scheduler)) })
   const storage = yield* makeStorage({ config: storageConfig, clocks, router, engine, scheduler, deadlocks, steps })
@@ -215,6 +234,7 @@ const makeStoreServer = Effect.fnUntraced(function* (
       transport: () => transport.counters(),
       events,
       nowMs,
+      rejection: () => rejection,
       stopping: () => closeAtMs !== undefined,
       serving: () => serving
     })

@@ -26,6 +26,8 @@ export interface StatusSource {
   readonly transport: () => ReadonlyMap<string, number>
   readonly events: ProcessEvents
   readonly nowMs: () => number
+  /** Why the scheduler rejected the last heartbeat that it answered: the store is removed, or belongs to another cluster. */
+  readonly rejection: () => string | undefined
   /** True once a graceful stop has begun. */
   readonly stopping: () => boolean
   /** False once the store's loop has ended. */

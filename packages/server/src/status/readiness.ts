@@ -20,6 +20,8 @@ export const storeReasons = (source: StatusSource): ReadonlyArray<string> => {
   if (!source.serving()) return ["the store has stopped"]
   if (source.stopping()) return ["the store is stopping and transfers its leaders"]
   const reasons: Array<string> = []
+  const rejection = source.rejection()
+  if (rejection !== undefined) reasons.push(`the scheduler rejects this store: ${rejection}`)
   const leaderless = source.router.regions().filter(({ leaderPeerId }) => leaderPeerId === 0)
   if (leaderless.length > 0) {
     const ids = leaderless.slice(0, idsMax).map(({ region }) => region.id)
