@@ -29,3 +29,34 @@ test(
   },
   testTimeoutMs
 )
+
+test(
+  "a store that has lost its disk is replaced at the same address, with no fourth store",
+  async () => {
+    await using cluster = await startCluster({
+      stores: 3,
+      engine: "memory",
+      schedulerFlags: { "schedule.store-disconnected": "1500ms" }
+    })
+    const pd = cluster.scheduler.address
+    const [, second, third] = cluster.stores
+    if (second === undefined || third === undefined) throw new Error("too few stores")
+    const id = `${third.storeId}`
+    await runAt(pd, "put", "greeting", "hello")
+    await third.kill()
+    await awaitOutput("Disconnected", pd, "store", id)
+    expect(await runAt(pd, "remove-store", id)).toContain("--lost")
+    expect(await runAt(pd, "remove-store", `${second.storeId}`, "--lost")).toContain("is alive")
+    expect(await runAt(pd, "remove-store", id, "--lost")).toEqual([expect.stringContaining("is removed")])
+    await cluster.addStore({ "server.addr": third.address, "server.status-addr": third.statusAddress })
+    await awaitOutput("All is well", pd, "status")
+
+    await second.kill()
+    expect(await runAt(pd, "get", "greeting")).toEqual(["hello"])
+    await cluster.stores.at(-1)?.kill()
+    await awaitOutput("no quorum", pd, "status")
+    await awaitOutput("Disconnected", pd, "store", `${second.storeId}`)
+    expect(await runAt(pd, "remove-store", `${second.storeId}`, "--lost")).toContain("no quorum without store")
+  },
+  testTimeoutMs
+)

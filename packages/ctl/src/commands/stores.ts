@@ -4,6 +4,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
 import { Progress } from "../Progress.ts"
 import type { PdStore } from "../pdFormats.ts"
+import { checkFailed } from "../recovery/situation.ts"
 import { pdApi, print } from "../root.ts"
 import { table } from "../table.ts"
 import { plural } from "../units.ts"
@@ -86,6 +87,23 @@ const awaitRemoved = Effect.fnUntraced(function* (id: number, first: number) {
   progress.end()
 })
 
+/** Removes a dead store at once, so that its address is free. Its replicas are replaced when another store can take them. */
+const removeLost = Effect.fnUntraced(function* (id: number) {
+  const api = yield* pdApi
+  yield* checkFailed([id])
+  // A removed store cannot join again, and it may have the only copy of acknowledged writes.
+  // Of the critical problems, only a lost quorum names regions.
+  const quorums = (yield* api.health).problems.filter(
+    ({ region_ids, severity }) => severity === "critical" && region_ids.length > 0
+  )
+  if (quorums.some(({ store_ids }) => store_ids.includes(id))) {
+    return yield* new CtlError({
+      message: `regions have no quorum without store ${id}: start the silent stores again, or see \`ctl unsafe remove-failed-stores\``
+    })
+  }
+  yield* api.buryStore(id)
+})
+
 export const removeStore = Command.make(
   "remove-store",
   {
@@ -93,13 +111,20 @@ export const removeStore = Command.make(
     noWait: Flag.Boolean("no-wait").pipe(
       Flag.withDescription("Return at once; the scheduler moves the replicas"),
       Flag.withDefault(false)
+    ),
+    lost: Flag.Boolean("lost").pipe(
+      Flag.withDescription(
+        "The store is dead and its data is lost: remove it at once, so that a new store can have its address"
+      ),
+      Flag.withDefault(false)
     )
   },
-  Effect.fnUntraced(function* ({ id, noWait }) {
+  Effect.fnUntraced(function* ({ id, lost, noWait }) {
     const api = yield* pdApi
     const { status, store } = yield* api.store(id)
     // A command that was interrupted can be repeated, also after the removal has ended.
-    const isRemoved = store.state_name === "Tombstone"
+    if (lost && store.state_name !== "Tombstone") yield* removeLost(id)
+    const isRemoved = lost || store.state_name === "Tombstone"
     if (!isRemoved && store.state_name !== "Offline") {
       const others = (yield* api.stores).filter((one) => one.store.id !== id && one.store.state_name === "Up")
       const needed = (yield* api.health).regions.replicas_wanted
@@ -107,7 +132,10 @@ export const removeStore = Command.make(
         return yield* new CtlError({ message: `store ${id} is the only one that is up: its data has no other place` })
       }
       if (others.length < needed) {
-        return yield* new CtlError({ message: `${needed} replicas need ${needed} other stores: add one first` })
+        const orLost = store.state_name === "Up" ? "" : ". If the new store needs the address of this one, add --lost"
+        return yield* new CtlError({
+          message: `${needed} replicas need ${needed} other stores: add one first${orLost}`
+        })
       }
       yield* api.removeStore(id)
     }

@@ -115,7 +115,7 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     if (clash !== undefined) {
       return yield* schedulerError(
         "refused",
-        `address ${store.address} belongs to store ${clash.meta.id}: remove that store first, or give store ${store.id} another address`,
+        `address ${store.address} belongs to store ${clash.meta.id}: remove that store first (if its data is lost: \`ctl remove-store ${clash.meta.id} --lost\`), or give store ${store.id} another address`,
         pdpb.ErrorType.DUPLICATED_ENTRY
       )
     }
