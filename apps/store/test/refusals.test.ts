@@ -182,7 +182,7 @@ describe("a data directory that does not belong to this store", () => {
         `1 error: ${store.directory}: the directory was written by engine "sqlite" and cannot be opened by "memory"; set the engine back or choose another directory`
       )
       expect(cluster).toMatch(
-        /^1 error: the data directory belongs to cluster \d+, the scheduler to \d+: point the store at its own scheduler, or give it an empty directory$/
+        /^1 error: the data directory belongs to cluster \d+, the scheduler to \d+: point the store at its own scheduler\. If that one has lost its data, start it with an empty directory and --recovery\.cluster-id \d+$/
       )
       expect(role).toBe(
         "1 error: the data directory holds data that no store wrote, such as a scheduler's: give the store a directory of its own"

@@ -19,6 +19,12 @@ export const schedulerKeys = {
     format: choice(["text", "json"], "text", "How each line is written: for people, or as a JSON object.")
   },
   security: securityKeys,
+  recovery: {
+    clusterId: text(
+      "",
+      "If the scheduler's data is lost: the id of the cluster whose stores it takes over with an empty data directory."
+    )
+  },
   schedule: {
     maxReplicas: integer(
       d.maxReplicas,

@@ -1,5 +1,5 @@
 /** The layers of one scheduler, from its configuration: engine, scheduler and server. */
-import type { schedulerKeys, Values } from "@reefkv/config"
+import { ConfigProblems, type schedulerKeys, type Values } from "@reefkv/config"
 import { validateSchedulerConfig } from "@reefkv/scheduler"
 import { SchedulerServer, schedulerServerLayer } from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
@@ -15,19 +15,30 @@ export type SchedulerValues = Values<typeof schedulerKeys>
 /** A scheduler has little data, and reads it at its start. */
 const schedulerCacheBytes = 8 * 1024 ** 2
 
+/** Undefined for an empty text. */
+const parseClusterId = (text: string): Effect.Effect<bigint | undefined, ConfigProblems> => {
+  if (text === "") return Effect.undefined
+  return /^[1-9]\d*$/.test(text) && BigInt(text) < 2n ** 64n
+    ? Effect.succeed(BigInt(text))
+    : Effect.fail(
+        new ConfigProblems({ problems: [`recovery.cluster-id: expected the id of a cluster, found "${text}"`] })
+      )
+}
+
 /** `dashboardFiles`: the page, which an app provides. */
 export const schedulerProcess = (values: SchedulerValues, dashboardFiles?: DashboardOptions["files"]) =>
   Layer.unwrap(
     Effect.gen(function* () {
       const { host, port } = yield* parseAddress("server.addr", values.server.addr)
       yield* obeyRules("schedule", values.schedule, validateSchedulerConfig)
+      const clusterId = yield* parseClusterId(values.recovery.clusterId)
       const engine = yield* loadEngine(values.storage.engine)
       return schedulerServerLayer({
         host,
         port,
         name: values.server.name,
         advertiseAddress: values.server.advertiseAddr === "" ? undefined : values.server.advertiseAddr,
-        scheduler: { config: values.schedule },
+        scheduler: { config: values.schedule, ...(clusterId === undefined ? {} : { clusterId, isRecovery: true }) },
         dashboard: { connectKeys, files: dashboardFiles }
       }).pipe(
         Layer.provide(engine.layer({ directory: values.storage.dataDir, cacheBytes: schedulerCacheBytes })),

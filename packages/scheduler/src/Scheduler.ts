@@ -25,7 +25,7 @@ import { type MemberInfo, SchedulerService, type SchedulerServiceShape } from ".
 import { makeGcState } from "./service/GcState.ts"
 import { makeHeardTimes, silentBefore } from "./service/HeardTimes.ts"
 import { makeIdAllocator } from "./service/IdAllocator.ts"
-import { identify } from "./service/identity.ts"
+import { identify, takeOver } from "./service/identity.ts"
 import { batchScan, query, scan, toRegionStatus, toWireRegion } from "./service/lookups.ts"
 import { makeOldestStart } from "./service/oldestStart.ts"
 import { type Parts, whyNotBootstrapped } from "./service/Parts.ts"
@@ -42,6 +42,8 @@ export interface SchedulerOptions {
   readonly member?: MemberInfo
   /** For the first start; random by default. Rejected if the data directory belongs to another cluster. */
   readonly clusterId?: ClusterId
+  /** The cluster `clusterId` exists, and its scheduler's data is lost. Without effect if there is data. */
+  readonly isRecovery?: boolean
 }
 
 const recordKeyMax = 4 * 1024
@@ -69,7 +71,16 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   const random = yield* Random.Random
   const events = yield* SchedulerEvents
   const log = makeCommandLog(engine)
-  const persisted = yield* log.load
+  let persisted = yield* log.load
+  if (
+    options.isRecovery === true &&
+    options.clusterId !== undefined &&
+    persisted.clusterId === undefined &&
+    !persisted.foreign
+  ) {
+    yield* takeOver(log, options.clusterId, clock.currentTimeMillisUnsafe())
+    persisted = yield* log.load
+  }
 
   const { clusterId, memberId } = yield* identify(log, persisted, options.clusterId)
   let member: MemberInfo = options.member ?? { name: "scheduler", clientUrls: [], peerUrls: [] }

@@ -43,6 +43,8 @@ export type Command =
       readonly store: metapb.Store
       readonly region: metapb.Region
     }
+  /** The cluster was bootstrapped by another scheduler, whose data is lost. */
+  | { readonly type: "takeOver" }
   | { readonly type: "cluster"; readonly cluster: metapb.Cluster }
   /** The options that were changed with `updateConfig`. All others are those of the last start. */
   | { readonly type: "config"; readonly config: Partial<SchedulerConfig> }
@@ -136,6 +138,9 @@ const addTo = (batch: WriteBatch, command: Command): void => {
       put("cluster", encode(metapb.Cluster, command.cluster))
       batch.put("default", idKey("store", command.store.id), encode(metapb.Store, command.store))
       batch.put("default", idKey("region", command.region.id), encode(metapb.Region, command.region))
+      return
+    case "takeOver":
+      put("bootstrapped", "1")
       return
     case "cluster":
       put("cluster", encode(metapb.Cluster, command.cluster))

@@ -2,6 +2,7 @@
 import type { ClusterId, MemberId } from "@reefkv/wire"
 import { Effect, Random } from "effect"
 import type { CommandLog, Persisted } from "../persist.ts"
+import { defaultSchedulerConfig } from "../SchedulerConfig.ts"
 import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
 
 /**
@@ -17,6 +18,29 @@ export interface Identity {
   readonly clusterId: ClusterId
   readonly memberId: MemberId
 }
+
+/** After a restart, the timestamps of a scheduler are ahead of its clock by up to `tsoSaveIntervalMs`. */
+const timestampLeadMs = defaultSchedulerConfig.tsoSaveIntervalMs
+
+/**
+ * Writes the first data of a scheduler whose cluster exists already. The stores register again when they start, and leaders
+ * report their regions.
+ *
+ * The last id of the lost scheduler is unknown, so new ids begin at the time in milliseconds. That is above all earlier ids,
+ * also after an earlier recovery, as long as a cluster uses fewer than 1,000 ids a second on average.
+ */
+export const takeOver = Effect.fnUntraced(function* (log: CommandLog, clusterId: ClusterId, nowUnixMs: number) {
+  const nowMs = Math.floor(nowUnixMs)
+  yield* log.write(
+    [
+      { type: "identity", clusterId, memberId: yield* randomId(memberIdBits) },
+      { type: "takeOver" },
+      { type: "idWindow", end: nowMs },
+      { type: "tsoWindow", untilMs: nowMs + timestampLeadMs }
+    ],
+    { sync: true }
+  )
+})
 
 /** Fails if the data is not that of a scheduler, or of another cluster than `wanted`. */
 export const identify = Effect.fnUntraced(function* (

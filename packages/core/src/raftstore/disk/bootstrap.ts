@@ -96,7 +96,7 @@ export const identify = Effect.fnUntraced(function* (
     if (known.clusterId !== clusterId) {
       return yield* new BootstrapError({
         reason: "clusterMismatch",
-        message: `the data directory belongs to cluster ${known.clusterId}, the scheduler to ${clusterId}: point the store at its own scheduler, or give it an empty directory`
+        message: `the data directory belongs to cluster ${known.clusterId}, the scheduler to ${clusterId}: point the store at its own scheduler. If that one has lost its data, start it with an empty directory and --recovery.cluster-id ${known.clusterId}`
       })
     }
     return known
