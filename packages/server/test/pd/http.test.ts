@@ -86,6 +86,8 @@ describe("reading", () => {
             status: {
               capacity: "1.5GiB",
               available: "1GiB",
+              // Until the last heartbeat, so that it does not rise while the store is dead.
+              uptime: "1s",
               leader_count: 1,
               region_count: 1,
               start_ts: "2023-11-14T22:13:20.000Z"

@@ -1,7 +1,7 @@
 /** The part of PD's HTTP API that people, pd-ctl, dashboards and tests use, in PD's formats. */
 import type { RegionStatus, SchedulerServiceShape } from "@reefkv/scheduler"
 import { keyInRange, type keyspacepb, metapb } from "@reefkv/wire"
-import { Clock, Effect, Result, Schema } from "effect"
+import { Effect, Result, Schema } from "effect"
 import { json, text } from "../../port/HttpServer.ts"
 import type { PortCounters } from "../../port/OnePort.ts"
 import { PROMETHEUS_TYPE, prometheusText } from "../../status/prometheus.ts"
@@ -126,21 +126,19 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
     get(`${v1}/stores`, (request) =>
       Effect.gen(function* () {
         yield* requireBootstrap
-        const now = yield* Clock.currentTimeMillis
         const asked = request.query.getAll("state").map(Number)
         if (asked.some(Number.isNaN)) return yield* refuse(400, "state must be 0 (Up), 1 (Offline) or 2 (Tombstone)")
         const states = asked.length > 0 ? asked : [metapb.StoreState.Up, metapb.StoreState.Offline]
         const stores = (yield* scheduler.stores).filter((status) => states.includes(status.store.state))
-        return json({ count: stores.length, stores: stores.map((status) => storeJson(status, now)) })
+        return json({ count: stores.length, stores: stores.map(storeJson) })
       })
     ),
     get(`${v1}/store/:id`, (_request, params) =>
       Effect.gen(function* () {
         const id = yield* idParam("store id", params.id)
         yield* requireBootstrap
-        const now = yield* Clock.currentTimeMillis
         const status = (yield* scheduler.stores).find(({ store }) => store.id === id)
-        return status === undefined ? yield* refuse(404, `store ${id} not found`) : json(storeJson(status, now))
+        return status === undefined ? yield* refuse(404, `store ${id} not found`) : json(storeJson(status))
       })
     ),
     del(`${v1}/store/:id`, (request, params) =>

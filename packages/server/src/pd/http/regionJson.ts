@@ -90,7 +90,7 @@ export const storeStateName = (status: StoreStatus): string => {
   }
 }
 
-export const storeJson = (status: StoreStatus, nowUnixMs: number) => {
+export const storeJson = (status: StoreStatus) => {
   const { store, stats } = status
   // Protobuf has seconds.
   const startUnixMs = (stats?.startTime ?? store.startTimestamp) * 1_000
@@ -135,7 +135,7 @@ export const storeJson = (status: StoreStatus, nowUnixMs: number) => {
       ...(status.lastHeartbeatUnixMs === 0
         ? {}
         : { last_heartbeat_ts: new Date(status.lastHeartbeatUnixMs).toISOString() }),
-      uptime: durationText(status.lastHeartbeatUnixMs === 0 ? 0 : nowUnixMs - startUnixMs)
+      uptime: durationText(Math.max(0, status.lastHeartbeatUnixMs - startUnixMs))
     }
   }
 }
