@@ -322,8 +322,13 @@ class RocksdbEngineState {
         this.closed = true
         this.flusher.close(() => {
           this.snapshots.close()
-          this.rows.close()
-          resume(Effect.void)
+          try {
+            this.rows.close()
+            resume(Effect.void)
+          } catch (cause) {
+            // As after a crash, only writes without a sync are lost.
+            resume(Effect.logWarning(toEngineError(cause, "closing", this.rows.path).message))
+          }
         })
       }
       if (this.waiting) this.held.unshift(close)

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { mkdirSync } from "node:fs"
 import { EngineError, WriteBatch } from "@reefkv/engine"
 import { bytes, dumpView, engineConformance, failureReason, runScoped } from "@reefkv/engine/testing"
-import { Effect, Fiber } from "effect"
+import { Effect, Fiber, Logger } from "effect"
 import { loadBinding } from "../src/binding.ts"
 import { openRocksdbEngine } from "../src/RocksdbEngine.ts"
 import { type Faults, faultyBinding } from "./faultyBinding.ts"
@@ -134,6 +134,30 @@ test("after a failure of a background thread writes fail with its cause, reads w
         yield* engine.write(put(3), noSync)
       }
       expect(dumpView(engine.latest)).toEqual(["default 01 01", "default 03 03", "raft 01 03"])
+    })
+  ))
+
+test("an engine that cannot write its table at its close warns, and does not throw", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      mkdirSync(directory)
+      const binding = yield* loadBinding()
+      class Full extends binding.RocksDatabase {
+        static override open(...options: Parameters<typeof binding.RocksDatabase.open>) {
+          const db = binding.RocksDatabase.open(...options)
+          const close = db.close.bind(db)
+          db.close = () => {
+            close()
+            throw new Error("IO error: No space left on device")
+          }
+          return db
+        }
+      }
+      const warnings: Array<string> = []
+      const engine = openRocksdbEngine({ ...binding, RocksDatabase: Full } as typeof binding, { directory })
+      yield* Effect.provide(engine.close, Logger.layer([Logger.make(({ message }) => warnings.push(String(message)))]))
+      expect(warnings).toEqual([expect.stringContaining("closing")])
     })
   ))
 
