@@ -83,7 +83,7 @@ export interface SchedulerConfig {
   readonly tsoSaveIntervalMs: number
   /** Number of ids that one write reserves. */
   readonly idReserveStep: number
-  /** Names of the enabled schedulers. `evict-leader` is enabled by `evictLeaderStores`. */
+  /** Names of the enabled schedulers. `evict-leader` is enabled by `evictLeaderStores`, and by a full disk. */
   readonly schedulers: ReadonlyArray<string>
   /** Stores that must not lead regions. */
   readonly evictLeaderStores: ReadonlyArray<number>

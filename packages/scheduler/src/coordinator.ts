@@ -26,6 +26,7 @@ import type { SchedulerConfig } from "./SchedulerConfig.ts"
 import type { SchedulerError } from "./SchedulerError.ts"
 import type { SchedulerEventSink } from "./SchedulerEvent.ts"
 import type { SchedulerStatus } from "./SchedulerService.ts"
+import { storesToEvict } from "./schedulers/evictLeader.ts"
 import { schedulers } from "./schedulers/index.ts"
 import { heardTickMs } from "./service/HeardTimes.ts"
 import type { IdAllocator } from "./service/IdAllocator.ts"
@@ -119,7 +120,7 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
   })
 
   const isEnabled = (name: string): boolean =>
-    name === "evict-leader" ? config().evictLeaderStores.length > 0 : config().schedulers.includes(name)
+    name === "evict-leader" ? storesToEvict(config(), cluster.stores).length > 0 : config().schedulers.includes(name)
 
   const schedule = Effect.gen(function* () {
     if (!mayStart() || config().haltScheduling) return

@@ -6,6 +6,7 @@ import type { StoreId } from "@reefkv/wire"
 import type { ClusterView } from "./cluster/ClusterView.ts"
 import { downSecondsOf, isPending, isVoter, peerOnStore, type RegionInfo } from "./cluster/RegionInfo.ts"
 import {
+  isDiskFull,
   isOffline,
   isTombstone,
   isUp,
@@ -44,6 +45,7 @@ export const whyNotLeaderTarget = (view: ClusterView, storeId: StoreId): string 
   if (dead !== undefined) return dead
   if (store.stats?.isBusy === true) return "is busy"
   if (store.stats?.isStopping === true) return "is stopping"
+  if (isDiskFull(store)) return "has a full disk"
   if (view.config.evictLeaderStores.includes(storeId)) return "must not lead, because of evict-leader"
   return undefined
 }

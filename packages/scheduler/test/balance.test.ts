@@ -104,6 +104,16 @@ describe("evict-leader", () => {
     world.config = { ...world.config, evictLeaderStores: [1] }
     expect(words(evictLeader(world.view))).toEqual(["transfer leader from store 1 to store 3"])
   })
+
+  test("a store with a full disk loses its leaders, and gets none", () => {
+    const full = { stats: { available: 0 } }
+    const world = withLeaders([2, 3, 1]).store(1, full)
+    expect(words(evictLeader(world.view))).toEqual(["transfer leader from store 1 to store 3"])
+    world.store(3, full)
+    expect(words(evictLeader(world.view))).toEqual(["transfer leader from store 1 to store 2"])
+    world.store(2, full)
+    expect(words(evictLeader(world.view))).toMatch(/^no other voter of region \d+ may lead$/)
+  })
 })
 
 describe("balance-region", () => {

@@ -99,7 +99,7 @@ describe("problems", () => {
 
   test("disks: full, and filling up", () => {
     const world = three()
-      .store(1, { stats: { capacity: 100 * gib, available: gib / 8 } })
+      .store(1, { stats: { capacity: 100 * gib, available: 0 } })
       .store(2, { stats: { capacity: 100 * gib, available: 10 * gib } })
     expect(problemsOf(world)).toMatchObject([
       { severity: "critical", text: "the disk of store 1 is full: the store refuses writes" },

@@ -89,3 +89,6 @@ export const snapshotsOf = (store: StoreInfo): number =>
 /** Used share of the disk; 0 if the store reports no capacity, such as one in memory. */
 export const usedRatioOf = (store: StoreInfo): number =>
   store.stats === undefined || store.stats.capacity === 0 ? 0 : 1 - store.stats.available / store.stats.capacity
+
+/** The store refuses writes to the regions that it leads. It reports its free space without the reserve, so that is 0. */
+export const isDiskFull = (store: StoreInfo): boolean => usedRatioOf(store) === 1

@@ -4,7 +4,7 @@
  */
 import type { RegionId, StoreId } from "@reefkv/wire"
 import type { RegionInfo } from "../cluster/RegionInfo.ts"
-import { isOffline, isTombstone, type Liveness, type StoreInfo, usedRatioOf } from "../cluster/StoreInfo.ts"
+import { isDiskFull, isOffline, isTombstone, type Liveness, type StoreInfo, usedRatioOf } from "../cluster/StoreInfo.ts"
 import { votersAmong } from "../replicaCounts.ts"
 import type { SchedulerConfig } from "../SchedulerConfig.ts"
 import { findRegionProblems } from "./regionProblems.ts"
@@ -39,9 +39,6 @@ export interface Problem {
   /** At most `problemRegionsMax`. */
   readonly regionIds: ReadonlyArray<RegionId>
 }
-
-/** A store refuses writes below this free space: the default of `raftstore.disk-reserve`. */
-const diskReserveBytes = 256 * 1024 * 1024
 
 export interface ClusterNow {
   readonly bootstrapped: boolean
@@ -102,8 +99,7 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
     )
   }
   for (const store of members) {
-    const { stats } = store
-    if (stats === undefined || stats.capacity <= diskReserveBytes || stats.available >= diskReserveBytes) continue
+    if (!isDiskFull(store)) continue
     add(
       "disk-full",
       `the disk of store ${store.meta.id} is full: the store refuses writes`,
@@ -165,7 +161,7 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
     )
   }
   for (const store of members) {
-    if (usedRatioOf(store) <= config.lowSpaceRatio || (store.stats?.available ?? 0) < diskReserveBytes) continue
+    if (usedRatioOf(store) <= config.lowSpaceRatio || isDiskFull(store)) continue
     add(
       "low-space",
       `the disk of store ${store.meta.id} is ${Math.floor(usedRatioOf(store) * 100)} % full`,

@@ -1,17 +1,29 @@
-/** Transfers all leaders away from the stores in `evictLeaderStores`, for example before a restart or a disk replacement. */
+/**
+ * Transfers all leaders away from the stores in `evictLeaderStores`, for example before a restart or a disk replacement, and from
+ * stores with a full disk. Those refuse writes, which a leader on another store accepts.
+ */
+import type { StoreId } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
+import { isDiskFull, isTombstone, type StoreInfo } from "../cluster/StoreInfo.ts"
 import { whyNotLeaderOf } from "../filters.ts"
 import { type Decision, nothing, Priority } from "../operators/Operator.ts"
 import { planTransfer } from "../operators/plans.ts"
+import type { SchedulerConfig } from "../SchedulerConfig.ts"
 
 /** Most regions of one store that a run considers. */
 const triesMax = 32
 
+export const storesToEvict = (config: SchedulerConfig, stores: ReadonlyArray<StoreInfo>): ReadonlyArray<StoreId> => [
+  ...config.evictLeaderStores,
+  ...stores.filter((store) => isDiskFull(store) && !isTombstone(store)).map(({ meta }) => meta.id)
+]
+
 export const evictLeader = (view: ClusterView): Decision => {
-  if (view.config.evictLeaderStores.length === 0) return nothing("no store to evict leaders from")
+  const evicted = storesToEvict(view.config, view.stores)
+  if (evicted.length === 0) return nothing("no store to evict leaders from")
   if (view.runningCount("leader") >= view.config.leaderScheduleLimit) return nothing("leader-schedule-limit is reached")
   let reason = "the stores lead no regions"
-  for (const storeId of view.config.evictLeaderStores) {
+  for (const storeId of evicted) {
     const { leaders } = view.regionsOf(storeId)
     const first = view.random(Math.max(1, leaders.size))
     for (let tried = 0; tried < Math.min(triesMax, leaders.size); tried++) {
