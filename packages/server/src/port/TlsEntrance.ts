@@ -5,8 +5,9 @@
  *
  * Each handshake uses the certificates of that moment; see Tls.ts.
  */
+import { constants } from "node:crypto"
 import type { Socket } from "node:net"
-import { createServer, type TLSSocket } from "node:tls"
+import { createServer, type SecureContextOptions, type TLSSocket } from "node:tls"
 import type { Certificates, Tls } from "@reefkv/grpc"
 
 /** The type of a record that begins a handshake. No other protocol of these ports begins with this byte. */
@@ -38,6 +39,18 @@ export interface TlsEntrance {
 /** Unique among the open connections of a port, and the same above and below TLS. */
 const nameOf = (socket: Socket): string => `${socket.remoteAddress} ${socket.remotePort}`
 
+/**
+ * Renegotiation is refused, because Node verifies only the certificate of the first handshake. In a second one a client could
+ * send a self-signed certificate with the name of a store.
+ */
+const contextOptions = ({ ca, cert, key }: Certificates): SecureContextOptions => ({
+  ca,
+  cert,
+  key,
+  minVersion: "TLSv1.2",
+  secureOptions: constants.SSL_OP_NO_RENEGOTIATION
+})
+
 export const makeTlsEntrance = ({
   deadlineMs,
   isCertificateOptional,
@@ -50,10 +63,7 @@ export const makeTlsEntrance = ({
   const hasCa = used.ca !== undefined
   const needsCertificate = hasCa && !isCertificateOptional
   const server = createServer({
-    ca: used.ca,
-    cert: used.cert,
-    key: used.key,
-    minVersion: "TLSv1.2",
+    ...contextOptions(used),
     requestCert: hasCa,
     rejectUnauthorized: needsCertificate,
     ALPNProtocols: PROTOCOLS
@@ -75,7 +85,7 @@ export const makeTlsEntrance = ({
     const now = tls.current()
     if (now !== used) {
       used = now
-      server.setSecureContext({ ca: now.ca, cert: now.cert, key: now.key, minVersion: "TLSv1.2" })
+      server.setSecureContext(contextOptions(now))
     }
     server.emit("connection", socket)
   }

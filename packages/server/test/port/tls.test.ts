@@ -1,6 +1,6 @@
 /** A port with TLS: who may connect, what the others learn, and new certificates without a restart. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { get } from "node:https"
 import { connect } from "node:net"
 import { tmpdir } from "node:os"
@@ -185,6 +185,19 @@ describe("a port with TLS", () => {
 })
 
 describe("strangers at a port with TLS", () => {
+  // Bun never renegotiates, so this needs Node.
+  test.skipIf(Bun.which("node") === null)(
+    "a client cannot change its certificate by renegotiation",
+    async () => {
+      const entrypoints = [join(import.meta.dir, "../support/renegotiate.ts")]
+      await Bun.build({ entrypoints, target: "node", outdir: folder, naming: "renegotiate.mjs" })
+      const pems = ["ca.pem", "server.pem", "server-key.pem"].map((name) => readFileSync(path(name), "utf8"))
+      await using child = Bun.spawn(["node", path("renegotiate.mjs"), ...pems])
+      expect(await child.stdout.text()).toBe("refused refused\n")
+    },
+    60_000
+  )
+
   test("plain HTTP gets an answer that names TLS; other bytes and silence end the connection; nothing is left", () =>
     run(
       Effect.gen(function* () {
