@@ -193,3 +193,13 @@ test("for random histories, a backup with the changes since is equal to a later 
     { numRuns: 25 }
   )
 })
+
+test("a prefix that is longer than a key leaves an empty key, and no other memory of the store in the block", async () => {
+  const world = await txnWorld()
+  await write(world, 10, { a: "1", b: "2" })
+  const { mark } = await readAll(world, { ts: 15n })
+  await write(world, 20, { a: undefined })
+  const changes = await ask(world, { ts: 25n, sinceTs: 15n, since: mark, keyPrefixBytes: 100 })
+  expect(changes.items.length).toBe(9)
+  expect((await readAll(world, { ts: 25n, keyPrefixBytes: 100 })).items).toEqual(new Map([["", "2"]]))
+})

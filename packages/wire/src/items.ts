@@ -40,7 +40,8 @@ export class ItemsWriter {
 
   /** Leaves out the first `keyFrom` bytes of the key. */
   add(key: Uint8Array, value: Uint8Array | undefined, expiresAt = 0, keyFrom = 0): void {
-    const keyBytes = key.length - keyFrom
+    // A client chooses `keyFrom`. With a negative length, `finish` would return memory that this writer has not written.
+    const keyBytes = Math.max(0, key.length - keyFrom)
     const valueBytes = value?.length ?? 0
     const start = this.at
     const hasExpiry = value !== undefined && expiresAt !== 0
