@@ -10,25 +10,32 @@ import {
   isMemcomparable,
   type KeyRange,
   type metapb,
+  physicalMsOf,
   regionError
 } from "@reefkv/wire"
 import type { Client } from "../access/Client.ts"
 import type { TikvCalls } from "./TikvCalls.ts"
+
+/** How far the scheduler's clock may be ahead of this store's. Later timestamps are not from the scheduler. See `Needs.rollbackTs`. */
+const ROLLBACK_AHEAD_MS_MAX = 60_000
 
 /** `why`: the client may not do it. `reply`: this store cannot tell, and the client has to ask another one. */
 export type Denial<Response> = { readonly why: string } | { readonly reply: Response }
 
 /** Undefined: the request may run. */
 export const denialOf = <Request extends CommandRequest, Response>(
-  { parts: { router, storage } }: TikvCalls,
+  { parts: { clocks, router, storage } }: TikvCalls,
   client: Client,
   { method, needs, regionError: withRegionError }: Command<Request, Response>,
   request: Request
 ): Denial<Response> | undefined => {
   if (client.level !== "any") return undefined
   const { apiVersion } = storage.config
-  const { isWholeRegion, keys, ranges, right } = needs(request)
+  const { isWholeRegion, keys, ranges, right, rollbackTs } = needs(request)
   const denied = (why: string | undefined) => (why === undefined ? undefined : { why })
+  if (rollbackTs !== undefined && physicalMsOf(rollbackTs) > clocks.nowSeconds() * 1_000 + ROLLBACK_AHEAD_MS_MAX) {
+    return denied(client.refusalOfKeys(apiVersion, "write", keys))
+  }
   if (right === "any" || right === "admin") return denied(client.refusal(right, method.name))
   if (!isWholeRegion) return denied(client.refusalOfKeys(apiVersion, right, keys, ranges))
   const regionId = request.context?.regionId ?? 0

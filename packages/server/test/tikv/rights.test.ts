@@ -3,7 +3,15 @@ import { describe, expect, test } from "bun:test"
 import { type CallOptions, type GrpcChannel, GrpcCode } from "@reefkv/grpc"
 import { makeTokenKeys, readTokenKeys, signToken } from "@reefkv/grpc/tokens"
 import { everyCommand } from "@reefkv/storage"
-import { cdcpb, encodeMemcomparable, kvrpcpb, PERMISSION_DENIED, services, type tikvpb } from "@reefkv/wire"
+import {
+  cdcpb,
+  composeTimestamp,
+  encodeMemcomparable,
+  kvrpcpb,
+  PERMISSION_DENIED,
+  services,
+  type tikvpb
+} from "@reefkv/wire"
 import { Deferred, Effect, Exit, Result } from "effect"
 import { Clients } from "../../src/access/Clients.ts"
 import { bytes, makeStore, openBatch, run } from "../support/store.ts"
@@ -204,6 +212,33 @@ describe("a token with rights for some keys", () => {
         // The region may be on its way to this store.
         const unknown = yield* resolve(12_345)
         expect(Result.isSuccess(unknown) && unknown.success.regionError?.regionNotFound?.regionId).toBe(12_345)
+      })
+    ))
+
+  test("cannot block a key of others by the rollback of a transaction that starts in the future", () =>
+    run(
+      Effect.gen(function* () {
+        const { channel, clock, context } = yield* open()
+        const inSeconds = (seconds: number) => composeTimestamp((clock.seconds + seconds) * 1_000, 0)
+        const ask = (key: Uint8Array, ts: bigint) =>
+          Effect.forEach(
+            commands.filter(({ method }) => ["KvCheckTxnStatus", "KvCheckSecondaryLocks"].includes(method.name)),
+            ({ unary }) => {
+              const status = { primaryKey: key, lockTs: ts, verifyIsPrimary: true, rollbackIfNotExist: true }
+              const request = { ...status, keys: [key], startVersion: ts, context: context() }
+              return Effect.map(unary(channel, request, shop), (answer) => answer.startsWith(denied))
+            }
+          )
+        expect(yield* ask(foreign, inSeconds(3_600))).toEqual([true, true])
+        expect(yield* ask(foreign, inSeconds(1))).toEqual([false, false])
+        expect(yield* ask(own, inSeconds(3_600))).toEqual([false, false])
+        const prewrite = kvrpcpb.PrewriteRequest.create({
+          context: context(),
+          mutations: [mutation(foreign)],
+          primaryLock: foreign,
+          startVersion: inSeconds(2)
+        })
+        expect((yield* channel.unary(methods.KvPrewrite, prewrite, admin)).errors).toEqual([])
       })
     ))
 

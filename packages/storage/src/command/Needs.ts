@@ -17,6 +17,11 @@ export interface Needs {
   readonly ranges?: ReadonlyArray<KeyRange>
   /** The request is about all transactional keys of the region that its context names. */
   readonly isWholeRegion?: boolean
+  /**
+   * With `any`: the request can leave a rollback record at this timestamp on `keys`. Transactions that start before such a record
+   * cannot write the key, so a timestamp in the future needs the right to write.
+   */
+  readonly rollbackTs?: bigint
 }
 
 /** In a reverse request `startKey` is the upper bound, exclusive, and `endKey` the lower one. */

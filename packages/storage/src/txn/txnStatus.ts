@@ -29,8 +29,10 @@ const replyOf = (status: TxnStatus): kvrpcpb.CheckTxnStatusResponse => {
 export const kvCheckTxnStatus = txnCommand<kvrpcpb.CheckTxnStatusRequest, kvrpcpb.CheckTxnStatusResponse>({
   method: services.Tikv.methods.KvCheckTxnStatus,
   // The other two forms can roll back what has been committed, if they are used wrongly.
-  needs: ({ forceSyncCommit, primaryKey, verifyIsPrimary }) =>
-    verifyIsPrimary && !forceSyncCommit ? { right: "any" } : { right: "write", keys: [primaryKey] },
+  needs: ({ forceSyncCommit, lockTs, primaryKey, verifyIsPrimary }) =>
+    verifyIsPrimary && !forceSyncCommit
+      ? { right: "any", keys: [primaryKey], rollbackTs: lockTs }
+      : { right: "write", keys: [primaryKey] },
   step: "check",
   keysOf: ({ primaryKey }) => [primaryKey],
   primaryOf: ({ primaryKey }) => primaryKey,
@@ -50,7 +52,7 @@ export const kvCheckSecondaryLocks = txnCommand<
   kvrpcpb.CheckSecondaryLocksResponse
 >({
   method: services.Tikv.methods.KvCheckSecondaryLocks,
-  needs: () => ({ right: "any" }),
+  needs: ({ keys, startVersion }) => ({ right: "any", keys, rollbackTs: startVersion }),
   step: "check",
   keysOf: ({ keys }) => keys,
   startTsOf: ({ startVersion }) => startVersion,
