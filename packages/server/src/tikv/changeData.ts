@@ -4,7 +4,8 @@
  */
 import { type Binding, bidi, type Call, GrpcCode, type Inbound, type Sink } from "@reefkv/grpc"
 import type { FeedInput } from "@reefkv/storage"
-import { cdcpb, services } from "@reefkv/wire"
+import { cdcpb, type KeyRange, services } from "@reefkv/wire"
+import type { Client } from "../access/Client.ts"
 import { requestBound } from "./keyAccess.ts"
 import type { TikvCalls } from "./TikvCalls.ts"
 
@@ -20,26 +21,24 @@ class FeedCall implements Inbound<cdcpb.ChangeDataRequest> {
   private readonly feed: FeedInput
   private readonly call: Call
   private isOver = false
+  /** The client whose rights have all registered ranges. It is another object after the rules have changed. */
+  private checked: Client | string | undefined
 
   constructor(calls: TikvCalls, sink: Sink<cdcpb.ChangeDataEvent>, call: Call) {
     this.calls = calls
     this.sink = sink
     this.call = call
     this.feed = calls.parts.storage.openFeed({
-      write: (event) => sink.write(event),
+      write: (event) => !this.mayStillRead() || sink.write(event),
       fail: (why) => sink.fail(GrpcCode.resourceExhausted, why)
     })
     calls.count("EventFeed")
   }
 
   message(request: cdcpb.ChangeDataRequest): void {
-    const refusal = this.isOver ? undefined : this.refusalOf(request)
-    if (refusal !== undefined) {
-      this.isOver = true
-      this.feed.close()
-      this.sink.fail(GrpcCode.permissionDenied, refusal)
-    }
-    if (this.isOver) return
+    if (!this.mayStillRead()) return
+    const isRegistration = request.request === undefined || request.request.case === "register"
+    if (isRegistration && !this.mayRead([{ start: request.startKey, end: request.endKey }])) return
     const sent = request.header?.clusterId ?? 0n
     const { clusterId } = this.calls.parts
     if (sent === 0n || sent === clusterId) {
@@ -51,14 +50,31 @@ class FeedCall implements Inbound<cdcpb.ChangeDataRequest> {
     const event = Event.create({ regionId, requestId, event: { case: "error", value: error } })
     this.sink.write(ChangeDataEvent.create({ events: [event] }))
   }
-  /** Why the client may not watch this range. The protocol has no error for it, so the stream ends. */
-  private refusalOf({ endKey, request, startKey }: cdcpb.ChangeDataRequest): string | undefined {
+  /** Checks all registered ranges again if the client's rights have changed. */
+  private mayStillRead(): boolean {
+    if (this.isOver) return false
     const client = this.calls.parts.clients?.of(this.call)
-    if (client === undefined || (request !== undefined && request.case !== "register")) return undefined
-    if (typeof client === "string") return client
+    if (client === this.checked) return true
+    this.checked = client
+    return this.mayRead(this.feed.ranges())
+  }
+  /** Ends the stream if the client may not watch these ranges, because the protocol has no error for it. */
+  private mayRead(stored: ReadonlyArray<KeyRange>): boolean {
+    const client = this.checked
+    if (client === undefined) return true
     const { apiVersion } = this.calls.parts.storage.config
-    const range = { start: requestBound(apiVersion, startKey), end: requestBound(apiVersion, endKey) }
-    return client.refusalOfKeys(apiVersion, "read", [], [range])
+    const ranges = stored.map(({ end, start }) => ({
+      start: requestBound(apiVersion, start),
+      end: requestBound(apiVersion, end)
+    }))
+    const isUnknown = typeof client === "string"
+    const refusal = isUnknown ? client : client.refusalOfKeys(apiVersion, "read", [], ranges)
+    if (refusal === undefined) return true
+    this.isOver = true
+    this.sink.fail(isUnknown ? GrpcCode.unauthenticated : GrpcCode.permissionDenied, refusal)
+    // Not while the feed sends.
+    queueMicrotask(() => this.feed.close())
+    return false
   }
   writable(): void {
     this.feed.writable()

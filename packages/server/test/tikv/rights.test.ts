@@ -13,7 +13,8 @@ import {
   type tikvpb
 } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Result } from "effect"
-import { Clients } from "../../src/access/Clients.ts"
+import { Client } from "../../src/access/Client.ts"
+import { type Caller, Clients } from "../../src/access/Clients.ts"
 import { bytes, makeStore, openBatch, run } from "../support/store.ts"
 
 const { methods } = services.Tikv
@@ -324,4 +325,51 @@ describe("a token that expires while its stream is open", () => {
         expect((yield* channel.unary(methods.RawGet, get, header({ admin: true }, 2_000))).notFound).toBe(true)
       })
     ))
+})
+
+describe("rights that change while a watch is open", () => {
+  /** Changes the rights of a watcher of `shop/`, and writes a key there. Returns what the watcher receives. */
+  const afterChangeTo = Effect.fnUntraced(function* (read: string) {
+    const rules = { allowedNames: undefined, certificates: undefined, tokenKeys: readTokenKeys(publicKey) }
+    let watcher = Client.ofCertificate("shop", { read: ["shop/"] })
+    // Rights of a token never change, and this port has no TLS: a call without a token stands for a certificate.
+    class WithCertificate extends Clients {
+      override of(caller: Caller): Client | string {
+        return caller.metadata("authorization") === undefined ? watcher : super.of(caller)
+      }
+    }
+    const clients = new WithCertificate(
+      () => rules,
+      () => 0
+    )
+    const { channel, context } = yield* makeStore({ raw: { apiVersion: "V1" }, clients })
+    const initialized = yield* Deferred.make<void>()
+    const outcome = yield* Deferred.make<string>()
+    const say = (text: string) => Deferred.doneUnsafe(outcome, Exit.succeed(text))
+    const stream = channel.bidi(services.ChangeData.methods.EventFeed, {
+      message: ({ events }) => {
+        Deferred.doneUnsafe(initialized, Exit.void)
+        const rows = events.flatMap(({ event }) => (event?.case === "entries" ? event.value.entries : []))
+        if (rows.some(({ key }) => key.length > 0)) say("the change")
+      },
+      ended: (error) => say(`${error?.code} ${error?.message}`)
+    })
+    const { regionEpoch, regionId } = context()
+    const range = { startKey: encodeMemcomparable(bytes("shop/")), endKey: encodeMemcomparable(bytes("shop0")) }
+    stream.write(cdcpb.ChangeDataRequest.create({ regionId, regionEpoch, requestId: 1, ...range }))
+    yield* Deferred.await(initialized)
+    watcher = Client.ofCertificate("shop", { read: [read] })
+    const prewrite = { context: context(), mutations: [mutation(own)], primaryLock: own, startVersion: 7n }
+    yield* channel.unary(methods.KvPrewrite, kvrpcpb.PrewriteRequest.create(prewrite), admin)
+    const received = yield* Deferred.await(outcome)
+    stream.cancel()
+    return received
+  })
+
+  test("end it if they do not have its keys any more", async () => {
+    expect(await run(afterChangeTo("prices/"))).toStartWith(
+      `${GrpcCode.permissionDenied} ${PERMISSION_DENIED}the certificate of "shop" may not read`
+    )
+    expect(await run(afterChangeTo("s"))).toBe("the change")
+  })
 })

@@ -24,6 +24,7 @@ import {
   epochOf,
   type errorpb,
   findPeerById,
+  type KeyRange,
   keyInRange,
   kvrpcpb,
   type metapb,
@@ -66,6 +67,8 @@ export interface FeedInput {
   request(request: cdcpb.ChangeDataRequest): void
   /** There is room again, after `FeedOutput.write` returned false. */
   writable(): void
+  /** The ranges that are registered now, in stored form. */
+  ranges(): ReadonlyArray<KeyRange>
   close(): void
 }
 
@@ -125,6 +128,7 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     return {
       request: (request) => this.onRequest(stream, request),
       writable: () => stream.writable(),
+      ranges: () => Array.from(stream.registrations.values(), ({ range }) => range),
       close: () => {
         const registrations = [...stream.registrations.values()]
         stream.close()
