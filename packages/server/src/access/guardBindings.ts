@@ -4,7 +4,7 @@
  */
 import { type Binding, type Call, GrpcCode, type Inbound, type Outbound, type Sink } from "@reefkv/grpc"
 import type { Level } from "./Client.ts"
-import type { Clients } from "./Clients.ts"
+import type { Caller, Clients } from "./Clients.ts"
 import { isClientsRead, levelOf } from "./methodLevels.ts"
 import type { PortAccess } from "./PortAccess.ts"
 
@@ -29,8 +29,8 @@ const refuseBy =
     return refusal !== undefined
   }
 
-/** For a gRPC server, which calls it before it receives a request. */
-export const refusalOfCall = ({ clients }: PortAccess): ((call: Call) => string | undefined) | undefined =>
+/** For a gRPC or HTTP server, which calls it before it receives a request. */
+export const refusalOfCall = ({ clients }: PortAccess): ((call: Caller) => string | undefined) | undefined =>
   clients &&
   ((call) => {
     const client = clients.of(call)

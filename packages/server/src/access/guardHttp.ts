@@ -1,6 +1,6 @@
 /** As guardBindings, for requests over HTTP/1.1. */
 import { Effect } from "effect"
-import { type HttpHandler, type HttpRequest, type HttpResponse, json } from "../port/HttpServer.ts"
+import { callerOf, type HttpHandler, type HttpRequest, type HttpResponse, json } from "../port/HttpServer.ts"
 import type { Level } from "./Client.ts"
 import type { PortAccess } from "./PortAccess.ts"
 
@@ -26,13 +26,7 @@ const levelOf = ({ method, path }: HttpRequest): Level => (method === "GET" && o
 export const guardHttp = ({ clients }: PortAccess, handler: HttpHandler): HttpHandler => {
   if (clients === undefined) return handler
   const refusalOf = (request: HttpRequest): HttpResponse | undefined => {
-    const client = clients.of({
-      certificateName: request.certificateName(),
-      metadata: (name) => {
-        const value = request.headers[name]
-        return typeof value === "string" ? value : undefined
-      }
-    })
+    const client = clients.of(callerOf(request.headers, request.certificateName()))
     if (typeof client === "string") return json(client, 403)
     const refusal = client.refusal(levelOf(request), request.path)
     return refusal === undefined ? undefined : json(refusal, 403)

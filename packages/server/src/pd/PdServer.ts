@@ -102,7 +102,8 @@ export const makePdServer = Effect.fnUntraced(function* (
       return request.method !== "GET" && isForeign(request)
         ? Effect.succeed(json("pages of other origins must not change the cluster", 403))
         : pd(request)
-    })
+    }),
+    { refusalOf: refusalOfCall(access) }
   )
   onePort = yield* listen({ host: options.host, port: options.port, onGrpc: grpc.accept, onHttp: http.accept })
   const advertiseAddress = options.advertiseAddress || reachable(options.host, onePort.port)

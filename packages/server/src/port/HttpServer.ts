@@ -6,11 +6,14 @@
  *
  * A response can be a stream that stays open. If its client reads too slowly, the connection is closed, and the client has to
  * connect again.
+ *
+ * An unknown client is refused before its body is received, and its connection is closed.
  */
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from "node:http"
 import type { Socket } from "node:net"
 import { certificateNameOf } from "@reefkv/grpc"
 import { Cause, Effect, Exit, FiberSet, type Scope } from "effect"
+import type { Caller } from "../access/Clients.ts"
 
 export const HTTP_BODY_BYTES_MAX = 1024 * 1024
 export const HTTP_REQUEST_DEADLINE_MS = 60_000
@@ -21,6 +24,20 @@ export const HTTP_REQUEST_DEADLINE_MS = 60_000
 export const HTTP_STREAM_UNREAD_BYTES_MAX = 4 * 1024 * 1024
 /** A connection without a complete request head is closed after this time, even if it sends a byte now and then. */
 export const HTTP_IDLE_MS = 120_000
+/** Where clients can be refused, a connection without a certificate is closed if it has no accepted request by then. */
+const HTTP_GREETING_MS = 10_000
+/** The most bytes of bodies of incomplete requests, of all connections together. Above it, requests with a body get status 503. */
+const HTTP_HELD_BYTES_MAX = 64 * 1024 * 1024
+/** A connection with more requests whose responses are not sent is closed: its client does not read them. */
+const HTTP_PIPELINED_MAX = 16
+
+export interface HttpServerOptions {
+  /** Why the client of a request is not accepted; undefined: it is. */
+  readonly refusalOf?: ((caller: Caller) => string | undefined) | undefined
+  readonly idleMs?: number
+  readonly greetingMs?: number
+  readonly heldBytesMax?: number
+}
 
 export interface HttpRequest {
   /** In upper case. */
@@ -118,8 +135,26 @@ const openStream = (response: ServerResponse, open: (stream: HttpStream) => () =
   else response.on("close", close)
 }
 
+export const callerOf = (headers: IncomingHttpHeaders, certificateName: string | undefined): Caller => ({
+  certificateName,
+  metadata: (name) => {
+    const value = headers[name]
+    return typeof value === "string" ? value : undefined
+  }
+})
+
+/** What is left of HTTP_HELD_BYTES_MAX. */
+interface Room {
+  bytes: number
+}
+
 /** Reads the request and passes it to `done`. Sends an error response if the path or the body is invalid. */
-const read = (incoming: IncomingMessage, response: ServerResponse, done: (request: HttpRequest) => void): void => {
+const read = (
+  incoming: IncomingMessage,
+  response: ServerResponse,
+  room: Room,
+  done: (request: HttpRequest) => void
+): void => {
   const refuse = (status: number, message: string) => {
     answer(response, json(message, status), { connection: "close" })
     incoming.resume()
@@ -133,13 +168,28 @@ const read = (incoming: IncomingMessage, response: ServerResponse, done: (reques
   }
   const chunks: Array<Uint8Array> = []
   let bytes = 0
+  let isOver = false
+  const release = () => {
+    isOver = true
+    room.bytes += bytes
+    bytes = 0
+    chunks.length = 0
+  }
+  response.on("close", release)
+  // A response that waits behind another one of its connection may never emit `close`.
+  incoming.on("close", release)
   incoming.on("data", (chunk: Uint8Array) => {
+    if (isOver) return
     bytes += chunk.length
-    if (bytes <= HTTP_BODY_BYTES_MAX) chunks.push(chunk)
-    else refuse(413, `the body is larger than ${HTTP_BODY_BYTES_MAX} bytes`)
+    room.bytes -= chunk.length
+    chunks.push(chunk)
+    if (bytes > HTTP_BODY_BYTES_MAX) refuse(413, `the body is larger than ${HTTP_BODY_BYTES_MAX} bytes`)
+    else if (room.bytes < 0) refuse(503, "the server holds too many bytes of requests; try again later")
+    else return
+    release()
   })
   incoming.on("end", () => {
-    if (bytes > HTTP_BODY_BYTES_MAX) return
+    if (isOver) return
     done({
       method: incoming.method ?? "GET",
       path: url.pathname.length > 1 ? url.pathname.replace(/\/+$/, "") : url.pathname,
@@ -154,28 +204,49 @@ const read = (incoming: IncomingMessage, response: ServerResponse, done: (reques
 
 export const makeHttpServer = Effect.fnUntraced(function* (
   handler: HttpHandler,
-  idleMs = HTTP_IDLE_MS
+  {
+    greetingMs = HTTP_GREETING_MS,
+    heldBytesMax = HTTP_HELD_BYTES_MAX,
+    idleMs = HTTP_IDLE_MS,
+    refusalOf
+  }: HttpServerOptions = {}
 ): Effect.fn.Return<HttpServer, never, Scope.Scope> {
   const run = yield* FiberSet.makeRuntime<never, HttpResponse, never>()
   /** With the function that waits for the next request. */
   const sockets = new Map<Socket, () => void>()
   const idleTimers = new WeakMap<Socket, NodeJS.Timeout>()
+  const unanswered = new WeakMap<Socket, number>()
+  const room: Room = { bytes: heldBytesMax }
   const counters = { requests: 0, failures: 0 }
   const server = createServer((incoming, response) => {
     counters.requests++
     incoming.on("error", () => {})
     response.on("error", () => {})
+    const { socket } = incoming
+    const count = (change: number) => unanswered.set(socket, (unanswered.get(socket) ?? 0) + change)
+    count(1)
+    response.on("close", () => count(-1))
+    if (socket.destroyed || (unanswered.get(socket) ?? 0) > HTTP_PIPELINED_MAX) {
+      socket.destroy()
+      return
+    }
+    const refusal = refusalOf?.(callerOf(incoming.headers, certificateNameOf(socket)))
+    if (refusal !== undefined) {
+      // The connection's timer is not stopped, so it closes the connection of a client that does not read this.
+      answer(response, json(refusal, 403), { connection: "close" })
+      incoming.resume()
+      return
+    }
     const deadline = setTimeout(
       () => answer(response, json("the request did not arrive before the deadline", 408), { connection: "close" }),
       HTTP_REQUEST_DEADLINE_MS
     )
-    const { socket } = incoming
     clearTimeout(idleTimers.get(socket))
     response.on("close", () => {
       clearTimeout(deadline)
       sockets.get(socket)?.()
     })
-    read(incoming, response, (request) => {
+    read(incoming, response, room, (request) => {
       const fiber = run(
         Effect.timeoutOrElse(handler(request), {
           duration: HTTP_REQUEST_DEADLINE_MS,
@@ -206,14 +277,14 @@ export const makeHttpServer = Effect.fnUntraced(function* (
   )
   return {
     accept: (socket) => {
-      const awaitRequest = () => {
+      const awaitRequest = (ms = idleMs) => {
         clearTimeout(idleTimers.get(socket))
         idleTimers.set(
           socket,
-          setTimeout(() => socket.destroy(), idleMs)
+          setTimeout(() => socket.destroy(), ms)
         )
       }
-      awaitRequest()
+      awaitRequest(refusalOf === undefined || certificateNameOf(socket) !== undefined ? idleMs : greetingMs)
       sockets.set(socket, awaitRequest)
       socket.on("close", () => {
         clearTimeout(idleTimers.get(socket))

@@ -5,6 +5,7 @@
 import type { PeerProgress, RegionStatus } from "@reefkv/core"
 import { compareBytes, fromHex, hex, type metapb } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
+import { refusalOfCall } from "../access/guardBindings.ts"
 import { guardHttp } from "../access/guardHttp.ts"
 import { PortAccess } from "../access/PortAccess.ts"
 import { eventsRoute } from "../events/eventsRoute.ts"
@@ -27,7 +28,8 @@ export const makeStatusServer = Effect.fnUntraced(function* (
   address: { readonly host: string; readonly port: number },
   handler: HttpHandler
 ): Effect.fn.Return<OnePort, ListenError, Scope.Scope> {
-  const http = yield* makeHttpServer(guardHttp(yield* PortAccess, handler))
+  const access = yield* PortAccess
+  const http = yield* makeHttpServer(guardHttp(access, handler), { refusalOf: refusalOfCall(access) })
   return yield* listen({
     ...address,
     onHttp: http.accept,
