@@ -1,5 +1,6 @@
 /** Parses `host:port` from a configuration. */
 
+import { isIPv6 } from "node:net"
 import { ConfigProblems } from "@reefkv/config"
 import { Effect } from "effect"
 
@@ -19,3 +20,7 @@ export const parseAddress = (name: string, text: string): Effect.Effect<HostPort
   }
   return Effect.succeed({ host: match[1] ?? match[2]!, port })
 }
+
+/** The text for `parseAddress`. An IPv6 host may have its brackets already. */
+export const addressOf = (host: string, port: number): string =>
+  isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`

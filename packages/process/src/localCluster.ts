@@ -4,6 +4,7 @@ import { type StoreEvent, StoreEvents } from "@reefkv/core"
 import { type SchedulerEvent, SchedulerEvents } from "@reefkv/scheduler"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { Context, Effect, Layer } from "effect"
+import { addressOf } from "./address.ts"
 import type { EngineKind } from "./engines.ts"
 import { keepMemoryTarget } from "./memoryTarget.ts"
 import { SchedulerServer, schedulerProcess } from "./schedulerProcess.ts"
@@ -58,8 +59,8 @@ const cacheBytes = 48 * 1024 ** 2
 
 /** The settings of a server's address. */
 const addressFlags = ({ advertisedHost, host = loopback }: LocalClusterOptions, port: number) => ({
-  "server.addr": `${host}:${port}`,
-  ...(advertisedHost === undefined ? {} : { "server.advertise-addr": `${advertisedHost}:${port}` })
+  "server.addr": addressOf(host, port),
+  ...(advertisedHost === undefined ? {} : { "server.advertise-addr": addressOf(advertisedHost, port) })
 })
 
 const startScheduler = Effect.fnUntraced(function* (options: LocalClusterOptions) {

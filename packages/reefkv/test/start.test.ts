@@ -1,7 +1,7 @@
 /** `reefkv start -- command`, as CI calls it. */
 import { expect, test } from "bun:test"
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { networkInterfaces, tmpdir } from "node:os"
 import { join } from "node:path"
 
 const main = join(import.meta.dir, "../src/cli/reefkv.ts")
@@ -28,3 +28,26 @@ test("start refuses fewer stores than its directory has, because regions would h
     rmSync(data, { recursive: true })
   }
 }, 60_000)
+
+/** Runs a command that prints the address of the cluster. */
+const startAt = async (...flags: ReadonlyArray<string>) => {
+  const command = [process.execPath, main, "start", "--stores", "1", ...flags, "--", "printenv", "REEFKV_PD"]
+  await using child = Bun.spawn(command, { stderr: "pipe" })
+  return { out: await child.stdout.text(), errors: await child.stderr.text(), code: await child.exited }
+}
+
+const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === "::1"))
+
+test.skipIf(!hasIpv6)(
+  "start listens on an IPv6 address, with or without brackets",
+  async () => {
+    for (const host of ["::1", "[::1]"]) {
+      expect(await startAt("--host", host)).toEqual({
+        out: expect.stringMatching(/^\[::1\]:\d+\n$/),
+        errors: "",
+        code: 0
+      })
+    }
+  },
+  60_000
+)
