@@ -24,3 +24,6 @@ export const parseAddress = (name: string, text: string): Effect.Effect<HostPort
 /** The text for `parseAddress`. An IPv6 host may have its brackets already. */
 export const addressOf = (host: string, port: number): string =>
   isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`
+
+/** True if only this machine can connect to `host:port`. */
+export const isLoopback = (address: string): boolean => /^(localhost|127(\.\d{1,3}){3}|\[::1\]):/.test(address)

@@ -1,6 +1,6 @@
 export { engineKinds } from "@reefkv/config"
 export { type EventLevel, type EventLine, schedulerEventLine, storeEventLine } from "@reefkv/server"
-export { type HostPort, parseAddress } from "./address.ts"
+export { addressOf, type HostPort, isLoopback, parseAddress } from "./address.ts"
 export { configCommand, StartError } from "./command.ts"
 export { type EngineKind, loadEngine } from "./engines.ts"
 export { fileProblem } from "./fileProblem.ts"

@@ -3,6 +3,7 @@ import { ConfigProblems, keyName, type securityKeys, type Values } from "@reefkv
 import { makeTls, Security, type TlsFiles } from "@reefkv/grpc"
 import { PortAccess } from "@reefkv/server"
 import { Console, Effect, Layer } from "effect"
+import { isLoopback } from "./address.ts"
 import { makeClients } from "./rights.ts"
 
 export type SecurityValues = Values<{ readonly security: typeof securityKeys }>["security"]
@@ -41,8 +42,6 @@ export const securityLayer = (values: SecurityValues): Layer.Layer<never, Config
       return Layer.merge(security, Layer.succeed(PortAccess, { clients }))
     })
   )
-
-const isLoopback = (address: string): boolean => /^(localhost|127(\.\d{1,3}){3}|\[::1\]):/.test(address)
 
 /**
  * What a person should know about the addresses (`host:port`) of a process: who can reach them, and who can read and

@@ -6,8 +6,10 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import {
+  addressOf,
   type EventLine,
   engineKinds,
+  isLoopback,
   Shell,
   StartError,
   schedulerEventLine,
@@ -115,6 +117,11 @@ export const start = Command.make("start", flags, (input) =>
         onSchedulerEvent: (event) => print(schedulerEventLine(event))
       })
       yield* startRest
+      if (!isLoopback(addressOf(host, port))) {
+        yield* Console.error(
+          `warning: other machines can connect to ${host}, and read and change all data; \`reefkv scheduler\` and \`reefkv store\` have TLS`
+        )
+      }
       if (command.length > 0) return yield* runWithCluster(command, schedulerAddress)
       const options = apiVersion === "v2" ? ', { apiVersion: "V2" }' : ""
       yield* Console.log(
