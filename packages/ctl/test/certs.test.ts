@@ -18,3 +18,9 @@ test("certs refuses a host with a port, and a client whose certificate would hav
   expect(readdirSync(directory)).toEqual([])
   expect(await certs("--hosts", "10.0.0.1,fd00::1,db_1.example.com,*.example.com")).toBeArray()
 })
+
+test("certs refuses more days than its authority is valid", async () => {
+  for (const days of ["0", "3651", "99999999"]) {
+    expect(await certs("--days", days)).toContain(`--days: expected 1 to 3650, found ${days}`)
+  }
+})

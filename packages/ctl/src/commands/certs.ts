@@ -1,7 +1,7 @@
 /** `certs`: certificates for a cluster, without another program. It asks no cluster. */
 import { isIP } from "node:net"
 import { hostname } from "node:os"
-import { filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
+import { authorityDays, filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
 import { Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
@@ -46,7 +46,9 @@ export const certs = Command.make(
         message: `--hosts: expected a name or an IP address without a port, found ${JSON.stringify(wrongHost)}`
       })
     }
-    if (days < 1) return yield* new CtlError({ message: `--days: expected at least 1, found ${days}` })
+    if (days < 1 || days > authorityDays) {
+      return yield* new CtlError({ message: `--days: expected 1 to ${authorityDays}, found ${days}` })
+    }
     const made = yield* Effect.tryPromise({
       try: () => makeCertificateSet(folder, { hosts: [hostname(), ...hosts], clients, days }),
       catch: (error) =>

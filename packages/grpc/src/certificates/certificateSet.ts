@@ -25,7 +25,7 @@ export interface CertificateSetOptions {
 
 const localHosts = ["localhost", "127.0.0.1", "::1"]
 /** The authority must outlive what it signs. */
-const authorityDays = 3650
+export const authorityDays = 3650
 /** Only for the owner: a private key. */
 const keyMode = 0o600
 
