@@ -1,7 +1,7 @@
 /** How commands connect to a cluster: its flags for TLS, and the clients for HTTP and gRPC that follow from them. */
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import type { TlsOptions } from "@reefkv/client"
-import { fixedToken, headerOfToken, makeTls, Security, type Tls, tokenHeader } from "@reefkv/grpc"
+import { headerOfToken, makeTls, makeTokenSource, Security, type Tls, tokenHeader } from "@reefkv/grpc"
 import { Config, Effect, Layer, Option } from "effect"
 import { Flag } from "effect/cli"
 import { FetchHttpClient, HttpClient, HttpClientRequest } from "effect/http"
@@ -59,12 +59,17 @@ export const connections = (input: ConnectionInput): Layer.Layer<HttpClient.Http
     Effect.gen(function* () {
       const files = tlsOf(input) ?? (input.pd.startsWith("https://") ? {} : undefined)
       const tls = files && (yield* Effect.mapError(makeTls(files), ({ message }) => new CtlError({ message })))
-      const token = Option.getOrUndefined(input.token)
+      const token = Option.isNone(input.token)
+        ? undefined
+        : yield* Effect.mapError(
+            makeTokenSource(input.token.value),
+            ({ message }) => new CtlError({ message: `--token: ${message}` })
+          )
       // `fetch` cannot be given certificates in every runtime.
       const http = tls === undefined ? FetchHttpClient.layer : NodeHttpClient.layerNodeHttpOptions(pemsOf(tls))
       return Layer.merge(
-        Layer.succeed(Security, { tls, token: token === undefined ? undefined : fixedToken(token) }),
-        token === undefined ? http : Layer.provide(sendToken(token), http)
+        Layer.succeed(Security, { tls, token }),
+        token === undefined ? http : Layer.provide(sendToken(token.current()), http)
       )
     })
   )

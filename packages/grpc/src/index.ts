@@ -37,7 +37,6 @@ export { connectionProblem } from "./tls/connectionProblem.ts"
 export { type FileValue, makeFileValue } from "./tls/FileValue.ts"
 export { type Certificates, makeTls, Security, type Tls, TlsError, type TlsFiles } from "./tls/Tls.ts"
 export {
-  fixedToken,
   headerOfToken,
   makeTokenSource,
   TokenError,

@@ -4,7 +4,7 @@
  */
 import { Data, Effect, Semaphore } from "effect"
 
-/** The program's function for tokens has failed. */
+/** The program's function for tokens has failed, or its text cannot be a token. */
 export class TokenError extends Data.TaggedError("TokenError")<{ readonly message: string }> {}
 
 export interface TokenSource {
@@ -16,13 +16,23 @@ export interface TokenSource {
 export const tokenHeader = "authorization"
 export const headerOfToken = (token: string): string => `Bearer ${token}`
 
-export const fixedToken = (token: string): TokenSource => ({ current: () => token, renew: undefined })
+const fixedToken = (token: string): TokenSource => ({ current: () => token, renew: undefined })
+
+/** Without the line break that a token from a file has. The error has no more of the token, because it may be logged. */
+const checked = (given: string): Effect.Effect<string, TokenError> => {
+  const token = given.trim()
+  const at = token.search(/[^!-~]/)
+  if (at < 0) return Effect.succeed(token)
+  const code = (token.codePointAt(at) ?? 0).toString(16).toUpperCase().padStart(4, "0")
+  const message = `a token has only ASCII letters, digits and punctuation, but character ${at + 1} is U+${code}`
+  return Effect.fail(new TokenError({ message }))
+}
 
 /** `given`: a token, or a function that returns a new one each time. */
 export const makeTokenSource = Effect.fnUntraced(function* (
   given: string | (() => string | Promise<string>)
 ): Effect.fn.Return<TokenSource, TokenError> {
-  if (typeof given === "string") return fixedToken(given)
+  if (typeof given === "string") return fixedToken(yield* checked(given))
   const take = Effect.tryPromise({
     try: async () => {
       const token: unknown = await given()
@@ -30,7 +40,7 @@ export const makeTokenSource = Effect.fnUntraced(function* (
       return token
     },
     catch: (error) => new TokenError({ message: error instanceof Error ? error.message : String(error) })
-  })
+  }).pipe(Effect.flatMap(checked))
   let token = yield* take
   let renewals = 0
   const oneAtATime = Semaphore.makeUnsafe(1)
