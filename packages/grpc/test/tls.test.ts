@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect } from "effect"
@@ -22,6 +22,31 @@ test("a certificate's file that cannot be looked at changes nothing, and later c
     const { cert } = await makeAuthority("second", 1)
     writeFileSync(ca, cert)
     expect(tls.current().ca).toBe(cert)
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
+})
+
+test("an expired certificate is refused at the start, and does not replace a valid one", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "reefkv-tls-"))
+  try {
+    const { issue, makeAuthority } = await loadIssuer()
+    const authority = await makeAuthority("ours", 1)
+    const files = { cert: join(folder, "server.pem"), key: join(folder, "server-key.pem") }
+    const write = async (days: number) => {
+      const { cert, key } = await issue(authority, { name: "server", days })
+      // A new file is noticed also if it has the size and the time of the old one.
+      writeFileSync(`${files.cert}.new`, cert)
+      renameSync(`${files.cert}.new`, files.cert)
+      writeFileSync(files.key, key)
+    }
+    await write(1)
+    const tls = await Effect.runPromise(makeTls(files))
+    const valid = tls.current()
+    await write(-0.01)
+    expect(tls.current() === valid).toBe(true)
+    const { message } = await Effect.runPromise(Effect.flip(makeTls(files)))
+    expect(message).toStartWith(`the certificate in ${files.cert} expired at `)
   } finally {
     rmSync(folder, { recursive: true })
   }

@@ -8,7 +8,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto"
 import { readFileSync } from "node:fs"
 import { createSecureContext, type SecureContext } from "node:tls"
-import { Context, Data, Effect } from "effect"
+import { Clock, Context, Data, Effect } from "effect"
 import { type FileValue, makeFileValue } from "./FileValue.ts"
 import type { TokenSource } from "./TokenSource.ts"
 
@@ -67,7 +67,7 @@ const parsed = <A>(source: string, expected: string, parse: () => A): A => {
   }
 }
 
-const load = (files: TlsFiles): Certificates => {
+const load = (files: TlsFiles, nowMs: number): Certificates => {
   const [ca, cert, key] = [files.ca, files.cert, files.key].map((source) =>
     source === undefined ? undefined : read(source)
   )
@@ -75,8 +75,12 @@ const load = (files: TlsFiles): Certificates => {
   if (files.cert !== undefined && files.key !== undefined && cert !== undefined && key !== undefined) {
     const own = parsed(files.cert, "certificate", () => new X509Certificate(cert))
     const ownKey = parsed(files.key, "private key", () => createPrivateKey(key))
+    const [certName, keyName] = [files.cert, files.key].map((source) => (isPem(source) ? "the given text" : source))
+    const endsAt = new Date(own.validTo)
+    if (endsAt.getTime() < nowMs) {
+      throw new TlsError({ message: `the certificate in ${certName} expired at ${endsAt.toISOString()}` })
+    }
     if (!own.checkPrivateKey(ownKey)) {
-      const [certName, keyName] = [files.cert, files.key].map((source) => (isPem(source) ? "the given text" : source))
       throw new TlsError({ message: `the key in ${keyName} does not belong to the certificate in ${certName}` })
     }
   }
@@ -88,9 +92,10 @@ export const makeTls = Effect.fnUntraced(function* (files: TlsFiles): Effect.fn.
   if ((files.cert === undefined) !== (files.key === undefined)) {
     return yield* new TlsError({ message: "a certificate and its private key must be given together" })
   }
+  const clock = yield* Clock.Clock
   return yield* makeFileValue({
     paths: [files.ca, files.cert, files.key].flatMap((source = "") => (source === "" || isPem(source) ? [] : [source])),
-    load: () => load(files),
+    load: () => load(files, clock.currentTimeMillisUnsafe()),
     failed: (error): TlsError => (error instanceof TlsError ? error : new TlsError({ message: String(error) })),
     changed: "the certificates have changed; new connections use the new ones",
     unusable: "the changed certificates cannot be used, new connections use the old ones"
