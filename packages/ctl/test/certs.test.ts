@@ -24,3 +24,10 @@ test("certs refuses more days than its authority is valid", async () => {
     expect(await certs("--days", days)).toContain(`--days: expected 1 to 3650, found ${days}`)
   }
 })
+
+test("certs needs the key of the authority only for a new certificate, and then says so", async () => {
+  expect(await certs()).toBeArray()
+  rmSync(join(directory, "ca-key.pem"))
+  expect(await certs()).toBeArray()
+  expect(await certs("--clients", "new")).toContain("a new certificate needs ca-key.pem, the key of the authority")
+})

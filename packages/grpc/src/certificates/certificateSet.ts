@@ -55,11 +55,16 @@ export const makeCertificateSet = async (
   }
   await ensure("ca", () => makeAuthority("ReefKV cluster", authorityDays))
   const ca = filesIn(folder, "ca")
-  const authority = { cert: readFileSync(ca.cert, "utf8"), key: readFileSync(ca.key, "utf8") }
+  // The guide says to keep this key elsewhere.
+  const authority = () => {
+    if (!existsSync(ca.key))
+      throw new Error("a new certificate needs ca-key.pem, the key of the authority: put it back")
+    return { cert: readFileSync(ca.cert, "utf8"), key: readFileSync(ca.key, "utf8") }
+  }
   await ensure("server", () =>
-    issue(authority, { name: "server", hosts: [...new Set([...localHosts, ...hosts])], days })
+    issue(authority(), { name: "server", hosts: [...new Set([...localHosts, ...hosts])], days })
   )
-  for (const name of clients) await ensure(name, () => issue(authority, { name, days }))
+  for (const name of clients) await ensure(name, () => issue(authority(), { name, days }))
   await ensure("token", async () => {
     const { privateKey: key, publicKey: cert } = makeTokenKeys()
     return { cert, key }
