@@ -11,7 +11,7 @@
  *
  * Source: tikv `src/storage/txn/actions/{cleanup,check_txn_status}.rs`.
  */
-import { equalBytes, physicalMsOf, printable } from "@reefkv/wire"
+import { equalBytes, physicalMsOf } from "@reefkv/wire"
 import { AlreadyCommitted, keyIsLocked, txnNotFound } from "./KeyFailure.ts"
 import type { LockRecord } from "./LockRecord.ts"
 import type { MvccKey } from "./MvccKey.ts"
@@ -41,7 +41,7 @@ export const rollbackKey = (
   if (outcome.type === "committed") throw new AlreadyCommitted(txn.startTs, outcome.commitTs)
 }
 
-/** Removes the transaction's lock and its value, and records the rollback. */
+/** Removes the transaction's lock and its value, and records the rollback. Throws KeyFailure if it has committed. */
 export const removeLock = (
   txn: MvccTxn,
   key: MvccKey,
@@ -49,9 +49,8 @@ export const removeLock = (
   { replacesOlder }: { readonly replacesOlder: boolean }
 ): void => {
   const outcome = txn.reader.outcome(key, txn.startTs)
-  if (outcome.type === "committed") {
-    throw new Error(`${printable(key.user)} has a lock and a commit record of transaction ${txn.startTs}`)
-  }
+  // A prewrite that skips the check of versions can lock a key again after its commit.
+  if (outcome.type === "committed") throw new AlreadyCommitted(txn.startTs, outcome.commitTs)
   if (outcome.type === "unknown") {
     if (lock.type === "put" && lock.shortValue === undefined) txn.deleteValue(key)
     const isProtected = equalBytes(key.user, lock.primary) || lock.generation !== undefined
