@@ -3,7 +3,13 @@
  * leave a version without its value: the store would take that for damage, and halt the replica.
  */
 import { expect, test } from "bun:test"
+import { kvrpcpb } from "@reefkv/wire"
+import { kvResolveLock } from "../src/txn/resolveLock.ts"
 import { makeTxnWorld } from "./support/txns.ts"
+import { bytes } from "./support/world.ts"
+
+/** Such values are stored apart from their versions. */
+const long = "long ".repeat(100)
 
 test("the rollback of a lock that was written again after its commit is refused", async () => {
   const w = await makeTxnWorld()
@@ -13,5 +19,18 @@ test("the rollback of a lock that was written again after its commit is refused"
   expect((await w.rollback(5, ["a"])).error?.abort).toBe("transaction 5 has committed at 6")
   await w.commit(5, 6, ["a"])
   expect(await w.get("a", 9)).toBe("1")
+  await w.close()
+})
+
+test("a lock with a long value cannot be resolved as committed before its start", async () => {
+  const w = await makeTxnWorld()
+  await w.prewrite(5, { a: long })
+  const request = { context: w.context(), keys: [bytes("a")], startVersion: 5n, commitVersion: 2n }
+  const { error } = await w.call(kvResolveLock, kvrpcpb.ResolveLockRequest.create(request))
+  // The rollback would not find such a commit, and would delete its value.
+  await w.prewrite(5, { a: long })
+  await w.rollback(5, ["a"])
+  expect(error?.abort).toBe("transaction 5 cannot have committed at 2, before its start")
+  expect(await w.get("a", 9)).toBeUndefined()
   await w.close()
 })

@@ -1,5 +1,5 @@
 /** Commit of one key: its lock becomes a write record. Source: tikv `src/storage/txn/actions/commit.rs`. */
-import { commitTsExpired, txnLockNotFound } from "./KeyFailure.ts"
+import { aborted, commitTsExpired, txnLockNotFound } from "./KeyFailure.ts"
 import type { MvccKey } from "./MvccKey.ts"
 import type { MvccTxn } from "./MvccTxn.ts"
 
@@ -14,6 +14,10 @@ export const commitKey = (txn: MvccTxn, key: MvccKey, commitTs: bigint): void =>
   if (commitTs < lock.minCommitTs) throw commitTsExpired(key, lock, commitTs)
   // A pessimistic lock that was never prewritten is a leftover of a retried statement. It only has to go.
   if (lock.type !== "pessimistic") {
+    // Later requests of the transaction would not find such a commit, and could delete its long value. TiKV accepts it in ResolveLock.
+    const hasLongValue = lock.type === "put" && lock.shortValue === undefined
+    if (hasLongValue && commitTs <= startTs)
+      throw aborted(`transaction ${startTs} cannot have committed at ${commitTs}, before its start`)
     txn.putWrite(key, commitTs, {
       type: lock.type,
       startTs,
