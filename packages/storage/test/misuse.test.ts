@@ -4,6 +4,8 @@
  */
 import { expect, test } from "bun:test"
 import { kvrpcpb } from "@reefkv/wire"
+import { deleteGarbage } from "../src/mvcc/garbage.ts"
+import { mvccKey } from "../src/mvcc/MvccKey.ts"
 import { kvResolveLock } from "../src/txn/resolveLock.ts"
 import { makeTxnWorld } from "./support/txns.ts"
 import { bytes } from "./support/world.ts"
@@ -33,4 +35,18 @@ test("a lock with a long value cannot be resolved as committed before its start"
   expect(error?.abort).toBe("transaction 5 cannot have committed at 2, before its start")
   expect(await w.get("a", 9)).toBeUndefined()
   await w.close()
+})
+
+test("a transaction cannot commit a long value twice, because GC of the first version would delete the value of the second", async () => {
+  const repetitions = [{ skipConstraintCheck: true }, { forUpdateTs: 7n }]
+  for (const repetition of repetitions) {
+    const w = await makeTxnWorld()
+    await w.prewrite(5, { a: long })
+    await w.commit(5, 6, ["a"])
+    expect((await w.prewrite(5, { a: long }, repetition)).errors).toEqual([])
+    await w.commit(5, 8, ["a"])
+    expect(deleteGarbage(w.engine.latest, mvccKey(bytes("a")), 9n, 10).length).toBe(0)
+    expect(await w.get("a", 9)).toBe(long)
+    await w.close()
+  }
 })

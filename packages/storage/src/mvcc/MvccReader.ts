@@ -86,6 +86,11 @@ export class MvccReader {
     return valueAt(this.view, key.stored, record)
   }
 
+  /** True if the transaction has stored a value for the key in the default family. */
+  hasLongValue(key: MvccKey, startTs: bigint): boolean {
+    return this.view.get("default", appendTimestamp(key.stored, startTs)) !== undefined
+  }
+
   outcome(key: MvccKey, startTs: bigint): TxnOutcome {
     let outcome: TxnOutcome = { type: "unknown", overlapped: undefined }
     this.scan(key, TIMESTAMP_MAX, startTs, Number.MAX_SAFE_INTEGER, (version) => {

@@ -192,7 +192,20 @@ const prewriteKey = (r: Request, key: MvccKey, mutation: kvrpcpb.Mutation, index
   if (!isAmended) checkAssertion(r, key, mutation, action, newest, !skipsVersions)
 
   if (type === undefined) return { minCommitTs: max(request.minCommitTs, startTs + 1n) }
+  const isLongPut = type === "put" && mutation.value.length > shortValueMaxBytes
+  if (isLongPut && (isPessimistic || skipsVersions)) checkNotCommitted(r, key)
   return lockKey(r, key, type, mutation.value, existing)
+}
+
+/**
+ * A long value is stored under the start timestamp, so two commits of one transaction would share it, and GC of the first would delete
+ * it. Only the full check of an optimistic transaction excludes an earlier commit.
+ */
+const checkNotCommitted = ({ request, txn }: Request, key: MvccKey): void => {
+  const { reader, startTs } = txn
+  if (!reader.hasLongValue(key, startTs) || reader.outcome(key, startTs).type !== "committed") return
+  const newest = reader.newest(key)
+  if (newest !== undefined) throw writeConflict(key, startTs, request.primaryLock, newest, Reason.Optimistic)
 }
 
 /** The lock on a key that the transaction wants for itself. Throws KeyFailure if others share it. */
