@@ -11,8 +11,11 @@ const concurrencies = [64, 256]
 const rounds = 3
 /** Splits and merges of files go on for some time after the last write. */
 const settleMs = 20_000
-/** The servers have not read anything yet: their caches are empty, and the code of a get is not optimised. */
-const warmUpSeconds = 6
+/**
+ * Before each set of keys, for every system. Caches are empty, and on two cores Bun needs about 15 s to compile the code of a get. Until
+ * then its compiler takes most of a core.
+ */
+const warmUpSeconds = 20
 
 export const measureReads = async (
   target: Target,
@@ -32,7 +35,7 @@ export const measureReads = async (
     for (const callers of concurrencies) {
       const run = (roundSeconds: number) =>
         closedLoop(target.pids, { callers, keysPerCall: 1, seconds: roundSeconds }, (done) => target.get(key(), done))
-      if (rows.length === 0) await run(warmUpSeconds)
+      if (callers === concurrencies[0]) await run(warmUpSeconds)
       rows.push(...(await inTurns([{ name: target.name, run }], { operation, concurrency: callers, rounds, seconds })))
     }
   }
