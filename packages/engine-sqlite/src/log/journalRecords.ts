@@ -142,9 +142,12 @@ export const readRecords = (bytes: Buffer, head: JournalHead, path: string): Rea
 
 /** True if a record after byte `at` says that record `number` was durable. */
 const wasDurable = (bytes: Buffer, at: number, salt: number, number: number): boolean => {
-  for (let later = at; later + recordHeadBytes <= bytes.length; later += alignment) {
-    if (bytes.readUInt32LE(later) !== salt || bytes.readDoubleLE(later + 20) < number) continue
-    if (endOf(bytes, later, salt) !== undefined) return true
+  const mark = Buffer.alloc(4)
+  mark.writeUInt32LE(salt)
+  // Most of a file can be behind its last record, and the runtime searches it much faster than a loop.
+  for (let later = bytes.indexOf(mark, at); later >= 0; later = bytes.indexOf(mark, later + 1)) {
+    if (later % alignment !== 0 || endOf(bytes, later, salt) === undefined) continue
+    if (bytes.readDoubleLE(later + 20) >= number) return true
   }
   return false
 }
