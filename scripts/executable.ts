@@ -90,7 +90,12 @@ const library = await findRocksdb(target)
 mkdirSync(dirname(outfile), { recursive: true })
 await Bun.build({
   entrypoints: [command, join(workspace, "packages/engine-sqlite/src/checkpointWorker.ts")],
-  compile: { target: `bun-${target}`, outfile },
+  // By default Bun would run the programs that a `bunfig.toml` in the working directory names, and read a `.env` there.
+  compile: { target: `bun-${target}`, outfile, autoloadBunfig: false, autoloadDotenv: false },
+  // Without bytecode and chunks, each start parses all code, which doubles its time.
+  bytecode: true,
+  format: "esm",
+  splitting: true,
   // `FileWorker.ts` finds its program by the path from here.
   root: workspace,
   plugins: [withSqlite(target), await withDashboard(), withRocksdb(library)]

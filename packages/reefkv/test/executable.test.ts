@@ -3,7 +3,7 @@
  * plain processes: each machine of theirs is a loopback address of its own.
  */
 import { afterAll, beforeAll, expect, test } from "bun:test"
-import { mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { type RealProcess, spawnProcess } from "@reefkv/process/testing"
@@ -68,6 +68,36 @@ for (const engine of ["sqlite", "rocksdb"]) {
     })
   }, 60_000)
 }
+
+test("the executable does not run or read Bun's files in the working directory", async () => {
+  const cwd = mkdtempSync(join(root, "cwd-"))
+  writeFileSync(join(cwd, "bunfig.toml"), 'preload = ["./planted.js"]')
+  writeFileSync(join(cwd, "planted.js"), 'console.log("planted")')
+  writeFileSync(join(cwd, ".env"), "REEFKV_STORAGE_ENGINE=planted")
+  const args = ["scheduler", "--server.addr=127.0.0.1:0"]
+  const scheduler = spawnProcess({ name: "scheduler", main: executable, args, cwd })
+  await scheduler.waitForLine(/ listening on /)
+  expect((await scheduler.kill()).lines).not.toContain("planted")
+}, 60_000)
+
+test.if(isLinux)(
+  "SQLite's thread finds its program in the executable",
+  async () => {
+    const cluster = start("start", ["start", "--port=0", `--data=${join(root, "thread")}`])
+    try {
+      const pd = (await cluster.waitForLine(/connect\("(\S+)"/))[1] ?? ""
+      const file = join(root, "value")
+      writeFileSync(file, new Uint8Array(5_000_000))
+      // More than a table in memory. Without its program the store would write the table on its main thread, and say nothing.
+      for (const key of "abcd") await ctl(pd, "put", key, "--file", file)
+      const tasks = `/proc/${cluster.pid}/task`
+      expect(readdirSync(tasks).map((id) => readFileSync(`${tasks}/${id}/comm`, "utf8").trim())).toContain("Worker")
+    } finally {
+      await cluster.kill()
+    }
+  },
+  60_000
+)
 
 test("start --engine chooses the engine, and refuses a directory for the one in memory", async () => {
   const data = join(dirname(executable), "chosen")
