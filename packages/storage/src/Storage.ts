@@ -7,7 +7,7 @@
  *   openFeed   a client's stream of changes (feed/ChangeFeed.ts)
  */
 import type { WriteTrace } from "@reefkv/core"
-import { Effect, FiberSet, type Scope } from "effect"
+import { Cause, Effect, FiberSet, type Scope } from "effect"
 import type { BatchReply, BatchRequest } from "./command/batchMember.ts"
 import type { Command, CommandRequest } from "./command/Command.ts"
 import { everyCommand } from "./command/commands.ts"
@@ -63,11 +63,15 @@ export interface Storage {
   readonly safeTs: () => bigint
 }
 
+/** Nothing joins the fibers of requests, so a bug in one would leave no trace. */
+const logDefect = (defect: unknown) => Effect.logError("internal error in a request", Cause.die(defect))
+
 /** Closing the scope answers the long reads that are under way. */
 export const makeStorage = Effect.fnUntraced(function* (
   parts: RunnerParts
 ): Effect.fn.Return<Storage, never, Scope.Scope> {
-  const runner = new Runner(parts, yield* FiberSet.makeRuntime<never, void, never>())
+  const fork = yield* FiberSet.makeRuntime<never, void, never>()
+  const runner = new Runner(parts, (effect) => fork(Effect.tapDefect(effect, logDefect)))
   // A store of V1TTL has no transactions, and so no versions.
   if (parts.config.apiVersion !== "V1TTL") {
     yield* Effect.forkScoped(new GarbageCollector(parts.router, runner).run(parts.scheduler.gcSafePoint))

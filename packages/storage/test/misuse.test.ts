@@ -4,11 +4,14 @@
  */
 import { expect, test } from "bun:test"
 import { kvrpcpb } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { Plan } from "../src/command/Command.ts"
+import { rawScan } from "../src/index.ts"
 import { deleteGarbage } from "../src/mvcc/garbage.ts"
 import { mvccKey } from "../src/mvcc/MvccKey.ts"
 import { kvResolveLock } from "../src/txn/resolveLock.ts"
 import { makeTxnWorld } from "./support/txns.ts"
-import { bytes } from "./support/world.ts"
+import { bytes, makeWorld } from "./support/world.ts"
 
 /** Such values are stored apart from their versions. */
 const long = "long ".repeat(100)
@@ -49,4 +52,25 @@ test("a transaction cannot commit a long value twice, because GC of the first ve
     expect(await w.get("a", 9)).toBe(long)
     await w.close()
   }
+})
+
+test("a bug in a later slice of a read, or in work of the store, is named in the reply", async () => {
+  const world = await makeWorld({ scanSliceEntries: 1 })
+  let slices = 0
+  const step = (): number => {
+    if (++slices > 1) throw new Error("planted")
+    return 1
+  }
+  const reply = () => kvrpcpb.RawScanResponse.create()
+  const walk = () => ({ over: false, refusal: undefined, step })
+  const plans: ReadonlyArray<Plan<kvrpcpb.RawScanResponse>> = [
+    { type: "walk", ranges: [{ start: bytes("a"), end: bytes("b") }], reverse: false, walk, reply },
+    { type: "store", run: () => Effect.die(new Error("planted")) }
+  ]
+  for (const plan of plans) {
+    const request = kvrpcpb.RawScanRequest.create({ context: world.context() })
+    const { regionError } = await world.call({ ...rawScan, plan: () => plan }, request)
+    expect(regionError?.message).toBe("internal error of the store: Error: planted")
+  }
+  await world.close()
 })

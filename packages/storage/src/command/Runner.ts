@@ -32,7 +32,7 @@ import { Effect, Exit } from "effect"
 import { ChangeFeed } from "../feed/ChangeFeed.ts"
 import { KnownExpiries } from "../gc/KnownExpiries.ts"
 import { TxnMemory } from "../mvcc/TxnMemory.ts"
-import { type Fork, SlicedReads, storeStopping } from "../region/SlicedReads.ts"
+import { type Fork, fiberFailure, SlicedReads } from "../region/SlicedReads.ts"
 import type { StorageClocks, StorageConfig } from "../StorageConfig.ts"
 import { type NewestNow, newestNow } from "../txn/newestNow.ts"
 import { AtomicWrites } from "./AtomicWrites.ts"
@@ -222,7 +222,7 @@ export class Runner {
         return
       case "store": {
         const answer = (exit: Exit.Exit<Response>) =>
-          Effect.sync(() => (Exit.isSuccess(exit) ? done(exit.value) : refuse(storeStopping())))
+          Effect.sync(() => (Exit.isSuccess(exit) ? done(exit.value) : refuse(fiberFailure(exit.cause))))
         const { monotonicMs } = this.clocks
         const lockWaits = () => this.lockWaits.entries()
         const work = plan.run({ router: this.router, deadlineMs, monotonicMs, lockWaits })

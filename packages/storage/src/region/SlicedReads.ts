@@ -8,7 +8,7 @@
 import type { RouterService } from "@reefkv/core"
 import type { EngineService, ReadView } from "@reefkv/engine"
 import { type errorpb, type RegionId, regionError } from "@reefkv/wire"
-import { Effect, Exit, Scope } from "effect"
+import { Cause, Effect, Exit, Scope } from "effect"
 import { BackgroundTurns } from "./BackgroundTurns.ts"
 import { readFailure } from "./readFailure.ts"
 import type { Walk } from "./Walk.ts"
@@ -23,6 +23,12 @@ const idleEntries = 512
 
 /** The answer to what was under way when the storage closed. */
 export const storeStopping = (): errorpb.Error => regionError.otherRegionError("the store is stopping")
+
+/** The answer to a request whose fiber ended without a result: the storage closed, or a bug has thrown. */
+export const fiberFailure = (cause: Cause.Cause<never>): errorpb.Error =>
+  Cause.hasInterruptsOnly(cause)
+    ? storeStopping()
+    : regionError.otherRegionError(`internal error of the store: ${String(Cause.squash(cause))}`)
 
 export interface SlicedReadsOptions {
   /** Entries read in one turn of the event loop. */
@@ -105,7 +111,7 @@ export class SlicedReads {
     const answer = (exit: Exit.Exit<errorpb.Error | undefined>) =>
       Effect.sync(() => {
         this.underWay--
-        done(Exit.isSuccess(exit) ? exit.value : storeStopping())
+        done(Exit.isSuccess(exit) ? exit.value : fiberFailure(exit.cause))
       })
     this.fork(slices.pipe(Effect.ensuring(snapshot.close), Effect.onExit(answer), Effect.asVoid))
   }
