@@ -4,7 +4,9 @@
  */
 import {
   type ApiVersion,
+  equalBytes,
   type KeyRange,
+  keyspaceEnd,
   keyText,
   makeKeyCodec,
   PERMISSION_DENIED,
@@ -40,7 +42,7 @@ export class KeyRights {
     })
     this.forms = { V1: formsOf("V1"), V2: formsOf("V2") }
     const lists = [listText("read", read), listText("write", write)].filter((text) => text !== "")
-    const where = keyspace === 0 ? "" : ` in keyspace ${keyspace}`
+    const where = inKeyspace(keyspace)
     this.description = lists.length === 0 ? "it has no rights for keys" : `it may ${lists.join(" and ")}${where}`
   }
 
@@ -66,15 +68,23 @@ const listText = (right: KeyRight, ranges: ReadonlyArray<string>): string => {
   return `${right} ${ranges.slice(0, shownRangesMax).join(", ")}${more}`
 }
 
+const inKeyspace = (id = 0): string => (id === 0 ? "" : ` in keyspace ${id}`)
+
 const shownKey = (api: ApiVersion, key: Uint8Array): string => {
   const split = api === "V2" ? splitKeyspace(key) : undefined
   const text = keyText(split?.key ?? key)
   const shown = text.length <= shownCharactersMax ? text : `${text.slice(0, shownCharactersMax)}…`
-  return `"${shown}"${split === undefined || split.keyspaceId === 0 ? "" : ` in keyspace ${split.keyspaceId}`}`
+  return `"${shown}"${inKeyspace(split?.keyspaceId)}`
 }
 
 const shownRange = (api: ApiVersion, { end, start }: KeyRange): string => {
-  const from = start.length === 0 ? "" : ` from ${shownKey(api, start)}`
-  const to = end.length === 0 ? "" : ` to ${shownKey(api, end)}`
-  return from === "" && to === "" ? "all keys" : `the keys${from}${to}`
+  // With API V2 a client sends the bounds of its keyspace for a range without bounds.
+  const first = api === "V2" ? splitKeyspace(start) : undefined
+  const isFromStart = (first?.key ?? start).length === 0
+  const isToEnd =
+    end.length === 0 || (first !== undefined && equalBytes(end, keyspaceEnd(first.mode, first.keyspaceId)))
+  if (isFromStart && isToEnd) return `all keys${inKeyspace(first?.keyspaceId)}`
+  const from = isFromStart ? "" : ` from ${shownKey(api, start)}`
+  const to = isToEnd ? "" : ` to ${shownKey(api, end)}`
+  return `the keys${from}${to}`
 }

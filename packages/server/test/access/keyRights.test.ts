@@ -65,6 +65,17 @@ describe("the keys of a grant", () => {
     expect(refusal("V2", "read", [], [across])).toContain("may not read")
   })
 
+  test("with API V2 the bounds of a keyspace are not shown as keys", () => {
+    for (const mode of ["raw", "txn"] as const) {
+      const scan = (keyspace: number, start: string, end: string) =>
+        refusal("V2", "read", [], [makeKeyCodec("V2", mode, keyspace).encodeRange(range(start, end))])
+      expect(scan(0, "", "")).toContain("may not read all keys;")
+      expect(scan(0, "shop/", "")).toContain('may not read the keys from "shop/";')
+      expect(scan(7, "", "")).toContain("may not read all keys in keyspace 7;")
+      expect(scan(7, "", "b")).toContain('may not read the keys to "b" in keyspace 7;')
+    }
+  })
+
   test("with API V2 all keys are those of the keyspace", () => {
     const all = new KeyRights({ write: [".."], keyspace: 7 })
     const { encodeRange } = makeKeyCodec("V2", "txn", 7)
