@@ -1,6 +1,7 @@
 /** `certs` refuses names of which it would make a certificate that cannot work. */
 import { afterAll, expect, test } from "bun:test"
-import { mkdtempSync, readdirSync, rmSync } from "node:fs"
+import { X509Certificate } from "node:crypto"
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { runAt } from "./support/runCtl.ts"
@@ -23,6 +24,14 @@ test("certs refuses more days than its authority is valid", async () => {
   for (const days of ["0", "3651", "99999999"]) {
     expect(await certs("--days", days)).toContain(`--days: expected 1 to 3650, found ${days}`)
   }
+})
+
+test("only the certificate of the servers is valid for a server", async () => {
+  expect(await certs()).toBeArray()
+  const usageOf = (name: string) => new X509Certificate(readFileSync(join(directory, `${name}.pem`))).keyUsage
+  const [serverAuth, clientAuth] = ["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"]
+  expect(usageOf("server")).toEqual([serverAuth, clientAuth])
+  expect(usageOf("client")).toEqual([clientAuth])
 })
 
 test("certs needs the key of the authority only for a new certificate, and then says so", async () => {

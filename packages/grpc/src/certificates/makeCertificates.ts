@@ -59,7 +59,10 @@ export const makeAuthority = async (name: string, days: number): Promise<KeyPair
   return { cert: certText(cert), key: await keyText(keys.privateKey) }
 }
 
-/** For servers and clients: a store is both. */
+/**
+ * With hosts it is for a server, which is a client of other servers too. Without hosts it is only for a client: some TLS libraries take
+ * the common name for a host name, and a client could then pose as the server of that name.
+ */
 export const issue = async (authority: KeyPair, { days, hosts = [], name }: Issue): Promise<KeyPair> => {
   const ca = new x509.X509Certificate(authority.cert)
   const signingKey = await crypto.subtle.importKey(
@@ -71,6 +74,7 @@ export const issue = async (authority: KeyPair, { days, hosts = [], name }: Issu
   )
   const keys = await makeKeys()
   const names = hosts.map((host) => ({ type: isIP(host) === 0 ? "dns" : "ip", value: host }) as const)
+  const { clientAuth, serverAuth } = x509.ExtendedKeyUsage
   const cert = await x509.X509CertificateGenerator.create({
     subject: nameOf(name),
     issuer: ca.subject,
@@ -81,7 +85,7 @@ export const issue = async (authority: KeyPair, { days, hosts = [], name }: Issu
     extensions: [
       new x509.BasicConstraintsExtension(false),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
-      new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth]),
+      new x509.ExtendedKeyUsageExtension(names.length === 0 ? [clientAuth] : [serverAuth, clientAuth]),
       await x509.AuthorityKeyIdentifierExtension.create(ca.publicKey),
       ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names)])
     ]
