@@ -300,3 +300,26 @@ describe("rules that change", () => {
     testTimeoutMs
   )
 })
+
+test(
+  "ctl exports the range of a token, and cannot list or change keyspaces with it",
+  async () => {
+    const token = tokenWith({ write: ["shop/"] })
+    await using kv = await connect(address, withToken(token))
+    await kv.transaction(async (own) => own.put("shop/exported", "1"))
+    const main = join(import.meta.dir, "../../../apps/ctl/src/main.ts")
+    const flags = ["--pd", address, "--ca", tokenKey.ca, "--token", token]
+    const ctl = Bun.spawn([process.execPath, main, ...flags, "export", "--prefix", "shop/exp"], { stderr: "pipe" })
+    expect(await ctl.stderr.text()).toBe("")
+    expect(await ctl.stdout.text()).toBe('{"key":"shop/exported","value":"1"}\n')
+    const statusOf = async (method: string, path: string) => {
+      const headers = { authorization: `Bearer ${token}` }
+      const tls = { ca: readFileSync(tokenKey.ca, "utf8") }
+      return (await fetch(`https://${address}/pd/api/v2/keyspaces${path}`, { method, headers, tls })).status
+    }
+    expect(await statusOf("GET", "/DEFAULT")).toBe(200)
+    for (const path of ["", "/"]) expect(await statusOf("GET", path)).toBe(403)
+    expect(await statusOf("PUT", "/DEFAULT/state")).toBe(403)
+  },
+  testTimeoutMs
+)

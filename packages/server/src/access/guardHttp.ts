@@ -21,7 +21,11 @@ const openPaths: ReadonlySet<string> = new Set([
   "/pd/api/v1/status"
 ])
 
-const levelOf = ({ method, path }: HttpRequest): Level => (method === "GET" && openPaths.has(path) ? "any" : "admin")
+/** One keyspace by its name. `LoadKeyspace` of gRPC gives the same to any client. */
+const keyspacePath = /^\/pd\/api\/v2\/keyspaces\/[^/]+$/
+
+const levelOf = ({ method, path }: HttpRequest): Level =>
+  method === "GET" && (openPaths.has(path) || keyspacePath.test(path)) ? "any" : "admin"
 
 export const guardHttp = ({ clients }: PortAccess, handler: HttpHandler): HttpHandler => {
   if (clients === undefined) return handler
