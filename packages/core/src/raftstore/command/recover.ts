@@ -11,7 +11,7 @@
  * higher term. The higher epoch makes other remains of the region stale: their stores destroy them (peer/stalePeer.ts).
  */
 import { WriteBatch } from "@reefkv/engine"
-import { epochOf, eraftpb, findPeer, isVoter, metapb, type PeerId } from "@reefkv/wire"
+import { compareBytes, epochOf, eraftpb, findPeer, isVoter, metapb, type PeerId } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type Entry, EntryKind, emptyBytes, type HardState } from "../../raft/index.ts"
 import { type Command, CommandError, decodeCommand } from "../codec/commandCodec.ts"
@@ -30,12 +30,17 @@ type KeepAlone = Extract<RecoveryRequest, { readonly type: "keepAlone" }>
 const aliveElectionTimeouts = 2
 /** Most bytes of entries in memory at the same time. */
 const scanPageBytes = 1 << 20
+/** Elections, splits and conf changes must be able to raise a term or an epoch: above 2^53 it cannot be encoded. */
+const counterMax = 2 ** 52
 
 const refused = (reason: string): RecoveryAnswer => ({ _tag: "RecoveryRefused", reason, isTemporary: false })
 const later = (reason: string): RecoveryAnswer => ({ _tag: "RecoveryRefused", reason, isTemporary: true })
 
 /** Called by the loop between two passes, so that no Ready is outstanding. */
 export const recover = Effect.fnUntraced(function* (store: StoreState, { answer, request }: RecoveryDue) {
+  const { confVer, version } = request.type === "keepAlone" ? request.next : epochOf(request.region)
+  const highest = Math.max(confVer, version, request.type === "keepAlone" ? request.term : 0)
+  if (highest > counterMax) return answer(refused(`an epoch or a term of ${highest} is too high`))
   answer(yield* request.type === "keepAlone" ? keepAlone(store, request) : createEmpty(store, request.region))
 })
 
@@ -164,6 +169,10 @@ const restartPeer = (store: StoreState, old: Peer, region: metapb.Region): Peer 
 const createEmpty = Effect.fnUntraced(function* (store: StoreState, region: metapb.Region) {
   const meta = findPeer(region, store.storeId)
   if (meta === undefined || region.peers.length !== 1) return refused("a new region has one peer, on this store")
+  // Such a range can pass the check for overlaps below, and then breaks the order of the store's regions.
+  if (region.endKey.length > 0 && compareBytes(region.startKey, region.endKey) >= 0) {
+    return refused("a new region must start before its end")
+  }
   if (store.peers.has(region.id) || readRegionState(store.engine.latest, region.id) !== undefined) {
     return refused(`the store knows region ${region.id} already`)
   }

@@ -196,3 +196,45 @@ test("a new region is refused where the store has a replica", async () => {
     })
   )
 })
+
+test("a new region that ends at or before its start is refused", async () => {
+  await runTest(
+    Effect.gen(function* () {
+      const store = yield* startOneStore()
+      const key = Uint8Array.of(9)
+      for (const endKey of [key, Uint8Array.of(1)]) {
+        const region = metapb.Region.create({
+          id: 500,
+          startKey: key,
+          endKey,
+          regionEpoch: { confVer: 1, version: 5 },
+          peers: [metapb.Peer.create({ id: 501, storeId: store.storeId })]
+        })
+        const answer = yield* answerOf(store.router.recover({ type: "createEmpty", region }))
+        expect(answer).toMatchObject({ reason: "a new region must start before its end", isTemporary: false })
+      }
+    })
+  )
+})
+
+test("an epoch or a term that could not be raised any more is refused", async () => {
+  await runTest(
+    Effect.gen(function* () {
+      const store = yield* startOneStore()
+      const last = Number.MAX_SAFE_INTEGER
+      const epoch = { confVer: 1, version: 1 }
+      const keep = { type: "keepAlone", regionId: 500, epoch, next: epoch, term: 9 } as const
+      const peers = [metapb.Peer.create({ id: 501, storeId: store.storeId })]
+      const region = metapb.Region.create({ id: 500, regionEpoch: { confVer: 1, version: last }, peers })
+      for (const request of [
+        { ...keep, term: last },
+        { ...keep, next: { confVer: last, version: 1 } },
+        { ...keep, next: { confVer: 1, version: last } },
+        { type: "createEmpty", region } as const
+      ]) {
+        const answer = yield* answerOf(store.router.recover(request))
+        expect(answer).toMatchObject({ reason: `an epoch or a term of ${last} is too high`, isTemporary: false })
+      }
+    })
+  )
+})
