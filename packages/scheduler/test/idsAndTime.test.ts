@@ -93,6 +93,18 @@ describe("ids", () => {
         expect(yield* ids.alloc(1)).toBe(27)
       })
     ))
+
+  test("an id that would leave no others is refused, and the scheduler can start again", () =>
+    run(
+      Effect.gen(function* () {
+        const log = makeCommandLog(makeMemoryEngine())
+        const ids = makeIdAllocator(log, 0, () => 10)
+        const skipped = yield* Effect.result(ids.skipPast(Number.MAX_SAFE_INTEGER))
+        expect(yield* ids.alloc(1)).toBe(1)
+        expect((yield* log.load).idWindowEnd).toBe(11)
+        expect(skipped).toMatchObject({ failure: { reason: "refused" } })
+      })
+    ))
 })
 
 describe("timestamps", () => {

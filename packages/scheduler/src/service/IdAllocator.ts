@@ -9,6 +9,8 @@ import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
 
 /** Most ids per request. */
 export const idBatchMax = 100_000
+/** The highest id that is skipped. Ids from 2^53 on cannot be sent, and a window that ends there cannot be loaded. */
+const skippedIdMax = 2 ** 52
 
 export interface IdAllocator {
   /** Allocates `count` consecutive ids and returns the largest. */
@@ -17,7 +19,7 @@ export interface IdAllocator {
   takeUnsafe(): number | undefined
   /** Reserves ids, so that `takeUnsafe` can return `count` of them. */
   ensure(count: number): Effect.Effect<void, SchedulerError>
-  /** Skips all ids up to `id`, which a store uses although it was not allocated here. */
+  /** Skips all ids up to `id`, which a store uses although it was not allocated here. Refuses an id that leaves too few. */
   skipPast(id: number): Effect.Effect<void, SchedulerError>
 }
 
@@ -40,6 +42,9 @@ export const makeIdAllocator = (log: CommandLog, windowEnd: number, step: () => 
   return {
     ensure: (count) => Effect.suspend(() => ensure(count)),
     skipPast: Effect.fnUntraced(function* (id: number) {
+      if (id >= next && id > skippedIdMax) {
+        return yield* schedulerError("refused", `id ${id} is too high: ask the scheduler for an id`)
+      }
       while (next <= id) {
         if (id >= end) yield* ensure(id + 1 - next)
         else next = id + 1
