@@ -171,7 +171,7 @@ const decodeOr = <T>(codec: Codec<T>, bytes: Uint8Array, call: CanFail): T | und
   }
 }
 
-/** Encodes the response, which must be sent at once. If a number does not fit its field, fails the call and returns undefined. */
+/** Encodes the response, which must be sent at once. If it is too large or a number does not fit its field, fails the call and returns undefined. */
 const encodeOr = <T>(codec: Codec<T>, message: T, call: CanFail): Uint8Array | undefined => {
   try {
     return encodeBorrowed(codec, message)

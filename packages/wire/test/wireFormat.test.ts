@@ -320,3 +320,10 @@ describe("writer and reader by hand", () => {
     expect(new Reader(bytes(0x80, 0x00)).bool()).toBe(false)
   })
 })
+
+describe("limits of a whole message", () => {
+  test("a message that would be above 1 GiB is a WireError, before memory is taken for it", () => {
+    const value = new Uint8Array(2 ** 30)
+    expect(refusal(() => encode(KvPair, KvPair.create({ value })).length)).toBe("too-large")
+  })
+})

@@ -36,7 +36,7 @@ export interface Service {
 // Encoding is synchronous and not recursive, so the process needs only one buffer.
 const writer = new Writer()
 
-/** Encodes a message into new bytes. Throws WireError if a number does not fit its field. */
+/** Encodes a message into new bytes. Throws WireError if a number does not fit its field, or above 1 GiB. */
 export function encode<T>(codec: Codec<T>, message: T): Uint8Array {
   return written(codec, message).finish()
 }

@@ -14,6 +14,7 @@ export type WireErrorReason =
   | "unsafe-integer"
   | "invalid-utf8"
   | "too-deep"
+  | "too-large"
   | "length-mismatch"
   | "out-of-range"
   | "malformed-key"

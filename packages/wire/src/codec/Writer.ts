@@ -12,6 +12,8 @@ import { WireError } from "./WireError.ts"
 const INITIAL_BYTES = 4 * 1024
 /** If a large message has grown the buffer above this, the next `reset` replaces it by a small one. */
 const RETAINED_BYTES_MAX = 4 * 1024 * 1024
+/** A small request can ask for the same large value thousands of times. The reply must fail before the memory does. */
+const MESSAGE_BYTES_MAX = 2 ** 30
 /** Strings up to this length are copied byte by byte, which is faster than TextEncoder if they are ASCII. */
 const SHORT_STRING_MAX = 48
 /** Byte fields up to this length are copied by a loop, which is faster than `set`. */
@@ -211,6 +213,9 @@ export class Writer {
 
   private grow(size: number): void {
     const written = this.buffer.length - this.pos
+    if (written + size > MESSAGE_BYTES_MAX) {
+      throw new WireError("too-large", `the message has more than ${MESSAGE_BYTES_MAX} bytes`, -1)
+    }
     let capacity = this.buffer.length * 2
     while (capacity < written + size) capacity *= 2
     const buffer = new Uint8Array(capacity)
