@@ -3,15 +3,16 @@
  * leave a version without its value: the store would take that for damage, and halt the replica.
  */
 import { expect, test } from "bun:test"
+import type { ReadView } from "@reefkv/engine"
 import { kvrpcpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Plan } from "../src/command/Command.ts"
-import { rawScan } from "../src/index.ts"
+import { rawBatchGet, rawScan } from "../src/index.ts"
 import { deleteGarbage } from "../src/mvcc/garbage.ts"
 import { mvccKey } from "../src/mvcc/MvccKey.ts"
 import { kvResolveLock } from "../src/txn/resolveLock.ts"
 import { makeTxnWorld } from "./support/txns.ts"
-import { bytes, makeWorld } from "./support/world.ts"
+import { bytes, makeWorld, putAll } from "./support/world.ts"
 
 /** Such values are stored apart from their versions. */
 const long = "long ".repeat(100)
@@ -72,5 +73,30 @@ test("a bug in a later slice of a read, or in work of the store, is named in the
     const { regionError } = await world.call({ ...rawScan, plan: () => plan }, request)
     expect(regionError?.message).toBe("internal error of the store: Error: planted")
   }
+  await world.close()
+})
+
+test("a raw batch get stops reading values when its reply is full", async () => {
+  const world = await makeWorld({ replyMaxBytes: 1_000 })
+  await putAll(world, [["a", long]])
+  let valuesRead = 0
+  const plan: typeof rawBatchGet.plan = (request, env) => {
+    const planned = rawBatchGet.plan(request, env)
+    if (planned.type !== "read") return planned
+    const counting = (view: ReadView): ReadView => ({
+      get: (cf, key) => view.get(cf, key),
+      scan: (cf, options, visit) => view.scan(cf, options, visit),
+      getMany: (cf, keys) => {
+        valuesRead += keys.length
+        return view.getMany(cf, keys)
+      }
+    })
+    return { ...planned, reply: (view: ReadView) => planned.reply(counting(view)) }
+  }
+  const keys = Array.from({ length: 5_000 }, () => bytes("a"))
+  const request = kvrpcpb.RawBatchGetRequest.create({ context: world.context(), keys })
+  const { regionError } = await world.call({ ...rawBatchGet, plan }, request)
+  expect(regionError?.message).toContain("ask for fewer pairs at once")
+  expect(valuesRead).toBeLessThan(100)
   await world.close()
 })

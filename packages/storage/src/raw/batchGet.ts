@@ -5,6 +5,9 @@ import { ReplyBudget } from "../region/ReplyBudget.ts"
 import { acceptRequest, checkKey, refusedPair } from "./checks.ts"
 import { liveValue, toStoredKey } from "./entries.ts"
 
+/** Values that are read before the size of the reply is checked. All at once could be far more than the memory. */
+const valuesAtOnce = 64
+
 export const rawBatchGet: Command<kvrpcpb.RawBatchGetRequest, kvrpcpb.RawBatchGetResponse> = {
   method: services.Tikv.methods.RawBatchGet,
   needs: ({ keys }) => ({ right: "read", keys }),
@@ -24,9 +27,10 @@ export const rawBatchGet: Command<kvrpcpb.RawBatchGetRequest, kvrpcpb.RawBatchGe
         const nowSeconds = env.nowSeconds()
         const budget = new ReplyBudget(config.replyMaxBytes)
         const pairs: Array<kvrpcpb.KvPair> = []
-        const stored = view.getMany(cf, keys)
-        for (let i = 0; i < stored.length; i++) {
-          const live = liveValue(config.apiVersion, stored[i], nowSeconds)
+        let stored: ReadonlyArray<Uint8Array | undefined> = []
+        for (let i = 0; i < keys.length; i++) {
+          if (i % valuesAtOnce === 0) stored = view.getMany(cf, keys.slice(i, i + valuesAtOnce))
+          const live = liveValue(config.apiVersion, stored[i % valuesAtOnce], nowSeconds)
           const key = request.keys[i]
           if (live === undefined || key === undefined) continue
           if (!budget.take(key, live.value)) {
