@@ -141,7 +141,9 @@ export const makeRequests = (parts: Parts) => {
           regionsId.add(region.meta.id)
           return false
         }
-        byRegion.set(region, [...(byRegion.get(region) ?? []), key])
+        const inside = byRegion.get(region)
+        if (inside === undefined) byRegion.set(region, [key])
+        else inside.push(key)
         return true
       })
       if (waiting.length === 0 || parts.nowMs() >= deadlineMs) break
