@@ -160,10 +160,13 @@ interface CanFail {
   fail(code: number, message: string): void
 }
 
+/** Of nested messages, strings and byte fields. A request of 64 MiB could have 33 million empty ones, which take gigabytes. */
+const REQUEST_PARTS_MAX = 2 ** 21
+
 /** Decodes the request. If it is invalid, fails the call and returns undefined. */
 const decodeOr = <T>(codec: Codec<T>, bytes: Uint8Array, call: CanFail): T | undefined => {
   try {
-    return decode(codec, bytes)
+    return decode(codec, bytes, REQUEST_PARTS_MAX)
   } catch (error) {
     if (!(error instanceof WireError)) throw error
     call.fail(GrpcCode.invalidArgument, `cannot decode the request: ${error.message}`)

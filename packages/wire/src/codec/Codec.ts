@@ -56,10 +56,13 @@ function written<T>(codec: Codec<T>, message: T): Writer {
   return writer
 }
 
-/** Decodes a message. Its byte fields are views into `bytes`. Throws WireError if `bytes` are invalid. */
-export function decode<T>(codec: Codec<T>, bytes: Uint8Array): T {
+/**
+ * Decodes a message. Its byte fields are views into `bytes`. Throws WireError if `bytes` are invalid, or have more than `partsMax`
+ * nested messages, strings and byte fields.
+ */
+export function decode<T>(codec: Codec<T>, bytes: Uint8Array, partsMax?: number): T {
   try {
-    return codec.decode(new Reader(bytes), bytes.length)
+    return codec.decode(new Reader(bytes, partsMax), bytes.length)
   } catch (error) {
     throw error instanceof WireError ? error.within(codec.name) : error
   }

@@ -37,8 +37,13 @@ export class Reader {
   private alikeStart = 0
   private alikeEnd = 0
 
-  constructor(buffer: Uint8Array) {
+  /** Messages, strings and byte fields so far. Each is an object, which can take a hundred times its bytes in the input. */
+  private parts = 0
+  private readonly partsMax: number
+
+  constructor(buffer: Uint8Array, partsMax = Number.POSITIVE_INFINITY) {
     this.buffer = buffer
+    this.partsMax = partsMax
     this.limit = buffer.length
   }
 
@@ -161,7 +166,7 @@ export class Reader {
 
   /** A view of the next length-delimited bytes, valid as long as the input is. */
   bytes(): Uint8Array {
-    const length = this.uint53()
+    const length = this.partLength()
     if (length === 0) return EMPTY
     const start = this.pos
     if (length > this.limit - start) throw this.truncated()
@@ -170,7 +175,7 @@ export class Reader {
   }
 
   string(): string {
-    const length = this.uint53()
+    const length = this.partLength()
     if (length === 0) return ""
     const start = this.pos
     if (length > this.limit - start) throw this.truncated()
@@ -184,7 +189,7 @@ export class Reader {
 
   /** Begins a nested message and returns its end. Call `leave` with that end. */
   enter(): number {
-    const length = this.uint53()
+    const length = this.partLength()
     if (length > this.limit - this.pos) throw this.truncated()
     if (++this.depth > MESSAGE_DEPTH_MAX) throw this.error("too-deep", `more than ${MESSAGE_DEPTH_MAX} nested messages`)
     return this.pos + length
@@ -272,6 +277,13 @@ export class Reader {
       if (openGroups.length === 0) return
       tag = this.tag()
     }
+  }
+
+  private partLength(): number {
+    if (++this.parts > this.partsMax) {
+      throw this.error("too-large", `more than ${this.partsMax} messages, strings and byte fields`)
+    }
+    return this.uint53()
   }
 
   private advance(length: number): void {
