@@ -1,5 +1,5 @@
 /** Backups of a cluster of real processes that serves writes, restored into another one with another engine. */
-import { afterAll, beforeAll, expect, test } from "bun:test"
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test"
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { hostname } from "node:os"
 import { join } from "node:path"
@@ -46,7 +46,8 @@ beforeAll(async () => {
   // One after the other, because starting takes much CPU time.
   source = await startCluster({ stores: 1, engine: "memory", storeFlags: { "storage.api-version": "v1" } })
   target = await startCluster({ stores: 1, engine: "sqlite", storeFlags: { "storage.api-version": "v2" } })
-  for (const name of ["first", "second", "damaged", "third", "fourth", "raw", "copy", "lost", "readonly"]) {
+  const names = ["first", "second", "damaged", "third", "fourth", "raw", "copy", "lost", "readonly"]
+  for (const name of [...names, "expiring", "expired"]) {
     const body = JSON.stringify({ name })
     await fetch(`http://${target.scheduler.address}/pd/api/v2/keyspaces`, { method: "POST", body })
   }
@@ -248,6 +249,21 @@ test(
       "value of c",
       "soon gone"
     ])
+  },
+  setupMs
+)
+
+test(
+  "a restore does not count keys that have expired since the backup",
+  async () => {
+    const { address } = target.scheduler
+    await using kv = await connect(address, { apiVersion: "V2", keyspace: "expiring" })
+    await kv.put("lasting", "a")
+    await kv.put("short", "b", { ttlSeconds: 1_000 })
+    await runAt(address, "--keyspace", "expiring", "backup", folder("expiring"))
+    const now = spyOn(Date, "now").mockReturnValue(Date.now() + 2_000_000)
+    const printed = await restore("expired", "expiring").finally(() => now.mockRestore())
+    expect(printed).toEqual(["1 key restored, read again and found equal"])
   },
   setupMs
 )

@@ -39,8 +39,8 @@ export interface KindData {
   readonly pages: (range: KeyRange, timestamp: bigint) => Pages<KvError>
   /** Faster than `pages`, but TiKV's stores do not have it. */
   readonly block: (range: KeyRange, timestamp: bigint, since?: BlockSince) => Effect.Effect<Block, KvError>
-  /** Stores the values of the items. Expired ones are left out. */
-  readonly write: (items: ReadonlyArray<Item>) => Effect.Effect<void, KvError>
+  /** Stores the values of the items, and returns how many. Expired ones are left out. */
+  readonly write: (items: ReadonlyArray<Item>) => Effect.Effect<number, KvError>
 }
 
 export interface ClusterData {
@@ -98,6 +98,7 @@ const txnData = (txn: TxnClientService): KindData => ({
       txn.transaction((own) =>
         Effect.sync(() => {
           for (const { key, value } of items) if (value !== undefined) own.put(key, value)
+          return items.filter(({ value }) => value !== undefined).length
         })
       )
     )
@@ -136,7 +137,7 @@ const rawData = (raw: RawClientService, hasTtl: boolean): KindData => ({
         concurrency: callsMax,
         discard: true
       })
-    )
+    ).pipe(Effect.as(lasting.length + expiring.length))
   }
 })
 
@@ -191,7 +192,7 @@ export const openCluster = Effect.gen(function* () {
   return cluster
 })
 
-/** Writes pages of any size. */
+/** Writes pages of any size. `onItems` does not count expired keys. */
 export const writeAll = Effect.fnUntraced(function* <E>(
   data: KindData,
   pages: Pages<E>,
@@ -199,9 +200,7 @@ export const writeAll = Effect.fnUntraced(function* <E>(
 ) {
   for (let page = yield* pages; page !== undefined; page = yield* pages) {
     for (let at = 0; at < page.length; at += writeItems) {
-      const items = page.slice(at, at + writeItems)
-      yield* data.write(items)
-      onItems(items.length)
+      onItems(yield* data.write(page.slice(at, at + writeItems)))
     }
   }
 })
