@@ -335,6 +335,19 @@ describe("dispatch", () => {
 })
 
 describe("requests", () => {
+  test("a leader transfer is rejected if the region has no quorum", () =>
+    run(
+      Effect.gen(function* () {
+        const { cluster, region, service } = yield* makeWorld(3, { storeDisconnectedMs: 2_000 })
+        yield* cluster.settle(2_000)
+        cluster.live.delete(1)
+        cluster.live.delete(102)
+        yield* cluster.settle(3_000)
+        const transfer = service.addOperator({ kind: "transfer-leader", regionId: region.id, toStoreId: 101 })
+        expect((yield* refusalOf(transfer)).message).toContain(`region ${region.id} has no quorum`)
+      })
+    ))
+
   test("operators by name; if one is not possible, it is rejected with the reason", () =>
     run(
       Effect.gen(function* () {

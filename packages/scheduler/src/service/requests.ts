@@ -8,6 +8,7 @@ import { isVoter, peerOnStore, type RegionInfo } from "../cluster/RegionInfo.ts"
 import { whyNotAlive, whyNotLeaderOf } from "../filters.ts"
 import { type Decision, nothing, Priority, planFor } from "../operators/Operator.ts"
 import { type PlanWords, planAdd, planRemove, planReplace, planTransfer } from "../operators/plans.ts"
+import { findRegionProblems } from "../problems/regionProblems.ts"
 import { schedulerError } from "../SchedulerError.ts"
 import type { OperatorRequest, OperatorStatus } from "../SchedulerService.ts"
 import { Scatterer } from "../scatter.ts"
@@ -50,6 +51,11 @@ export const makeRequests = (parts: Parts) => {
       ? `store ${storeId} holds no replica of region ${region.meta.id}`
       : undefined
 
+  const hasQuorum = (region: RegionInfo): boolean => {
+    const { livenessOf, stores } = parts.view()
+    return findRegionProblems([region], stores, livenessOf, { replicas: 1, voters: 1 }).noQuorum.total === 0
+  }
+
   const decide = (region: RegionInfo, request: OperatorRequest): Decision => {
     const view = parts.view()
     const words: PlanWords = { desc: `admin-${request.kind}`, kind: "admin", priority: Priority.urgent }
@@ -59,6 +65,9 @@ export const makeRequests = (parts: Parts) => {
       case "transfer-leader": {
         if (region.leader?.storeId === request.toStoreId) {
           return nothing(`store ${request.toStoreId} already leads region ${region.meta.id}`)
+        }
+        if (!hasQuorum(region)) {
+          return nothing(`region ${region.meta.id} has no quorum, so no leader can be elected: see \`ctl status\``)
         }
         const refusal = whyNotLeaderOf(view, region, request.toStoreId)
         return unless(refusal === undefined ? undefined : `store ${request.toStoreId} ${refusal}`, () =>
