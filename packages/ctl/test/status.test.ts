@@ -36,6 +36,9 @@ test("status: 0 if all is well, 1 with what is wrong first, 3 without an answer"
   expect(lines[0]).toBe("CRITICAL  1 region has no quorum: reads and writes of these keys wait")
   for (const { address } of cluster.stores.slice(1)) expect(lines[1]).toContain(address)
   expect((await ctl("regions")).lines[1]).toContain("no quorum")
+  expect((await ctl("stores")).lines.at(-1)).toBe(
+    "1 region has no quorum: reads and writes of these keys wait. LEADERS counts their last leaders; see `ctl status`."
+  )
 
   await cluster.scheduler.kill()
   const unanswered = await ctl("status")

@@ -31,13 +31,22 @@ const row = ({ status, store }: PdStore): ReadonlyArray<string> => [
 const show = (stores: ReadonlyArray<PdStore>): string =>
   stores.length === 0 ? "no stores" : table(HEAD, stores.map(row), NUMBERS)
 
+/** Of the critical problems, only a lost quorum names regions. */
+const lostQuorums = Effect.gen(function* () {
+  const { problems } = yield* (yield* pdApi).health
+  return problems.filter(({ region_ids, severity }) => severity === "critical" && region_ids.length > 0)
+})
+
 export const stores = Command.make(
   "stores",
   {},
   Effect.fnUntraced(function* () {
     const api = yield* pdApi
     const all = yield* api.stores
-    yield* print(all, () => show(all))
+    // PD has no such page.
+    const problems = yield* Effect.orElseSucceed(lostQuorums, () => [])
+    const notes = problems.map(({ text }) => `\n${text}. LEADERS counts their last leaders; see \`ctl status\`.`)
+    yield* print(all, () => show(all) + notes.join(""))
   })
 ).pipe(Command.withDescription("List all stores except removed ones"))
 
@@ -92,11 +101,7 @@ const removeLost = Effect.fnUntraced(function* (id: number) {
   const api = yield* pdApi
   yield* checkFailed([id])
   // A removed store cannot join again, and it may have the only copy of acknowledged writes.
-  // Of the critical problems, only a lost quorum names regions.
-  const quorums = (yield* api.health).problems.filter(
-    ({ region_ids, severity }) => severity === "critical" && region_ids.length > 0
-  )
-  if (quorums.some(({ store_ids }) => store_ids.includes(id))) {
+  if ((yield* lostQuorums).some(({ store_ids }) => store_ids.includes(id))) {
     return yield* new CtlError({
       message: `regions have no quorum without store ${id}: start the silent stores again, or see \`ctl unsafe remove-failed-stores\``
     })
