@@ -18,6 +18,12 @@ const advice: Partial<Record<EngineErrorReason, string>> = {
   locked: "another process has the file open for writing; stop it first"
 }
 
+/**
+ * SQLite could not enlarge its `-shm` file, and does not report the cause. The reason stays `io`, because `disk-full` promises
+ * that the write was not applied.
+ */
+const sharedMemoryAdvice = "the disk is probably full: free space on it"
+
 export const isSqliteOrFileError = (cause: unknown): boolean => {
   const code = codeOf(cause)
   return code.startsWith("SQLITE_") || /^E[A-Z0-9]+$/.test(code)
@@ -36,7 +42,7 @@ export const toEngineError = (cause: unknown, what: string, path: string): Engin
   const code = codeOf(cause)
   const reason = reasonOf(code)
   const detail = cause instanceof Error ? cause.message : String(cause)
-  const hint = advice[reason]
+  const hint = code === "SQLITE_IOERR_SHMSIZE" ? sharedMemoryAdvice : advice[reason]
   return new EngineError({
     reason,
     message: `${what}: ${detail} (${code})${hint === undefined ? "" : `; ${hint}`}`,
