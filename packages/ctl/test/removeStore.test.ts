@@ -1,6 +1,7 @@
 /** `remove-store`, with real processes. */
 import { expect, test } from "bun:test"
-import { awaitCondition, startCluster } from "@reefkv/process/testing"
+import { rmSync } from "node:fs"
+import { awaitCondition, awaitReplicated, startCluster } from "@reefkv/process/testing"
 import { runAt } from "./support/runCtl.ts"
 
 const testTimeoutMs = 120_000
@@ -57,6 +58,38 @@ test(
     await awaitOutput("no quorum", pd, "status")
     await awaitOutput("Disconnected", pd, "store", `${second.storeId}`)
     expect(await runAt(pd, "remove-store", `${second.storeId}`, "--lost")).toContain("no quorum without store")
+  },
+  testTimeoutMs
+)
+
+test(
+  "a store that has not joined a recovered scheduler is named by status, and is removed with --lost",
+  async () => {
+    await using cluster = await startCluster({ stores: 3, engine: "sqlite" })
+    const { scheduler } = cluster
+    const pd = scheduler.address
+    const [first, second, third] = cluster.stores
+    if (first === undefined || second === undefined || third === undefined) throw new Error("too few stores")
+    await awaitReplicated(cluster.stores)
+    await runAt(pd, "put", "greeting", "hello")
+    const [, clusterId = ""] = await third.process.waitForLine(/of cluster (\d+)/)
+    await Promise.all([scheduler, first, second, third].map((member) => member.kill()))
+    rmSync(scheduler.directory, { recursive: true })
+    await scheduler.restart({ "recovery.cluster-id": clusterId })
+    await Promise.all([first.restart(), second.restart()])
+    await cluster.addStore()
+    await awaitOutput("store_id", pd, "--json", "regions")
+
+    const id = `${third.storeId}`
+    expect(await (await fetch(`http://${pd}/status`)).text()).toContain(`store ${id} has replicas, but has not joined`)
+    expect(await runAt(pd, "remove-store", "999", "--lost")).toContain("not found")
+    expect(await runAt(pd, "remove-store", id)).toContain("--lost")
+    const removed = [expect.stringContaining("is removed")]
+    expect(await runAt(pd, "remove-store", id, "--lost")).toEqual(removed)
+    expect(await runAt(pd, "remove-store", id, "--lost")).toEqual(removed)
+    await awaitOutput("All is well", pd, "status")
+    await first.kill()
+    expect(await runAt(pd, "get", "greeting")).toEqual(["hello"])
   },
   testTimeoutMs
 )

@@ -99,7 +99,6 @@ const awaitRemoved = Effect.fnUntraced(function* (id: number, first: number) {
 /** Removes a dead store at once, so that its address is free. Its replicas are replaced when another store can take them. */
 const removeLost = Effect.fnUntraced(function* (id: number) {
   const api = yield* pdApi
-  yield* checkFailed([id])
   // A removed store cannot join again, and it may have the only copy of acknowledged writes.
   if ((yield* lostQuorums).some(({ store_ids }) => store_ids.includes(id))) {
     return yield* new CtlError({
@@ -107,6 +106,14 @@ const removeLost = Effect.fnUntraced(function* (id: number) {
     })
   }
   yield* api.buryStore(id)
+})
+
+/** True for a store with replicas that a scheduler has not seen since `--recovery.cluster-id`. */
+const hasNotJoined = Effect.fnUntraced(function* (id: number) {
+  const api = yield* pdApi
+  const found = yield* Effect.result(api.store(id))
+  if (found._tag === "Success" || !found.failure.message.includes("not found")) return false
+  return (yield* api.regions).some(({ peers }) => peers.some(({ store_id }) => store_id === id))
 })
 
 export const removeStore = Command.make(
@@ -126,9 +133,20 @@ export const removeStore = Command.make(
   },
   Effect.fnUntraced(function* ({ id, lost, noWait }) {
     const api = yield* pdApi
+    if (yield* hasNotJoined(id)) {
+      if (!lost) {
+        return yield* new CtlError({
+          message: `store ${id} has replicas, but has not joined this scheduler: start it, or add --lost if its data is lost`
+        })
+      }
+      yield* removeLost(id)
+    }
     const { status, store } = yield* api.store(id)
     // A command that was interrupted can be repeated, also after the removal has ended.
-    if (lost && store.state_name !== "Tombstone") yield* removeLost(id)
+    if (lost && store.state_name !== "Tombstone") {
+      yield* checkFailed([id])
+      yield* removeLost(id)
+    }
     const isRemoved = lost || store.state_name === "Tombstone"
     if (!isRemoved && store.state_name !== "Offline") {
       const others = (yield* api.stores).filter((one) => one.store.id !== id && one.store.state_name === "Up")

@@ -87,7 +87,7 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
   if (noQuorum.total > 0) {
     const silent = noQuorum.stores.filter((id) => {
       const store = members.find(({ meta }) => meta.id === id)
-      return store !== undefined && livenessOf(store) !== "alive"
+      return store === undefined ? regions.unknownStores.has(id) : livenessOf(store) !== "alive"
     })
     add(
       "no-quorum",
@@ -117,6 +117,14 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
       `store ${store.meta.id} has sent no heartbeat for ${duration(silentMs)}`,
       `Start it again, or check the network to ${store.meta.address}. ${whatHappens(liveness, config, silentMs, others)}`,
       { storeIds: [store.meta.id] }
+    )
+  }
+  for (const id of regions.unknownStores) {
+    add(
+      "silent-store",
+      `store ${id} has replicas, but has not joined this scheduler`,
+      `Start it with its data directory. If it is lost, \`ctl remove-store ${id} --lost\` lets other stores replace its replicas.`,
+      { storeIds: [id] }
     )
   }
   const { damaged, down, missing, unreported } = regions

@@ -51,11 +51,19 @@ export const findRegionProblems = (
   for (const store of stores) {
     if (isSilent(store) || store.damage.size > 0) suspects.set(store.meta.id, { store, isSilent: isSilent(store) })
   }
+  const joined = new Set(stores.map(({ meta }) => meta.id))
+  const isUnknown = ({ storeId }: metapb.Peer): boolean => !joined.has(storeId)
+  /** Stores that have replicas and have not registered. That happens after the scheduler has lost its data. */
+  const unknownStores = new Set<StoreId>()
   const onLost = (region: RegionInfo): boolean => {
     const { id, peers } = region.meta
     const corrupt: Array<StoreId> = []
     const silent: Array<StoreId> = []
     for (const { id: peerId, storeId } of peers) {
+      if (!joined.has(storeId)) {
+        unknownStores.add(storeId)
+        silent.push(storeId)
+      }
       const suspect = suspects.get(storeId)
       if (suspect === undefined) continue
       if (isDamagedPeer(suspect.store, id, peerId)) corrupt.push(storeId)
@@ -72,7 +80,7 @@ export const findRegionProblems = (
   }
   for (const region of regions) {
     const { id, peers } = region.meta
-    const isKnown = suspects.size > 0 && onLost(region)
+    const isKnown = (suspects.size > 0 || peers.some(isUnknown)) && onLost(region)
     if (!isKnown && region.downPeers.length > 0) {
       down.add(
         id,
@@ -84,5 +92,5 @@ export const findRegionProblems = (
     if (peers.length < wanted.replicas || voters < wanted.voters) missing.add(id, [])
     if (!region.reported) unreported.add(id, [])
   }
-  return { noQuorum, down, damaged, missing, unreported }
+  return { noQuorum, down, damaged, missing, unreported, unknownStores }
 }

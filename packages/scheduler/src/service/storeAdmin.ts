@@ -131,6 +131,10 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
   })
 
   const remove = Effect.fnUntraced(function* (storeId: StoreId, force: boolean) {
+    // A scheduler that has lost its data knows a dead store only from the peers of regions. The tombstone lets it replace them.
+    if (force && cluster.store(storeId) === undefined && regionCountOf(cluster.regions.onStore(storeId)) > 0) {
+      return yield* setState(joined(metapb.Store.create({ id: storeId })), StoreState.Tombstone)
+    }
     const store = yield* known(storeId)
     if (isTombstone(store)) return
     if (force) return yield* setState(store, StoreState.Tombstone)

@@ -144,9 +144,13 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
     del(`${v1}/store/:id`, (request, params) =>
       Effect.gen(function* () {
         const id = yield* idParam("store id", params.id)
-        const { store } = yield* scheduler.getStore(id)
-        if (store.state === metapb.StoreState.Tombstone) return yield* refuse(410, `store ${id} is a tombstone already`)
+        const status = (yield* scheduler.stores).find(({ store }) => store.id === id)
+        if (status?.store.state === metapb.StoreState.Tombstone) {
+          return yield* refuse(410, `store ${id} is a tombstone already`)
+        }
         const force = request.query.has("force") && request.query.get("force") !== "false"
+        // A store that has not joined can be removed only by force, and only if regions have peers on it.
+        if (status === undefined && !force) return yield* refuse(404, `store ${id} not found`)
         yield* scheduler.removeStore(id, { force })
         return json(force ? "The store is set as Tombstone." : "The store is set as Offline.")
       })
