@@ -194,6 +194,24 @@ const withoutLastAppend = (dump: ReadonlyArray<string>): Array<string> => {
   return dumpNaiveLog(log)
 }
 
+test("a corrupt record is not taken for the end of the journal if the next one says that it was durable", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const log = yield* makeSqliteRaftLog({ directory, checkpointWorker: false })
+      for (const [i, text] of ["first", "second", "third"].entries()) {
+        yield* log.append([{ groupId: 1, entries: [{ index: i + 1, term: 1, kind: 0, data: Buffer.from(text) }] }])
+      }
+      const copy = yield* newPath
+      copyRunningStore(directory, copy)
+      const file = join(copy, journals[0])
+      const content = readFileSync(file)
+      content[content.indexOf("second")]! ^= 1
+      writeFileSync(file, content)
+      expect(yield* failureReason(dumpOf(copy))).toBe("corrupt")
+    })
+  ))
+
 test("the journal of another store is refused", () =>
   runScoped(
     Effect.gen(function* () {
