@@ -120,7 +120,7 @@ export const heartbeatStore = (store: StoreState): void => {
     pdpb.StoreStats.create({
       storeId: store.storeId,
       capacity: stats.capacityBytes ?? unboundedCapacityBytes,
-      // Without the reserve. The scheduler moves the leaders of a store that reports 0.
+      // The reserve does not count as free space. The scheduler moves all leaders away from a store that reports 0.
       available: Math.max(
         0,
         (stats.availableBytes ?? unboundedCapacityBytes - stats.sizeBytes) - store.config.diskReserveBytes
@@ -145,7 +145,7 @@ export const heartbeatStore = (store: StoreState): void => {
 
 const noteDiskRoom = (store: StoreState, availableBytes: number | undefined): void => {
   if (availableBytes === undefined) return
-  const isFull = availableBytes <= store.config.diskReserveBytes
+  const isFull = availableBytes < store.config.diskReserveBytes
   if (isFull === store.diskFull) return
   store.diskFull = isFull
   store.emit({ type: isFull ? "DiskFull" : "DiskHasRoom", storeId: store.storeId, availableBytes })
