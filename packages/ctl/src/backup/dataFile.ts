@@ -1,7 +1,6 @@
 /**
  * A file with sorted keys and values: "REEFKV-1", and then items as in `items.ts` of @reefkv/wire. The checksum of the whole file
- * is in the manifest. It is a CRC-32, as in PostgreSQL's backups: it has to find damage, and SHA-256 takes longer than all other work of
- * the command on processors without instructions for it.
+ * is in the manifest. It is a CRC-32, which is enough to find damage and much faster than SHA-256 (docs/decisions/0024).
  */
 import { type FileHandle, open, rename } from "node:fs/promises"
 import { crc32 } from "@reefkv/checksum"

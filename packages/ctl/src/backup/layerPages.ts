@@ -17,7 +17,7 @@ const isBefore = (key: Uint8Array, end: Uint8Array): boolean => end.length === 0
 /** Keys of one kind in `[start, end)`. The bounds are in hex, which sorts like the bytes. */
 export type Span = Pick<FileEntry, "kind" | "start" | "end">
 
-/** In key order. A binary search, because a backup has a file for each region, and each is looked for. */
+/** The files that overlap the span, in key order. It is called for each region, so a linear search would take quadratic time. */
 export const filesIn = ({ manifest: { files } }: Layer, { end, kind, start }: Span): ReadonlyArray<FileEntry> => {
   const kindOrder = Kind.literals.indexOf(kind)
   const firstNot = (isEarlier: (file: FileEntry) => boolean): number => {

@@ -43,7 +43,7 @@ export const stores = Command.make(
   Effect.fnUntraced(function* () {
     const api = yield* pdApi
     const all = yield* api.stores
-    // PD has no such page.
+    // TiKV's PD does not report problems. The table is then printed without notes.
     const problems = yield* Effect.orElseSucceed(lostQuorums, () => [])
     const notes = problems.map(({ text }) => `\n${text}. LEADERS counts their last leaders; see \`ctl status\`.`)
     yield* print(all, () => show(all) + notes.join(""))
