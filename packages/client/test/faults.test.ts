@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test"
 import { GrpcCode } from "@reefkv/grpc"
 import { metapb, regionError } from "@reefkv/wire"
-import { Clock, Deferred, Effect, Exit, Fiber, Scope } from "effect"
+import { Clock, Deferred, Effect, Exit, Fiber, Random, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { KvError, makeNetworkClient, type NetworkClientOptions, type RawClientService, toText } from "../src/index.ts"
 import { advancing, clockOfSleeps } from "./clock.ts"
@@ -497,28 +497,34 @@ describe("the scheduler", () => {
       })
     ))
 
-  test("an address that refuses connections is named within a second, or after the time that was asked for", () =>
-    run(
-      Effect.gen(function* () {
-        const cluster = yield* makeFakeCluster()
-        yield* cluster.pd?.stop ?? Effect.void
-        const address = cluster.pd?.address ?? ""
-        for (const [options, leastMs, mostMs] of [
-          [{}, 0, 1_000],
-          [{ connectTimeoutMs: 5_000 }, 5_000, 6_000]
-        ] as const) {
-          const clock = clockOfSleeps()
-          const connecting = makeNetworkClient({ endpoints: address, ...options })
-          const error = yield* Effect.flip(Effect.provideService(connecting, Clock.Clock, clock))
-          const ms = clock.currentTimeMillisUnsafe()
-          expect(error).toBeInstanceOf(KvError)
-          expect(error.reason).toBe("unavailable")
-          expect(error.message).toContain(`${address} refuses connections`)
-          expect(ms).toBeGreaterThanOrEqual(leastMs)
-          expect(ms).toBeLessThan(mostMs)
-        }
-      }).pipe(Effect.provide(TestClock.layer()))
-    ))
+  // The pauses are partly random, and none of them may last beyond the limit.
+  test.each([0, 0.3, 0.5, 0.999])(
+    "an address that refuses connections is named after half a second, or after the time that was asked for (random %p)",
+    (number) =>
+      run(
+        Effect.gen(function* () {
+          const cluster = yield* makeFakeCluster()
+          yield* cluster.pd?.stop ?? Effect.void
+          const address = cluster.pd?.address ?? ""
+          const random = { nextDoubleUnsafe: () => number, nextIntUnsafe: () => 0 }
+          for (const [options, limitMs] of [
+            [{}, 500],
+            [{ connectTimeoutMs: 5_000 }, 5_000]
+          ] as const) {
+            const clock = clockOfSleeps()
+            const error = yield* makeNetworkClient({ endpoints: address, ...options }).pipe(
+              Effect.provideService(Clock.Clock, clock),
+              Effect.provideService(Random.Random, random),
+              Effect.flip
+            )
+            expect(error).toBeInstanceOf(KvError)
+            expect(error.reason).toBe("unavailable")
+            expect(error.message).toContain(`${address} refuses connections`)
+            expect(clock.currentTimeMillisUnsafe()).toBeCloseTo(limitMs)
+          }
+        }).pipe(Effect.provide(TestClock.layer()))
+      )
+  )
 
   test("requests are not sent to another cluster at a known endpoint", () =>
     run(

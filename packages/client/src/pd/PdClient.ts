@@ -245,13 +245,14 @@ export const makePdClient = Effect.fnUntraced(function* (
       const left = deadlineMs - monotonicMs(clock)
       if (left <= 0) break
       const found = yield* Effect.result(findLeader(deadlineMs))
+      const endMs = Result.isFailure(found) && found.failure.isRefused ? refusedDeadlineMs : deadlineMs
       if (Result.isFailure(found)) {
         const { denial, isLate, isRefused, message } = found.failure
         if (denial !== undefined) {
           yield* orNewToken(denial)
           continue
         }
-        if (isRefused && monotonicMs(clock) >= refusedDeadlineMs) {
+        if (isRefused && monotonicMs(clock) >= endMs) {
           return yield* new KvError({ reason: "unavailable", message: `no scheduler (PD) was found: ${message}` })
         }
         // The last attempt often has too little time, which says less than the error before it.
@@ -280,9 +281,7 @@ export const makePdClient = Effect.fnUntraced(function* (
         }
       }
       const wait = backoff.next(backoffs.scheduler, random.nextDoubleUnsafe())
-      const room = deadlineMs - monotonicMs(clock)
-      if (room <= 0) break
-      yield* Effect.sleep(Math.min(wait, room))
+      yield* Effect.sleep(Math.max(0, Math.min(wait, endMs - monotonicMs(clock))))
     }
     return yield* new KvError({
       reason: "unavailable",
