@@ -122,7 +122,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     nextDouble: () => random.nextDoubleUnsafe(),
     fork: (timer) => void runTimer(timer)
   })
-  const gc = makeGcState(log, clock, persisted, makeOldestStart(etcd))
+  const gc = makeGcState(log, clock, tso, persisted, makeOldestStart(etcd))
   const streams = new StepStreams((storeId) => operators.onListening(storeId))
   yield* Effect.addFinalizer(() => Effect.sync(() => streams.end()))
   const operators: OperatorController = new OperatorController({

@@ -272,7 +272,7 @@ export interface SchedulerServiceShape {
   enableScheduler(name: string, storeId?: StoreId): Effect.Effect<void, SchedulerError>
   disableScheduler(name: string, storeId?: StoreId): Effect.Effect<void, SchedulerError>
 
-  // Safe points for garbage collection: see GcState.ts. They never fall.
+  // Safe points for garbage collection: see GcState.ts. They never fall. One more than a minute in the future is refused.
   readonly gcSafePoint: Effect.Effect<bigint, SchedulerError>
   /** Returns the current safe point, which can be above the requested one. */
   updateGcSafePoint(safePoint: bigint): Effect.Effect<bigint, SchedulerError>

@@ -2,14 +2,16 @@ import { describe, expect, test } from "bun:test"
 import { etcdserverpb, pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { nullKeyspaceId, type SchedulerServiceShape } from "../src/index.ts"
+import { nullKeyspaceId, type SchedulerError, type SchedulerServiceShape } from "../src/index.ts"
 import { bootstrap, bytes, MemoryDisk, refusalOf, run, startScheduler } from "./support.ts"
 
 const forever = 2n ** 63n - 1n
 const local = { global: false }
-const inWorld = <A, E>(body: (service: SchedulerServiceShape) => Effect.Effect<A, E>) =>
+const timestampAt = (unixMs: number): bigint => BigInt(unixMs) << 18n
+const inWorld = <A, E>(body: (service: SchedulerServiceShape) => Effect.Effect<A, E>, unixMs = 0) =>
   run(
     Effect.gen(function* () {
+      yield* TestClock.setTime(unixMs)
       const { service } = yield* startScheduler(new MemoryDisk(), { haltScheduling: true })
       yield* bootstrap(service)
       return yield* body(service)
@@ -17,12 +19,53 @@ const inWorld = <A, E>(body: (service: SchedulerServiceShape) => Effect.Effect<A
   )
 
 test("UpdateGCSafePoint: never falls; returns the current one; the txn safe point is never below it", () =>
-  inWorld((service) =>
+  inWorld(
+    (service) =>
+      Effect.gen(function* () {
+        const answers = []
+        for (const ts of [0n, 5n, 3n, 2n ** 63n]) answers.push(yield* service.updateGcSafePoint(ts))
+        expect(answers).toEqual([0n, 5n, 5n, 2n ** 63n])
+        expect((yield* service.getGcState(undefined)).txnSafePoint).toBe(2n ** 63n)
+      }),
+    2 ** 45
+  ))
+
+const raises: ReadonlyArray<
+  [string, (service: SchedulerServiceShape, ts: bigint) => Effect.Effect<unknown, SchedulerError>]
+> = [
+  ["UpdateGCSafePoint", (service, ts) => service.updateGcSafePoint(ts)],
+  ["AdvanceTxnSafePoint", (service, ts) => service.advanceTxnSafePoint(ts)],
+  ["UpdateServiceGCSafePoint", (service, ts) => service.updateServiceGcSafePoint("gc_worker", forever, ts)]
+]
+test.each(raises)("%s: a safe point more than a minute in the future is refused, and changes nothing", (_, raise) =>
+  inWorld(
+    (service) =>
+      Effect.gen(function* () {
+        for (const ts of [timestampAt(1_060_001), 2n ** 64n - 1n]) {
+          const { message, reason } = yield* refusalOf(raise(service, ts))
+          expect(reason).toBe("refused")
+          expect(message).toContain(`the safe point ${ts} is in the future`)
+        }
+        expect(yield* service.getGcState(undefined)).toMatchObject({ txnSafePoint: 0n, gcSafePoint: 0n })
+        yield* raise(service, timestampAt(1_060_000))
+        expect((yield* service.getGcState(undefined)).txnSafePoint).toBe(timestampAt(1_060_000))
+      }),
+    1_000_000
+  )
+)
+
+test("a timestamp that was given is a valid safe point, also after the clock was set back and a restart", () =>
+  run(
     Effect.gen(function* () {
-      const answers = []
-      for (const ts of [0n, 5n, 3n, 2n ** 63n]) answers.push(yield* service.updateGcSafePoint(ts))
-      expect(answers).toEqual([0n, 5n, 5n, 2n ** 63n])
-      expect((yield* service.getGcState(undefined)).txnSafePoint).toBe(2n ** 63n)
+      const disk = new MemoryDisk()
+      yield* TestClock.setTime(3_600_000)
+      const first = yield* startScheduler(disk, { haltScheduling: true })
+      yield* bootstrap(first.service)
+      const given = timestampAt((yield* first.service.tso(1)).physical)
+      yield* first.stop
+      yield* TestClock.setTime(0)
+      const { service } = yield* startScheduler(disk, { haltScheduling: true })
+      expect(yield* service.updateGcSafePoint(given)).toBe(given)
     })
   ))
 

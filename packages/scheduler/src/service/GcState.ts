@@ -16,6 +16,7 @@ import { type Clock, Effect, Semaphore } from "effect"
 import type { CommandLog, GcHold, GcHoldKind, Persisted } from "../persist.ts"
 import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
 import type { ServiceSafePoint } from "../SchedulerService.ts"
+import { logicalBits, type Tso } from "./Tso.ts"
 
 /** The service safe point of the garbage collector itself. No barrier can have this id. */
 const gcWorker = "gc_worker"
@@ -24,6 +25,8 @@ const nativeBackup = "native_br"
 /** Most barriers of each kind. */
 export const gcHoldsMax = 1_024
 const ttlForever = 2n ** 63n - 1n
+/** How far a safe point may be ahead of the newest timestamp, because some clients compute it from their own clock. */
+const aheadMsMax = 60_000
 
 /** The oldest running transaction, as TiDB servers report it. */
 export interface ReportedStart {
@@ -83,6 +86,7 @@ const whyNotBarrierId = (id: string): string | undefined => {
 export const makeGcState = (
   log: CommandLog,
   clock: Clock.Clock,
+  tso: Tso,
   persisted: Persisted,
   oldestStart: Effect.Effect<ReportedStart | undefined, SchedulerError>
 ): GcStateService => {
@@ -125,7 +129,18 @@ export const makeGcState = (
     holds[kind].delete(id)
   })
 
+  /** Safe points never fall, so one in the future would stop all transactions until that time. */
+  const refuseFuture = Effect.fnUntraced(function* (ts: bigint) {
+    const aheadMs = Number(ts >> BigInt(logicalBits)) - tso.physicalMs()
+    if (aheadMs <= aheadMsMax) return
+    return yield* schedulerError(
+      "refused",
+      `the safe point ${ts} is in the future, by ${Math.round(aheadMs / 1_000)} s: no transaction could begin until then`
+    )
+  })
+
   const advanceTxnSafePoint = Effect.fnUntraced(function* (target: bigint) {
+    yield* refuseFuture(target)
     const oldTxnSafePoint = txnSafePoint
     if (target < oldTxnSafePoint) {
       return yield* schedulerError("refused", `the txn safe point is ${oldTxnSafePoint} and cannot fall to ${target}`)
@@ -179,6 +194,7 @@ export const makeGcState = (
       changing.withPermit(
         Effect.gen(function* () {
           if (ts <= gcSafePoint) return gcSafePoint
+          yield* refuseFuture(ts)
           const newTxn = later(ts, txnSafePoint)
           yield* log.write(
             [

@@ -13,7 +13,7 @@ import type { CommandLog } from "../persist.ts"
 import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
 import type { Timestamp } from "../SchedulerService.ts"
 
-const logicalBits = 18
+export const logicalBits = 18
 export const logicalEnd = 2 ** logicalBits
 
 export interface Tso {
@@ -21,6 +21,8 @@ export interface Tso {
   next(count: number): Effect.Effect<Timestamp, SchedulerError>
   /** As `next`, at once. Undefined if that is not possible: `next` waits, or says why it fails. */
   nextUnsafe(count: number): Timestamp | undefined
+  /** The physical part of a timestamp that is allocated now. It is ahead of a clock that was set back. */
+  physicalMs(): number
 }
 
 /** `savedMs`: the upper limit on disk, or 0. */
@@ -52,6 +54,7 @@ export const makeTso = (log: CommandLog, clock: Clock.Clock, savedMs: number, sa
 
   return {
     nextUnsafe,
+    physicalMs: () => Math.max(physical, clock.currentTimeMillisUnsafe()),
     next: Effect.fnUntraced(function* (count: number) {
       if (!isValid(count)) {
         return yield* schedulerError("refused", `tso count must be between 1 and ${logicalEnd - 1}, is ${count}`)

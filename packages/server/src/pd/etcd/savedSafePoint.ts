@@ -41,7 +41,7 @@ export const makeSavedSafePoint = (scheduler: SchedulerServiceShape): SavedSafeP
       Effect.tap(scheduler.etcd.put(request), () => {
         const value = fromText.decode(request.value)
         if (Buffer.compare(request.key, key) !== 0 || !/^\d{1,20}$/.test(value)) return Effect.void
-        // If a barrier prevents it, or the value is lower than the current one, only the key is written, as in etcd.
+        // If a barrier prevents it, or the value is too low or in the future, only the key is written, as in etcd.
         return Effect.catchIf(
           scheduler.advanceTxnSafePoint(BigInt(value)),
           (error) => error.reason !== "unavailable",
