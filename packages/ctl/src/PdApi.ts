@@ -110,6 +110,12 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     /** All stores except removed ones. */
     stores,
     store: (id: number) => get(`${v1}/store/${id}`, formats.PdStore),
+    /** True if the scheduler has never seen this store. A removed store is known. */
+    isUnknownStore: (id: number) =>
+      Effect.map(
+        answer((base) => HttpClientRequest.get(`${base}${v1}/store/${id}`)),
+        ({ status }) => status === 404
+      ),
     /** Moves all replicas to other stores; then the store is no longer a member. */
     removeStore: (id: number) => change("DELETE", `/store/${id}`),
     /** The store is lost: it is no member from now on, whatever replicas it has. */

@@ -111,8 +111,7 @@ const removeLost = Effect.fnUntraced(function* (id: number) {
 /** True for a store with replicas that a scheduler has not seen since `--recovery.cluster-id`. */
 const hasNotJoined = Effect.fnUntraced(function* (id: number) {
   const api = yield* pdApi
-  const found = yield* Effect.result(api.store(id))
-  if (found._tag === "Success" || !found.failure.message.includes("not found")) return false
+  if (!(yield* api.isUnknownStore(id))) return false
   return (yield* api.regions).some(({ peers }) => peers.some(({ store_id }) => store_id === id))
 })
 
