@@ -426,13 +426,11 @@ describe("three stores", () => {
           const info = kvrpcpb.GetLockWaitInfoRequest.create()
           while ((yield* channel.unary(methods.GetLockWaitInfo, info)).entries.length < 3) {}
 
-          const startedMs = performance.now()
           const next = region.peers.find(({ id }) => id !== leader.id) ?? leader
           const header = headerOf(contextOf(region, leader, clusterId), 0)
           yield* router.adminEffect({ header, command: { type: "transferLeader", peer: next } })
           const replies = yield* batch.take(3)
-          // Without the change of the leader they would wait for a second.
-          expect(performance.now() - startedMs).toBeLessThan(900)
+          // A wait that ran to its end would be answered with the lock, and without a region error.
           for (const reply of replies.values()) {
             if (reply?.case !== "pessimisticLock") throw new Error(`a reply of ${reply?.case}`)
             expect(reply.value.regionError?.notLeader?.regionId).toBe(region.id)
