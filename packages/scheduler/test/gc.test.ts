@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test"
-import { etcdserverpb, pdpb } from "@reefkv/wire"
+import { composeTimestamp, etcdserverpb, pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { nullKeyspaceId, type SchedulerError, type SchedulerServiceShape } from "../src/index.ts"
@@ -7,7 +7,7 @@ import { bootstrap, bytes, MemoryDisk, refusalOf, run, startScheduler } from "./
 
 const forever = 2n ** 63n - 1n
 const local = { global: false }
-const timestampAt = (unixMs: number): bigint => BigInt(unixMs) << 18n
+const timestampAt = (unixMs: number): bigint => composeTimestamp(unixMs, 0)
 const inWorld = <A, E>(body: (service: SchedulerServiceShape) => Effect.Effect<A, E>, unixMs = 0) =>
   run(
     Effect.gen(function* () {

@@ -11,12 +11,12 @@
  * versions must not be read. All keyspaces have the same safe points (PD: unified GC).
  * Source: PD `pkg/gc/gc_state_manager.go`.
  */
-import { pdpb } from "@reefkv/wire"
+import { pdpb, physicalMsOf } from "@reefkv/wire"
 import { type Clock, Effect, Semaphore } from "effect"
 import type { CommandLog, GcHold, GcHoldKind, Persisted } from "../persist.ts"
 import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
 import type { ServiceSafePoint } from "../SchedulerService.ts"
-import { logicalBits, type Tso } from "./Tso.ts"
+import type { Tso } from "./Tso.ts"
 
 /** The service safe point of the garbage collector itself. No barrier can have this id. */
 const gcWorker = "gc_worker"
@@ -131,7 +131,7 @@ export const makeGcState = (
 
   /** Safe points never fall, so one in the future would stop all transactions until that time. */
   const refuseFuture = Effect.fnUntraced(function* (ts: bigint) {
-    const aheadMs = Number(ts >> BigInt(logicalBits)) - tso.physicalMs()
+    const aheadMs = physicalMsOf(ts) - tso.physicalMs()
     if (aheadMs <= aheadMsMax) return
     return yield* schedulerError(
       "refused",

@@ -13,7 +13,7 @@ import type { CommandLog } from "../persist.ts"
 import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
 import type { Timestamp } from "../SchedulerService.ts"
 
-export const logicalBits = 18
+const logicalBits = 18
 export const logicalEnd = 2 ** logicalBits
 
 export interface Tso {
