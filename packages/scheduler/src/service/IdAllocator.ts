@@ -9,7 +9,7 @@ import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
 
 /** Most ids per request. */
 export const idBatchMax = 100_000
-/** The highest id that is skipped. Ids from 2^53 on cannot be sent, and a window that ends there cannot be loaded. */
+/** The highest id that `skipPast` accepts. Ids must stay below 2^53, so this leaves enough for later allocations. */
 const skippedIdMax = 2 ** 52
 
 export interface IdAllocator {

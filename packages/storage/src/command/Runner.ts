@@ -15,9 +15,9 @@
  * `done` is called exactly once for each request, within the call or later. A reply says one of three things: the result; a
  * region error, when another store or a later moment may serve the request; or an error of the request itself.
  *
- * A throw in a plan is a bug, and is not caught to keep serving: it can come after a change of what all requests share (latches,
- * version bounds, memory of transactions), or inside the callback of another request. So a command refuses all that a client can
- * cause, and asserts only the rest (test/misuse.test.ts).
+ * A throw in a plan is a bug, and the Runner does not catch it. Shared state (latches, version bounds, memory of transactions) may
+ * be half changed by then, or the callback of another request may be running. So a command must answer bad input with an error,
+ * and may throw only for what no client can cause (test/misuse.test.ts).
  *
  * Reads are in Reads.ts, and what needs latches in AtomicWrites.ts.
  */
