@@ -526,6 +526,19 @@ describe("the scheduler", () => {
       )
   )
 
+  test("a scheduler without a leader is asked for ten seconds, with growing pauses", () =>
+    run(
+      Effect.gen(function* () {
+        const cluster = yield* makeFakeCluster()
+        const { address } = yield* startPd(cluster, { clusterId: 0n })
+        const error = yield* advancing(Effect.flip(makeNetworkClient({ endpoints: address })))
+        expect(error.message).toContain(`${address}: has no leader`)
+        expect(yield* Clock.currentTimeMillis).toBeGreaterThanOrEqual(10_000)
+        // The shortest possible pauses are 25, 50, 100, 200, 400, 800, and then 1,000 ms each.
+        expect(cluster.counted("GetMembers")).toBeLessThanOrEqual(15)
+      }).pipe(Effect.provide(TestClock.layer()))
+    ))
+
   test("requests are not sent to another cluster at a known endpoint", () =>
     run(
       Effect.gen(function* () {
