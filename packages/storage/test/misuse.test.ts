@@ -5,7 +5,7 @@
 import { expect, test } from "bun:test"
 import type { ReadView } from "@reefkv/engine"
 import { kvrpcpb } from "@reefkv/wire"
-import { Effect } from "effect"
+import { Effect, Logger } from "effect"
 import type { Plan } from "../src/command/Command.ts"
 import { rawBatchGet, rawScan } from "../src/index.ts"
 import { deleteGarbage } from "../src/mvcc/garbage.ts"
@@ -55,8 +55,10 @@ test("a transaction cannot commit a long value twice, because GC of the first ve
   }
 })
 
-test("a bug in a later slice of a read, or in work of the store, is named in the reply", async () => {
-  const world = await makeWorld({ scanSliceEntries: 1 })
+test("a bug in a later slice of a read, or in work of the store, is named in the reply and logged", async () => {
+  const logged: Array<string> = []
+  const logger = Logger.make(({ message }) => void logged.push(String(message)))
+  const world = await makeWorld({ scanSliceEntries: 1 }, { logger })
   let slices = 0
   const step = (): number => {
     if (++slices > 1) throw new Error("planted")
@@ -74,6 +76,7 @@ test("a bug in a later slice of a read, or in work of the store, is named in the
     expect(regionError?.message).toBe("internal error of the store: Error: planted")
   }
   await world.close()
+  expect(logged).toEqual(["internal error in a request", "internal error in a request"])
 })
 
 test("a raw batch get stops reading values when its reply is full", async () => {

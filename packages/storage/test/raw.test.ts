@@ -432,3 +432,13 @@ describe("errors: a clear text, and nothing changed", () => {
     expect((await scan(w, {})).regionError?.message).toContain("not of this store's API version")
   })
 })
+
+test("a batch get of hundreds of keys returns each key with its own value, and skips absent keys", async () => {
+  const w = await world()
+  const keys = Array.from({ length: 200 }, (_, i) => `key ${i}`)
+  const stored = keys.filter((_, i) => i % 7 !== 0).map((key): [string, string] => [key, `value of ${key}`])
+  await putAll(w, stored)
+  const request = kvrpcpb.RawBatchGetRequest.create({ context: w.context(), keys: keys.map(bytes) })
+  const { pairs } = await w.call(rawBatchGet, request)
+  expect(pairs.map(({ key, value }) => [text(key), text(value)])).toEqual(stored)
+})

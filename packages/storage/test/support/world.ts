@@ -2,7 +2,7 @@
 import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
 import type { kvrpcpb, metapb } from "@reefkv/wire"
 import { kvrpcpb as kv, metapb as meta } from "@reefkv/wire"
-import { Clock, Effect, Exit, Scope } from "effect"
+import { Clock, Effect, Exit, Logger, Scope } from "effect"
 import {
   type Command,
   type CommandRequest,
@@ -41,14 +41,16 @@ export const wholeRegion = (): metapb.Region =>
     peers: [meta.Peer.create({ id: 11, storeId: 1 })]
   })
 
-/** `timers`: the clock on which the storage sleeps. */
+/** `timers`: the clock on which the storage sleeps. `logger`: gets its log instead of the console. */
 export const makeWorld = async (
   config: Partial<StorageConfig> = {},
   {
+    logger,
     raftEntryMaxBytes = 8 << 20,
     steps,
     timers
   }: {
+    readonly logger?: Logger.Logger<unknown, void>
     readonly raftEntryMaxBytes?: number
     readonly timers?: Clock.Clock
     readonly steps?: TransactionStepSink
@@ -77,7 +79,8 @@ export const makeWorld = async (
       }
     }).pipe(
       Scope.provide(scope),
-      Effect.updateService(Clock.Clock, (clock) => timers ?? clock)
+      Effect.updateService(Clock.Clock, (clock) => timers ?? clock),
+      Effect.updateService(Logger.CurrentLoggers, (loggers) => (logger === undefined ? loggers : new Set([logger])))
     )
   )
   while (storage.stats().leadersWithoutTimestamp > 0) await new Promise((resolve) => setImmediate(resolve))
