@@ -1,40 +1,41 @@
-/** Scenarios by name, each on the whole simulated cluster. A new file of scenarios is a line in one of the two lists. */
+/** Scenarios by name, each on the whole simulated cluster. The folders are subjects; a new file is a line in one of the two lists. */
 import type { Workload } from "../../Workload.ts"
-import { balance } from "./balance.ts"
-import { cachedVersions } from "./cachedVersions.ts"
 import { weakOptions, workloadsOf } from "./calm.ts"
-import { clients } from "./clients.ts"
-import { commits } from "./commits.ts"
-import { confChanges } from "./confChanges.ts"
-import { damage } from "./damage.ts"
-import { earlyChildren } from "./earlyChild.ts"
-import { elections } from "./elections.ts"
-import { found } from "./found.ts"
-import { foundLeaving } from "./foundLeaving.ts"
-import { foundRepair } from "./foundRepair.ts"
-import { foundRot } from "./foundRot.ts"
-import { growth } from "./growth.ts"
-import { heartbeats } from "./heartbeats.ts"
-import { hibernation } from "./hibernation.ts"
-import { lostQuorum } from "./lostQuorum.ts"
-import { membership } from "./membership.ts"
-import { operators } from "./operators.ts"
-import { reads } from "./reads.ts"
-import { replication } from "./replication.ts"
-import { safeguards } from "./safeguards.ts"
-import { serving } from "./serving.ts"
-import { splits } from "./splits.ts"
-import { stalePeers } from "./stalePeers.ts"
-import { stops } from "./stops.ts"
-import { storage } from "./storage.ts"
-import { transactions } from "./transactions.ts"
-import { weakHeartbeats } from "./weakHeartbeats.ts"
-import { weakMembership } from "./weakMembership.ts"
-import { weakPeers } from "./weakPeers.ts"
-import { crashAtBootstrap, weakProcess } from "./weakProcess.ts"
-import { weakProposals } from "./weakProposals.ts"
-import { weakSnapshots } from "./weakSnapshots.ts"
-import { weakSplits } from "./weakSplits.ts"
+import { damage } from "./damage/detection.ts"
+import { lostQuorum } from "./damage/lostQuorum.ts"
+import { replacement } from "./damage/replacement.ts"
+import { confChanges } from "./membership/confChanges.ts"
+import { growth } from "./membership/growth.ts"
+import { membership } from "./membership/laggingPeers.ts"
+import { pendingChanges } from "./membership/pendingChanges.ts"
+import { quorums } from "./membership/quorums.ts"
+import { crashAtBootstrap, crashes } from "./processes/crashes.ts"
+import { stops } from "./processes/stops.ts"
+import { elections } from "./raft/elections.ts"
+import { hibernation } from "./raft/hibernation.ts"
+import { replication } from "./raft/replication.ts"
+import { removedPeers } from "./removal/removedPeers.ts"
+import { stalePeers } from "./removal/stalePeers.ts"
+import { tombstones } from "./removal/tombstones.ts"
+import { balance } from "./scheduling/balance.ts"
+import { heartbeats } from "./scheduling/heartbeats.ts"
+import { lateHeartbeats } from "./scheduling/lateHeartbeats.ts"
+import { operators } from "./scheduling/operators.ts"
+import { repair } from "./scheduling/repair.ts"
+import { clients } from "./serving/clients.ts"
+import { proposals } from "./serving/proposals.ts"
+import { reads } from "./serving/reads.ts"
+import { storage } from "./serving/storage.ts"
+import { serving } from "./serving/underLoad.ts"
+import { snapshotLogs } from "./snapshots/logs.ts"
+import { staging } from "./snapshots/staging.ts"
+import { transfers } from "./snapshots/transfers.ts"
+import { earlyChildren } from "./splits/earlyChild.ts"
+import { splits } from "./splits/faults.ts"
+import { idsAndEpochs } from "./splits/idsAndEpochs.ts"
+import { cachedVersions } from "./transactions/cachedVersions.ts"
+import { commits } from "./transactions/commits.ts"
+import { transactions } from "./transactions/locks.ts"
 
 const files = [
   splits,
@@ -50,12 +51,13 @@ const files = [
   storage,
   stops,
   operators,
-  found,
-  foundLeaving,
-  foundRot,
-  foundRepair,
+  staging,
+  snapshotLogs,
+  tombstones,
+  replacement,
+  repair,
   lostQuorum,
-  safeguards,
+  pendingChanges,
   serving,
   damage,
   balance,
@@ -64,8 +66,8 @@ const files = [
   cachedVersions,
   commits
 ]
-/** The known mistakes of systems like this one (docs/scenarios.md, section 5). */
-const weakFiles = [weakHeartbeats, weakSplits, weakProposals, weakPeers, weakSnapshots, weakMembership, weakProcess]
+/** Known mistakes of systems like this one. Their names begin with `weak/`, and they run with `weakOptions`. */
+const weakFiles = [lateHeartbeats, idsAndEpochs, proposals, removedPeers, transfers, quorums, crashes]
 
 export const scenarios: ReadonlyArray<Workload> = [
   ...files.flatMap((file) => workloadsOf("scenario", file)),

@@ -1,0 +1,326 @@
+/** What transactions promise when clients stop and leaders and regions change in the middle. */
+import type { KvError, Transaction } from "@reefkv/client/parts"
+import { Effect, Result } from "effect"
+import type { Scenarios } from "../calm.ts"
+import type { Steps } from "../steps.ts"
+import { Transacting, textOfValue, writeAll } from "./transacting.ts"
+
+/** How soon a request that waits for a lock must continue after the lock is gone. Its longest wait is a second. */
+const wokenMs = 500
+/** Within this time a deadlock must be found, and both transactions done. Without a detector each wait takes a second. */
+const deadlockMs = 900
+
+/** A fault that transactions must survive, at a random moment of the next `ms`. */
+const troubleWithin = (s: Steps, ms: number): void => {
+  s.forMs(s.rng.double() * ms)
+  const { store } = s.leader(s.rng.pick(["!", "z"]))
+  if (s.rng.chance(0.5)) s.restart(store)
+  else s.transferLeader("z", s.followers("z")[0])
+}
+
+/** Two transactions read both keys, and each deletes one of them if both exist. */
+const leaveOne = (
+  s: Steps,
+  read: (txn: Transaction, key: string) => Effect.Effect<Uint8Array | undefined, KvError>
+): ReadonlyArray<string> => {
+  const t = new Transacting(s)
+  const keys = ["a", "z"]
+  t.splitOverStores("m")
+  t.do("fill", (client) => client.transaction(writeAll(keys)))
+  const begun = keys.map((key) =>
+    t.begin(`delete ${key}`, (client) =>
+      client.transaction((txn) =>
+        Effect.gen(function* () {
+          const found = yield* Effect.forEach(keys, (one) => read(txn, one))
+          yield* Effect.sleep(100)
+          if (found.every((value) => value !== undefined)) txn.delete(key)
+        })
+      )
+    )
+  )
+  troubleWithin(s, 100)
+  for (const one of begun) t.end("a delete", one)
+  return t.read(...keys).filter((value) => value !== "")
+}
+
+/** Adds 1 under a lock; `onLocked` runs before the new value is written. */
+const add = (
+  txn: Transaction,
+  key: string,
+  onLocked: Effect.Effect<void> = Effect.void
+): Effect.Effect<void, KvError> =>
+  Effect.gen(function* () {
+    const value = yield* txn.getForUpdate(key)
+    yield* onLocked
+    txn.put(key, String(Number(textOfValue(value)) + 1))
+  })
+
+/** A transaction holds a lock for which another one waits, while `change` runs. Then the other one must continue soon. */
+const waitDuring = (s: Steps, change: (t: Transacting) => void): void => {
+  const t = new Transacting(s)
+  const lock = { isHeld: false, isFree: false }
+  const holder = t.begin("the holder", (client) =>
+    client.transaction((txn) =>
+      add(
+        txn,
+        "m",
+        Effect.gen(function* () {
+          lock.isHeld = true
+          while (!lock.isFree) yield* Effect.sleep(1)
+        })
+      )
+    )
+  )
+  s.until("the lock is held", () => lock.isHeld)
+  const waiter = t.begin("the waiter", (client) => client.transaction((txn) => add(txn, "m")))
+  t.untilWaiting(1)
+  change(t)
+  // The request waits again, after the change.
+  t.untilWaiting(1)
+  lock.isFree = true
+  t.end("the holder", holder)
+  t.end("the waiter", waiter)
+  const tookMs = waiter.endedMs - holder.endedMs
+  s.assert(tookMs < wokenMs, `the waiter ended ${tookMs.toFixed(0)} ms after the holder`)
+  s.assert(t.read("m")[0] === "2", "an addition was lost")
+}
+
+export const transactions: Scenarios = {
+  "txn/write-skew": {
+    what: "two transactions that read what the other one deletes both commit: a snapshot allows it",
+    plot: (s) => {
+      const left = leaveOne(s, (txn, key) => txn.get(key))
+      s.assert(left.length === 0, `${left} is left, so one transaction has seen the other one`)
+    }
+  },
+  "txn/no-write-skew-with-locks": {
+    what: "of two transactions that lock what the other one deletes, the second sees the delete",
+    plot: (s) => {
+      const left = leaveOne(s, (txn, key) => txn.getForUpdate(key))
+      s.assert(left.length === 1, "both transactions have deleted their key")
+    }
+  },
+  "txn/deadlock-between-stores": {
+    what: "a deadlock of transactions that wait on different stores is found at once, also by a new detector",
+    plot: (s) => {
+      const t = new Transacting(s)
+      t.splitOverStores("m")
+      for (let round = 1; round <= 2; round++) {
+        const startedMs = s.world.nowMs
+        const begun = [["a", "z"] as const, ["z", "a"] as const].map(([first, second]) =>
+          t.begin("two additions", (client) =>
+            client.transaction((txn) => Effect.andThen(add(txn, first, Effect.sleep(50)), add(txn, second)))
+          )
+        )
+        for (const one of begun) t.end("two additions", one)
+        const tookMs = s.world.nowMs - startedMs
+        s.assert(tookMs < deadlockMs, `two transactions in a deadlock needed ${tookMs.toFixed(0)} ms`)
+        s.assert(t.read("a", "z").join() === `${2 * round},${2 * round}`, "an addition was lost")
+        // The leader of the first region finds deadlocks.
+        s.transferLeader("!", s.followers("!")[0])
+      }
+    }
+  },
+  "txn/many-lock-waits": {
+    what: "of many transactions that wait for one lock, each continues soon after the one before it",
+    plot: (s) => {
+      const t = new Transacting(s)
+      const clients = 8
+      const startedMs = s.world.nowMs
+      const begun = Array.from({ length: clients }, () =>
+        t.begin("an addition", (client) => client.transaction((txn) => add(txn, "k", Effect.sleep(5))))
+      )
+      for (const one of begun) t.end("an addition", one)
+      const tookMs = s.world.nowMs - startedMs
+      s.assert(tookMs < deadlockMs, `${clients} transactions on one key needed ${tookMs.toFixed(0)} ms`)
+      s.assert(t.read("k")[0] === String(clients), "an addition was lost")
+    }
+  },
+  "txn/lock-wait-at-split": {
+    what: "a request that waits for a lock continues when the lock is removed in a new region, at another store",
+    plot: (s) =>
+      waitDuring(s, (t) => {
+        t.split("x")
+        s.transferLeader("m", s.followers("m")[0])
+      })
+  },
+  "txn/lock-wait-at-leader-change": {
+    what: "a request that waits for a lock continues when the lock is removed at a new leader",
+    plot: (s) => waitDuring(s, () => s.transferLeader("m", s.followers("m")[0]))
+  },
+  "txn/long-transaction": {
+    what: "the locks of a running transaction do not expire, however long it takes",
+    plot: (s) => {
+      const t = new Transacting(s)
+      let attempts = 0
+      const long = t.begin("a long transaction", (client) =>
+        client.transaction((txn) =>
+          Effect.suspend(() => {
+            attempts++
+            return add(txn, "k", Effect.sleep(7_000))
+          })
+        )
+      )
+      s.forMs(500)
+      const other = t.begin("another one", (client) => client.transaction((txn) => add(txn, "k")))
+      t.end("a long transaction", long)
+      t.end("another one", other)
+      s.assert(attempts === 1, `the transaction has lost its lock and began ${attempts} times`)
+    }
+  },
+  "txn/lock-expires-under-its-client": {
+    what: "a client that was paused longer than its lock lives does not overwrite what others have written since",
+    plot: (s) => {
+      const t = new Transacting(s)
+      const process = t.process()
+      let isLocked = false
+      const paused = t.begin(
+        "the paused client",
+        (client) =>
+          client.transaction((txn) =>
+            add(
+              txn,
+              "k",
+              Effect.andThen(
+                Effect.sync(() => {
+                  isLocked = true
+                }),
+                Effect.sleep(20)
+              )
+            )
+          ),
+        process
+      )
+      s.until("the key is locked", () => isLocked)
+      process.host.pause()
+      t.do("another client", (client) => client.transaction((txn) => add(txn, "k")))
+      process.host.resume()
+      t.end("the paused client", paused)
+      s.assert(t.read("k")[0] === "2", "an addition was lost")
+    }
+  },
+  "txn/leader-that-was-away": {
+    what: "a store that leads again sees the versions that another leader has written meanwhile",
+    plot: (s) => {
+      const t = new Transacting(s)
+      const addOptimistically = (afterRead: Effect.Effect<void>) =>
+        t.begin("an addition", (client) =>
+          client.transaction((txn) =>
+            Effect.gen(function* () {
+              const value = textOfValue(yield* txn.get("k"))
+              yield* afterRead
+              txn.put("k", String(Number(value) + 1))
+            })
+          )
+        )
+      t.end("an addition", addOptimistically(Effect.void))
+      const slow = { hasRead: false, mayWrite: false }
+      const interrupted = addOptimistically(
+        Effect.gen(function* () {
+          slow.hasRead = true
+          while (!slow.mayWrite) yield* Effect.sleep(1)
+        })
+      )
+      s.until("the slow client has read", () => slow.hasRead)
+      const { store } = s.leader("k")
+      s.transferLeader("k", s.followers("k")[0])
+      t.end("an addition", addOptimistically(Effect.void))
+      s.transferLeader("k", store)
+      slow.mayWrite = true
+      t.end("the slow client", interrupted)
+      s.assert(t.read("k")[0] === "3", "an addition was lost")
+    }
+  },
+  "txn/snapshot-below-the-safe-point": {
+    what: "a snapshot that is older than the safe point of garbage collection returns its value or an error, never nothing",
+    plot: (s) => {
+      const t = new Transacting(s)
+      t.do("write", (client) => client.transaction(writeAll(["k"])))
+      const readLater = t.openSnapshot("k")
+      t.do("delete", (client) => client.transaction((txn) => Effect.sync(() => txn.delete("k"))))
+      t.do("collect garbage", (client) => client.collectGarbage({ historyMs: 0 }))
+      s.until("both versions are deleted", () => s.stores.every((store) => s.entries(store) === 0))
+      const old = readLater("k")
+      s.until("the read ends", () => old.result !== undefined)
+      const refused = old.result !== undefined && Result.isFailure(old.result) ? old.result.failure.message : ""
+      s.assert(refused.includes("garbage collected"), `a read of deleted versions ended with "${refused}"`)
+    }
+  },
+  "txn/stale-read-of-a-replica-that-lags": {
+    what: "a replica does not serve a read at an earlier timestamp before it has all commits up to that",
+    plot: (s) => {
+      const t = new Transacting(s)
+      t.do("a write", (client) => client.transaction(writeAll(["k"])))
+      s.isolate(s.followers("k")[0])
+      t.do("a delete", (client) => client.transaction((txn) => Effect.sync(() => txn.delete("k"))))
+      const timestamp = t.do("a timestamp", (client) => client.snapshot().timestamp)
+      // Each of them reads from a random replica.
+      for (let i = 0; i < 6; i++) {
+        const read = t.openSnapshot("k", { timestamp, fromReplicas: true })
+        s.assert(t.end("a stale read", read("k")) === "", "a replica that lags has served a stale read")
+      }
+    }
+  },
+  "found/batch-get-of-a-lock": {
+    what: "a batch get that meets the lock of a killed client returns once the lock has expired",
+    plot: (s) => {
+      const t = new Transacting(s)
+      const [left, right] = t.splitOverStores("m")
+      const process = t.process()
+      s.hand(({ from, label, to }) => {
+        if (from === left.host && label.endsWith("KvPrewrite answer")) s.world.after(0, undefined, () => process.kill())
+        return to === right.host && label.endsWith("KvPrewrite") ? "lose" : "pass"
+      })
+      t.begin("a write of two keys", (client) => client.transaction(writeAll(["a", "z"])), process)
+      s.until("the client is killed", () => process.host.phase === "down" && process.host.generation > 1)
+      s.hand(undefined)
+      s.assert(t.read("a", "z").join() === ",", "half of a transaction was written")
+    }
+  },
+  "found/lost-locks-of-a-transaction-without-writes": {
+    what: "a transaction that only locks and reads runs again if it has lost a lock before its end",
+    plot: (s) => {
+      const t = new Transacting(s)
+      t.splitOverStores("m")
+      const lock = { isHeld: false, isLost: false }
+      const reader = t.begin("a read with locks", (client) =>
+        client.transaction((txn) =>
+          Effect.gen(function* () {
+            const first = yield* txn.getForUpdate("a")
+            lock.isHeld = true
+            while (!lock.isLost) yield* Effect.sleep(1)
+            return [first, yield* txn.getForUpdate("z")].map(textOfValue).join()
+          })
+        )
+      )
+      s.until("the first key is locked", () => lock.isHeld)
+      // Ends all transactions that began before.
+      t.do("collect garbage", (client) => client.collectGarbage({ historyMs: 0 }))
+      t.do("a write of both keys", (client) => client.transaction(writeAll(["a", "z"])))
+      lock.isLost = true
+      const found = t.end("a read with locks", reader)
+      s.assert(found === "new,new", `the transaction has read [${found}], half of another one`)
+    }
+  },
+  "found/lock-wait-longer-than-an-attempt": {
+    what: "a client whose attempts are shorter than a lock wait still finds out that the holder of the lock was killed",
+    plot: (s) => {
+      const t = new Transacting(s)
+      const killed = t.process()
+      let isLocked = false
+      const lock = Effect.sync(() => {
+        isLocked = true
+      })
+      t.begin(
+        "the killed client",
+        (client) => client.transaction((txn) => add(txn, "k", Effect.andThen(lock, Effect.never))),
+        killed
+      )
+      s.until("the key is locked", () => isLocked)
+      killed.kill()
+      const hasty = t.process({ attemptTimeoutMs: 400 })
+      t.do("an addition", (client) => client.transaction((txn) => add(txn, "k")), hasty)
+      s.assert(t.read("k")[0] === "1", "the killed client has written")
+    }
+  }
+}
