@@ -10,18 +10,42 @@ const only = (name, from, allowed) => ({
   }
 })
 
-/** The rooms of raftstore, lowest first: each imports only itself and rooms of the rows before. */
-const raftstoreRooms = [["contract"], ["disk", "codec"], ["workers"], ["state"], ["peer"], ["command"], ["loop"]]
-const raftstore = "^packages/core/src/raftstore/"
-const roomRules = raftstoreRooms.flatMap((row, level) =>
-  row.map((room) => ({
-    name: `raftstore-${room}-imports`,
-    comment: `${room} may import only the rooms before it: docs/architecture.md`,
-    severity: "error",
-    from: { path: `${raftstore}${room}/` },
-    to: { path: raftstore, pathNot: [room, ...raftstoreRooms.slice(0, level).flat()].map((one) => `${raftstore}${one}/`) }
-  }))
-)
+/** Rules for the folders of `house`, lowest row first: each imports only itself and rooms of the rows before. */
+const rooms = (name, house, rows) =>
+  rows.flatMap((row, level) =>
+    row.map((room) => ({
+      name: `${name}-${room}-imports`,
+      comment: `${room} may import only the rooms before it: docs/architecture.md`,
+      severity: "error",
+      from: { path: `^${house}/${room}/` },
+      to: { path: `^${house}/`, pathNot: [room, ...rows.slice(0, level).flat()].map((one) => `^${house}/${one}/`) }
+    }))
+  )
+
+const roomRules = [
+  ...rooms("raftstore", "packages/core/src/raftstore", [
+    ["contract"],
+    ["disk", "codec"],
+    ["workers"],
+    ["state"],
+    ["peer"],
+    ["command"],
+    ["loop"]
+  ]),
+  ...rooms("server", "packages/server/src", [
+    ["contract"],
+    ["access"],
+    ["port"],
+    ["events", "monitoring"],
+    ["store", "pd", "dashboard"],
+    ["parts"]
+  ]),
+  ...rooms("server-store", "packages/server/src/store", [
+    ["transport", "schedulerClient"],
+    ["tikv", "deadlock"],
+    ["status"]
+  ])
+]
 
 /** @type {import('dependency-cruiser').IConfiguration} */
 module.exports = {
@@ -75,7 +99,7 @@ module.exports = {
       comment: "a package is entered through its exports",
       severity: "error",
       from: { path: "^(packages|apps)/([^/]+)/" },
-      to: { path: "^packages/[^/]+/src/", pathNot: ["^$1/$2/", "/src/index\\.ts$", "/src/[^/]+/index\\.ts$"] }
+      to: { path: "^packages/[^/]+/src/", pathNot: ["^$1/$2/", "/src/index\\.ts$", "/src/[^/]+/index\\.ts$", "^packages/server/src/store/deadlock/index\\.ts$"] }
     },
     {
       name: "no-cycles",

@@ -1,3 +1,4 @@
+export * from "@reefkv/grpc"
 export { Client } from "./access/Client.ts"
 export { type AccessRules, Clients } from "./access/Clients.ts"
 export { CertificateGrant, decodeStrictly } from "./access/Grant.ts"
@@ -9,15 +10,16 @@ export {
   storeEventLine
 } from "./events/eventLine.ts"
 export { changeOf, makeFirstReport } from "./events/firstReport.ts"
-export * from "./grpc/index.ts"
 export { readEventStream } from "./port/readEventStream.ts"
-export { GrpcSchedulerClient } from "./schedulerClient/index.ts"
 export {
   layer as schedulerServerLayer,
   layerPort as schedulerPortLayer,
   SchedulerServer,
   type SchedulerServerOptions
 } from "./schedulerServer.ts"
+export { GrpcSchedulerClient } from "./store/schedulerClient/index.ts"
+export { makeTikvService, type TikvLimits, type TikvParts, type TikvService } from "./store/tikv/index.ts"
+export { GrpcTransport } from "./store/transport/index.ts"
 export {
   layer as storeServerLayer,
   StoreServer,
@@ -25,5 +27,3 @@ export {
   type StoreServerOptions,
   type StoreServerService
 } from "./storeServer.ts"
-export { makeTikvService, type TikvLimits, type TikvParts, type TikvService } from "./tikv/index.ts"
-export { GrpcTransport } from "./transport/index.ts"

@@ -13,7 +13,7 @@ import {
 } from "@reefkv/scheduler"
 import { Clock, Context, Effect, Layer } from "effect"
 import { makeProcessEvents, type ProcessEvents, recordedBy } from "./events/ProcessEvent.ts"
-import { makePdServer, type PdServer, type PdServerOptions } from "./pd/PdServer.ts"
+import { makePdServer, type PdServer, type PdServerOptions } from "./PdServer.ts"
 
 export interface SchedulerServerOptions extends PdServerOptions {
   readonly scheduler?: SchedulerOptions

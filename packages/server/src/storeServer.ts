@@ -25,22 +25,28 @@ import {
   Transport
 } from "@reefkv/core"
 import { Engine, type EngineError, type RaftLog } from "@reefkv/engine"
+import { type ListenError, makeGrpcServer, makeHealth } from "@reefkv/grpc"
 import { defaultStorageConfig, makeStorage, type StorageConfig, type TransactionStepSink } from "@reefkv/storage"
 import { type ApiVersion, type ClusterId, metapb } from "@reefkv/wire"
 import { Clock, Context, Effect, Layer, type Scope, type Tracer } from "effect"
 import { guardBindings, refusalOfCall } from "./access/guardBindings.ts"
 import { PortAccess } from "./access/PortAccess.ts"
-import { connectByAddress, deadlockBinding, makeDeadlockLink } from "./deadlock/index.ts"
+import { CLUSTER_VERSION } from "./contract/clusterVersion.ts"
 import { makeProcessEvents, recordedBy } from "./events/ProcessEvent.ts"
-import { type ListenError, makeGrpcServer, makeHealth } from "./grpc/index.ts"
-import { routesHandler } from "./pd/http/Routes.ts"
-import { CLUSTER_VERSION } from "./pd/stores.ts"
+import { readiness } from "./monitoring/readiness.ts"
 import type { HttpHandler } from "./port/HttpServer.ts"
 import { formatAddress, listen } from "./port/OnePort.ts"
-import { readiness } from "./status/readiness.ts"
-import { makeStatusServer, statusRoutes } from "./status/statusServer.ts"
-import { debugBindings, defaultTikvLimits, makeTikvService, RequestTraces, recoveryBindings } from "./tikv/index.ts"
-import { GrpcTransport, makeAddressBook } from "./transport/index.ts"
+import { routesHandler } from "./port/Routes.ts"
+import { connectByAddress, deadlockBinding, makeDeadlockLink } from "./store/deadlock/index.ts"
+import { makeStatusServer, statusRoutes } from "./store/status/statusServer.ts"
+import {
+  debugBindings,
+  defaultTikvLimits,
+  makeTikvService,
+  RequestTraces,
+  recoveryBindings
+} from "./store/tikv/index.ts"
+import { GrpcTransport, makeAddressBook } from "./store/transport/index.ts"
 
 /** The store has answered all requests when the gRPC server closes; this is the time to send the last answers. */
 const SEND_ANSWERS_MS = 1_000

@@ -4,8 +4,8 @@ import type { SchedulerClientService } from "@reefkv/core"
 import { makeGrpcServer } from "@reefkv/grpc"
 import { deadlock, type kvrpcpb, metapb } from "@reefkv/wire"
 import { Deferred, Effect } from "effect"
-import { connectByAddress, deadlockBinding, makeDeadlockLink } from "../src/deadlock/index.ts"
-import { makeAddressBook } from "../src/transport/index.ts"
+import { connectByAddress, deadlockBinding, makeDeadlockLink } from "../src/store/deadlock/index.ts"
+import { makeAddressBook } from "../src/store/transport/index.ts"
 import { bytes, run } from "./support/store.ts"
 
 /** Two stores with the service, a scheduler that names one of them as leader of the first region, and links to it. */

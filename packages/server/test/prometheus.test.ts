@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { Histogram } from "@reefkv/core"
-import { prometheusText } from "../src/status/prometheus.ts"
+import { prometheusText } from "../src/monitoring/prometheus.ts"
 
 test("families with help, type and escaped labels; empty ones are omitted", () => {
   expect(

@@ -6,7 +6,7 @@
  */
 import { everyCommand } from "@reefkv/storage"
 import { decode, equalBytes, etcdserverpb, meta_storagepb, services, startsWith, WireError } from "@reefkv/wire"
-import { SAVED_SAFE_POINT_KEY } from "../pd/etcd/savedSafePoint.ts"
+import { SAVED_SAFE_POINT_KEY } from "../contract/savedSafePointKey.ts"
 import type { Level } from "./Client.ts"
 
 type Served = { readonly path: string }

@@ -5,9 +5,10 @@
  * Stores send their events a little later than the scheduler, and their past events at once when the stream opens. So an event waits
  * for `holdMs`, and is sorted by time with what arrives meanwhile: the question of a store then comes before the scheduler's answer.
  */
+
+import type { EventRow } from "../contract/dashboard.ts"
 import { EventRing } from "../events/EventRing.ts"
 import { makeFirstReport } from "../events/firstReport.ts"
-import type { EventRow } from "./contract.ts"
 
 /** More than a store's stream collects before it sends. */
 export const holdMs = 150

@@ -5,11 +5,11 @@
  */
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { Clock, Effect, Result, Schema, type Scope } from "effect"
+import type { Refusal } from "../contract/dashboard.ts"
 import type { ProcessEvents } from "../events/ProcessEvent.ts"
-import { HttpRefusal, idParam, jsonBody, type Route, refuse, routesHandler } from "../pd/http/Routes.ts"
 import type { HttpHandler, HttpResponse } from "../port/HttpServer.ts"
+import { HttpRefusal, idParam, jsonBody, type Route, refuse, routesHandler } from "../port/Routes.ts"
 import { ActionBody, carryOut } from "./actions.ts"
-import type { Refusal } from "./contract.ts"
 import { type DashboardFiles, makeFileHandler } from "./DashboardFiles.ts"
 import { foreignRequest } from "./guard.ts"
 import { HeatMap } from "./Heat.ts"

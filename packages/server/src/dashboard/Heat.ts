@@ -11,7 +11,7 @@
  */
 import type { RegionStatus } from "@reefkv/scheduler"
 import { boundText, compareBytes, copyBytes } from "@reefkv/wire"
-import type { Heat } from "./contract.ts"
+import type { Heat } from "../contract/dashboard.ts"
 
 export const columnMs = 15_000
 const columnsMax = 240

@@ -6,8 +6,8 @@
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { type ApiVersion, keyText, makeKeyCodec, parseKeyText, textOf } from "@reefkv/wire"
 import { Clock, Effect, Exit, Schema, Scope, Semaphore } from "effect"
-import { HttpRefusal, refuse } from "../pd/http/Routes.ts"
-import type { KeyReply, KeyRequest } from "./contract.ts"
+import type { KeyReply, KeyRequest } from "../contract/dashboard.ts"
+import { HttpRefusal, refuse } from "../port/Routes.ts"
 import { storeJson } from "./storeJson.ts"
 
 interface Failed {

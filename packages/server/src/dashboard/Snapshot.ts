@@ -4,7 +4,7 @@
  * the same as before is left out. All pages get the same text, which is made once.
  */
 import type { RegionStatus } from "@reefkv/scheduler"
-import type { ClusterChange, ClusterState, EventRow } from "./contract.ts"
+import type { ClusterChange, ClusterState, EventRow } from "../contract/dashboard.ts"
 import { regionRow } from "./rows.ts"
 
 /** Lists that are sent as a whole when one of their rows has changed. */

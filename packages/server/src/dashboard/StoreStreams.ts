@@ -3,8 +3,8 @@
  * event that was received, so that nothing is received twice and nothing is lost that the store still has.
  */
 import { Effect, FiberMap, Schedule, Schema } from "effect"
+import type { EventRow } from "../contract/dashboard.ts"
 import { readEventStream } from "../port/readEventStream.ts"
-import type { EventRow } from "./contract.ts"
 
 const AGAIN = Schedule.min([Schedule.exponential("250 millis", 2), Schedule.spaced("5 seconds")])
 

@@ -1,7 +1,7 @@
 /** `POST /dashboard/api/actions`: what a person can start from the dashboard, through the same requests as control tools. */
 import type { SchedulerError, SchedulerServiceShape } from "@reefkv/scheduler"
 import { Effect, Schema } from "effect"
-import type { Action } from "./contract.ts"
+import type { Action } from "../contract/dashboard.ts"
 
 const Id = Schema.Int.check(Schema.isGreaterThan(0))
 

@@ -1,8 +1,8 @@
 /** `GET /dashboard/api/region/:id`: what the region's leader knows, from its status port. */
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { Effect, Schema } from "effect"
-import { refuse } from "../pd/http/Routes.ts"
-import type { EventRow, RegionDetail } from "./contract.ts"
+import type { EventRow, RegionDetail } from "../contract/dashboard.ts"
+import { refuse } from "../port/Routes.ts"
 import { regionRow } from "./rows.ts"
 import { storeJson } from "./storeJson.ts"
 

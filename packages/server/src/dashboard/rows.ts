@@ -1,7 +1,7 @@
 /** The scheduler's stores, regions and operators as rows of the dashboard. */
 import type { OperatorStatus, RegionStatus, SchedulerStatus, StoreStatus } from "@reefkv/scheduler"
 import { boundText, fullBoundText, metapb } from "@reefkv/wire"
-import type { OperatorRow, PeerRow, RegionRow, SchedulerRow, StoreRow } from "./contract.ts"
+import type { OperatorRow, PeerRow, RegionRow, SchedulerRow, StoreRow } from "../contract/dashboard.ts"
 
 const { PeerRole, StoreState } = metapb
 

@@ -1,7 +1,7 @@
 /** An event as listeners get it, in JSON: what it concerns, and one line for people. */
 import type { TransactionStep } from "@reefkv/storage"
 import { requestKeyText } from "@reefkv/wire"
-import type { EventRow } from "../dashboard/contract.ts"
+import type { EventRow } from "../contract/dashboard.ts"
 import type { Recorded } from "./EventRing.ts"
 import { type EventLine, schedulerEventLine, storeEventLine, transactionStepLine } from "./eventLine.ts"
 import { changeOf } from "./firstReport.ts"

@@ -1,7 +1,7 @@
 /** `GET /events`: the events of this process as a stream, in the dashboard's format. */
 import { Effect } from "effect"
-import type { Route } from "../pd/http/Routes.ts"
 import { eventStream, lastEventId, messageText } from "../port/eventStream.ts"
+import type { Route } from "../port/Routes.ts"
 import type { Recorded } from "./EventRing.ts"
 import { eventRow } from "./eventRow.ts"
 import type { ProcessEvent, ProcessEvents } from "./ProcessEvent.ts"

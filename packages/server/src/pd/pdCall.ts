@@ -11,7 +11,7 @@ import { type Binding, GrpcCode, type Outbound, unary } from "@reefkv/grpc"
 import { SchedulerError, type SchedulerServiceShape, schedulerError } from "@reefkv/scheduler"
 import { type MemberId, type Method, pdpb } from "@reefkv/wire"
 import { Cause, Effect, Exit, type Fiber, FiberSet, type Scope } from "effect"
-import { toPdError } from "./errorCodec.ts"
+import { toPdError } from "../contract/errorCodec.ts"
 import type { PdCounts } from "./PdCounts.ts"
 
 /** The context of every PD handler. */

@@ -7,10 +7,9 @@ import type { Binding } from "@reefkv/grpc"
 import { schedulerError } from "@reefkv/scheduler"
 import { pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
+import { CLUSTER_VERSION } from "../contract/clusterVersion.ts"
 import { type PdContext, pdUnary, required } from "./pdCall.ts"
 
-/** The TiKV version whose features stores and clients can use; part of `Store.version` and of heartbeat replies. */
-export const CLUSTER_VERSION = "8.5.0"
 /** The most ids of one AllocID call. */
 export const ALLOC_ID_COUNT_MAX = 10_000
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test"
+import type { ClusterChange, ClusterState } from "../../src/contract/dashboard.ts"
 import { ChangeLog } from "../../src/dashboard/ChangeLog.ts"
-import type { ClusterChange, ClusterState } from "../../src/dashboard/contract.ts"
 import { Snapshot } from "../../src/dashboard/Snapshot.ts"
 import { regionStatus } from "./rows.ts"
 

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
+import type { EventRow } from "../../src/contract/dashboard.ts"
 import { ClusterEvents, holdMs } from "../../src/dashboard/ClusterEvents.ts"
-import type { EventRow } from "../../src/dashboard/contract.ts"
 
 const row = (atMs: number, text: string, part: Partial<EventRow> = {}): EventRow => ({
   id: 1,

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test"
 import { etcdBytesMax } from "@reefkv/scheduler"
 import { etcdserverpb, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import { SAVED_SAFE_POINT_KEY } from "../../src/pd/etcd/savedSafePoint.ts"
+import { SAVED_SAFE_POINT_KEY } from "../../src/contract/savedSafePointKey.ts"
 import { CLUSTER_ID, MEMBER_ID } from "./memoryScheduler.ts"
 import { header, type RawStream, rawClient, withPd } from "./rawClient.ts"
 

@@ -1,7 +1,7 @@
 /** The other services of the PD port: safe points, keyspaces, MetaStorage, health. Wire contract 2.3, 2.6. */
 import { describe, expect, test } from "bun:test"
 import { etcdserverpb, health, keyspacepb, meta_storagepb, pdpb, services } from "@reefkv/wire"
-import { SAVED_SAFE_POINT_KEY } from "../../src/pd/etcd/savedSafePoint.ts"
+import { SAVED_SAFE_POINT_KEY } from "../../src/contract/savedSafePointKey.ts"
 import { CLUSTER_ID } from "./memoryScheduler.ts"
 import { header, withPd } from "./rawClient.ts"
 

@@ -2,7 +2,7 @@
 import * as grpc from "@grpc/grpc-js"
 import { decode, encode, type Method } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
-import { makePdServer, type PdServer } from "../../src/pd/PdServer.ts"
+import { makePdServer, type PdServer } from "../../src/PdServer.ts"
 import { CLUSTER_ID, type MemoryScheduler, makeMemoryScheduler, region, store } from "./memoryScheduler.ts"
 
 /** The timeout of everything that these tests wait for. */

@@ -5,7 +5,7 @@
 import { expect, test } from "bun:test"
 import { type SchedulerErrorReason, schedulerError } from "@reefkv/scheduler"
 import { decode, encode, pdpb } from "@reefkv/wire"
-import { fromPdError, toPdError } from "../../src/pd/errorCodec.ts"
+import { fromPdError, toPdError } from "../../src/contract/errorCodec.ts"
 
 const through = (error: ReturnType<typeof schedulerError>) =>
   fromPdError(decode(pdpb.Error, encode(pdpb.Error, toPdError(error))))

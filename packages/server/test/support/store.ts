@@ -14,7 +14,7 @@ import { kvrpcpb, metapb, services, tikvpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Queue, type Scope } from "effect"
 import type { Clients } from "../../src/access/Clients.ts"
 import { guardBindings, refusalOfCall } from "../../src/access/guardBindings.ts"
-import { defaultTikvLimits, makeTikvService, type TikvLimits } from "../../src/tikv/index.ts"
+import { defaultTikvLimits, makeTikvService, type TikvLimits } from "../../src/store/tikv/index.ts"
 
 /** Like the ids of a real PD: with the top bit set, and odd, so that a JavaScript number cannot hold it. */
 export const CLUSTER_ID = 0xd00d_0000_0000_0007n

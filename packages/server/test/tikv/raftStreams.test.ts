@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test"
 import { type GrpcChannel, GrpcCode, type GrpcError, makeGrpcChannel } from "@reefkv/grpc"
 import { eraftpb, metapb, raft_serverpb, services, tikvpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Queue, Stream } from "effect"
-import { sealedBatchRaft, sealHeaders } from "../../src/transport/raftSeal.ts"
+import { sealedBatchRaft, sealHeaders } from "../../src/store/transport/raftSeal.ts"
 import { makeRelay } from "../support/relay.ts"
 import { bytes, makeStore, run } from "../support/store.ts"
 

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { errorpb, kvrpcpb } from "@reefkv/wire"
-import { RequestTimes } from "../../src/tikv/RequestTimes.ts"
+import { RequestTimes } from "../../src/store/tikv/RequestTimes.ts"
 
 const endOfTurn = () => new Promise((resolve) => setImmediate(resolve))
 

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import type { Call } from "@reefkv/grpc"
 import { Option, Tracer } from "effect"
-import { RequestTraces, tracesPerSecondMax } from "../../src/tikv/RequestTraces.ts"
+import { RequestTraces, tracesPerSecondMax } from "../../src/store/tikv/RequestTraces.ts"
 
 const traceId = "0af7651916cd43dd8448eb211c80319c"
 const parentId = "b7ad6b7169203331"

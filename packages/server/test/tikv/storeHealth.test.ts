@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import { StoreHealth } from "../../src/tikv/StoreHealth.ts"
+import { StoreHealth } from "../../src/store/tikv/StoreHealth.ts"
 import { makeStore, run, STORE_ID } from "../support/store.ts"
 
 /** One turn of `elapsedMs`, and then turns in time until the window is over. */

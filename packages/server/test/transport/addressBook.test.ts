@@ -4,7 +4,7 @@ import { schedulerError } from "@reefkv/scheduler"
 import { metapb } from "@reefkv/wire"
 import { Deferred, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { makeAddressBook } from "../../src/transport/AddressBook.ts"
+import { makeAddressBook } from "../../src/store/transport/AddressBook.ts"
 
 const bookOf = (getStore: (id: number) => Effect.Effect<metapb.Store, ReturnType<typeof schedulerError>>) =>
   Effect.runPromise(makeAddressBook({ getStore }))

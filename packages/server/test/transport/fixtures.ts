@@ -4,8 +4,8 @@ import { type Binding, clientStream, type Flow, type Inbound, makeGrpcServer, ty
 import { schedulerError } from "@reefkv/scheduler"
 import { eraftpb, metapb, raft_serverpb } from "@reefkv/wire"
 import { Context, Effect, Exit, Scope } from "effect"
-import { type GrpcTransportOptions, type GrpcTransportService, make } from "../../src/transport/GrpcTransport.ts"
-import { isSealed, sealedBatchRaft, sealedSnapshot } from "../../src/transport/raftSeal.ts"
+import { type GrpcTransportOptions, type GrpcTransportService, make } from "../../src/store/transport/GrpcTransport.ts"
+import { isSealed, sealedBatchRaft, sealedSnapshot } from "../../src/store/transport/raftSeal.ts"
 import { within } from "../pd/rawClient.ts"
 
 export const message = (index: number, dataBytes = 0, toStoreId = 2): raft_serverpb.RaftMessage =>

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test"
 import { decode, encode, eraftpb, raft_serverpb, tikvpb } from "@reefkv/wire"
 import fc from "fast-check"
-import { estimateBytes, framesOf } from "../../src/transport/raftFrames.ts"
+import { estimateBytes, framesOf } from "../../src/store/transport/raftFrames.ts"
 import { message } from "./fixtures.ts"
 
 describe("framesOf", () => {

@@ -7,8 +7,7 @@
 import type { EtcdRefusal, SchedulerError, SchedulerServiceShape } from "@reefkv/scheduler"
 import { etcdserverpb } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
-
-export const SAVED_SAFE_POINT_KEY = "/tidb/store/gcworker/saved_safe_point"
+import { SAVED_SAFE_POINT_KEY } from "../../contract/savedSafePointKey.ts"
 
 const key = new TextEncoder().encode(SAVED_SAFE_POINT_KEY)
 const toText = new TextEncoder()

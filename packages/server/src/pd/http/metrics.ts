@@ -12,9 +12,9 @@ import {
   type StoreStatus
 } from "@reefkv/scheduler"
 import { metapb, type StoreId } from "@reefkv/wire"
+import { processMetrics } from "../../monitoring/processMetrics.ts"
+import { byLabel, counter, type Family, gauge, histogram, type Sample } from "../../monitoring/prometheus.ts"
 import type { PortCounters } from "../../port/OnePort.ts"
-import { processMetrics } from "../../status/processMetrics.ts"
-import { byLabel, counter, type Family, gauge, histogram, type Sample } from "../../status/prometheus.ts"
 import type { PdCounts } from "../PdCounts.ts"
 
 const MIB = 1024 * 1024

@@ -4,7 +4,7 @@
  */
 import { SchedulerError } from "@reefkv/scheduler"
 import { Effect, Result } from "effect"
-import { type HttpHandler, type HttpRequest, type HttpResponse, json } from "../../port/HttpServer.ts"
+import { type HttpHandler, type HttpRequest, type HttpResponse, json } from "./HttpServer.ts"
 
 /** An error response with its HTTP status and message. */
 export class HttpRefusal {

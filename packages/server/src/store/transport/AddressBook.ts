@@ -8,7 +8,7 @@
 import type { SchedulerClientService, SchedulerError } from "@reefkv/core"
 import { metapb, type StoreId } from "@reefkv/wire"
 import { Cache, Duration, Effect, Exit } from "effect"
-import { parseAddress } from "../port/OnePort.ts"
+import { parseAddress } from "../../port/OnePort.ts"
 
 /** The most addresses; far more than any cluster has stores. */
 const ADDRESSES_MAX = 4_096

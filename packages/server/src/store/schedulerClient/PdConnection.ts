@@ -10,8 +10,8 @@ import { type GrpcChannel, GrpcCode, type GrpcError, makeGrpcChannel } from "@re
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import { type ClusterId, type Method, pdpb, services } from "@reefkv/wire"
 import { Effect, Scope } from "effect"
-import { fromPdError } from "../pd/errorCodec.ts"
-import { formatAddress, parseAddress } from "../port/OnePort.ts"
+import { fromPdError } from "../../contract/errorCodec.ts"
+import { formatAddress, parseAddress } from "../../port/OnePort.ts"
 
 /** The timeout of one attempt. */
 export const CALL_TIMEOUT_MS = 3_000

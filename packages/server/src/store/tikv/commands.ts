@@ -4,7 +4,7 @@
  */
 import type { BatchReply, BatchRequest } from "@reefkv/storage"
 import { coprocessor, kvrpcpb } from "@reefkv/wire"
-import type { Client } from "../access/Client.ts"
+import type { Client } from "../../access/Client.ts"
 import { deniedReply } from "./keyAccess.ts"
 import type { RequestContext, TikvCalls } from "./TikvCalls.ts"
 

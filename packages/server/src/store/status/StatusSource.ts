@@ -4,7 +4,7 @@ import type { EngineService } from "@reefkv/engine"
 import type { GrpcServerStats } from "@reefkv/grpc"
 import type { Storage } from "@reefkv/storage"
 import type { ApiVersion, ClusterId } from "@reefkv/wire"
-import type { ProcessEvents } from "../events/ProcessEvent.ts"
+import type { ProcessEvents } from "../../events/ProcessEvent.ts"
 import type { RequestTimes, StoreHealth } from "../tikv/index.ts"
 
 /** All values are read when they are requested. */

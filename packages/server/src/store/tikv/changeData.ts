@@ -5,7 +5,7 @@
 import { type Binding, bidi, type Call, GrpcCode, type Inbound, type Sink } from "@reefkv/grpc"
 import type { FeedInput } from "@reefkv/storage"
 import { cdcpb, type KeyRange, services } from "@reefkv/wire"
-import type { Client } from "../access/Client.ts"
+import type { Client } from "../../access/Client.ts"
 import { requestBound } from "./keyAccess.ts"
 import type { TikvCalls } from "./TikvCalls.ts"
 

@@ -1,8 +1,8 @@
 /** As guardBindings, for requests over HTTP/1.1. */
 import { Effect } from "effect"
-import { callerOf, type HttpHandler, type HttpRequest, type HttpResponse, json } from "../port/HttpServer.ts"
-import type { Level } from "./Client.ts"
-import type { PortAccess } from "./PortAccess.ts"
+import type { Level } from "../access/Client.ts"
+import type { PortAccess } from "../access/PortAccess.ts"
+import { callerOf, type HttpHandler, type HttpRequest, type HttpResponse, json } from "./HttpServer.ts"
 
 /**
  * What monitoring needs, and what a client needs besides gRPC. It shows no keys. All other paths are for administrators: many

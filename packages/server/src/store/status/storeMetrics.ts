@@ -2,8 +2,8 @@
  * `GET /metrics` of a store. A metric with the same meaning as in TiKV has TiKV's name, others begin with `reefkv_`.
  * All values are read when requested. No metric has a region as label, because there can be many.
  */
-import { processMetrics } from "./processMetrics.ts"
-import { byLabel, counter, type Family, gauge, histogram, type Sample } from "./prometheus.ts"
+import { processMetrics } from "../../monitoring/processMetrics.ts"
+import { byLabel, counter, type Family, gauge, histogram, type Sample } from "../../monitoring/prometheus.ts"
 import type { StatusSource } from "./StatusSource.ts"
 
 /** The store's counters that have a name of TiKV. All others are in `reefkv_store_events_total`. */

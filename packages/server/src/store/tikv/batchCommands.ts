@@ -16,7 +16,7 @@
 import { type Binding, bidi, type Call, type Flow, GrpcCode, type Inbound, type Sink } from "@reefkv/grpc"
 import type { BatchReply, BatchRequest } from "@reefkv/storage"
 import { type kvrpcpb, requestBytes, services, type tikvpb } from "@reefkv/wire"
-import type { Client } from "../access/Client.ts"
+import type { Client } from "../../access/Client.ts"
 import { contextOf, runCommand } from "./commands.ts"
 import type { TikvCalls } from "./TikvCalls.ts"
 

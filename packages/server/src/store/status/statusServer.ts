@@ -3,21 +3,22 @@
  * the parts of /config that TiKV's test suites read, are the same as in TiKV.
  */
 import type { PeerProgress, RegionStatus } from "@reefkv/core"
+import type { ListenError } from "@reefkv/grpc"
 import { compareBytes, fromHex, hex, type metapb } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
-import { refusalOfCall } from "../access/guardBindings.ts"
-import { guardHttp } from "../access/guardHttp.ts"
-import { PortAccess } from "../access/PortAccess.ts"
-import { eventsRoute } from "../events/eventsRoute.ts"
-import type { ListenError } from "../grpc/index.ts"
-import { HttpRefusal, idParam, type Route, refuse } from "../pd/http/Routes.ts"
-import { type HttpHandler, type HttpRequest, type HttpResponse, json, makeHttpServer } from "../port/HttpServer.ts"
-import { listen, type OnePort } from "../port/OnePort.ts"
-import { PROMETHEUS_TYPE, prometheusText } from "./prometheus.ts"
-import { readiness, storeReasons } from "./readiness.ts"
+import { refusalOfCall } from "../../access/guardBindings.ts"
+import { PortAccess } from "../../access/PortAccess.ts"
+import { eventsRoute } from "../../events/eventsRoute.ts"
+import { PROMETHEUS_TYPE, prometheusText } from "../../monitoring/prometheus.ts"
+import { readiness } from "../../monitoring/readiness.ts"
+import { guardHttp } from "../../port/guardHttp.ts"
+import { type HttpHandler, type HttpRequest, type HttpResponse, json, makeHttpServer } from "../../port/HttpServer.ts"
+import { listen, type OnePort } from "../../port/OnePort.ts"
+import { HttpRefusal, idParam, type Route, refuse } from "../../port/Routes.ts"
 import { regionLocks } from "./regionLocks.ts"
 import type { StatusSource } from "./StatusSource.ts"
 import { storeMetrics } from "./storeMetrics.ts"
+import { storeReasons } from "./storeReasons.ts"
 
 /** Entries in a response of /region/:id/log without `limit`. */
 const LOG_ENTRIES = 20

@@ -13,7 +13,7 @@ import {
   physicalMsOf,
   regionError
 } from "@reefkv/wire"
-import type { Client } from "../access/Client.ts"
+import type { Client } from "../../access/Client.ts"
 import type { TikvCalls } from "./TikvCalls.ts"
 
 /** How far the scheduler's clock may be ahead of this store's. Later timestamps are not from the scheduler. See `Needs.rollbackTs`. */

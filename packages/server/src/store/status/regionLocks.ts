@@ -13,7 +13,7 @@ import {
   services
 } from "@reefkv/wire"
 import { Effect } from "effect"
-import type { RegionDetail } from "../dashboard/contract.ts"
+import type { RegionDetail } from "../../contract/dashboard.ts"
 
 export const locksMax = 100
 

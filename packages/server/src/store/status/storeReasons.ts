@@ -1,0 +1,26 @@
+/** Why a store is not ready. */
+import type { StatusSource } from "./StatusSource.ts"
+
+/** How many ids a reason names. */
+const idsMax = 10
+
+export const storeReasons = (source: StatusSource): ReadonlyArray<string> => {
+  if (!source.serving()) return ["the store has stopped"]
+  if (source.stopping()) return ["the store is stopping and transfers its leaders"]
+  const reasons: Array<string> = []
+  const rejection = source.rejection()
+  if (rejection !== undefined) reasons.push(`the scheduler rejects this store: ${rejection}`)
+  const leaderless = source.router.regions().filter(({ leaderPeerId }) => leaderPeerId === 0)
+  if (leaderless.length > 0) {
+    const ids = leaderless.slice(0, idsMax).map(({ region }) => region.id)
+    const more = leaderless.length > idsMax ? ", …" : ""
+    reasons.push(`regions without a leader: ${leaderless.length} (${ids.join(", ")}${more})`)
+  }
+  const { availableBytes } = source.engine.stats()
+  if (availableBytes !== undefined && availableBytes < source.config.diskReserveBytes) {
+    reasons.push(
+      `the disk is full: ${availableBytes} bytes are free, and writes need ${source.config.diskReserveBytes}`
+    )
+  }
+  return reasons
+}
