@@ -8,7 +8,6 @@ import { laptop, launch, phone, visit } from "../test/browser.ts"
 import { type Scenario, worldOf } from "../test/fake/scenarios.ts"
 import { type Served, serve } from "../test/fake/serve.ts"
 import { animate, type Frame } from "./animate.ts"
-import { decode } from "./png.ts"
 
 const folder = `${import.meta.dir}/../../../docs/pictures`
 
@@ -38,8 +37,8 @@ const take = async (
 const still =
   (name: string) =>
   async (page: Page): Promise<void> => {
-    const picture = decode(await page.screenshot())
-    await Bun.write(`${folder}/${name}.png`, animate([{ picture, shownMs: 1000 }]))
+    const screenshot = await page.screenshot()
+    await Bun.write(`${folder}/${name}.png`, animate([{ screenshot, shownMs: 1000 }]))
   }
 
 const FRAMES = 60
@@ -54,7 +53,7 @@ const moving =
     for (let i = 0; i < FRAMES; i++) {
       if (i % 2 === 0) served.play()
       await page.clock.runFor(FRAME_MS)
-      frames.push({ picture: decode(await page.screenshot({ clip })), shownMs: FRAME_MS })
+      frames.push({ screenshot: await page.screenshot({ clip }), shownMs: FRAME_MS })
     }
     await Bun.write(`${folder}/${name}.png`, animate(frames))
   }

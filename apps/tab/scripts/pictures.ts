@@ -2,7 +2,7 @@
  * `bun apps/tab/scripts/pictures.ts` takes the pictures of the README again, in `docs/pictures`. The cluster and the messages
  * between its stores are the same each time; letters differ with the fonts of the machine.
  */
-import { animate, decode } from "@reefkv/app-dashboard/pictures"
+import { animate } from "@reefkv/app-dashboard/pictures"
 import { linkOf } from "../src/page/state/link.ts"
 import { serve } from "../src/serve.ts"
 import { launch } from "../test/browser.ts"
@@ -56,8 +56,8 @@ for (const [name, viewport] of Object.entries({ laptop, phone })) {
     await moment.fill(lookAtMs)
     await moment.blur()
     await page.clock.runFor(flyMs)
-    const picture = decode(await page.screenshot())
-    await Bun.write(`${folder}/tab-${name}-${colorScheme}.png`, animate([{ picture, shownMs: 1_000 }]))
+    const screenshot = await page.screenshot()
+    await Bun.write(`${folder}/tab-${name}-${colorScheme}.png`, animate([{ screenshot, shownMs: 1_000 }]))
     await page.close()
   }
 }
