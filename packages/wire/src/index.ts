@@ -125,3 +125,5 @@ export {
   sameEpoch
 } from "./region.ts"
 export { requestBytes } from "./requestBytes.ts"
+export { linesOfFile, TextError, type TextOptions, TextReader, textOfFile } from "./text/TextReader.ts"
+export { terminalJson, terminalLine, terminalText } from "./text/terminalText.ts"

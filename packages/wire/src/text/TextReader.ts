@@ -1,0 +1,168 @@
+/**
+ * Reads the text files that users give us, as editors, shells and spreadsheets save them: UTF-8, or UTF-16 with a byte order
+ * mark, and lines that end with LF, CRLF or CR. Everything else is refused with line and cause, because a guessed encoding would
+ * turn different keys into one.
+ */
+import { concatBytes, startsWith } from "../keys/bytes.ts"
+import { textOf } from "../keys/keyText.ts"
+
+/** The message is a sentence for the user, without the name of the file. */
+export class TextError extends Error {
+  override readonly name = "TextError"
+}
+
+export interface TextOptions {
+  /** For formats with comments: true if the line, from 1, may have bytes that are not UTF-8. They are read as U+FFFD. */
+  readonly mayBeInvalid?: (line: number) => boolean
+}
+
+/** Holds the largest request of 64 MiB in hex. */
+export const LINE_BYTES_MAX = 160 * 1024 * 1024
+
+type Encoding = "utf-8" | "utf-16le" | "utf-16be"
+
+const lf = 0x0a
+const cr = 0x0d
+/** Enough to recognise an encoding. */
+const headBytes = 4
+const lenient = new TextDecoder("utf-8", { ignoreBOM: true })
+
+const saveAsUtf8 = "save it as UTF-8"
+const refusedHeads: ReadonlyArray<readonly [head: ReadonlyArray<number>, problem: string]> = [
+  [[0xff, 0xfe, 0, 0], `the file is UTF-32; ${saveAsUtf8}`],
+  [[0, 0, 0xfe, 0xff], `the file is UTF-32; ${saveAsUtf8}`],
+  [[0x1f, 0x8b], "the file is compressed with gzip; unpack it"],
+  [[0x28, 0xb5, 0x2f, 0xfd], "the file is compressed with zstd; unpack it"],
+  [[0x50, 0x4b, 3, 4], "the file is a zip archive or a workbook; unpack it, or save it as text in UTF-8"]
+]
+
+const encodingOf = (head: Uint8Array): Encoding => {
+  const refused = refusedHeads.find(([bytes]) => startsWith(head, Uint8Array.from(bytes)))
+  if (refused !== undefined) throw new TextError(refused[1])
+  if (head[0] === 0xff && head[1] === 0xfe) return "utf-16le"
+  if (head[0] === 0xfe && head[1] === 0xff) return "utf-16be"
+  const zeros = Array.from(head.subarray(0, headBytes), (byte) => (byte === 0 ? "0" : "x")).join("")
+  if (zeros === "x0x0" || zeros === "0x0x") {
+    throw new TextError(`line 1: the text looks like UTF-16 without a byte order mark; ${saveAsUtf8}`)
+  }
+  return "utf-8"
+}
+
+/** Undefined for half a code unit, or half a surrogate pair. Not every runtime has a decoder for both byte orders. */
+const utf16Of = (bytes: Uint8Array, encoding: Encoding): string | undefined => {
+  if (bytes.length % 2 !== 0) return undefined
+  const little = encoding === "utf-16le" ? bytes : bytes.map((_, at) => bytes[at ^ 1]!)
+  try {
+    return new TextDecoder("utf-16le", { fatal: true, ignoreBOM: true }).decode(little)
+  } catch {
+    return undefined
+  }
+}
+
+/** A long line from a slow pipe has more parts than a call can have arguments. */
+const joined = (parts: ReadonlyArray<Uint8Array>, length: number): Uint8Array => {
+  const bytes = new Uint8Array(length)
+  let at = 0
+  for (const part of parts) {
+    bytes.set(part, at)
+    at += part.length
+  }
+  return bytes
+}
+
+/** Turns the chunks of one file into lines without their ends. Its methods throw TextError after the last good line. */
+export class TextReader {
+  /** The number of the line that was returned last. */
+  line = 0
+  private readonly options: TextOptions
+  private encoding: Encoding | undefined
+  /** Too few bytes to know the encoding, or half a code unit. */
+  private unread: Uint8Array = new Uint8Array()
+  /** The parts of a line whose end has not been read. */
+  private parts: Array<Uint8Array> = []
+  private partBytes = 0
+  private isAfterCr = false
+
+  constructor(options: TextOptions = {}) {
+    this.options = options
+  }
+
+  /** The chunk must not be changed afterwards. */
+  *push(chunk: Uint8Array): Generator<string> {
+    this.unread = this.unread.length === 0 ? chunk : concatBytes(this.unread, chunk)
+    if (this.encoding !== undefined || this.unread.length >= headBytes) yield* this.split()
+  }
+
+  /** The last line, if the file does not end with a line break. */
+  *end(): Generator<string> {
+    yield* this.split()
+    this.keep(this.unread)
+    if (this.partBytes === 0) return
+    const last = this.takeLine()
+    // Ctrl-Z, which `copy a+b` of Windows appends.
+    if (last !== "\x1a") yield last
+  }
+
+  private *split(): Generator<string> {
+    const bytes = this.unread
+    this.encoding ??= encodingOf(bytes)
+    const unitBytes = this.encoding === "utf-8" ? 1 : 2
+    const low = this.encoding === "utf-16be" ? 1 : 0
+    const end = bytes.length - (bytes.length % unitBytes)
+    this.unread = bytes.subarray(end)
+    let start = 0
+    for (let at = 0; at < end; at += unitBytes) {
+      const unit = bytes[at + low]
+      if ((unit !== lf && unit !== cr) || (unitBytes === 2 && bytes[at + 1 - low] !== 0)) continue
+      this.keep(bytes.subarray(start, at))
+      start = at + unitBytes
+      const isEndOfCrlf = unit === lf && this.isAfterCr && this.partBytes === 0
+      this.isAfterCr = unit === cr
+      if (!isEndOfCrlf) yield this.takeLine()
+    }
+    this.keep(bytes.subarray(start, end))
+  }
+
+  private keep(part: Uint8Array): void {
+    if (part.length === 0) return
+    this.parts.push(part)
+    this.partBytes += part.length
+    if (this.partBytes > LINE_BYTES_MAX) {
+      throw new TextError(`line ${this.line + 1}: the line is longer than ${LINE_BYTES_MAX / 1024 ** 2} MiB`)
+    }
+  }
+
+  private takeLine(): string {
+    const bytes = this.parts.length === 1 ? this.parts[0]! : joined(this.parts, this.partBytes)
+    this.parts = []
+    this.partBytes = 0
+    this.line++
+    const text = this.decode(bytes)
+    // Files that were joined have a byte order mark at the start of each part.
+    return text.startsWith("\ufeff") ? text.replace(/^\ufeff+/, "") : text
+  }
+
+  private decode(bytes: Uint8Array): string {
+    const { encoding = "utf-8", line, options } = this
+    const text = encoding === "utf-8" ? textOf(bytes) : utf16Of(bytes, encoding)
+    if (text !== undefined) return text
+    if (encoding !== "utf-8") throw new TextError(`line ${line}: the text is not valid UTF-16; ${saveAsUtf8}`)
+    const readable = lenient.decode(bytes)
+    if (options.mayBeInvalid?.(line) === true) return readable
+    throw new TextError(
+      `line ${line}: the text is not UTF-8 at column ${readable.indexOf("\ufffd") + 1}; ${saveAsUtf8}`
+    )
+  }
+}
+
+/** The lines of a whole file. Throws TextError. */
+export const linesOfFile = (bytes: Uint8Array, options?: TextOptions): Array<string> => {
+  const reader = new TextReader(options)
+  return [...reader.push(bytes), ...reader.end()]
+}
+
+/** The text of a whole file, with LF after each line. Throws TextError. */
+export const textOfFile = (bytes: Uint8Array, options?: TextOptions): string =>
+  linesOfFile(bytes, options)
+    .map((line) => `${line}\n`)
+    .join("")
