@@ -39,7 +39,11 @@ describe("a scheduler that cannot start", () => {
       const said = await Promise.all([
         refusal(workplace, { config }),
         refusal(workplace, { "schedule.max-replicas": "0" }),
-        refusal(workplace, { "schedule.store-disconnected": "1h" }),
+        refusal(workplace, {
+          "schedule.store-disconnected": "1h",
+          "schedule.store-unhealthy": "10m",
+          "schedule.max-store-down": "30m"
+        }),
         refusal(workplace, { "schedule.schedulers": "balance-moon" }),
         refusal(workplace, { "server.addr": "127.0.0.1" })
       ])

@@ -55,7 +55,7 @@ describe("an invalid configuration", () => {
     ],
     [
       "a lease longer than an election",
-      { "raftstore.lease": "10s" },
+      { "raftstore.lease": "10s", "raftstore.election-ticks": "10" },
       "raftstore.lease (10000) must be at most raftstore.election-ticks - 1 ticks, 900 ms, or two leaders could serve reads"
     ],
     ["an address without a port", { "server.addr": "localhost" }, 'server.addr: expected host:port, found "localhost"'],

@@ -4,8 +4,8 @@
  * value. A flag overrides the environment, the environment overrides the file, and the file overrides the default.
  */
 import { Effect, Result, Schema } from "effect"
-import { parse as parseToml, TomlError } from "smol-toml"
 import type { Key } from "./key.ts"
+import { parseTomlFile } from "./toml.ts"
 
 /** Sections of keys, both in camelCase. They are kebab-case in files and flags, and upper-case in the environment. */
 export type Table = Readonly<Record<string, Readonly<Record<string, Key<unknown>>>>>
@@ -53,8 +53,19 @@ const othersVariables: ReadonlySet<string> = new Set([
   "REEFKV_KV_CONNECT_TOKEN"
 ])
 
+/** A sentence for the log about a key whose value is neither the written one nor the default. */
+export interface Adjustment {
+  /** The key is set, and its value is not used. */
+  readonly isWarning: boolean
+  readonly text: string
+}
+
 /** Decodes all keys; fails with all problems at once. An unknown variable that starts with REEFKV_ is a problem too. */
-export const decodeConfig = Effect.fnUntraced(function* <T extends Table>(table: T, sources: Sources) {
+export const decodeConfig = <T extends Table>(table: T, sources: Sources): Effect.Effect<Values<T>, ConfigProblems> =>
+  Effect.map(decodeAndAdjust(table, sources), ({ values }) => values)
+
+/** `decodeConfig`, with what the rules between keys have changed. */
+export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(table: T, sources: Sources) {
   const problems: Array<string> = []
   const written = new Map<string, Written>()
   readToml(table, sources, written, problems)
@@ -78,9 +89,30 @@ export const decodeConfig = Effect.fnUntraced(function* <T extends Table>(table:
     }
   }
   if (problems.length > 0) return yield* new ConfigProblems({ problems })
+  const adjustments = Object.entries(table).flatMap(([section, keys]) =>
+    adjust(section, keys, values[section]!, written)
+  )
   // Each value was decoded by its own key, so the record has the table's shape.
-  return values as Values<T>
+  return { values: values as Values<T>, adjustments }
 })
+
+/** Changes `values` by the rules between the keys of one section. */
+const adjust = (
+  section: string,
+  keys: Table[string],
+  values: Record<string, unknown>,
+  written: ReadonlyMap<string, Written>
+): ReadonlyArray<Adjustment> => {
+  const given = Object.fromEntries(Object.entries(values).filter(([key]) => written.has(keyName(section, key))))
+  return Object.entries(keys).flatMap(([key, { resolve }]) => {
+    const value = resolve?.(given) ?? values[key]
+    if (String(value) === String(values[key])) return []
+    values[key] = value
+    const isWarning = key in given
+    const why = isWarning ? "the most that it can be" : "not its default, to fit the keys that are set"
+    return [{ isWarning, text: `${keyName(section, key)} is ${value}${key.endsWith("Ms") ? "ms" : ""}, ${why}` }]
+  })
+}
 
 const names = (table: Table): Map<string, string> => {
   const all = new Map<string, string>()
@@ -90,16 +122,8 @@ const names = (table: Table): Map<string, string> => {
   return all
 }
 
-/** Throws an Error that names the file and the place. */
-export const parseTomlFile = ({ path, text }: NonNullable<Sources["toml"]>): Record<string, unknown> => {
-  try {
-    return parseToml(text)
-  } catch (error) {
-    const place = error instanceof TomlError ? ` at line ${error.line}, column ${error.column}` : ""
-    const reason = error instanceof Error ? error.message.split("\n")[0]! : String(error)
-    throw new Error(`${path}: not valid TOML${place}: ${reason}`)
-  }
-}
+const kindOf = (value: unknown): string =>
+  value instanceof Date ? "a date; write text in quotes" : Array.isArray(value) ? "an array in an array" : "a table"
 
 const readToml = (table: Table, { toml }: Sources, written: Map<string, Written>, problems: Array<string>): void => {
   if (toml === undefined) return
@@ -117,14 +141,12 @@ const readToml = (table: Table, { toml }: Sources, written: Map<string, Written>
     for (const [key, value] of Object.entries(body)) {
       const name = `${section}.${key}`
       if (!known.has(name)) problems.push(`${toml.path}: unknown key ${name}${suggestion(name, known.keys())}`)
-      else if (
-        typeof value === "object" &&
-        !(Array.isArray(value) && value.every((item) => typeof item === "string"))
-      ) {
-        problems.push(
-          `${name} (${toml.path}): expected a single value, found ${Array.isArray(value) ? "a mixed array" : "a table"}`
-        )
-      } else written.set(name, { text: Array.isArray(value) ? value.join(",") : String(value), where: toml.path })
+      else {
+        const parts: ReadonlyArray<unknown> = Array.isArray(value) ? value : [value]
+        const nested = parts.find((part) => typeof part === "object")
+        if (nested === undefined) written.set(name, { text: parts.join(","), where: toml.path })
+        else problems.push(`${name} (${toml.path}): expected a single value, found ${kindOf(nested)}`)
+      }
     }
   }
 }
@@ -157,10 +179,12 @@ const sectionNames = (table: Table): string =>
 /** Suggests the known name with the smallest edit distance, unless that is too large. */
 const suggestion = (name: string, known: Iterable<string>): string => {
   const distanceMax = 4
+  const keyOf = (whole: string) => whole.slice(whole.indexOf(".") + 1)
   let best: string | undefined
   let bestDistance = distanceMax + 1
   for (const candidate of known) {
-    const distance = editDistance(name, candidate)
+    // The right key in the wrong section.
+    const distance = keyOf(name) === keyOf(candidate) ? 0 : editDistance(name.toLowerCase(), candidate.toLowerCase())
     if (distance < bestDistance) {
       best = candidate
       bestDistance = distance

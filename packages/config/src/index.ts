@@ -1,10 +1,11 @@
 export {
+  type Adjustment,
   ConfigProblems,
+  decodeAndAdjust,
   decodeConfig,
   envName,
   exampleToml,
   keyName,
-  parseTomlFile,
   type Sources,
   type Table,
   type Values
@@ -13,3 +14,4 @@ export { choice, durationMs, flag, integer, type Key, list, ratio, sizeBytes, st
 export { schedulerKeys } from "./schedulerKeys.ts"
 export { securityKeys } from "./securityKeys.ts"
 export { engineKinds, storeKeys } from "./storeKeys.ts"
+export { parseTomlFile } from "./toml.ts"

@@ -11,6 +11,21 @@ export interface Key<A> {
   readonly doc: string
   /** Decodes the text of the value. */
   readonly schema: Schema.Codec<A, string>
+  /** For a key with rules: its value, from the values of those keys of its section that are set. */
+  readonly resolve?: (given: Readonly<Record<string, unknown>>) => A
+}
+
+/** The keys of a section in which keys that are left out follow those that are set. */
+export const following = <Section extends object>(
+  complete: (given: Partial<Section>) => Section,
+  keys: { readonly [Name in keyof Section]: Key<Section[Name]> }
+): { readonly [Name in keyof Section]: Key<Section[Name]> } => {
+  const resolving: { [Name in keyof Section]: Key<Section[Name]> } = { ...keys }
+  for (const name of Object.keys(keys) as Array<keyof Section>) {
+    // Each given value was decoded by its own key.
+    resolving[name] = { ...keys[name], resolve: (given) => complete(given as Partial<Section>)[name] }
+  }
+  return resolving
 }
 
 const key = <A>(expects: string, defaultText: string, doc: string, schema: Schema.Codec<A, string>): Key<A> => ({
@@ -49,6 +64,7 @@ const readBy = <A>(
   )
 
 const durationUnitsMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
+const durationPart = /(\d+(?:\.\d+)?) ?(ms|s|m|h|d) ?/g
 
 export const text = (defaultText: string, doc: string): Key<string> => key("text", defaultText, doc, Schema.String)
 
@@ -59,20 +75,27 @@ export const integer = (defaultValue: number, doc: string): Key<number> =>
 
 export const flag = (defaultValue: boolean, doc: string): Key<boolean> =>
   readBy("true or false", String(defaultValue), doc, Schema.Boolean, (written) =>
-    written === "true" ? true : written === "false" ? false : undefined
+    /^(true|false)$/i.test(written) ? written.toLowerCase() === "true" : undefined
   )
 
 export const choice = <const L extends readonly [string, ...Array<string>]>(
   choices: L,
   defaultValue: L[number],
   doc: string
-): Key<L[number]> => key(`one of ${choices.join(", ")}`, defaultValue, doc, Schema.Literals(choices))
+): Key<L[number]> =>
+  readBy<L[number]>(`one of ${choices.join(", ")}`, defaultValue, doc, Schema.Literals(choices), (written) =>
+    choices.find((one) => one.toLowerCase() === written.toLowerCase())
+  )
 
-/** Milliseconds; the text has a unit: `100ms`, `3s`, `10m`, `2h` or `1d`. */
+/** Milliseconds; the text has a unit: `100ms`, `3s`, `10m`, `2h` or `1d`, or several as Go writes them: `1h30m0s`. */
 export const durationMs = (defaultMs: number, doc: string): Key<number> =>
   readBy('a duration such as "100ms", "3s", "10m"', formatDuration(defaultMs), doc, Schema.Number, (written) => {
-    const match = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(written)
-    return match === null ? undefined : safe(Number(match[1]) * durationUnitsMs[match[2]!]!)
+    if (written === "0") return 0
+    if (written === "" || written.replace(durationPart, "") !== "") return undefined
+    let ms = 0
+    for (const [, count, unit] of written.matchAll(durationPart)) ms += Number(count) * durationUnitsMs[unit!]!
+    // In floating point 1.1 * 1000 is not a whole number.
+    return safe(Number(ms.toFixed(6)))
   })
 
 /** Bytes; the text is a number with a unit (`96MiB`, `1.5GiB`, `512kB`) or without. */
@@ -94,7 +117,7 @@ const items = (written: string): Array<string> =>
     .map((item) => item.trim())
     .filter((item) => item.length > 0)
 
-/** Items separated by commas; in TOML also an array of strings. */
+/** Items separated by commas; in TOML also an array. */
 export const list = (defaultItems: ReadonlyArray<string>, doc: string): Key<ReadonlyArray<string>> =>
   readBy('a list such as "a,b"', defaultItems.join(","), doc, Schema.Array(Schema.String), items)
 

@@ -1,8 +1,16 @@
 /** The configuration keys of a scheduler. [schedule] has the fields of SchedulerConfig, with its defaults. */
-import { defaultSchedulerConfig as d, type SchedulerConfig, schedulerNames } from "@reefkv/scheduler"
-import { choice, durationMs, flag, integer, list, ratio, storeIds, text } from "./key.ts"
+import {
+  completeSchedulerConfig,
+  defaultSchedulerConfig as d,
+  type SchedulerConfig,
+  schedulerNames,
+  withinReserveLimits
+} from "@reefkv/scheduler"
+import { choice, durationMs, flag, following, integer, list, ratio, storeIds, text } from "./key.ts"
 import { securityKeys } from "./securityKeys.ts"
 import { engineKinds } from "./storeKeys.ts"
+
+const completeSchedule = (given: Partial<SchedulerConfig>) => completeSchedulerConfig(withinReserveLimits(given))
 
 export const schedulerKeys = {
   server: {
@@ -25,7 +33,7 @@ export const schedulerKeys = {
       "If the scheduler's data is lost: the id of the cluster whose stores it takes over with an empty data directory."
     )
   },
-  schedule: {
+  schedule: following<SchedulerConfig>(completeSchedule, {
     maxReplicas: integer(
       d.maxReplicas,
       "The number of replicas of each region. An odd number of them vote: with 3 one store may die, with 5 two; of 2 or 4 replicas one is a learner."
@@ -115,5 +123,5 @@ export const schedulerKeys = {
       d.haltScheduling,
       "Stops all checkers and schedulers; operators that are added by hand still run."
     )
-  } satisfies Record<keyof SchedulerConfig, unknown>
+  })
 }

@@ -1,6 +1,6 @@
 /** The configuration keys of a store. [raftstore] has the fields of StoreConfig, with its defaults. */
-import { defaultStoreConfig as d, type StoreConfig } from "@reefkv/core"
-import { choice, durationMs, integer, list, sizeBytes, text } from "./key.ts"
+import { completeStoreConfig, defaultStoreConfig as d, type StoreConfig } from "@reefkv/core"
+import { choice, durationMs, following, integer, list, sizeBytes, text } from "./key.ts"
 import { securityKeys } from "./securityKeys.ts"
 
 export const engineKinds = ["sqlite", "rocksdb", "memory"] as const
@@ -50,7 +50,7 @@ export const storeKeys = {
     )
   },
   security: securityKeys,
-  raftstore: {
+  raftstore: following<StoreConfig>(completeStoreConfig, {
     raftTickMs: durationMs(d.raftTickMs, "The length of a Raft tick."),
     heartbeatTicks: integer(d.heartbeatTicks, "The number of ticks between two heartbeats of a leader."),
     commitDelayMs: durationMs(
@@ -63,7 +63,7 @@ export const storeKeys = {
     ),
     leaseMs: durationMs(
       d.leaseMs,
-      "The length of a leader's lease, during which it serves reads without asking its followers. At most election-ticks - 1 ticks, minus the possible drift of clocks in that time."
+      "The length of a leader's lease, during which it serves reads without asking its followers. At most election-ticks - 1 ticks of every store of the cluster, minus the possible drift of clocks in that time."
     ),
     maxEntriesBytesPerMessage: sizeBytes(
       d.maxEntriesBytesPerMessage,
@@ -154,5 +154,5 @@ export const storeKeys = {
       d.hibernateAfterTicks,
       "A region without traffic hibernates (sends no heartbeats) after this many ticks; 0 means never."
     )
-  } satisfies Record<keyof StoreConfig, unknown>
+  })
 }

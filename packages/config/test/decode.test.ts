@@ -78,6 +78,34 @@ describe("decodeConfig", () => {
     ])
   })
 
+  test("reads durations as Go prints them, and choices in any case", () => {
+    const tickOf = (tick: string) =>
+      Result.getOrUndefined(decode({ flags: { "raftstore.tick": tick } }))?.raftstore.tickMs
+    expect(["20m0s", "1h30m", "1.1s", "250 ms", "0"].map(tickOf)).toEqual([1_200_000, 5_400_000, 1_100, 250, 0])
+    for (const wrong of ["", "5", "1m5", "-1s", "0.5ms", "1,5s", "1min"]) expect(tickOf(wrong)).toBeUndefined()
+    expect(Result.getOrThrow(decode(toml('[storage]\nengine = "Memory"'))).storage.engine).toBe("memory")
+  })
+
+  test("reads arrays of numbers, and integers of 64 bits", () => {
+    const { pd, server } = Result.getOrThrow(
+      decode(toml("[pd]\nendpoints = [1, 4]\n[server]\naddr = 9007199254740993"))
+    )
+    expect([pd.endpoints, server.addr]).toEqual([["1", "4"], "9007199254740993"])
+  })
+
+  test.each([
+    ["[server]\naddr = “a:1”", "write plain quotes"],
+    ['[server]\naddr\u00a0= "a:1"', "a no-break space"],
+    ['[server]\naddr = "C:\\data"', "in single quotes"],
+    ["[server]\n; addr", "a comment begins with #"],
+    ["[server]\nverbose: true", "write key = value"],
+    ["[server]\nverbose = True", "in lower case"],
+    ["[raftstore]\ntick = 100ms", "in quotes"],
+    ['[server]\nengine = "memory"', "did you mean storage.engine?"]
+  ])("says how to write %j", (body, hint) => {
+    expect(problems(toml(body))).toEqual([expect.stringContaining(hint)])
+  })
+
   test("reports invalid TOML with its line", () => {
     expect(problems(toml("[server\naddr = 1"))[0]).toContain("reef.toml: not valid TOML at line")
     expect(problems(toml("[server]\naddr = { a = 1 }"))[0]).toContain("expected a single value, found a table")

@@ -1,3 +1,4 @@
+export { completeStoreConfig } from "./raftstore/contract/completeStoreConfig.ts"
 export { Histogram } from "./raftstore/contract/Histogram.ts"
 export type { RecoveryAnswer, RecoveryRequest } from "./raftstore/contract/Recovery.ts"
 export type { RegionError } from "./raftstore/contract/RegionError.ts"

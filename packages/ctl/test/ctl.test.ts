@@ -261,8 +261,11 @@ describe("the cluster", () => {
     expect(await run("config", "max-replicas", "0")).toBe(
       "CtlError: max-replicas must be a whole number of at least 1, is 0"
     )
-    expect(await run("config", "max-store-down-time", "5m")).toBe(
-      "CtlError: store-disconnected-ms (20000), store-unhealthy-ms (600000) and max-store-down-time (300000) must rise in this order"
+    // A setting that was never changed follows this one; one that was changed does not.
+    await run("config", "max-store-down-time", "5m")
+    expect(await run("config", "store-unhealthy-ms")).toEqual([expect.stringMatching(/ 300000$/)])
+    expect(await run("config", "store-unhealthy-ms", "10m")).toMatch(
+      /^CtlError: store-disconnected-ms \(\d+\), store-unhealthy-ms \(600000\) and max-store-down-time \(300000\) must rise in this order$/
     )
     expect(await run("config", "tso-save-interval-ms", "100000h")).toContain("must be at most")
     expect(await run("config", "id-reserve-step", String(Number.MAX_SAFE_INTEGER))).toContain("must be at most")

@@ -4,7 +4,15 @@
  * exits with 2.
  */
 
-import { ConfigProblems, decodeConfig, envName, keyName, type Table, type Values } from "@reefkv/config"
+import {
+  type Adjustment,
+  ConfigProblems,
+  decodeAndAdjust,
+  envName,
+  keyName,
+  type Table,
+  type Values
+} from "@reefkv/config"
 import { Effect, FileSystem, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
 import { fileProblem } from "./fileProblem.ts"
@@ -34,7 +42,7 @@ export const configCommand = <T extends Table, E, R>(
   description: string,
   table: T,
   env: Readonly<Record<string, string | undefined>>,
-  run: (values: Values<T>) => Effect.Effect<void, E, R>
+  run: (values: Values<T>, adjustments: ReadonlyArray<Adjustment>) => Effect.Effect<void, E, R>
 ) =>
   Command.make(
     name,
@@ -48,8 +56,8 @@ export const configCommand = <T extends Table, E, R>(
         if (Option.isSome(value)) flags[flagName] = value.value
       }
       const toml = Option.isSome(config) ? { path: config.value, text: yield* readToml(config.value) } : undefined
-      const values = yield* decodeConfig(table, { toml, env, flags })
-      yield* run(values)
+      const { adjustments, values } = yield* decodeAndAdjust(table, { toml, env, flags })
+      yield* run(values, adjustments)
     })
   ).pipe(Command.withDescription(description))
 

@@ -1,5 +1,5 @@
 /** The commands `store` and `scheduler`: one process of a cluster each. */
-import { schedulerKeys, storeKeys } from "@reefkv/config"
+import { type Adjustment, schedulerKeys, storeKeys } from "@reefkv/config"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { Console, Effect, Layer } from "effect"
 import { configCommand } from "./command.ts"
@@ -10,6 +10,9 @@ import { tellReach } from "./security.ts"
 import { StoreServer, type StoreValues, storeProcess } from "./storeProcess.ts"
 
 type Env = Readonly<Record<string, string | undefined>>
+
+const logAdjustments = (adjustments: ReadonlyArray<Adjustment>) =>
+  Effect.forEach(adjustments, ({ isWarning, text }) => (isWarning ? Effect.logWarning(text) : Effect.logInfo(text)))
 
 const serveStore = Effect.fnUntraced(function* ({ security, server: { addr, statusAddr }, storage }: StoreValues) {
   const server = yield* StoreServer
@@ -22,8 +25,11 @@ const serveStore = Effect.fnUntraced(function* ({ security, server: { addr, stat
 
 /** One store. The process exits with an error if its disk or its Raft log fails. */
 export const storeCommand = (env: Env) =>
-  configCommand("store", "Run a store of a cluster", storeKeys, env, (values) =>
-    Effect.provide(serveStore(values), storeProcess(values)).pipe(Effect.provide(layerProcessLog(values.log)))
+  configCommand("store", "Run a store of a cluster", storeKeys, env, (values, adjustments) =>
+    logAdjustments(adjustments).pipe(
+      Effect.andThen(Effect.provide(serveStore(values), storeProcess(values))),
+      Effect.provide(layerProcessLog(values.log))
+    )
   )
 
 /** `dashboardFiles`: the page, which an app provides. */
@@ -36,8 +42,9 @@ export const schedulerCommand = (env: Env, dashboardFiles?: DashboardOptions["fi
         return Effect.andThen(Console.log(lines.join("\n")), tellReach(security, [addr]))
       })
     )
-  return configCommand("scheduler", "Run the scheduler of a cluster", schedulerKeys, env, (values) =>
-    Layer.launch(Layer.provide(announce(values), schedulerProcess(values, dashboardFiles))).pipe(
+  return configCommand("scheduler", "Run the scheduler of a cluster", schedulerKeys, env, (values, adjustments) =>
+    logAdjustments(adjustments).pipe(
+      Effect.andThen(Layer.launch(Layer.provide(announce(values), schedulerProcess(values, dashboardFiles)))),
       Effect.provide(layerProcessLog(values.log))
     )
   )

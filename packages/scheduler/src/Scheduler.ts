@@ -8,6 +8,7 @@ import { Clock, Effect, FiberSet, Layer, Random, Semaphore } from "effect"
 import { Cluster } from "./cluster/Cluster.ts"
 import { makeView } from "./cluster/ClusterView.ts"
 import { isOffline, isTombstone, livenessOf, noDamage } from "./cluster/StoreInfo.ts"
+import { completeSchedulerConfig } from "./completeSchedulerConfig.ts"
 import { type Coordinator, makeCoordinator } from "./coordinator.ts"
 import { makeEtcd } from "./etcd/EtcdService.ts"
 import { OperatorController } from "./operators/OperatorController.ts"
@@ -17,7 +18,8 @@ import {
   defaultSchedulerConfig,
   type SchedulerConfig,
   schedulerNames,
-  validateSchedulerConfig
+  validateSchedulerConfig,
+  withinReserveLimits
 } from "./SchedulerConfig.ts"
 import { type SchedulerError, schedulerError } from "./SchedulerError.ts"
 import { SchedulerEvents } from "./SchedulerEvent.ts"
@@ -86,12 +88,12 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   let member: MemberInfo = options.member ?? { name: "scheduler", clientUrls: [], peerUrls: [] }
 
   // Configuration.
-  const base: SchedulerConfig = { ...defaultSchedulerConfig, ...options.config }
+  const base = completeSchedulerConfig(options.config ?? {})
   const stored = parseOverrides(persisted.config)
   if (typeof stored === "string")
     return yield* schedulerError("refused", `cannot use the stored configuration: ${stored}`)
-  let overrides: Partial<SchedulerConfig> = stored
-  let config: SchedulerConfig = { ...base, ...overrides }
+  let overrides: Partial<SchedulerConfig> = withinReserveLimits(stored)
+  let config = completeSchedulerConfig(overrides, base)
   const broken = validateSchedulerConfig(config)
   if (broken.length > 0) return yield* schedulerError("refused", `bad configuration: ${broken.join("; ")}`)
 
@@ -186,7 +188,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     const parsed = parseOverrides(change)
     if (typeof parsed === "string") return yield* schedulerError("refused", parsed)
     const newOverrides = { ...overrides, ...parsed }
-    const newConfig: SchedulerConfig = { ...base, ...newOverrides }
+    const newConfig = completeSchedulerConfig(newOverrides, base)
     const refusals = validateSchedulerConfig(newConfig)
     if (refusals.length > 0) return yield* schedulerError("refused", refusals.join("; "))
     yield* log.write([{ type: "config", config: newOverrides }], { sync: true })

@@ -166,6 +166,13 @@ const reserveMax = [
   ["idReserveStep", 1_000_000]
 ] as const
 
+/** Lowers larger steps to their limits. A file or a stored setting of the first release can have any step. */
+export const withinReserveLimits = (settings: Partial<SchedulerConfig>): Partial<SchedulerConfig> => {
+  const lowered = { ...settings }
+  for (const [name, most] of reserveMax) if ((lowered[name] ?? 0) > most) lowered[name] = most
+  return lowered
+}
+
 /** One sentence for each rule that the configuration violates; empty if it is valid. */
 export const validateSchedulerConfig = (config: SchedulerConfig): ReadonlyArray<string> => {
   const broken: Array<string> = []

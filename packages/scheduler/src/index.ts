@@ -1,5 +1,6 @@
 /** The package's exports; see README.md. */
 export type { Liveness } from "./cluster/StoreInfo.ts"
+export { completeSchedulerConfig } from "./completeSchedulerConfig.ts"
 export { EtcdRefusal, type EtcdRefusalReason } from "./etcd/EtcdRefusal.ts"
 export { type EtcdService, liveBytesMax as etcdBytesMax, makeEtcd } from "./etcd/EtcdService.ts"
 export type { WatchStream } from "./etcd/WatchStream.ts"
@@ -11,7 +12,8 @@ export {
   defaultSchedulerConfig,
   type SchedulerConfig,
   schedulerNames,
-  validateSchedulerConfig
+  validateSchedulerConfig,
+  withinReserveLimits
 } from "./SchedulerConfig.ts"
 export { SchedulerError, type SchedulerErrorReason, schedulerError } from "./SchedulerError.ts"
 export { type SchedulerEvent, type SchedulerEventSink, SchedulerEvents } from "./SchedulerEvent.ts"

@@ -443,6 +443,7 @@ describe("configuration", () => {
         const bad = {
           maxReplicas: 0,
           storeDisconnectedMs: 2 ** 40,
+          maxStoreDownMs: 60_000,
           leaderToleranceRatio: 2,
           schedulers: ["balance-moon"]
         }
