@@ -10,7 +10,9 @@ import { makeView } from "./cluster/ClusterView.ts"
 import { isOffline, isTombstone, livenessOf, noDamage } from "./cluster/StoreInfo.ts"
 import { completeSchedulerConfig } from "./completeSchedulerConfig.ts"
 import { type Coordinator, makeCoordinator } from "./coordinator.ts"
-import { makeEtcd } from "./etcd/EtcdService.ts"
+import { type EtcdService, makeEtcd } from "./etcd/EtcdService.ts"
+import { makeKeyspaces } from "./keyspaces/Keyspaces.ts"
+import { makeResourceGroups } from "./keyspaces/ResourceGroups.ts"
 import { OperatorController } from "./operators/OperatorController.ts"
 import { makeCommandLog } from "./persist.ts"
 import { findProblems } from "./problems/findProblems.ts"
@@ -31,10 +33,12 @@ import { identify, takeOver } from "./service/identity.ts"
 import { batchScan, query, scan, toRegionStatus, toWireRegion } from "./service/lookups.ts"
 import { makeOldestStart } from "./service/oldestStart.ts"
 import { type Parts, whyNotBootstrapped } from "./service/Parts.ts"
+import { makeRecords } from "./service/Records.ts"
 import { makeRegionReports } from "./service/regionReports.ts"
 import { makeRequests } from "./service/requests.ts"
 import { makeResolvedReports } from "./service/resolvedReports.ts"
 import { StepStreams } from "./service/StepStreams.ts"
+import { isSavedSafePoint, makeSavedSafePoint } from "./service/savedSafePoint.ts"
 import { makeStoreAdmin } from "./service/storeAdmin.ts"
 import { makeTso } from "./service/Tso.ts"
 
@@ -47,9 +51,6 @@ export interface SchedulerOptions {
   /** The cluster `clusterId` exists, and its scheduler's data is lost. Without effect if there is data. */
   readonly isRecovery?: boolean
 }
-
-const recordKeyMax = 4 * 1024
-const recordValueMax = 1024 * 1024
 
 /** Accepts only known options with values of the right type. Otherwise returns what is wrong. */
 const parseOverrides = (stored: unknown): Partial<SchedulerConfig> | string => {
@@ -117,14 +118,20 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   const ids = makeIdAllocator(log, persisted.idWindowEnd, () => config.idReserveStep)
   const tso = makeTso(log, clock, persisted.tsoWindowMs, () => config.tsoSaveIntervalMs)
   const runTimer = yield* FiberSet.makeRuntime<never, void, never>()
-  const etcd = makeEtcd({
+  const ownEtcd = makeEtcd({
     log,
     persisted: persisted.etcd,
     nowMs,
     nextDouble: () => random.nextDoubleUnsafe(),
     fork: (timer) => void runTimer(timer)
   })
-  const gc = makeGcState(log, clock, tso, persisted, makeOldestStart(etcd))
+  const gc = makeGcState(log, clock, tso, persisted, makeOldestStart(ownEtcd), makeSavedSafePoint(ownEtcd))
+  yield* gc.repairSaved
+  const etcd: EtcdService = {
+    ...ownEtcd,
+    put: (request) => (isSavedSafePoint(request) ? gc.putSaved(request) : ownEtcd.put(request))
+  }
+  const records = makeRecords(log)
   const streams = new StepStreams((storeId) => operators.onListening(storeId))
   yield* Effect.addFinalizer(() => Effect.sync(() => streams.end()))
   const operators: OperatorController = new OperatorController({
@@ -219,18 +226,6 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
       return { schedulers: on ? [...others, name] : others }
     })
   })
-
-  const checkRecord = (key: string, value?: Uint8Array): SchedulerError | undefined => {
-    const keyBytes = Buffer.byteLength(key)
-    if (keyBytes === 0 || keyBytes > recordKeyMax) {
-      return schedulerError("refused", `a record's key must have 1 to ${recordKeyMax} bytes, has ${keyBytes}`)
-    }
-    return value !== undefined && value.length > recordValueMax
-      ? schedulerError("refused", `a record may have ${recordValueMax} bytes, has ${value.length}`)
-      : undefined
-  }
-  const checked = <A>(refusal: SchedulerError | undefined, effect: Effect.Effect<A, SchedulerError>) =>
-    refusal === undefined ? effect : Effect.fail(refusal)
 
   const selfMember = (): pdpb.Member =>
     pdpb.Member.create({
@@ -366,12 +361,9 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     deleteGcBarrier: (id, { global }) => whenBootstrapped(gc.deleteBarrier(global ? "global-barrier" : "barrier", id)),
 
     etcd,
-
-    getRecord: (key) => log.record(key),
-    putRecord: (key, value) =>
-      checked(checkRecord(key, value), log.write([{ type: "record", key, value }], { sync: true })),
-    deleteRecord: (key) => checked(checkRecord(key), log.write([{ type: "recordGone", key }], { sync: true })),
-    scanRecords: (prefix, limit) => log.records(prefix, limit)
+    keyspaces: makeKeyspaces(records),
+    resourceGroups: makeResourceGroups(etcd, records),
+    ...records
   }
   return service
 })

@@ -10,9 +10,12 @@ import type { ClusterId, metapb, pdpb, RegionId, StoreId } from "@reefkv/wire"
 import { Context, type Effect, type Stream } from "effect"
 import type { Liveness } from "./cluster/StoreInfo.ts"
 import type { EtcdService } from "./etcd/EtcdService.ts"
+import type { Keyspaces } from "./keyspaces/Keyspaces.ts"
+import type { ResourceGroups } from "./keyspaces/ResourceGroups.ts"
 import type { Problem } from "./problems/findProblems.ts"
 import type { SchedulerConfig } from "./SchedulerConfig.ts"
 import type { SchedulerError } from "./SchedulerError.ts"
+import type { Records } from "./service/Records.ts"
 
 /** `physical` in Unix milliseconds, `logical` below 2^18. As one number: `physical << 18 | logical`. */
 export interface Timestamp {
@@ -137,12 +140,7 @@ export interface ClusterStatus {
 }
 
 /** A small durable record of another service on the scheduler's port, such as a keyspace. */
-export interface RecordEntry {
-  readonly key: string
-  readonly value: Uint8Array
-}
-
-export interface SchedulerServiceShape {
+export interface SchedulerServiceShape extends Records {
   /** Chosen at the first start with this data directory. Never 0, never changes. */
   readonly clusterId: ClusterId
   readonly status: Effect.Effect<ClusterStatus>
@@ -315,13 +313,8 @@ export interface SchedulerServiceShape {
 
   /** Keys, leases and watches for clients of TiKV and TiDB. They need no bootstrap. */
   readonly etcd: EtcdService
-
-  // Records of other services on the same port. Writes are durable on return; key and value have a maximum size.
-  getRecord(key: string): Effect.Effect<Uint8Array | undefined, SchedulerError>
-  putRecord(key: string, value: Uint8Array): Effect.Effect<void, SchedulerError>
-  deleteRecord(key: string): Effect.Effect<void, SchedulerError>
-  /** In byte order of the key; at most `limit`. */
-  scanRecords(prefix: string, limit: number): Effect.Effect<ReadonlyArray<RecordEntry>, SchedulerError>
+  readonly keyspaces: Keyspaces
+  readonly resourceGroups: ResourceGroups
 }
 
 export class SchedulerService extends Context.Service<SchedulerService, SchedulerServiceShape>()(

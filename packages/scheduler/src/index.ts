@@ -4,6 +4,15 @@ export { completeSchedulerConfig } from "./completeSchedulerConfig.ts"
 export { EtcdRefusal, type EtcdRefusalReason } from "./etcd/EtcdRefusal.ts"
 export { type EtcdService, liveBytesMax as etcdBytesMax, makeEtcd } from "./etcd/EtcdService.ts"
 export type { WatchStream } from "./etcd/WatchStream.ts"
+export {
+  idOfKeyspace,
+  KEYSPACE_ID_MAX,
+  type Keyspaces,
+  keyspaceStateName,
+  makeKeyspaces,
+  nullKeyspaceId
+} from "./keyspaces/Keyspaces.ts"
+export { keyspaceIdOf, makeResourceGroups, type ResourceGroups } from "./keyspaces/ResourceGroups.ts"
 export { type LocalRegionWithLeader, type LocalSchedulerClient, makeLocalClient } from "./localClient.ts"
 export { type Problem, problemSeverities } from "./problems/findProblems.ts"
 export { votersAmong } from "./replicaCounts.ts"
@@ -23,7 +32,6 @@ export {
   type OperatorRequest,
   type OperatorState,
   type OperatorStatus,
-  type RecordEntry,
   type RegionStatus,
   type ResolvedTimestamps,
   SchedulerService,
@@ -33,5 +41,6 @@ export {
   type StoreStatus,
   type Timestamp
 } from "./SchedulerService.ts"
-export { nullKeyspaceId } from "./service/GcState.ts"
+export type { RecordEntry } from "./service/Records.ts"
+export { SAVED_SAFE_POINT_KEY } from "./service/savedSafePoint.ts"
 export { makeSingleStoreScheduler, type SingleStoreScheduler } from "./singleStore.ts"

@@ -73,7 +73,6 @@ export const makePdServer = Effect.fnUntraced(function* (
   let onePort: OnePort | undefined
   const routes = pdRoutes({
     scheduler,
-    keyspaces: service.keyspaces,
     portCounters: () => onePort?.counters,
     counts,
     startSeconds: Math.floor(nowMs() / 1_000)

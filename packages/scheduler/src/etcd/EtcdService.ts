@@ -53,8 +53,15 @@ export interface EtcdService {
   unwatch(stream: WatchStream): void
 }
 
+/** What the scheduler itself may do besides. */
+export interface OwnEtcd extends EtcdService {
+  /** A put and other records of the scheduler in one atomic write. It is accepted although etcd is full. */
+  putWith(request: etcdserverpb.PutRequest, commands: ReadonlyArray<Command>): Answer<etcdserverpb.PutResponse>
+}
+
 interface WaitingWrite {
-  apply(): void
+  /** Returns the other records that belong to the same write. */
+  apply(): ReadonlyArray<Command>
   undo(): void
   fail(cause: Cause.Cause<SchedulerError>): void
 }
@@ -70,7 +77,7 @@ export interface EtcdOptions {
   readonly fork: (timer: Effect.Effect<void>) => void
 }
 
-export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOptions): EtcdService => {
+export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOptions): OwnEtcd => {
   const keys = new KeyVersions()
   const leases = new Leases(nowMs)
   const streams = new Set<WatchStream>()
@@ -115,9 +122,9 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
     const batch = [...waiting].slice(0, batchWritesMax)
     for (const one of batch) waiting.delete(one)
     const written = Effect.suspend(() => {
-      for (const { apply } of batch) apply()
+      const others = batch.flatMap(({ apply }) => apply())
       keys.trim()
-      const commands = unsavedCommands()
+      const commands = [...unsavedCommands(), ...others]
       // Requests that arrive during the sync are in the next batch.
       return commands.length === 0 ? Effect.void : Effect.andThen(log.write(commands, { sync: false }), log.sync)
     })
@@ -127,7 +134,11 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
    * `change` returns a refusal before it has changed anything. `undo` reverts what it changed besides the keys, if it ran.
    * The first waiting request writes the batch, also for those behind it, which then find their answers.
    */
-  const write = <A>(change: () => A | EtcdRefusal, undo: () => void = () => {}): Answer<A> =>
+  const write = <A>(
+    change: () => A | EtcdRefusal,
+    undo: () => void = () => {},
+    others: ReadonlyArray<Command> = []
+  ): Answer<A> =>
     Effect.suspend(() => {
       if (waiting.size >= waitingWritesMax) return Effect.fail(refuse("tooManyRequests"))
       let answer: Exit.Exit<A, EtcdRefusal | SchedulerError> | undefined
@@ -136,6 +147,7 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
           const result = change()
           leases.onChanges(keys.seal())
           answer = result instanceof EtcdRefusal ? Exit.fail(result) : Exit.succeed(result)
+          return result instanceof EtcdRefusal ? [] : others
         },
         undo,
         fail: (cause) => {
@@ -155,20 +167,35 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
   const transact = <A>(
     refusal: EtcdRefusal | undefined,
     request: etcdserverpb.TxnRequest,
-    answerOf: (response: etcdserverpb.TxnResponse) => A
+    answerOf: (response: etcdserverpb.TxnResponse) => A,
+    others: ReadonlyArray<Command> = []
   ): Answer<A> =>
     refusal !== undefined
       ? Effect.fail(refusal)
-      : write(() => {
-          const plan = planTxn(keys, request)
-          const rejected = whyNotPlan(keys, (id) => leases.get(id) !== undefined, plan)
-          if (rejected !== undefined) return rejected
-          if (keys.liveBytes >= liveBytesMax && hasPut(plan)) return refuse("noSpace")
-          const response = applyPlan(keys, plan)
-          return answerOf({ ...response, header: headerAt(keys.openRevision) })
-        })
+      : write(
+          () => {
+            const plan = planTxn(keys, request)
+            const rejected = whyNotPlan(keys, (id) => leases.get(id) !== undefined, plan)
+            if (rejected !== undefined) return rejected
+            if (keys.liveBytes >= liveBytesMax && hasPut(plan) && others.length === 0) return refuse("noSpace")
+            const response = applyPlan(keys, plan)
+            return answerOf({ ...response, header: headerAt(keys.openRevision) })
+          },
+          undefined,
+          others
+        )
   const only = (request: NonNullable<etcdserverpb.RequestOp["request"]>): etcdserverpb.TxnRequest =>
     etcdserverpb.TxnRequest.create({ success: [{ request }] })
+  const putWith: OwnEtcd["putWith"] = (request, others) =>
+    transact(
+      whyNotPut(request),
+      only({ case: "requestPut", value: request }),
+      ({ header, responses }) => {
+        const response = responses[0]?.response
+        return { header, prevKv: response?.case === "responsePut" ? response.value.prevKv : undefined }
+      },
+      others
+    )
 
   /** `which` decides again when the write starts: the lease may have been renewed since it was found expired. */
   const revoke = (id: bigint, which: (lease: Lease) => boolean): Answer<etcdserverpb.LeaseRevokeResponse> => {
@@ -224,11 +251,8 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
         const refusal = whyNotKey(request) ?? whyNotRevision(keys, request.revision, keys.revision)
         return refusal === undefined ? Effect.succeed(readRange(keys, request, keys.revision)) : Effect.fail(refusal)
       }),
-    put: (request) =>
-      transact(whyNotPut(request), only({ case: "requestPut", value: request }), ({ header, responses }) => {
-        const response = responses[0]?.response
-        return { header, prevKv: response?.case === "responsePut" ? response.value.prevKv : undefined }
-      }),
+    put: (request) => putWith(request, []),
+    putWith,
     deleteRange: (request) =>
       transact(whyNotKey(request), only({ case: "requestDeleteRange", value: request }), ({ header, responses }) => {
         const response = responses[0]?.response

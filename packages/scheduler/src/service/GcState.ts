@@ -11,11 +11,15 @@
  * versions must not be read. All keyspaces have the same safe points (PD: unified GC).
  * Source: PD `pkg/gc/gc_state_manager.go`.
  */
-import { pdpb, physicalMsOf } from "@reefkv/wire"
+
+import { type etcdserverpb, pdpb, physicalMsOf } from "@reefkv/wire"
 import { type Clock, Effect, Semaphore } from "effect"
-import type { CommandLog, GcHold, GcHoldKind, Persisted } from "../persist.ts"
+import type { EtcdRefusal } from "../etcd/EtcdRefusal.ts"
+import { nullKeyspaceId } from "../keyspaces/Keyspaces.ts"
+import type { Command, CommandLog, GcHold, GcHoldKind, Persisted } from "../persist.ts"
 import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
 import type { ServiceSafePoint } from "../SchedulerService.ts"
+import { type SavedSafePoint, safePointIn } from "./savedSafePoint.ts"
 import type { Tso } from "./Tso.ts"
 
 /** The service safe point of the garbage collector itself. No barrier can have this id. */
@@ -49,6 +53,13 @@ export interface GcStateService {
     },
     SchedulerError
   >
+  /**
+   * A client's put of the etcd key, which advances the txn safe point. A lower value leaves the safe point as it is. A value
+   * that is in the future, or that a barrier forbids, is refused: the client would go on to delete versions.
+   */
+  putSaved(request: etcdserverpb.PutRequest): Effect.Effect<etcdserverpb.PutResponse, EtcdRefusal | SchedulerError>
+  /** Corrects the etcd key at the start. Data of a release that wrote key and record apart can have two values. */
+  readonly repairSaved: Effect.Effect<void>
   /** Returns the smallest safe point of all services, with its service. */
   updateService(
     serviceId: string,
@@ -88,7 +99,8 @@ export const makeGcState = (
   clock: Clock.Clock,
   tso: Tso,
   persisted: Persisted,
-  oldestStart: Effect.Effect<ReportedStart | undefined, SchedulerError>
+  oldestStart: Effect.Effect<ReportedStart | undefined, SchedulerError>,
+  saved: SavedSafePoint
 ): GcStateService => {
   let gcSafePoint = persisted.gcSafePoint
   let txnSafePoint = persisted.txnSafePoint
@@ -139,12 +151,23 @@ export const makeGcState = (
     )
   })
 
-  const advanceTxnSafePoint = Effect.fnUntraced(function* (target: bigint) {
-    yield* refuseFuture(target)
-    const oldTxnSafePoint = txnSafePoint
-    if (target < oldTxnSafePoint) {
-      return yield* schedulerError("refused", `the txn safe point is ${oldTxnSafePoint} and cannot fall to ${target}`)
-    }
+  /** Not interruptible: a caller that leaves during the write must not leave the memory behind the disk. */
+  const save = (ts: bigint, others: ReadonlyArray<Command>, request?: etcdserverpb.PutRequest) =>
+    saved.write(ts, others, request).pipe(
+      Effect.tap(() =>
+        Effect.sync(() => {
+          txnSafePoint = ts
+        })
+      ),
+      Effect.uninterruptible
+    )
+  const saveTxnSafePoint = (ts: bigint, others: ReadonlyArray<Command> = []) =>
+    Effect.catchTag(save(ts, others), "EtcdRefusal", ({ reason }) =>
+      Effect.fail(schedulerError("unavailable", `the txn safe point could not be written to its etcd key: ${reason}`))
+    )
+
+  /** How far the txn safe point may advance towards `target`, and what holds it back. */
+  const allowedTowards = Effect.fnUntraced(function* (target: bigint) {
     let newTxnSafePoint = target
     let blockerId = ""
     let blockerDescription = ""
@@ -159,12 +182,28 @@ export const makeGcState = (
     if (oldest !== undefined) limit("transaction of TiDB server", oldest.server, oldest.startTs)
     for (const { id, ts } of live("global-barrier")) limit("global barrier", id, ts)
     // A transaction may have been reported, and a barrier set, after the safe point passed it.
-    newTxnSafePoint = later(newTxnSafePoint, oldTxnSafePoint)
-    if (newTxnSafePoint > oldTxnSafePoint) {
-      yield* log.write([{ type: "txnSafePoint", ts: newTxnSafePoint }], { sync: true })
-      txnSafePoint = newTxnSafePoint
+    return { newTxnSafePoint: later(newTxnSafePoint, txnSafePoint), blockerDescription, blockerId }
+  })
+
+  const advanceTxnSafePoint = Effect.fnUntraced(function* (target: bigint) {
+    yield* refuseFuture(target)
+    const oldTxnSafePoint = txnSafePoint
+    if (target < oldTxnSafePoint) {
+      return yield* schedulerError("refused", `the txn safe point is ${oldTxnSafePoint} and cannot fall to ${target}`)
     }
-    return { oldTxnSafePoint, newTxnSafePoint, blockerDescription, blockerId }
+    const allowed = yield* allowedTowards(target)
+    if (allowed.newTxnSafePoint > oldTxnSafePoint) yield* saveTxnSafePoint(allowed.newTxnSafePoint)
+    return { oldTxnSafePoint, ...allowed }
+  })
+
+  const putSaved = Effect.fnUntraced(function* (request: etcdserverpb.PutRequest) {
+    const target = yield* safePointIn(request)
+    yield* refuseFuture(target)
+    const { blockerDescription, newTxnSafePoint } = yield* allowedTowards(target)
+    if (newTxnSafePoint < target) {
+      return yield* schedulerError("refused", `the txn safe point cannot advance to ${target}: ${blockerDescription}`)
+    }
+    return yield* save(newTxnSafePoint, [], request)
   })
 
   const setBarrier = Effect.fnUntraced(function* (
@@ -195,18 +234,10 @@ export const makeGcState = (
         Effect.gen(function* () {
           if (ts <= gcSafePoint) return gcSafePoint
           yield* refuseFuture(ts)
-          const newTxn = later(ts, txnSafePoint)
-          yield* log.write(
-            [
-              { type: "txnSafePoint", ts: newTxn },
-              { type: "gcSafePoint", ts }
-            ],
-            { sync: true }
-          )
-          txnSafePoint = newTxn
+          yield* saveTxnSafePoint(later(ts, txnSafePoint), [{ type: "gcSafePoint", ts }])
           gcSafePoint = ts
           return ts
-        })
+        }).pipe(Effect.uninterruptible)
       ),
     advanceGcSafePoint: (target) =>
       changing.withPermit(
@@ -231,6 +262,13 @@ export const makeGcState = (
       ),
     advanceTxnSafePoint: (target) =>
       changing.withPermit(Effect.map(advanceTxnSafePoint(target), ({ blockerId: _, ...result }) => result)),
+    putSaved: (request) => changing.withPermit(putSaved(request)),
+    repairSaved: Effect.gen(function* () {
+      if (!(yield* saved.is(txnSafePoint))) yield* saveTxnSafePoint(txnSafePoint)
+    }).pipe(
+      // A scheduler with a full disk still starts. The next advance writes the key.
+      Effect.catch(({ message }) => Effect.logWarning(`the etcd key of the txn safe point is out of date: ${message}`))
+    ),
     updateService: (serviceId, ttlSeconds, safePoint) =>
       changing.withPermit(
         Effect.gen(function* () {
@@ -282,6 +320,3 @@ export const makeGcState = (
       })
   }
 }
-
-/** The keyspace id of requests without a keyspace. Source: PD `constant.NullKeyspaceID`. */
-export const nullKeyspaceId = 0xffffffff

@@ -4,9 +4,10 @@
  *
  * A method that is missing here is for servers only. `test/access/methodLevels.test.ts` fails for such a method.
  */
+
+import { SAVED_SAFE_POINT_KEY } from "@reefkv/scheduler"
 import { everyCommand } from "@reefkv/storage"
 import { decode, equalBytes, etcdserverpb, meta_storagepb, services, startsWith, WireError } from "@reefkv/wire"
-import { SAVED_SAFE_POINT_KEY } from "../contract/savedSafePointKey.ts"
 import type { Level } from "./Client.ts"
 
 type Served = { readonly path: string }

@@ -10,9 +10,7 @@ import { keyBindings } from "./etcd/keys.ts"
 import { leaseBindings } from "./etcd/leases.ts"
 import { maintenanceBindings } from "./etcd/maintenance.ts"
 import { memberListBinding } from "./etcd/memberList.ts"
-import { makeSavedSafePoint } from "./etcd/savedSafePoint.ts"
 import { watchBinding } from "./etcd/watches.ts"
-import { type Keyspaces, makeKeyspaces } from "./Keyspaces.ts"
 import { keyspaceBindings } from "./keyspaceService.ts"
 import { memberBindings } from "./members.ts"
 import { metaStorageBindings } from "./metaStorage.ts"
@@ -21,8 +19,7 @@ import { makePdContext } from "./pdCall.ts"
 import { queryRegionBinding } from "./queryRegion.ts"
 import { regionHeartbeatBinding } from "./regionHeartbeat.ts"
 import { regionBindings } from "./regions.ts"
-import { makeResourceGroups } from "./resourceGroups/ResourceGroups.ts"
-import { resourceManagerBindings } from "./resourceGroups/resourceManager.ts"
+import { resourceManagerBindings } from "./resourceManager.ts"
 import { safePointBindings } from "./safePoints.ts"
 import { splitBindings } from "./splits.ts"
 import { storeBindings } from "./stores.ts"
@@ -31,8 +28,6 @@ import { tsoBinding } from "./tso.ts"
 
 export interface PdService {
   readonly bindings: ReadonlyArray<Binding>
-  /** Also used by the HTTP API. */
-  readonly keyspaces: Keyspaces
 }
 
 /** Closing the scope interrupts open handlers; their calls fail with UNAVAILABLE. */
@@ -41,11 +36,6 @@ export const makePdService = Effect.fnUntraced(function* (
   counts: PdCounts
 ): Effect.fn.Return<PdService, never, Scope.Scope> {
   const pd = yield* makePdContext(scheduler, counts)
-  const saved = makeSavedSafePoint(scheduler)
-  // The scheduler may have stopped between the two writes. If this fails, such as before the bootstrap, the next change of
-  // the safe point does it.
-  yield* Effect.ignore(saved.save)
-  const keyspaces = makeKeyspaces(scheduler)
   const bindings = [
     ...memberBindings(pd),
     tsoBinding(pd),
@@ -55,16 +45,16 @@ export const makePdService = Effect.fnUntraced(function* (
     queryRegionBinding(pd),
     regionHeartbeatBinding(pd),
     ...splitBindings(pd),
-    ...safePointBindings(pd, saved, keyspaces),
-    ...keyspaceBindings(pd, keyspaces),
-    ...keyBindings(pd, saved),
+    ...safePointBindings(pd),
+    ...keyspaceBindings(pd),
+    ...keyBindings(pd),
     ...leaseBindings(pd),
     watchBinding(pd),
     memberListBinding(pd),
     ...maintenanceBindings(pd),
-    ...metaStorageBindings(pd, saved),
-    ...resourceManagerBindings(pd, makeResourceGroups(scheduler)),
+    ...metaStorageBindings(pd),
+    ...resourceManagerBindings(pd),
     ...makeHealth(["pdpb.PD"]).bindings
   ]
-  return { bindings: bindings.map((binding) => counts.timed(binding)), keyspaces }
+  return { bindings: bindings.map((binding) => counts.timed(binding)) }
 })

@@ -1,10 +1,9 @@
 /** `keyspacepb.Keyspace` on the PD port. A client with API V2 loads its keyspace here. */
 
 import type { Binding } from "@reefkv/grpc"
-import { schedulerError } from "@reefkv/scheduler"
+import { idOfKeyspace, schedulerError } from "@reefkv/scheduler"
 import { encodeMemcomparable, keyspaceEnd, keyspacePrefix, keyspacepb, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import { idOf, type Keyspaces } from "./Keyspaces.ts"
 import { type PdContext, pdUnary } from "./pdCall.ts"
 
 /** The default page size of GetAllKeyspaces. */
@@ -26,7 +25,8 @@ const boundsOf = (id: number): ReadonlyArray<Uint8Array> =>
     [keyspacePrefix(mode, id), keyspaceEnd(mode, id)].map((key) => encodeMemcomparable(key))
   )
 
-export const keyspaceBindings = (pd: PdContext, keyspaces: Keyspaces): ReadonlyArray<Binding> => {
+export const keyspaceBindings = (pd: PdContext): ReadonlyArray<Binding> => {
+  const { keyspaces } = pd.scheduler
   const { methods } = services.Keyspace
   /**
    * Splits regions at the bounds of a keyspace before a client uses it. PD does so when a keyspace is created. The Rust
@@ -36,7 +36,7 @@ export const keyspaceBindings = (pd: PdContext, keyspaces: Keyspaces): ReadonlyA
   const withRegions = (keyspace: keyspacepb.KeyspaceMeta) =>
     keyspace.state === keyspacepb.KeyspaceState.ENABLED
       ? pd.scheduler
-          .splitRegions(boundsOf(idOf(keyspace)))
+          .splitRegions(boundsOf(idOfKeyspace(keyspace)))
           .pipe(Effect.timeout(SPLIT_MS_MAX), Effect.ignore, Effect.as({ keyspace }))
       : Effect.succeed({ keyspace })
   return [
@@ -58,7 +58,7 @@ export const keyspaceBindings = (pd: PdContext, keyspaces: Keyspaces): ReadonlyA
         const startId = request.startKeyspace === undefined ? 0 : yield* idNamed(request.startKeyspace)
         const limit = request.limit > 0 ? request.limit : PAGE_MAX
         const all = yield* keyspaces.all
-        return { keyspaces: all.filter((keyspace) => idOf(keyspace) >= startId).slice(0, limit) }
+        return { keyspaces: all.filter((keyspace) => idOfKeyspace(keyspace) >= startId).slice(0, limit) }
       })
     )
   ]

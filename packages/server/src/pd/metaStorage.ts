@@ -11,10 +11,9 @@ import type { EtcdRefusal, SchedulerError } from "@reefkv/scheduler"
 import { etcdserverpb, meta_storagepb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { answerEtcd, refusalTextOf } from "./etcd/etcdCall.ts"
-import type { SavedSafePoint } from "./etcd/savedSafePoint.ts"
 import type { PdContext } from "./pdCall.ts"
 
-export const metaStorageBindings = (pd: PdContext, saved: SavedSafePoint): ReadonlyArray<Binding> => {
+export const metaStorageBindings = (pd: PdContext): ReadonlyArray<Binding> => {
   const { etcd } = pd.scheduler
   const { methods } = services.MetaStorage
   const headerOf = (
@@ -53,7 +52,7 @@ export const metaStorageBindings = (pd: PdContext, saved: SavedSafePoint): Reado
     unary(methods.Put, ({ key, lease, prevKv, value }, reply) =>
       answer(
         reply,
-        Effect.map(saved.put(etcdserverpb.PutRequest.create({ key, value, lease, prevKv })), ({ header, ...put }) => ({
+        Effect.map(etcd.put(etcdserverpb.PutRequest.create({ key, value, lease, prevKv })), ({ header, ...put }) => ({
           ...put,
           header: headerOf(header)
         })),

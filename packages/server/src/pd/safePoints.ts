@@ -1,40 +1,26 @@
 /**
  * Safe points of garbage collection: the GC safe point, the service safe points that limit it, and the newer txn safe
- * point with its barriers. The txn safe point is also written to the etcd key that older clients and the GC test suites
- * read.
+ * point with its barriers.
  */
 
 import type { Binding } from "@reefkv/grpc"
-import { nullKeyspaceId, type SchedulerError, schedulerError } from "@reefkv/scheduler"
+import { idOfKeyspace, KEYSPACE_ID_MAX, nullKeyspaceId, type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import { keyspacepb, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import type { SavedSafePoint } from "./etcd/savedSafePoint.ts"
-import { idOf, KEYSPACE_ID_MAX, type Keyspaces } from "./Keyspaces.ts"
 import { type PdContext, pdUnary } from "./pdCall.ts"
 
-export const safePointBindings = (
-  pd: PdContext,
-  saved: SavedSafePoint,
-  keyspaces: Keyspaces
-): ReadonlyArray<Binding> => {
+export const safePointBindings = (pd: PdContext): ReadonlyArray<Binding> => {
   const { scheduler } = pd
   const { methods } = services.PD
   const utf8 = new TextEncoder()
   const text = new TextDecoder()
-  const save = Effect.catchTag(saved.save, "EtcdRefusal", ({ reason }) =>
-    Effect.fail(schedulerError("unavailable", `the txn safe point could not be written to its etcd key: ${reason}`))
-  )
   return [
     pdUnary(pd, methods.GetGCSafePoint, () => Effect.map(scheduler.gcSafePoint, (safePoint) => ({ safePoint }))),
     pdUnary(pd, methods.UpdateGCSafePoint, (request) =>
-      scheduler.updateGcSafePoint(request.safePoint).pipe(
-        Effect.tap(() => save),
-        Effect.map((newSafePoint) => ({ newSafePoint }))
-      )
+      scheduler.updateGcSafePoint(request.safePoint).pipe(Effect.map((newSafePoint) => ({ newSafePoint })))
     ),
     pdUnary(pd, methods.UpdateServiceGCSafePoint, (request) =>
       scheduler.updateServiceGcSafePoint(text.decode(request.serviceId), request.ttl, request.safePoint).pipe(
-        Effect.tap(() => save),
         Effect.map((smallest) => ({
           serviceId: utf8.encode(smallest.serviceId),
           ttl: smallest.ttlSeconds,
@@ -57,8 +43,12 @@ export const safePointBindings = (
         // All keyspaces share one state, which is returned under the null keyspace. The others only say that they have none
         // of their own.
         const gcState = yield* scheduler.getGcState(scopeOf(nullKeyspaceId))
-        const enabled = (yield* keyspaces.all).filter(({ state }) => state === keyspacepb.KeyspaceState.ENABLED)
-        const others = enabled.map((keyspace) => pdpb.GCState.create({ keyspaceScope: scopeOf(idOf(keyspace)) }))
+        const enabled = (yield* scheduler.keyspaces.all).filter(
+          ({ state }) => state === keyspacepb.KeyspaceState.ENABLED
+        )
+        const others = enabled.map((keyspace) =>
+          pdpb.GCState.create({ keyspaceScope: scopeOf(idOfKeyspace(keyspace)) })
+        )
         const barriers = request.excludeGlobalGcBarriers ? [] : yield* scheduler.globalGcBarriers
         return {
           gcStates: [request.excludeGcBarriers ? { ...gcState, gcBarriers: [] } : gcState, ...others],
@@ -67,10 +57,7 @@ export const safePointBindings = (
       })
     ),
     pdUnary(pd, methods.AdvanceTxnSafePoint, ({ keyspaceScope, target }) =>
-      forAllKeyspaces(
-        keyspaceScope,
-        Effect.tap(scheduler.advanceTxnSafePoint(target), () => save)
-      )
+      forAllKeyspaces(keyspaceScope, scheduler.advanceTxnSafePoint(target))
     ),
     pdUnary(pd, methods.AdvanceGCSafePoint, ({ keyspaceScope, target }) =>
       forAllKeyspaces(keyspaceScope, scheduler.advanceGcSafePoint(target))

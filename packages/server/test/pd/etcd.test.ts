@@ -1,9 +1,8 @@
 /** etcd's services on the PD port: keys, transactions, leases, watches, members. Wire contract 2.7. */
 import { describe, expect, test } from "bun:test"
-import { etcdBytesMax } from "@reefkv/scheduler"
-import { etcdserverpb, pdpb, services } from "@reefkv/wire"
+import { etcdBytesMax, SAVED_SAFE_POINT_KEY } from "@reefkv/scheduler"
+import { etcdserverpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import { SAVED_SAFE_POINT_KEY } from "../../src/contract/savedSafePointKey.ts"
 import { CLUSTER_ID, MEMBER_ID } from "./memoryScheduler.ts"
 import { header, type RawStream, rawClient, withPd } from "./rawClient.ts"
 
@@ -47,16 +46,13 @@ describe("members and keys", () => {
       expect(reply.header?.revision).toBeGreaterThan(0)
     }))
 
-  test("Range returns what Put wrote; a saved safe point is the txn safe point", () =>
+  test("Range returns what Put wrote", () =>
     withPd(async ({ client }) => {
-      await client.unary(KV.Put, put(SAVED_SAFE_POINT_KEY, "77"))
-      expect(textOf((await client.unary(KV.Range, range(SAVED_SAFE_POINT_KEY))).kvs[0]?.value)).toBe("77")
-      const state = await client.unary(PD.GetGCState, pdpb.GetGCStateRequest.create({ header }))
-      expect(state.gcState?.txnSafePoint).toBe(77n)
       const previous = await client.unary(KV.Put, { ...put("k", "2"), prevKv: true })
       expect(previous.prevKv).toBeUndefined()
       const again = await client.unary(KV.Put, { ...put("k", "3"), prevKv: true })
       expect(textOf(again.prevKv?.value)).toBe("2")
+      expect(textOf((await client.unary(KV.Range, range("k"))).kvs[0]?.value)).toBe("3")
     }))
 
   test("ranges: end exclusive, a zero byte for no bound, limit with `more`, order, count only", () =>

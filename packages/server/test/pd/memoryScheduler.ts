@@ -5,6 +5,8 @@
 import {
   defaultSchedulerConfig,
   makeEtcd,
+  makeKeyspaces,
+  makeResourceGroups,
   type OperatorStatus,
   type RegionStatus,
   type SchedulerConfig,
@@ -144,6 +146,27 @@ export const makeMemoryScheduler = (): MemoryScheduler => {
     }
     memory.operators.set(regionId, operator)
     return operator
+  }
+
+  const etcd = makeEtcd({
+    log: { write: () => Effect.void, sync: Effect.void },
+    persisted: { revisions: [], compactedRevision: 0, leases: [] },
+    nowMs: () => performance.now(),
+    nextDouble: Math.random,
+    fork: (timer) => void Effect.runFork(timer)
+  })
+  const records = {
+    getRecord: (key: string) => Effect.sync(() => memory.records.get(key)),
+    putRecord: (key: string, value: Uint8Array) => Effect.sync(() => void memory.records.set(key, value)),
+    deleteRecord: (key: string) => Effect.sync(() => void memory.records.delete(key)),
+    scanRecords: (prefix: string, limit: number) =>
+      Effect.sync(() =>
+        [...memory.records]
+          .filter(([key]) => key.startsWith(prefix))
+          .sort(([a], [b]) => (a < b ? -1 : 1))
+          .slice(0, limit)
+          .map(([key, value]) => ({ key, value }))
+      )
   }
 
   const service: SchedulerServiceShape = {
@@ -381,24 +404,10 @@ export const makeMemoryScheduler = (): MemoryScheduler => {
         return { barrierId, barrierTs, ttlSeconds }
       }),
     deleteGcBarrier: () => unsupported("deleteGcBarrier"),
-    etcd: makeEtcd({
-      log: { write: () => Effect.void, sync: Effect.void },
-      persisted: { revisions: [], compactedRevision: 0, leases: [] },
-      nowMs: () => performance.now(),
-      nextDouble: Math.random,
-      fork: (timer) => void Effect.runFork(timer)
-    }),
-    getRecord: (key) => Effect.sync(() => memory.records.get(key)),
-    putRecord: (key, value) => Effect.sync(() => void memory.records.set(key, value)),
-    deleteRecord: (key) => Effect.sync(() => void memory.records.delete(key)),
-    scanRecords: (prefix, limit) =>
-      Effect.sync(() =>
-        [...memory.records]
-          .filter(([key]) => key.startsWith(prefix))
-          .sort(([a], [b]) => (a < b ? -1 : 1))
-          .slice(0, limit)
-          .map(([key, value]) => ({ key, value }))
-      )
+    etcd,
+    keyspaces: makeKeyspaces(records),
+    resourceGroups: makeResourceGroups(etcd, records),
+    ...records
   }
   const memory: MemoryScheduler = {
     service,

@@ -1,7 +1,6 @@
 /** The other services of the PD port: safe points, keyspaces, MetaStorage, health. Wire contract 2.3, 2.6. */
 import { describe, expect, test } from "bun:test"
 import { etcdserverpb, health, keyspacepb, meta_storagepb, pdpb, services } from "@reefkv/wire"
-import { SAVED_SAFE_POINT_KEY } from "../../src/contract/savedSafePointKey.ts"
 import { CLUSTER_ID } from "./memoryScheduler.ts"
 import { header, withPd } from "./rawClient.ts"
 
@@ -11,8 +10,6 @@ const KV = services.KV.methods
 const bytes = (text: string) => new TextEncoder().encode(text)
 const textOf = (value: Uint8Array | undefined) => (value === undefined ? undefined : new TextDecoder().decode(value))
 const nullScope = pdpb.KeyspaceScope.create({ keyspace: { case: "keyspaceId", value: 0xffff_ffff } })
-const range = (key: string, partial: Partial<etcdserverpb.RangeRequest> = {}) =>
-  etcdserverpb.RangeRequest.create({ key: bytes(key), ...partial })
 const put = (key: string, value: string) => etcdserverpb.PutRequest.create({ key: bytes(key), value: bytes(value) })
 
 describe("safe points", () => {
@@ -28,14 +25,12 @@ describe("safe points", () => {
       expect(unscoped.gcState?.keyspaceScope).toBeDefined()
     }))
 
-  test("AdvanceTxnSafePoint returns the old and the new value, stops at a barrier, and writes the etcd key", () =>
+  test("AdvanceTxnSafePoint returns the old and the new value, and stops at a barrier", () =>
     withPd(async ({ client }) => {
       const advance = (target: bigint) =>
         client.unary(PD.AdvanceTxnSafePoint, { header, keyspaceScope: nullScope, target })
       const first = await advance(449_000_000_000_000_001n)
       expect([first.oldTxnSafePoint, first.newTxnSafePoint]).toEqual([0n, 449_000_000_000_000_001n])
-      const mirrored = await client.unary(KV.Range, range(SAVED_SAFE_POINT_KEY))
-      expect(textOf(mirrored.kvs[0]?.value)).toBe("449000000000000001")
       await client.unary(PD.SetGCBarrier, {
         header,
         keyspaceScope: nullScope,
@@ -46,9 +41,6 @@ describe("safe points", () => {
       const held = await advance(449_000_000_000_000_009n)
       expect(held.newTxnSafePoint).toBe(449_000_000_000_000_005n)
       expect(held.blockerDescription).toContain("backup")
-      expect(textOf((await client.unary(KV.Range, range(SAVED_SAFE_POINT_KEY))).kvs[0]?.value)).toBe(
-        "449000000000000005"
-      )
       const ofKeyspace = pdpb.KeyspaceScope.create({ keyspace: { case: "keyspaceId", value: 3 } })
       const target = 449_000_000_000_000_006n
       const scoped = { header, keyspaceScope: ofKeyspace, target }

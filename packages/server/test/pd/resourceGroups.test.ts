@@ -1,9 +1,9 @@
 /** `resource_manager.ResourceManager` on the PD port, as TiDB and Go clients use it. */
 import { describe, expect, test } from "bun:test"
+import { makeResourceGroups } from "@reefkv/scheduler"
 import { decode, meta_storagepb, resource_manager, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { makeResourceGroups } from "../../src/pd/resourceGroups/ResourceGroups.ts"
 import { makeMemoryScheduler } from "./memoryScheduler.ts"
 import { type RawClient, withPd } from "./rawClient.ts"
 
@@ -150,11 +150,11 @@ describe("AcquireTokenBuckets", () => {
     const consumed = resource_manager.Consumption.create({ wRU: 1 })
     const report = ask("default", 1, { consumptionSinceLastRequest: consumed })
     const totalAfterRestart = Effect.map(
-      makeResourceGroups(service).get(0xffff_ffff, "default", { withUsage: true }),
+      makeResourceGroups(service.etcd, service).get(0xffff_ffff, "default", { withUsage: true }),
       ({ rUStats }) => rUStats?.wRU
     )
     const program = Effect.gen(function* () {
-      const groups = makeResourceGroups(service)
+      const groups = makeResourceGroups(service.etcd, service)
       yield* groups.acquire(report)
       yield* TestClock.adjust("59 seconds")
       yield* groups.acquire(report)

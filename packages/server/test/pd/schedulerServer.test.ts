@@ -4,10 +4,9 @@
  */
 import { expect, test } from "bun:test"
 import { MemoryDisk, MemoryEngine } from "@reefkv/engine-memory"
-import { SchedulerService, type SchedulerServiceShape } from "@reefkv/scheduler"
+import { SAVED_SAFE_POINT_KEY, SchedulerService, type SchedulerServiceShape } from "@reefkv/scheduler"
 import { etcdserverpb, keyspacepb, type metapb, pdpb, resource_manager, services } from "@reefkv/wire"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
-import { SAVED_SAFE_POINT_KEY } from "../../src/contract/savedSafePointKey.ts"
 import type { PdServer } from "../../src/PdServer.ts"
 import { layer, SchedulerServer } from "../../src/schedulerServer.ts"
 import { peer, region, store } from "./memoryScheduler.ts"
@@ -212,22 +211,28 @@ test("after a restart on the same disk: the same cluster, stores, regions and ke
   }
 })
 
-test("a scheduler that died between its two records of the txn safe point writes the etcd key when it starts", async () => {
-  const disk = new MemoryDisk()
-  const first = await start(disk)
-  await bootstrapped(first)
-  await Effect.runPromise(first.scheduler.advanceTxnSafePoint(9n))
-  await first.close()
-  const second = await start(disk)
+test("the etcd key of the txn safe point follows AdvanceTxnSafePoint up to a barrier, and a put of it advances the safe point", async () => {
+  const running = await start(new MemoryDisk())
   try {
-    const saved = await second.client.unary(
-      services.KV.methods.Range,
-      etcdserverpb.RangeRequest.create({ key: bytes(SAVED_SAFE_POINT_KEY) })
-    )
-    expect(new TextDecoder().decode(saved.kvs[0]?.value)).toBe("9")
-    expect(saved.header?.revision).toBe(2)
+    await bootstrapped(running)
+    const { client, scheduler } = running
+    const header = pdpb.RequestHeader.create({ clusterId: scheduler.clusterId })
+    const { Put, Range } = services.KV.methods
+    const key = bytes(SAVED_SAFE_POINT_KEY)
+    const saved = async () =>
+      new TextDecoder().decode((await client.unary(Range, etcdserverpb.RangeRequest.create({ key }))).kvs[0]?.value)
+    await client.unary(Put, etcdserverpb.PutRequest.create({ key, value: bytes("77") }))
+    expect(await saved()).toBe("77")
+    const state = await client.unary(PD.GetGCState, pdpb.GetGCStateRequest.create({ header }))
+    expect(state.gcState?.txnSafePoint).toBe(77n)
+    await Effect.runPromise(scheduler.setGcBarrier("backup", 90n, 60n, { global: false }))
+    await client.unary(PD.AdvanceTxnSafePoint, pdpb.AdvanceTxnSafePointRequest.create({ header, target: 99n }))
+    expect(await saved()).toBe("90")
+    const refused = await client.refused(Put, etcdserverpb.PutRequest.create({ key, value: bytes("95") }))
+    expect(JSON.stringify(refused)).toContain("cannot advance to 95: barrier backup at 90")
+    expect(await saved()).toBe("90")
   } finally {
-    await second.close()
+    await running.close()
   }
 })
 

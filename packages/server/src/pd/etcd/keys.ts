@@ -4,14 +4,13 @@ import type { Binding } from "@reefkv/grpc"
 import { services } from "@reefkv/wire"
 import type { PdContext } from "../pdCall.ts"
 import { etcdUnary } from "./etcdCall.ts"
-import type { SavedSafePoint } from "./savedSafePoint.ts"
 
-export const keyBindings = (pd: PdContext, saved: SavedSafePoint): ReadonlyArray<Binding> => {
+export const keyBindings = (pd: PdContext): ReadonlyArray<Binding> => {
   const { etcd } = pd.scheduler
   const { methods } = services.KV
   return [
     etcdUnary(pd, methods.Range, etcd.range),
-    etcdUnary(pd, methods.Put, saved.put),
+    etcdUnary(pd, methods.Put, etcd.put),
     etcdUnary(pd, methods.DeleteRange, etcd.deleteRange),
     etcdUnary(pd, methods.Txn, etcd.txn),
     etcdUnary(pd, methods.Compact, ({ revision }) => etcd.compact(revision))

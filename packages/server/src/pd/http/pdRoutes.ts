@@ -1,5 +1,5 @@
 /** The part of PD's HTTP API that people, pd-ctl, dashboards and tests use, in PD's formats. */
-import type { RegionStatus, SchedulerServiceShape } from "@reefkv/scheduler"
+import { idOfKeyspace, keyspaceStateName, type RegionStatus, type SchedulerServiceShape } from "@reefkv/scheduler"
 import { keyInRange, type keyspacepb, metapb } from "@reefkv/wire"
 import { Effect, Result, Schema } from "effect"
 import { CLUSTER_VERSION } from "../../contract/clusterVersion.ts"
@@ -8,7 +8,6 @@ import { readiness } from "../../monitoring/readiness.ts"
 import { json, text } from "../../port/HttpServer.ts"
 import type { PortCounters } from "../../port/OnePort.ts"
 import { idParam, jsonBody, type Route, refuse } from "../../port/Routes.ts"
-import { idOf, type Keyspaces, stateName } from "../Keyspaces.ts"
 import type { PdCounts } from "../PdCounts.ts"
 import { clusterStatusJson } from "./clusterStatus.ts"
 import { configChangeOf, configJson, configSection, withApiNames } from "./configJson.ts"
@@ -19,7 +18,6 @@ import { schedulerReasons } from "./schedulerReasons.ts"
 
 export interface PdRoutesOptions {
   readonly scheduler: SchedulerServiceShape
-  readonly keyspaces: Keyspaces
   readonly portCounters: () => PortCounters | undefined
   readonly counts: PdCounts
   readonly startSeconds: number
@@ -43,9 +41,9 @@ const keyOf = (value: string, query: URLSearchParams) => {
 }
 
 const keyspaceJson = (keyspace: keyspacepb.KeyspaceMeta) => ({
-  id: idOf(keyspace),
+  id: idOfKeyspace(keyspace),
   name: keyspace.name,
-  state: stateName(keyspace.state),
+  state: keyspaceStateName(keyspace.state),
   created_at: keyspace.createdAt,
   state_changed_at: keyspace.stateChangedAt,
   config: Object.fromEntries(keyspace.config)
@@ -64,7 +62,8 @@ const decoded = <A>(result: Result.Result<A, { readonly message: string }>) =>
 const schedulerName = (name: string): string => name.replace(/-scheduler$/, "")
 
 export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
-  const { scheduler, keyspaces } = options
+  const { scheduler } = options
+  const { keyspaces } = scheduler
   const v1 = "/pd/api/v1"
   const get = (path: string, handler: Route["handler"]): Route => ({ method: "GET", path, handler })
   const post = (path: string, handler: Route["handler"]): Route => ({ method: "POST", path, handler })
@@ -335,7 +334,7 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         const wanted = ["ENABLED", "DISABLED", "ARCHIVED", "TOMBSTONE"].indexOf(state.toUpperCase())
         if (wanted < 0) return yield* refuse(400, `unknown keyspace state ${JSON.stringify(state)}`)
         const keyspace = yield* keyspaces.byName(params.name ?? "")
-        return json(keyspaceJson(yield* keyspaces.updateState(idOf(keyspace), wanted)))
+        return json(keyspaceJson(yield* keyspaces.updateState(idOfKeyspace(keyspace), wanted)))
       })
     ),
 

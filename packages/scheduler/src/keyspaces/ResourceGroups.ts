@@ -7,15 +7,14 @@
  *
  * Source: pd `pkg/mcs/resourcemanager/server/keyspace_manager.go`, `pkg/utils/keypath`.
  */
-import {
-  type EtcdRefusal,
-  nullKeyspaceId,
-  type SchedulerError,
-  type SchedulerServiceShape,
-  schedulerError
-} from "@reefkv/scheduler"
+
 import { decode, encode, etcdserverpb, resource_manager } from "@reefkv/wire"
 import { Clock, Effect, Semaphore } from "effect"
+import type { EtcdRefusal } from "../etcd/EtcdRefusal.ts"
+import type { EtcdService } from "../etcd/EtcdService.ts"
+import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
+import type { Records } from "../service/Records.ts"
+import { nullKeyspaceId } from "./Keyspaces.ts"
 import { TokenBucket } from "./TokenBucket.ts"
 
 export const DEFAULT_GROUP = "default"
@@ -92,8 +91,7 @@ const addTo = (total: resource_manager.Consumption, more: resource_manager.Consu
   }
 }
 
-export const makeResourceGroups = (scheduler: SchedulerServiceShape): ResourceGroups => {
-  const { etcd } = scheduler
+export const makeResourceGroups = (etcd: EtcdService, records: Records): ResourceGroups => {
   // A change reads the group before its write.
   const oneAtATime = Semaphore.makeUnsafe(1)
   const buckets = new Map<string, TokenBucket>()
@@ -110,7 +108,7 @@ export const makeResourceGroups = (scheduler: SchedulerServiceShape): ResourceGr
     const key = usageKey(keyspaceId, name)
     const known = usages.get(key)
     if (known !== undefined) return known
-    const record = yield* scheduler.getRecord(key)
+    const record = yield* records.getRecord(key)
     const usage: Usage = {
       total: record === undefined ? Consumption.create() : decode(Consumption, record),
       writtenMs: yield* nowMs
@@ -159,7 +157,7 @@ export const makeResourceGroups = (scheduler: SchedulerServiceShape): ResourceGr
     const now = yield* nowMs
     if (now - usage.writtenMs < USAGE_WRITTEN_EVERY_MS) return
     usage.writtenMs = now
-    yield* scheduler.putRecord(usageKey(keyspaceId, name), encode(Consumption, usage.total))
+    yield* records.putRecord(usageKey(keyspaceId, name), encode(Consumption, usage.total))
   })
   /** Undefined if the group does not exist, or the request is only a report. */
   const acquireOne = Effect.fnUntraced(function* (
@@ -231,7 +229,7 @@ export const makeResourceGroups = (scheduler: SchedulerServiceShape): ResourceGr
           yield* find(keyspaceId, name)
           const key = utf8.encode(prefixOf(keyspaceId) + name)
           yield* etcd.deleteRange(etcdserverpb.DeleteRangeRequest.create({ key }))
-          yield* scheduler.deleteRecord(usageKey(keyspaceId, name))
+          yield* records.deleteRecord(usageKey(keyspaceId, name))
           buckets.delete(usageKey(keyspaceId, name))
           usages.delete(usageKey(keyspaceId, name))
         })

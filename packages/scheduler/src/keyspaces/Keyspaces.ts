@@ -5,13 +5,17 @@
  *
  * State changes: enabled ⇄ disabled → archived → tombstone. Source: pd `pkg/keyspace/util.go`.
  */
-import { type SchedulerError, type SchedulerServiceShape, schedulerError } from "@reefkv/scheduler"
+
 import { decode, encode, keyspacepb, pdpb } from "@reefkv/wire"
 import { Clock, Effect, Semaphore } from "effect"
+import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
+import type { Records } from "../service/Records.ts"
 
 export const DEFAULT_KEYSPACE = "DEFAULT"
 /** The largest id of three bytes. */
 export const KEYSPACE_ID_MAX = 0xff_ffff
+/** The keyspace id of requests without a keyspace. Source: PD `constant.NullKeyspaceID`. */
+export const nullKeyspaceId = 0xffffffff
 export const KEYSPACES_MAX = 10_000
 const NAME_PATTERN = /^[-A-Za-z0-9_]{1,64}$/
 const RECORD_PREFIX = "keyspace/"
@@ -23,7 +27,7 @@ const nextStates = new Map<number, ReadonlyArray<number>>([
   [ARCHIVED, [ARCHIVED, TOMBSTONE]],
   [TOMBSTONE, [TOMBSTONE]]
 ])
-export const stateName = (state: number): string =>
+export const keyspaceStateName = (state: number): string =>
   Object.entries(keyspacepb.KeyspaceState).find(([, number]) => number === state)?.[0] ?? `state ${state}`
 
 export interface Keyspaces {
@@ -36,28 +40,28 @@ export interface Keyspaces {
   updateState(id: number, state: number): Effect.Effect<keyspacepb.KeyspaceMeta, SchedulerError>
 }
 
-export const idOf = (keyspace: keyspacepb.KeyspaceMeta): number =>
+export const idOfKeyspace = (keyspace: keyspacepb.KeyspaceMeta): number =>
   keyspace.keyspace?.case === "id" ? keyspace.keyspace.value : 0
 
 const recordKey = (id: number): string => RECORD_PREFIX + id.toString(16).padStart(6, "0")
 
 const defaultKeyspace = keyspacepb.KeyspaceMeta.create({ keyspace: { case: "id", value: 0 }, name: DEFAULT_KEYSPACE })
 
-export const makeKeyspaces = (scheduler: SchedulerServiceShape): Keyspaces => {
+export const makeKeyspaces = (records: Records): Keyspaces => {
   const oneAtATime = Semaphore.makeUnsafe(1)
   const notFound = (what: string) =>
     Effect.fail(schedulerError("notFound", `keyspace ${what} does not exist`, pdpb.ErrorType.ENTRY_NOT_FOUND))
   const refused = (message: string) => Effect.fail(schedulerError("refused", message, pdpb.ErrorType.INVALID_VALUE))
   const unixSeconds = Effect.map(Clock.currentTimeMillis, (ms) => Math.floor(ms / 1_000))
 
-  const all = Effect.map(scheduler.scanRecords(RECORD_PREFIX, KEYSPACES_MAX), (records) => [
+  const all = Effect.map(records.scanRecords(RECORD_PREFIX, KEYSPACES_MAX), (found) => [
     defaultKeyspace,
-    ...records.map((record) => decode(keyspacepb.KeyspaceMeta, record.value))
+    ...found.map((record) => decode(keyspacepb.KeyspaceMeta, record.value))
   ])
   const save = (keyspace: keyspacepb.KeyspaceMeta) =>
-    Effect.as(scheduler.putRecord(recordKey(idOf(keyspace)), encode(keyspacepb.KeyspaceMeta, keyspace)), keyspace)
+    Effect.as(records.putRecord(recordKey(idOfKeyspace(keyspace)), encode(keyspacepb.KeyspaceMeta, keyspace)), keyspace)
   const byId = Effect.fnUntraced(function* (id: number) {
-    const keyspace = (yield* all).find((candidate) => idOf(candidate) === id)
+    const keyspace = (yield* all).find((candidate) => idOfKeyspace(candidate) === id)
     return keyspace ?? (yield* notFound(`${id}`))
   })
   return {
@@ -79,7 +83,7 @@ export const makeKeyspaces = (scheduler: SchedulerServiceShape): Keyspaces => {
             const message = `keyspace ${JSON.stringify(name)} already exists`
             return yield* Effect.fail(schedulerError("refused", message, pdpb.ErrorType.DUPLICATED_ENTRY))
           }
-          const id = Math.max(...existing.map(idOf)) + 1
+          const id = Math.max(...existing.map(idOfKeyspace)) + 1
           if (existing.length >= KEYSPACES_MAX || id > KEYSPACE_ID_MAX) {
             return yield* refused(`no more than ${KEYSPACES_MAX} keyspaces`)
           }
@@ -101,7 +105,7 @@ export const makeKeyspaces = (scheduler: SchedulerServiceShape): Keyspaces => {
           const keyspace = yield* byId(id)
           if (!nextStates.get(keyspace.state)?.includes(state)) {
             return yield* refused(
-              `keyspace ${JSON.stringify(keyspace.name)} cannot go from ${stateName(keyspace.state)} to ${stateName(state)}`
+              `keyspace ${JSON.stringify(keyspace.name)} cannot go from ${keyspaceStateName(keyspace.state)} to ${keyspaceStateName(state)}`
             )
           }
           if (keyspace.state === state) return keyspace

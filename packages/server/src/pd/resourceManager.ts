@@ -5,13 +5,12 @@
  */
 
 import { type Binding, bidi, GrpcCode, unary } from "@reefkv/grpc"
-import { schedulerError } from "@reefkv/scheduler"
+import { keyspaceIdOf, type ResourceGroups, schedulerError } from "@reefkv/scheduler"
 import { type resource_manager, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import { answerEtcd } from "../etcd/etcdCall.ts"
-import { orderedStream } from "../OrderedStream.ts"
-import type { PdContext } from "../pdCall.ts"
-import { keyspaceIdOf, type ResourceGroups } from "./ResourceGroups.ts"
+import { answerEtcd } from "./etcd/etcdCall.ts"
+import { orderedStream } from "./OrderedStream.ts"
+import type { PdContext } from "./pdCall.ts"
 
 /** The groups of one request. TiDB asks for those of one client together. */
 const REQUESTS_MAX = 10_000
@@ -31,7 +30,8 @@ const whyNotTokens = ({ requests }: resource_manager.TokenBucketsRequest): strin
   return undefined
 }
 
-export const resourceManagerBindings = (pd: PdContext, groups: ResourceGroups): ReadonlyArray<Binding> => {
+export const resourceManagerBindings = (pd: PdContext): ReadonlyArray<Binding> => {
+  const groups = pd.scheduler.resourceGroups
   const { methods } = services.ResourceManager
   const put = (change: ResourceGroups["add"]) => (group: resource_manager.ResourceGroup | undefined) =>
     group === undefined

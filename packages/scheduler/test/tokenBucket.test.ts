@@ -1,7 +1,7 @@
 /** Tokens of a resource group: clients never get more than its rate allows, and get all of it if they want it. */
 import { describe, expect, test } from "bun:test"
 import fc from "fast-check"
-import { TokenBucket } from "../../src/pd/resourceGroups/TokenBucket.ts"
+import { TokenBucket } from "../src/keyspaces/TokenBucket.ts"
 
 const request = (tokens: number, clientId = 1n, periodMs = 5_000) => ({ tokens, clientId, periodMs })
 
