@@ -4,6 +4,7 @@
  * /metrics, tests and the simulator read the same counts.
  */
 import type { StoreState } from "../state/StoreState.ts"
+import { isLogGcDeferred } from "./tick.ts"
 
 export const pendingOf = (store: StoreState): ReadonlyMap<string, number> => {
   const counts = {
@@ -18,7 +19,8 @@ export const pendingOf = (store: StoreState): ReadonlyMap<string, number> => {
     peersToDestroy: store.logDestroys.length,
     damageToRecord: store.damageDue.length,
     commitNotices: store.commitsDue.size,
-    truncations: store.logGcDue.size,
+    // Deferred ones are no leak, and would hide one: with consistency checks, some truncation waits nearly all the time.
+    truncations: store.logGcDue.size > 0 && isLogGcDeferred(store) ? 0 : store.logGcDue.size,
     hashes: store.hashesDue.length,
     views: store.viewsToClose.length,
     recoveries: store.recoveriesDue.length,

@@ -133,9 +133,13 @@ const compactIfWorth = (store: StoreState, peer: Peer): void => {
 /** The most intervals of log GC that truncations wait for an engine that prefers a later sync. */
 const logGcRoundsMax = 60
 
+/** True while truncations wait on purpose. Not without an end: the log must not grow for ever. */
+export const isLogGcDeferred = (store: StoreState): boolean =>
+  store.logGcRounds < logGcRoundsMax && store.engine.prefersLaterSync?.() === true
+
 /** One task for all regions that applied a compaction since the last round: the worker syncs the engine once per task. */
 const submitLogGc = (store: StoreState): void => {
-  if (store.logGcRounds < logGcRoundsMax && store.engine.prefersLaterSync?.() === true) return
+  if (isLogGcDeferred(store)) return
   store.logGcRounds = 0
   const tasks = [...store.logGcDue].map(([regionId, mark]): LogGcTask => ({ regionId, mark }))
   store.logGcDue.clear()

@@ -28,3 +28,20 @@ for (const [name, isLater, waitMs] of [
       yield* store.until("the log is truncated", () => truncated() > before, waitMs)
     }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise))
 }
+
+test("truncations that wait for the engine are not pending work until they are overdue", () =>
+  Effect.gen(function* () {
+    // Consistency checks fill the log without any client, so the next truncation waits as soon as one is handed over.
+    const store = yield* startOneStore({
+      config: { logGcIntervalMs: intervalMs, logGcThreshold: 2, consistencyCheckIntervalMs: 10 },
+      engine: (engine) => ({ ...engine, prefersLaterSync: () => true })
+    })
+    yield* store.until("a truncation waits", () => store.state.logGcDue.size === 1)
+    for (let look = 0; look < 70; look++) {
+      yield* store.forMs(intervalMs)
+      expect(store.router.pending().get("truncations")).toBe(0)
+    }
+    yield* store.until("a truncation waits", () => store.state.logGcDue.size === 1)
+    store.state.logGcRounds = 60
+    expect(store.router.pending().get("truncations")).toBe(1)
+  }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise))
