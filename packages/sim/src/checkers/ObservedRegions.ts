@@ -1,6 +1,6 @@
 /** Stores what a RegionObserver is notified of. This must always equal the regions that the store's router returns. */
-import type { RegionObserver, RouterService } from "@reefkv/core"
-import type { metapb, RegionId } from "@reefkv/wire"
+import type { RegionChange, RegionObserver, RouterService } from "@reefkv/core"
+import { compareBytes, epochOf, type metapb, type RegionId } from "@reefkv/wire"
 import type { World } from "../world/World.ts"
 
 export class ObservedRegions implements RegionObserver {
@@ -8,14 +8,19 @@ export class ObservedRegions implements RegionObserver {
   /** The term in which this store leads the region. */
   private readonly ledTerms = new Map<RegionId, number>()
   private readonly router: RouterService
+  /** The first change whose type did not say what had changed. */
+  private misnamed: string | undefined
 
   constructor(router: RouterService) {
     this.router = router
     router.observe(this)
   }
 
-  readonly onRegion = (regionId: RegionId, region: metapb.Region | undefined): void => {
-    if (region !== undefined) this.regions.set(regionId, region)
+  readonly onChange = (change: RegionChange): void => {
+    const { regionId, type } = change
+    if (!fits(this.regions.get(regionId), change))
+      this.misnamed ??= `region ${regionId}: a change is not of type ${type}`
+    if (change.type !== "removed") this.regions.set(regionId, change.region)
     else {
       this.regions.delete(regionId)
       this.ledTerms.delete(regionId)
@@ -27,6 +32,7 @@ export class ObservedRegions implements RegionObserver {
   }
 
   check(world: World): void {
+    if (this.misnamed !== undefined) world.fail(this.misnamed)
     const known = this.router.regions()
     if (known.length !== this.regions.size) {
       world.fail(`the router has ${known.length} regions, but its observer ${this.regions.size}`)
@@ -42,3 +48,24 @@ export class ObservedRegions implements RegionObserver {
     }
   }
 }
+
+const fits = (before: metapb.Region | undefined, change: RegionChange): boolean => {
+  switch (change.type) {
+    case "created":
+      return before === undefined
+    case "members":
+      return before !== undefined && epochOf(before).version === epochOf(change.region).version
+    case "shrunk":
+      return before !== undefined && isInside(change.region, before)
+    case "replaced":
+      return before !== undefined
+    case "removed":
+      return true
+    default:
+      return change satisfies never
+  }
+}
+
+const isInside = (inner: metapb.Region, outer: metapb.Region): boolean =>
+  compareBytes(inner.startKey, outer.startKey) >= 0 &&
+  (outer.endKey.length === 0 || (inner.endKey.length > 0 && compareBytes(inner.endKey, outer.endKey) <= 0))

@@ -395,7 +395,7 @@ export const inStores: MutantsByName = {
     what: "region observers are not notified that a split has changed the parent's range",
     workload: "mix",
     in: "Regions.split",
-    from: "this.setRegion(parent, region)",
+    from: 'this.setRegion(parent, region, "shrunk")',
     to: "parent.region = region"
   },
   "stops-as-leader": {

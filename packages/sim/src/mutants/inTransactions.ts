@@ -227,8 +227,8 @@ export const inTransactions: MutantsByName = {
     what: "requests that wait for a lock are not woken when their region is split",
     workload: "scenario/txn/lock-wait-at-split",
     in: "Runner.constructor",
-    from: "onRegion: (regionId) => this.lockWaits.releaseRegion(regionId)",
-    to: "onRegion: () => {}"
+    from: "onChange: onEveryChange((regionId) => this.lockWaits.releaseRegion(regionId))",
+    to: "onChange: onEveryChange(() => {})"
   },
   "lock-waits-lost-at-leader-change": {
     what: "requests that wait for a lock are not woken when their region gets another leader",

@@ -5,7 +5,7 @@ export const inWatches: MutantsByName = {
   "feed-survives-splits": {
     what: "a registration goes on after its region has split, without the changes of the new region",
     workload: "watch",
-    in: "ChangeFeed.onRegion",
+    in: "ChangeFeed.endOlderVersions",
     from: "(registration) => registration.version !== version",
     to: "() => version === 0"
   },

@@ -10,6 +10,7 @@
  * Writes without latches can still come between the read and the write of an atomic command. An exclusive sweep must not lose
  * them: it reads after those that this store has received, and later ones wait for its latches.
  */
+
 import {
   type Histogram,
   type ReadRequest,
@@ -21,6 +22,7 @@ import {
 import { compareBytes, type errorpb, type KeyRange, mapKey, regionError } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
 import { VersionBounds } from "../mvcc/VersionBounds.ts"
+import { onEveryChange } from "../region/onEveryChange.ts"
 import { type Fork, storeStopping } from "../region/SlicedReads.ts"
 import type { AtomicPlan, SweepPlan } from "./Command.ts"
 import type { CommitTimestamps } from "./CommitTimestamps.ts"
@@ -51,7 +53,7 @@ export class AtomicWrites {
   constructor(parts: AtomicWritesParts) {
     this.parts = parts
     this.latches = new KeyLatches(parts.latchWaitersMax, parts.monotonicMs)
-    parts.router.observe({ onRegion: (regionId) => this.versionBounds.forget(regionId) })
+    parts.router.observe({ onChange: onEveryChange((regionId) => this.versionBounds.forget(regionId)) })
   }
 
   get latchedKeys(): number {

@@ -10,7 +10,7 @@
  *
  * Source: tikv `components/concurrency_manager`, and `update_max_timestamp` in `src/storage/txn`.
  */
-import type { RegionObserver } from "@reefkv/core"
+import type { RegionChange, RegionObserver } from "@reefkv/core"
 import {
   composeTimestamp,
   EMPTY,
@@ -125,8 +125,20 @@ export class CommitTimestamps implements RegionObserver {
     if (this.asked === undefined) this.ask()
   }
 
-  readonly onRegion = (regionId: RegionId, region: unknown): void => {
-    if (region === undefined) this.forget(regionId)
+  readonly onChange = (change: RegionChange): void => {
+    switch (change.type) {
+      // A leader gets no keys that were read elsewhere. A new leader is handled by `onRole`.
+      case "created":
+      case "members":
+      case "shrunk":
+      case "replaced":
+        return
+      case "removed":
+        this.forget(change.regionId)
+        return
+      default:
+        change satisfies never
+    }
   }
 
   readonly onReplicaRead = (regionId: RegionId, ts: bigint, askAgain: () => void): boolean => {

@@ -21,6 +21,7 @@
  *
  * Reads are in Reads.ts, and what needs latches in AtomicWrites.ts.
  */
+
 import {
   type Histogram,
   headerOf,
@@ -36,6 +37,7 @@ import { Effect, Exit } from "effect"
 import { ChangeFeed } from "../feed/ChangeFeed.ts"
 import { KnownExpiries } from "../gc/KnownExpiries.ts"
 import { TxnMemory } from "../mvcc/TxnMemory.ts"
+import { onEveryChange } from "../region/onEveryChange.ts"
 import { type Fork, fiberFailure, SlicedReads } from "../region/SlicedReads.ts"
 import type { StorageClocks, StorageConfig } from "../StorageConfig.ts"
 import { type NewestNow, newestNow } from "../txn/newestNow.ts"
@@ -133,12 +135,12 @@ export class Runner {
     })
     const readRegion: ReadRegion = (regionId, ts, use) => this.reads.readRegion(regionId, ts, use)
     this.resolved = new ResolvedTimestamps(readRegion, scheduler.timestamp, monotonicMs, fork)
-    router.observe({ onRegion: (regionId) => this.resolved.forget(regionId) })
+    router.observe({ onChange: onEveryChange((regionId) => this.resolved.forget(regionId)) })
     router.observe({ onRole: (regionId, { isLeader }) => this.expiries.onRole(regionId, isLeader) })
     // The waiting requests run again, and the router refuses those of regions that this store does not lead any more.
     router.observe({
       onRole: (regionId) => this.lockWaits.releaseRegion(regionId),
-      onRegion: (regionId) => this.lockWaits.releaseRegion(regionId)
+      onChange: onEveryChange((regionId) => this.lockWaits.releaseRegion(regionId))
     })
     const { resolved } = this
     this.feed = new ChangeFeed({ config, router, engine, resolved, timestamp: scheduler.timestamp, monotonicMs, fork })

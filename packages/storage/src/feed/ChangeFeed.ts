@@ -14,7 +14,7 @@
  *
  * Source: tikv `components/cdc/src/{endpoint,delegate,initializer}.rs`.
  */
-import type { RegionObserver, RouterService, WriteCommand, WriteObserver } from "@reefkv/core"
+import type { RegionChange, RegionObserver, RouterService, WriteCommand, WriteObserver } from "@reefkv/core"
 import { toErrorpb } from "@reefkv/core"
 import type { EngineService, ReadView } from "@reefkv/engine"
 import {
@@ -300,11 +300,25 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     })
   }
 
-  readonly onRegion = (regionId: RegionId, region: metapb.Region | undefined): void => {
-    if (region === undefined) {
-      this.endRegion(regionId, () => cdcpb.Error.create({ regionNotFound: { regionId } }))
-      return
+  readonly onChange = (change: RegionChange): void => {
+    const { regionId } = change
+    switch (change.type) {
+      case "created":
+      case "members":
+        return
+      case "shrunk":
+      case "replaced":
+        this.endOlderVersions(regionId, change.region)
+        return
+      case "removed":
+        this.endRegion(regionId, () => cdcpb.Error.create({ regionNotFound: { regionId } }))
+        return
+      default:
+        change satisfies never
     }
+  }
+
+  private endOlderVersions(regionId: RegionId, region: metapb.Region): void {
     const watched = this.regions.get(regionId)
     if (watched === undefined) return
     const { version } = epochOf(region)

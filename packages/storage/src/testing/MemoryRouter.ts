@@ -7,6 +7,7 @@ import {
   type AdminDone,
   type AdminRequest,
   type Answer,
+  notifyOfChange,
   type PeerProgress,
   type ReadDone,
   type ReadRequest,
@@ -228,7 +229,7 @@ export class MemoryRouter implements RouterService {
     this.regionMap.replace([parent], regions)
     for (const observer of this.observers) {
       for (const region of regions) {
-        observer.onRegion?.(region.id, region)
+        notifyOfChange(observer, { type: region.id === id ? "shrunk" : "created", regionId: region.id, region })
         if (region.id !== id) observer.onRole?.(region.id, { isLeader: true, term: this.term })
       }
     }

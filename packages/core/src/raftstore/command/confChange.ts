@@ -272,7 +272,7 @@ export const publishConfChange = (
   const before = peer.region
   peer.raft.applyConfChange(after.change, after.index)
   peer.lastConfChange = { index: after.index, term: after.term }
-  store.regions.change(peer, region)
+  store.regions.change(peer, region, "members")
   peer.peerCache = undefined
   peer.size.onMembersChanged(store.nowMs)
   if (peer.lastHeardMs !== undefined) {

@@ -5,14 +5,37 @@
  */
 import type { metapb, RegionId } from "@reefkv/wire"
 
+/**
+ * What has happened to a region on this store; `region` is its state afterwards. Handle every type by name, and end the switch
+ * with `change satisfies never`: a new type, such as that of a region that grows, must break the build and not the data.
+ */
+export type RegionChange =
+  /** The store has the region from now on: by a start, a split of its parent, or its first snapshot. */
+  | { readonly type: "created"; readonly regionId: RegionId; readonly region: metapb.Region }
+  /** Peers were added, removed, promoted or demoted. Range and data are the same. */
+  | { readonly type: "members"; readonly regionId: RegionId; readonly region: metapb.Region }
+  /** A split gave a part of the range to new regions. */
+  | { readonly type: "shrunk"; readonly regionId: RegionId; readonly region: metapb.Region }
+  /** A snapshot or a recovery replaced the peer's state. Range, members and data may all differ. The peer does not lead. */
+  | { readonly type: "replaced"; readonly regionId: RegionId; readonly region: metapb.Region }
+  /** The peer was destroyed. It may never have had a range. */
+  | { readonly type: "removed"; readonly regionId: RegionId }
+
 export interface RegionObserver {
   /** This store's peer began to lead the region in `term`, or stopped. */
   readonly onRole?: (regionId: RegionId, role: { readonly isLeader: boolean; readonly term: number }) => void
-  /** The region is new here, or its range, epoch or members changed. Undefined: its peer was destroyed. */
+  readonly onChange?: (change: RegionChange) => void
+  /** Called for the same changes as `onChange`, without their type. Undefined: the peer was destroyed. */
   readonly onRegion?: (regionId: RegionId, region: metapb.Region | undefined) => void
   /**
    * Another replica asks this store's peer, the leader, for a read index, to read at timestamp `ts`. False: not yet. Then
    * `askAgain` must be called once, later.
    */
   readonly onReplicaRead?: (regionId: RegionId, ts: bigint, askAgain: () => void) => boolean
+}
+
+/** Calls the hooks of `observer` that are about a change. For implementations of the router. */
+export const notifyOfChange = (observer: RegionObserver, change: RegionChange): void => {
+  observer.onChange?.(change)
+  observer.onRegion?.(change.regionId, change.type === "removed" ? undefined : change.region)
 }

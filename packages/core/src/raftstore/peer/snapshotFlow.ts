@@ -278,7 +278,7 @@ export const finishSnapshot = (store: StoreState, peer: Peer, { applyState, byte
   store.incoming.close(regionId)
   store.checks.forget(regionId)
   peer.storage.onReset(region, applyState)
-  store.regions.change(peer, region)
+  store.regions.change(peer, region, "replaced")
   peer.peerCache = undefined
   peer.lastConfChange = undefined
   // The snapshot contains these entries.

@@ -6,7 +6,7 @@
  * A peer that was created by a message has no range yet: it is in the map of peers only.
  */
 import { findPeerById, type metapb, type RegionId } from "@reefkv/wire"
-import type { RegionObserver } from "../contract/RegionObserver.ts"
+import { notifyOfChange, type RegionChange, type RegionObserver } from "../contract/RegionObserver.ts"
 import type { StoreEvent } from "../contract/StoreEvent.ts"
 import type { Peer } from "./Peer.ts"
 import { RegionMap } from "./regionMap.ts"
@@ -74,21 +74,21 @@ export class Regions {
     if (old.seen.ledTerm !== 0) this.onRole(old.regionId, false, old.seen.ledTerm)
     this.replaceRange(old.regionId, [peer.region])
     this.byId.set(peer.regionId, peer)
-    this.onRegion(peer)
+    this.notify({ type: "replaced", regionId: peer.regionId, region: peer.region })
   }
 
-  /** Gives the peer a new version of its region: another range, epoch or membership. */
-  change(peer: Peer, region: metapb.Region): void {
+  /** Gives the peer a new version of its region: from a conf change (`members`) or from a snapshot (`replaced`). */
+  change(peer: Peer, region: metapb.Region, type: "members" | "replaced"): void {
     this.assertInLoop()
     this.replaceRange(peer.regionId, [region])
-    this.setRegion(peer, region)
+    this.setRegion(peer, region, peer.isInitialized ? type : "created")
   }
 
   /** `region` is the parent after the split. A child replaces the uninitialised peer of its region, if there is one. */
   split(parent: Peer, region: metapb.Region, children: ReadonlyArray<Peer>): void {
     this.assertInLoop()
     this.replaceRange(parent.regionId, [region, ...children.map((child) => child.region)])
-    this.setRegion(parent, region)
+    this.setRegion(parent, region, "shrunk")
     for (const child of children) this.onAdded(child, "split")
   }
 
@@ -99,7 +99,7 @@ export class Regions {
     this.byId.delete(peer.regionId)
     const { id: peerId, regionId, storeId } = { ...peer.meta, regionId: peer.regionId }
     this.emit({ type: "RegionDestroyed", storeId, regionId, peerId, cause })
-    for (const observer of this.observers) observer.onRegion?.(regionId, undefined)
+    this.notify({ type: "removed", regionId })
   }
 
   onRole(regionId: RegionId, isLeader: boolean, term: number): void {
@@ -120,16 +120,16 @@ export class Regions {
     const { id: peerId, storeId } = peer.meta
     this.byId.set(peer.regionId, peer)
     this.emit({ type: "RegionCreated", storeId, regionId: peer.regionId, peerId, cause })
-    if (peer.isInitialized) this.onRegion(peer)
+    if (peer.isInitialized) this.notify({ type: "created", regionId: peer.regionId, region: peer.region })
   }
-  private setRegion(peer: Peer, region: metapb.Region): void {
+  private setRegion(peer: Peer, region: metapb.Region, type: Exclude<RegionChange["type"], "removed">): void {
     peer.region = region
     // A region that does not list this peer has removed it: the peer is destroyed in the same step.
     peer.meta = findPeerById(region, peer.id) ?? peer.meta
-    this.onRegion(peer)
+    this.notify({ type, regionId: peer.regionId, region })
   }
-  private onRegion({ region, regionId }: Peer): void {
-    for (const observer of this.observers) observer.onRegion?.(regionId, region)
+  private notify(change: RegionChange): void {
+    for (const observer of this.observers) notifyOfChange(observer, change)
   }
 
   /** Throws if peers, regions and ranges do not match. Slow: for tests and the simulator. */
