@@ -1,5 +1,4 @@
 /** The parts of the client, for programs that connect it to schedulers and stores in their own way. */
-export { makeKv } from "../facade/Kv.ts"
 export { KvError } from "../KvError.ts"
 export type { Change, WatchOptions } from "../options.ts"
 export type { PdClient, RegionInfo } from "../pd/PdClient.ts"

@@ -14,7 +14,6 @@
 import { randomUUID } from "node:crypto"
 import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { compareBytes, denokv } from "@reefkv/wire"
-import { realClock } from "../common/Clock.ts"
 import { type Changes, changesUnder } from "../common/changes.ts"
 import { packKey } from "../format/key.ts"
 import { join } from "../format/layout.ts"
@@ -118,7 +117,7 @@ export class DenoStore {
 
   /** Changes of any key, until the signal. */
   changes(signal: AbortSignal): Changes {
-    return changesUnder(this.store, rows, { clock: realClock, signal })
+    return changesUnder(this.store, rows, signal)
   }
 
   write({ checks, mutations }: denokv.AtomicWrite): Promise<denokv.AtomicWriteOutput> {

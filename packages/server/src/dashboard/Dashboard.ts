@@ -84,7 +84,9 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
     return Result.isSuccess(decoded) ? Effect.succeed(decoded.success) : refuse(400, decoded.failure.message)
   }
   const routes: ReadonlyArray<Route> = [
+    /** The state of the cluster and then its changes, as server-sent events. */
     { method: "GET", path: "/dashboard/api/live", handler: feed.open },
+    /** One region in detail. */
     {
       method: "GET",
       path: "/dashboard/api/region/:id",
@@ -93,6 +95,7 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
           Effect.map(regionDetail(scheduler, feed.events(), regionId), (detail) => compact(detail))
         )
     },
+    /** Traffic by key and time: `of` is `writes` or `reads`, over the last `minutes`. */
     {
       method: "GET",
       path: "/dashboard/api/heat",
@@ -106,6 +109,7 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
           : refuse(400, `minutes must be between 1 and ${minutesMax}, found ${JSON.stringify(query.get("minutes"))}`)
       }
     },
+    /** Reads or writes keys. */
     {
       method: "POST",
       path: "/dashboard/api/keys",
@@ -120,6 +124,7 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
           )
         })
     },
+    /** Carries out a change that a button asks for. */
     {
       method: "POST",
       path: "/dashboard/api/actions",

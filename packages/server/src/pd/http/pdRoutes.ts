@@ -84,8 +84,11 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
     region.region !== undefined && keyInRange(key, region.region.startKey, region.region.endKey)
 
   return [
+    /** The version of PD whose features the scheduler has. */
     get(`${v1}/version`, () => Effect.succeed(json({ version: `v${CLUSTER_VERSION}` }))),
+    /** An empty answer. */
     get(`${v1}/ping`, () => Effect.succeed(text(""))),
+    /** The cluster id, whether the cluster is bootstrapped, and counts of regions and operators. */
     get(`${v1}/status`, () =>
       Effect.map(scheduler.status, (status) =>
         json({
@@ -101,16 +104,19 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         })
       )
     ),
+    /** Whether the cluster is bootstrapped, and whether scheduling has started. */
     get(`${v1}/cluster/status`, () =>
       Effect.map(scheduler.status, (status) =>
         json({ is_initialized: status.schedulingStarted, is_bootstrapped: status.bootstrapped })
       )
     ),
+    /** The members, each with its health. */
     get(`${v1}/health`, () =>
       Effect.map(scheduler.members, ({ members }) =>
         json(members.map((m) => ({ name: m.name, member_id: m.memberId, client_urls: m.clientUrls, health: true })))
       )
     ),
+    /** The members and their leader. */
     get(`${v1}/members`, () =>
       Effect.map(scheduler.members, ({ members, leader }) =>
         json({
@@ -121,8 +127,10 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         })
       )
     ),
+    /** The member that leads. */
     get(`${v1}/leader`, () => Effect.map(scheduler.members, ({ leader }) => json(memberJson(leader)))),
 
+    /** The stores. `state` (0 up, 1 offline, 2 tombstone) can be repeated; the default is 0 and 1. */
     get(`${v1}/stores`, (request) =>
       Effect.gen(function* () {
         yield* requireBootstrap
@@ -133,6 +141,7 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         return json({ count: stores.length, stores: stores.map(storeJson) })
       })
     ),
+    /** One store. */
     get(`${v1}/store/:id`, (_request, params) =>
       Effect.gen(function* () {
         const id = yield* idParam("store id", params.id)
@@ -141,6 +150,7 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         return status === undefined ? yield* refuse(404, `store ${id} not found`) : json(storeJson(status))
       })
     ),
+    /** Begins to remove a store. With `force` the store becomes a tombstone at once. */
     del(`${v1}/store/:id`, (request, params) =>
       Effect.gen(function* () {
         const id = yield* idParam("store id", params.id)
@@ -155,6 +165,7 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         return json(force ? "The store is set as Tombstone." : "The store is set as Offline.")
       })
     ),
+    /** `state=Offline` begins to remove a store, and `state=Up` cancels that. */
     post(`${v1}/store/:id/state`, (request, params) =>
       Effect.gen(function* () {
         const id = yield* idParam("store id", params.id)
@@ -166,18 +177,21 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
       })
     ),
 
+    /** All regions. */
     get(`${v1}/regions`, () =>
       Effect.andThen(
         requireBootstrap,
         Effect.map(scheduler.regions, (all) => json(regionsJson(all)))
       )
     ),
+    /** The number of regions. */
     get(`${v1}/regions/count`, () =>
       Effect.andThen(
         requireBootstrap,
         Effect.map(scheduler.regions, (all) => json({ count: all.length }))
       )
     ),
+    /** The regions that have a peer on a store. */
     get(`${v1}/regions/store/:id`, (_request, params) =>
       Effect.gen(function* () {
         const id = yield* idParam("store id", params.id)
@@ -186,6 +200,7 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         return json(regionsJson((yield* scheduler.regions).filter(onStore)))
       })
     ),
+    /** At most `limit` regions from `key` to `end_key`. With `format=hex` the keys are hex. */
     get(`${v1}/regions/key`, (request) =>
       Effect.gen(function* () {
         yield* requireBootstrap
@@ -200,18 +215,22 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         return json(regionsJson(all.filter((region) => ids.has(region.region?.id))))
       })
     ),
+    /** One region, or null. */
     get(`${v1}/region/id/:id`, (_request, params) =>
       Effect.flatMap(idParam("region id", params.id), (id) => regionBy((region) => region.region?.id === id))
     ),
+    /** The region that contains a key, or null. With `format=hex` the key is hex. */
     get(`${v1}/region/key/:key`, (request, params) =>
       Effect.flatMap(keyOf(params.key ?? "", request.query), (key) => regionBy((region) => contains(region, key)))
     ),
 
+    /** The running operators as texts, or with `object` as objects. */
     get(`${v1}/operators`, (request) =>
       Effect.map(scheduler.operators, (all) =>
         json(request.query.has("object") ? all.map(operatorJson) : all.map(operatorText))
       )
     ),
+    /** Creates an operator. The body is that of pd-ctl. */
     post(`${v1}/operators`, (request) =>
       Effect.gen(function* () {
         const asked = operatorRequestOf(yield* jsonBody(request))
@@ -220,14 +239,17 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         return json("The operator is created.")
       })
     ),
-    // Finished operators, newest last. This route must come before the one with `:region`, which matches any word.
+    // This route must come before the one with `:region`, which matches any word.
+    /** Finished operators, newest last. */
     get(`${v1}/operators/records`, () => Effect.map(scheduler.operatorHistory, (all) => json(all.map(operatorJson)))),
+    /** The operator of a region as text, or with `object` as an object. */
     get(`${v1}/operators/:region`, (request, params) =>
       Effect.gen(function* () {
         const operator = yield* scheduler.getOperator(yield* idParam("region id", params.region))
         return json(request.query.has("object") ? operatorJson(operator) : operatorStatusText(operator))
       })
     ),
+    /** Cancels the operator of a region. */
     del(`${v1}/operators/:region`, (_request, params) =>
       Effect.gen(function* () {
         yield* scheduler.cancelOperator(yield* idParam("region id", params.region))
@@ -235,6 +257,7 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
       })
     ),
 
+    /** The names of the enabled schedulers. With `object`, all schedulers and why they do nothing. */
     get(`${v1}/schedulers`, (request) =>
       Effect.map(scheduler.schedulers, (all) =>
         json(
@@ -244,6 +267,7 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         )
       )
     ),
+    /** Enables the scheduler `name` of the body; `evict-leader-scheduler` needs a `store_id`. */
     post(`${v1}/schedulers`, (request) =>
       Effect.gen(function* () {
         const body = yield* decoded(Schema.decodeUnknownResult(SchedulerBody)(yield* jsonBody(request)))
@@ -251,6 +275,7 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         return json("The scheduler is created.")
       })
     ),
+    /** Disables a scheduler. */
     del(`${v1}/schedulers/:name`, (_request, params) =>
       Effect.gen(function* () {
         // `evict-leader-scheduler-4` contains the store id.
@@ -260,13 +285,17 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
       })
     ),
 
+    /** All settings. */
     get(`${v1}/config`, () => Effect.map(scheduler.config, (config) => json(configJson(config, CLUSTER_VERSION)))),
+    /** The settings of scheduling. */
     get(`${v1}/config/schedule`, () =>
       Effect.map(scheduler.config, (config) => json(configSection(config, "schedule")))
     ),
+    /** The settings of replication. */
     get(`${v1}/config/replicate`, () =>
       Effect.map(scheduler.config, (config) => json(configSection(config, "replication")))
     ),
+    /** Changes the settings that the body names. They are kept over restarts. */
     post(`${v1}/config`, (request) =>
       Effect.gen(function* () {
         const change = configChangeOf(yield* jsonBody(request))
@@ -280,6 +309,7 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         return json("The config is updated.")
       })
     ),
+    /** The safe point of garbage collection, and those of services. */
     get(`${v1}/gc/safepoint`, () =>
       Effect.gen(function* () {
         const safePoint = yield* scheduler.gcSafePoint
@@ -295,6 +325,7 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
       })
     ),
     // After 0, or the largest number, clients ask the stores instead (GetStoreSafeTS).
+    /** The lowest resolved timestamp of the cluster, or of the stores in `scope`. */
     get(`${v1}/min-resolved-ts`, (request) =>
       Effect.gen(function* () {
         const { cluster, stores } = yield* scheduler.resolvedTimestamps
@@ -316,18 +347,22 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
       })
     ),
 
+    /** All keyspaces. */
     get("/pd/api/v2/keyspaces", () =>
       Effect.map(keyspaces.all, (all) => json({ keyspaces: all.map(keyspaceJson), next_page_token: "" }))
     ),
+    /** Creates a keyspace from `name` and `config` of the body. */
     post("/pd/api/v2/keyspaces", (request) =>
       Effect.gen(function* () {
         const body = yield* decoded(Schema.decodeUnknownResult(KeyspaceBody)(yield* jsonBody(request)))
         return json(keyspaceJson(yield* keyspaces.create(body.name, new Map(Object.entries(body.config ?? {})))))
       })
     ),
+    /** One keyspace. */
     get("/pd/api/v2/keyspaces/:name", (_request, params) =>
       Effect.map(keyspaces.byName(params.name ?? ""), (keyspace) => json(keyspaceJson(keyspace)))
     ),
+    /** Sets the `state` of the body: ENABLED, DISABLED, ARCHIVED or TOMBSTONE. */
     put("/pd/api/v2/keyspaces/:name/state", (request, params) =>
       Effect.gen(function* () {
         const { state } = yield* decoded(Schema.decodeUnknownResult(StateBody)(yield* jsonBody(request)))
@@ -338,13 +373,16 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
       })
     ),
 
+    /** What is wrong with the cluster and what to do, as in `ctl status`. */
     get("/status", () =>
       Effect.gen(function* () {
         const { config, problems, regions, status: cluster, stores } = scheduler
         return json(clusterStatusJson(yield* Effect.all({ cluster, config, problems, regions, stores })))
       })
     ),
+    /** Status 200 if the scheduler can do its work, otherwise 503 with the reasons. */
     get("/ready", () => Effect.map(schedulerReasons(scheduler), readiness)),
+    /** The metrics, for Prometheus. */
     get("/metrics", () =>
       Effect.gen(function* () {
         const { config, operators, problems, regions, status: cluster, stores } = scheduler
