@@ -35,6 +35,7 @@ export { type Connect, connectTcp, openRequestLink, type RequestLinkOptions } fr
 export { certificateNameOf } from "./tls/certificateName.ts"
 export { connectionProblem } from "./tls/connectionProblem.ts"
 export { type FileValue, makeFileValue } from "./tls/FileValue.ts"
+export { readPem } from "./tls/readPem.ts"
 export { type Certificates, makeTls, Security, type Tls, TlsError, type TlsFiles } from "./tls/Tls.ts"
 export {
   headerOfToken,

@@ -12,6 +12,8 @@ export class OutputError extends Schema.TaggedError<OutputError>()("OutputError"
 export interface Shell {
   /** Writes a line to stdout and waits until it is written. `Console.log` ignores errors, such as a full disk. */
   readonly printLine: (text: string) => Effect.Effect<void, OutputError>
+  /** Stdout is a terminal, so data must be escaped. Into a pipe or a file it goes unchanged. */
+  readonly isTerminal?: boolean
   /** After this, a stop by a signal is a failure. For a server it is the normal end. */
   readonly mustFinish: Effect.Effect<void>
 }

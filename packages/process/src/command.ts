@@ -15,7 +15,9 @@ import {
 } from "@reefkv/config"
 import { Effect, FileSystem, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
+import { expandHome } from "./expandHome.ts"
 import { fileProblem } from "./fileProblem.ts"
+import { tomlText } from "./tomlText.ts"
 
 /** An error that the operator can fix: printed without a stack trace. */
 export class StartError extends Schema.TaggedError<StartError>()("StartError", { message: Schema.String }) {}
@@ -61,12 +63,11 @@ export const configCommand = <T extends Table, E, R>(
     })
   ).pipe(Command.withDescription(description))
 
-const readToml = (path: string) =>
-  Effect.gen(function* () {
-    const files = yield* FileSystem.FileSystem
-    return yield* files.readFileString(path)
-  }).pipe(
-    Effect.catch((error) =>
-      Effect.fail(new ConfigProblems({ problems: [`${path}: cannot be read: ${fileProblem(error)}`] }))
-    )
+const readToml = Effect.fnUntraced(function* (path: string) {
+  const refused = (problem: string) => new ConfigProblems({ problems: [`${path}: ${problem}`] })
+  const files = yield* FileSystem.FileSystem
+  const bytes = yield* Effect.mapError(files.readFile(expandHome(path)), (error) =>
+    refused(`cannot be read: ${fileProblem(error)}`)
   )
+  return yield* Effect.try({ try: () => tomlText(bytes), catch: (error) => refused((error as Error).message) })
+})

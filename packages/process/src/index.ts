@@ -3,6 +3,7 @@ export { type EventLevel, type EventLine, schedulerEventLine, storeEventLine } f
 export { addressOf, type HostPort, isLoopback, parseAddress } from "./address.ts"
 export { configCommand, StartError } from "./command.ts"
 export { type EngineKind, loadEngine } from "./engines.ts"
+export { expandHome } from "./expandHome.ts"
 export { fileProblem } from "./fileProblem.ts"
 export { type LocalClusterOptions, startLocalCluster, storeDirectory } from "./localCluster.ts"
 export { layerProcessLog } from "./processLog.ts"

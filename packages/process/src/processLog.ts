@@ -9,6 +9,7 @@ import { inspect } from "node:util"
 import { type StoreEvent, StoreEvents } from "@reefkv/core"
 import { type SchedulerEvent, SchedulerEvents } from "@reefkv/scheduler"
 import { type EventLevel, schedulerEventLine, storeEventLine } from "@reefkv/server"
+import { terminalJson, terminalLine } from "@reefkv/wire"
 import { Layer, Logger, type LogLevel, References } from "effect"
 
 export interface LogOptions {
@@ -32,18 +33,20 @@ interface Line {
 }
 
 const textLine = ({ date, level, message }: Line): string =>
-  `${date.toISOString()} ${level.toUpperCase().padEnd(labelWidth)} ${message.replaceAll("\n", " | ")}`
+  `${date.toISOString()} ${level.toUpperCase().padEnd(labelWidth)} ${terminalLine(message.replaceAll("\n", " | "))}`
 
 /** The names of the first three fields are those of TiKV's and PD's JSON logs. */
 const jsonLine = ({ date, event, level, message }: Line): string =>
-  JSON.stringify({
-    time: date.toISOString(),
-    level: level.toUpperCase(),
-    message,
-    event: event?.type,
-    store_id: event !== undefined && "storeId" in event ? event.storeId : undefined,
-    region_id: event !== undefined && "regionId" in event ? event.regionId : undefined
-  })
+  terminalJson(
+    JSON.stringify({
+      time: date.toISOString(),
+      level: level.toUpperCase(),
+      message,
+      event: event?.type,
+      store_id: event !== undefined && "storeId" in event ? event.storeId : undefined,
+      region_id: event !== undefined && "regionId" in event ? event.regionId : undefined
+    })
+  )
 
 export const layerProcessLog = ({ format, level }: LogOptions): Layer.Layer<never> => {
   const formatted = format === "json" ? jsonLine : textLine

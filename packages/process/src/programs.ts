@@ -1,6 +1,7 @@
 /** The commands `store` and `scheduler`: one process of a cluster each. */
 import { type Adjustment, schedulerKeys, storeKeys } from "@reefkv/config"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
+import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Layer } from "effect"
 import { configCommand } from "./command.ts"
 import { keepMemoryTarget } from "./memoryTarget.ts"
@@ -17,7 +18,9 @@ const logAdjustments = (adjustments: ReadonlyArray<Adjustment>) =>
 const serveStore = Effect.fnUntraced(function* ({ security, server: { addr, statusAddr }, storage }: StoreValues) {
   const server = yield* StoreServer
   const status = server.statusAddress === undefined ? "" : `, status on ${server.statusAddress}`
-  yield* Console.log(`store ${server.storeId} of cluster ${server.clusterId} listening on ${server.address}${status}`)
+  yield* Console.log(
+    terminalLine(`store ${server.storeId} of cluster ${server.clusterId} listening on ${server.address}${status}`)
+  )
   yield* tellReach(security, [addr, statusAddr])
   yield* keepMemoryTarget(storage.cacheBytes)
   yield* server.stopped
@@ -39,7 +42,7 @@ export const schedulerCommand = (env: Env, dashboardFiles?: DashboardOptions["fi
       Effect.flatMap(SchedulerServer, (server) => {
         const lines = [`scheduler of cluster ${server.clusterId} listening on ${server.advertiseAddress}`]
         if (dashboardFiles !== undefined) lines.push(`dashboard at ${server.url}/dashboard/`)
-        return Effect.andThen(Console.log(lines.join("\n")), tellReach(security, [addr]))
+        return Effect.andThen(Console.log(lines.map(terminalLine).join("\n")), tellReach(security, [addr]))
       })
     )
   return configCommand("scheduler", "Run the scheduler of a cluster", schedulerKeys, env, (values, adjustments) =>

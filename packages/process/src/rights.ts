@@ -1,11 +1,10 @@
 /** The rules for clients of a process, from the files that its section [security] names. */
 import { X509Certificate } from "node:crypto"
-import { readFileSync } from "node:fs"
-import { parseTomlFile } from "@reefkv/config"
-import { makeFileValue, type Tls } from "@reefkv/grpc"
+import { makeFileValue, readPem, type Tls } from "@reefkv/grpc"
 import { readTokenKeys } from "@reefkv/grpc/tokens"
-import { type AccessRules, CertificateGrant, Client, Clients, decodeStrictly } from "@reefkv/server"
+import { type AccessRules, Client, Clients } from "@reefkv/server"
 import { Clock, Effect } from "effect"
+import { readRightsFile } from "./rightsFile.ts"
 
 /** How often the files are compared with those of the last use, at most. */
 const LOOK_AGAIN_MS = 1_000
@@ -20,19 +19,12 @@ export interface RightsOptions {
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
-/** Adds the name of the file to an error of `read`. */
-const reading = <A>(path: string, read: (text: string) => A): A => {
-  let text: string
+const tokenKeysIn = (path: string): AccessRules["tokenKeys"] => {
+  const pem = readPem(path)
   try {
-    text = readFileSync(path, "utf8")
-  } catch {
-    throw new Error(`${path} cannot be read`)
-  }
-  try {
-    return read(text)
+    return readTokenKeys(pem)
   } catch (error) {
-    const message = messageOf(error)
-    throw new Error(message.startsWith(path) ? message : `${path}: ${message}`)
+    throw new Error(`${path}: ${messageOf(error)}`)
   }
 }
 
@@ -43,19 +35,10 @@ const commonNameOf = ({ current }: Tls): string => {
   return name
 }
 
-const certificatesIn = (path: string, tls: Tls): ReadonlyMap<string, Client> =>
-  reading(path, (text) => {
-    const found = new Map<string, Client>()
-    for (const [name, grant] of Object.entries(parseTomlFile({ path, text }))) {
-      try {
-        found.set(name, Client.ofCertificate(name, decodeStrictly(CertificateGrant, grant)))
-      } catch (error) {
-        throw new Error(`[${name}]: ${messageOf(error)}`)
-      }
-    }
-    const own = commonNameOf(tls)
-    return found.set(own, Client.ofCertificate(own, { server: true }))
-  })
+const certificatesIn = (path: string, tls: Tls, warn: (text: string) => void): ReadonlyMap<string, Client> => {
+  const own = commonNameOf(tls)
+  return readRightsFile(path, warn).set(own, Client.ofCertificate(own, { server: true }))
+}
 
 /** Fails with a message for the operator if a file cannot be used now. */
 export const makeClients = Effect.fnUntraced(function* ({
@@ -66,12 +49,14 @@ export const makeClients = Effect.fnUntraced(function* ({
 }: RightsOptions): Effect.fn.Return<Clients, string> {
   const clock = yield* Clock.Clock
   const nowMs = () => clock.currentTimeMillisUnsafe()
+  const context = yield* Effect.context<never>()
+  const warn = (text: string) => Effect.runForkWith(context)(Effect.logWarning(text))
   const rules = yield* makeFileValue({
     paths: [rightsPath, tokenKeyPath].filter((path) => path !== undefined),
     load: (): AccessRules => ({
       allowedNames,
-      certificates: rightsPath === undefined ? undefined : certificatesIn(rightsPath, tls),
-      tokenKeys: tokenKeyPath === undefined ? undefined : reading(tokenKeyPath, readTokenKeys)
+      certificates: rightsPath === undefined ? undefined : certificatesIn(rightsPath, tls, warn),
+      tokenKeys: tokenKeyPath === undefined ? undefined : tokenKeysIn(tokenKeyPath)
     }),
     failed: messageOf,
     changed: "the rights of clients have changed",

@@ -10,6 +10,7 @@
 import { constants } from "node:os"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as NodeServices from "@effect/platform-node/NodeServices"
+import { terminalText } from "@reefkv/wire"
 import { Cause, Effect, Exit, Predicate } from "effect"
 import type { CliError } from "effect/cli"
 import { CliConfig, Command, GlobalFlag } from "effect/cli"
@@ -57,6 +58,7 @@ export const runProcess = <
   let mustFinish = false
   const shell: Shell = {
     printLine: printToStdout,
+    isTerminal: process.stdout.isTTY === true,
     mustFinish: Effect.sync(() => {
       mustFinish = true
     })
@@ -90,14 +92,17 @@ export const printFailure = (cause: Cause.Cause<unknown>): number => {
     if (error._tag === "ShowHelp") return exitCodes.usage
     const text = sentence(error)
     // Without a message, the command has printed what is wrong.
-    if (text !== "") console.error(`error: ${text}`)
+    if (text !== "") console.error(`error: ${indented(terminalText(text))}`)
     if (Predicate.hasProperty(error, "exitCode") && typeof error.exitCode === "number") return error.exitCode
     if (usageTags.includes(String(error._tag))) return exitCodes.usage
     return isUnanswered(error) ? exitCodes.noAnswer : exitCodes.failed
   }
-  console.error(Cause.pretty(cause))
+  console.error(terminalText(Cause.pretty(cause)))
   return exitCodes.bug
 }
+
+/** A line break in a name or in a server's answer must not begin what looks like another message. */
+const indented = (text: string): string => text.replace(/\n {0,7}/g, "\n       ")
 
 const sentence = (error: object): string => {
   if (Predicate.hasProperty(error, "problems") && Array.isArray(error.problems)) return error.problems.join("\n       ")

@@ -7,6 +7,7 @@ import { Effect, Layer } from "effect"
 import { parseAddress } from "./address.ts"
 import { connectKeys } from "./connectKeys.ts"
 import { loadEngine } from "./engines.ts"
+import { expandHome } from "./expandHome.ts"
 import { obeyRules } from "./sectionRules.ts"
 import { securityLayer } from "./security.ts"
 
@@ -41,7 +42,7 @@ export const schedulerProcess = (values: SchedulerValues, dashboardFiles?: Dashb
         scheduler: { config: values.schedule, ...(clusterId === undefined ? {} : { clusterId, isRecovery: true }) },
         dashboard: { connectKeys, files: dashboardFiles }
       }).pipe(
-        Layer.provide(engine.layer({ directory: values.storage.dataDir, cacheBytes: schedulerCacheBytes })),
+        Layer.provide(engine.layer({ directory: expandHome(values.storage.dataDir), cacheBytes: schedulerCacheBytes })),
         Layer.provide(securityLayer(values.security))
       )
     })

@@ -4,12 +4,13 @@ import { makeTls, Security, type TlsFiles } from "@reefkv/grpc"
 import { PortAccess } from "@reefkv/server"
 import { Console, Effect, Layer } from "effect"
 import { isLoopback } from "./address.ts"
+import { expandHome } from "./expandHome.ts"
 import { makeClients } from "./rights.ts"
 
 export type SecurityValues = Values<{ readonly security: typeof securityKeys }>["security"]
 
 const problem = (text: string) => new ConfigProblems({ problems: [text] })
-const given = (path: string): string | undefined => (path === "" ? undefined : path)
+const given = (path: string): string | undefined => (path === "" ? undefined : expandHome(path))
 
 export const securityLayer = (values: SecurityValues): Layer.Layer<never, ConfigProblems> =>
   Layer.unwrap(
@@ -29,7 +30,7 @@ export const securityLayer = (values: SecurityValues): Layer.Layer<never, Config
         )
       }
       if (certPath === "") return Layer.empty
-      const files: TlsFiles = { ca: given(caPath), cert: certPath, key: keyPath }
+      const files: TlsFiles = { ca: given(caPath), cert: given(certPath), key: given(keyPath) }
       const tls = yield* Effect.mapError(makeTls(files), ({ message }) => problem(`security: ${message}`))
       const security = Layer.succeed(Security, { tls })
       if (ofClients === undefined) return security

@@ -6,6 +6,7 @@ import { type ApiVersion, metapb } from "@reefkv/wire"
 import { Effect, Layer } from "effect"
 import { parseAddress } from "./address.ts"
 import { loadEngine } from "./engines.ts"
+import { expandHome } from "./expandHome.ts"
 import { obeyRules } from "./sectionRules.ts"
 import { securityLayer } from "./security.ts"
 import { version } from "./version.ts"
@@ -67,7 +68,7 @@ export const storeProcess = (values: StoreValues) =>
       }).pipe(
         Layer.provide(
           Layer.merge(
-            engine.layer({ directory: storage.dataDir, cacheBytes: storage.cacheBytes }),
+            engine.layer({ directory: expandHome(storage.dataDir), cacheBytes: storage.cacheBytes }),
             GrpcSchedulerClient.layer({ endpoints: values.pd.endpoints })
           )
         ),

@@ -1,11 +1,13 @@
 /** What a process says about its section [security], before it opens a port. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { decodeConfig, storeKeys } from "@reefkv/config"
+import { Security } from "@reefkv/grpc"
 import { filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
-import { Effect, Layer } from "effect"
+import { Context, Effect, Layer } from "effect"
+import { readRightsFile } from "../src/rightsFile.ts"
 import { describeReach, securityLayer } from "../src/security.ts"
 
 const valuesOf = async (flags: Readonly<Record<string, string>>) =>
@@ -53,15 +55,55 @@ describe("the files with rights of clients", () => {
       ['[shop]\nwrites = ["shop/"]', `[shop]: unknown name "writes"; there are read, write, keyspace, admin, server`],
       ['[shop]\nwrite = "shop/"', `[shop]: Expected array at ["write"]`],
       ['[shop]\nwrite = [""]', "[shop]: an empty text is no range of keys; write .. for all keys"],
-      ['[shop]\nread = ["m..a"]', "[shop]: m..a is no range of keys"]
+      ['[shop]\nread = ["m..a"]', "[shop]: m..a is no range of keys"],
+      ['[shop.example.com]\nwrite = ["shop/"]', 'a name with dots needs quotes: write ["shop.example.com"]'],
+      ['[[shop]]\nwrite = ["shop/"]', "[shop]: write the name in single brackets"],
+      ['write = ["shop/"]', "[write]: expected the name of a client in brackets"],
+      ['[shop]\nwrite = ["k\xf6ln/"]', "line 2: the text is not UTF-8 at column 12"]
     ]
     for (const [text, problem] of mistakes) {
-      writeFileSync(path, text)
+      writeFileSync(path, text, "latin1")
       const found = await withFile("security.rights-path", path)
       expect(found).toStartWith(`security: ${path}: `)
       expect(found).toContain(problem)
     }
     expect(await withFile("security.rights-path", `${path}x`)).toBe(`security: ${path}x cannot be read`)
+  })
+
+  test("a star or a space in a range is accepted with a warning", () => {
+    writeFileSync(path, '[shop]\nwrite = ["shop/*", "shop/"]\nread = ["*", " a"]')
+    const warnings: Array<string> = []
+    expect([...readRightsFile(path, (text) => warnings.push(text)).keys()]).toEqual(["shop"])
+    expect(warnings).toEqual([
+      `${path}: [shop]: the * in "*" is a character of the key, not a wildcard: write ".."`,
+      `${path}: [shop]: the spaces in " a" are part of the key`,
+      `${path}: [shop]: the * in "shop/*" is a character of the key, not a wildcard: write "shop/"`
+    ])
+  })
+
+  test.each([
+    ["UTF-16", (text: string) => Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`, "utf16le")],
+    ["a byte order mark and CR", (text: string) => Buffer.from(`\ufeff${text.replaceAll("\n", "\r")}`)],
+    [
+      "indents, and a comment in Latin-1",
+      (text: string) => Buffer.from(`# K\xf6ln\n${text.replace(/^/gm, "  ")}`, "latin1")
+    ]
+  ])("certificates, keys and rights are read with %s", async (_, encode) => {
+    writeFileSync(path, '[shop]\nwrite = ["shop/"]\n')
+    const files = {
+      ca: server.ca,
+      cert: server.cert,
+      key: server.key,
+      "token-key": filesIn(folder, "token").cert,
+      rights: path
+    }
+    const flags: Record<string, string> = {}
+    for (const [name, file] of Object.entries(files)) {
+      flags[`security.${name}-path`] = `${file}.saved`
+      writeFileSync(`${file}.saved`, encode(readFileSync(file, "utf8")))
+    }
+    const context = await Effect.runPromise(Effect.scoped(Layer.build(securityLayer(await valuesOf(flags)))))
+    expect(Context.get(context, Security).tls?.current().key).toContain(readFileSync(server.key, "utf8"))
   })
 
   test("the key for tokens must be the public one", async () => {

@@ -78,7 +78,7 @@ export {
   toRegionBound,
   toRegionKey
 } from "./keys/codec.ts"
-export { parseKeyRangeText } from "./keys/keyRangeText.ts"
+export { parseKeyRangeText, rangeTextWarning } from "./keys/keyRangeText.ts"
 export { boundText, fullBoundText, keyText, parseKeyText, requestKeyText, textOf } from "./keys/keyText.ts"
 export {
   decodeMemcomparable,

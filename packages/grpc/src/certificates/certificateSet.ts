@@ -4,8 +4,9 @@
  *
  * Existing files are kept, so clients can be added, and the same authority makes a deleted certificate anew.
  */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { readPem } from "../tls/readPem.ts"
 import { makeTokenKeys } from "../tokens/token.ts"
 
 /** Paths. */
@@ -59,7 +60,7 @@ export const makeCertificateSet = async (
   const authority = () => {
     if (!existsSync(ca.key))
       throw new Error("a new certificate needs ca-key.pem, the key of the authority: put it back")
-    return { cert: readFileSync(ca.cert, "utf8"), key: readFileSync(ca.key, "utf8") }
+    return { cert: readPem(ca.cert), key: readPem(ca.key) }
   }
   await ensure("server", () =>
     issue(authority(), { name: "server", hosts: [...new Set([...localHosts, ...hosts])], days })

@@ -15,10 +15,15 @@ export interface OtlpOptions {
 /** How often spans are sent. */
 const exportInterval = "1 second"
 
+/** A proxy cannot reach a collector on this machine, but Bun's `fetch` would ask the one in `http_proxy`. */
+const withoutProxy: RequestInit & { readonly proxy: false } = { proxy: false }
+const isLocal = (url: string): boolean => /^https?:\/\/(localhost|127(\.\d+){3}|\[::1\])([:/]|$)/i.test(url)
+
 /** Spans that cannot be delivered are dropped. Closing the scope sends the last ones, within a few seconds. */
 export const makeOtlpTracer = ({ serviceName, url }: OtlpOptions): Effect.Effect<Tracer.Tracer, never, Scope.Scope> =>
   OtlpTracer.layer({ url, resource: { serviceName }, exportInterval }).pipe(
     Layer.provide([OtlpSerialization.layerJson, FetchHttpClient.layer]),
+    Layer.provide(Layer.succeed(FetchHttpClient.RequestInit, isLocal(url) ? withoutProxy : {})),
     Layer.build,
     Effect.map((context) => Context.get(context, Tracer.Tracer))
   )

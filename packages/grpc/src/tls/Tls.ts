@@ -6,10 +6,10 @@
  * same.
  */
 import { createPrivateKey, X509Certificate } from "node:crypto"
-import { readFileSync } from "node:fs"
 import { createSecureContext, type SecureContext } from "node:tls"
 import { Clock, Context, Data, Effect } from "effect"
 import { type FileValue, makeFileValue } from "./FileValue.ts"
+import { readPem } from "./readPem.ts"
 import type { TokenSource } from "./TokenSource.ts"
 
 /** Each is the path of a PEM file, or its content. */
@@ -50,11 +50,9 @@ const isPem = (source: string): boolean => source.includes("-----BEGIN")
 const read = (source: string): string => {
   if (isPem(source)) return source
   try {
-    return readFileSync(source, "utf8")
+    return readPem(source)
   } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException
-    const why = code === "ENOENT" ? "there is no such file" : code === "EACCES" ? "permission denied" : message
-    throw new TlsError({ message: `${source} cannot be read: ${why}` })
+    throw new TlsError({ message: (error as Error).message })
   }
 }
 

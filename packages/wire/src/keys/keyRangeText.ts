@@ -21,3 +21,13 @@ export const parseKeyRangeText = (text: string): KeyRange => {
   if (more.length > 0 || isEmpty) throw new Error(`${text} is no range of keys; expected for example a..m`)
   return range
 }
+
+/** For a valid text that probably means other keys: a star is no wildcard, and spaces belong to the key. */
+export const rangeTextWarning = (text: string): string | undefined => {
+  const shown = JSON.stringify(text)
+  const star = text.indexOf("*")
+  if (star >= 0) {
+    return `the * in ${shown} is a character of the key, not a wildcard: write ${JSON.stringify(text.slice(0, star) || separator)}`
+  }
+  return /^\s|\s$|\s\.\.|\.\.\s/.test(text) ? `the spaces in ${shown} are part of the key` : undefined
+}

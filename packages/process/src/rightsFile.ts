@@ -1,0 +1,50 @@
+/** The file of `security.rights-path`: a TOML table for each client, under the common name of its certificate. */
+import { readFileSync } from "node:fs"
+import { parseTomlFile } from "@reefkv/config"
+import { CertificateGrant, Client, decodeStrictly } from "@reefkv/server"
+import { rangeTextWarning, TextError } from "@reefkv/wire"
+import { tomlText } from "./tomlText.ts"
+
+const isTable = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Date)
+
+/** TOML reads `[shop.example.com]` as three tables, one in the other. */
+const dottedName = (name: string, table: Readonly<Record<string, unknown>>): string => {
+  const inner = Object.entries(table).find(([, value]) => isTable(value))
+  return inner !== undefined && isTable(inner[1]) ? dottedName(`${name}.${inner[0]}`, inner[1]) : name
+}
+
+const grantOf = (name: string, written: unknown): CertificateGrant => {
+  if (Array.isArray(written) && written.some(isTable)) throw new Error("write the name in single brackets")
+  if (!isTable(written)) throw new Error("expected the name of a client in brackets, and its rights in the lines below")
+  const whole = dottedName(name, written)
+  if (whole !== name) throw new Error(`a name with dots needs quotes: write [${JSON.stringify(whole)}]`)
+  return decodeStrictly(CertificateGrant, written)
+}
+
+const textIn = (path: string): string => {
+  try {
+    return tomlText(readFileSync(path))
+  } catch (error) {
+    throw new Error(error instanceof TextError ? `${path}: ${error.message}` : `${path} cannot be read`)
+  }
+}
+
+/** Throws an Error that names the file. `warn` gets what is valid, but probably not meant. */
+export const readRightsFile = (path: string, warn: (text: string) => void): Map<string, Client> => {
+  const clients = new Map<string, Client>()
+  for (const [name, written] of Object.entries(parseTomlFile({ path, text: textIn(path) }))) {
+    const place = `${path}: [${name}]`
+    try {
+      const grant = grantOf(name, written)
+      clients.set(name, Client.ofCertificate(name, grant))
+      for (const range of [...(grant.read ?? []), ...(grant.write ?? [])]) {
+        const warning = rangeTextWarning(range)
+        if (warning !== undefined) warn(`${place}: ${warning}`)
+      }
+    } catch (error) {
+      throw new Error(`${place}: ${(error as Error).message}`)
+    }
+  }
+  return clients
+}
