@@ -39,6 +39,18 @@ export class Pairs {
     return pairs
   }
 
+  /** Ranges for `slice`, each within both limits unless it is a single pair. */
+  batches(pairsMax: number, bytesMax: number): ReadonlyArray<readonly [from: number, to: number]> {
+    const batches: Array<readonly [number, number]> = []
+    for (let from = 0, to = 1; from < this.length; to++) {
+      const start = from === 0 ? 0 : this.ends[2 * from - 1]!
+      if (to < this.length && to - from < pairsMax && this.ends[2 * to + 1]! - start <= bytesMax) continue
+      batches.push([from, to])
+      from = to
+    }
+    return batches
+  }
+
   private text(number: number): Uint8Array {
     return this.buffer.subarray(number === 0 ? 0 : this.ends[number - 1], this.ends[number])
   }

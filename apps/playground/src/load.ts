@@ -10,6 +10,8 @@ import type { Pair } from "./Pairs.ts"
 import type { Terminal } from "./terminal.ts"
 
 const batchKeys = 256
+/** With `batchesOpen`, far below the bytes that a region and a store let wait. */
+const batchBytes = 1024 * 1024
 const batchesOpen = 16
 /** Longer than elections and splits take; the load fails only if the cluster is unavailable for this long. */
 const batchTimeoutMs = 60_000
@@ -24,10 +26,6 @@ export interface ReadBackResult extends LoadResult {
   readonly different: number
 }
 
-/** The first pair of each batch. */
-const batchesOf = ({ length }: { readonly length: number }): ReadonlyArray<number> =>
-  Array.from({ length: Math.ceil(length / batchKeys) }, (_, i) => i * batchKeys)
-
 /** Runs `work` for all batches and shows the progress. */
 const overBatches = Effect.fnUntraced(function* (
   label: string,
@@ -38,9 +36,9 @@ const overBatches = Effect.fnUntraced(function* (
   const startedMs = yield* Clock.currentTimeMillis
   let done = 0
   yield* Effect.forEach(
-    batchesOf(pairs),
-    Effect.fnUntraced(function* (from: number) {
-      const batch = pairs.slice(from, from + batchKeys)
+    pairs.batches(batchKeys, batchBytes),
+    Effect.fnUntraced(function* ([from, to]: readonly [number, number]) {
+      const batch = pairs.slice(from, to)
       yield* work(batch)
       done += batch.length
       const seconds = Math.max(1, (yield* Clock.currentTimeMillis) - startedMs) / 1000

@@ -8,6 +8,7 @@ import { layerClient, RawClient } from "@reefkv/client"
 import { ConfigProblems, engineKinds } from "@reefkv/config"
 import {
   type EventLine,
+  expandHome,
   fileProblem,
   runProcess,
   StartError,
@@ -47,11 +48,12 @@ const flags = {
   ),
   data: Flag.String("data").pipe(
     Flag.withDescription("Data directory; default is a temporary one, which is deleted at the end"),
+    Flag.map(expandHome),
     Flag.optional
   ),
   load: Flag.String("load").pipe(
     Flag.withDescription(
-      "Data set: cities, none, or a file with lines of key, tab and value. The default is cities, or none with API version v1"
+      "Data set: cities, none, or a file with lines of key, tab and value, in UTF-8 or UTF-16. Quotes are kept, unless a spreadsheet has clearly added them: around a key, or with doubled quotes, a tab or a line break inside. The default is cities, or none with API version v1"
     ),
     Flag.optional
   ),
@@ -69,6 +71,7 @@ const flags = {
   ),
   tls: Flag.String("tls").pipe(
     Flag.withDescription("Use TLS, with the certificates in this folder; they are made if absent"),
+    Flag.map(expandHome),
     Flag.optional
   ),
   processes: Flag.Boolean("processes").pipe(
@@ -213,6 +216,7 @@ const firstWrite = Effect.fnUntraced(function* (terminal: Terminal) {
 const loadAndReport = Effect.fnUntraced(function* (data: DataSet, replicas: number, terminal: Terminal) {
   const client = yield* RawClient
   terminal.line(`loading ${data.pairs.length} keys of ${data.name}`)
+  for (const note of data.notes ?? []) terminal.line(`note: ${note}`)
   const loaded = yield* load(client, data, terminal)
   const placement = yield* settle(client, replicas)
   const back = yield* readBack(client, data, terminal)

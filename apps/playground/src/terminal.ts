@@ -6,6 +6,7 @@
  *   place on a terminal, and otherwise printed every few per cent.
  */
 import { progressBar } from "@reefkv/process"
+import { terminalLine } from "@reefkv/wire"
 import type { Cluster } from "./live/ClusterWatch.ts"
 import { draw } from "./live/draw.ts"
 import { cut } from "./live/text.ts"
@@ -50,7 +51,7 @@ export const makePlainTerminal = (out: Output): Terminal => {
   }
   const line = (text: string) => {
     clear()
-    out.write(`${text}\n`)
+    out.write(`${terminalLine(text)}\n`)
     redraw()
   }
   return {
@@ -116,7 +117,7 @@ export const makeLiveTerminal = (out: Output, nowMs: () => number): Terminal => 
   }
   return {
     isLive: true,
-    line: (text) => frame([text]),
+    line: (text) => frame([terminalLine(text)]),
     progress: (label, done, total, note) => {
       bar = barText(label, done, total, note)
       update()

@@ -20,7 +20,8 @@ const post = Effect.fnUntraced(function* (scheduler: string, path: string, body:
   return yield* Effect.tryPromise(async (signal) => {
     const headers = { "content-type": "application/json" }
     const { ca, cert, key } = tls?.current() ?? {}
-    const options = { method: "POST", headers, body: JSON.stringify(body), signal }
+    // The cluster is on this machine, where the proxy in `http_proxy` cannot reach it.
+    const options = { method: "POST", headers, body: JSON.stringify(body), signal, proxy: false } as const
     const response = await fetch(
       `${scheduler}/dashboard/api/${path}`,
       tls === undefined ? options : { ...options, tls: { ca, cert, key } }

@@ -1,4 +1,5 @@
 /** Text for a terminal: colours, and columns that also fit for letters of double width. */
+import { terminalLine } from "@reefkv/wire"
 
 const escape = "\u001b["
 const codes = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, blue: 34, magenta: 35, cyan: 36 } as const
@@ -10,8 +11,9 @@ export const styled = (style: Style, text: string): string => `${escape}${codes[
 const storeStyles: ReadonlyArray<Style> = ["cyan", "magenta", "yellow", "blue", "green"]
 export const storeStyle = (position: number): Style => storeStyles[position % storeStyles.length]!
 
-/** Cuts text without colours to `width` columns. */
-export const cut = (text: string, width: number): string => {
+/** Escapes text without colours, and cuts it to `width` columns. */
+export const cut = (given: string, width: number): string => {
+  const text = terminalLine(given)
   if (Bun.stringWidth(text) <= width) return text
   let kept = ""
   for (const letter of text) {
