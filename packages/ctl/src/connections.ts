@@ -4,7 +4,7 @@ import type { TlsOptions } from "@reefkv/client"
 import { headerOfToken, makeTls, makeTokenSource, Security, type Tls, tokenHeader } from "@reefkv/grpc"
 import { Config, Effect, Layer, Option } from "effect"
 import { Flag } from "effect/cli"
-import { FetchHttpClient, HttpClient, HttpClientRequest } from "effect/http"
+import { HttpClient, HttpClientRequest } from "effect/http"
 import { CtlError } from "./CtlError.ts"
 
 const pemFlag = (name: string, variable: string, description: string) =>
@@ -65,8 +65,8 @@ export const connections = (input: ConnectionInput): Layer.Layer<HttpClient.Http
             makeTokenSource(input.token.value),
             ({ message }) => new CtlError({ message: `--token: ${message}` })
           )
-      // `fetch` cannot be given certificates in every runtime.
-      const http = tls === undefined ? FetchHttpClient.layer : NodeHttpClient.layerNodeHttpOptions(pemsOf(tls))
+      // Not `fetch`: it cannot be given certificates in every runtime, and in Bun it uses `http_proxy`, which gRPC here ignores.
+      const http = NodeHttpClient.layerNodeHttpOptions(tls === undefined ? {} : pemsOf(tls))
       return Layer.merge(
         Layer.succeed(Security, { tls, token }),
         token === undefined ? http : Layer.provide(sendToken(token.current()), http)

@@ -1,5 +1,6 @@
 /** The root command: what all commands share. */
 import { Shell } from "@reefkv/process"
+import { terminalJson, terminalText } from "@reefkv/wire"
 import { Config, Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import { tlsFlags, tokenFlag } from "./connections.ts"
@@ -30,10 +31,15 @@ export const pdApi = Effect.flatMap(root, ({ pd }) => makePdApi(pd))
 /** By id; fails with the scheduler's message if it knows no such store. */
 export const storeOf = (id: number) => Effect.flatMap(pdApi, (api) => api.store(id))
 
-export const printLine = (text: string) => Shell.use((shell) => shell.printLine(text))
+const printForTerminal = (text: string, escaped: (text: string) => string) =>
+  Shell.use((shell) => shell.printLine(shell.isTerminal === true ? escaped(text) : text))
 
-/** Prints `value` as JSON, or what `text` makes of it. */
+/** Keys and values. Programs read them from a pipe, so only a terminal gets more escapes than they have. */
+export const printData = (text: string) => printForTerminal(text, terminalText)
+export const printJson = (json: string) => printForTerminal(json, terminalJson)
+
+/** Prints `value` as JSON, or what `text` makes of it. A text for people is always escaped: a pipe often ends in a pager. */
 export const print = Effect.fnUntraced(function* (value: unknown, text: () => string) {
   const { json } = yield* root
-  yield* printLine(json ? JSON.stringify(value, null, 2) : text())
+  yield* json ? printJson(JSON.stringify(value, null, 2)) : printData(terminalText(text()))
 })

@@ -1,11 +1,13 @@
 /** Text in columns, for people. */
+import { terminalLine } from "@reefkv/wire"
 
 /** Columns are as wide as their widest cell; those named in `right` are aligned to the right, as numbers are. */
 export const table = (
   head: ReadonlyArray<string>,
-  rows: ReadonlyArray<ReadonlyArray<string>>,
+  cellRows: ReadonlyArray<ReadonlyArray<string>>,
   right: ReadonlySet<string> = new Set()
 ): string => {
+  const rows = cellRows.map((row) => row.map(terminalLine))
   const widths = head.map((title, i) => Math.max(title.length, ...rows.map((row) => row[i]?.length ?? 0)))
   const line = (cells: ReadonlyArray<string>): string =>
     cells

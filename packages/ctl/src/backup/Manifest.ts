@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto"
 import { open, readFile, rename } from "node:fs/promises"
 import { join, resolve } from "node:path"
+import { textOfFile } from "@reefkv/wire"
 import { Effect, Schema } from "effect"
 import { CtlError } from "../CtlError.ts"
 import { isIntact, onFile, syncFolder } from "./dataFile.ts"
@@ -91,7 +92,7 @@ export interface Layer {
 
 const readLayer = Effect.fnUntraced(function* (folder: string) {
   const path = join(folder, manifestName)
-  const text = yield* onFile(path, () => readFile(path, "utf8")).pipe(
+  const text = yield* onFile(path, async () => textOfFile(await readFile(path))).pipe(
     Effect.mapError(({ message }) =>
       message.includes("ENOENT")
         ? new CtlError({ message: `${folder} has no ${manifestName}: it holds no backup, or one that is not complete` })

@@ -20,6 +20,7 @@ import { CtlError } from "../CtlError.ts"
 import { showBytes } from "../keys.ts"
 import { root } from "../root.ts"
 import { type KeyForm, keyForm } from "../txnKeys.ts"
+import { Batch } from "./Batch.ts"
 import type { Kind } from "./Manifest.ts"
 import type { Pages } from "./pages.ts"
 import { patiently } from "./patiently.ts"
@@ -27,7 +28,6 @@ import { patiently } from "./patiently.ts"
 const pageItems = 512
 /** A page ends early at this size, so that large values do not fill the memory. */
 export const pageBytesMax = 8 * 1024 * 1024
-const writeItems = 1_000
 /** Calls for single keys at the same time. */
 const callsMax = 64
 const timestampBytes = 8
@@ -198,9 +198,12 @@ export const writeAll = Effect.fnUntraced(function* <E>(
   pages: Pages<E>,
   onItems: (items: number) => void
 ) {
+  const batch = new Batch()
   for (let page = yield* pages; page !== undefined; page = yield* pages) {
-    for (let at = 0; at < page.length; at += writeItems) {
-      onItems(yield* data.write(page.slice(at, at + writeItems)))
+    for (const item of page) {
+      if (!batch.hasRoomFor(item)) onItems(yield* data.write(batch.take()))
+      batch.add(item)
     }
+    if (page.length > 0) onItems(yield* data.write(batch.take()))
   }
 })

@@ -1,5 +1,6 @@
 /** Repeats a call of a backup or a restore, so that a store that dies or restarts does not end the command. */
 import type { KvError } from "@reefkv/client"
+import { terminalLine } from "@reefkv/wire"
 import { Console, Effect } from "effect"
 
 export const attemptsMax = 7
@@ -13,7 +14,9 @@ export const patiently = <A>(call: Effect.Effect<A, KvError>, attempt = 1): Effe
     Effect.fnUntraced(function* (error) {
       if (attempt === attemptsMax || !repeated.includes(error.reason)) return yield* error
       if (error.reason !== "conflict")
-        yield* Console.error(`warning: ${error.message}; attempt ${attempt + 1} of ${attemptsMax} follows`)
+        yield* Console.error(
+          `warning: ${terminalLine(error.message)}; attempt ${attempt + 1} of ${attemptsMax} follows`
+        )
       yield* Effect.sleep(firstPauseMs * 2 ** (attempt - 1))
       return yield* patiently(call, attempt + 1)
     })

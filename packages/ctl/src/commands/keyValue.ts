@@ -5,7 +5,7 @@ import { CtlError } from "../CtlError.ts"
 import { client } from "../client.ts"
 import { countFlag } from "../countFlag.ts"
 import { bytesArgument, bytesFlag, bytesJson, showBytes, showValue } from "../keys.ts"
-import { print, printLine, root } from "../root.ts"
+import { print, printData, printJson, root } from "../root.ts"
 
 const keyArgument = bytesArgument("key").pipe(Argument.withDescription("Text, escaped text, or hex as 0x…"))
 const SCAN_LIMIT = 100
@@ -25,7 +25,9 @@ export const get = Command.make(
       const files = yield* FileSystem.FileSystem
       yield* files.writeFile(file.value, value).pipe(Effect.mapError(fileFailed(file.value)))
       yield* print({ ...bytesJson("key", key), written_bytes: value.length }, () => `${value.length} bytes written`)
-    } else yield* print({ ...bytesJson("key", key), ...bytesJson("value", value) }, () => showValue(value))
+    } else if ((yield* root).json) {
+      yield* printJson(JSON.stringify({ ...bytesJson("key", key), ...bytesJson("value", value) }, null, 2))
+    } else yield* printData(showValue(value))
   }, Effect.scoped)
 ).pipe(Command.withDescription("Print the value of a key; exits with 1 if there is none"))
 
@@ -103,7 +105,7 @@ export const scan = Command.make(
         : keysOnly
           ? showBytes(key)
           : `${showBytes(key)}\t${showBytes(value)}`
-      return printLine(line)
+      return json ? printJson(line) : printData(line)
     })
   }, Effect.scoped)
 ).pipe(

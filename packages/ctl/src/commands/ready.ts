@@ -1,4 +1,5 @@
 /** `ready [address]`: whether one process can do its work. For health checks, and to wait during an upgrade. */
+import { terminalLine } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Argument, Command } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
@@ -19,7 +20,7 @@ export const ready = Command.make(
       ? makePdApi(address.value, "is a store's status port or a scheduler there?")
       : makePdApi(pd)
     const { ready, reasons = [] } = yield* readiness
-    yield* print({ ready, reasons }, () => (ready ? "ready" : `not ready: ${reasons.join("; ")}`))
+    yield* print({ ready, reasons }, () => (ready ? "ready" : `not ready: ${terminalLine(reasons.join("; "))}`))
     if (!ready) return yield* new CtlError({ message: "" })
   })
 ).pipe(

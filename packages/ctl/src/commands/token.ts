@@ -1,8 +1,8 @@
 /** `token`: a token with rights for keys. It asks no cluster, except for the id of a keyspace. */
-import { readFileSync } from "node:fs"
+import { readPem } from "@reefkv/grpc"
 import { signToken } from "@reefkv/grpc/tokens"
-import { parseKeyRangeText } from "@reefkv/wire"
-import { Clock, Effect, Option } from "effect"
+import { parseKeyRangeText, rangeTextWarning, terminalLine } from "@reefkv/wire"
+import { Clock, Console, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
 import { pdApi, print, root } from "../root.ts"
@@ -53,6 +53,9 @@ export const token = Command.make(
     if (!admin && read.length + write.length === 0) {
       return yield* new CtlError({ message: "the token would allow nothing: give --read, --write or --admin" })
     }
+    for (const warning of [...read, ...write].flatMap((range) => rangeTextWarning(range) ?? [])) {
+      yield* Console.error(`warning: ${terminalLine(warning)}`)
+    }
     const rights = {
       ...(read.length === 0 ? {} : { read }),
       ...(write.length === 0 ? {} : { write }),
@@ -60,8 +63,12 @@ export const token = Command.make(
       ...(Option.isNone(keyspace) ? {} : { keyspace: yield* (yield* pdApi).keyspace(keyspace.value) })
     }
     const exp = Math.floor((yield* Clock.currentTimeMillis) / 1_000) + expires
+    const pem = yield* Effect.try({
+      try: () => readPem(signWith),
+      catch: (error) => new CtlError({ message: `--sign-with ${messageOf(error)}` })
+    })
     const signed = yield* Effect.try({
-      try: () => signToken(readFileSync(signWith, "utf8"), { sub: name, exp, rights }),
+      try: () => signToken(pem, { sub: name, exp, rights }),
       catch: (error) => new CtlError({ message: `--sign-with ${signWith}: ${messageOf(error)}` })
     })
     yield* print({ name, expires: new Date(exp * 1_000).toISOString(), rights, token: signed }, () => signed)

@@ -1,6 +1,6 @@
 /** `reefkv kv-connect`: a database for `Deno.openKv("http://…")`. */
 import { tlsFlags, tlsOf, tokenFlag } from "@reefkv/ctl"
-import { StartError } from "@reefkv/process"
+import { expandHome, StartError } from "@reefkv/process"
 import { Console, Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import { serveKvConnect } from "../kvConnect.ts"
@@ -17,6 +17,7 @@ const flags = {
   ),
   data: Flag.String("data").pipe(
     Flag.withDescription("A directory for the data of the store in this process; default is memory"),
+    Flag.map(expandHome),
     Flag.optional
   ),
   host: Flag.String("host").pipe(Flag.withDescription("The address to listen on"), Flag.withDefault("127.0.0.1")),

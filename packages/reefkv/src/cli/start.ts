@@ -9,6 +9,7 @@ import {
   addressOf,
   type EventLine,
   engineKinds,
+  expandHome,
   isLoopback,
   Shell,
   StartError,
@@ -17,6 +18,7 @@ import {
   storeDirectory,
   storeEventLine
 } from "@reefkv/process"
+import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { dashboardFiles } from "./dashboardFiles.ts"
@@ -49,6 +51,7 @@ const flags = {
   ),
   data: Flag.String("data").pipe(
     Flag.withDescription("A directory for the data, which needs the package better-sqlite3; default is memory"),
+    Flag.map(expandHome),
     Flag.optional
   ),
   engine: Flag.Literals("engine", engineKinds).pipe(
@@ -100,7 +103,7 @@ export const start = Command.make("start", flags, (input) =>
         })
       }
       const print = (event: EventLine | undefined) => {
-        if (verbose && event !== undefined && event.level !== "debug") console.log(event.text)
+        if (verbose && event !== undefined && event.level !== "debug") console.log(terminalLine(event.text))
       }
       const files = dashboardFiles()
       const { schedulerAddress, startRest } = yield* startLocalCluster({
@@ -125,12 +128,13 @@ export const start = Command.make("start", flags, (input) =>
       if (command.length > 0) return yield* runWithCluster(command, schedulerAddress)
       const options = apiVersion === "v2" ? ', { apiVersion: "V2" }' : ""
       yield* Console.log(
-        `A cluster of ${stores === 1 ? "one store" : `${stores} stores`} is ready: connect("${schedulerAddress}"${options})`
+        `A cluster of ${stores === 1 ? "one store" : `${stores} stores`} is ready: connect("${terminalLine(schedulerAddress)}"${options})`
       )
-      if (files !== undefined) yield* Console.log(`The dashboard is at http://${schedulerAddress}/dashboard/`)
+      if (files !== undefined)
+        yield* Console.log(`The dashboard is at http://${terminalLine(schedulerAddress)}/dashboard/`)
       const place =
         engine === "memory" ? "memory" : Option.getOrElse(data, () => "a directory that is deleted at the end")
-      yield* Console.log(`The data is in ${place}.`)
+      yield* Console.log(`The data is in ${terminalLine(place)}.`)
       yield* Effect.never
     })
   )

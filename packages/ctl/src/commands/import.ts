@@ -1,0 +1,114 @@
+/** `import`: stores the keys of a file of JSON lines, batch by batch. The file can be of any size, or a pipe. */
+import { createReadStream } from "node:fs"
+import * as NodeStream from "@effect/platform-node/NodeStream"
+import { hex, type Item, TextError, TextReader } from "@reefkv/wire"
+import { Effect, Stream } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { Batch } from "../backup/Batch.ts"
+import { chosenKind, rawFlag } from "../backup/chosenKind.ts"
+import { openCluster } from "../backup/clusterData.ts"
+import { CtlError } from "../CtlError.ts"
+import { parseImportLine } from "../importLine.ts"
+import { print } from "../root.ts"
+import { plural } from "../units.ts"
+
+/** Reads of a file, of 64 KiB each. */
+const chunksAtOnce = 16
+
+/** `FileSystem.stream` cannot read a pipe. */
+const chunksOf = (file: string): Stream.Stream<Uint8Array, CtlError> =>
+  NodeStream.fromReadable<Buffer, CtlError>({
+    evaluate: () => (file === "/dev/stdin" ? process.stdin : createReadStream(file)),
+    onError: (error) => new CtlError({ message: `${file}: ${error instanceof Error ? error.message : String(error)}` }),
+    chunkSize: chunksAtOnce
+  })
+
+export const importLines = Command.make(
+  "import",
+  {
+    file: Argument.String("file").pipe(Argument.withDescription("/dev/stdin for standard input")),
+    raw: rawFlag,
+    ignoreUnknown: Flag.Boolean("ignore-unknown").pipe(
+      Flag.withDescription("Skip fields other than key, key_hex, value, value_hex and expires_at (seconds since 1970)"),
+      Flag.withDefault(false)
+    )
+  },
+  Effect.fnUntraced(function* ({ file, ignoreUnknown, raw }) {
+    const cluster = yield* openCluster
+    const data = yield* chosenKind(cluster, raw)
+    const canExpire = data.kind === "raw" && cluster.form.apiVersion !== "V1"
+    const reader = new TextReader()
+    const batch = new Batch()
+    let batchLines = { first: 0, last: 0 }
+    let stored = 0
+    let expired = 0
+
+    const failed = (problem: string) => `${file}, ${problem}. ${plural(stored, "key")} before it are stored`
+    const itemOf = (text: string): Item => {
+      try {
+        const item = parseImportLine(text, { ignoreUnknown })
+        if (item.expiresAt > 0 && !canExpire) throw new TextError("these keys cannot expire in this cluster")
+        return item
+      } catch (error) {
+        throw error instanceof TextError ? new TextError(`line ${reader.line}: ${error.message}`) : error
+      }
+    }
+    const write = Effect.suspend(() => {
+      const items = batch.take()
+      const { first, last } = batchLines
+      batchLines = { first: 0, last: 0 }
+      if (items.length === 0) return Effect.void
+      // `write` keeps no order, so it gets only the last line of each key.
+      return data.write([...new Map(items.map((item) => [hex(item.key), item])).values()]).pipe(
+        Effect.andThen(
+          Effect.sync(() => {
+            stored += items.length
+          })
+        ),
+        Effect.mapError(
+          ({ message, reason }) =>
+            new CtlError({
+              message: failed(`${first === last ? `line ${first}` : `lines ${first} to ${last}`}: ${message}`),
+              ...(reason === "unavailable" || reason === "deadline" ? { reason: "unavailable" } : {})
+            })
+        )
+      )
+    })
+    const add = (item: Item): void => {
+      batch.add(item)
+      batchLines = { first: batchLines.first || reader.line, last: reader.line }
+    }
+    /** Reads lines until the batch is full, and returns the item that did not fit. */
+    const fill = (lines: Iterator<string>): Item | undefined => {
+      for (let next = lines.next(); next.done !== true; next = lines.next()) {
+        const text = next.value.trim()
+        if (text === "") continue
+        const item = itemOf(text)
+        if (item.expiresAt > 0 && item.expiresAt * 1_000 <= Date.now()) expired++
+        else if (batch.hasRoomFor(item)) add(item)
+        else return item
+      }
+      return undefined
+    }
+    const store = Effect.fnUntraced(function* (lines: Iterator<string>) {
+      for (;;) {
+        const left = yield* Effect.try({ try: () => fill(lines), catch: (error) => error }).pipe(
+          Effect.catch((error) =>
+            error instanceof TextError
+              ? Effect.fail(new CtlError({ message: failed(error.message) }))
+              : Effect.die(error)
+          )
+        )
+        if (left === undefined) return
+        yield* write
+        add(left)
+      }
+    })
+
+    yield* Stream.runForEach(chunksOf(file), (chunk) => store(reader.push(chunk)))
+    yield* store(reader.end())
+    yield* write
+    const leftOut = expired === 0 ? "" : `, ${expired.toLocaleString("en")} left out: expires_at is in the past`
+    yield* print({ stored, expired }, () => `${plural(stored, "key")} stored${leftOut}`)
+  }, Effect.scoped)
+).pipe(Command.withDescription("Store the keys of a file that `export` or `scan --json` has written"))
