@@ -5,9 +5,10 @@
  * would return the records of transactions, and a raw range delete would destroy them. So the first use decides which of the two
  * can be used.
  */
-import type { KeyCodec } from "@reefkv/wire"
 import { Context, Effect, type Scope } from "effect"
-import { KvError } from "./KvError.ts"
+import type { KvError } from "./KvError.ts"
+import type { KeyForm } from "./keyForm/KeyForm.ts"
+import { bothKinds, noTransactions } from "./keyForm/refusals.ts"
 import { rawClientOver } from "./raw/makeRawClient.ts"
 import { RawClient, type RawClientService } from "./raw/RawClient.ts"
 import { makeRouting, type RoutingParts } from "./routing/makeRouting.ts"
@@ -19,18 +20,7 @@ export interface Clients {
   readonly txn: TxnClientService
 }
 
-export interface ClientsParts extends Omit<RoutingParts, "codec" | "refusal"> {
-  readonly rawCodec: KeyCodec
-  readonly txnCodec: KeyCodec
-  /** API version V1: raw and transactional keys are in the same regions. */
-  readonly sharesRegions: boolean
-}
-
-const bothKinds = (used: string, refused: string): KvError =>
-  new KvError({
-    reason: "refused",
-    message: `this client has used ${used}, so it refuses ${refused}: with API version V1 they would damage each other's data. A cluster with API version V2 keeps them apart`
-  })
+export interface ClientsParts extends KeyForm, Omit<RoutingParts, "codec" | "refusal" | "search"> {}
 
 /** Closing the scope fails all open calls and then closes the connections to the stores. */
 export const makeClients = Effect.fnUntraced(function* (
@@ -38,36 +28,47 @@ export const makeClients = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Clients, KvError, Scope.Scope> {
   let usedRaw = false
   let usedTxn = false
-  const { sharesRegions } = parts
+  /** A transaction began after a raw call, when the version was not known yet. */
+  let mixedEarly = false
+  const { search } = parts
+  const sharesRegions = (): boolean => (search === undefined ? parts.sharesRegions : (search.found() ?? "V2") !== "V2")
   const routing = yield* makeRouting({
     ...parts,
     codec: parts.rawCodec,
     refusal: () => {
+      if (usedTxn) return bothKinds("transactions", "raw calls")
       usedRaw = true
-      return sharesRegions && usedTxn ? bothKinds("transactions", "raw calls") : undefined
+      return undefined
     }
   })
+  const txnRefusal = (isMixed: boolean): KvError | undefined => {
+    if (search?.found() === "V1TTL") return noTransactions()
+    return isMixed && sharesRegions() ? bothKinds("raw calls", "transactions") : undefined
+  }
   const txn = yield* makeTxnClient(
-    routing.forKeys(parts.txnCodec, () =>
-      sharesRegions && usedRaw ? bothKinds("raw calls", "transactions") : undefined
+    routing.forKeys(
+      parts.txnCodec,
+      () => {
+        mixedEarly ||= usedRaw && search?.found() === undefined
+        return txnRefusal(usedRaw)
+      },
+      search && (() => txnRefusal(mixedEarly))
     )
   )
+  // Only a success counts: a store that does not serve transactions has refused them.
+  const onCommitted = (): void => {
+    usedTxn = sharesRegions() && !usedRaw
+  }
   const raw = rawClientOver(routing)
-  if (!sharesRegions) return { raw, txn }
+  if (!parts.sharesRegions) return { raw, txn }
   return {
     raw,
     txn: {
       ...txn,
-      // Only a success counts: a store that does not serve transactions has refused them.
-      transaction: (body, options) =>
-        Effect.tap(txn.transaction(body, options), () =>
-          Effect.sync(() => {
-            usedTxn = true
-          })
-        ),
+      transaction: (body, options) => Effect.tap(txn.transaction(body, options), () => Effect.sync(onCommitted)),
       transactionAsync: async (body, options) => {
         const result = await txn.transactionAsync(body, options)
-        usedTxn = true
+        onCommitted()
         return result
       }
     }

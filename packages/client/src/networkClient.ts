@@ -1,14 +1,13 @@
 /** The clients for a cluster on the network: finds the scheduler, loads the keyspace, and connects to the stores. */
 import { makeTls, makeTokenSource, Security } from "@reefkv/grpc"
-import { KEYSPACE_ID_NONE, type KeyCodec, keyspacepb, kvrpcpb, makeKeyCodec, pdpb, services } from "@reefkv/wire"
 import { Clock, Effect, Layer, type Scope } from "effect"
 import { invalidArgument, KvError } from "./KvError.ts"
+import { type KeyForm, keyspaceForm, plainForm, searchedForm } from "./keyForm/KeyForm.ts"
 import { type Clients, contextOf, makeClients } from "./makeClients.ts"
 import { monotonicMs } from "./monotonicMs.ts"
 import { makePdClient, type PdClient } from "./pd/PdClient.ts"
 import type { RawClient } from "./raw/RawClient.ts"
 import type { ClientOptions } from "./routing/makeRouting.ts"
-import type { ContextBase } from "./routing/RegionCache.ts"
 import { makeStores } from "./store/Stores.ts"
 import type { TracingOptions } from "./tracing/CallTraces.ts"
 import { makeCallTraces } from "./tracing/makeCallTraces.ts"
@@ -35,8 +34,8 @@ export interface NetworkClientOptions extends Partial<ClientOptions> {
    */
   readonly connectTimeoutMs?: number
   /**
-   * `V1` (also for V1 with TTL) or `V2`, as the cluster is configured. With V2 the client uses one keyspace, `DEFAULT`
-   * unless `keyspace` names another one.
+   * `V1` (also for V1 with TTL) or `V2`. Default: what the stores say at the first call; `V1` for stores of TiKV, which do not
+   * say it. With V2 the client uses one keyspace, `DEFAULT` unless `keyspace` names another one.
    */
   readonly apiVersion?: "V1" | "V2"
   readonly keyspace?: string
@@ -53,13 +52,6 @@ export interface NetworkClientOptions extends Partial<ClientOptions> {
   readonly batchMax?: number
   /** Sends spans of a sample of the calls to an OpenTelemetry collector. Stores with `tracing.endpoint` add theirs. */
   readonly tracing?: TracingOptions
-}
-
-interface KeyForm {
-  readonly rawCodec: KeyCodec
-  readonly txnCodec: KeyCodec
-  readonly sharesRegions: boolean
-  readonly context: ContextBase
 }
 
 const CONNECT_TIMEOUT_MS = 10_000
@@ -111,7 +103,7 @@ const connect = Effect.fnUntraced(function* (
     return yield* invalidArgument(`connectionsPerStore must be from 1 to ${CONNECTIONS_MAX}`)
   }
   if (!(batchMax >= 1)) return yield* invalidArgument("batchMax must be at least 1")
-  if (options.keyspace !== undefined && options.apiVersion !== "V2") {
+  if (options.keyspace !== undefined && (options.apiVersion ?? "V2") !== "V2") {
     return yield* invalidArgument('a keyspace needs apiVersion "V2"')
   }
   const endpoints = endpointsOf(options.endpoints)
@@ -127,7 +119,7 @@ const connect = Effect.fnUntraced(function* (
   })
   return yield* makeClients({
     pd,
-    ...(yield* keyForm(pd, options, connectTimeoutMs)),
+    ...(yield* keyForm(pd, options, connectTimeoutMs, keepsProcess)),
     makeStores: (parts) => makeStores(pd, { ...parts, connectionsPerStore, batchMax, keepsProcess }),
     options,
     renewToken: (yield* Security).token?.renew,
@@ -145,44 +137,16 @@ const endpointsOf = (endpoints: unknown): ReadonlyArray<string> | undefined => {
     .filter((endpoint) => endpoint !== "")
 }
 
-/** The codecs for keys, and the API version and keyspace for each request's context. */
 const keyForm = Effect.fnUntraced(function* (
   pd: PdClient,
-  options: NetworkClientOptions,
-  timeoutMs: number
+  { apiVersion, keyspace }: NetworkClientOptions,
+  timeoutMs: number,
+  keepsProcess: boolean
 ): Effect.fn.Return<KeyForm, KvError> {
-  const { clusterId } = pd
-  if (options.apiVersion !== "V2") {
-    return {
-      rawCodec: makeKeyCodec("V1", "raw"),
-      txnCodec: makeKeyCodec("V1", "txn"),
-      sharesRegions: true,
-      context: {
-        apiVersion: kvrpcpb.APIVersion.V1,
-        keyspace: { case: "keyspaceId", value: KEYSPACE_ID_NONE },
-        keyspaceName: "",
-        clusterId
-      }
-    }
+  if (apiVersion === "V2" || keyspace !== undefined) {
+    return yield* keyspaceForm(pd, monotonicMs(yield* Clock.Clock) + timeoutMs, keyspace)
   }
-  const name = options.keyspace ?? "DEFAULT"
-  const now = monotonicMs(yield* Clock.Clock)
-  const request = keyspacepb.LoadKeyspaceRequest.create({ name })
-  const { header, keyspace } = yield* pd.call(services.Keyspace.methods.LoadKeyspace, request, now + timeoutMs)
-  if (header?.error?.type === pdpb.ErrorType.ENTRY_NOT_FOUND || keyspace?.keyspace?.case !== "id") {
-    return yield* new KvError({ reason: "refused", message: `the cluster has no keyspace ${JSON.stringify(name)}` })
-  }
-  return {
-    rawCodec: makeKeyCodec("V2", "raw", keyspace.keyspace.value),
-    txnCodec: makeKeyCodec("V2", "txn", keyspace.keyspace.value),
-    sharesRegions: false,
-    context: {
-      apiVersion: kvrpcpb.APIVersion.V2,
-      keyspace: { case: "keyspaceId", value: keyspace.keyspace.value },
-      keyspaceName: name,
-      clusterId
-    }
-  }
+  return apiVersion === undefined ? yield* searchedForm(pd, keepsProcess) : plainForm(pd)
 })
 
 /** The clients for the cluster at `endpoints`; they are closed with the layer. */

@@ -32,11 +32,7 @@ export interface RealCluster {
   readonly stores: ReadonlyArray<{ readonly storeId: number; readonly stop: Effect.Effect<void> }>
 }
 
-/** Returns when the first region has a replica on each store (at most three). */
-export const makeRealCluster = Effect.fnUntraced(function* (
-  storeCount: number,
-  { apiVersion = "V1TTL", clusterId }: { readonly apiVersion?: ApiVersion; readonly clusterId?: ClusterId } = {}
-) {
+export const makeRealScheduler = Effect.fnUntraced(function* (clusterId?: ClusterId) {
   const context = yield* Layer.build(
     schedulerServerLayer({
       host: "127.0.0.1",
@@ -44,22 +40,33 @@ export const makeRealCluster = Effect.fnUntraced(function* (
       scheduler: clusterId === undefined ? {} : { clusterId }
     }).pipe(Layer.provide(MemoryEngine.layer()))
   )
-  const { address } = Context.get(context, SchedulerServer)
-  const scheduler = Context.get(context, SchedulerService)
-  const outer = yield* Effect.scope
+  return { address: Context.get(context, SchedulerServer).address, scheduler: Context.get(context, SchedulerService) }
+})
+
+export const startRealStore = Effect.fnUntraced(function* (
+  address: string,
+  { apiVersion = "V1TTL" }: { readonly apiVersion?: ApiVersion }
+) {
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const disk = new MemoryDisk()
+  const store = yield* Layer.buildWithScope(
+    storeServerLayer({ host: "127.0.0.1", port: 0, store: quick, gracefulShutdownMs: 0, apiVersion }).pipe(
+      Layer.provide(GrpcSchedulerClient.layer({ endpoints: [address] })),
+      Layer.provide(Layer.merge(MemoryEngine.layer({ disk }), MemoryRaftLog.layer({ disk })))
+    ),
+    scope
+  )
+  return { storeId: Context.get(store, StoreServer).storeId, stop: Scope.close(scope, Exit.void) }
+})
+
+/** Returns when the first region has a replica on each store (at most three). */
+export const makeRealCluster = Effect.fnUntraced(function* (
+  storeCount: number,
+  options: { readonly apiVersion?: ApiVersion; readonly clusterId?: ClusterId } = {}
+) {
+  const { address, scheduler } = yield* makeRealScheduler(options.clusterId)
   const stores: Array<RealCluster["stores"][number]> = []
-  for (let i = 0; i < storeCount; i++) {
-    const scope = yield* Scope.fork(outer)
-    const disk = new MemoryDisk()
-    const store = yield* Layer.buildWithScope(
-      storeServerLayer({ host: "127.0.0.1", port: 0, store: quick, gracefulShutdownMs: 0, apiVersion }).pipe(
-        Layer.provide(GrpcSchedulerClient.layer({ endpoints: [address] })),
-        Layer.provide(Layer.merge(MemoryEngine.layer({ disk }), MemoryRaftLog.layer({ disk })))
-      ),
-      scope
-    )
-    stores.push({ storeId: Context.get(store, StoreServer).storeId, stop: Scope.close(scope, Exit.void) })
-  }
+  for (let i = 0; i < storeCount; i++) stores.push(yield* startRealStore(address, options))
   const cluster: RealCluster = { address, scheduler, stores }
   yield* untilRegions(cluster, (regions) =>
     regions.every(

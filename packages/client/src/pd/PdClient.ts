@@ -12,6 +12,7 @@ import { Clock, Effect, FiberSet, Random, Result, Scheduler, Scope, Semaphore } 
 import { KvError } from "../KvError.ts"
 import { monotonicMs } from "../monotonicMs.ts"
 import { Backoff, backoffs } from "../routing/backoff.ts"
+import { unreachableLeader } from "../unreachable.ts"
 import { TimestampStream, type TimestampTaker } from "./TimestampStream.ts"
 
 /** The longest wait for one endpoint before the next is tried. */
@@ -159,6 +160,11 @@ export const makePdClient = Effect.fnUntraced(function* (
     return channel
   })
 
+  const askMembers = (channel: GrpcChannel, deadlineMs: number) => {
+    const timeoutMs = Math.max(1, Math.min(ATTEMPT_MS, deadlineMs - monotonicMs(clock)))
+    return Effect.result(channel.unary(methods.GetMembers, pdpb.GetMembersRequest.create(), { timeoutMs }))
+  }
+
   /** Asks one endpoint after another; fails with the errors of all. */
   const search = Effect.fnUntraced(function* (deadlineMs: number): Effect.fn.Return<Leader, NoLeader> {
     const said: Array<string> = []
@@ -166,12 +172,8 @@ export const makePdClient = Effect.fnUntraced(function* (
     let isLate = true
     let denial: GrpcError | undefined
     for (const address of endpoints) {
-      const timeoutMs = Math.min(ATTEMPT_MS, deadlineMs - monotonicMs(clock))
-      if (timeoutMs <= 0) break
-      const channel = yield* channelTo(address)
-      const answer = yield* Effect.result(
-        channel.unary(methods.GetMembers, pdpb.GetMembersRequest.create(), { timeoutMs })
-      )
+      if (monotonicMs(clock) >= deadlineMs) break
+      const answer = yield* askMembers(yield* channelTo(address), deadlineMs)
       if (Result.isFailure(answer)) {
         const refusal = refusalIn(answer.failure)
         said.push(`${address}${refusal ?? `: ${answer.failure.message}`}`)
@@ -181,18 +183,24 @@ export const makePdClient = Effect.fnUntraced(function* (
         continue
       }
       isRefused = false
-      isLate = false
       const { header, members, leader } = answer.success
       const known = members.flatMap((member) => member.clientUrls.map(addressOf))
       const url = leader?.clientUrls[0]
+      if (url === undefined || header?.error !== undefined) isLate = false
       if (header?.error !== undefined) said.push(`${address}: ${header.error.message}`)
       else if (url === undefined || header === undefined || header.clusterId === 0n)
         said.push(`${address}: has no leader`)
       else {
-        // Keep the given endpoints: the members' own addresses may not be reachable from this machine.
-        endpoints = [...new Set([addressOf(url), ...known, ...given])].slice(0, ENDPOINTS_MAX)
         const { clusterId } = header
         const channel = yield* channelTo(addressOf(url))
+        const reached = addressOf(url) === address ? answer : yield* askMembers(channel, deadlineMs)
+        if (Result.isFailure(reached)) {
+          said.push(unreachableLeader(address, channel.address, reached.failure))
+          if (reached.failure.code !== GrpcCode.deadlineExceeded) isLate = false
+          continue
+        }
+        // Keep the given endpoints: the members' own addresses may not be reachable from this machine.
+        endpoints = [...new Set([addressOf(url), ...known, ...given])].slice(0, ENDPOINTS_MAX)
         const timestamps = new TimestampStream(channel, pdpb.RequestHeader.create({ clusterId }), fork, (task) =>
           turns.scheduleTask(task, 0)
         )

@@ -29,19 +29,19 @@ export class GetCommand implements Command<kvrpcpb.RawGetResponse>, BatchTranspo
   readonly write = false
   readonly resend = true
   readonly key: Uint8Array
-  readonly wireKey: Uint8Array
+  readonly codec: KeyCodec
   readonly cf: string
   readonly transport: this
 
   constructor(codec: KeyCodec, key: Uint8Array, cf: string) {
     this.key = key
-    this.wireKey = codec.encodeKey(key)
+    this.codec = codec
     this.cf = cf
     this.transport = this
   }
 
   request({ context }: CachedRegion): BatchedRequest {
-    return { case: "rawGet", value: { context, key: this.wireKey, cf: this.cf } }
+    return { case: "rawGet", value: { context, key: this.codec.encodeKey(this.key), cf: this.cf } }
   }
 
   replyIn(reply: BatchedReply): kvrpcpb.RawGetResponse | undefined {
@@ -56,7 +56,7 @@ export class PutCommand implements Command<kvrpcpb.RawPutResponse>, BatchTranspo
   readonly write = true
   readonly resend: boolean
   readonly key: Uint8Array
-  readonly wireKey: Uint8Array
+  readonly codec: KeyCodec
   readonly value: Uint8Array
   readonly cf: string
   readonly ttl: number
@@ -65,7 +65,7 @@ export class PutCommand implements Command<kvrpcpb.RawPutResponse>, BatchTranspo
 
   constructor(codec: KeyCodec, key: Uint8Array, value: Uint8Array, ttl: number, how: WriteHow) {
     this.key = key
-    this.wireKey = codec.encodeKey(key)
+    this.codec = codec
     this.value = value
     this.cf = how.cf
     this.ttl = ttl
@@ -75,7 +75,8 @@ export class PutCommand implements Command<kvrpcpb.RawPutResponse>, BatchTranspo
   }
 
   request({ context }: CachedRegion): BatchedRequest {
-    const { cf, forCas, ttl, value, wireKey: key } = this
+    const { cf, forCas, ttl, value } = this
+    const key = this.codec.encodeKey(this.key)
     return { case: "rawPut", value: { context, key, value, cf, ttl, forCas } }
   }
 
@@ -116,10 +117,9 @@ const READ = { write: false, resend: true }
 
 export const deleteCommand = (codec: KeyCodec, key: Uint8Array, how: WriteHow): Command<kvrpcpb.RawDeleteResponse> => {
   const { cf, forCas, resend } = how
-  const wireKey = codec.encodeKey(key)
   return batched("rawDelete", key, { write: true, resend }, ({ context }) => ({
     case: "rawDelete",
-    value: { context, key: wireKey, cf, forCas }
+    value: { context, key: codec.encodeKey(key), cf, forCas }
   }))
 }
 
@@ -212,9 +212,8 @@ export const scanCommand = (codec: KeyCodec, range: Range, options: PageOptions)
 }
 
 export const ttlCommand = (codec: KeyCodec, key: Uint8Array, cf: string): Command<kvrpcpb.RawGetKeyTTLResponse> => {
-  const wireKey = codec.encodeKey(key)
   return unary("rawGetKeyTtl", key, READ, (call, { context }, timeoutMs) =>
-    call(methods.RawGetKeyTTL, { context, key: wireKey, cf }, timeoutMs)
+    call(methods.RawGetKeyTTL, { context, key: codec.encodeKey(key), cf }, timeoutMs)
   )
 }
 
@@ -226,13 +225,12 @@ export const swapCommand = (
   cf: string,
   ttl: number
 ): Command<kvrpcpb.RawCASResponse> => {
-  const wireKey = codec.encodeKey(key)
   return unary("rawCompareAndSwap", key, { write: true, resend: false }, (call, { context }, timeoutMs) =>
     call(
       methods.RawCompareAndSwap,
       {
         context,
-        key: wireKey,
+        key: codec.encodeKey(key),
         value,
         previousNotExist: expected === undefined,
         previousValue: expected ?? EMPTY,

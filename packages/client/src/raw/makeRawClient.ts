@@ -166,7 +166,20 @@ export const rawClientOver = (routing: Routing): RawClientService => {
       }),
 
     splitRegions: (keys, options) => runner.started(() => splitAt(routing, codec, keyItems(keys), deadline(options))),
-    regions: (range = {}, options) => runner.started(() => listRegions(pd, codec, boundsOf(range), deadline(options))),
+    regions: (range = {}, options) =>
+      runner.started(() => {
+        const bounds = boundsOf(range)
+        // The scheduler can list regions while no store answers; their bounds are then not decoded.
+        const formKnown = Effect.timeoutOption(routing.formKnown(deadline(options)), timeout(options))
+        return Effect.flatMap(
+          Effect.catchIf(
+            formKnown,
+            ({ reason }) => reason === "unavailable",
+            () => Effect.void
+          ),
+          () => listRegions(pd, codec, bounds, deadline(options))
+        )
+      }),
     stores: (options) => runner.started(() => pd.allStores(deadline(options))),
     readBlock: (range, since) =>
       runner.started(() =>

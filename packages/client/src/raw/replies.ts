@@ -3,6 +3,7 @@
 import type { KeyCodec, kvrpcpb } from "@reefkv/wire"
 import { own } from "../Bytes.ts"
 import { KvError, reasonOfText } from "../KvError.ts"
+import { withVersionAdvice } from "../keyForm/refusals.ts"
 import type { Entry } from "../options.ts"
 
 export const valueOf = (reply: kvrpcpb.RawGetResponse): Uint8Array | undefined =>
@@ -21,5 +22,5 @@ export const entriesOf = (codec: KeyCodec, pairs: ReadonlyArray<kvrpcpb.KvPair>)
 export const refusalOf = (error: kvrpcpb.KeyError): KvError =>
   new KvError({
     reason: reasonOfText(error.abort),
-    message: error.abort || error.retryable || "the store rejected the request without a message"
+    message: withVersionAdvice(error.abort) || error.retryable || "the store rejected the request without a message"
   })

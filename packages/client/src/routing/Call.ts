@@ -1,6 +1,6 @@
 /** A call: one run of a command, with what the Dispatcher knows of it. */
 import type { GrpcError } from "@reefkv/grpc"
-import type { metapb } from "@reefkv/wire"
+import type { metapb, StoreId } from "@reefkv/wire"
 import type { Fiber, Tracer } from "effect"
 import type { KvError } from "../KvError.ts"
 import type { BatchedReply, BatchWaiter, Lane, Ticket } from "../store/BatchLane.ts"
@@ -37,9 +37,13 @@ export class Call<Reply extends RegionReply = RegionReply> implements BatchWaite
   backoff: Backoff | undefined
   /** The last error, for the message if the call fails. */
   trouble = ""
+  /** The stores that the call could not reach, with the cause. Other stores' answers must not hide them. */
+  unreached: Map<StoreId, string> | undefined
   region: CachedRegion | undefined
   /** The peer of the current attempt. */
   peer: metapb.Peer | undefined
+  /** The address of its store. */
+  address = ""
   lane: Lane | undefined
   /** What the lane had heard when the attempt began, or when its time was last extended. */
   heard: number | undefined

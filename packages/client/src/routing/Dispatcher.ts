@@ -17,12 +17,14 @@ import { GrpcCode, type GrpcError, isDenial, type TokenSource, traceHeaders } fr
 import type { metapb } from "@reefkv/wire"
 import { type Clock, Effect, type Fiber, type Random, Result } from "effect"
 import { KvError, type KvErrorReason, reasonOfText } from "../KvError.ts"
+import { withVersionAdvice } from "../keyForm/refusals.ts"
 import { monotonicMs } from "../monotonicMs.ts"
 import type { BatchedReply, Ticket } from "../store/BatchLane.ts"
 import type { StoreCall } from "../store/StoreCall.ts"
 import type { StoreConnection, Stores } from "../store/Stores.ts"
 import { sendAlone } from "../store/sendAlone.ts"
 import type { CallTraces } from "../tracing/CallTraces.ts"
+import { isUnreachable, storeProblem, unreachableStores } from "../unreachable.ts"
 import { Backoff, type BackoffSchedule, backoffs } from "./backoff.ts"
 import { Call, type CallListener, type CallOwner } from "./Call.ts"
 import type { Command, RegionReply } from "./Command.ts"
@@ -165,6 +167,7 @@ export class Dispatcher implements CallOwner {
     call.attempts++
     call.region = region
     call.peer = target.peer
+    call.address = to.address
     this.giveTime(call, now)
     this.open.moved(call)
     if (command.transport.kind === "batch" && call.span === undefined) {
@@ -224,7 +227,7 @@ export class Dispatcher implements CallOwner {
     }
     region.peersFailed = 0
     if (error !== undefined && error !== "") {
-      this.fail(call, reasonOfText(error), error)
+      this.fail(call, reasonOfText(error), withVersionAdvice(error))
       return
     }
     this.settle(call)
@@ -238,6 +241,7 @@ export class Dispatcher implements CallOwner {
   ): void {
     const { cache, stores } = this.options
     const peer = call.peer as metapb.Peer
+    call.unreached?.delete(peer.storeId)
     call.trouble = error.message || "a region error without a message"
     const next = followRegionError(cache, stores, region, peer, error)
     const why = nameOfError(error)
@@ -268,7 +272,8 @@ export class Dispatcher implements CallOwner {
     const region = call.region as CachedRegion
     const peer = call.peer as metapb.Peer
     call.ticket = undefined
-    call.trouble = `store ${peer.storeId}: ${error?.message ?? "the connection was closed"}`
+    call.trouble = `store ${peer.storeId} at ${call.address}: ${error?.message ?? "the connection was closed"}`
+    if (error !== undefined && isUnreachable(error)) this.noteUnreached(call, error)
     if (error?.code === GrpcCode.unauthenticated && this.options.renewToken !== undefined && !call.isTokenRenewed) {
       this.renewToken(call, this.options.renewToken)
       return
@@ -315,6 +320,7 @@ export class Dispatcher implements CallOwner {
         return
       }
       const sent = this.abandonAttempt(call)
+      this.noteUnreached(call)
       call.trouble = isLeaderElsewhere
         ? `store ${peer.storeId} did not answer, and the region has changed or has another leader now`
         : `store ${peer.storeId} did not answer within ${this.options.attemptTimeoutMs} ms`
@@ -322,12 +328,30 @@ export class Dispatcher implements CallOwner {
       return
     }
     const isQueued = call.ticket !== undefined
+    // A lane that has never heard of its store. Unary calls have no lane.
+    const isSilent = call.fiber !== undefined || (isQueued && call.lane?.heard === 0)
+    if (isSilent && call.unreached?.has(call.peer?.storeId ?? 0) !== true) this.noteUnreached(call)
+    if (call.region === undefined && call.trouble === "") call.trouble = this.options.locator.waitsFor
     if (!this.abandonAttempt(call) && isQueued && call.trouble === "") {
       call.trouble = `store ${call.peer?.storeId} is slow: the request still waited to be sent`
     }
-    const last = call.trouble === "" ? "" : `; last: ${call.trouble}`
+    const unreached = [...(call.unreached?.values() ?? [])]
+    const last = call.trouble === "" || unreached.includes(call.trouble) ? "" : `; last: ${call.trouble}`
     const tried = call.attempts === 1 ? "1 attempt" : `${call.attempts} attempts`
-    this.fail(call, "deadline", `no answer within ${Math.round(call.timeoutMs)} ms (${tried}${last})`)
+    this.fail(
+      call,
+      "deadline",
+      `no answer within ${Math.round(call.timeoutMs)} ms (${tried}${last})${unreached.length === 0 ? "" : `: ${unreachableStores(unreached)}`}`
+    )
+  }
+
+  /** Without an error the store of the current attempt is silent. */
+  private noteUnreached<Reply extends RegionReply>(call: Call<Reply>, error?: GrpcError): void {
+    const { storeId } = call.peer as metapb.Peer
+    const problem = storeProblem(storeId, call.address, error)
+    call.unreached ??= new Map()
+    call.unreached.set(storeId, problem)
+    if (error !== undefined) call.trouble = problem
   }
 
   private giveTime<Reply extends RegionReply>(call: Call<Reply>, nowMs: number): void {

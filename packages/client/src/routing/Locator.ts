@@ -5,9 +5,11 @@
  * `done` is called exactly once for each lookup, normally later. It gets the region; or undefined if the scheduler has
  * none, or only an older one than the cache, and the caller should ask again later; or the scheduler's error.
  */
-import { compareBytes, EMPTY, type KeyCodec, nextKey, type RegionId } from "@reefkv/wire"
+import { compareBytes, EMPTY, isMemcomparable, type KeyCodec, nextKey, type RegionId } from "@reefkv/wire"
 import { type Clock, Effect, type Fiber, Result } from "effect"
 import { KvError } from "../KvError.ts"
+import type { VersionSearch } from "../keyForm/KeyForm.ts"
+import { cutAtRawKey } from "../keyForm/refusals.ts"
 import { monotonicMs } from "../monotonicMs.ts"
 import type { PdClient, RegionInfo } from "../pd/PdClient.ts"
 import type { Defer } from "../store/BatchLane.ts"
@@ -40,6 +42,10 @@ export interface LocatorOptions {
   readonly clock: Clock.Clock
   readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
   readonly defer: Defer
+  /** Lookups wait for it, because it may change the codec. */
+  readonly search?: VersionSearch | undefined
+  /** Why lookups fail once the version is known. */
+  readonly refusal?: (() => KvError | undefined) | undefined
 }
 
 export class Locator {
@@ -59,6 +65,11 @@ export class Locator {
     let open = this.waiting.length
     for (const batch of this.asked) open += batch.length
     return open
+  }
+
+  /** What open lookups wait for. */
+  get waitsFor(): string {
+    return this.options.search?.waitsFor() ?? "the scheduler has not named the region yet"
   }
 
   /** Fails all open lookups, and all later ones, with `closed`. */
@@ -109,7 +120,10 @@ export class Locator {
         Effect.map(Effect.result(this.ask(batch)), (asked) => {
           if (!this.asked.delete(batch)) return
           for (const question of batch) {
-            question.done(Result.isFailure(asked) ? Result.fail(asked.failure) : Result.succeed(this.lookup(question)))
+            const region = this.lookup(question)
+            question.done(
+              region === undefined && Result.isFailure(asked) ? Result.fail(asked.failure) : Result.succeed(region)
+            )
           }
           this.pump()
         })
@@ -122,8 +136,12 @@ export class Locator {
   }
 
   private ask(batch: ReadonlyArray<Question>): Effect.Effect<void, KvError> {
-    const { clock } = this.options
-    const deadlineMs = monotonicMs(clock) + ASK_MS
+    const { clock, refusal, search } = this.options
+    const askNow = () => refusal?.() ?? this.askFor(batch, monotonicMs(clock) + ASK_MS)
+    return search === undefined ? askNow() : Effect.flatMap(search.finish(monotonicMs(clock) + ASK_MS), askNow)
+  }
+
+  private askFor(batch: ReadonlyArray<Question>, deadlineMs: number): Effect.Effect<void, KvError> {
     const [first] = batch
     if (first === undefined) return Effect.void
     if (first.before) return this.askBefore(first.key, deadlineMs)
@@ -132,7 +150,7 @@ export class Locator {
 
   private askOne(key: Uint8Array, deadlineMs: number): Effect.Effect<void, KvError> {
     const { codec, pd } = this.options
-    return Effect.map(pd.region(codec.encodeRegionKey(key), deadlineMs), (info) => this.take(info))
+    return Effect.flatMap(pd.region(codec.encodeRegionKey(key), deadlineMs), (info) => this.take([info]))
   }
 
   private askMany(batch: ReadonlyArray<Question>, deadlineMs: number): Effect.Effect<void, KvError> {
@@ -141,9 +159,7 @@ export class Locator {
     const ranges = keys
       .filter((key, i) => i === 0 || compareBytes(key, keys[i - 1] as Uint8Array) !== 0)
       .map((key) => ({ start: key, end: nextKey(key) }))
-    return Effect.map(pd.batchScanRegions(ranges, ranges.length, deadlineMs), (found) => {
-      for (const info of found) this.take(info)
-    })
+    return Effect.flatMap(pd.batchScanRegions(ranges, ranges.length, deadlineMs), (found) => this.take(found))
   }
 
   private askBefore(bound: Uint8Array, deadlineMs: number): Effect.Effect<void, KvError> {
@@ -155,18 +171,29 @@ export class Locator {
       let key = high.length === 0 ? HIGH_KEY : high
       for (;;) {
         const info = yield* pd.region(key, deadlineMs)
-        self.take(info)
+        yield* self.take([info])
         if (info === undefined) return
         // Only if there is no upper bound at all must the search continue up to the last region.
         if (high.length > 0 || info.region.endKey.length === 0) break
         key = info.region.endKey
       }
       const startsThere = self.options.cache.locateBefore(bound) === undefined
-      if (startsThere && high.length > 0) self.take(yield* pd.previousRegion(high, deadlineMs))
+      if (startsThere && high.length > 0) yield* self.take([yield* pd.previousRegion(high, deadlineMs)])
     })
   }
 
-  private take(info: RegionInfo | undefined): void {
-    if (info !== undefined) this.options.cache.insert(info.region, info.leader)
+  /** Fails for a region that the codec cannot read: asking again would not help. */
+  private take(found: ReadonlyArray<RegionInfo | undefined>): Effect.Effect<void, KvError> {
+    const { cache, codec } = this.options
+    const isV2 = codec.api === "V2"
+    let refusal: KvError | undefined
+    for (const info of found) {
+      if (info === undefined || cache.insert(info.region, info.leader) !== undefined) continue
+      if (!isV2 && codec.mode === "raw") continue
+      const { endKey, id, startKey } = info.region
+      const plain = [startKey, endKey].find((bound) => bound.length > 0 && !isMemcomparable(bound))
+      if (plain !== undefined) refusal ??= cutAtRawKey(id, plain, isV2)
+    }
+    return refusal ?? Effect.void
   }
 }

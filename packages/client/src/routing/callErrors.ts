@@ -1,6 +1,7 @@
 /** What the Dispatcher says of a failed call, and what it concludes from an error of gRPC. */
 import { GrpcCode, type GrpcError, isDenial, notConnected } from "@reefkv/grpc"
 import { printable } from "@reefkv/wire"
+import { isUnknownHost } from "../unreachable.ts"
 import type { Command, RegionReply } from "./Command.ts"
 
 /** Added to the message if the outcome of a write is not known. */
@@ -34,4 +35,6 @@ export const isRefusal = (error: GrpcError): boolean =>
  * possibly sent, which is safe.
  */
 export const neverSent = (error: GrpcError | undefined): boolean =>
-  error !== undefined && error.code === GrpcCode.unavailable && error.message.startsWith(notConnected)
+  error !== undefined &&
+  error.code === GrpcCode.unavailable &&
+  (error.message.startsWith(notConnected) || isUnknownHost(error))

@@ -11,6 +11,7 @@ import type { KeyCodec } from "@reefkv/wire"
 import { Clock, Effect, type Fiber, FiberSet, Random, Scheduler, type Scope } from "effect"
 import type { ClientStats } from "../ClientStats.ts"
 import { invalidArgument, KvError } from "../KvError.ts"
+import type { VersionSearch } from "../keyForm/KeyForm.ts"
 import type { PdClient } from "../pd/PdClient.ts"
 import type { Stores, StoresOptions } from "../store/Stores.ts"
 import type { CallTraces } from "../tracing/CallTraces.ts"
@@ -31,6 +32,8 @@ export interface RoutingParts {
   readonly renewToken?: TokenSource["renew"]
   /** For the calls of the first routing; see Runner. A closed client refuses all calls by itself. */
   readonly refusal?: Refusal
+  /** If the form of keys is not known yet. */
+  readonly search?: VersionSearch
 }
 
 /** Times are in milliseconds. */
@@ -91,8 +94,10 @@ export interface Routing {
   readonly runner: Runner
   /** Runs work that no call waits for. It is interrupted when the scope closes. */
   readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
-  /** A routing for keys of another form, over the same connections. */
-  readonly forKeys: (codec: KeyCodec, refusal?: Refusal) => Routing
+  /** A routing for keys of another form, over the same connections. `refusalOfLookUps`: see LocatorOptions. */
+  readonly forKeys: (codec: KeyCodec, refusal?: Refusal, refusalOfLookUps?: Refusal) => Routing
+  /** Ends when `codec` is final. Commands need not wait for it, because they encode their keys when they have a region. */
+  readonly formKnown: (deadlineMs: number) => Effect.Effect<void, KvError>
   readonly renewToken: TokenSource["renew"]
   /** Of all routings over these connections. */
   readonly stats: () => ClientStats
@@ -101,7 +106,8 @@ export interface Routing {
 export const makeRouting = Effect.fnUntraced(function* (
   parts: RoutingParts
 ): Effect.fn.Return<Routing, KvError, Scope.Scope> {
-  const { context, pd, renewToken } = parts
+  const { context, pd, renewToken, search } = parts
+  const formKnown = search?.finish ?? (() => Effect.void)
   const settings = withDefaults(parts.options)
   const problem = validate(settings)
   if (problem !== undefined) return yield* problem
@@ -129,15 +135,15 @@ export const makeRouting = Effect.fnUntraced(function* (
       retries: retries.all()
     }
   }
-  const forKeys = (codec: KeyCodec, refusal?: Refusal): Routing => {
+  const forKeys = (codec: KeyCodec, refusal?: Refusal, refusalOfLookUps?: Refusal): Routing => {
     const cache = new RegionCache({ codec, context, regionsMax })
-    const locator = new Locator({ pd, cache, codec, clock, fork, defer })
+    const locator = new Locator({ pd, cache, codec, clock, fork, defer, search, refusal: refusalOfLookUps })
     const { traces } = parts
     const limits = { attemptTimeoutMs, openCallsMax, renewToken }
     const dispatcher = new Dispatcher({ cache, locator, stores, clock, random, fork, retries, traces, ...limits })
     all.push({ cache, locator, dispatcher })
     const runner = new Runner(dispatcher, clock, () => (closed ? closedError() : refusal?.()))
-    return { pd, codec, settings, cache, locator, stores, runner, fork, forKeys, stats, renewToken }
+    return { pd, codec, settings, cache, locator, stores, runner, fork, forKeys, formKnown, stats, renewToken }
   }
   // Finalizers run in reverse order: fail all open calls before their fibers are interrupted.
   yield* Effect.addFinalizer(() =>

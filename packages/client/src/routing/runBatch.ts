@@ -113,7 +113,7 @@ const locateAll = Effect.fnUntraced(function* <Item extends KeyItem>(
   if (runner.nowMs() >= deadlineMs) {
     return yield* new KvError({
       reason: "deadline",
-      message: "the regions of the keys were not found before the deadline"
+      message: `the regions of the keys were not found before the deadline${failure === undefined ? "" : `: ${failure.message}`}`
     })
   }
   const found = groupByRegion(cache, items)

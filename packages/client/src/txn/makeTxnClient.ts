@@ -209,8 +209,11 @@ export const makeTxnClient = Effect.fnUntraced(function* (
     collectGarbage: (options) =>
       runner.started(() => {
         const historyMs = countOf("historyMs", options.historyMs)
-        collecting ??= partsForGarbage()
-        return collectGarbage(collecting, historyMs, runner.nowMs() + timeoutOf(options, settings.timeoutMs))
+        const deadlineMs = runner.nowMs() + timeoutOf(options, settings.timeoutMs)
+        return Effect.flatMap(routing.formKnown(deadlineMs), () => {
+          collecting ??= partsForGarbage()
+          return collectGarbage(collecting, historyMs, deadlineMs)
+        })
       })
   }
 })

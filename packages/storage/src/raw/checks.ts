@@ -4,7 +4,7 @@
  * store would not help. Source: wire contract 4.2, 4.3; tikv `Storage::check_api_version`.
  */
 import type { WriteCommand } from "@reefkv/core"
-import { type ApiVersion, EMPTY, kvrpcpb, printable, splitKeyspace } from "@reefkv/wire"
+import { type ApiVersion, EMPTY, kvrpcpb, otherVersionAdvice, printable, splitKeyspace } from "@reefkv/wire"
 import type { Refused } from "../region/Walk.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
 
@@ -16,12 +16,12 @@ const requestApis: ReadonlyMap<number, ApiVersion> = new Map([
   [kvrpcpb.APIVersion.V2, "V2"]
 ])
 
-/** A V1TTL store answers V1 clients: they do not know of it. */
+/** A V1TTL store answers V1 clients: they do not know of it. Clients find out the version from "this store serves …". */
 export const checkApi = (config: StorageConfig, context: kvrpcpb.Context | undefined): string | undefined => {
   const sent = context?.apiVersion ?? kvrpcpb.APIVersion.V1
   const asked = requestApis.get(sent)
   if (asked === config.apiVersion || (asked === "V1" && config.apiVersion === "V1TTL")) return undefined
-  return `Api version in request does not match with TiKV storage: this store serves ${config.apiVersion}, the request is ${asked ?? `unknown version ${sent}`}`
+  return `Api version in request does not match with TiKV storage: this store serves ${config.apiVersion}, the request is ${asked ?? `unknown version ${sent}`}. ${otherVersionAdvice(config.apiVersion)}`
 }
 
 /** The column family a request names, or undefined for a name this API does not have. */

@@ -1,5 +1,5 @@
 /** What a store refuses before it looks at a transactional request's region. */
-import { keyModeOf, kvrpcpb, printable } from "@reefkv/wire"
+import { keyModeOf, kvrpcpb, otherVersionAdvice, printable, TRANSACTIONS_ADVICE } from "@reefkv/wire"
 import type { Environment } from "../command/Command.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
 
@@ -16,11 +16,15 @@ export const refusalOf = (
   const refuse = (abort: string) => kvrpcpb.KeyError.create({ abort })
   const { apiVersion, keyMaxBytes } = config
   if (apiVersion === "V1TTL") {
-    return refuse("this store serves raw requests only (API version V1TTL); transactions need API version V1 or V2")
+    return refuse(
+      `this store serves raw requests only (API version V1TTL); transactions need API version V1 or V2. ${TRANSACTIONS_ADVICE}`
+    )
   }
   const asked = context?.apiVersion ?? kvrpcpb.APIVersion.V1
   if (asked !== kvrpcpb.APIVersion[apiVersion]) {
-    return refuse(`this store serves API version ${apiVersion}, the request has API version ${asked}`)
+    return refuse(
+      `this store serves API version ${apiVersion}, the request has API version ${asked}. ${otherVersionAdvice(apiVersion)}`
+    )
   }
   for (const key of keys) {
     if (key.length > keyMaxBytes) return refuse(`max key size exceeded, size: ${key.length}, limit: ${keyMaxBytes}`)
