@@ -10,7 +10,13 @@ export type { Kv } from "./facade/Kv.ts"
 export { open } from "./facade/open.ts"
 export { KvError, type KvErrorReason } from "./KvError.ts"
 export type { Clients } from "./makeClients.ts"
-export { layerClient, makeNetworkClient, type NetworkClientOptions, type TlsOptions } from "./networkClient.ts"
+export {
+  layerClient,
+  makeNetworkClient,
+  type NetworkClientOptions,
+  readApiVersion,
+  type TlsOptions
+} from "./networkClient.ts"
 export type {
   CallOptions,
   Change,

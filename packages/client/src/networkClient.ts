@@ -1,7 +1,9 @@
 /** The clients for a cluster on the network: finds the scheduler, loads the keyspace, and connects to the stores. */
 import { makeTls, makeTokenSource, Security } from "@reefkv/grpc"
+import type { ApiVersion } from "@reefkv/wire"
 import { Clock, Effect, Layer, type Scope } from "effect"
 import { invalidArgument, KvError } from "./KvError.ts"
+import { askApiVersion } from "./keyForm/askApiVersion.ts"
 import { type KeyForm, keyspaceForm, plainForm, searchedForm } from "./keyForm/KeyForm.ts"
 import { type Clients, contextOf, makeClients } from "./makeClients.ts"
 import { monotonicMs } from "./monotonicMs.ts"
@@ -148,6 +150,24 @@ const keyForm = Effect.fnUntraced(function* (
   }
   return apiVersion === undefined ? yield* searchedForm(pd, keepsProcess) : plainForm(pd)
 })
+
+/**
+ * The API version that the stores name; undefined for stores of TiKV, which name none. Fails as `unavailable` if no store answers.
+ * It uses the certificates and the token of `Security`.
+ */
+export const readApiVersion = Effect.fnUntraced(function* (
+  options: Pick<NetworkClientOptions, "endpoints">
+): Effect.fn.Return<ApiVersion | undefined, KvError> {
+  const endpoints = endpointsOf(options.endpoints) ?? []
+  const pd = yield* makePdClient({
+    endpoints,
+    timeoutMs: CONNECT_TIMEOUT_MS,
+    refusedMs: REFUSED_MS,
+    keepsProcess: true
+  })
+  const deadlineMs = monotonicMs(yield* Clock.Clock) + CONNECT_TIMEOUT_MS
+  return yield* askApiVersion({ pd, keepsProcess: true, deadlineMs, onWait: () => {} })
+}, Effect.scoped)
 
 /** The clients for the cluster at `endpoints`; they are closed with the layer. */
 export const layerClient = (options: NetworkClientOptions): Layer.Layer<RawClient | TxnClient, KvError> =>

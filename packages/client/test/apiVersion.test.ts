@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import type { ApiVersion } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
-import { type ConnectOptions, connect, type Kv, toText } from "../src/index.ts"
+import { type ConnectOptions, connect, type Kv, readApiVersion, toText } from "../src/index.ts"
 import { withVersionAdvice } from "../src/keyForm/refusals.ts"
 import { makeRealCluster, makeRealScheduler, type RealCluster, startRealStore, untilRegions } from "./RealCluster.ts"
 
@@ -20,7 +20,10 @@ const start = async <A extends { address: string }, E>(make: Effect.Effect<A, E,
 const clusterOf = (apiVersion: ApiVersion) => start(makeRealCluster(1, { apiVersion }))
 
 const expectRefusal = async (kv: Kv, call: Promise<unknown>, text: string) => {
-  await expect(call).rejects.toMatchObject({ reason: "refused", message: expect.stringContaining(text) })
+  expect(await call.catch((error) => error)).toMatchObject({
+    reason: "refused",
+    message: expect.stringContaining(text)
+  })
   expect(kv.client.stats().retries).toEqual({})
 }
 const cutAtRawKey = async (kv: Kv, cluster: RealCluster) => {
@@ -49,6 +52,7 @@ test("V2 is found by whichever call comes first, and the data is that of a clien
     await using kv = await real.connect()
     expect(await call(kv)).toEqual(result)
   }
+  expect(await real.run(readApiVersion({ endpoints: real.cluster.address }))).toBe("V2")
   await using named = await real.connect({ keyspace: "DEFAULT" })
   expect(await named.getString("raw")).toBe("1")
   await using wrong = await real.connect({ apiVersion: "V1" })
@@ -58,7 +62,7 @@ test("V2 is found by whichever call comes first, and the data is that of a clien
 test("a client that connects before the first store has started finds its version", async () => {
   await using real = await start(makeRealScheduler())
   await using kv = await real.connect()
-  await expect(kv.get("k", { timeoutMs: 1 })).rejects.toMatchObject({ reason: "deadline" })
+  expect(await kv.get("k", { timeoutMs: 1 }).catch((error) => error)).toMatchObject({ reason: "deadline" })
   const put = kv.put("k", "v")
   await real.run(startRealStore(real.cluster.address, { apiVersion: "V2" }))
   await put

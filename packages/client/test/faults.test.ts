@@ -555,7 +555,7 @@ describe("the scheduler", () => {
   test.each([
     ["no scheduler endpoint was given", { endpoints: "" }],
     ["is not a scheduler endpoint", { endpoints: "localhost" }],
-    ["keyspace needs", { endpoints: "127.0.0.1:1", keyspace: "a" }],
+    ["keyspace needs", { endpoints: "127.0.0.1:1", apiVersion: "V1", keyspace: "a" }],
     ["connectionsPerStore", { endpoints: "127.0.0.1:1", connectionsPerStore: 0 }]
   ])("bad options: %s", (message, options) =>
     run(
