@@ -157,7 +157,7 @@ const keyForm = Effect.fnUntraced(function* (
  */
 export const readApiVersion = Effect.fnUntraced(function* (
   options: Pick<NetworkClientOptions, "endpoints">
-): Effect.fn.Return<ApiVersion | undefined, KvError> {
+): Effect.fn.Return<ApiVersion | undefined, KvError, Scope.Scope> {
   const endpoints = endpointsOf(options.endpoints) ?? []
   const pd = yield* makePdClient({
     endpoints,

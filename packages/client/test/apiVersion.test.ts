@@ -28,7 +28,7 @@ const expectRefusal = async (kv: Kv, call: Promise<unknown>, text: string) => {
 }
 const cutAtRawKey = async (kv: Kv, cluster: RealCluster) => {
   await Effect.runPromise(kv.client.splitRegions(["m"]))
-  await Effect.runPromise(untilRegions(cluster, (regions) => regions.length === 2))
+  await Effect.runPromise(untilRegions(cluster, (regions) => regions.some(({ region }) => region?.endKey.length === 1)))
 }
 
 test("V2 is found by whichever call comes first, and the data is that of a client that was told V2", async () => {
