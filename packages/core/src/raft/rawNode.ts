@@ -184,6 +184,12 @@ export class RawNode {
       raft.send(makeMessage({ type: MessageType.transferLeader, to: role.leader, from: to }))
   }
 
+  /** A leader sends a round of heartbeats with the next Ready. Ignored in other roles. */
+  ping(): void {
+    const role = this.raft.role
+    if (role.kind === "leader") role.heartbeatDue = true
+  }
+
   /** Asks the leader for a snapshot even if the log is complete, for a state machine that lost its data. */
   requestSnapshot(): boolean {
     const role = this.raft.role

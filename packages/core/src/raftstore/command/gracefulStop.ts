@@ -20,11 +20,10 @@
 import { metapb, type PeerId, type RegionId, raft_serverpb, type StoreId } from "@reefkv/wire"
 import { jointVote } from "../../raft/index.ts"
 import type { RegionError } from "../contract/RegionError.ts"
-import { wake } from "../peer/hibernate.ts"
 import { GracefulStop } from "../state/GracefulStop.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
-import { transferLeader } from "./transferLeader.ts"
+import { transferLeader, waitingTransfer } from "./transferLeader.ts"
 
 /** Leader transfers in progress at the same time. */
 const transfersMax = 64
@@ -74,7 +73,9 @@ const transferLeaders = (store: StoreState, stopping: GracefulStop): void => {
       stopping.redirectsUntilTick = store.tick + redirectTicks
       continue
     }
-    if (peer.raft.leadTransferee !== 0) {
+    const waiting = waitingTransfer(store, peer)
+    const isAnswerDue = waiting !== undefined && store.tick - waiting.sinceTick <= store.config.heartbeatTicks
+    if (peer.raft.leadTransferee !== 0 || isAnswerDue) {
       inProgress++
       continue
     }
@@ -83,8 +84,12 @@ const transferLeaders = (store: StoreState, stopping: GracefulStop): void => {
     if (target !== undefined) {
       transfer.tried.add(target.id)
       stopping.transferredTo.set(target.storeId, countOf(stopping, target) + 1)
-      wake(store, peer)
-      transferLeader(store, peer, target, () => {})
+      transferLeader(store, peer, target, () => {}, waiting?.targets)
+      inProgress++
+    } else if (
+      waiting?.targets.some(({ storeId }) => !stopping.unreachable.has(storeId) && !store.isStopping(storeId))
+    ) {
+      // The target may only be slow, and there is no other one.
       inProgress++
     } else if (voters.length === 0 || store.tick - transfer.sinceTick > store.config.electionTicks) {
       // No other voter can lead the region, or none has caught up within an election timeout.
@@ -119,8 +124,9 @@ const chooseTarget = (
   for (const voter of voters) {
     const known = progress.get(voter.id)
     if (known?.state !== "replicate") continue
-    // A hibernating group sends no messages, so silence does not mean that the voter is down.
-    if (!peer.hibernating && (peer.lastHeardMs?.get(voter.id) ?? 0) < heardSinceMs) continue
+    // A hibernating group sends no messages: the last message of the voter's store counts instead.
+    const heardMs = peer.hibernating ? store.neighbours.lastHeardMs(voter.storeId) : peer.lastHeardMs?.get(voter.id)
+    if ((heardMs ?? 0) < heardSinceMs) continue
     const isBetter =
       best === undefined ||
       known.match > bestMatch ||

@@ -31,6 +31,7 @@ import { onOperatorStep } from "../command/operatorSteps.ts"
 import { onWrite, proposePending } from "../command/propose.ts"
 import { answerReads, askReadIndex, onRead, onReadStates } from "../command/readFlow.ts"
 import { recover } from "../command/recover.ts"
+import { startTransferIfReady } from "../command/transferLeader.ts"
 import { noteCommit } from "../peer/commitNotices.ts"
 import { containDamage, noticeLogDamage, writeDamage } from "../peer/damage.ts"
 import { refuseAll, writeTombstone } from "../peer/destroy.ts"
@@ -168,7 +169,10 @@ const dispatchSafely = (store: StoreState, message: StoreMessage): void => {
 const dispatch = (store: StoreState, message: StoreMessage): void => {
   switch (message.type) {
     case "raft":
-      for (const one of message.messages) onRaftMessage(store, one)
+      for (const one of message.messages) {
+        const peer = onRaftMessage(store, one)
+        if (peer?.wantedTransfer !== undefined) startTransferIfReady(store, peer, one.fromPeer!.id)
+      }
       break
     case "write":
       onWrite(store, message)

@@ -2,52 +2,54 @@
 import type { raft_serverpb } from "@reefkv/wire"
 import { MessageType } from "../../raft/index.ts"
 import { fromEraft } from "../codec/messageCodec.ts"
+import type { Peer } from "../state/Peer.ts"
 import { readTsOf } from "../state/reads.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { onAppendConfirmed } from "./heartbeats.ts"
 import { onExtraMessage, wakeByMessage } from "./hibernate.ts"
 import { onTombstoneMessage, peerFor } from "./peerCreation.ts"
 
-export const onRaftMessage = (store: StoreState, message: raft_serverpb.RaftMessage): void => {
+/** Returns the peer, if the message was passed to its Raft node. */
+export const onRaftMessage = (store: StoreState, message: raft_serverpb.RaftMessage): Peer | undefined => {
   const { counters } = store
   counters.raftMessagesReceived++
   const { fromPeer: from, toPeer: to, regionEpoch: epoch } = message
   if (from === undefined || to === undefined || epoch === undefined || to.storeId !== store.storeId) {
     counters.raftMessagesDropped++
-    return
+    return undefined
   }
   if (message.isTombstone) {
     onTombstoneMessage(store, { message, from, to, epoch })
-    return
+    return undefined
   }
   store.neighbours.onHeard(from.storeId, store.nowMs)
   store.stopping?.unreachable.delete(from.storeId)
   if (message.regionId === 0) {
     // A keep-alive message (hibernate.ts). Its context is not empty if the store is stopping (command/gracefulStop.ts).
     if (message.extraCtx.length > 0) store.stoppingStores.set(from.storeId, store.tick + store.config.electionTicks)
-    return
+    return undefined
   }
   const peer = peerFor(store, { message, from, to, epoch })
   if (peer === undefined || peer.destroyOrder !== undefined || peer.damaged !== undefined) {
     counters.raftMessagesDropped++
-    return
+    return undefined
   }
   if (message.extraMsg !== undefined) {
     onExtraMessage(store, peer, from, message.extraMsg)
     store.touch(peer)
-    return
+    return undefined
   }
   const raft = fromEraft(message.message)
   // A snapshot is received as a stream with its data (snapshotFlow.ts). A message without data is invalid.
   if (raft === undefined || raft.type === MessageType.snapshot) {
     counters.raftMessagesDropped++
-    return
+    return undefined
   }
   if (raft.type === MessageType.readIndex && peer.isLeader) {
     const ts = readTsOf(raft.entries[0]?.data)
-    const run = () => onRaftMessage(store, message)
+    const run = () => void onRaftMessage(store, message)
     const askAgain = () => void store.mailbox.put({ type: "result", run })
-    if (ts !== 0n && !store.regions.allowsReplicaRead(peer.regionId, ts, askAgain)) return
+    if (ts !== 0n && !store.regions.allowsReplicaRead(peer.regionId, ts, askAgain)) return undefined
   }
   wakeByMessage(store, peer, raft.type)
   if (peer.lastHeardMs !== undefined) peer.lastHeardMs.set(from.id, store.nowMs)
@@ -56,4 +58,5 @@ export const onRaftMessage = (store: StoreState, message: raft_serverpb.RaftMess
   if (peer.raft.step(raft) !== undefined) counters.raftMessagesDropped++
   else if (raft.type === MessageType.appendResponse) onAppendConfirmed(store, peer, from.id)
   store.touch(peer)
+  return peer
 }

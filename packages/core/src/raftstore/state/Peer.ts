@@ -38,6 +38,15 @@ export interface DestroyOrder {
   readonly removal?: ConfChangePosition | undefined
 }
 
+/** A leader transfer that waits for a response of its target; see command/transferLeader.ts. */
+export interface WantedTransfer {
+  readonly targets: ReadonlyArray<metapb.Peer>
+  /** The leader's term and commit index when it accepted the request. */
+  readonly term: number
+  readonly commit: number
+  readonly sinceTick: number
+}
+
 /** See hibernate.ts. */
 export interface Hibernation {
   /** Ticks since the last request, or the last message that was no heartbeat. */
@@ -117,6 +126,7 @@ export class Peer {
   pendingWrites: Array<PendingWrite> | undefined
   /** Requests that wait for the end of a leader transfer; see heldRequests.ts. */
   held: Array<HeldRequest> | undefined
+  wantedTransfer: WantedTransfer | undefined
   /** The tick at which a transfer of this peer's leadership has timed out. */
   transferEndsTick = 0
   /** True while the peer is in the store's list of touched peers: see `StoreState.touch`. */

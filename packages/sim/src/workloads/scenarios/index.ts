@@ -10,6 +10,7 @@ import { membership } from "./membership/laggingPeers.ts"
 import { pendingChanges } from "./membership/pendingChanges.ts"
 import { quorums } from "./membership/quorums.ts"
 import { crashAtBootstrap, crashes } from "./processes/crashes.ts"
+import { deadStores } from "./processes/deadStores.ts"
 import { stops } from "./processes/stops.ts"
 import { elections } from "./raft/elections.ts"
 import { hibernation } from "./raft/hibernation.ts"
@@ -50,6 +51,7 @@ const files = [
   replication,
   storage,
   stops,
+  deadStores,
   operators,
   staging,
   snapshotLogs,

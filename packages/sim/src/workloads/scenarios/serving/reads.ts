@@ -115,6 +115,8 @@ export const reads: Scenarios = {
         (_message, from, to) => order.count > 0 && [from, to].every((one) => one === old || one === next)
       )
       s.ask(old, region, { type: "transferLeader", peer: peerOn(region, next)! })
+      // The transfer waits for a response of the target, and those to heartbeats are held.
+      s.askWrite(old, region, "other", "1")
       s.until("MsgTimeoutNow is under way", () => order.count > 0)
       mustNotBeByLease("during a transfer")
       // The leader ends the transfer, but MsgTimeoutNow is still under way.

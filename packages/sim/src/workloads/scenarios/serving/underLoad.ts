@@ -27,14 +27,27 @@ export const serving: Scenarios = {
     }
   },
   "transfer-to-a-lagging-peer": {
-    what: "a write waits during a leader transfer and is applied when the transfer fails because the target lacks entries",
+    what: "a leader transfer does not begin while the target lacks committed entries, so no write waits for it",
+    plot: (s, { store, region, followers: [target] }) => {
+      s.put("k", "1")
+      const lost = s.wires.lose((message, from, to) => to === target && isAppend(message, from, to))
+      s.put("k", "2")
+      s.admin(store, region, { type: "transferLeader", peer: peerOn(region, target)! })
+      s.forMs(3 * raftTickMs)
+      s.assert(s.countOf("LeaderTransferStarted") === 0, "the transfer has begun")
+      lost.end()
+      s.until("the target leads", () => s.leads("k")?.store === target)
+    }
+  },
+  "transfer-that-fails": {
+    what: "a write waits during a leader transfer and is applied when the transfer fails because MsgTimeoutNow is lost",
     options: { store: noDeadline },
     plot: (s, { store, region, followers: [target] }) => {
       s.put("k", "1")
       s.holds(target, "k", "1")
-      const lost = s.wires.lose((message, from, to) => to === target && isAppend(message, from, to))
-      s.put("k", "2")
-      s.admin(store, region, { type: "transferLeader", peer: peerOn(region, target)! })
+      const lost = s.wires.lose((message) => typeOf(message) === eraftpb.MessageType.MsgTimeoutNow)
+      s.ask(store, region, { type: "transferLeader", peer: peerOn(region, target)! })
+      s.until("the transfer has begun", () => s.countOf("LeaderTransferStarted") > 0)
       const askedMs = s.world.nowMs
       const late = s.askWrite(store, region, "k", "late", { deadlineMs: store.host.monotonicMs() + 2 * raftTickMs })
       const held = s.askWrite(store, region, "k", "3")
