@@ -1,18 +1,19 @@
 /**
  * `bun run conformance [go|java|rust]`: starts clusters of real processes and drives them with TiKV's real clients; see
  * programs.ts. Then it runs the examples of docs/guide/test.md. A language that is not installed is skipped, with a
- * sentence that says so. The last line is `N passed, N failed` from the programs' own counts.
+ * sentence that says so. The last line is `N passed, N failed`, and counts the programs' groups of checks; see counts.ts.
  *
- * `bun run conformance build`: only builds the programs, so that CI can do it beside its tests.
+ * `bun run conformance build`: only builds the programs.
  * `bun run conformance containers`: builds and runs what deploy/ has for Docker; see containers.ts.
  * `bun run conformance pd PATH`: runs stores and client under the real PD whose binary is at PATH; see pd.ts.
  * `bun run conformance suites FOLDER [NAME]`: runs client-go's own integration tests; see suites.ts.
  */
 import { mkdir, mkdtemp, rm } from "node:fs/promises"
-import { tmpdir } from "node:os"
+import { homedir, tmpdir } from "node:os"
 import { join } from "node:path"
 import { startCluster } from "./cluster.ts"
 import { runContainers } from "./containers.ts"
+import { countsOf, totalLine } from "./counts.ts"
 import { readGuide } from "./guide/readGuide.ts"
 import { runPd } from "./pd.ts"
 import { apiVersions, type BuildName, builds, type Language, languages, type Program, programs } from "./programs.ts"
@@ -21,9 +22,8 @@ import { runSuites } from "./suites.ts"
 const programTimeoutMs = 300_000
 /** Of what a failed program wrote to its standard error. */
 const errorCharactersMax = 2_000
-const root = join(import.meta.dir, "..")
-/** Kept between runs, so that only changes are built. */
-const builtFolder = join(root, "node_modules", ".cache", "reefkv-conformance")
+/** Kept between runs and clones, as Go and Maven keep their caches, so that only changes are built. */
+const builtFolder = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "reefkv-conformance")
 
 const seconds = (sinceMs: number): string => `${((performance.now() - sinceMs) / 1000).toFixed(1)} s`
 
@@ -67,16 +67,13 @@ const runProgram = async ({ build, run }: Program, address: string, certificates
   console.log(
     output
       .split("\n")
-      .filter((line) => line !== "" && !line.startsWith("[20"))
+      .filter((line) => line !== "" && !line.startsWith("[20") && !totalLine.test(line))
       .join("\n")
   )
   console.log(`took ${seconds(started)}`)
-  const counts = /^(\d+) passed, (\d+) failed$/m.exec(output)
-  if (counts === null) {
-    console.log(`FAIL no result, exit code ${exitCode}:\n${errors.slice(-errorCharactersMax)}`)
-    return { passed: 0, failed: 1 }
-  }
-  return { passed: Number(counts[1]), failed: Math.max(Number(counts[2]), exitCode === 0 ? 0 : 1) }
+  const counts = countsOf(output, exitCode)
+  if (counts.failed > 0) console.log(`FAIL exit code ${exitCode}:\n${errors.slice(-errorCharactersMax)}`)
+  return counts
 }
 
 const finish = (passed: number, failed: number): never => {
@@ -125,6 +122,7 @@ if (installed.length === 0) process.exit(0)
 const failedBuilds = await buildAll(installed)
 if (suite === "build") process.exit(failedBuilds.size === 0 ? 0 : 1)
 const directory = await mkdtemp(join(tmpdir(), "reefkv-conformance-"))
+let checks = 0
 let passed = 0
 let failed = failedBuilds.size
 const certificates = join(directory, "certificates")
@@ -147,6 +145,7 @@ for (const { apiVersion, usesTls } of clusters) {
   for (const program of chosen) {
     console.log(`\n== ${program.name}`)
     const counts = await runProgram(program, cluster.address, certificates)
+    checks += counts.checks
     passed += counts.passed
     failed += counts.failed
   }
@@ -158,4 +157,5 @@ for (const language of installed) {
   else failed++
 }
 await rm(directory, { recursive: true })
+console.log(`\nThe groups made ${checks} assertions and operations.`)
 finish(passed, failed)

@@ -259,13 +259,18 @@ func (s *txnSuite) bank(ctx context.Context) {
 	}
 	var done, refused atomic.Int64
 	var wait sync.WaitGroup
-	end := time.Now().Add(transferFor)
+	started := time.Now()
+	// A slow machine gets more time for the same number of transfers.
+	isRunning := func() bool {
+		took := time.Since(started)
+		return took < transferFor || (done.Load() <= 100 && took < 10*transferFor)
+	}
 	for w := 0; w < transferrers; w++ {
 		wait.Add(1)
 		go func() {
 			defer wait.Done()
 			rng := rand.New(rand.NewSource(int64(w)))
-			for time.Now().Before(end) {
+			for isRunning() {
 				if transfer(rng) == nil {
 					done.Add(1)
 				} else {
@@ -286,7 +291,7 @@ func (s *txnSuite) bank(ctx context.Context) {
 		}
 		s.check(sum == accounts*startBalance, "the accounts hold %d instead of %d", sum, accounts*startBalance)
 	}
-	for time.Now().Before(end) {
+	for isRunning() {
 		total()
 		time.Sleep(20 * time.Millisecond)
 	}
