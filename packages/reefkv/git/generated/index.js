@@ -1,0 +1,11 @@
+// Written by `bun run generate`.
+import { load } from "../built.js"
+
+const built = load("./src/index.ts")
+export const CollectionError = built.CollectionError
+export const KvError = built.KvError
+export const collection = built.collection
+export const connect = built.connect
+export const open = built.open
+export const queue = built.queue
+export const unchecked = built.unchecked

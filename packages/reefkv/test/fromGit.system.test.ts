@@ -1,0 +1,84 @@
+/** Installs the repository by its git URL into an empty folder, with npm and with Bun, as the README says. */
+import { afterAll, beforeAll, expect, test } from "bun:test"
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { pathToFileURL } from "node:url"
+
+const installTimeoutMs = 300_000
+const workspace = join(import.meta.dir, "../../..")
+const root = mkdtempSync(join(tmpdir(), "reefkv-git-"))
+const repository = join(root, "repository")
+afterAll(() => rmSync(root, { recursive: true, force: true }), installTimeoutMs)
+
+const run = async (cwd, ...command) => {
+  const child = Bun.spawn(command, { cwd, stdout: "pipe", stderr: "pipe" })
+  const [out, err] = await Promise.all([child.stdout.text(), child.stderr.text()])
+  if ((await child.exited) !== 0) throw new Error(`${command.join(" ")} failed:\n${out}\n${err}`)
+  return { out, err }
+}
+
+// A commit of the files as they are now, so that changes are tested before they are committed.
+beforeAll(async () => {
+  await run(root, "git", "init", "--quiet", "--bare", repository)
+  const git = [
+    "git",
+    `--git-dir=${repository}`,
+    "--work-tree=.",
+    "-c",
+    "user.name=test",
+    "-c",
+    "user.email=test@example.com"
+  ]
+  await run(workspace, ...git, "add", "--all")
+  await run(workspace, ...git, "commit", "--quiet", "--no-gpg-sign", "--message", "all files")
+}, installTimeoutMs)
+
+const program = `
+  import { open } from "reefkv"
+  import { keyvStore } from "reefkv/keyv"
+  import driver from "reefkv/unstorage"
+  const db = await open(process.argv[2])
+  const before = await db.total(["runs"])
+  await db.add(["runs"], 1n)
+  console.log(before, await db.total(["runs"]), typeof keyvStore, typeof driver)
+  await db.close()`
+
+/** Returns what the first program wrote to its standard error. */
+const installAndUse = async (name, hasSqlite, ...install) => {
+  const user = join(root, name)
+  mkdirSync(user)
+  writeFileSync(join(user, "package.json"), '{ "type": "module" }')
+  writeFileSync(join(user, "app.js"), program)
+  await run(user, ...install, `git+${pathToFileURL(repository)}`)
+  const app = [process.execPath, "app.js", ...(hasSqlite ? ["app.db"] : [])]
+  const first = await run(user, ...app)
+  expect(first.out).toBe("0n 1n function function\n")
+  expect(await run(user, ...app)).toEqual({ out: `${hasSqlite ? "1n 2n" : "0n 1n"} function function\n`, err: "" })
+
+  const page = 'console.log((await fetch("http://" + process.env.REEFKV_PD + "/dashboard/")).status)'
+  const start = [process.execPath, "node_modules/.bin/reefkv", "start", "--port", "0"]
+  expect((await run(user, ...start, "--", process.execPath, "-e", page)).out).toContain("200\n")
+
+  const installed = join(user, "node_modules/reefkv")
+  expect(existsSync(join(installed, "dist/types/reefkv/src/index.d.ts"))).toBe(true)
+  expect(readdirSync(join(user, "node_modules"))).not.toContain("effect")
+  expect(readdirSync(installed).filter((one) => /^(node_modules|dist-)/.test(one))).toEqual([])
+  return first.err
+}
+
+test.concurrent.skipIf(Bun.which("npm") === null)(
+  "npm builds the package while it installs it",
+  async () => {
+    // npm leaves out better-sqlite3, as it does for the tarball, if its own Node is too old for it.
+    const hasSqlite = Bun.semver.satisfies((await run(root, "node", "-p", "process.versions.node")).out.trim(), ">=22")
+    expect(await installAndUse("npm", hasSqlite, "npm", "install", "--no-audit", "--no-fund")).toBe("")
+  },
+  installTimeoutMs
+)
+
+test.concurrent(
+  "Bun runs no script of a dependency, so the first import builds the package and says so",
+  async () => expect(await installAndUse("bun", true, process.execPath, "add")).toContain("building the package, once"),
+  installTimeoutMs
+)
