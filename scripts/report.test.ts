@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { parseReport } from "./report.ts"
+import { parseReport, slowestFiles } from "./report.ts"
 
 test("the report of a real run counts its tests and names those that failed", () => {
   const folder = mkdtempSync(join(tmpdir(), "reefkv-report-"))
@@ -26,4 +26,18 @@ test("the report of a real run counts its tests and names those that failed", ()
 
 test("a missing report is a failure", () => {
   expect(parseReport("")).toMatchObject({ passed: 0, failed: 1 })
+})
+
+test("the slowest files are those whose tests took longest together", () => {
+  const tests = [
+    ["a", 2],
+    ["b", 3],
+    ["a", 1.5],
+    ["c", 0.1]
+  ]
+  const xml = tests.map(([file, time]) => `<testcase name="t" time="${time}" file="${file}" />`).join("")
+  expect(slowestFiles(xml, 2)).toEqual([
+    ["a", 3.5],
+    ["b", 3]
+  ])
 })

@@ -33,3 +33,13 @@ export const parseReport = (xml: string): Report => {
   )
   return { passed, failed, failures }
 }
+
+/** The files that took longest, slowest first, with the sum of the times of their tests. */
+export const slowestFiles = (xml: string, count: number): ReadonlyArray<readonly [file: string, seconds: number]> => {
+  const seconds = new Map<string, number>()
+  for (const [test] of xml.matchAll(/<testcase\b[^>]*>/g)) {
+    const file = attribute(test, "file")
+    seconds.set(file, (seconds.get(file) ?? 0) + Number(attribute(test, "time")))
+  }
+  return [...seconds].sort((a, b) => b[1] - a[1]).slice(0, count)
+}

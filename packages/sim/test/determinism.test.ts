@@ -28,8 +28,8 @@ test("two processes print the same hash for a seed, in the last line", () => {
   expect(inAnotherProcess(11)).toBe(here)
 })
 
-/** All workloads in CI, otherwise only some. */
-const isTwice = (at: number): boolean => process.env["CI"] !== undefined || at < 5 || at % 12 === 0
+/** All workloads in `bun run hunt`, which sets a seed; otherwise only some. */
+const isTwice = (at: number): boolean => process.env["REEFKV_SEED"] !== undefined || at < 5 || at % 12 === 0
 
 for (const workload of workloads.filter((_, at) => isTwice(at))) {
   test(`${workload.name}: the same seed gives the same run`, () => {

@@ -1,0 +1,51 @@
+/**
+ * `bun run hunt [--minutes M] [--seed N]`: searches for faults that the tests with fixed seeds cannot find. It runs the
+ * properties and the simulator with new seeds, every workload twice to compare the runs, all planted bugs, and chaos. The
+ * simulator and chaos get M minutes each. A failure that it finds becomes a scenario, or a test with that seed.
+ */
+import { readFileSync } from "node:fs"
+import { availableParallelism } from "node:os"
+import { join } from "node:path"
+import { parseArgs } from "node:util"
+import type { Report } from "./report.ts"
+import { exactly, finish, runTests } from "./runTests.ts"
+import { filesOf, root } from "./tiers.ts"
+
+const refuse = (problem: string): never => {
+  console.error(`${problem}\nusage: bun run hunt [--minutes M] [--seed N]`)
+  process.exit(2)
+}
+
+const readFlags = (): { readonly minutes: string; readonly seed: string } => {
+  const seed = { type: "string", default: String(Date.now() % 1_000_000_000) } as const
+  try {
+    return parseArgs({ options: { minutes: { type: "string", default: "10" }, seed } }).values
+  } catch (error) {
+    return refuse(error instanceof Error ? error.message : String(error))
+  }
+}
+
+const { minutes, seed } = readFlags()
+if (!(Number(minutes) > 0)) refuse(`--minutes must be a number above 0, not ${JSON.stringify(minutes)}`)
+if (!/^\d{1,9}$/.test(seed)) refuse(`--seed must have 1 to 9 digits, not ${JSON.stringify(seed)}`)
+
+/** Counts as one test. */
+const run = async (script: string, ...args: ReadonlyArray<string>): Promise<Report> => {
+  const command = `bun run ${script} ${args.join(" ")}`
+  console.log(`\n== ${command}`)
+  const child = Bun.spawn([process.execPath, "run", "--silent", script, ...args], { cwd: root, stdout: "inherit" })
+  if ((await child.exited) === 0) return { passed: 1, failed: 0, failures: [] }
+  return { passed: 0, failed: 1, failures: [command] }
+}
+
+const takesSeed = (file: string): boolean => /fast-check|REEFKV_SEED/.test(readFileSync(join(root, file), "utf8"))
+const files = [...filesOf("hunt"), ...filesOf("quick").filter(takesSeed)]
+const jobs = ["--jobs", String(availableParallelism())]
+
+console.log(`seed ${seed}; to repeat a test: REEFKV_SEED=${seed} bun test FILE`)
+finish([
+  await runTests(["--parallel", "--only-failures", ...exactly(files)], { REEFKV_SEED: seed }),
+  await run("sim", "mutants", ...jobs),
+  await run("sim", "--workload", "all", "--seeds", `${seed}..`, "--minutes", minutes, "--keep-going", ...jobs),
+  await run("chaos", "--minutes", minutes, "--seed", seed)
+])

@@ -1,0 +1,47 @@
+/** Runs `bun test`, and counts from its report what really ran. */
+import { mkdtemp, rm } from "node:fs/promises"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { parseReport, type Report, slowestFiles } from "./report.ts"
+import { root } from "./tiers.ts"
+
+/** For one test; a bound on hanging, generous because machines are slow at times. */
+const testTimeoutMs = 120_000
+const slowestShown = 10
+
+/** Without `./` Bun takes a path for a filter, which other files may match too. */
+export const exactly = (files: ReadonlyArray<string>): ReadonlyArray<string> => files.map((file) => `./${file}`)
+
+export const runTests = async (
+  args: ReadonlyArray<string>,
+  env: Readonly<Record<string, string>> = {}
+): Promise<Report> => {
+  const folder = await mkdtemp(join(tmpdir(), "reefkv-test-"))
+  const file = Bun.file(join(folder, "report.xml"))
+  const flags = [`--timeout=${testTimeoutMs}`, "--reporter=junit", `--reporter-outfile=${file.name}`]
+  const code = await Bun.spawn([process.execPath, "test", ...flags, ...args], {
+    cwd: root,
+    env: { ...process.env, ...env },
+    stdout: "inherit",
+    stderr: "inherit"
+  }).exited
+  const xml = (await file.exists()) ? await file.text() : ""
+  await rm(folder, { recursive: true })
+  console.log("\nThe slowest files:")
+  for (const [name, seconds] of slowestFiles(xml, slowestShown)) {
+    console.log(`${seconds.toFixed(1).padStart(7)} s  ${name}`)
+  }
+  const report = parseReport(xml)
+  // A crash, or an error between tests, must not look like a success.
+  if (code === 0 || report.failed > 0) return report
+  return { ...report, failed: 1, failures: [`bun test ended with exit code ${code}, outside of any test`] }
+}
+
+/** Prints the last lines of a command, and ends it. Logs of CI keep only their end, so the failures are named here again. */
+export const finish = (reports: ReadonlyArray<Report>): never => {
+  const sum = (count: "passed" | "failed"): number => reports.reduce((all, report) => all + report[count], 0)
+  for (const failure of reports.flatMap(({ failures }) => failures)) console.log(`failed: ${failure}`)
+  console.log(`${(performance.now() / 1000).toFixed(1)} s`)
+  console.log(`${sum("passed")} passed, ${sum("failed")} failed`)
+  process.exit(sum("failed") === 0 ? 0 : 1)
+}

@@ -1,0 +1,38 @@
+/** Which command runs which test file. A file that no pattern names is in the tier `quick`. */
+import { join } from "node:path"
+
+/** `quick`: virtual time, or one process. `system`: real processes and browsers. `hunt`: new seeds. */
+export type Tier = "quick" | "system" | "hunt"
+
+const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> = {
+  system: [
+    "**/*.system.test.ts",
+    "apps/{dashboard,tab}/test/page.test.ts",
+    "apps/playground/test/{gone,growth,kill,playground,restart,stops,transfers,upgrade}.test.ts",
+    "apps/{scheduler,store}/test/*.test.ts",
+    "chaos/test/*.test.ts",
+    "examples/test/*.test.ts",
+    "packages/client/test/realCluster.test.ts",
+    "packages/ctl/test/{backup,consistencyCheck,ctl,prompt,removeStore,shell,status,unsafe}.test.ts",
+    "packages/process/test/{board,frozen,fullDisk,lostScheduler,monitoring,rights,strangers,tls,tracing,upgrade}.test.ts",
+    "packages/reefkv/test/{executable,guides,package,readme,secureGuide,start}.test.ts",
+    "scripts/release.test.ts"
+  ],
+  hunt: ["packages/sim/test/random.test.ts"]
+}
+
+export const root = join(import.meta.dir, "..")
+
+const isIn = (tier: keyof typeof patterns, file: string): boolean =>
+  patterns[tier].some((pattern) => new Bun.Glob(pattern).match(file))
+
+export const tierOf = (file: string): Tier => (isIn("hunt", file) ? "hunt" : isIn("system", file) ? "system" : "quick")
+
+/** Paths from the root, with `/` between their parts, sorted. */
+export const testFiles = (): ReadonlyArray<string> =>
+  ["packages/*/test/**", "apps/*/test/**", "{bench,chaos,examples}/test/**", "{conformance,scripts}"]
+    .flatMap((folder) => [...new Bun.Glob(`${folder}/*.test.{ts,tsx}`).scanSync(root)])
+    .map((file) => file.replaceAll("\\", "/"))
+    .sort()
+
+export const filesOf = (tier: Tier): ReadonlyArray<string> => testFiles().filter((file) => tierOf(file) === tier)
