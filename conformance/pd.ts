@@ -71,12 +71,16 @@ class Pd {
   }
 
   async get<A>(path: string): Promise<A> {
-    const reply = await fetch(`http://${this.address}/pd/api/v1${path}`)
+    const reply = await fetch(`http://${this.address}/pd/api/v1${path}`, { proxy: false })
     if (!reply.ok) throw new Error(`${path}: ${reply.status} ${await reply.text()}`)
     return (await reply.json()) as A
   }
   async post(path: string, body: object): Promise<void> {
-    const reply = await fetch(`http://${this.address}/pd/api/v1${path}`, { method: "POST", body: JSON.stringify(body) })
+    const reply = await fetch(`http://${this.address}/pd/api/v1${path}`, {
+      method: "POST",
+      body: JSON.stringify(body),
+      proxy: false
+    })
     if (!reply.ok) throw new Error(`${path}: ${reply.status} ${await reply.text()}`)
   }
   async regions(): Promise<ReadonlyArray<PdRegion>> {

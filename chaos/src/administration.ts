@@ -56,12 +56,15 @@ const ask = async (cluster: Cluster, name: Work, pickedRegion: number, pickedSto
 const apiOf = ({ scheduler }: Cluster): string => `http://127.0.0.1:${scheduler.port ?? 0}/pd/api/v1`
 
 const regionsOf = async (cluster: Cluster): Promise<ReadonlyArray<PdRegion>> => {
-  const answer = await fetch(`${apiOf(cluster)}/regions`, { signal: AbortSignal.timeout(answerTimeoutMs) })
+  const answer = await fetch(`${apiOf(cluster)}/regions`, {
+    proxy: false,
+    signal: AbortSignal.timeout(answerTimeoutMs)
+  })
   return ((await answer.json()) as { readonly regions: ReadonlyArray<PdRegion> }).regions
 }
 const post = async (cluster: Cluster, operator: object): Promise<void> => {
   const signal = AbortSignal.timeout(answerTimeoutMs)
-  await fetch(`${apiOf(cluster)}/operators`, { method: "POST", body: JSON.stringify(operator), signal })
+  await fetch(`${apiOf(cluster)}/operators`, { method: "POST", body: JSON.stringify(operator), proxy: false, signal })
 }
 
 /** Splits the region with the transactional keys, at a key in its middle. */

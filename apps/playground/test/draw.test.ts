@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { Cluster } from "../src/live/ClusterWatch.ts"
 import { draw } from "../src/live/draw.ts"
-import { makeLiveTerminal } from "../src/terminal.ts"
+import { makeLiveTerminal, makePlainTerminal } from "../src/terminal.ts"
 
 const plain = (line: string): string => Bun.stripANSI(line)
 const key = (i: number): string => `city/${String(i).padStart(4, "0")}/São Paulo 東京`
@@ -104,4 +104,22 @@ test("a live terminal prints lines above the picture, and overwrites the old one
   nowMs = 1_000
   terminal.show(clusterOf(1))
   expect(plain(written)).toContain("ReefKV  3 stores, 1 region, 1.0 MB   all is well")
+})
+
+test("control characters in keys, addresses, events and lines do not reach the terminal", () => {
+  const text = "a\u001b]52;c;b\u0007\n\u202e"
+  const escaped = "a\\x1b]52;c;b\\x07\\n\\xe2\\x80\\xae"
+  const cluster = clusterOf(1, {
+    stores: [store(1, { address: text })],
+    regions: [{ ...region(1, 1), end: text }],
+    events: [event(1, text)],
+    problems: [{ severity: "warning", text }]
+  })
+  const lines = draw(cluster, { columns: 200, rows: 30, footer: [] })
+  expect(lines.filter((line) => line.includes(escaped.slice(0, 12)))).toHaveLength(4)
+  for (const make of [makePlainTerminal, makeLiveTerminal]) {
+    let written = ""
+    make({ write: (part: string) => (written += part) }, () => 0).line(text)
+    expect(written).toContain(escaped)
+  }
 })

@@ -126,7 +126,11 @@ const hasPairs = (reply: Uint8Array | undefined, pairs: number): boolean =>
 
 const isLeader = async (port: number): Promise<boolean> => {
   try {
-    const response = await fetch(`http://127.0.0.1:${port}/v3/maintenance/status`, { method: "POST", body: "{}" })
+    const response = await fetch(`http://127.0.0.1:${port}/v3/maintenance/status`, {
+      method: "POST",
+      body: "{}",
+      proxy: false
+    })
     const status = (await response.json()) as { leader?: string; header?: { member_id?: string } }
     return status.leader !== undefined && status.leader !== "0" && status.leader === status.header?.member_id
   } catch {

@@ -49,7 +49,7 @@ const columns = [...counted.map(([title]) => title), "thread waits", "bytes writ
 const readStores = (cluster: ReefCluster, leader: string): Promise<ReadonlyArray<Reading>> =>
   Promise.all(
     cluster.stores.map(async ({ address, child: { pid }, statusAddress }) => {
-      const metrics = await (await fetch(`http://${statusAddress}/metrics`)).text()
+      const metrics = await (await fetch(`http://${statusAddress}/metrics`, { proxy: false })).text()
       const counter = (name: string): number =>
         Number(new RegExp(`event="${name}"\\} (\\d+)`).exec(metrics)?.[1] ?? Number.NaN)
       const values = [

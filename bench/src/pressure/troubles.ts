@@ -75,6 +75,7 @@ export const moves =
     const done = { splits: 0, leaders: 0, followers: 0 }
     const ask = async (name: string, regionId: number, rest: object): Promise<boolean> => {
       const response = await fetch(`http://${cluster.schedulerAddress}/pd/api/v1/operators`, {
+        proxy: false,
         method: "POST",
         body: JSON.stringify({ name, region_id: regionId, ...rest })
       })

@@ -1,7 +1,7 @@
 /** The API version of the stores. PD does not know it. */
 import { makeNetworkClient } from "@reefkv/client"
 import type { ApiVersion } from "@reefkv/wire"
-import { Effect } from "effect"
+import { Effect, Option } from "effect"
 import { pdApi, root } from "./root.ts"
 
 /** The command itself then says why the stores do not answer. */
@@ -22,5 +22,6 @@ const probe = Effect.gen(function* () {
 
 /** Status ports listen on loopback by default, so often none answers on the operator's machine. */
 export const findApiVersion = Effect.gen(function* () {
+  if (Option.isSome((yield* root).keyspace)) return "V2" satisfies ApiVersion
   return (yield* (yield* pdApi).apiVersion) ?? (yield* probe)
 })

@@ -48,6 +48,12 @@ const sendToken = (token: string) =>
     )
   )
 
+/** A gateway before the scheduler may send them. The token is not sent on to another host. */
+const followRedirects = Layer.effect(
+  HttpClient.HttpClient,
+  Effect.map(HttpClient.HttpClient, HttpClient.followRedirects())
+)
+
 interface ConnectionInput extends TlsInput {
   readonly pd: string
   readonly token: Option.Option<string>
@@ -66,7 +72,10 @@ export const connections = (input: ConnectionInput): Layer.Layer<HttpClient.Http
             ({ message }) => new CtlError({ message: `--token: ${message}` })
           )
       // Not `fetch`: it cannot be given certificates in every runtime, and in Bun it uses `http_proxy`, which gRPC here ignores.
-      const http = NodeHttpClient.layerNodeHttpOptions(tls === undefined ? {} : pemsOf(tls))
+      const http = Layer.provide(
+        followRedirects,
+        NodeHttpClient.layerNodeHttpOptions(tls === undefined ? {} : pemsOf(tls))
+      )
       return Layer.merge(
         Layer.succeed(Security, { tls, token }),
         token === undefined ? http : Layer.provide(sendToken(token.current()), http)

@@ -13,7 +13,7 @@ export interface KeyForm {
 export const keyForm = Effect.gen(function* () {
   const { keyspace } = yield* root
   const api = yield* pdApi
-  const apiVersion: ApiVersion = Option.isSome(keyspace) ? "V2" : yield* findApiVersion
+  const apiVersion = yield* findApiVersion
   if (apiVersion !== "V2") return { apiVersion, keyspace: undefined } satisfies KeyForm as KeyForm
   const name = Option.getOrElse(keyspace, () => "DEFAULT")
   return { apiVersion, keyspace: { id: yield* api.keyspace(name), name } } satisfies KeyForm as KeyForm

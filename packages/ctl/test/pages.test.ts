@@ -2,7 +2,8 @@ import { expect, test } from "bun:test"
 import type { Entry } from "@reefkv/client"
 import { compareBytes } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
-import { pageBytesMax, pagesOf } from "../src/backup/clusterData.ts"
+import { batchBytesMax } from "../src/backup/Batch.ts"
+import { pageBytesMax, pagesOf, writeAll } from "../src/backup/clusterData.ts"
 
 test("large values make small pages, and no key is left out", async () => {
   const value = new Uint8Array(pageBytesMax / 3)
@@ -20,4 +21,20 @@ test("large values make small pages, and no key is left out", async () => {
   }
   expect(keys).toEqual(all.map(([key]) => key[0]))
   expect(Math.max(...sizes)).toBeLessThanOrEqual(4)
+})
+
+test("a page is written in batches that are bounded by count and by bytes", async () => {
+  const items = (count: number, bytes: number) =>
+    Array.from({ length: count }, () => ({ key: Uint8Array.of(1), value: new Uint8Array(bytes), expiresAt: 0 }))
+  const pages = [items(2_500, 1), [], [...items(5, batchBytesMax / 2 - 1), ...items(1, 2 * batchBytesMax)]]
+  const counts: Array<number> = []
+  const data = { write: (batch: ReadonlyArray<unknown>) => Effect.succeed(batch.length) }
+  await Effect.runPromise(
+    writeAll(
+      data as never,
+      Effect.sync(() => pages.shift()),
+      (count) => counts.push(count)
+    )
+  )
+  expect(counts).toEqual([1_000, 1_000, 500, 2, 2, 1, 1])
 })

@@ -142,7 +142,7 @@ const rawData = (raw: RawClientService, hasTtl: boolean): KindData => ({
 })
 
 /** A value of a transaction is stored under its key in memcomparable form, with a timestamp. */
-const isOfTransaction = (key: Uint8Array): boolean =>
+export const isOfTransaction = (key: Uint8Array): boolean =>
   key.length > timestampBytes && isMemcomparable(key.subarray(0, -timestampBytes))
 
 /** Which kind of data a cluster with API version V1 has; `txn` if it is empty. */

@@ -1,9 +1,11 @@
 /** `get`, `put`, `delete`, `scan`. */
-import { Effect, FileSystem, Option, Stream } from "effect"
+import { nextKey } from "@reefkv/wire"
+import { Console, Effect, FileSystem, Option, Stream } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
 import { client } from "../client.ts"
 import { countFlag } from "../countFlag.ts"
+import { openReader, txnFlag } from "../keyReader.ts"
 import { bytesArgument, bytesFlag, bytesJson, showBytes, showValue } from "../keys.ts"
 import { print, printData, printJson, root } from "../root.ts"
 
@@ -17,10 +19,15 @@ const fileFailed = (path: string) => (error: { readonly message: string }) =>
 
 export const get = Command.make(
   "get",
-  { key: keyArgument, file: fileFlag.pipe(Flag.withDescription("Write the value's bytes to this file")) },
-  Effect.fnUntraced(function* ({ file, key }) {
-    const value = yield* (yield* client).get(key)
-    if (value === undefined) return yield* new CtlError({ message: `there is no value for ${showBytes(key)}` })
+  { key: keyArgument, file: fileFlag.pipe(Flag.withDescription("Write the value's bytes to this file")), txn: txnFlag },
+  Effect.fnUntraced(function* ({ file, key, txn }) {
+    const reader = yield* openReader({ txn })
+    const value = yield* reader.get(key)
+    if (value === undefined) {
+      const hint = yield* reader.otherKindHint({ start: key, end: nextKey(key) })
+      const but = hint === undefined ? "" : ` among ${txn ? "the keys of transactions" : "the raw keys"}, but ${hint}`
+      return yield* new CtlError({ message: `there is no value for ${showBytes(key)}${but}` })
+    }
     if (Option.isSome(file)) {
       const files = yield* FileSystem.FileSystem
       yield* files.writeFile(file.value, value).pipe(Effect.mapError(fileFailed(file.value)))
@@ -73,7 +80,7 @@ export const remove = Command.make(
     yield* (yield* client).delete(key)
     yield* print(bytesJson("key", key), () => "deleted")
   }, Effect.scoped)
-).pipe(Command.withDescription("Delete a key, if it exists"))
+).pipe(Command.withDescription("Delete a raw key, if it exists"))
 
 export const scan = Command.make(
   "scan",
@@ -86,20 +93,23 @@ export const scan = Command.make(
     ),
     limit: countFlag("limit", 0).pipe(Flag.withDescription("The most entries to print"), Flag.withDefault(SCAN_LIMIT)),
     reverse: Flag.Boolean("reverse").pipe(Flag.withDescription("In descending order"), Flag.withDefault(false)),
-    keysOnly: Flag.Boolean("keys-only").pipe(Flag.withDescription("Without values"), Flag.withDefault(false))
+    keysOnly: Flag.Boolean("keys-only").pipe(Flag.withDescription("Without values"), Flag.withDefault(false)),
+    txn: txnFlag
   },
-  Effect.fnUntraced(function* ({ end, keysOnly, limit, prefix, reverse, start }) {
+  Effect.fnUntraced(function* ({ end, keysOnly, limit, prefix, reverse, start, txn }) {
     const { json } = yield* root
-    const entries = (yield* client).scan({
-      limit,
-      reverse,
-      keysOnly,
+    const reader = yield* openReader({ txn })
+    const range = {
       ...(Option.isSome(start) ? { start: start.value } : {}),
       ...(Option.isSome(end) ? { end: end.value } : {}),
       ...(Option.isSome(prefix) ? { prefix: prefix.value } : {})
-    })
+    }
+    let isEmpty = true
+    let hasStoredForm = false
     // Print each entry as it arrives, one per line (also as JSON), because a scan may be long.
-    yield* Stream.runForEach(entries, ([key, value]) => {
+    yield* Stream.runForEach(reader.scan({ ...range, limit, reverse, keysOnly }), ([key, value]) => {
+      isEmpty = false
+      hasStoredForm ||= reader.isStoredForm(key)
       const line = json
         ? JSON.stringify({ ...bytesJson("key", key), ...(keysOnly ? {} : bytesJson("value", value)) })
         : keysOnly
@@ -107,6 +117,8 @@ export const scan = Command.make(
           : `${showBytes(key)}\t${showBytes(value)}`
       return json ? printJson(line) : printData(line)
     })
+    const hint = (isEmpty && limit > 0) || hasStoredForm ? yield* reader.otherKindHint(range) : undefined
+    if (hint !== undefined) yield* Console.error(`note: in this range ${hint}`)
   }, Effect.scoped)
 ).pipe(
   Command.withDescription("Keys and values in order; one JSON object a line with --json"),

@@ -1,5 +1,6 @@
 /** Runs the tool in the process of the test. */
 import * as NodeServices from "@effect/platform-node/NodeServices"
+import { Shell } from "@reefkv/process"
 import { Effect, Layer } from "effect"
 import { Command } from "effect/cli"
 import { TestConsole } from "effect/testing"
@@ -15,6 +16,14 @@ export const runAt = (endpoint: string, ...args: ReadonlyArray<string>) =>
     // A failure without a message has printed what is wrong.
     const isPrinted = outcome._tag === "Success" || outcome.failure.message === ""
     return isPrinted ? lines : `${outcome.failure._tag}: ${outcome.failure.message}`
+  }).pipe(Effect.provide(Layer.mergeAll(NodeServices.layer, TestConsole.layer)), Effect.runPromise)
+
+/** What a command that succeeds prints on stdout and stderr, if stdout is a terminal or a pipe. */
+export const outputAt = (endpoint: string, stdout: "terminal" | "pipe", ...args: ReadonlyArray<string>) =>
+  Effect.gen(function* () {
+    const shell = { ...(yield* Shell), isTerminal: stdout === "terminal" }
+    yield* Effect.provideService(Command.runWith(ctl, { version: "0" })(["--pd", endpoint, ...args]), Shell, shell)
+    return { out: (yield* TestConsole.logLines).join("\n"), err: (yield* TestConsole.errorLines).join("\n") }
   }).pipe(Effect.provide(Layer.mergeAll(NodeServices.layer, TestConsole.layer)), Effect.runPromise)
 
 /** What the command prints with `--json`. Rejects if it fails. */

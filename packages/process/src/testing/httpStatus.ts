@@ -18,7 +18,10 @@ export interface StoreRegion {
 const requestTimeoutMs = 3_000
 
 export const fetchJson = async (address: string, path: string): Promise<unknown> => {
-  const response = await fetch(`http://${address}${path}`, { signal: AbortSignal.timeout(requestTimeoutMs) })
+  const response = await fetch(`http://${address}${path}`, {
+    proxy: false,
+    signal: AbortSignal.timeout(requestTimeoutMs)
+  })
   if (!response.ok) throw new Error(`${path} at ${address}: ${response.status}`)
   return response.json()
 }
@@ -29,7 +32,10 @@ export const storeRegions = async (statusAddress: string): Promise<ReadonlyArray
 }
 
 const storeMetrics = async (statusAddress: string): Promise<string> => {
-  const response = await fetch(`http://${statusAddress}/metrics`, { signal: AbortSignal.timeout(requestTimeoutMs) })
+  const response = await fetch(`http://${statusAddress}/metrics`, {
+    proxy: false,
+    signal: AbortSignal.timeout(requestTimeoutMs)
+  })
   return response.text()
 }
 

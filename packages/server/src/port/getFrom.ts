@@ -1,14 +1,19 @@
 /** Requests to the HTTP ports of other processes of the cluster: with TLS if this process has certificates. */
-import { type ClientRequest, get, type IncomingMessage, type RequestOptions } from "node:http"
-import { get as getSecurely } from "node:https"
+import { Agent, type ClientRequest, get, type IncomingMessage, type RequestOptions } from "node:http"
+import { get as getSecurely, Agent as SecureAgent } from "node:https"
 import type { Tls } from "@reefkv/grpc"
+
+/** Like the global agents, which however use `http_proxy` if `NODE_USE_ENV_PROXY` is set. */
+const agentOptions = { keepAlive: true, timeout: 5_000 }
+const agent = new Agent(agentOptions)
+const secureAgent = new SecureAgent(agentOptions)
 
 export const getFrom = (
   tls: Tls | undefined,
   options: RequestOptions,
   onResponse: (response: IncomingMessage) => void
 ): ClientRequest => {
-  if (tls === undefined) return get(options, onResponse)
+  if (tls === undefined) return get({ agent, ...options }, onResponse)
   const { ca, cert, key } = tls.current()
-  return getSecurely({ ...options, ca, cert, key }, onResponse)
+  return getSecurely({ agent: secureAgent, ...options, ca, cert, key }, onResponse)
 }
