@@ -14,19 +14,16 @@
 import type { Socket } from "node:net"
 import {
   defaultStoreConfig,
-  layerRouter,
-  layerStore,
   Router,
   SchedulerClient,
   Store,
   type StoreConfig,
   StoreEvents,
-  type StoreStartError,
-  Transport
+  type StoreStartError
 } from "@reefkv/core"
 import { Engine, type EngineError, type RaftLog } from "@reefkv/engine"
 import { type ListenError, makeGrpcServer, makeHealth } from "@reefkv/grpc"
-import { defaultStorageConfig, makeStorage, type StorageConfig, type TransactionStepSink } from "@reefkv/storage"
+import { assembleStore, type StorageSettings } from "@reefkv/storage"
 import { type ApiVersion, type ClusterId, metapb } from "@reefkv/wire"
 import { Clock, Context, Effect, Layer, type Scope, type Tracer } from "effect"
 import { guardBindings, refusalOfCall } from "./access/guardBindings.ts"
@@ -70,7 +67,7 @@ export interface StoreServerOptions {
   /** Fixed for the life of a data directory: it decides what is stored. */
   readonly apiVersion?: ApiVersion
   readonly store?: StoreConfig
-  readonly storage?: Partial<Omit<StorageConfig, "apiVersion" | "keyMaxBytes" | "valueMaxBytes">>
+  readonly storage?: StorageSettings
   /** Gets the spans of requests that clients trace. */
   readonly tracer?: Tracer.Tracer | undefined
   /** Timeout of a graceful stop. 0 closes the store at once; clients then wait for elections. */
@@ -134,13 +131,6 @@ const makeStoreServer = Effect.fnUntraced(function* (
 
   const nowMs = () => clock.currentTimeMillisUnsafe()
   const events = makeProcessEvents(nowMs)
-  const routerContext = yield* Layer.build(layerRouter(config)).pipe(
-    Effect.provideService(StoreEvents, recordedBy(events, yield* StoreEvents))
-  )
-  const router = Context.get(routerContext, Router)
-  // From here on the store measures them, so that the first request of /metrics has values.
-  router.durations()
-  const transport = yield* Effect.provideContext(GrpcTransport.make(), routerContext)
   const scheduler = yield* SchedulerClient
   let rejection: string | undefined
   const storeHeartbeat: typeof scheduler.storeHeartbeat = (stats) =>
@@ -157,40 +147,30 @@ const makeStoreServer = Effect.fnUntraced(function* (
         })
       )
     )
-  const storeContext = yield* Layer.build(
-    layerStore({
-      store: metapb.Store.create({
-        address,
-        statusAddress: statusAddress ?? "",
-        labels: [...(options.labels ?? [])],
-        version: CLUSTER_VERSION,
-        // TiKV sends the commit that it was built from. `version` is the TiKV version whose features the store has.
-        gitHash: options.release ?? "",
-        startTimestamp: startSeconds
-      }),
-      apiVersion
-    })
-  ).pipe(
-    Effect.provideContext(routerContext),
-    Effect.provideService(Transport, transport),
+  const { clocks, router, storage, store, transport } = yield* assembleStore({
+    config,
+    meta: metapb.Store.create({
+      address,
+      statusAddress: statusAddress ?? "",
+      labels: [...(options.labels ?? [])],
+      version: CLUSTER_VERSION,
+      // TiKV sends the commit that it was built from. `version` is the TiKV version whose features the store has.
+      gitHash: options.release ?? "",
+      startTimestamp: startSeconds
+    }),
+    apiVersion,
+    storage: options.storage,
+    transport: GrpcTransport.make(),
+    deadlocks: Effect.flatMap(makeAddressBook(scheduler), (addresses) =>
+      makeDeadlockLink({ scheduler, connect: connectByAddress(addresses) })
+    ),
+    steps: { listening: () => events.listening, emit: (step) => events.add(step) }
+  }).pipe(
+    Effect.provideService(StoreEvents, recordedBy(events, yield* StoreEvents)),
     Effect.provideService(SchedulerClient, { ...scheduler, storeHeartbeat })
   )
-  const store = Context.get(storeContext, Store)
-
-  const clocks = {
-    nowSeconds: () => Math.floor(clock.currentTimeMillisUnsafe() / 1000),
-    monotonicMs: () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  }
-  const storageConfig: StorageConfig = {
-    ...defaultStorageConfig,
-    ...options.storage,
-    apiVersion,
-    keyMaxBytes: config.keyMaxBytes,
-    valueMaxBytes: config.valueMaxBytes
-  }
-  const steps: TransactionStepSink = { listening: () => events.listening, emit: (step) => events.add(step) }
-  const deadlocks = yield* makeDeadlockLink({ scheduler, connect: connectByAddress(yield* makeAddressBook(scheduler)) })
-  const storage = yield* makeStorage({ config: storageConfig, clocks, router, engine, scheduler, deadlocks, steps })
+  // From here on the store measures them, so that the first request of /metrics has values.
+  router.durations()
   const access = yield* PortAccess
   const tikv = yield* makeTikvService({
     clients: access.clients,

@@ -1,3 +1,4 @@
+export { type AssembledStore, assembleStore, type StorageSettings, type StoreParts } from "./assembleStore.ts"
 export { readBlock } from "./backup/readBlock.ts"
 export type { BatchReply, BatchRequest } from "./command/batchMember.ts"
 export type { Command, CommandRequest } from "./command/Command.ts"

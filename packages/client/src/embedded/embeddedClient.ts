@@ -7,22 +7,17 @@
  */
 import {
   defaultStoreConfig,
-  layerRouter,
-  layerStore,
-  Router,
   SchedulerClient,
-  Store,
   StoreEvents,
   type StoreStartError,
-  Transport,
   TransportError,
   type TransportService
 } from "@reefkv/core"
-import { Engine, type EngineError } from "@reefkv/engine"
+import type { EngineError } from "@reefkv/engine"
 import { makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
-import { defaultStorageConfig, makeStorage } from "@reefkv/storage"
+import { assembleStore } from "@reefkv/storage"
 import { kvrpcpb, makeKeyCodec, metapb } from "@reefkv/wire"
-import { Clock, Context, Effect, Layer, type Scope } from "effect"
+import { Effect, Layer, type Scope } from "effect"
 import { invalidArgument, KvError } from "../KvError.ts"
 import { type Clients, contextOf, makeClients } from "../makeClients.ts"
 import type { RawClient } from "../raw/RawClient.ts"
@@ -75,26 +70,25 @@ const start = Effect.fnUntraced(function* (
   engines: Effect.Success<ReturnType<typeof engineLayers>>,
   options: EmbeddedOptions
 ): Effect.fn.Return<Clients, EngineError | SchedulerError | StoreStartError | KvError, Scope.Scope> {
-  const clock = yield* Clock.Clock
   const storeEngines = yield* Layer.build(engines.store)
   const scheduler = yield* Effect.provideContext(makeSingleStoreScheduler, yield* Layer.build(engines.scheduler))
   const damage = new Damage(options.onDamage ?? (() => {}))
-  const routerContext = yield* Effect.provideService(Layer.build(layerRouter(defaultStoreConfig)), StoreEvents, {
-    listening: () => true,
-    emit: (event) => {
-      if (event.type === "PeerDamaged") damage.onRegion(event.regionId, event.message)
-    }
-  })
-  const router = Context.get(routerContext, Router)
-  const storeContext = yield* Layer.build(
-    layerStore({ store: metapb.Store.create({ address: "in-process:0", version: "8.5.0" }), apiVersion: "V2" })
-  ).pipe(
-    Effect.provideContext(routerContext),
+  const { router, storage, store } = yield* assembleStore({
+    config: defaultStoreConfig,
+    meta: metapb.Store.create({ address: "in-process:0", version: "8.5.0" }),
+    apiVersion: "V2",
+    transport: Effect.succeed(noTransport)
+  }).pipe(
     Effect.provideContext(storeEngines),
-    Effect.provideService(Transport, noTransport),
-    Effect.provideService(SchedulerClient, scheduler.client)
+    Effect.provideService(SchedulerClient, scheduler.client),
+    Effect.provideService(StoreEvents, {
+      listening: () => true,
+      emit: (event) => {
+        if (event.type === "PeerDamaged") damage.onRegion(event.regionId, event.message)
+      }
+    })
   )
-  const { clusterId, stopped, storeId } = Context.get(storeContext, Store)
+  const { clusterId, stopped, storeId } = store
   const reason = damage.ofAll(router.regions().length)
   if (reason !== undefined) {
     const message = `cannot open the store in ${options.directory}: its data is damaged: ${reason}. It has no other replica, so restore a backup`
@@ -106,16 +100,6 @@ const start = Effect.fnUntraced(function* (
   if (options.directory !== undefined) {
     yield* Effect.forkScoped(Effect.map(noticeDeletion(options.directory), (message) => damage.onStopped(message)))
   }
-  const storage = yield* makeStorage({
-    config: { ...defaultStorageConfig, apiVersion: "V2" },
-    clocks: {
-      nowSeconds: () => Math.floor(clock.currentTimeMillisUnsafe() / 1000),
-      monotonicMs: () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-    },
-    router,
-    engine: Context.get(storeEngines, Engine),
-    scheduler: scheduler.client
-  })
   const clients = yield* makeClients({
     pd: makeInProcessPd(storeId, router, scheduler, damage),
     makeStores: () => Effect.succeed(makeInProcessStores(storeId, storage, damage)),

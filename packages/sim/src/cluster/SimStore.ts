@@ -3,23 +3,18 @@
  * If its disk fails, the process ends, and is started again later.
  */
 import {
-  layerRouter,
-  layerStore,
-  Router,
   type RouterService,
   SchedulerClient,
-  Store,
   type StoreConfig,
   type StoreEvent,
   StoreEvents,
-  StoreHandle,
-  Transport
+  type StoreHandle
 } from "@reefkv/core"
 import { Engine, EngineError, type EngineService, RaftLog, type RaftLogService } from "@reefkv/engine"
 import { deadlockBinding, makeDeadlockLink } from "@reefkv/server/deadlock"
-import { defaultStorageConfig, everyCommand, makeStorage, type Storage, type TransactionStep } from "@reefkv/storage"
+import { assembleStore, everyCommand, type Storage, type TransactionStep } from "@reefkv/storage"
 import { decode, encode, metapb, type StoreId } from "@reefkv/wire"
-import { Cause, Context, Effect, Exit, Layer, type Scope } from "effect"
+import { Cause, Context, Effect, Exit, type Scope } from "effect"
 import { AnswerCount } from "../checkers/AnswerCount.ts"
 import { ObservedRegions } from "../checkers/ObservedRegions.ts"
 import { type OpenDisk, SimDisk } from "../disk/SimDisk.ts"
@@ -149,41 +144,47 @@ export class SimStore {
     this.kill(false)
   }
 
+  /** Shows the store to the checkers before it loads its regions. Returns the router that counts answers. */
+  private observe(plain: RouterService, handle: StoreHandle["Service"], { engine, raftLog }: OpenDisk): RouterService {
+    const { env, host } = this
+    const answers = new AnswerCount(env.world, host.name, {
+      ticks: () => (handle.phase === "running" ? handle.counters.ticks : 0),
+      timeoutTicks: Math.ceil(env.config.requestTimeoutMs / env.config.raftTickMs)
+    })
+    const router = answers.wrap(plain)
+    const observed = new ObservedRegions(router)
+    this.running = { router, handle, engine, raftLog, answers, observed, storage: undefined }
+    env.net.rpc.serve(host, snapshotHandlers(host, router))
+    return router
+  }
+
   private program(): Effect.Effect<StoreId, unknown, Scope.Scope> {
     const { env, host, disk } = this
     const self = this
     return Effect.gen(function* () {
       const open: OpenDisk = yield* disk.open(host)
       const client = yield* makeSchedulerClient(host, env.scheduler, env.net.rpc, env.net.network)
-      const events = Context.make(StoreEvents, {
-        listening: () => true,
-        emit: (event: StoreEvent) => env.onEvent(self, event)
-      })
-      const routing = yield* Layer.build(layerRouter(env.config)).pipe(Effect.provideContext(events))
-      const handle = Context.get(routing, StoreHandle)
-      const answers = new AnswerCount(env.world, host.name, {
-        ticks: () => (handle.phase === "running" ? handle.counters.ticks : 0),
-        timeoutTicks: Math.ceil(env.config.requestTimeoutMs / env.config.raftTickMs)
-      })
-      const router = answers.wrap(Context.get(routing, Router))
-      const { engine, raftLog } = open
-      const observed = new ObservedRegions(router)
-      const running: RunningStore = { router, handle, engine, raftLog, answers, observed, storage: undefined }
-      self.running = running
-      env.net.rpc.serve(host, snapshotHandlers(host, router))
       const services = Context.make(Engine, open.engine).pipe(
         Context.add(RaftLog, open.raftLog),
-        Context.add(Transport, makeTransport(host, env.net)),
         Context.add(SchedulerClient, client),
-        Context.add(StoreHandle, handle)
+        Context.add(StoreEvents, { listening: () => true, emit: (event: StoreEvent) => env.onEvent(self, event) })
       )
-      const started = yield* Layer.build(
-        layerStore({
-          store: metapb.Store.create({ address: `${host.name}:20160`, version: "8.5.0" }),
-          apiVersion: env.apiVersion
-        })
-      ).pipe(Effect.provideContext(Context.merge(services, events)))
-      const store = Context.get(started, Store)
+      const { clocks, router, storage, store } = yield* assembleStore({
+        config: env.config,
+        meta: metapb.Store.create({ address: `${host.name}:20160`, version: "8.5.0" }),
+        apiVersion: env.apiVersion,
+        storage: {
+          scanSliceEntries: env.config.scanSliceEntries,
+          gcAskMs,
+          ttlCheckPollIntervalMs,
+          expiryMarginSeconds: env.expiryMarginSeconds
+        },
+        wrapRouter: (plain, handle) => self.observe(plain, handle, open),
+        transport: Effect.sync(() => makeTransport(host, env.net)),
+        deadlocks: makeDeadlockLink({ scheduler: client, connect: connectOver(host, env.net) }),
+        steps: { listening: env.watchesTransactions, emit: (step) => env.onTransactionStep(self, step) },
+        clocks: { nowSeconds: () => host.wallSeconds(), monotonicMs: () => host.monotonicMs() }
+      }).pipe(Effect.provideContext(services))
       yield* Effect.forkScoped(
         Effect.flatMap(Effect.exit(store.stopped), (exit) =>
           Effect.sync(() => {
@@ -193,28 +194,11 @@ export class SimStore {
           })
         )
       )
-      const clocks = { nowSeconds: () => host.wallSeconds(), monotonicMs: () => host.monotonicMs() }
       env.net.rpc.serve(
         host,
         detectHandlers(host, env.net, deadlockBinding({ router, monotonicMs: clocks.monotonicMs }))
       )
-      const storage = yield* makeStorage({
-        config: {
-          ...defaultStorageConfig,
-          apiVersion: env.apiVersion,
-          scanSliceEntries: env.config.scanSliceEntries,
-          gcAskMs,
-          ttlCheckPollIntervalMs,
-          expiryMarginSeconds: env.expiryMarginSeconds
-        },
-        clocks,
-        router,
-        engine: open.engine,
-        scheduler: client,
-        deadlocks: yield* makeDeadlockLink({ scheduler: client, connect: connectOver(host, env.net) }),
-        steps: { listening: env.watchesTransactions, emit: (step) => env.onTransactionStep(self, step) }
-      })
-      running.storage = storage
+      if (self.running !== undefined) self.running.storage = storage
       env.net.rpc.serve(
         host,
         kvHandlers(storage, (request) => env.onRequest(self, request))
