@@ -13,6 +13,10 @@ export const checks: ReadonlyArray<Check> = [
   { name: "generated code is current", command: ["bun", "packages/wire/scripts/generate.ts", "--check"] },
   { name: "example configuration is current", command: ["bun", "scripts/exampleConfig.ts", "--check"] },
   { name: "entries for git are current", command: ["bun", "packages/reefkv/scripts/gitEntries.ts", "--check"] },
+  {
+    name: "reference is current, no public name is gone",
+    command: ["bun", "scripts/reference/generate.ts", "--check"]
+  },
   { name: "words that have no referent in code", command: ["bun", "scripts/words.ts"] }
 ]
 

@@ -1,0 +1,91 @@
+/** What each reason of an error means for the caller. The reference of errors is made from these tables. */
+import type { CollectionErrorReason, KvErrorReason } from "./errors.ts"
+
+export interface ReasonFacts {
+  readonly meaning: string
+  /** Whether the call that failed may have changed data. */
+  readonly mayBeWritten: boolean
+  /** Whether to try again, and what to do first. */
+  readonly retry: string
+}
+
+export const kvErrorReasons: Readonly<Record<KvErrorReason, ReasonFacts>> = {
+  "invalid-argument": {
+    meaning: "An argument or option is wrong, and nothing was sent.",
+    mayBeWritten: false,
+    retry: "No. Correct the call."
+  },
+  refused: {
+    meaning: "A store or the scheduler rejected the request, and would reject it again.",
+    mayBeWritten: false,
+    retry: "No. The message says what to change."
+  },
+  denied: {
+    meaning: "This client is not known, or has no right for the request.",
+    mayBeWritten: false,
+    retry: "Only with another certificate or token, or with more rights."
+  },
+  unavailable: {
+    meaning: "No endpoint could be reached, or too many calls are open.",
+    mayBeWritten: false,
+    retry: "Yes, after a pause."
+  },
+  deadline: {
+    meaning: "The time of the call is over.",
+    mayBeWritten: false,
+    retry: "Yes. A large call may need a larger `timeoutMs`."
+  },
+  undetermined: {
+    meaning: "A write was sent, but its answer was lost. It may have been applied, or may be applied later.",
+    mayBeWritten: true,
+    retry: "Only if writing twice does no harm. Otherwise read first."
+  },
+  closed: {
+    meaning: "The client was closed. A write that was already sent fails as `undetermined` instead.",
+    mayBeWritten: false,
+    retry: "Only after a new `open` or `connect`."
+  },
+  conflict: {
+    meaning: "Other transactions changed or locked the same keys, until the time or the attempts were over.",
+    mayBeWritten: false,
+    retry: "Yes. If it is frequent, make the transactions shorter."
+  },
+  exists: {
+    meaning: "A key that a transaction inserts exists already.",
+    mayBeWritten: false,
+    retry: "No. Use another key, or `put`."
+  },
+  "too-old": {
+    meaning: "A watch should begin, or has fallen behind, at changes that garbage collection has deleted.",
+    mayBeWritten: false,
+    retry: "Not from the same revision. Read the data again, and go on from there."
+  }
+}
+
+export const collectionErrorReasons: Readonly<Record<CollectionErrorReason, ReasonFacts>> = {
+  "invalid-key": {
+    meaning: "A part of the key has another type than the collection, or cannot be ordered (NaN).",
+    mayBeWritten: false,
+    retry: "No. Correct the key."
+  },
+  "invalid-value": {
+    meaning: "The schema refuses the value (see `issues`), or the value cannot be stored.",
+    mayBeWritten: false,
+    retry: "No. Correct the value or the schema."
+  },
+  exists: {
+    meaning: "`insert` found a row with this key.",
+    mayBeWritten: false,
+    retry: "No. Use another key, or `put`."
+  },
+  taken: {
+    meaning: "Another row has the same value in a unique field (see `field`).",
+    mayBeWritten: false,
+    retry: "Only with another value."
+  },
+  "other-shape": {
+    meaning: "The stored collection has other types of keys or other indexes.",
+    mayBeWritten: false,
+    retry: "No. Declare the collection as it is stored, or copy its rows to a new one."
+  }
+}

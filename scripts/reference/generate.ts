@@ -1,0 +1,95 @@
+/**
+ * Writes docs/reference, and adds new names to the lists in scripts/publicNames. With --check it only says whether both are current.
+ * Either way it fails if a recorded name is gone.
+ */
+import { join } from "node:path"
+import { keyName } from "../../packages/config/src/index.ts"
+import { apiPage } from "./apiPage.ts"
+import { entriesOf } from "./declarations.ts"
+import { metricsOf } from "./metrics.ts"
+import { observe } from "./observe.ts"
+import {
+  commandLinePage,
+  configurationPage,
+  configurations,
+  errorsPage,
+  httpPage,
+  indexPage,
+  isConfigurationFlag,
+  metricsPage
+} from "./pages.ts"
+import { commandNames, compare, exportNames } from "./publicNames.ts"
+import { routesOf } from "./routes.ts"
+
+const root = join(import.meta.dir, "../..")
+const isCheck = process.argv.includes("--check")
+const problems: Array<string> = []
+
+const [reefkv, playground] = await Promise.all([
+  // The cluster is in memory, on free ports, and stops after its command.
+  observe(
+    join(root, "packages/reefkv/src/cli/reefkv.ts"),
+    "start",
+    "--stores",
+    "1",
+    "--",
+    process.execPath,
+    "--version"
+  ),
+  observe(join(root, "apps/playground/src/main.ts"), "--version")
+])
+const commands = [...reefkv.commands, ...playground.commands]
+const entries = entriesOf(root)
+const metrics = metricsOf(root)
+const routes = routesOf(root)
+
+const described = new Set(routes.filter(({ doc }) => doc !== "").map(({ method, path }) => `${method} ${path}`))
+for (const route of new Set(reefkv.routes).difference(described)) {
+  problems.push(`${route} is served, but has no docstring, or not a form that scripts/reference/routes.ts reads`)
+}
+
+const pages = new Map([
+  ["api.md", apiPage(entries)],
+  ["errors.md", errorsPage()],
+  ["configuration.md", configurationPage()],
+  ["command-line.md", commandLinePage(commands)],
+  ["metrics.md", metricsPage(metrics)],
+  ["http.md", httpPage(routes)]
+])
+pages.set("README.md", indexPage(pages))
+
+const names = {
+  exports: exportNames(entries),
+  commands: commandNames(
+    commands.map((one) => ({ ...one, flags: one.flags.filter((flag) => !isConfigurationFlag(flag)) }))
+  ),
+  configuration: configurations.flatMap(([process, table]) =>
+    Object.entries(table).flatMap(([section, keys]) =>
+      Object.keys(keys).map((key) => `${process} ${keyName(section, key)}`)
+    )
+  ),
+  routes: routes.map(({ method, path, port }) => `${port} ${method} ${path}`),
+  grpc: reefkv.grpcMethods,
+  metrics: metrics.map(({ name, port }) => `${port} ${name}`)
+}
+
+for (const [name, text] of pages) {
+  const path = `docs/reference/${name}`
+  const file = Bun.file(join(root, path))
+  if (!isCheck) await Bun.write(file, text)
+  else if (!(await file.exists()) || (await file.text()) !== text)
+    problems.push(`${path} is not current: run bun run generate`)
+}
+
+for (const [kind, present] of Object.entries(names)) {
+  const path = `scripts/publicNames/${kind}.txt`
+  const file = Bun.file(join(root, path))
+  const { added, missing, text } = compare(await file.text(), present)
+  for (const name of missing)
+    problems.push(`${path}: "${name}" is gone, and programs of users may need it: bring it back`)
+  if (!isCheck) await Bun.write(file, text)
+  else for (const name of added) problems.push(`${path}: "${name}" is not recorded: run bun run generate`)
+}
+
+for (const problem of problems) console.log(problem)
+process.exit(problems.length === 0 ? 0 : 1)

@@ -1,0 +1,164 @@
+/** The pages of docs/reference that are tables. */
+import { envName, keyName, schedulerKeys, storeKeys, type Table } from "../../packages/config/src/index.ts"
+import {
+  collectionErrorReasons,
+  kvErrorReasons,
+  type ReasonFacts
+} from "../../packages/reefkv/src/common/errorReasons.ts"
+import { anchorOf, code, fenced, page, prose, table } from "./markdown.ts"
+import type { Metric } from "./metrics.ts"
+import type { CommandDoc, Parameter } from "./observe.ts"
+import type { Port, Route } from "./routes.ts"
+
+export const indexPage = (pages: ReadonlyMap<string, string>): string =>
+  page("Reference", "the other pages of this folder", [
+    "These pages are made from the code, and a check keeps them current.",
+    [...pages].map(([file, text]) => `- [${/^# (.*)$/m.exec(text)?.[1]}](${file})`).join("\n")
+  ])
+
+const reasonsTable = (reasons: Readonly<Record<string, ReasonFacts>>): string =>
+  table(
+    ["reason", "meaning", "may it have been written?", "try again?"],
+    Object.entries(reasons).map(([reason, facts]) => [
+      code(reason),
+      facts.meaning,
+      facts.mayBeWritten ? "**yes**" : "no",
+      facts.retry
+    ])
+  )
+
+export const errorsPage = (): string =>
+  page("Errors", "packages/reefkv/src/common/errorReasons.ts", [
+    "Both classes of errors have a `reason` for programs and a `message` for people. An error that the function of a transaction throws is passed on unchanged, and nothing is written.",
+    "## KvError",
+    "The store could not do what was asked. The client has already repeated what it safely could, within `timeoutMs`.",
+    reasonsTable(kvErrorReasons),
+    "`putMany`, `deleteMany` and `deleteRange` of `db.raw` are not atomic: after any error, a part of them may have been applied.",
+    "## CollectionError",
+    "The data or the arguments do not fit a collection.",
+    reasonsTable(collectionErrorReasons)
+  ])
+
+export const configurations: ReadonlyArray<readonly [Port, Table]> = [
+  ["store", storeKeys],
+  ["scheduler", schedulerKeys]
+]
+
+export const configurationPage = (): string =>
+  page("Configuration", "the tables of packages/config", [
+    `A process reads \`--config FILE\` (TOML), then the environment, then its flags; a later source overrides an earlier one. The key \`data-dir\` in the section \`[storage]\` is the variable ${code(envName("storage", "dataDir"))} and the flag ${code(`--${keyName("storage", "dataDir")}`)}. An unknown key or an invalid value stops the start.`,
+    "Complete files: [store](../../reefkv.example.toml), [scheduler](../../reefkv-scheduler.example.toml).",
+    ...configurations.flatMap(([process, sections]) => [
+      `## The ${process}`,
+      ...Object.entries(sections).flatMap(([section, keys]) => [
+        `### ${process}: [${keyName(section, "").slice(0, -1)}]`,
+        table(
+          ["key", "default", "form", "meaning"],
+          Object.entries(keys).map(([key, { defaultText, doc, expects }]) => [
+            code(keyName(section, key)),
+            code(defaultText),
+            expects.replace(/ such as .*/, ""),
+            doc
+          ])
+        )
+      ])
+    ]),
+    "## Forms of values",
+    [
+      ...new Set(
+        configurations.flatMap(([, sections]) =>
+          Object.values(sections).flatMap((keys) => Object.values(keys).map(({ expects }) => expects))
+        )
+      )
+    ]
+      .filter((form) => form.includes(" such as "))
+      .map((form) => `- ${form}`)
+      .join("\n")
+  ])
+
+/** The flags of a store and a scheduler that are keys of their configuration. */
+export const isConfigurationFlag = ({ name }: Parameter): boolean => name.includes(".")
+
+const flagRow = ({
+  aliases,
+  choices,
+  defaultText,
+  description,
+  isRequired,
+  name,
+  type
+}: Parameter): ReadonlyArray<string> => [
+  [`--${name}`, ...aliases].map(code).join(", "),
+  choices.length > 0 ? choices.map(code).join(", ") : type === "boolean" ? "" : type,
+  isRequired && type !== "boolean" ? "required" : code(defaultText),
+  description
+]
+
+const commandBlocks = (command: CommandDoc, all: ReadonlyArray<CommandDoc>): ReadonlyArray<string> => {
+  const { alias, description, examples, flags, path, usage } = command
+  const children = all.filter((one) => one.path.replace(/ \S+$/, "") === path && one !== command)
+  return [
+    `${path.split(" ").length > 2 ? "###" : "##"} ${path}`,
+    prose(`${description.replace(/\.?$/, ".")}${alias === undefined ? "" : ` Its other name is ${code(alias)}.`}`),
+    fenced("", usage),
+    table(
+      ["argument", "meaning"],
+      command.arguments.map((one) => [code(one.name), one.description])
+    ),
+    table(["flag", "value", "default", "meaning"], flags.filter((flag) => !isConfigurationFlag(flag)).map(flagRow)),
+    flags.some(isConfigurationFlag) ? "Each key of [the configuration](configuration.md) is a flag too." : "",
+    table(
+      ["command", "what it does"],
+      children.map((one) => [`[${one.path.slice(path.length + 1)}](${anchorOf(one.path)})`, one.description])
+    ),
+    examples.length === 0
+      ? ""
+      : fenced(
+          "sh",
+          examples
+            .map((one) => `${one.description === undefined ? "" : `# ${one.description}\n`}${one.command}`)
+            .join("\n")
+        )
+  ]
+}
+
+export const commandLinePage = (commands: ReadonlyArray<CommandDoc>): string =>
+  page("Command line", "the definitions of the commands", [
+    "Every command has `--help`, and the flags of a command hold for its subcommands too. In the repository, `bun run ctl`, `bun run store` and `bun run scheduler` are the commands of `reefkv` with these names, and `bun start` is the [playground](#playground). [ctl's README](../../packages/ctl/README.md) has the exit codes and the forms of keys.",
+    ...commands.flatMap((command) => commandBlocks(command, commands))
+  ])
+
+const ports: ReadonlyArray<readonly [Port, string]> = [
+  ["store", "A store, at `server.status-addr`"],
+  ["scheduler", "The scheduler, at `server.addr`"]
+]
+
+export const metricsPage = (metrics: ReadonlyArray<Metric>): string =>
+  page("Metrics", "the metrics of packages/server", [
+    "`GET /metrics` returns them in the text format of Prometheus. A metric with the same meaning as in TiKV or PD has their name. A metric without samples is left out, and histograms are in seconds. [The guide](../guide/operate.md#watch-it) has the alerts.",
+    ...ports.flatMap(([port, heading]) => [
+      `## ${heading}`,
+      table(
+        ["name", "type", "labels", "meaning"],
+        metrics
+          .filter((metric) => metric.port === port)
+          .sort((a, b) => (a.name < b.name ? -1 : 1))
+          .map(({ help, labels, name, type }) => [code(name), type, labels.map(code).join(", "), help])
+      )
+    ])
+  ])
+
+export const httpPage = (routes: ReadonlyArray<Route>): string =>
+  page("HTTP routes", "the docstrings of the routes in packages/server", [
+    "The routes under `/pd/api` have PD's formats. Those under `/dashboard/api` serve the page at `/dashboard/`. With [certificates](../guide/operate.md#secure-it) all routes need TLS.",
+    ...ports.flatMap(([port, heading]) => [
+      `## ${heading}`,
+      table(
+        ["route", "what it returns or does"],
+        routes
+          .filter((route) => route.port === port)
+          .sort((a, b) => Number(a.path > b.path) - Number(a.path < b.path))
+          .map(({ doc, method, path }) => [code(`${method} ${path}`), doc])
+      )
+    ])
+  ])

@@ -1,0 +1,87 @@
+/** The readers of the source, and the rule of the lists of public names. `generate.ts --check` runs them on the real code. */
+import { expect, test } from "bun:test"
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { dirname, join } from "node:path"
+import { apiPage } from "./apiPage.ts"
+import { entriesOf } from "./declarations.ts"
+import { table } from "./markdown.ts"
+import { metricsIn } from "./metrics.ts"
+import { compare, exportNames } from "./publicNames.ts"
+import { routesIn } from "./routes.ts"
+import { Source } from "./Source.ts"
+
+const entriesWith = (files) => {
+  const root = mkdtempSync(join(tmpdir(), "reefkv-reference-"))
+  const manifest = JSON.stringify({ name: "reefkv", exports: { ".": "./index.ts" } })
+  for (const [name, text] of Object.entries({ "package.json": manifest, ...files })) {
+    const path = join(root, "packages/reefkv", name)
+    mkdirSync(dirname(path), { recursive: true })
+    writeFileSync(path, text)
+  }
+  return { entries: entriesOf(root), [Symbol.dispose]: () => rmSync(root, { recursive: true }) }
+}
+
+const files = {
+  "index.ts": `export { type Db, start as open } from "./db.ts"\nexport * from "./more.ts"\nexport * as Ns from "./more.ts"`,
+  "more.ts": "export const size: number = 1",
+  "db.ts": `
+    // Ünïcödé → moves the positions of bytes.
+    interface Base {
+      /** Ends it. */
+      close(): void
+    }
+    export interface Db extends Base, AsyncDisposable { readonly name?: string }
+    /** Opens a <file>. */
+    export const start = async (path: string): Promise<Db> => secretBody(path)`
+}
+
+test("a recorded name that is gone is reported and stays in the list; a new one is added", () => {
+  expect(compare("b\nc\n", ["c", "a", "a"])).toEqual({ missing: ["b"], added: ["a"], text: "a\nb\nc\n" })
+})
+
+test("exports are found through renames, stars and namespaces, with types and inherited members", () => {
+  using project = entriesWith(files)
+  const names = ["Db", "Db#name", "Db#close", "open", "size", "Ns", "Ns.size"]
+  expect(exportNames(project.entries)).toEqual(names.map((name) => `reefkv ${name}`))
+})
+
+test("the page of the API has signatures and docstrings, also of types that are not exported, and no bodies", () => {
+  using project = entriesWith({ ...files, "index.ts": `export { type Db, start } from "./db.ts"` })
+  const page = apiPage(project.entries)
+  expect(page).toContain("```ts\nfunction start(path: string): Promise<Db>\n```\n\nOpens a &lt;file>.")
+  expect(page).toContain("### Db\n\nIt extends [Base](#base), `AsyncDisposable`.\n\n- `name?: string`\n")
+  expect(page).toContain("### Base\n\n- `close(): void`<br>\n  Ends it.")
+  expect(page).not.toContain("secretBody")
+})
+
+test("routes are read from calls and from objects, with their docstrings", () => {
+  const text = `
+    const v1 = "/v1"
+    const routes = [
+      /** Removes one. */
+      del(\`\${v1}/store/:id\`, handler),
+      { method: "GET", path: "/plain", handler },
+      get(key)
+    ]`
+  expect(routesIn(new Source("routes.ts", text))).toEqual([
+    { method: "DELETE", path: "/v1/store/:id", doc: "Removes one." },
+    { method: "GET", path: "/plain", doc: "" }
+  ])
+})
+
+test("metrics are read with their labels, and a computed name is refused", () => {
+  const text = `
+    list.push({ labels: { store, type: "x" }, value })
+    gauge("a", "First.", list)
+    counter("b_total", "Second.", byLabel("reason", counts))`
+  expect(metricsIn(new Source("metrics.ts", text))).toEqual([
+    { name: "a", type: "gauge", help: "First.", labels: ["store", "type"] },
+    { name: "b_total", type: "counter", help: "Second.", labels: ["reason"] }
+  ])
+  expect(() => metricsIn(new Source("metrics.ts", `gauge(prefix + "a", "Help.", 1)`))).toThrow("plain strings")
+})
+
+test("a cell of a table cannot end its row or begin HTML", () => {
+  expect(table(["h"], [["a | b\n<c> `<d>`"]])).toBe("| h |\n| --- |\n| a \\| b &lt;c> `<d>` |")
+})
