@@ -10,10 +10,10 @@ interface Reference {
   readonly name: string
 }
 
-/** A file in backquotes and the names in double quotes that follow it, with dots between them. */
+/** A file in backquotes and the names in double quotes that follow it, with commas between them. */
 const referencesOf = (page: string): Array<Reference> => {
   const found: Array<Reference> = []
-  for (const [, file = "", names = ""] of page.matchAll(/`([\w-]+(?:\/[\w-]+)+)` ((?:(?: · )?"[^"\n]+")+)/g)) {
+  for (const [, file = "", names = ""] of page.matchAll(/`([\w-]+(?:\/[\w-]+)+)` ((?:(?:, )?"[^"\n]+")+)/g)) {
     for (const [, name = ""] of names.matchAll(/"([^"\n]+)"/g)) found.push({ file, name })
   }
   return found
@@ -50,7 +50,7 @@ const missing = (references: ReadonlyArray<Reference>): Array<string> => {
   })
 }
 
-const page = readFileSync(join(root, "docs/scenarios.md"), "utf8")
+const page = readFileSync(join(root, "packages/sim/test/scenarios.md"), "utf8")
 
 test("every test that the page of scenarios names is there", () => {
   const references = referencesOf(page)
@@ -59,19 +59,16 @@ test("every test that the page of scenarios names is there", () => {
 })
 
 test("every row of the page names a test or says why not", () => {
-  const rows = page.split("\n").filter((line) => line.startsWith("| ") && !/^\| (---|what|section|all) /.test(line))
+  const rows = page.split("\n").filter((line) => line.startsWith("| ") && !/^\| (---|what) /.test(line))
   const silent = rows.filter(
-    (row) =>
-      referencesOf(row).length === 0 &&
-      !/\| (later|does not apply|missing): .+ \|$/.test(row) &&
-      !/(\| \d+ ){4}\|$/.test(row)
+    (row) => referencesOf(row).length === 0 && !/\| (later|does not apply|missing): .+ \|$/.test(row)
   )
-  expect(rows.length).toBeGreaterThan(100)
+  expect(rows.length).toBeGreaterThan(30)
   expect(silent).toEqual([])
 })
 
 test("a test that is gone, renamed, or only spoken of in a comment is noticed", () => {
-  const here = '`core/raft/safety` "a randomly driven group" · "no such test" and `core/raft/nowhere` "x"'
+  const here = '`core/raft/safety` "a randomly driven group", "no such test" and `core/raft/nowhere` "x"'
   expect(missing(referencesOf(here))).toEqual([
     'packages/core/test/raft/safety.test.ts: no test is called "no such test"',
     "core/raft/nowhere: there is no such test file"

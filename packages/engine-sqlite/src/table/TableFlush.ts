@@ -1,6 +1,6 @@
 /**
  * Sends a frozen table to the worker thread, in pieces. The worker commits a large table in parts of a few pieces
- * (docs/decisions/0026-tables-in-parts.md). Reads do not notice that, because the table hides its rows in the file until it is dropped.
+ * (docs/sqlite-engine.md). Reads do not notice that, because the table hides its rows in the file until it is dropped.
  */
 import { columnFamilies } from "@reefkv/engine"
 import type { FileWorker } from "../FileWorker.ts"
