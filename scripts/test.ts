@@ -3,6 +3,7 @@
  * `system`. Other arguments are passed on to `bun test` (a folder, a name), which then runs what they select, of any tier.
  * `--conformance` adds the real clients in other languages. The last line counts tests.
  */
+import { join } from "node:path"
 import { runChecks } from "./checks.ts"
 import type { Report } from "./report.ts"
 import { exactly, finish, runTests } from "./runTests.ts"
@@ -21,11 +22,20 @@ const runConformance = async (): Promise<Report> => {
 /** A worker keeps its modules from file to file: loading them again for each would take longer than most tests. */
 const inParallel = ["--parallel", "--no-isolate", "--timings=scripts/timings.json"]
 
+/** Most tests of this tier start the executable, where there is one for the system: process/src/testing/commandOf.ts. */
+const runSystem = async (files: ReadonlyArray<string>): Promise<Report> => {
+  if (process.platform !== "linux") return runTests(files)
+  const executable = join(root, "node_modules/.cache/reefkv-test/reefkv")
+  await Bun.$`${process.execPath} scripts/executable.ts linux-${process.arch} ${executable}`.cwd(root)
+  return runTests(files, { TEST_EXECUTABLE: executable })
+}
+
 const args = process.argv.slice(2)
 const selection = args.filter((argument) => argument !== "--conformance" && argument !== "--system")
 const reports: Array<Report> = []
-if (selection.length > 0) reports.push(await runTests(selection))
-else if (args.includes("--system")) reports.push(await runTests(["--only-failures", ...exactly(filesOf("system"))]))
+if (args.includes("--system")) {
+  reports.push(await runSystem(selection.length > 0 ? selection : ["--only-failures", ...exactly(filesOf("system"))]))
+} else if (selection.length > 0) reports.push(await runTests(selection))
 else {
   reports.push(await runChecks())
   reports.push(await runTests([...inParallel, "--only-failures", ...exactly(filesOf("quick"))]))

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
+import { commandOf } from "@reefkv/process/testing"
 import { Effect, Exit, Scope } from "effect"
 import { startClusterIn } from "./support/cluster.ts"
 import { runAt } from "./support/runCtl.ts"
@@ -19,7 +20,7 @@ afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
 
 /** The script can call `ctl`. */
 const shell = async (script: string) => {
-  const define = `ctl() { "${process.execPath}" "${main}" --pd ${pd} "$@"; }`
+  const define = `ctl() { "${commandOf(main).join('" "')}" --pd ${pd} "$@"; }`
   const child = Bun.spawn(["bash", "-c", `set -o pipefail; ${define}; ${script}`], { stderr: "pipe" })
   const [stdout, stderr, exitCode] = await Promise.all([child.stdout.text(), child.stderr.text(), child.exited])
   return { stdout, stderr, exitCode }
@@ -37,7 +38,7 @@ test(
         return child.exited.then(() => new Response())
       }
     })
-    const child: Bun.Subprocess = Bun.spawn([process.execPath, main, "--pd", `127.0.0.1:${silent.port}`, "export"])
+    const child: Bun.Subprocess = Bun.spawn([...commandOf(main), "--pd", `127.0.0.1:${silent.port}`, "export"])
     await asked.promise
     child.kill("SIGTERM")
     expect(await child.exited).toBe(143)

@@ -9,11 +9,12 @@ import { dirname, join } from "node:path"
 import { type RealProcess, spawnProcess } from "@reefkv/process/testing"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-executable-"))
-const executable = join(root, "reefkv")
+const executable = process.env["TEST_EXECUTABLE"] ?? join(root, "reefkv")
 const deploy = join(import.meta.dir, "../../../deploy")
 const buildTimeoutMs = 120_000
 
 beforeAll(() => {
+  if (process.env["TEST_EXECUTABLE"] !== undefined) return
   const program = join(import.meta.dir, "../../../scripts/executable.ts")
   const target = `${process.platform}-${process.arch}`
   const { exitCode, stderr } = Bun.spawnSync([process.execPath, program, target, executable])

@@ -3,11 +3,12 @@ import { expect, test } from "bun:test"
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { networkInterfaces, tmpdir } from "node:os"
 import { join } from "node:path"
+import { commandOf } from "@reefkv/process/testing"
 
 const main = join(import.meta.dir, "../src/cli/reefkv.ts")
 
 test("start does not exit with 0 if a signal stops its command", async () => {
-  await using child = Bun.spawn([process.execPath, main, "start", "--stores", "1", "--", "cat"], { stdin: "pipe" })
+  await using child = Bun.spawn([...commandOf(main), "start", "--stores", "1", "--", "cat"], { stdin: "pipe" })
   // `cat` runs when it has copied a line.
   child.stdin.write("a line\n")
   await child.stdin.flush()
@@ -20,7 +21,7 @@ test("start refuses fewer stores than its directory has, because regions would h
   const data = mkdtempSync(join(tmpdir(), "reefkv-start-"))
   try {
     for (const name of ["store-1", "store-2", "store-3"]) mkdirSync(join(data, name))
-    const command = [process.execPath, main, "start", "--data", data, "--stores", "1", "--", "true"]
+    const command = [...commandOf(main), "start", "--data", data, "--stores", "1", "--", "true"]
     await using child = Bun.spawn(command, { stderr: "pipe" })
     expect(await child.stderr.text()).toContain("has the data of 3 stores: give --stores 3")
     expect(await child.exited).toBe(1)
@@ -31,7 +32,7 @@ test("start refuses fewer stores than its directory has, because regions would h
 
 /** Runs a command that prints the address of the cluster. */
 const startAt = async (...flags: ReadonlyArray<string>) => {
-  const command = [process.execPath, main, "start", "--stores", "1", ...flags, "--", "printenv", "REEFKV_PD"]
+  const command = [...commandOf(main), "start", "--stores", "1", ...flags, "--", "printenv", "REEFKV_PD"]
   await using child = Bun.spawn(command, { stderr: "pipe" })
   return { out: await child.stdout.text(), errors: await child.stderr.text(), code: await child.exited }
 }

@@ -5,6 +5,7 @@
  *    running ─▶ (paused ─▶ running)* ─▶ ended: exit code, or the signal that ended it
  */
 import type { Subprocess } from "bun"
+import { commandOf } from "./commandOf.ts"
 
 /** More output lines than this fail the test. */
 const linesMax = 20_000
@@ -69,8 +70,7 @@ export interface SpawnOptions {
 export const spawnProcess = ({ name, main, args, env, cwd, fileKibMax }: SpawnOptions): RealProcess => {
   const startedMs = performance.now()
   const limited = fileKibMax === undefined ? [] : ["bash", "-c", `ulimit -f ${fileKibMax}; exec "$0" "$@"`]
-  const program = /\.[jt]s$/.test(main) ? [process.execPath, main] : [main]
-  const child = Bun.spawn([...limited, ...program, ...args], {
+  const child = Bun.spawn([...limited, ...commandOf(main), ...args], {
     stdin: "ignore",
     stdout: "pipe",
     stderr: "pipe",

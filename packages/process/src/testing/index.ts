@@ -1,4 +1,5 @@
 export { awaitCondition, conditionTimeoutMs } from "./awaitCondition.ts"
+export { commandOf } from "./commandOf.ts"
 export { directoryBytes } from "./directoryBytes.ts"
 export { fetchJson, type StoreRegion, storeEvents, storePending, storeRegions } from "./httpStatus.ts"
 export { awaitReplicated, leaderOf, regionsOf } from "./observe.ts"
