@@ -1,15 +1,15 @@
-/** The readers of the source, and the rule of the lists of public names. `generate.ts --check` runs them on the real code. */
+/** The readers of the source, and the rule of the lists of public names. `reference/generate.ts --check` runs them on the real code. */
 import { expect, test } from "bun:test"
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
-import { apiPage } from "./apiPage.ts"
-import { entriesOf } from "./declarations.ts"
-import { table } from "./markdown.ts"
-import { metricsIn } from "./metrics.ts"
-import { compare, exportNames } from "./publicNames.ts"
-import { routesIn } from "./routes.ts"
-import { Source } from "./Source.ts"
+import { apiPage } from "./reference/apiPage.ts"
+import { entriesOf } from "./reference/declarations.ts"
+import { table } from "./reference/markdown.ts"
+import { metricsIn } from "./reference/metrics.ts"
+import { compare, exportNames } from "./reference/publicNames.ts"
+import { routesIn } from "./reference/routes.ts"
+import { Source } from "./reference/Source.ts"
 
 const entriesWith = (files) => {
   const root = mkdtempSync(join(tmpdir(), "reefkv-reference-"))
@@ -23,7 +23,7 @@ const entriesWith = (files) => {
 }
 
 const files = {
-  "index.ts": `export { type Db, start as open } from "./db.ts"\nexport * from "./more.ts"\nexport * as Ns from "./more.ts"`,
+  "index.ts": `export { type Db, start as open } from "./reference/db.ts"\nexport * from "./more.ts"\nexport * as Ns from "./more.ts"`,
   "more.ts": "export const size: number = 1",
   "db.ts": `
     // Ünïcödé → moves the positions of bytes.
@@ -47,7 +47,7 @@ test("exports are found through renames, stars and namespaces, with types and in
 })
 
 test("the page of the API has signatures and docstrings, also of types that are not exported, and no bodies", () => {
-  using project = entriesWith({ ...files, "index.ts": `export { type Db, start } from "./db.ts"` })
+  using project = entriesWith({ ...files, "index.ts": `export { type Db, start } from "./reference/db.ts"` })
   const page = apiPage(project.entries)
   expect(page).toContain("```ts\nfunction start(path: string): Promise<Db>\n```\n\nOpens a &lt;file>.")
   expect(page).toContain("### Db\n\nIt extends [Base](#base), `AsyncDisposable`.\n\n- `name?: string`\n")
