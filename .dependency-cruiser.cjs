@@ -51,20 +51,21 @@ const roomRules = [
 module.exports = {
   forbidden: [
     only("checksum", "packages/checksum", []),
-    only("engine", "packages/engine", ["checksum"]),
+    only("disk", "packages/disk", []),
+    only("engine", "packages/engine", ["checksum", "disk"]),
     only("wire", "packages/wire", ["checksum"]),
     only("engine-memory", "packages/engine-memory", ["engine"]),
-    only("engine-sqlite", "packages/engine-sqlite", ["checksum", "engine"]),
+    only("engine-sqlite", "packages/engine-sqlite", ["checksum", "disk", "engine"]),
     // Its raft log is that of engine-sqlite.
-    only("engine-rocksdb", "packages/engine-rocksdb", ["engine", "engine-sqlite"]),
+    only("engine-rocksdb", "packages/engine-rocksdb", ["disk", "engine", "engine-sqlite"]),
     only("core", "packages/core", ["checksum", "engine", "wire"]),
     only("scheduler", "packages/scheduler", ["engine", "wire"]),
     only("storage", "packages/storage", ["core", "engine", "wire"]),
     only("config", "packages/config", ["core", "scheduler"]),
     only("process", "packages/process", ["client", "config", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "scheduler", "server", "storage", "wire"]),
-    only("grpc", "packages/grpc", ["wire"]),
+    only("grpc", "packages/grpc", ["disk", "wire"]),
     only("sim", "packages/sim", ["client", "config", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "process", "scheduler", "server", "storage", "wire"]),
-    only("ctl", "packages/ctl", ["checksum", "client", "core", "engine", "grpc", "process", "storage", "wire"]),
+    only("ctl", "packages/ctl", ["checksum", "client", "core", "disk", "engine", "grpc", "process", "storage", "wire"]),
     only("reefkv", "packages/reefkv", ["client", "ctl", "process", "wire"]),
     only("server", "packages/server", ["core", "engine", "grpc", "scheduler", "storage", "wire"]),
     {

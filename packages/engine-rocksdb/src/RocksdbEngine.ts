@@ -14,11 +14,11 @@
  */
 import { mkdirSync, statfsSync } from "node:fs"
 import { dirname, join } from "node:path"
+import { makeDirectory, syncDirectory } from "@reefkv/disk"
 import {
   type EngineError,
   type EngineService,
   SizeEstimate,
-  syncPath,
   type WriteBatch,
   type WriteOp,
   writeDirectoryMarker
@@ -285,13 +285,15 @@ class RocksdbEngineState {
     return Effect.callback<void, EngineError>((resume) => {
       const fail = (cause: unknown) => resume(Effect.fail(toEngineError(cause, "copying the data", target)))
       try {
-        mkdirSync(dirname(target), { recursive: true })
+        makeDirectory(dirname(target))
         mkdirSync(target)
         this.rows.copyTo(join(target, dataFolder), (cause) => {
           if (cause !== undefined) return fail(cause)
           try {
+            // First the name of the data, then the marker.
+            syncDirectory(target)
             writeDirectoryMarker(target, kind)
-            syncPath(target)
+            syncDirectory(dirname(target))
             resume(Effect.void)
           } catch (error) {
             fail(error)

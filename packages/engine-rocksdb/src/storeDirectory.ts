@@ -10,14 +10,14 @@
  * would forget what it has acknowledged. So an incomplete directory, or one with parts of two stores, is not opened.
  */
 import { randomUUID } from "node:crypto"
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
+import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
+import { makeDirectory, syncDirectory, writeWholeFile } from "@reefkv/disk"
 import {
   checkDirectoryMarker,
   EngineError,
   readDirectoryMarker,
   rejoinAdvice,
-  syncPath,
   writeDirectoryMarker
 } from "@reefkv/engine"
 import type { Binding } from "./binding.ts"
@@ -47,8 +47,9 @@ export const openDirectory = (binding: Binding, directory: string, folders: Read
   }
   try {
     checkDirectoryMarker(directory, kind)
-    mkdirSync(directory, { recursive: true })
-    // The lock of RocksDB itself does not exclude a second store of the same process.
+    makeDirectory(directory)
+    // RocksDB's own LOCK is a POSIX lock: it does not exclude a second store of this process, and a copy of the directory releases
+    // it. This one belongs to its descriptor (`flock`).
     lock = binding.tryFileLock(join(directory, "store.lock"))
     if (lock === 0) {
       throw new EngineError({
@@ -92,13 +93,8 @@ const checkParts = (directory: string, folders: ReadonlyArray<Folder>): void => 
 
 const complete = (directory: string, folders: ReadonlyArray<Folder>): void => {
   const id = randomUUID()
-  for (const folder of folders) {
-    writeFileSync(pairFile(directory, folder), id)
-    syncPath(pairFile(directory, folder))
-    syncPath(join(directory, folder))
-  }
+  for (const folder of folders) writeWholeFile(pairFile(directory, folder), id)
   // First the names of the parts, then the marker.
-  syncPath(directory)
+  syncDirectory(directory)
   writeDirectoryMarker(directory, kind)
-  syncPath(directory)
 }

@@ -4,10 +4,10 @@
  * instead of starting an empty store beside the old data, and a program does not misread what another release has
  * written.
  */
-import { existsSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs"
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
+import { writeWholeFile } from "@reefkv/disk"
 import { EngineError } from "./EngineError.ts"
-import { syncPath } from "./syncPath.ts"
 
 const markerName = "engine"
 const formatName = "format"
@@ -93,11 +93,6 @@ export const writeDirectoryMarker = (directory: string, kind: string): void => {
   writeOnce(join(directory, markerName), `${kind}\n`)
 }
 
-/** After a power loss the file is whole or absent. */
 const writeOnce = (path: string, text: string): void => {
-  if (existsSync(path)) return
-  const draft = `${path}.creating`
-  writeFileSync(draft, text)
-  syncPath(draft)
-  renameSync(draft, path)
+  if (!existsSync(path)) writeWholeFile(path, text)
 }

@@ -3,9 +3,10 @@
  * interrupted is run again and goes on after the last line. A line that was cut by a crash does not count.
  */
 import { open, readFile, rm } from "node:fs/promises"
-import { Effect, Option, Schema, type Scope } from "effect"
+import { dirname } from "node:path"
+import { Effect, Option, Schema, type Scope, Semaphore } from "effect"
 import type { CtlError } from "../CtlError.ts"
-import { onFile } from "./dataFile.ts"
+import { onFile, syncContent, syncFolder } from "./dataFile.ts"
 
 export interface Journal<Plan, Part> {
   readonly plan: Plan
@@ -46,12 +47,17 @@ export const openJournal = Effect.fnUntraced(function* <Plan, Part>(
     onFile(path, () => open(path, earlier === undefined ? "w" : "a")),
     (opened) => Effect.promise(() => opened.close())
   )
+  // Of two syncs at the same time only one would report a failure.
+  const turn = Semaphore.makeUnsafe(1)
   const write = (value: unknown) =>
-    onFile(path, async () => {
-      await file.appendFile(`${JSON.stringify(value)}\n`)
-      await file.datasync()
-    })
-  if (earlier === undefined) yield* write(plan)
+    turn.withPermit(
+      Effect.andThen(
+        onFile(path, () => file.appendFile(`${JSON.stringify(value)}\n`)),
+        syncContent(path, file)
+      )
+    )
+  // A folder with files but without this one cannot be continued.
+  if (earlier === undefined) yield* Effect.andThen(write(plan), syncFolder(dirname(path)))
   // The last line may have been cut.
   else yield* onFile(path, () => file.appendFile("\n"))
   return {

@@ -3,8 +3,9 @@
  * folder without it holds no complete backup.
  */
 import { createHash } from "node:crypto"
-import { open, readFile, rename } from "node:fs/promises"
+import { readFile } from "node:fs/promises"
 import { join, resolve } from "node:path"
+import { writeWholeFile } from "@reefkv/disk"
 import { textOfFile } from "@reefkv/wire"
 import { Effect, Schema } from "effect"
 import { CtlError } from "../CtlError.ts"
@@ -73,14 +74,8 @@ export const writeManifest = Effect.fnUntraced(function* (folder: string, manife
   const sha256 = sha256Of(JSON.stringify(manifest))
   // A manifest must not outlive the names of its files.
   yield* syncFolder(folder)
-  yield* onFile(path, async () => {
-    const file = await open(`${path}.part`, "w")
-    await file.writeFile(`${JSON.stringify({ sha256, backup: manifest }, null, 1)}\n`)
-    await file.sync()
-    await file.close()
-    await rename(`${path}.part`, path)
-  })
-  yield* syncFolder(folder)
+  const text = `${JSON.stringify({ sha256, backup: manifest }, null, 1)}\n`
+  yield* onFile(path, async () => writeWholeFile(path, text))
   return sha256
 })
 

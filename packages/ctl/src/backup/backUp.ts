@@ -5,8 +5,9 @@
  *
  * The journal has the plan and the finished files, until the manifest replaces it.
  */
-import { mkdir, readdir } from "node:fs/promises"
+import { readdir } from "node:fs/promises"
 import { join, relative, resolve } from "node:path"
+import { makeDirectory } from "@reefkv/disk"
 import { compareBytes, hex, type KeyRange, physicalMsOf } from "@reefkv/wire"
 import { Effect, Option, Schema } from "effect"
 import { CtlError } from "../CtlError.ts"
@@ -74,7 +75,7 @@ export interface BackupOptions {
 
 export const backUp = Effect.fnUntraced(function* ({ folder, jobs, keepHours, since }: BackupOptions) {
   const journalPath = join(folder, journalName)
-  yield* onFile(folder, () => mkdir(folder, { recursive: true }))
+  yield* onFile(folder, async () => makeDirectory(folder))
   const present = yield* onFile(folder, () => readdir(folder))
   if (present.includes("manifest.json")) {
     return yield* new CtlError({ message: `${folder} holds a complete backup: name another folder` })

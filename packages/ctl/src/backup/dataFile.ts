@@ -4,6 +4,7 @@
  */
 import { type FileHandle, open, rename } from "node:fs/promises"
 import { crc32 } from "@reefkv/checksum"
+import { syncDataLater, syncDirectory } from "@reefkv/disk"
 import { decodeItems, ItemsWriter, releaseItems } from "@reefkv/wire"
 import { Effect, Fiber, type Scope } from "effect"
 import { CtlError } from "../CtlError.ts"
@@ -48,10 +49,15 @@ export const onFile = <A>(path: string, use: () => Promise<A>): Effect.Effect<A,
 
 /** After this, the names of the files in the folder are on the disk too. */
 export const syncFolder = (folder: string): Effect.Effect<void, CtlError> =>
-  onFile(folder, async () => {
-    const handle = await open(folder, "r")
-    await handle.sync().finally(() => handle.close())
-  })
+  onFile(folder, async () => syncDirectory(folder))
+
+/** Makes the content durable. It cannot be interrupted, because the file must stay open until its end. */
+export const syncContent = (path: string, { fd }: FileHandle): Effect.Effect<void, CtlError> =>
+  Effect.uninterruptible(
+    Effect.callback((resume) =>
+      syncDataLater(fd, (error) => resume(error === undefined ? Effect.void : Effect.fail(failed(path)(error))))
+    )
+  )
 
 const opened = (path: string, flags: "r" | "w"): Effect.Effect<FileHandle, CtlError, Scope.Scope> =>
   Effect.acquireRelease(
@@ -87,12 +93,12 @@ export const writeDataFile = <E>(path: string, chunks: Chunks<E>): Effect.Effect
         if (bytes - syncedBytes >= syncBytes) {
           yield* syncing
           syncedBytes = bytes
-          syncing = Fiber.join(yield* Effect.forkScoped(onFile(part, () => file.datasync())))
+          syncing = Fiber.join(yield* Effect.forkScoped(syncContent(part, file)))
         }
         chunk = yield* Fiber.join(next)
       }
       yield* syncing
-      yield* onFile(part, () => file.sync())
+      yield* syncContent(part, file)
       yield* onFile(path, () => rename(part, path))
       return { crc32: sum, bytes, items }
     })

@@ -4,8 +4,9 @@
  *
  * Existing files are kept, so clients can be added, and the same authority makes a deleted certificate anew.
  */
-import { existsSync, mkdirSync, writeFileSync } from "node:fs"
+import { existsSync } from "node:fs"
 import { join } from "node:path"
+import { makeDirectory, writeWholeFile } from "@reefkv/disk"
 import { readPem } from "../tls/readPem.ts"
 import { makeTokenKeys } from "../tokens/token.ts"
 
@@ -45,13 +46,14 @@ export const makeCertificateSet = async (
   // Few commands need the library, so it is loaded here.
   const { issue, makeAuthority } = await import("./makeCertificates.ts")
   const made: Array<string> = []
-  mkdirSync(folder, { recursive: true })
+  makeDirectory(folder)
   const ensure = async (name: string, make: () => ReturnType<typeof makeAuthority>) => {
     const { cert, key } = filesIn(folder, name)
     if (existsSync(cert)) return
     const pair = await make()
-    writeFileSync(key, pair.key, { mode: keyMode })
-    writeFileSync(cert, pair.cert)
+    // The key first: a certificate that exists is not made again.
+    writeWholeFile(key, pair.key, keyMode)
+    writeWholeFile(cert, pair.cert)
     made.push(name)
   }
   await ensure("ca", () => makeAuthority("ReefKV cluster", authorityDays))

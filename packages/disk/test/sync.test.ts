@@ -1,0 +1,76 @@
+/** Syncs of files and names, and what is left when one fails. */
+import { afterEach, beforeEach, expect, mock, spyOn, test } from "bun:test"
+import { closeSync, mkdirSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import * as libc from "../src/fcntl.ts"
+import { isSyncError, makeDirectory, syncData, syncDataLater, syncDirectory, writeWholeFile } from "../src/index.ts"
+import { watchSyncs } from "../src/testing/index.ts"
+
+const { platform } = process
+let root = ""
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), "reefkv-disk-"))
+})
+afterEach(() => {
+  Object.defineProperty(process, "platform", { value: platform })
+  mock.restore()
+  rmSync(root, { recursive: true })
+})
+const thrown = (call) => {
+  try {
+    call()
+  } catch (error) {
+    return error
+  }
+}
+
+test("the parents of new and of empty directories are synced, and no others", () => {
+  using syncs = watchSyncs()
+  makeDirectory(join(root, "a/b"))
+  mkdirSync(join(root, "a/b/empty"))
+  makeDirectory(join(root, "a/b/empty"))
+  makeDirectory(join(root, "a/b"))
+  expect(syncs.all.map(({ path }) => path)).toEqual([join(root, "a"), root, join(root, "a/b")])
+})
+
+test("a file is synced before it gets its name, and the name after that", () => {
+  using syncs = watchSyncs()
+  const path = join(root, "key")
+  writeWholeFile(path, "secret", 0o600)
+  expect(syncs.all.map((sync) => sync.path)).toEqual([`${path}.creating`, root])
+  expect([readFileSync(path, "utf8"), statSync(path).mode & 0o777]).toEqual(["secret", 0o600])
+})
+
+test.each([1, 2])(
+  "if sync %d of a new file or directory fails, nothing is left that a later start would trust",
+  (nth) => {
+    using syncs = watchSyncs()
+    for (const make of [() => writeWholeFile(join(root, "file"), "x"), () => makeDirectory(join(root, "a/b"))]) {
+      let left = nth
+      syncs.failOnce(() => --left === 0)
+      expect(isSyncError(thrown(make))).toBe(true)
+      expect(readdirSync(root)).toEqual([])
+    }
+  }
+)
+
+test("a file system that cannot sync a directory is accepted, a full one is not", () => {
+  using syncs = watchSyncs()
+  syncs.failOnce(() => true, "EINVAL")
+  syncDirectory(root)
+  syncs.failOnce(() => true, "ENOSPC")
+  expect(() => syncDirectory(root)).toThrow("ENOSPC")
+})
+
+test("on macOS each sync of Bun is followed by F_FULLFSYNC", async () => {
+  const fcntl = mock(() => 0)
+  spyOn(libc, "loadFcntl").mockReturnValue(fcntl)
+  const fd = openSync(join(root, "file"), "w")
+  Object.defineProperty(process, "platform", { value: "darwin" })
+  syncData(fd)
+  expect(await new Promise((resolve) => syncDataLater(fd, resolve))).toBeUndefined()
+  syncDirectory(root)
+  closeSync(fd)
+  expect(fcntl.mock.calls).toEqual([fd, fd, expect.any(Number)].map((one) => [one, 51, null]))
+})
