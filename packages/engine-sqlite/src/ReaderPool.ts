@@ -7,9 +7,9 @@
 import { EngineError, type ReadView } from "@reefkv/engine"
 import type { Database, Statement } from "better-sqlite3"
 import { Effect, type Scope } from "effect"
+import { connect } from "./connection.ts"
 import { SqliteView } from "./SqliteView.ts"
 import { toEngineError } from "./sqliteError.ts"
-import { connect } from "./storeFile.ts"
 
 export interface ReaderPoolOptions {
   readonly path: string

@@ -10,12 +10,11 @@
  */
 import { existsSync, mkdirSync, statfsSync, statSync } from "node:fs"
 import { dirname, join } from "node:path"
+import { makeDirectory, syncDirectory, syncFile } from "@reefkv/disk"
 import {
-  damagedFile,
   type EngineError,
   type EngineService,
   SizeEstimate,
-  syncPath,
   type WriteBatch,
   type WriteOp,
   writeDirectoryMarker
@@ -24,16 +23,20 @@ import { CachedReads } from "@reefkv/engine/cache"
 import type { Database, Statement } from "better-sqlite3"
 import { Effect } from "effect"
 import { FileWorker } from "./FileWorker.ts"
+import { removeJournal } from "./journal/JournalFiles.ts"
 import { kind } from "./kind.ts"
+import { OpenFile } from "./OpenFile.ts"
 import { defaults, pageBytes, type SqliteOptions } from "./options.ts"
 import { ReaderPool } from "./ReaderPool.ts"
 import { RowCounter } from "./RowCounter.ts"
 import { closedError, SqliteView } from "./SqliteView.ts"
-import { isSyncFailure, toEngineError } from "./sqliteError.ts"
-import { connect, dataRole, filePath, migrate } from "./storeFile.ts"
-import { hasJournal, Journal, readJournal, removeJournal } from "./table/Journal.ts"
+import { toEngineError } from "./sqliteError.ts"
+import { dataRole, filePath } from "./storeFile.ts"
+import { Journal, readJournal } from "./table/Journal.ts"
 import { LayeredView } from "./table/LayeredView.ts"
 import { TableStack } from "./table/TableStack.ts"
+import { isSyncFailure } from "./WriteAheadLog.ts"
+import { failureOf } from "./workerProtocol.ts"
 
 export interface SqliteEngineHandle extends EngineService {
   /** Writes everything that was written until now to the file, where other programs can read it. */
@@ -57,18 +60,14 @@ const recover = (db: Database, path: string) => {
   const info = db.prepare<[string], string>("SELECT value FROM store_info WHERE name = ?").pluck()
   const lastBatch = Number(info.get("last_batch") ?? 0)
   const pairId = info.get("pair_id") ?? ""
-  // The journal drops what the file has. The process may have been killed between that commit and its sync.
-  if (hasJournal(path)) syncPath(`${path}-wal`)
-  const kept = readJournal(path, pairId, lastBatch)
-  const found = kept.reduce((last, { batches }) => last + batches.length, lastBatch)
-  if (found < Number(info.get("needed_batch") ?? 0))
-    throw damagedFile(`the journal (batch ${found + 1} is missing)`, path)
+  const kept = readJournal(path, pairId, lastBatch, Number(info.get("needed_batch") ?? 0))
   return { lastBatch, pairId, tables: kept, journal: new Journal(path, pairId, kept) }
 }
 
 class SqliteEngineState {
   private readonly path: string
   private readonly directory: string
+  private readonly opened: OpenFile
   private readonly db: Database
   private readonly begin: Statement<[]>
   private readonly commit: Statement<[]>
@@ -95,17 +94,14 @@ class SqliteEngineState {
   constructor(path: string, options: SqliteOptions) {
     this.path = path
     this.directory = options.directory
-    const db = connect(path, { cacheBytes: options.cacheBytes ?? defaults.cacheBytes, readonly: false })
+    this.opened = new OpenFile(path, dataRole, options.cacheBytes ?? defaults.cacheBytes)
+    const { db } = this.opened
     this.db = db
     let found: ReturnType<typeof recover>
     try {
-      db.pragma("journal_mode = WAL")
-      // TableWriter syncs after each commit.
-      db.pragma("synchronous = NORMAL")
-      migrate(db, dataRole)
       found = recover(db, path)
     } catch (cause) {
-      db.close()
+      this.opened.close({ checkpoint: false })
       throw cause
     }
     this.journal = found.journal
@@ -269,7 +265,7 @@ class SqliteEngineState {
     if (refusal !== undefined) return Effect.fail(refusal)
     const file = join(target, dataRole.name)
     try {
-      mkdirSync(dirname(target), { recursive: true })
+      makeDirectory(dirname(target))
       mkdirSync(target)
     } catch (cause) {
       return Effect.fail(toEngineError(cause, "making the directory of the copy", target))
@@ -277,10 +273,12 @@ class SqliteEngineState {
     const copy = Effect.callback<void, EngineError>((resume) => {
       this.copier.request({ type: "copy", to: file }, (answer) => {
         try {
-          if (answer.type === "failed") throw Object.assign(new Error(answer.message), { code: answer.code })
+          if (answer.type === "failed") throw failureOf(answer)
+          syncFile(file)
+          // First the name of the data, then the marker.
+          syncDirectory(target)
           writeDirectoryMarker(target, kind)
-          syncPath(file)
-          syncPath(target)
+          syncDirectory(dirname(target))
           resume(Effect.void)
         } catch (cause) {
           resume(Effect.fail(toEngineError(cause, "copying data.db", file)))
@@ -318,16 +316,17 @@ class SqliteEngineState {
     this.closed = true
     return Effect.callback<void>((resume) => {
       const closeFiles = (isWritten: boolean) => {
+        const isSound = this.fileFailure === undefined
         this.readers.close()
-        // This also ends an open read transaction. A commit would do so too, but it throws if the file is corrupt.
-        this.db.close()
+        this.opened.close({ checkpoint: isSound })
         // If the tables could not be written, the journal has them.
-        if (isWritten) removeJournal(this.path)
+        if (isWritten && isSound) removeJournal(this.path)
         resume(Effect.void)
       }
       this.tables.close()
       this.worker.startNoThread()
-      const closeAll = (isWritten: boolean) => this.worker.close(() => this.journal.close(() => closeFiles(isWritten)))
+      const closeAll = (isWritten: boolean) =>
+        this.copier.close(() => this.worker.close(() => this.journal.close(() => closeFiles(isWritten))))
       if (refusal === undefined) this.tables.flush((failure) => closeAll(failure === undefined))
       else closeAll(false)
     })

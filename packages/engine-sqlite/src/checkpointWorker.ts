@@ -3,19 +3,14 @@
  * to one file and handles one request at a time. Started by `FileWorker.ts` only.
  */
 import { parentPort, workerData } from "node:worker_threads"
-import Database from "better-sqlite3"
-import { busyTimeoutMs } from "./options.ts"
+import { connect } from "./connection.ts"
 import { FileServant, type WorkerFile, type WorkerRequest } from "./workerProtocol.ts"
 
 if (parentPort === null) throw new Error("checkpointWorker runs as a worker of a store only")
 const port = parentPort
 const { cacheBytes, path }: WorkerFile = workerData
 
-const db = new Database(path, { fileMustExist: true, timeout: busyTimeoutMs })
-db.pragma("wal_autocheckpoint = 0")
-// With NORMAL a checkpoint syncs the log before it writes pages to the file.
-db.pragma("synchronous = NORMAL")
-db.pragma(`cache_size = -${Math.ceil(cacheBytes / 1024)}`)
+const db = connect(path, { cacheBytes, readonly: false })
 const servant = new FileServant(db, path)
 
 /** The thread keeps nothing of a request, so this takes little time. Bun would wait for tens of megabytes of garbage. */

@@ -1,40 +1,81 @@
 /**
- * The lock on a store's file: an empty SQLite database `*.lock` beside it, with an open exclusive transaction. The operating
- * system releases the lock when the process ends, also after a crash. The empty file stays.
+ * The lock on a store's file: an empty file `*.lock` beside it. The system releases the lock when the process ends, also after a
+ * crash. The file stays.
  *
- * Never open a lock file in another way: closing any descriptor of a file releases all POSIX locks of the process on it.
+ * The lock belongs to a descriptor (`lockDescriptor`), so the program may read and copy its open directory. It conflicts with an
+ * exclusive transaction of SQLite on that file, which is how earlier releases lock it.
+ *
+ * Without such locks that transaction is the lock. On Windows it is as good. Elsewhere a copy releases it, so on Linux (Node on musl,
+ * or without its optional package) `lockOwner.ts` keeps other processes out.
  */
+import { existsSync, fstatSync, rmSync, statSync } from "node:fs"
+import { type DescriptorLock, lockDescriptor } from "@reefkv/disk"
 import { EngineError } from "@reefkv/engine"
 import Database from "better-sqlite3"
+import { claimLock, isLockClaimed } from "./lockOwner.ts"
 import { toEngineError } from "./sqliteError.ts"
 
 export interface LockFile {
   readonly release: () => void
+  /** Releases the lock after a refused open: also removes the file if `takeLock` has created it. */
+  readonly abandon: () => void
 }
+
+const lockedError = (path: string): EngineError =>
+  new EngineError({
+    reason: "locked",
+    message: "another process (or another store in this one) has this directory open; stop it first",
+    path
+  })
 
 /** Throws EngineError "locked" if another engine, in this or another process, has the lock. */
 export const takeLock = (path: string): LockFile => {
-  let db: Database.Database | undefined
+  const releases: Array<() => void> = []
+  const release = () => {
+    for (const one of releases.splice(0).reverse()) one()
+  }
   try {
-    db = new Database(path, { timeout: 0 })
+    if (isLockClaimed(path)) throw lockedError(path)
+    const existed = existsSync(path)
+    const lock = lockDescriptor(path, "exclusive")
+    if (lock === "held") throw lockedError(path)
+    if (lock !== "unavailable") {
+      releases.push(lock.release)
+      if (!isStillAt(lock, path)) throw lockedError(path)
+    }
+    // The lock of a descriptor refuses this too. If not, the file system has ignored that lock.
+    const db = beginExclusive(path)
+    if (db !== undefined) {
+      releases.push(() => db.close())
+      releases.push(claimLock(path))
+    } else if (lock === "unavailable") throw lockedError(path)
+    const abandon = () => {
+      // Windows does not remove a file that SQLite has open. Elsewhere it must be removed while it is locked.
+      if (process.platform === "win32") release()
+      if (!existed) rmSync(path, { force: true })
+      release()
+    }
+    return { release, abandon }
+  } catch (cause) {
+    release()
+    throw toEngineError(cause, "taking the lock", path)
+  }
+}
+
+/** False if another process has abandoned the file since it was opened here. A third one could then lock a new file. */
+const isStillAt = ({ fd }: DescriptorLock, path: string): boolean =>
+  fstatSync(fd).ino === statSync(path, { throwIfNoEntry: false })?.ino
+
+/** Undefined if the file is locked. */
+const beginExclusive = (path: string): Database.Database | undefined => {
+  const db = new Database(path, { timeout: 0 })
+  try {
     // The transaction never writes, so keep the journal in memory instead of a file in the directory.
     db.pragma("journal_mode = MEMORY")
-    db.exec("BEGIN EXCLUSIVE")
-    const held = db
-    return {
-      release: () => {
-        held.close()
-      }
-    }
+    return db.exec("BEGIN EXCLUSIVE")
   } catch (cause) {
-    db?.close()
-    const error = toEngineError(cause, "taking the lock", path)
-    if (error.reason !== "locked") throw error
-    throw new EngineError({
-      reason: "locked",
-      message: "another process (or another store in this one) has this directory open; stop it first",
-      path,
-      cause
-    })
+    db.close()
+    if (toEngineError(cause, "taking the lock", path).reason === "locked") return undefined
+    throw cause
   }
 }

@@ -1,6 +1,7 @@
 /** Maps errors of SQLite and of the file system to EngineError. */
+import { codeOf } from "@reefkv/disk"
 import { EngineError, type EngineErrorReason, rejoinAdvice } from "@reefkv/engine"
-import { codeOf } from "./codeOf.ts"
+import { isSyncFailure } from "./WriteAheadLog.ts"
 
 const reasonOf = (code: string): EngineErrorReason => {
   if (code.startsWith("SQLITE_CORRUPT") || code === "SQLITE_NOTADB") return "corrupt"
@@ -24,13 +25,13 @@ const advice: Partial<Record<EngineErrorReason, string>> = {
  */
 const sharedMemoryAdvice = "the disk is probably full: free space on it"
 
+const syncAdvice =
+  "the disk may have lost data that was written before: check it and its free space, then start the store again"
+
 export const isSqliteOrFileError = (cause: unknown): boolean => {
   const code = codeOf(cause)
   return code.startsWith("SQLITE_") || /^E[A-Z0-9]+$/.test(code)
 }
-
-/** True for a failed sync, after which the disk may have lost acknowledged data. */
-export const isSyncFailure = (cause: unknown): boolean => codeOf(cause) === "SQLITE_IOERR_FSYNC"
 
 /**
  * `what` names the operation, for the message. A `cause` that is not from SQLite or the file system is a defect: throws it
@@ -42,7 +43,7 @@ export const toEngineError = (cause: unknown, what: string, path: string): Engin
   const code = codeOf(cause)
   const reason = reasonOf(code)
   const detail = cause instanceof Error ? cause.message : String(cause)
-  const hint = code === "SQLITE_IOERR_SHMSIZE" ? sharedMemoryAdvice : advice[reason]
+  const hint = isSyncFailure(cause) ? syncAdvice : code === "SQLITE_IOERR_SHMSIZE" ? sharedMemoryAdvice : advice[reason]
   return new EngineError({
     reason,
     message: `${what}: ${detail} (${code})${hint === undefined ? "" : `; ${hint}`}`,

@@ -2,7 +2,7 @@
  * Opens a data directory: checks the marker, takes the locks, and checks that both files are valid and of the same store. A
  * failure changes no existing file.
  */
-import { mkdirSync } from "node:fs"
+import { makeDirectory } from "@reefkv/disk"
 import { checkDirectoryMarker, EngineError, writeDirectoryMarker } from "@reefkv/engine"
 import { kind } from "./kind.ts"
 import { type LockFile, takeLock } from "./lockFile.ts"
@@ -26,7 +26,7 @@ export const openDirectory = (directory: string, roles: ReadonlyArray<FileRole>)
   }
   try {
     checkDirectoryMarker(directory, kind)
-    mkdirSync(directory, { recursive: true })
+    makeDirectory(directory)
     for (const role of roles) locks.push(takeLock(filePath(directory, role).replace(/\.db$/, ".lock")))
     const created = prepareFiles(directory, roles)
     return { created, release }

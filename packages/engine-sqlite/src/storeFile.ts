@@ -5,9 +5,10 @@
  * The check does not change the file: it opens it read-only, and deletes the files that SQLite creates for that (an empty
  * log and its index).
  */
-import { closeSync, existsSync, openSync, renameSync, rmSync, statSync } from "node:fs"
-import { basename, dirname, join } from "node:path"
-import { EngineError, entrySum, groupSum, rejoinAdvice, rowSum, syncPath } from "@reefkv/engine"
+import { closeSync, existsSync, openSync, rmSync, statSync } from "node:fs"
+import { basename, join } from "node:path"
+import { renameFile, syncFile } from "@reefkv/disk"
+import { EngineError, entrySum, groupSum, rejoinAdvice, rowSum } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { drizzle } from "drizzle-orm/better-sqlite3"
 import { BetterSQLiteSession } from "drizzle-orm/better-sqlite3/session"
@@ -151,9 +152,8 @@ export const createFile = (path: string, role: FileRole, pairId: string | undefi
       // The journal mode is stored in the file, for all later connections.
       db.pragma("journal_mode = WAL")
       db.close()
-      syncPath(draft)
-      renameSync(draft, path)
-      syncPath(dirname(path))
+      syncFile(draft)
+      renameFile(draft, path)
       return id
     } finally {
       db.close()
@@ -191,18 +191,6 @@ const defineSums = (db: Database.Database): void => {
     (groupId: number, index: number, term: number, firstSeq: number, state: Uint8Array | null) =>
       groupSum(groupId, { index, term }, firstSeq, state ?? undefined)
   )
-}
-
-/** Opens a connection with the settings that all parts of the engine need. */
-export const connect = (
-  path: string,
-  options: { readonly cacheBytes: number; readonly readonly: boolean }
-): Database.Database => {
-  const db = new Database(path, { readonly: options.readonly, fileMustExist: true, timeout: busyTimeoutMs })
-  db.pragma(`cache_size = -${Math.ceil(options.cacheBytes / 1024)}`)
-  // The worker thread runs the checkpoints. An automatic one would block the writer until it is done.
-  if (!options.readonly) db.pragma("wal_autocheckpoint = 0")
-  return db
 }
 
 export const filePath = (directory: string, role: FileRole): string => join(directory, role.name)

@@ -1,9 +1,9 @@
 /** The messages between a store and its worker thread, and the `FileServant`, which does the work on either thread. */
-import { fdatasyncSync } from "node:fs"
+import { codeOf } from "@reefkv/disk"
 import type { Database } from "better-sqlite3"
-import { codeOf } from "./codeOf.ts"
 import { readOps } from "./table/opsCodec.ts"
 import { TableWriter } from "./table/TableWriter.ts"
+import { isSyncFailure, WriteAheadLog } from "./WriteAheadLog.ts"
 
 /** What a thread gets at its start. */
 export interface WorkerFile {
@@ -12,8 +12,8 @@ export interface WorkerFile {
 }
 
 export type Work =
-  /** Copies the write-ahead log into the file. `syncFd` is a descriptor of the log, to make its commits durable first. */
-  | { readonly type: "checkpoint"; readonly syncFd?: number }
+  /** Copies the write-ahead log into the file. With `syncsFirst` its commits are durable also if a reader prevents that. */
+  | { readonly type: "checkpoint"; readonly syncsFirst?: boolean }
   | { readonly type: "copy"; readonly to: string }
   /**
    * Operations of a table, see opsCodec.ts. `isFirst` begins a transaction. With `partOf`, the number of the table's last batch, they end
@@ -30,23 +30,31 @@ export type WorkerAnswer =
   /** An error, sent between threads as code and message. */
   | { readonly id: number; readonly type: "failed"; readonly code: string; readonly message: string }
 
+/** The error of a failed request, as it was thrown. */
+export const failureOf = (answer: WorkerAnswer): Error | undefined =>
+  answer.type === "failed" ? Object.assign(new Error(answer.message), { code: answer.code }) : undefined
+
 export class FileServant {
   private readonly db: Database
-  private readonly path: string
+  private readonly wal: WriteAheadLog
   private tables: TableWriter | undefined
+  /** Requests may have been sent before the store heard of a failed sync. They fail too. */
+  private syncFailure: unknown
 
   constructor(db: Database, path: string) {
     this.db = db
-    this.path = path
+    this.wal = new WriteAheadLog(path)
   }
 
   answer(request: WorkerRequest): WorkerAnswer {
     const { id } = request
     try {
+      if (this.syncFailure !== undefined && request.type !== "close") throw this.syncFailure
       this.perform(request)
       return { id, type: "done" }
     } catch (cause) {
-      if (request.type === "write" || request.type === "commit") this.writer().rollback()
+      if (isSyncFailure(cause)) this.syncFailure = cause
+      if (request.type === "write" || request.type === "commit") this.tables?.rollback()
       return {
         id,
         type: "failed",
@@ -58,18 +66,18 @@ export class FileServant {
 
   /** Closes its descriptors, but not the connection. */
   close(): void {
-    this.tables?.close()
+    this.wal.close()
   }
 
   private writer(): TableWriter {
-    this.tables ??= new TableWriter(this.db, this.path)
+    this.tables ??= new TableWriter(this.db, this.wal)
     return this.tables
   }
 
   private perform(request: WorkerRequest): void {
     switch (request.type) {
       case "checkpoint":
-        if (request.syncFd !== undefined) fdatasyncSync(request.syncFd)
+        if (request.syncsFirst === true) this.wal.sync()
         this.db.pragma("wal_checkpoint(PASSIVE)")
         return
       case "copy":

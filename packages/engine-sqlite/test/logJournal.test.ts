@@ -18,7 +18,7 @@ import Database from "better-sqlite3"
 import { Cause, Effect, Exit, Scope } from "effect"
 import fc from "fast-check"
 import { makeSqliteRaftLog } from "../src/index.ts"
-import { LogSync } from "../src/LogSync.ts"
+import { LogSync } from "../src/journal/LogSync.ts"
 import { RaftFile } from "../src/log/RaftFile.ts"
 import { newPath } from "./temporary.ts"
 

@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { failureReason, runScoped } from "@reefkv/engine/testing"
 import { Effect, Fiber } from "effect"
-import { LogSync } from "../src/LogSync.ts"
+import { LogSync } from "../src/journal/LogSync.ts"
 import { newPath } from "./temporary.ts"
 
 test("a sync fails if another one failed while it ran, because Linux reports a lost write only once", () =>

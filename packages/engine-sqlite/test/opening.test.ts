@@ -5,14 +5,11 @@ import { createHash } from "node:crypto"
 import {
   chmodSync,
   chownSync,
-  closeSync,
   copyFileSync,
   existsSync,
   mkdirSync,
-  openSync,
   readdirSync,
   readFileSync,
-  readlinkSync,
   renameSync,
   rmSync,
   truncateSync,
@@ -173,46 +170,6 @@ const refusedOrRead = (directory: string) =>
     expect(["corrupt", "did not fail"]).toContain(reason)
   })
 
-test.skipIf(process.platform !== "linux")("after a failed sync the engine refuses writes and still reads", () =>
-  runScoped(
-    Effect.gen(function* () {
-      const directory = yield* newPath
-      const engine = yield* makeSqliteEngine({ directory })
-      yield* engine.write(new WriteBatch().put("default", bytes(1), bytes(1)), { sync: true })
-      // Replace the engine's descriptor of the journal by one that cannot be synced.
-      const fd = readonlyDescriptorOf(join(directory, "data.journal0"))
-      closeSync(fd)
-      expect(openSync("/dev/null", "r")).toBe(fd)
-      yield* engine.write(new WriteBatch().put("default", bytes(1), bytes(2)), { sync: false })
-      const put = (sync: boolean) => engine.write(new WriteBatch().put("default", bytes(1), bytes(3)), { sync })
-      expect(yield* failureReason(engine.sync)).toBe("io")
-      expect(yield* failureReason(put(false))).toBe("io")
-      expect(yield* failureReason(put(true))).toBe("io")
-      expect(yield* failureReason(engine.sync)).toBe("io")
-      expect(engine.latest.get("default", bytes(1))).toEqual(Buffer.from([2]))
-    })
-  )
-)
-
-test.skipIf(process.platform !== "linux")("after a failed sync the raft log refuses appends and still reads", () =>
-  runScoped(
-    Effect.gen(function* () {
-      const directory = yield* newPath
-      const log = yield* makeSqliteRaftLog({ directory })
-      const append = (index: number) =>
-        log.append([{ groupId: 1, entries: [{ index, term: 1, kind: 0, data: bytes(index) }] }])
-      yield* append(1)
-      const fd = readonlyDescriptorOf(join(directory, "raft.journal0"))
-      closeSync(fd)
-      expect(openSync("/dev/null", "r")).toBe(fd)
-      expect(yield* failureReason(append(2))).toBe("io")
-      expect(yield* failureReason(append(3))).toBe("io")
-      expect(yield* failureReason(log.destroy([1]))).toBe("io")
-      expect(log.entries(1, 1, 2, 1_000).map(({ data }) => data[0])).toEqual([1])
-    })
-  )
-)
-
 test("the sync of a large append does not block the calling thread", () =>
   runScoped(
     Effect.gen(function* () {
@@ -224,16 +181,6 @@ test("the sync of a large append does not block the calling thread", () =>
       expect(log.group(1)?.lastIndex).toBe(5)
     })
   ))
-
-const readonlyDescriptorOf = (path: string): number => {
-  for (const fd of readdirSync("/proc/self/fd")) {
-    const link = `/proc/self/fd/${fd}`
-    if (!existsSync(link) || readlinkSync(link) !== path) continue
-    const flags = /flags:\s+(\d+)/.exec(readFileSync(`/proc/self/fdinfo/${fd}`, "utf8"))
-    if ((Number.parseInt(flags![1]!, 8) & 3) === 0) return Number(fd)
-  }
-  throw new Error(`no descriptor of ${path}`)
-}
 
 test("a data.db in the place of raft.db, and the reverse, is refused", () =>
   runScoped(

@@ -7,7 +7,7 @@ import { bytes, copyRunningStore, failureReason, runScoped } from "@reefkv/engin
 import Database from "better-sqlite3"
 import { Effect } from "effect"
 import { makeSqliteEngine } from "../src/index.ts"
-import { LogSync } from "../src/LogSync.ts"
+import { LogSync } from "../src/journal/LogSync.ts"
 import { TableWriter } from "../src/table/TableWriter.ts"
 import { newPath } from "./temporary.ts"
 

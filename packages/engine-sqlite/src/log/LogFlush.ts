@@ -7,13 +7,16 @@
  * 3. A worker thread makes that durable.
  * 4. Appends continue in the older file.
  *
- * If the current file doubles before 4, appends wait.
+ * If the current file doubles before 4, appends wait. A step that fails is tried again, unless a sync has failed: then the journal
+ * may have the only copy on the disk, so it is never used again, and appends are refused.
  */
 import type { EngineError } from "@reefkv/engine"
 import type { Effect } from "effect"
 import type { FileWorker } from "../FileWorker.ts"
 import { toEngineError } from "../sqliteError.ts"
+import { isSyncFailure } from "../WriteAheadLog.ts"
 import { WriteGate } from "../WriteGate.ts"
+import { failureOf } from "../workerProtocol.ts"
 import type { GroupIndex } from "./GroupIndex.ts"
 import type { JournalPart, LogJournal } from "./LogJournal.ts"
 import type { RaftFile } from "./RaftFile.ts"
@@ -59,6 +62,7 @@ export class LogFlush {
   private older: Move | undefined
   private isClosed = false
   private failure: EngineError | undefined
+  private syncFailure: EngineError | undefined
 
   /** A file of the journal is full at `fileBytes`. */
   constructor(
@@ -93,6 +97,7 @@ export class LogFlush {
 
   /** Why the journal cannot take another record. Tries again before: the disk may have space now. */
   refusal(): EngineError | undefined {
+    if (this.syncFailure !== undefined) return this.syncFailure
     if (!this.isFull || this.failure === undefined) return undefined
     this.step(0)
     return this.failure
@@ -114,8 +119,13 @@ export class LogFlush {
       if (older?.state === "moving") this.moveNext(older, stepBytes + appendedBytes * bytesPerAppended)
       if (older?.state === "written") this.makeDurable(older)
     } catch (cause) {
-      this.failure = toEngineError(cause, "moving the raft log to raft.db", this.file.path)
+      this.fail(cause, "moving the raft log to raft.db")
     }
+  }
+
+  private fail(cause: unknown, what: string): void {
+    this.failure = toEngineError(cause, what, this.file.path)
+    if (isSyncFailure(cause)) this.syncFailure ??= this.failure
   }
 
   /** If it throws, the current file goes on. */
@@ -155,14 +165,12 @@ export class LogFlush {
   }
 
   private makeDurable(move: Move): void {
-    const { syncFd } = this.file
     move.state = "syncing"
-    this.worker.request({ type: "checkpoint", syncFd }, (answer) => {
+    this.worker.request({ type: "checkpoint", syncsFirst: true }, (answer) => {
       if (answer.type === "done") this.older = undefined
       else {
         move.state = "written"
-        const cause = Object.assign(new Error(answer.message), { code: answer.code })
-        this.failure = toEngineError(cause, "syncing raft.db", this.file.path)
+        this.fail(failureOf(answer), "syncing raft.db")
       }
       this.gate.letIn()
     })
@@ -170,6 +178,7 @@ export class LogFlush {
 
   /** Moves everything, and makes it durable: then the journal can be deleted. Throws EngineError. */
   moveAll(): void {
+    if (this.syncFailure !== undefined) throw this.syncFailure
     if (this.changed.size === 0 && this.journal.last === this.file.lastMoved) return
     for (const move of [this.older, this.moveOfCurrent()])
       while (move?.state === "moving") this.moveNext(move, pieceBytes)

@@ -1,111 +1,40 @@
 /**
  * The journal of the raft log. Each change is one record at the end of a file, and durable after one sync. `LogFlush` moves
  * what is still needed of the other file to `raft.db`, and then continues there.
- *
- * A file is not truncated, so that its space remains allocated: a sync of a file that grows also waits for the journal of
- * the file system.
  */
-import { close, closeSync, existsSync, ftruncateSync, openSync, readFileSync, readSync, rmSync } from "node:fs"
-import { dirname } from "node:path"
-import { damagedFile, type EngineError, syncPath } from "@reefkv/engine"
+import { damagedFile, type EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
-import { ByteWriter } from "../ByteWriter.ts"
-import { journalPaths, writeAll } from "../journalFiles.ts"
-import { LogSync } from "../LogSync.ts"
-import {
-  aligned,
-  alignment,
-  headOf,
-  type JournalHead,
-  type JournalRecord,
-  readHead,
-  readRecord,
-  readRecords,
-  recordsAt,
-  writeRecord
-} from "./journalRecords.ts"
+import { ByteWriter } from "../journal/ByteWriter.ts"
+import { hasRecords, JournalFiles, readJournalFiles, removeJournal, type Side } from "../journal/JournalFiles.ts"
+import type { RecordFile } from "../journal/RecordFile.ts"
+import { decodeRecord, encodeRecord, type JournalRecord, logFormat } from "./journalRecords.ts"
 import type { LogChange } from "./logChange.ts"
 
-/** Space that is allocated at once: as much as the file has, within these bounds. */
-const spaceBytesMin = 64 * 1024
-const spaceBytesMax = 4 * 1024 * 1024
-
-/** Written again and again to allocate space. */
-const zeros = new Uint8Array(spaceBytesMin)
-
-/** One of the two files, for reading. */
-export type JournalPart = Pick<JournalFile, "length" | "read" | "placeOf">
-
-class JournalFile {
-  private readonly path: string
-  private readonly fd: number
-  private readonly keepsSpace: boolean
-  readonly log: LogSync
-  private head: JournalHead = { salt: 0, first: 0 }
-  /** Where the next record begins. */
-  length = 0
-  private allocated = 0
+/** One use of a file, in which entries are found by their rows. */
+export class JournalPart {
+  readonly file: RecordFile
   /** The first row and the place of each record with entries. */
-  private rows: Array<number> = []
-  private places: Array<number> = []
+  private readonly rows: Array<number> = []
+  private readonly places: Array<number> = []
 
-  constructor(path: string, keepsSpace: boolean) {
-    this.path = path
-    this.keepsSpace = keepsSpace
-    this.fd = openSync(path, "w+")
-    this.log = new LogSync(path, "syncing; the raft log has stopped")
+  constructor(file: RecordFile) {
+    this.file = file
   }
 
-  /** Starts the file again. What it has must be durable in `raft.db`. */
-  start(pairId: string, first: number): void {
-    const { bytes, head } = headOf(pairId, first)
-    if (!this.keepsSpace) ftruncateSync(this.fd, 0)
-    writeAll(this.fd, bytes, 0)
-    this.head = head
-    this.log.written = first - 1
-    this.log.synced = first - 1
-    this.length = recordsAt
-    this.rows = []
-    this.places = []
+  /** Where the next record begins. */
+  get length(): number {
+    return this.file.length
   }
 
-  /** If it throws, nothing is added. */
-  append(writer: ByteWriter, record: JournalRecord, hasEntries: boolean): void {
-    writeRecord(writer, this.head, record, this.log.synced)
-    const end = this.length + writer.length
-    if (this.keepsSpace && end > this.allocated) this.allocate(end)
-    writeAll(this.fd, writer.written(), this.length)
-    if (hasEntries) {
-      this.rows.push(record.seq)
-      this.places.push(this.length)
-    }
-    this.length = aligned(end)
-    this.log.written = record.number
-  }
-
-  private allocate(end: number): void {
-    const count = Math.min(spaceBytesMax, Math.max(spaceBytesMin, this.allocated))
-    try {
-      for (let at = 0; at < count; at += zeros.length) writeAll(this.fd, zeros, end + at)
-      this.allocated = end + count
-    } catch {
-      // The disk may be full. Records can be written without the space, and report the error if there is none for them.
-    }
+  noteEntries(seq: number, place: number): void {
+    this.rows.push(seq)
+    this.places.push(place)
   }
 
   /** The records from byte `at` on, of about `bytes`, and where the next one begins. Throws if one is corrupt. */
   read(at: number, bytes: number): { readonly records: ReadonlyArray<JournalRecord>; readonly next: number } {
-    const piece = this.bytes(at, Math.min(this.length, at + bytes))
-    const records: Array<JournalRecord> = []
-    let from = 0
-    for (let found = readRecord(piece, 0, this.head); found !== undefined; found = readRecord(piece, from, this.head)) {
-      records.push(found.record)
-      from = found.next
-    }
-    if (records.length > 0 || at === this.length) return { records, next: at + from }
-    // Either the first record is larger, or it is corrupt.
-    if (at + bytes < this.length) return this.read(at, bytes * 4)
-    throw damagedFile("a record of the log's journal", this.path)
+    const { next, records } = this.file.read(at, bytes)
+    return { records: records.map(decodeRecord), next }
   }
 
   /** True if the row is in this file or in a newer one. */
@@ -119,9 +48,7 @@ class JournalFile {
   /** The record with this row. */
   recordOf(seq: number): JournalRecord {
     const at = this.positionOf(seq)
-    const found = readRecord(this.bytes(this.places[at]!, this.places[at + 1] ?? this.length), 0, this.head)
-    if (found === undefined) throw damagedFile("a record of the log's journal", this.path)
-    return found.record
+    return decodeRecord(this.file.readOne(this.places[at]!, this.places[at + 1] ?? this.length))
   }
 
   private positionOf(seq: number): number {
@@ -133,23 +60,6 @@ class JournalFile {
       else high = middle
     }
     return low
-  }
-
-  private bytes(from: number, to: number): Buffer {
-    const bytes = Buffer.alloc(to - from)
-    for (let done = 0; done < bytes.length; ) {
-      const count = readSync(this.fd, bytes, done, bytes.length - done, from + done)
-      // Behind the last record there may be no byte up to the place of the next one.
-      if (count === 0 && bytes.length - done < alignment) break
-      if (count === 0) throw damagedFile("the end of the log's journal", this.path)
-      done += count
-    }
-    return bytes
-  }
-
-  close(last: () => void): void {
-    closeSync(this.fd)
-    this.log.close(last)
   }
 }
 
@@ -163,72 +73,56 @@ export interface LogJournalOptions {
 }
 
 export class LogJournal {
-  private readonly options: LogJournalOptions
-  private current: JournalFile
-  private other: JournalFile | undefined
+  private readonly files: JournalFiles
+  private current: JournalPart
+  private other: JournalPart | undefined
   private readonly writer = new ByteWriter()
-  private areNamesSynced = false
   /** Number of the last record. */
   last: number
 
   /** Replaces the files of before, whose records must be durable in `raft.db`. */
-  constructor(options: LogJournalOptions) {
-    this.options = options
-    this.last = options.last
-    removeLogJournal(options.path)
-    this.current = this.open(0)
+  constructor({ keepsSpace, last, pairId, path }: LogJournalOptions) {
+    this.last = last
+    removeJournal(path)
+    const syncing = "syncing; the raft log has stopped"
+    this.files = new JournalFiles(path, { format: logFormat, pairId, keepsSpace, syncing })
+    this.current = new JournalPart(this.create(0))
   }
 
-  private open(which: 0 | 1): JournalFile {
-    const { keepsSpace, pairId, path } = this.options
-    const file = new JournalFile(journalPaths(path)[which], keepsSpace)
-    try {
-      file.start(pairId, this.last + 1)
-    } catch (cause) {
-      file.close(() => undefined)
-      throw cause
-    }
-    return file
+  private create(side: Side): RecordFile {
+    return this.files.open(side, (file) => file.start(this.last + 1))
   }
 
   get failed(): EngineError | undefined {
-    return this.current.log.failed ?? this.other?.log.failed
+    return this.files.failed
   }
   /** The end of the current file. */
   get length(): number {
     return this.current.length
   }
   get sizeBytes(): number {
-    return this.current.length + (this.other?.length ?? 0)
+    return this.files.sizeBytes
   }
 
   /** `seq`: the row for the first entry. If it throws, nothing is added. */
   append(change: LogChange, seq: number): void {
-    const { writer } = this
-    const number = this.last + 1
-    const hasEntries = change.appends.some(({ entries }) => entries.length > 0)
-    this.current.append(writer, { number, seq, change }, hasEntries)
-    this.last = number
+    const { current, writer } = this
+    const place = current.length
+    encodeRecord(writer, seq, change)
+    current.file.append(writer, this.last + 1)
+    if (change.appends.some(({ entries }) => entries.length > 0)) current.noteEntries(seq, place)
+    this.last++
   }
 
   /** Makes all records durable. `how` is a sync of `LogSync`. */
   sync(how: "sync" | "syncHere" | "syncSmall"): Effect.Effect<void, EngineError> {
-    const error = this.syncNames()
-    return error === undefined ? this.current.log[how] : Effect.fail(error)
+    const error = this.files.syncNames()
+    return error === undefined ? this.current.file.log[how] : Effect.fail(error)
   }
   /** The same on the calling thread. Throws EngineError. */
   syncNow(): void {
-    const error = this.syncNames() ?? this.current.log.syncNow()
+    const error = this.files.syncNames() ?? this.current.file.log.syncNow()
     if (error !== undefined) throw error
-  }
-  private syncNames(): EngineError | undefined {
-    try {
-      if (!this.areNamesSynced) syncPath(dirname(this.options.path))
-      this.areNamesSynced = true
-      return undefined
-    } catch (cause) {
-      return this.current.log.fail(cause)
-    }
   }
 
   /** The current file. */
@@ -246,29 +140,15 @@ export class LogJournal {
    */
   startNext(): void {
     this.syncNow()
-    const next = this.other ?? this.open(1)
-    if (next === this.other) next.start(this.options.pairId, this.last + 1)
-    else this.areNamesSynced = false
+    this.other?.file.start(this.last + 1)
+    const next = new JournalPart(this.other?.file ?? this.create(1))
     this.other = this.current
     this.current = next
   }
 
   /** Closes the files after all running syncs, then calls `last`. */
   close(last: () => void): void {
-    const { other } = this
-    this.current.close(() => (other === undefined ? last() : other.close(last)))
-  }
-}
-
-export const removeLogJournal = (path: string): void => {
-  for (const file of journalPaths(path).filter(existsSync)) {
-    // The system frees the space when the last descriptor is closed. That takes 80 ms for a full file, so another thread does it.
-    const fd = process.platform === "win32" ? undefined : openSync(file, "r")
-    try {
-      rmSync(file)
-    } finally {
-      if (fd !== undefined) close(fd, () => undefined)
-    }
+    this.files.close(last)
   }
 }
 
@@ -282,27 +162,15 @@ export const readLogJournal = (
   last: number,
   needed: number
 ): ReadonlyArray<JournalRecord> => {
-  const found: Array<JournalRecord> = []
-  let durable = needed
-  for (const file of journalPaths(path)) {
-    const bytes = existsSync(file) ? readFileSync(file) : undefined
-    const head = bytes && readHead(bytes, pairId, file)
-    if (head === undefined) continue
-    // A file is started when all records before its first one are durable.
-    durable = Math.max(durable, head.first - 1)
-    for (const record of readRecords(bytes!, head, file)) if (record.number > last) found.push(record)
-  }
+  const files = readJournalFiles(path, logFormat, pairId)
+  // A file is started when all records before its first one are durable.
+  const durable = Math.max(needed, ...files.map(({ head }) => (head.first ?? 0) - 1))
+  const found = files.flatMap(({ records }) => records.filter(({ number }) => number > last))
   found.sort((a, b) => a.number - b.number)
   const missing = found.findIndex(({ number }, i) => number !== last + 1 + i)
-  if (missing < 0 && last + found.length >= durable) return found
+  if (missing < 0 && last + found.length >= durable) return found.map(decodeRecord)
   const number = last + 1 + (missing < 0 ? found.length : missing)
   throw damagedFile(`the log's journal (record ${number} is missing)`, path)
 }
 
-/** True if a journal has records, so that the store may have entries that `raft.db` does not have. */
-export const hasLogJournal = (path: string): boolean =>
-  journalPaths(path).some((file) => {
-    if (!existsSync(file)) return false
-    const bytes = readFileSync(file)
-    return bytes.length > recordsAt && bytes.readUInt32LE(recordsAt) !== 0
-  })
+export const hasLogJournal = (path: string): boolean => hasRecords(path, logFormat)

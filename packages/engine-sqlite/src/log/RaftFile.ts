@@ -10,7 +10,6 @@
  *   them, once these are compacted.
  * - Other rows after it, a few at a time: by its group's mark a row is recognised as compacted.
  */
-import { closeSync, fdatasyncSync, openSync } from "node:fs"
 import {
   damagedFile,
   damagedGroup,
@@ -21,9 +20,10 @@ import {
   type LogEntry
 } from "@reefkv/engine"
 import type { Database, Statement } from "better-sqlite3"
+import { OpenFile } from "../OpenFile.ts"
 import { defaults, type SqliteOptions } from "../options.ts"
 import { prepareRows } from "../SqliteView.ts"
-import { connect, migrate, raftRole } from "../storeFile.ts"
+import { raftRole } from "../storeFile.ts"
 import type { DeadRun, GroupIndex } from "./GroupIndex.ts"
 import type { JournalRecord } from "./journalRecords.ts"
 import { currentEntries, loadEntries, loadGroups } from "./loadRaftIndex.ts"
@@ -48,7 +48,7 @@ export class RaftFile {
   private readonly deleteRows: Statement<[number, number]>
   private readonly readRows: Statement<[number, number], EntryRow>
   private readonly setInfo: Statement<[string, string]>
-  private walFd: number | undefined
+  private readonly opened: OpenFile
   /** The groups in the file are as they were after the journal record with this number. */
   last: number
   /** The number of the last record whose entries the file has; at most `last`. */
@@ -62,13 +62,10 @@ export class RaftFile {
 
   constructor(path: string, options: SqliteOptions) {
     this.path = path
-    const db = connect(path, { cacheBytes: options.raftCacheBytes ?? defaults.raftCacheBytes, readonly: false })
+    this.opened = new OpenFile(path, raftRole, options.raftCacheBytes ?? defaults.raftCacheBytes)
+    const { db } = this.opened
     this.db = db
     try {
-      db.pragma("journal_mode = WAL")
-      // `sync` makes commits durable.
-      db.pragma("synchronous = NORMAL")
-      migrate(db, raftRole)
       this.insertEntry = db.prepare(
         "INSERT INTO raft_entry (seq, group_id, log_index, term, kind, sum, data) VALUES (?, ?, ?, ?, ?, ?, ?)"
       )
@@ -86,7 +83,7 @@ export class RaftFile {
       this.last = Number(this.info("last_record") ?? 0)
       this.lastMoved = this.last - Number(this.info("unmoved_records") ?? 0)
     } catch (cause) {
-      db.close()
+      this.close({ checkpoint: false })
       throw cause
     }
   }
@@ -231,18 +228,12 @@ export class RaftFile {
     return index
   }
 
-  /** The write-ahead log, which the worker syncs before it copies its pages: then all commits are durable. */
-  get syncFd(): number {
-    this.walFd ??= openSync(`${this.path}-wal`, "r")
-    return this.walFd
-  }
   /** Makes all commits durable, on the calling thread. */
   sync(): void {
-    fdatasyncSync(this.syncFd)
+    this.opened.wal.sync()
   }
 
-  close(): void {
-    this.db.close()
-    if (this.walFd !== undefined) closeSync(this.walFd)
+  close(options: { readonly checkpoint: boolean }): void {
+    this.opened.close(options)
   }
 }

@@ -24,6 +24,7 @@ import {
 } from "@reefkv/engine"
 import { Effect } from "effect"
 import { FileWorker } from "../FileWorker.ts"
+import { removeJournal } from "../journal/JournalFiles.ts"
 import { kind } from "../kind.ts"
 import { defaults, type SqliteOptions } from "../options.ts"
 import { closedError } from "../SqliteView.ts"
@@ -33,7 +34,7 @@ import { EntryCache } from "./EntryCache.ts"
 import { GroupIndex } from "./GroupIndex.ts"
 import type { JournalRecord } from "./journalRecords.ts"
 import { LogFlush } from "./LogFlush.ts"
-import { LogJournal, readLogJournal, removeLogJournal } from "./LogJournal.ts"
+import { LogJournal, readLogJournal } from "./LogJournal.ts"
 import type { LogChange } from "./logChange.ts"
 import { RaftFile } from "./RaftFile.ts"
 
@@ -91,7 +92,7 @@ class SqliteRaftLogState {
         keepsSpace: this.syncsOnThread
       })
     } catch (cause) {
-      file.close()
+      file.close({ checkpoint: false })
       throw cause
     }
     this.worker = new FileWorker(path, file.db, options.checkpointWorker ?? defaults.checkpointWorker)
@@ -316,8 +317,8 @@ class SqliteRaftLogState {
       this.worker.close(() => {
         const isMoved = this.journal.failed === undefined && this.moveAll()
         this.journal.close(() => {
-          this.file.close()
-          if (isMoved) removeLogJournal(this.path)
+          this.file.close({ checkpoint: isMoved })
+          if (isMoved) removeJournal(this.path)
           resume(Effect.void)
         })
       })

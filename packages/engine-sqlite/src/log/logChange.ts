@@ -12,8 +12,8 @@
  * Numbers are little-endian.
  */
 import type { GroupAppend, LogEntry, TruncationMark } from "@reefkv/engine"
-import { ByteReader } from "../ByteReader.ts"
-import type { ByteWriter } from "../ByteWriter.ts"
+import { ByteReader } from "../journal/ByteReader.ts"
+import type { ByteWriter } from "../journal/ByteWriter.ts"
 
 export interface LogChange {
   /** Compactions since the change before this one. */

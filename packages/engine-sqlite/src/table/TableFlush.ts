@@ -4,7 +4,7 @@
  */
 import { columnFamilies } from "@reefkv/engine"
 import type { FileWorker } from "../FileWorker.ts"
-import type { WorkerAnswer } from "../workerProtocol.ts"
+import { failureOf, type WorkerAnswer } from "../workerProtocol.ts"
 import type { MemTable } from "./MemTable.ts"
 import { OpsWriter } from "./opsCodec.ts"
 import { deleted } from "./Writes.ts"
@@ -71,7 +71,7 @@ export const flushTable = ({ mayCommitPart, onEnd, onProgress, table, worker }: 
   const end = (answer: WorkerAnswer) => {
     if (hasEnded) return
     hasEnded = true
-    onEnd(answer.type === "failed" ? Object.assign(new Error(answer.message), { code: answer.code }) : undefined)
+    onEnd(failureOf(answer))
   }
   const send = () => {
     // Without a thread `request` answers before it returns, so this loop calls itself.

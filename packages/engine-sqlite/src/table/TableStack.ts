@@ -13,6 +13,7 @@ import type { EngineError, WriteOp } from "@reefkv/engine"
 import { Effect } from "effect"
 import type { FileWorker } from "../FileWorker.ts"
 import { WriteGate } from "../WriteGate.ts"
+import { failureOf } from "../workerProtocol.ts"
 import type { JournalTable } from "./Journal.ts"
 import { MemTable, type TableState } from "./MemTable.ts"
 import { readOps } from "./opsCodec.ts"
@@ -42,6 +43,7 @@ export interface TableStackOptions {
   readonly firstShare?: number
   /** Number of the last batch in the file. */
   readonly lastBatch: number
+  /** Called for each failure of the worker. */
   readonly toError: (cause: Error) => EngineError
   /** Called when the frozen table is in the file, before it is dropped. */
   readonly onFlushed: () => void
@@ -216,7 +218,12 @@ export class TableStack {
     this.setTables([this.active])
     this.recycle(this.frozen!)
     this.frozen = undefined
-    this.options.worker.request({ type: "checkpoint" }, this.options.onCheckpointed)
+    this.options.worker.request({ type: "checkpoint" }, (answer) => {
+      // The table is durable in the write-ahead log, and the next checkpoint copies it again. Only a failed sync stops the engine.
+      const failure = failureOf(answer)
+      if (failure !== undefined) this.options.toError(failure)
+      this.options.onCheckpointed()
+    })
     const ready = this.waiting.filter(({ batch }) => batch < this.active.firstBatch)
     const later = this.waiting.filter(({ batch }) => batch >= this.active.firstBatch)
     this.waiting.splice(0, this.waiting.length, ...later)

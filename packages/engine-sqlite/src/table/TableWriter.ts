@@ -2,11 +2,11 @@
  * Writes a table to the SQLite file, in transactions of several calls: first the deleted ranges of a column family, then its
  * entries in key order. Runs on the worker thread, so it must not import Effect: that takes 16 MB for each thread.
  */
-import { closeSync, fdatasyncSync, openSync } from "node:fs"
 import type { ColumnFamily, WriteOp } from "@reefkv/engine"
 import { isSumOfKey, rowSum } from "@reefkv/engine/checksum"
 import type { Database, Statement } from "better-sqlite3"
 import { defaults } from "../options.ts"
+import type { WriteAheadLog } from "../WriteAheadLog.ts"
 
 /** Puts that are one statement. A call of the binding takes as long as SQLite needs for a row. */
 const putsAtOnce = 32
@@ -50,14 +50,13 @@ const assertRight = (row: KeyRow | undefined): void => {
 
 export class TableWriter {
   private readonly db: Database
-  private readonly path: string
+  private readonly wal: WriteAheadLog
   private readonly statements: Record<ColumnFamily, FamilyStatements>
   private readonly setInfo: Statement<[string, string]>
-  private walFd: number | undefined
 
-  constructor(db: Database, path: string) {
+  constructor(db: Database, wal: WriteAheadLog) {
     this.db = db
-    this.path = path
+    this.wal = wal
     // The log grows while an old snapshot is open. SQLite truncates it when it begins the log again.
     db.pragma(`journal_size_limit = ${defaults.walBytesMax}`)
     this.statements = {
@@ -97,7 +96,7 @@ export class TableWriter {
     this.setInfo.run("needed_batch", String(lastBatch))
     this.db.exec("COMMIT")
     // The checkpoint does not sync while a snapshot holds it back.
-    this.sync()
+    this.wal.sync()
     this.db.pragma("wal_checkpoint(PASSIVE)")
     this.db.exec("BEGIN IMMEDIATE")
   }
@@ -107,26 +106,12 @@ export class TableWriter {
     this.assertBegun()
     this.setInfo.run("last_batch", String(lastBatch))
     this.db.exec("COMMIT")
-    this.sync()
-  }
-
-  private sync(): void {
-    this.walFd ??= openSync(`${this.path}-wal`, "r")
-    try {
-      fdatasyncSync(this.walFd)
-    } catch (cause) {
-      throw Object.assign(cause instanceof Error ? cause : new Error(String(cause)), { code: "SQLITE_IOERR_FSYNC" })
-    }
+    this.wal.sync()
   }
 
   rollback(): void {
     // After some failures SQLite has already rolled back.
     if (this.db.inTransaction) this.db.exec("ROLLBACK")
-  }
-
-  close(): void {
-    if (this.walFd !== undefined) closeSync(this.walFd)
-    this.walFd = undefined
   }
 
   private apply(op: WriteOp): void {

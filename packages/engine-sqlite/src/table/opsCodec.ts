@@ -6,7 +6,7 @@
  * Numbers are little-endian.
  */
 import type { ColumnFamily, WriteOp } from "@reefkv/engine"
-import { assertBytes, ByteWriter } from "../ByteWriter.ts"
+import { assertBytes, ByteWriter } from "../journal/ByteWriter.ts"
 
 const types = ["put", "delete", "deleteRange", "deleteFrom"] as const
 /** Bytes of an operation besides its keys and its value. */

@@ -1,28 +1,36 @@
 /**
- * Syncs one journal file, of the engine or of the raft log, on a thread of the runtime's pool or on the calling thread. A
- * sync covers every write that returned before the sync began.
+ * Syncs one journal file, on a thread of the runtime's pool or on the calling thread. A sync covers every write that returned before
+ * the sync was requested.
  *
- * After a failed sync the disk may have lost acknowledged data, so all later syncs fail with the same error. So do those
- * that ran at the same time: Linux reports a lost write to one caller only, and the others return success.
+ * After a failed sync the disk may have lost acknowledged data, so all later syncs fail with the same error. Linux reports a lost
+ * write once to each descriptor: of two syncs that run on one at the same time, the other would succeed, and might return first.
+ * So the pool and the calling thread have a descriptor each, and the pool runs one sync at a time.
  */
-import { closeSync, fdatasync, fdatasyncSync, openSync } from "node:fs"
+import { closeSync } from "node:fs"
+import { openForSync, syncData, syncDataLater } from "@reefkv/disk"
 import type { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
-import { toEngineError } from "./sqliteError.ts"
+import { toEngineError } from "../sqliteError.ts"
 
 /** A disk that syncs in less time on average may block the calling thread. */
 const quickMs = 2
 /** The weight of the last sync in the average. */
 const averageWeight = 1 / 8
 
+type Done = (error: EngineError | undefined) => void
+
 export class LogSync {
   private readonly path: string
-  private readonly fd: number
+  private readonly hereFd: number
+  private readonly poolFd: number
   private readonly what: string
-  private underWay = 0
+  private isRunning = false
+  /** The callers that the next sync on the pool covers. */
+  private waiting: Array<Done> = []
   private onIdle: (() => void) | undefined
   private failedWith: EngineError | undefined
   private averageMs = 0
+  isClosing = false
   /** A number that the caller gives to its last write, and the last one that a sync has covered. */
   written = 0
   synced = 0
@@ -31,36 +39,46 @@ export class LogSync {
   constructor(path: string, what: string) {
     this.path = path
     this.what = what
-    this.fd = openSync(path, "r")
+    this.hereFd = openForSync(path)
+    try {
+      this.poolFd = openForSync(path)
+    } catch (cause) {
+      closeSync(this.hereFd)
+      throw cause
+    }
   }
 
   get failed(): EngineError | undefined {
     return this.failedWith
   }
   get busy(): boolean {
-    return this.underWay > 0
+    return this.isRunning
   }
 
-  /**
-   * Syncs without blocking the calling thread, which can send and receive messages meanwhile. Syncs may overlap; each
-   * covers the writes before it.
-   */
+  /** Syncs without blocking the calling thread, which can send and receive messages meanwhile. */
   readonly sync: Effect.Effect<void, EngineError> = Effect.callback<void, EngineError>((resume) => {
     this.start((error) => resume(error === undefined ? Effect.void : Effect.fail(error)))
   })
 
   /** The same with a callback. */
-  start(done: (error: EngineError | undefined) => void): void {
-    this.underWay++
-    const { written } = this
+  start(done: Done): void {
+    this.waiting.push(done)
+    if (!this.isRunning) this.runOnPool()
+  }
+
+  private runOnPool(): void {
+    const { waiting, written } = this
+    this.waiting = []
+    this.isRunning = true
     const startedMs = performance.now()
-    fdatasync(this.fd, (cause) => {
-      this.underWay--
+    syncDataLater(this.poolFd, (cause) => {
       this.note(startedMs)
-      const error = cause === null || cause === undefined ? this.failedWith : this.fail(cause)
+      const error = cause === undefined ? this.failedWith : this.fail(cause)
       if (error === undefined && written > this.synced) this.synced = written
-      done(error)
-      if (this.underWay === 0) this.onIdle?.()
+      this.isRunning = false
+      if (this.waiting.length > 0) this.runOnPool()
+      for (const done of waiting) done(error)
+      if (!this.isRunning) this.onIdle?.()
     })
   }
 
@@ -75,17 +93,18 @@ export class LogSync {
    * than the rest of the write. So such a disk blocks the calling thread; a slow one does not.
    */
   readonly syncSmall: Effect.Effect<void, EngineError> = Effect.suspend(() =>
-    this.underWay === 0 && this.averageMs < quickMs ? this.syncHere : this.sync
+    !this.isRunning && this.averageMs < quickMs ? this.syncHere : this.sync
   )
 
   /** Syncs on the calling thread; returns the error if it fails. */
   syncNow(): EngineError | undefined {
+    if (this.failedWith !== undefined) return this.failedWith
     try {
       const startedMs = performance.now()
-      fdatasyncSync(this.fd)
+      syncData(this.hereFd)
       this.note(startedMs)
-      if (this.failedWith === undefined) this.synced = this.written
-      return this.failedWith
+      this.synced = this.written
+      return undefined
     } catch (cause) {
       return this.fail(cause)
     }
@@ -95,19 +114,21 @@ export class LogSync {
     this.averageMs += (performance.now() - startedMs - this.averageMs) * averageWeight
   }
 
-  /** Records a failed sync, also one by SQLite itself. Returns the first failure, which all later syncs report. */
+  /** Records a failed sync, also one of the directory. Returns the first failure, which all later syncs report. */
   fail(cause: unknown): EngineError {
     this.failedWith ??= toEngineError(cause, this.what, this.path)
     return this.failedWith
   }
 
-  /** Closes the descriptor after all running syncs, then calls `last`. Do not sync afterwards. */
+  /** Closes the descriptors after all requested syncs, then calls `last`. Do not sync afterwards. */
   close(last: () => void): void {
+    this.isClosing = true
     const finish = () => {
-      closeSync(this.fd)
+      closeSync(this.hereFd)
+      closeSync(this.poolFd)
       last()
     }
-    if (this.underWay === 0) finish()
-    else this.onIdle = finish
+    if (this.isRunning) this.onIdle = finish
+    else finish()
   }
 }

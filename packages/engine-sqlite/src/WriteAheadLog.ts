@@ -1,0 +1,36 @@
+/**
+ * Syncs the write-ahead log of a SQLite file. With `synchronous = NORMAL` SQLite does not sync a commit, so that the store can
+ * choose the time and the thread. Runs on the worker thread too, so it must not import Effect.
+ */
+import { closeSync } from "node:fs"
+import { dirname } from "node:path"
+import { codeOf, isSyncError, openForSync, syncData, syncDirectory } from "@reefkv/disk"
+
+/** True for a failed sync, by SQLite or by the store. The disk may have lost acknowledged data, whatever later syncs say. */
+export const isSyncFailure = (cause: unknown): boolean =>
+  isSyncError(cause) || ["SQLITE_IOERR_FSYNC", "SQLITE_IOERR_DIR_FSYNC"].includes(codeOf(cause))
+
+export class WriteAheadLog {
+  private readonly path: string
+  private fd: number | undefined
+
+  /** `path` is that of the SQLite file. Each thread needs its own: Deno does not share descriptors between threads. */
+  constructor(path: string) {
+    this.path = `${path}-wal`
+  }
+
+  /** Makes all commits durable. */
+  sync(): void {
+    if (this.fd === undefined) {
+      // SQLite syncs the name of a new log too, but ignores a failure.
+      syncDirectory(dirname(this.path))
+      this.fd = openForSync(this.path)
+    }
+    syncData(this.fd)
+  }
+
+  close(): void {
+    if (this.fd !== undefined) closeSync(this.fd)
+    this.fd = undefined
+  }
+}

@@ -1,3 +1,0 @@
-/** The code of an error of SQLite or the file system; empty without one. */
-export const codeOf = (cause: unknown): string =>
-  typeof cause === "object" && cause !== null && "code" in cause && typeof cause.code === "string" ? cause.code : ""

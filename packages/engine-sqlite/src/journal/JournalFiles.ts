@@ -1,0 +1,107 @@
+/**
+ * The two files of a journal, which are used in turn: `data.journal0` and `data.journal1` in front of `data.db`, and the same for
+ * `raft.db`. `path` is always that of the SQLite file.
+ */
+import { close, existsSync, openSync, readFileSync, rmSync } from "node:fs"
+import { dirname } from "node:path"
+import { syncDirectory } from "@reefkv/disk"
+import type { EngineError } from "@reefkv/engine"
+import { RecordFile, type RecordFileOptions } from "./RecordFile.ts"
+import type { JournalHead, RecordFormat, StoredRecord } from "./RecordFormat.ts"
+
+export type Side = 0 | 1
+export const sides = [0, 1] as const
+
+export const journalPath = (path: string, side: Side): string => path.replace(/\.db$/, `.journal${side}`)
+
+export class JournalFiles {
+  private readonly path: string
+  private readonly options: RecordFileOptions
+  private readonly files: Array<RecordFile> = []
+  private areNamesSynced = false
+
+  constructor(path: string, options: RecordFileOptions) {
+    this.path = path
+    this.options = options
+  }
+
+  /** Opens or creates a file, and lets `prepare` start or resume it. If that throws, the file is closed again. */
+  open(side: Side, prepare: (file: RecordFile) => void): RecordFile {
+    const file = new RecordFile(journalPath(this.path, side), this.options)
+    try {
+      prepare(file)
+    } catch (cause) {
+      file.close(() => undefined)
+      throw cause
+    }
+    this.files.push(file)
+    this.areNamesSynced = false
+    return file
+  }
+
+  /** The first failed sync. After it the disk may have lost acknowledged data. */
+  get failed(): EngineError | undefined {
+    return this.files[0]?.log.failed ?? this.files[1]?.log.failed
+  }
+  get sizeBytes(): number {
+    return this.files.reduce((sum, { length }) => sum + length, 0)
+  }
+
+  /** Makes the names of the open files durable; call it before each sync of one. Returns `failed`. */
+  syncNames(): EngineError | undefined {
+    if (this.areNamesSynced || this.failed !== undefined) return this.failed
+    try {
+      syncDirectory(dirname(this.path))
+      this.areNamesSynced = true
+      return undefined
+    } catch (cause) {
+      return this.files[0]!.log.fail(cause)
+    }
+  }
+
+  /** Closes the files after all running syncs, then calls `last`. */
+  close(last: () => void): void {
+    const file = this.files.find((one) => !one.log.isClosing)
+    if (file === undefined) last()
+    else file.close(() => this.close(last))
+  }
+}
+
+/** A file as a crash has left it. */
+export interface FoundFile {
+  readonly side: Side
+  readonly bytes: Buffer
+  readonly head: JournalHead
+  readonly records: ReadonlyArray<StoredRecord>
+}
+
+/** The files that have a head. Changes nothing. Throws EngineError for another store or version, and for lost records. */
+export const readJournalFiles = (path: string, format: RecordFormat, pairId: string): ReadonlyArray<FoundFile> =>
+  sides.flatMap((side) => {
+    const file = journalPath(path, side)
+    if (!existsSync(file)) return []
+    const bytes = readFileSync(file)
+    const head = format.readHead(bytes, pairId, file)
+    return head === undefined ? [] : [{ side, bytes, head, records: format.readRecords(bytes, head, file) }]
+  })
+
+/** True if a file has the beginning of a record, so that the store may have data that the SQLite file does not have. */
+export const hasRecords = (path: string, { recordsAt }: RecordFormat): boolean =>
+  sides.some((side) => {
+    const file = journalPath(path, side)
+    // Space behind the last record is filled with zeros.
+    return existsSync(file) && readFileSync(file).some((byte, at) => at >= recordsAt && byte !== 0)
+  })
+
+/** The files must be closed, and their records durable in the SQLite file. */
+export const removeJournal = (path: string): void => {
+  for (const file of sides.map((side) => journalPath(path, side)).filter(existsSync)) {
+    // The system frees the space when the last descriptor is closed. That takes 80 ms for a full file, so another thread does it.
+    const fd = process.platform === "win32" ? undefined : openSync(file, "r")
+    try {
+      rmSync(file)
+    } finally {
+      if (fd !== undefined) close(fd, () => undefined)
+    }
+  }
+}

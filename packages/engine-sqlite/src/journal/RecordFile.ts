@@ -1,0 +1,144 @@
+/** One open file of a journal: appends records, reads them again, and syncs. */
+import { closeSync, constants, ftruncateSync, openSync, readSync, writeSync } from "node:fs"
+import { damagedFile } from "@reefkv/engine"
+import type { ByteWriter } from "./ByteWriter.ts"
+import { LogSync } from "./LogSync.ts"
+import type { JournalHead, RecordFormat, StoredRecord } from "./RecordFormat.ts"
+
+export interface RecordFileOptions {
+  readonly format: RecordFormat
+  readonly pairId: string
+  /**
+   * The file has space behind its last record, and is never truncated: a sync of a file that grows also waits for the journal of
+   * the file system. Only for a format that is overwritten.
+   */
+  readonly keepsSpace: boolean
+  /** The first part of the message after a failed sync. */
+  readonly syncing: string
+}
+
+/** Space that is allocated at once: as much as the file has, within these bounds. */
+const spaceBytesMin = 64 * 1024
+const spaceBytesMax = 4 * 1024 * 1024
+/** Written again and again to allocate space. */
+const zeros = new Uint8Array(spaceBytesMin)
+
+export class RecordFile {
+  readonly log: LogSync
+  private readonly path: string
+  private readonly options: RecordFileOptions
+  private readonly fd: number
+  private head: JournalHead = { salt: 0, first: undefined }
+  /** Where the next record begins. */
+  length = 0
+  private allocated = 0
+
+  /** Creates the file if it is absent. Call `start` or `resume` next. */
+  constructor(path: string, options: RecordFileOptions) {
+    this.path = path
+    this.options = options
+    this.fd = openSync(path, constants.O_RDWR | constants.O_CREAT)
+    try {
+      this.log = new LogSync(path, options.syncing)
+    } catch (cause) {
+      closeSync(this.fd)
+      throw cause
+    }
+  }
+
+  /** Drops all records; the next one will be `first`. What the file has must be durable in the SQLite file. */
+  start(first: number): void {
+    const { format, keepsSpace, pairId } = this.options
+    const { bytes, head } = format.headOf(pairId, first)
+    this.write(bytes, 0)
+    if (!keepsSpace) ftruncateSync(this.fd, bytes.length)
+    this.head = head
+    this.length = bytes.length
+    this.log.written = first - 1
+    this.log.synced = first - 1
+  }
+
+  /**
+   * Continues after `bytes`, the beginning of the file as it was read. They are written again: if a sync of the process before has
+   * failed, they are only in the system's memory, and no sync would write them.
+   */
+  resume(bytes: Uint8Array, head: JournalHead): void {
+    this.write(bytes, 0)
+    ftruncateSync(this.fd, bytes.length)
+    this.head = head
+    this.length = bytes.length
+  }
+
+  /** `out` has the content, after `RecordFormat.begin`. If it throws, nothing is added. */
+  append(out: ByteWriter, number: number): void {
+    const { format, keepsSpace } = this.options
+    format.finish(out, this.head, number, this.log.synced)
+    const end = this.length + out.length
+    if (keepsSpace && end > this.allocated) this.allocate(end)
+    try {
+      this.write(out.written(), this.length)
+    } catch (cause) {
+      if (!keepsSpace) ftruncateSync(this.fd, this.length)
+      throw cause
+    }
+    this.length = format.aligned(end)
+    this.log.written = number
+  }
+
+  private allocate(end: number): void {
+    const count = Math.min(spaceBytesMax, Math.max(spaceBytesMin, this.allocated))
+    try {
+      for (let at = 0; at < count; at += zeros.length) this.write(zeros, end + at)
+      this.allocated = end + count
+    } catch {
+      // The disk may be full. Records can be written without the space, and report the error if there is none for them.
+    }
+  }
+
+  private write(bytes: Uint8Array, at: number): void {
+    for (let done = 0; done < bytes.length; ) done += writeSync(this.fd, bytes, done, bytes.length - done, at + done)
+  }
+
+  /** The records from byte `at` on, of about `bytes`, and where the next one begins. Throws if the first one is corrupt. */
+  read(at: number, bytes: number): { readonly records: ReadonlyArray<StoredRecord>; readonly next: number } {
+    const { format } = this.options
+    const piece = this.bytes(at, Math.min(this.length, at + bytes))
+    const records: Array<StoredRecord> = []
+    let from = 0
+    for (let found = format.readRecord(piece, 0, this.head); found; found = format.readRecord(piece, from, this.head)) {
+      records.push(found)
+      from = found.next
+    }
+    if (records.length > 0 || at === this.length) return { records, next: at + from }
+    // Either the first record is larger, or it is corrupt.
+    if (at + bytes < this.length) return this.read(at, bytes * 4)
+    throw format.damagedRecord(this.path)
+  }
+
+  /** The record that begins at byte `at` and ends by byte `end`. Throws if it is corrupt. */
+  readOne(at: number, end: number): StoredRecord {
+    const { format } = this.options
+    const found = format.readRecord(this.bytes(at, end), 0, this.head)
+    if (found === undefined) throw format.damagedRecord(this.path)
+    return found
+  }
+
+  private bytes(from: number, to: number): Buffer {
+    const { alignment, options } = this.options.format
+    const bytes = Buffer.alloc(to - from)
+    for (let done = 0; done < bytes.length; ) {
+      const count = readSync(this.fd, bytes, done, bytes.length - done, from + done)
+      // Behind the last record there may be no byte up to the place of the next one.
+      if (count === 0 && bytes.length - done < alignment) break
+      if (count === 0) throw damagedFile(`the end of ${options.title}`, this.path)
+      done += count
+    }
+    return bytes
+  }
+
+  /** Closes the file after all running syncs, then calls `last`. */
+  close(last: () => void): void {
+    closeSync(this.fd)
+    this.log.close(last)
+  }
+}

@@ -1,0 +1,39 @@
+/**
+ * The second lock of a process on Linux that has only a POSIX lock: a file `*.owner` with its process id and the number of a
+ * descriptor of that same file. The claim counts while `/proc` shows that descriptor. So it ends with the process, and a copy of
+ * the file claims nothing. Processes of another user or container do not see it.
+ */
+import { closeSync, existsSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
+
+const ownerPath = (lockPath: string): string => lockPath.replace(/\.lock$/, ".owner")
+
+export const isLockClaimed = (lockPath: string): boolean => {
+  const path = ownerPath(lockPath)
+  if (!existsSync(path)) return false
+  try {
+    const [pid, fd] = readFileSync(path, "utf8").split(" ").map(Number)
+    const [file, held] = [statSync(path), statSync(`/proc/${pid}/fd/${fd}`)]
+    return file.dev === held.dev && file.ino === held.ino
+  } catch {
+    // The process has ended, or cannot be seen from here.
+    return false
+  }
+}
+
+/** Returns the function that ends the claim. The caller has the POSIX lock. */
+export const claimLock = (lockPath: string): (() => void) => {
+  if (process.platform !== "linux") return () => undefined
+  const path = ownerPath(lockPath)
+  const fd = openSync(path, "w")
+  const end = () => {
+    rmSync(path, { force: true })
+    closeSync(fd)
+  }
+  try {
+    writeFileSync(fd, `${process.pid} ${fd}\n`)
+  } catch (cause) {
+    end()
+    throw cause
+  }
+  return end
+}
