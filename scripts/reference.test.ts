@@ -23,7 +23,7 @@ const entriesWith = (files) => {
 }
 
 const files = {
-  "index.ts": `export { type Db, start as open } from "./reference/db.ts"\nexport * from "./more.ts"\nexport * as Ns from "./more.ts"`,
+  "index.ts": `export { type Db, start as open } from "./db.ts"\nexport * from "./more.ts"\nexport * as Ns from "./more.ts"`,
   "more.ts": "export const size: number = 1",
   "db.ts": `
     // Ünïcödé → moves the positions of bytes.
@@ -47,7 +47,7 @@ test("exports are found through renames, stars and namespaces, with types and in
 })
 
 test("the page of the API has signatures and docstrings, also of types that are not exported, and no bodies", () => {
-  using project = entriesWith({ ...files, "index.ts": `export { type Db, start } from "./reference/db.ts"` })
+  using project = entriesWith({ ...files, "index.ts": `export { type Db, start } from "./db.ts"` })
   const page = apiPage(project.entries)
   expect(page).toContain("```ts\nfunction start(path: string): Promise<Db>\n```\n\nOpens a &lt;file>.")
   expect(page).toContain("### Db\n\nIt extends [Base](#base), `AsyncDisposable`.\n\n- `name?: string`\n")
