@@ -10,6 +10,7 @@ import { Shapes } from "./collections/shapes.ts"
 import type { LiveTable, Table, TableReader } from "./collections/Table.ts"
 import { watchRows } from "./collections/watchRows.ts"
 import { Background } from "./common/Background.ts"
+import { type Clock, realClock } from "./common/Clock.ts"
 import { describeKey, KvError } from "./common/errors.ts"
 import type { OnEvent } from "./common/events.ts"
 import { withNamedKeys } from "./common/namedKeys.ts"
@@ -82,17 +83,19 @@ export interface DatabaseOptions {
   readonly onEvent: OnEvent
   /** `getNow` of new snapshots, if the store is in this process. */
   readonly newestNow?: GetNow
+  /** Must run at the speed of the timestamps of the store. Default: the real one. */
+  readonly clock?: Clock
 }
 
 export const makeDatabase = (
   raw: ByteStore,
-  { leaseMs, newestNow = () => undefined, onEvent }: DatabaseOptions
+  { clock = realClock, leaseMs, newestNow = () => undefined, onEvent }: DatabaseOptions
 ): Database => {
   const store = withNamedKeys(raw)
-  const background = new Background()
+  const background = new Background(clock)
   const indexer = new Indexer(store, leaseMs, background, onEvent)
-  const shapes = new Shapes(store, leaseMs, ({ name }) => indexer.fillInBackground(name))
-  const expiry = once(() => background.run(() => deleteAtIntervals(store, shapes, background.signal, onEvent)))
+  const shapes = new Shapes(store, clock, leaseMs, ({ name }) => indexer.fillInBackground(name))
+  const expiry = once(() => background.run(() => deleteAtIntervals(store, shapes, background, onEvent)))
   const adder = new Adder(store)
   const tables = { shapes, reader: () => store.snapshot(), getNow: newestNow, write: store.transaction }
   const close = async (): Promise<void> => {
@@ -157,7 +160,7 @@ export const makeDatabase = (
     indexed: (collection) => hold(indexer.whole(shapes, collection)),
     lock: async (key, options, body) => {
       const packed = storedKey(key, "lock")
-      const locking = withLock(store, packed, describeKey(key), options, background.signal, body)
+      const locking = withLock(store, packed, describeKey(key), options, background, body)
       // Closing waits a moment for the release. Otherwise the next process would wait until the lease has ended.
       background.run(async () => {
         await Promise.allSettled([locking])

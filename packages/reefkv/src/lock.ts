@@ -7,7 +7,8 @@
  * another process has it already. Only the receiver of its writes can notice that, by the token, which grows with each lease.
  */
 import type { ByteStore } from "@reefkv/client/facade"
-import { pause } from "./common/Background.ts"
+import type { Lifetime } from "./common/Background.ts"
+import type { Clock } from "./common/Clock.ts"
 import { changesUnder } from "./common/changes.ts"
 import { type Duration, millisOf } from "./common/duration.ts"
 import { KvError } from "./common/errors.ts"
@@ -48,7 +49,7 @@ export const withLock = async <A>(
   key: Uint8Array,
   name: string,
   options: LockOptions,
-  closing: AbortSignal,
+  lifetime: Lifetime,
   body: (lease: Lease) => A | Promise<A>
 ): Promise<A> => {
   checkOptions("lock", options, ["ttl", "wait"])
@@ -57,12 +58,12 @@ export const withLock = async <A>(
   if (typeof body !== "function") {
     throw new KvError({ reason: "invalid-argument", message: `lock ${name}: the last argument must be a function` })
   }
-  const { endMs, token } = await acquireInTurn(store, key, name, ttlMs, waitMs, closing)
+  const { endMs, token } = await acquireInTurn(store, key, name, ttlMs, waitMs, lifetime)
   const done = new AbortController()
   const lost = new AbortController()
-  const renewing = renew(store, key, token, ttlMs, endMs, done.signal, lost)
+  const renewing = renew(store, lifetime.clock, key, token, ttlMs, endMs, done.signal, lost)
   try {
-    return await body({ token, signal: AbortSignal.any([lost.signal, closing]) })
+    return await body({ token, signal: AbortSignal.any([lost.signal, lifetime.signal]) })
   } finally {
     done.abort()
     await renewing
@@ -73,7 +74,7 @@ export const withLock = async <A>(
 
 interface Acquired {
   readonly token: bigint
-  /** When the lease ends, by the clock of `performance.now()`. */
+  /** When the lease ends, by the clock of the database. */
   readonly endMs: number
 }
 
@@ -87,9 +88,10 @@ const acquireInTurn = async (
   name: string,
   ttlMs: number,
   waitMs: number,
-  closing: AbortSignal
+  lifetime: Lifetime
 ): Promise<Acquired> => {
-  const giveUpMs = performance.now() + waitMs
+  const { clock } = lifetime
+  const giveUpMs = clock.nowMs() + waitMs
   const id = Buffer.from(key).toString("latin1")
   const byLock = lines.get(store) ?? new Map<string, Set<AbortController>>()
   const line = byLock.get(id) ?? new Set()
@@ -97,8 +99,8 @@ const acquireInTurn = async (
   lines.set(store, byLock.set(id, line.add(turn)))
   try {
     // A call whose time is over tries once too. If the database is closed, each call fails and wakes the next one.
-    if (line.size > 1) await pause(waitMs, turn.signal)
-    return await acquire(store, key, name, ttlMs, { waitMs, giveUpMs }, closing)
+    if (line.size > 1) await clock.pause(waitMs, turn.signal)
+    return await acquire(store, key, name, ttlMs, { waitMs, giveUpMs }, lifetime)
   } finally {
     line.delete(turn)
     const [first] = line
@@ -113,7 +115,7 @@ const acquire = async (
   name: string,
   ttlMs: number,
   { giveUpMs, waitMs }: { readonly giveUpMs: number; readonly waitMs: number },
-  closing: AbortSignal
+  { clock, signal: closing }: Lifetime
 ): Promise<Acquired> => {
   const ended = new AbortController()
   // A lock that is free needs no watch.
@@ -123,7 +125,7 @@ const acquire = async (
       closing.throwIfAborted()
       let endMs = 0
       const found = await store.transaction(async (txn) => {
-        endMs = performance.now() + ttlMs
+        endMs = clock.nowMs() + ttlMs
         const nowMs = msOf(await txn.timestamp())
         const { token, until } = recordOf(await txn.get(key))
         if (until > nowMs) return { heldMs: until - nowMs }
@@ -131,12 +133,12 @@ const acquire = async (
         return { token: token + 1n }
       })
       if (found.token !== undefined) return { token: found.token, endMs }
-      const leftMs = giveUpMs - performance.now()
+      const leftMs = giveUpMs - clock.nowMs()
       if (leftMs <= 0) {
         const message = `lock ${name}: it was held until the waiting time of ${waitMs} ms was over`
         throw new KvError({ reason: "deadline", message })
       }
-      changes ??= changesUnder(store, key, AbortSignal.any([ended.signal, closing]))
+      changes ??= changesUnder(store, key, { clock, signal: AbortSignal.any([ended.signal, closing]) })
       await changes.next(Math.min(leftMs, found.heldMs + 1))
     }
   } finally {
@@ -164,6 +166,7 @@ const change = (
 
 const renew = async (
   store: ByteStore,
+  clock: Clock,
   key: Uint8Array,
   token: bigint,
   ttlMs: number,
@@ -173,9 +176,9 @@ const renew = async (
 ): Promise<void> => {
   let endMs = firstEndMs
   for (;;) {
-    await pause(Math.min(ttlMs / renewals, Math.max(0, endMs - performance.now())), done)
+    await clock.pause(Math.min(ttlMs / renewals, Math.max(0, endMs - clock.nowMs())), done)
     if (done.aborted) return
-    const startMs = performance.now()
+    const startMs = clock.nowMs()
     const isRenewed =
       startMs < endMs &&
       (await change(store, key, token, (nowMs) => nowMs + ttlMs, endMs - startMs).catch(() => undefined))

@@ -1,11 +1,11 @@
 /** Indexes that are added to a collection with rows, while programs that do not know them write. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { type Kv, open as openStore } from "@reefkv/client"
+import type { Kv } from "@reefkv/client"
 import { changeShape, readShape } from "../src/collections/shapes.ts"
-import { makeDatabase } from "../src/Database.ts"
 import { packKey, unpackKey } from "../src/format/key.ts"
 import { entriesOf, tuplesWith } from "../src/format/layout.ts"
 import { type Collection, CollectionError, collection, type Database, unchecked } from "../src/index.ts"
+import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
 interface User {
   email: string
@@ -15,21 +15,21 @@ const value = unchecked<User>()
 const before = collection("users", { key: [Number], value })
 const after = collection("users", { key: [Number], value, unique: ["email"], index: ["age"] })
 
+let world: VirtualStore
 let store: Kv
 /** Two programs of one cluster, with an earlier and a newer version of the code. */
 let older: Database
 let newer: Database
 let events: Array<string>
 beforeEach(async () => {
-  store = await openStore()
+  world = await virtualStore()
+  store = world.store
   events = []
-  const program = () => makeDatabase(store, { leaseMs: 300, onEvent: ({ type }) => events.push(type) })
+  const program = () => world.process({ leaseMs: 300, onEvent: ({ type }) => events.push(type) })
   older = program()
   newer = program()
 })
-afterEach(async () => {
-  await Promise.all([older.close(), newer.close()])
-})
+afterEach(() => world.close())
 
 const idsBy = async (db: Database, field: "email" | "age", wanted: string | number) =>
   (
@@ -106,6 +106,8 @@ test("an index that is added while both programs write is complete and has nothi
       const id = i % 50
       if (i % 5 === 0) await db.in(definition).delete(id)
       else await db.in(definition).put([id], { email: `${id}/${i % 3}`, age: i % 4 })
+      // Time passes only while all writers pause. Between the pauses they run at the same time as the filling.
+      if (i % 4 === 0) await world.clock.pause(25)
     }
   }
   await older.transaction(async (tx) => {

@@ -1,5 +1,5 @@
 /** The drivers for keyv and unstorage, through these libraries. `runtimes/keyv.vitest.mjs` runs the test suite of keyv. */
-import { describe, expect, setSystemTime, test } from "bun:test"
+import { describe, expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -8,6 +8,7 @@ import { createStorage } from "unstorage"
 import { open } from "../src/index.ts"
 import { keyvStore } from "../src/keyv.ts"
 import driver from "../src/unstorage.ts"
+import { virtualStore } from "./virtualStore.ts"
 
 describe("keyv 6", () => {
   test("values, namespaces and iteration", async () => {
@@ -103,7 +104,8 @@ describe("unstorage", () => {
 })
 
 test("items expire after their TTL", async () => {
-  await using db = await open()
+  await using world = await virtualStore()
+  const db = world.process()
   const cache = new Keyv({ store: keyvStore(db) })
   const storage = createStorage({ driver: driver({ database: db, ttl: 600 }) })
   await cache.set("minute", "kept", 60_000)
@@ -115,12 +117,8 @@ test("items expire after their TTL", async () => {
     await storage.getItem("ten minutes")
   ]
   expect(await values()).toEqual(["kept", "kept", "kept"])
-  setSystemTime(Date.now() + 61_000)
-  try {
-    expect(await values()).toEqual([undefined, null, "kept"])
-  } finally {
-    setSystemTime()
-  }
+  world.block(61_000)
+  expect(await values()).toEqual([undefined, null, "kept"])
 })
 
 test.each([Number.POSITIVE_INFINITY, Number.MAX_SAFE_INTEGER])("an item with the TTL %d is stored", async (ttl) => {

@@ -1,21 +1,21 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { type Kv, open as openStore } from "@reefkv/client"
-import { makeDatabase } from "../src/Database.ts"
+import type { Kv } from "@reefkv/client"
 import { decodeValue, encodeValue, lockKey } from "../src/format/layout.ts"
 import { type Database, KvError, type Lease } from "../src/index.ts"
+import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
+let world: VirtualStore
 let store: Kv
 /** Two processes. */
 let one: Database
 let other: Database
 beforeEach(async () => {
-  store = await openStore()
-  one = makeDatabase(store, { leaseMs: 100, onEvent: () => {} })
-  other = makeDatabase(store, { leaseMs: 100, onEvent: () => {} })
+  world = await virtualStore()
+  store = world.store
+  one = world.process()
+  other = world.process()
 })
-afterEach(async () => {
-  await Promise.all([one.close(), other.close()])
-})
+afterEach(() => world.close())
 
 const failure = (promise: Promise<unknown>) => promise.catch((error: unknown) => error)
 const record = async () => decodeValue((await store.snapshot().get(lockKey(["report"]))) ?? new Uint8Array())
@@ -61,18 +61,19 @@ test("a held lock is refused when the waiting time is over, and other keys are f
 })
 
 test("a lease is renewed while the function runs", async () => {
-  await one.lock(["report"], { ttl: "300ms" }, async ({ signal }) => {
+  await one.lock(["report"], { ttl: "30s" }, async ({ signal }) => {
     const { until } = (await record()) as { until: number }
     // Waits for the lock as long as two leases.
-    await failure(other.lock(["report"], { ttl: "1s", wait: "600ms" }, () => 1))
-    expect(((await record()) as { until: number }).until).toBeGreaterThan(until)
+    const error = await failure(other.lock(["report"], { ttl: "1s", wait: "1m" }, () => 1))
+    expect(error).toMatchObject({ reason: "deadline" })
+    expect(((await record()) as { until: number }).until).toBeGreaterThanOrEqual(until + 50_000)
     expect(signal.aborted).toBe(false)
   })
 })
 
 test("another process takes the lock of one that has stopped, and the first learns that it has lost it", async () => {
   let lease: Lease | undefined
-  await one.lock(["report"], { ttl: "300ms" }, async (held) => {
+  await one.lock(["report"], { ttl: "30s" }, async (held) => {
     lease = held
     const aborted = new Promise((resolve) => held.signal.addEventListener("abort", resolve))
     // As if the lease had ended during a long pause of this process.
@@ -103,7 +104,7 @@ test("calls of one process wait in line, so that a free lock does not start a tr
       attempts += 1
       return body(txn)
     }, options)
-  const db = makeDatabase({ ...store, transaction }, { leaseMs: 100, onEvent: () => {} })
+  const db = world.process({}, { transaction })
   const calls = Array.from({ length: count }, () =>
     db.lock(["report"], { ttl: "1h", wait: "1h" }, ({ token }) => token)
   )
@@ -127,7 +128,7 @@ test("closing the database frees a lock whose function ends at its signal", asyn
   const close = async () => {
     atClose = await record()
   }
-  const db = makeDatabase({ ...store, close }, { leaseMs: 100, onEvent: () => {} })
+  const db = world.process({}, { close })
   const started = Promise.withResolvers<void>()
   const holding = db.lock(["report"], { ttl: "1h" }, ({ signal }) => {
     started.resolve()

@@ -1,31 +1,34 @@
-import { afterEach, beforeEach, expect, setSystemTime, test } from "bun:test"
-import { type Kv, open as openStore } from "@reefkv/client"
+import { afterEach, beforeEach, expect, test } from "bun:test"
+import type { Kv } from "@reefkv/client"
 import type { KvTransaction } from "@reefkv/client/facade"
 import { z } from "zod"
-import { makeDatabase } from "../src/Database.ts"
 import { unpackKey } from "../src/format/key.ts"
+import { msOf } from "../src/format/timestamps.ts"
 import { type Consumer, collection, type Database, type Job, queue, unchecked } from "../src/index.ts"
+import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
 const mail = queue("mail", { value: z.object({ to: z.string() }) })
 const sent = collection("sent", { key: [String], value: unchecked<number>() })
 
+let world: VirtualStore
 let store: Kv
 let db: Database
 let events: Array<string>
 const consumers: Array<Consumer> = []
-const program = (on = store) =>
-  makeDatabase(on, {
-    leaseMs: 100,
-    onEvent: (event) => events.push(event.type === "failed" ? `${event.work}: ${event.error}` : event.type)
-  })
+const program = (changes: Partial<Kv> = {}) =>
+  world.process(
+    { onEvent: (event) => events.push(event.type === "failed" ? `${event.work}: ${event.error}` : event.type) },
+    changes
+  )
 beforeEach(async () => {
-  store = await openStore()
+  world = await virtualStore()
+  store = world.store
   events = []
   db = program()
 })
 afterEach(async () => {
   await Promise.all(consumers.splice(0).map((consumer) => consumer.stop()))
-  await db.close()
+  await world.close()
   expect(events).toEqual([])
 })
 
@@ -101,12 +104,14 @@ test("a message is sent with the other writes of its transaction, or not at all"
   expect(got).toEqual(["ada"])
 })
 
-test("a delayed message is due later than one that is sent after it", async () => {
-  const { add, got, until } = collector()
-  await db.in(mail).send({ to: "later" }, { delay: "300ms" })
+test("a delayed message is due after its delay, so later than one that is sent after it", async () => {
+  const { add, got } = collector()
+  await db.in(mail).send({ to: "later" }, { delay: "30s" })
   await db.in(mail).send({ to: "now" })
   consume(({ value }) => add(value.to))
-  await until(2)
+  await world.clock.pause(29_900)
+  expect(got).toEqual(["now"])
+  await world.clock.pause(200)
   expect(got).toEqual(["now", "later"])
 })
 
@@ -122,9 +127,8 @@ test("an error is followed by another attempt, and the last one by a dead letter
     { attempts: 3, retry: "1ms" }
   )
   await until(3)
-  let letters = await dead()
-  while (letters.length === 0) letters = await dead()
-  expect(letters).toEqual([{ id, value: { to: "ada" }, attempts: 3, error: "Error: no connection" }])
+  await world.clock.pause(1)
+  expect(await dead()).toEqual([{ id, value: { to: "ada" }, attempts: 3, error: "Error: no connection" }])
   isBroken = false
   expect(await db.in(mail).resend(id)).toBe(true)
   await until(4)
@@ -137,8 +141,7 @@ test("an error is followed by another attempt, and the last one by a dead letter
 test("a consumer that stops in the middle loses nothing", async () => {
   const { add, got, until } = collector()
   await db.in(mail).send({ to: "ada" })
-  // Its store stays open, so only its work ends.
-  const crashing = program({ ...store, close: async () => {} })
+  const crashing = program()
   const { promise: started, resolve: start } = Promise.withResolvers<void>()
   const { promise: never } = Promise.withResolvers<void>()
   crashing.in(mail).consume(
@@ -146,7 +149,7 @@ test("a consumer that stops in the middle loses nothing", async () => {
       start()
       return never
     },
-    { lease: "300ms" }
+    { lease: "30s" }
   )
   await started
   await crashing.close()
@@ -160,11 +163,11 @@ test("a lease is renewed while the function runs, so that no other consumer gets
   await db.in(mail).send({ to: "long" })
   const handle: Handle = async ({ signal, value }) => {
     // The second message is due after two leases.
-    if (value.to === "long") await Promise.all([db.in(mail).send({ to: "short" }, { delay: "600ms" }), until(1)])
+    if (value.to === "long") await Promise.all([db.in(mail).send({ to: "short" }, { delay: "1m" }), until(1)])
     add(`${value.to} ${signal.aborted}`)
   }
-  consume(handle, { lease: "300ms" })
-  consume(handle, { lease: "300ms" })
+  consume(handle, { lease: "30s" })
+  consume(handle, { lease: "30s" })
   await until(2)
   expect(got).toEqual(["short false", "long false"])
 })
@@ -173,17 +176,19 @@ test("the signal of a job is aborted at the end of its lease if the store does n
   let isAway = false
   const transaction: Kv["transaction"] = (body, options) =>
     isAway ? Promise.reject(new Error("the store is away")) : store.transaction(body, options)
-  const other = makeDatabase({ ...store, transaction }, { leaseMs: 100, onEvent: () => {} })
+  const other = world.process({}, { transaction })
   await other.in(mail).send({ to: "ada" })
-  await new Promise<void>((resolve) => {
+  const lostAfterMs = await new Promise<number>((resolve) => {
     const handle: Handle = async ({ signal }) => {
+      const startMs = world.clock.nowMs()
       isAway = true
       await new Promise((lost) => signal.addEventListener("abort", lost, { once: true }))
       isAway = false
-      resolve()
+      resolve(world.clock.nowMs() - startMs)
     }
-    consumers.push(other.in(mail).consume(handle, { lease: "300ms" }))
+    consumers.push(other.in(mail).consume(handle, { lease: "30s" }))
   })
+  expect(lostAfterMs).toBe(30_000)
 })
 
 test("done removes the message in the transaction of its effects", async () => {
@@ -218,6 +223,7 @@ test("many consumers process each message once, and no more at a time than they 
   const handle: Handle = async ({ value }) => {
     runningMax = Math.max(runningMax, ++running)
     await db.add(["handled"], 1n)
+    await world.clock.pause(50)
     running--
     add(value.to)
   }
@@ -241,18 +247,13 @@ test("a backlog is read from the last message on, not across the deleted ones ea
     return new Proxy(txn, { get: (_, name) => (name === "scan" ? scan : Reflect.get(txn, name)) })
   }
   const transaction: Kv["transaction"] = (body, options) => store.transaction((txn) => body(recording(txn)), options)
-  const nowMs = Date.now()
-  setSystemTime(nowMs)
-  try {
-    await db.transaction(async (tx) => {
-      for (let i = 0; i < count; i++) await tx.in(mail).send({ to: `${i}` })
-    })
-    const consumer = consume(({ value }) => add(value.to), {}, program({ ...store, transaction }))
-    await until(count)
-    await consumer.stop()
-  } finally {
-    setSystemTime()
-  }
+  const nowMs = msOf(await store.snapshot().timestamp())
+  await db.transaction(async (tx) => {
+    for (let i = 0; i < count; i++) await tx.in(mail).send({ to: `${i}` })
+  })
+  const consumer = consume(({ value }) => add(value.to), {}, program({ transaction }))
+  await until(count)
+  await consumer.stop()
   expect(got).toEqual(Array.from({ length: count }, (_, i) => `${i}`))
   expect(starts.slice(0, count).filter((startMs) => startMs < nowMs - 1_000)).toHaveLength(1)
 })
@@ -279,7 +280,7 @@ test.each(["without", "with"])("done works if the lease was renewed during its t
       await tx.in(sent).put([job.value.to], job.attempt)
       await tx.timestamp()
       const [before] = await due()
-      while (isFirst && (await due())[0] === before) await new Promise(setImmediate)
+      while (isFirst && (await due())[0] === before) await world.clock.pause(100)
       isFirst = false
       if (form === "with") await tx.add(["mails"], 1n)
       await job.done(tx)

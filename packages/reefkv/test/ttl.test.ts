@@ -1,12 +1,12 @@
 /** Rows with a time to live. A snapshot of a later timestamp shows what will be seen then. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { type Kv, open as openStore } from "@reefkv/client"
+import type { Kv } from "@reefkv/client"
 import { deleteExpired } from "../src/collections/deleteExpired.ts"
 import { Shapes } from "../src/collections/shapes.ts"
-import { makeDatabase } from "../src/Database.ts"
 import { expiriesBetween } from "../src/format/layout.ts"
-import { later, msOf } from "../src/format/timestamps.ts"
+import { later } from "../src/format/timestamps.ts"
 import { collection, type Database, type Duration, unchecked } from "../src/index.ts"
+import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
 interface Session {
   user: string
@@ -21,21 +21,20 @@ const sessions = collection("sessions", {
 const plain = collection("plain", { key: [Number], value: unchecked<unknown>() })
 const minuteMs = 60_000
 
+let world: VirtualStore
 let store: Kv
 let db: Database
 beforeEach(async () => {
-  store = await openStore()
-  db = makeDatabase(store, { leaseMs: 100, onEvent: () => {} })
+  world = await virtualStore()
+  store = world.store
+  db = world.process()
 })
-afterEach(() => db.close())
+afterEach(() => world.close())
 
 const after = async (ms: number) => db.snapshot({ timestamp: later(await store.snapshot().timestamp(), ms) })
 /** Ends when a row that was written before with a TTL of 1 ms has expired. */
-const expired = async () => {
-  const start = msOf(await store.snapshot().timestamp())
-  while (msOf(await store.snapshot().timestamp()) < start + 2);
-}
-const sweep = () => deleteExpired(store, new Shapes(store, 100, () => {}), 0, new AbortController().signal)
+const expired = () => world.clock.pause(2)
+const sweep = () => deleteExpired(store, new Shapes(store, world.clock, 100, () => {}), 0, new AbortController().signal)
 const storedKeys = async () => (await store.snapshot().scan().toArray()).length
 const expiries = async () => (await store.snapshot().scan(expiriesBetween(0, 1e15)).toArray()).length
 
@@ -92,6 +91,13 @@ test("expired rows are deleted with their index entries; rows that were written 
   expect(await expiries()).toBe(1)
   // The two rows of `plain`, and one expiry.
   expect(await storedKeys()).toBe(before + 3)
+})
+
+test("expired rows are deleted in the background", async () => {
+  await db.in(plain).put([1], "a", { ttl: "1s" })
+  expect(await expiries()).toBe(1)
+  await world.clock.pause(46_000)
+  expect(await expiries()).toBe(0)
 })
 
 test("an update keeps the expiry, and a date is a value like others", async () => {

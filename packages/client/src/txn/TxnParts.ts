@@ -1,6 +1,6 @@
 /** What all parts of the transactional client use: requests to the stores, timestamps, and waits. */
 import { hex, type kvrpcpb, printable } from "@reefkv/wire"
-import { Effect, type Random } from "effect"
+import { Duration, Effect, type Random } from "effect"
 
 import { KvError, reasonOfText } from "../KvError.ts"
 import { type Backoff, backoffs } from "../routing/backoff.ts"
@@ -27,7 +27,9 @@ export class TxnParts {
   pause(backoff: Backoff, deadlineMs: number, error: () => KvError): Effect.Effect<void, KvError> {
     return Effect.suspend(() => {
       const waitMs = backoff.next(backoffs.transaction, this.random.nextDoubleUnsafe())
-      return this.routing.runner.nowMs() + waitMs < deadlineMs ? Effect.sleep(waitMs) : Effect.fail(error())
+      const { runner } = this.routing
+      // The deadline is by the client's clock, and a call with a promise runs in a fiber that has another one.
+      return runner.nowMs() + waitMs < deadlineMs ? runner.clock.sleep(Duration.millis(waitMs)) : Effect.fail(error())
     })
   }
 

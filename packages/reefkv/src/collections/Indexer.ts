@@ -1,6 +1,6 @@
 /** Fills added indexes in the background: in one process of a cluster at a time, and once for each collection. */
 import type { ByteStore } from "@reefkv/client/facade"
-import { type Background, pause } from "../common/Background.ts"
+import type { Background } from "../common/Background.ts"
 import { CollectionError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
 import { fillerKey } from "../format/layout.ts"
@@ -45,7 +45,7 @@ export class Indexer {
   }
 
   fillInBackground(collection: string): void {
-    const { signal } = this.background
+    const { clock, signal } = this.background
     this.background.run(async () => {
       while (!signal.aborted) {
         try {
@@ -56,17 +56,17 @@ export class Indexer {
           if (signal.aborted) return
           if (error instanceof CollectionError) return this.onEvent({ type: "index-refused", collection, error })
           this.onEvent({ type: "failed", work: `filling the indexes of ${collection}`, error })
-          await pause(retryMs, signal)
+          await clock.pause(retryMs, signal)
         }
       }
     })
   }
 
   private fillAlone(collection: string): Promise<void> {
-    const { signal } = this.background
+    const { clock } = this.background
     const name = `of the indexes of ${collection}`
-    return withLock(this.store, fillerKey(collection), name, { ttl: "10s", wait: "7d" }, signal, (lease) =>
-      fillIndexes(this.store, collection, this.leaseMs, lease.signal)
+    return withLock(this.store, fillerKey(collection), name, { ttl: "10s", wait: "7d" }, this.background, (lease) =>
+      fillIndexes(this.store, collection, this.leaseMs, { clock, signal: lease.signal })
     )
   }
 }

@@ -1,6 +1,6 @@
 /** Deletes rows that have expired. They are not returned any more, but still use space. */
 import type { ByteStore } from "@reefkv/client/facade"
-import { pause } from "../common/Background.ts"
+import type { Lifetime } from "../common/Background.ts"
 import type { OnEvent } from "../common/events.ts"
 import { unpackKey } from "../format/key.ts"
 import { collectionIn, expiriesBetween, restOf } from "../format/layout.ts"
@@ -49,13 +49,13 @@ const overlapMs = 60_000
 export const deleteAtIntervals = async (
   store: ByteStore,
   shapes: Shapes,
-  signal: AbortSignal,
+  { clock, signal }: Lifetime,
   onEvent: OnEvent
 ): Promise<void> => {
   let doneMs = 0
   for (;;) {
     // Programs that start together should not do the same work at the same time.
-    await pause(intervalMs * (0.5 + Math.random()), signal)
+    await clock.pause(intervalMs * (0.5 + Math.random()), signal)
     if (signal.aborted) return
     try {
       doneMs = await deleteExpired(store, shapes, Math.max(0, doneMs - overlapMs), signal)

@@ -7,7 +7,7 @@
  * do not stop the work.
  */
 import type { ByteStore } from "@reefkv/client/facade"
-import { pause } from "../common/Background.ts"
+import type { Lifetime } from "../common/Background.ts"
 import { CollectionError, KvError, tooLong } from "../common/errors.ts"
 import { unpackKey } from "../format/key.ts"
 import { decodeRow, keyBytesMax, type Range, restOf, rowsOf, tuplesWith } from "../format/layout.ts"
@@ -28,15 +28,16 @@ export const fillIndexes = async (
   store: ByteStore,
   collection: string,
   leaseMs: number,
-  signal: AbortSignal
+  lifetime: Lifetime
 ): Promise<void> => {
+  const { signal } = lifetime
   const failed = new Map<string, CollectionError>()
   for (;;) {
     const snapshot = store.snapshot()
     const shape = await readShape(snapshot, collection)
     const added = shape?.adding.find(({ field }) => !failed.has(field))
     if (shape === undefined || added === undefined) break
-    await waitUntil(store, later(await snapshot.timestamp(), leaseMs), signal)
+    await waitUntil(store, later(await snapshot.timestamp(), leaseMs), lifetime)
     signal.throwIfAborted()
     // From here on no transaction commits that relies on an earlier shape.
     const others = shape.adding.filter((one) => one !== added)
@@ -58,11 +59,11 @@ export const fillIndexes = async (
   for (const error of failed.values()) throw error
 }
 
-const waitUntil = async (store: ByteStore, timestamp: bigint, signal: AbortSignal): Promise<void> => {
+const waitUntil = async (store: ByteStore, timestamp: bigint, { clock, signal }: Lifetime): Promise<void> => {
   while (!signal.aborted) {
     const now = await store.snapshot().timestamp()
     if (now > timestamp) return
-    await pause(msOf(timestamp) - msOf(now) + 1, signal)
+    await clock.pause(msOf(timestamp) - msOf(now) + 1, signal)
   }
 }
 

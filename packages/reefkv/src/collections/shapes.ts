@@ -12,6 +12,7 @@
  * of a deleted row behind.
  */
 import type { ByteStore, CommitLimit, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import type { Clock } from "../common/Clock.ts"
 import { CollectionError } from "../common/errors.ts"
 import type { KeyPart } from "../format/key.ts"
 import { decodeValue, encodeValue, shapeKey } from "../format/layout.ts"
@@ -47,7 +48,7 @@ export interface Shape {
   readonly stored: StoredShape
   readonly target: Target
   readonly limit: CommitLimit
-  /** When to read it again, by the clock of `performance.now()`. */
+  /** When to read it again, by the clock of the database. */
   readonly staleMs: number
 }
 
@@ -93,6 +94,7 @@ export const isWholeIn = (shape: StoredShape | undefined, field: string): boolea
 
 export class Shapes {
   private readonly store: ByteStore
+  private readonly clock: Clock
   private readonly leaseMs: number
   /** Called for definitions with an index that is not whole, once for each. */
   private readonly onIncomplete: (definition: AnyCollection) => void
@@ -104,8 +106,9 @@ export class Shapes {
   /** The earliest timestamp at which an index was seen whole, by collection and field. */
   private readonly wholeFrom = new Map<string, bigint>()
 
-  constructor(store: ByteStore, leaseMs: number, onIncomplete: (definition: AnyCollection) => void) {
+  constructor(store: ByteStore, clock: Clock, leaseMs: number, onIncomplete: (definition: AnyCollection) => void) {
     this.store = store
+    this.clock = clock
     this.leaseMs = leaseMs
     this.onIncomplete = onIncomplete
   }
@@ -125,7 +128,7 @@ export class Shapes {
   /** The same for a collection that may not exist. */
   async find(collection: string): Promise<Shape | undefined> {
     const known = this.known.get(collection)
-    return known !== undefined && performance.now() < known.staleMs ? known : this.read(collection)
+    return known !== undefined && this.clock.nowMs() < known.staleMs ? known : this.read(collection)
   }
 
   /** Whether all rows that the reader sees are in the index of the field. */
@@ -144,7 +147,7 @@ export class Shapes {
   }
 
   private async readNow(collection: string): Promise<Shape | undefined> {
-    const startMs = performance.now()
+    const startMs = this.clock.nowMs()
     const snapshot = this.store.snapshot()
     const stored = await readShape(snapshot, collection)
     if (stored === undefined) return undefined

@@ -1,6 +1,6 @@
 /** Waits for changes of keys, with the watch of the store, and at long intervals without it: it may have been interrupted. */
 import type { ByteStore } from "@reefkv/client/facade"
-import { pause } from "./Background.ts"
+import type { Lifetime } from "./Background.ts"
 
 const lookAgainMs = 5_000
 
@@ -10,7 +10,7 @@ export interface Changes {
 }
 
 /** Watches the keys that begin with `prefix`, until the signal. */
-export const changesUnder = (store: ByteStore, prefix: Uint8Array, signal: AbortSignal): Changes => {
+export const changesUnder = (store: ByteStore, prefix: Uint8Array, { clock, signal }: Lifetime): Changes => {
   let isChanged = false
   let waiting: AbortController | undefined
   const notify = (): void => {
@@ -18,18 +18,23 @@ export const changesUnder = (store: ByteStore, prefix: Uint8Array, signal: Abort
     waiting?.abort()
   }
   signal.addEventListener("abort", notify, { once: true })
-  void watch(store, prefix, signal, notify)
+  void watch(store, prefix, { clock, signal }, notify)
   return {
     next: async (ms) => {
       waiting = new AbortController()
-      if (!isChanged) await pause(Math.min(ms, lookAgainMs), waiting.signal)
+      if (!isChanged) await clock.pause(Math.min(ms, lookAgainMs), waiting.signal)
       waiting = undefined
       isChanged = false
     }
   }
 }
 
-const watch = async (store: ByteStore, prefix: Uint8Array, signal: AbortSignal, notify: () => void): Promise<void> => {
+const watch = async (
+  store: ByteStore,
+  prefix: Uint8Array,
+  { clock, signal }: Lifetime,
+  notify: () => void
+): Promise<void> => {
   while (!signal.aborted) {
     try {
       const since = await store.snapshot().timestamp()
@@ -40,6 +45,6 @@ const watch = async (store: ByteStore, prefix: Uint8Array, signal: AbortSignal, 
     } catch {
       // The caller looks at intervals too, so it misses nothing for long.
     }
-    await pause(lookAgainMs, signal)
+    await clock.pause(lookAgainMs, signal)
   }
 }

@@ -14,6 +14,7 @@
 import { randomUUID } from "node:crypto"
 import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { compareBytes, denokv } from "@reefkv/wire"
+import { realClock } from "../common/Clock.ts"
 import { type Changes, changesUnder } from "../common/changes.ts"
 import { packKey } from "../format/key.ts"
 import { join } from "../format/layout.ts"
@@ -117,7 +118,7 @@ export class DenoStore {
 
   /** Changes of any key, until the signal. */
   changes(signal: AbortSignal): Changes {
-    return changesUnder(this.store, rows, signal)
+    return changesUnder(this.store, rows, { clock: realClock, signal })
   }
 
   write({ checks, mutations }: denokv.AtomicWrite): Promise<denokv.AtomicWriteOutput> {

@@ -4,7 +4,7 @@
  */
 import { checkSignal, hold } from "@reefkv/client"
 import type { ByteStore } from "@reefkv/client/facade"
-import { type Background, pause } from "../common/Background.ts"
+import type { Background } from "../common/Background.ts"
 import { changesUnder } from "../common/changes.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { KvError } from "../common/errors.ts"
@@ -82,7 +82,7 @@ const backlogMs = 5_000
 interface Taken {
   readonly key: MessageKey
   readonly message: Message
-  /** When the lease ends, by the clock of `performance.now()`. */
+  /** When the lease ends, by the clock of the database. */
   readonly endMs: number
 }
 
@@ -94,6 +94,7 @@ export const consume = <Input, Output>(
 ): Consumer => {
   const { messages, name } = queue
   const { background, onEvent, store, transaction } = host
+  const { clock } = background
   checkOptions(`${name}: consume`, options, ["attempts", "concurrency", "lease", "retry", "signal"])
   checkSignal(`${name}: consume`, options.signal)
   if (typeof handle !== "function") throw invalid(name, "consume needs a function")
@@ -108,7 +109,7 @@ export const consume = <Input, Output>(
     background.signal,
     ...(options.signal === undefined ? [] : [options.signal])
   ])
-  const changes = changesUnder(store, join(rowsOf(name), packKey(["waiting"])), ended)
+  const changes = changesUnder(store, join(rowsOf(name), packKey(["waiting"])), { clock, signal: ended })
   const running = new Set<Promise<void>>()
   const failed = (work: string, error: unknown): void => {
     if (!background.signal.aborted) onEvent({ type: "failed", work: `${work} ${name}`, error })
@@ -144,7 +145,7 @@ export const consume = <Input, Output>(
   const take = (count: number) => {
     let attempt = 0
     return transaction(async (tx) => {
-      const endMs = performance.now() + leaseMs
+      const endMs = clock.nowMs() + leaseMs
       const table = tx.in(messages)
       const nowMs = msOf(await tx.timestamp())
       if (nowMs - lookedAtAllMs > overlapMs) {
@@ -197,9 +198,9 @@ export const consume = <Input, Output>(
     const renew = async (): Promise<void> => {
       let endMs = firstEndMs
       for (;;) {
-        await pause(Math.min(leaseMs / renewals, Math.max(0, endMs - performance.now())), renewed)
+        await clock.pause(Math.min(leaseMs / renewals, Math.max(0, endMs - clock.nowMs())), renewed)
         if (renewed.aborted) return
-        const startMs = performance.now()
+        const startMs = clock.nowMs()
         if (startMs >= endMs) return lose()
         try {
           const [, , sent, number] = key
@@ -279,7 +280,7 @@ export const consume = <Input, Output>(
         if (nextMs > 0) await changes.next(nextMs)
       } catch (error) {
         failed("taking messages of", error)
-        await pause(pauseMs, ended)
+        await clock.pause(pauseMs, ended)
       }
     }
     // After the database is closed, a function that never returns must not keep the process alive.

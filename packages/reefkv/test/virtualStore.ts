@@ -1,0 +1,105 @@
+/**
+ * An embedded store on virtual time. The time stands still while the process has work, and jumps to the next timer when it has none.
+ * So a test waits with `clock.pause`, and the speed of the machine changes nothing.
+ */
+import { makeEmbeddedClient } from "@reefkv/client/embedded"
+import { makeKv } from "@reefkv/client/parts"
+import { Clock, Duration, Effect, Exit, Random, Scope } from "effect"
+import { makeClock } from "../src/common/Clock.ts"
+import { type DatabaseOptions, makeDatabase } from "../src/Database.ts"
+
+const startMs = Date.UTC(2027, 0, 1)
+
+const startTime = () => {
+  let nowMs = 0
+  const timers = new Set<{ atMs: number; ring: () => void }>()
+  const setTimer = (ms: number, ring: () => void) => {
+    const timer = { atMs: nowMs + Math.max(0, ms), ring }
+    timers.add(timer)
+    return () => void timers.delete(timer)
+  }
+
+  // A store in memory does all its work in microtasks and immediates. A turn of the event loop without a new immediate is idle.
+  const real = globalThis.setImmediate
+  let isBusy = true
+  let isRunning = true
+  globalThis.setImmediate = ((...args: Parameters<typeof real>) => {
+    isBusy = true
+    return real(...args)
+  }) as typeof real
+  const turn = (): void => {
+    if (!isRunning) return
+    const wasBusy = isBusy
+    isBusy = false
+    if (!wasBusy && timers.size > 0) {
+      const first = [...timers].reduce((a, b) => (b.atMs < a.atMs ? b : a))
+      timers.delete(first)
+      nowMs = Math.max(nowMs, first.atMs)
+      first.ring()
+    }
+    real(turn)
+  }
+  real(turn)
+
+  const nanos = (ms: number) => BigInt(Math.round(ms * 1_000)) * 1_000n
+  const forEffect: Clock.Clock = {
+    currentTimeMillisUnsafe: () => startMs + nowMs,
+    currentTimeMillis: Effect.sync(() => startMs + nowMs),
+    currentTimeNanosUnsafe: () => nanos(startMs + nowMs),
+    currentTimeNanos: Effect.sync(() => nanos(startMs + nowMs)),
+    monotonicTimeNanosUnsafe: () => nanos(nowMs),
+    monotonicTimeNanos: Effect.sync(() => nanos(nowMs)),
+    sleep: (duration) => {
+      const ms = Duration.toMillis(duration)
+      if (ms <= 0) return Effect.yieldNow
+      return Effect.callback((resume) => Effect.sync(setTimer(Math.ceil(ms), () => resume(Effect.void))))
+    }
+  }
+  return {
+    forEffect,
+    clock: makeClock(() => nowMs, setTimer),
+    block: (ms: number) => {
+      nowMs += ms
+    },
+    stop: () => {
+      isRunning = false
+      globalThis.setImmediate = real
+    }
+  }
+}
+
+export type VirtualStore = Awaited<ReturnType<typeof virtualStore>>
+
+/** Only one can be open at a time. */
+export const virtualStore = async () => {
+  const { block, clock, forEffect, stop } = startTime()
+  const scope = Scope.makeUnsafe()
+  const clients = await makeEmbeddedClient({}).pipe(
+    Effect.provideService(Clock.Clock, forEffect),
+    Effect.provideService(Scope.Scope, scope),
+    Random.withSeed(1),
+    Effect.runPromise
+  )
+  const store = makeKv(clients, () => Effect.runPromise(Scope.close(scope, Exit.void)))
+  const databases: Array<{ close(): Promise<void> }> = []
+  const close = async () => {
+    await Promise.all(databases.map((db) => db.close()))
+    await store.close()
+    stop()
+  }
+  return {
+    store,
+    clock,
+    /** Lets time pass in which no timer rings, as if the process computed without a pause. */
+    block,
+    /** A database like that of one process of a cluster. `changes` replace methods of the store. Closing it leaves the store open. */
+    process: (options: Partial<DatabaseOptions> = {}, changes: Partial<typeof store> = {}) => {
+      const own = { ...store, close: async () => {}, ...changes }
+      const db = makeDatabase(own, { leaseMs: 100, onEvent: () => {}, clock, ...options })
+      databases.push(db)
+      return db
+    },
+    close,
+    [Symbol.asyncDispose]: close
+  }
+}
