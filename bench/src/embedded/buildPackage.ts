@@ -12,9 +12,11 @@ export const buildPackage = async (target: string): Promise<string> => {
     stderr: "inherit"
   })
   if ((await build.exited) !== 0) throw new Error("the package reefkv cannot be built")
-  // `npm install` would put it there.
+  // `npm install` would put them there.
   const sqlite = dirname(Bun.resolveSync("better-sqlite3/package.json", join(packages, "engine-sqlite")))
   await mkdir(join(target, "node_modules"))
   await symlink(sqlite, join(target, "node_modules/better-sqlite3"))
+  const locks = dirname(Bun.resolveSync("fs-native-extensions/package", join(packages, "disk")))
+  await symlink(locks, join(target, "node_modules/fs-native-extensions"))
   return join(target, "index.js")
 }

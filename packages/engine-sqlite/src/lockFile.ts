@@ -8,7 +8,7 @@
  * Without such locks that transaction is the lock. On Windows it is as good. Elsewhere a copy releases it, so on Linux (Node on musl,
  * or without its optional package) `lockOwner.ts` keeps other processes out.
  */
-import { existsSync, fstatSync, rmSync, statSync } from "node:fs"
+import { closeSync, existsSync, fstatSync, openSync, rmSync, statSync } from "node:fs"
 import { type DescriptorLock, lockDescriptor } from "@reefkv/disk"
 import { EngineError } from "@reefkv/engine"
 import Database from "better-sqlite3"
@@ -42,6 +42,8 @@ export const takeLock = (path: string): LockFile => {
     if (lock !== "unavailable") {
       releases.push(lock.release)
       if (!isStillAt(lock, path)) throw lockedError(path)
+      if (typeof Bun !== "undefined" && !Bun.isMainThread && existsSync(process.execPath))
+        releases[0] = endingWithThread(lock)
     }
     // The lock of a descriptor refuses this too. If not, the file system has ignored that lock.
     const db = beginExclusive(path)
@@ -65,6 +67,22 @@ export const takeLock = (path: string): LockFile => {
 /** False if another process has abandoned the file since it was opened here. A third one could then lock a new file. */
 const isStillAt = ({ fd }: DescriptorLock, path: string): boolean =>
   fstatSync(fd).ino === statSync(path, { throwIfNoEntry: false })?.ino
+
+/**
+ * Bun does not close the descriptors of a worker thread that ends, but it closes its SQLite connections. So one of these gets the only
+ * copy of the descriptor. It never reads, and needs a second file only to be opened. Returns the function that releases the lock.
+ */
+const endingWithThread = ({ fd }: DescriptorLock): (() => void) => {
+  const options = { readonly: true, journalFd: openSync(process.execPath, "r") }
+  try {
+    // The library's types do not have descriptors yet.
+    const holder = new Database(fd as unknown as string, options)
+    closeSync(fd)
+    return () => holder.close()
+  } finally {
+    closeSync(options.journalFd)
+  }
+}
 
 /** Undefined if the file is locked. */
 const beginExclusive = (path: string): Database.Database | undefined => {

@@ -1,11 +1,12 @@
 /**
  * Builds the package for npm: `bun packages/reefkv/scripts/build.ts [directory] [version]`. The result holds JavaScript modules with all
- * dependencies but better-sqlite3, declarations, a README and the licence. `npm pack` in the directory makes the tarball.
+ * dependencies but the native ones, declarations, a README and the licence. `npm pack` in the directory makes the tarball.
  * The entries are the `exports` of package.json.
  */
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { basename, dirname, join, relative, resolve } from "node:path"
 import workspaceManifest from "../../../package.json" with { type: "json" }
+import diskManifest from "../../disk/package.json" with { type: "json" }
 import manifest from "../package.json" with { type: "json" }
 import { bundle } from "./bundle.ts"
 
@@ -85,7 +86,11 @@ const writeManifest = (): void => {
     types: "./types/reefkv/src/index.d.ts",
     bin: { reefkv: `${moduleOf(command)}.js` },
     dependencies: { "@standard-schema/spec": versionIn("packages/reefkv", "@standard-schema/spec") },
-    optionalDependencies: { "better-sqlite3": versionIn("packages/engine-sqlite", "better-sqlite3") },
+    optionalDependencies: {
+      "better-sqlite3": versionIn("packages/engine-sqlite", "better-sqlite3"),
+      // Node's lock on a directory, see packages/disk.
+      "fs-native-extensions": diskManifest.optionalDependencies["fs-native-extensions"]
+    },
     // Not installed with this package, because few programs need its 18 MB.
     peerDependencies: { [rocksdb]: workspaceManifest.workspaces.catalog[rocksdb] },
     peerDependenciesMeta: { [rocksdb]: { optional: true } }
