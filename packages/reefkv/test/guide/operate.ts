@@ -56,6 +56,7 @@ test(
     expect(status).toStartWith("All is well.\n\nstores    3 of 3 send heartbeats")
     expect(look).toEndWith("stored\nhello\n")
     expect(await guide.read("Watch it")).toEqual(["ready\n", "", ""])
+    expect(await guide.read("Delete old versions")).toEqual([expect.stringContaining("the safe point is ")])
     await guide.read("Back it up")
 
     await using other = new Reader("operate.md")
