@@ -13,7 +13,10 @@ export const storeKeys = {
       "127.0.0.1:20180",
       "The HTTP address of /status, /metrics and /config; empty means that they are not served."
     ),
-    labels: list([], "Labels of the store for the placement of replicas, each as key=value."),
+    labels: list(
+      [],
+      "Labels of the store, each as key=value. A real PD places replicas by them; our scheduler only shows them."
+    ),
     gracefulShutdownTimeoutMs: durationMs(
       20_000,
       "How long a store that is stopped may take to transfer its leaders and to finish accepted requests; 0s closes it at once."
