@@ -5,6 +5,7 @@
  *
  * `bun run conformance build`: only builds the programs.
  * `bun run conformance containers`: builds and runs what deploy/ has for Docker; see containers.ts.
+ * `bun run conformance h2spec`: tests HTTP/2 on the ports of a scheduler and a store; see h2spec.ts.
  * `bun run conformance pd PATH`: runs stores and client under the real PD whose binary is at PATH; see pd.ts.
  * `bun run conformance suites FOLDER [NAME]`: runs client-go's own integration tests; see suites.ts.
  */
@@ -15,6 +16,7 @@ import { startCluster } from "./cluster.ts"
 import { runContainers } from "./containers.ts"
 import { countsOf, totalLine } from "./counts.ts"
 import { readGuide } from "./guide/readGuide.ts"
+import { runH2spec } from "./h2spec.ts"
 import { runPd } from "./pd.ts"
 import { apiVersions, type BuildName, builds, type Language, languages, type Program, programs } from "./programs.ts"
 import { runSuites } from "./suites.ts"
@@ -98,6 +100,14 @@ if (suite === "containers") {
   }
   finish(counts.passed, counts.failed)
 }
+if (suite === "h2spec") {
+  const counts = await runH2spec()
+  if (counts === undefined) {
+    console.log("skipped: go is not installed")
+    process.exit(0)
+  }
+  finish(counts.passed, counts.failed)
+}
 if (suite === "pd") {
   const pdServer = path ?? process.env["REEFKV_PD_SERVER"]
   if (pdServer === undefined) {
@@ -110,7 +120,7 @@ if (suite === "pd") {
 const known = Object.keys(languages) as ReadonlyArray<Language>
 const wanted = known.filter((language) => suite === undefined || suite === "build" || language === suite)
 if (wanted.length === 0) {
-  console.error(`unknown suite "${suite}"; known: ${known.join(", ")}, build, containers, pd, suites`)
+  console.error(`unknown suite "${suite}"; known: ${known.join(", ")}, build, containers, h2spec, pd, suites`)
   process.exit(2)
 }
 const installed: Array<Language> = []

@@ -11,7 +11,13 @@ export const serve = async (port: number): Promise<Served> => {
   const server = Bun.serve({
     hostname: "127.0.0.1",
     port,
-    fetch: ({ url }) => {
+    fetch: ({ method, url }) => {
+      if (method !== "GET" && method !== "HEAD") {
+        return new Response(null, {
+          status: method === "OPTIONS" ? 204 : 405,
+          headers: { allow: "GET, HEAD, OPTIONS" }
+        })
+      }
       const file = files.get(new URL(url).pathname.slice(1) || "index.html")
       return file === undefined ? new Response("no such file", { status: 404 }) : new Response(file)
     }

@@ -17,6 +17,7 @@ import type { HeaderList } from "./http2/HpackDecoder.ts"
 import type { Http2Stream, StreamListener } from "./http2/Http2Stream.ts"
 import { headerBlock } from "./http2/headerBlock.ts"
 import { MessageReader, type MessageReceiver } from "./MessageReader.ts"
+import { refuseAsNotGrpc } from "./notGrpc.ts"
 
 // ---- header blocks
 
@@ -27,7 +28,6 @@ const responseHeaders = [
 ] as const
 const headersBlock = headerBlock(responseHeaders)
 const okBlock = headerBlock([["grpc-status", String(GrpcCode.ok)]])
-const notGrpcBlock = headerBlock([[":status", "415"]])
 
 /** The longest status message; longer ones are truncated, because headers must fit into one frame. */
 const messageBytesMax = 4_096
@@ -94,7 +94,7 @@ export class Calls {
   open(stream: Http2Stream, headers: HeaderList, peer: Peer): void {
     const path = valueOf(headers, ":path") ?? ""
     if (!isGrpc(headers)) {
-      stream.headers(notGrpcBlock, true)
+      refuseAsNotGrpc(stream, valueOf(headers, ":method") === "HEAD")
       return
     }
     const binding = this.bindings.get(path)

@@ -1,7 +1,7 @@
 /** Tests the session with single frames, over a socket in memory. */
 import { describe, expect, test } from "bun:test"
 import fc from "fast-check"
-import { ErrorCode, Flag, Frame, frameBytesMax, preface, receiveWindow } from "../src/http2/frames.ts"
+import { ErrorCode, Flag, Frame, frameBytesMax, preface, receiveWindow, Setting } from "../src/http2/frames.ts"
 import { Http2Session, headerBytesMax } from "../src/http2/Http2Session.ts"
 import type { Http2Stream } from "../src/http2/Http2Stream.ts"
 import { headerBlock } from "../src/http2/headerBlock.ts"
@@ -80,7 +80,44 @@ const nothing = Buffer.alloc(0)
 const answer = headerBlock([[":status", "200"]])
 const end = headerBlock([["grpc-status", "0"]])
 
+test.each([0, 1_024])(
+  "after a header table size of %d the next header block begins with a size update",
+  async (size) => {
+    const one = serve((stream) => stream.headers(answer, false))
+    await one.send(hello, request(1), settings([Setting.headerTable, size]), request(3), request(5))
+    const blocks = one.sent().filter(({ type }) => type === Frame.headers)
+    expect(blocks.map(({ payload }) => [...payload])).toEqual([[...answer], [0x20, ...answer], [...answer]])
+  }
+)
+
 describe("a stream", () => {
+  const resetsOf = (one: ReturnType<typeof serve>) =>
+    one.sent().flatMap(({ payload, type }) => (type === Frame.reset ? [payload.readUInt32BE(0)] : []))
+
+  test("that the client has closed gets one STREAM_CLOSED for further data", async () => {
+    const one = serve()
+    const data = frame(Frame.data, 0, 1, body(1))
+    await one.send(hello, request(1), frame(Frame.reset, 0, 1, uint32(ErrorCode.cancel)), data, data)
+    expect(resetsOf(one)).toEqual([ErrorCode.streamClosed])
+  })
+
+  test.each([
+    ["2", [ErrorCode.protocol]],
+    ["3", []],
+    ["4", [ErrorCode.protocol]],
+    ["three", [ErrorCode.protocol]]
+  ])("with three bytes and a content-length of %s", async (length, resets) => {
+    const one = serve()
+    const block = Buffer.concat([requestBlock, headerBlock([["content-length", length]])])
+    await one.send(
+      hello,
+      frame(Frame.headers, Flag.endHeaders, 1, block),
+      frame(Frame.data, Flag.endStream, 1, body(3))
+    )
+    expect(resetsOf(one)).toEqual(resets)
+    expect(one.notes.includes("1 ended")).toBe(resets.length === 0)
+  })
+
   test("is removed after request and response", async () => {
     const one = serve((stream) => {
       stream.headers(answer, false)

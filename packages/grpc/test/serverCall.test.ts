@@ -108,7 +108,7 @@ describe("headers", () => {
         const { call } = yield* serve([notingKeys().binding])
         expect(yield* call(path, { "content-type": "application/json" }, message(requestBytes))).toEqual({
           ":status": "415",
-          end: "yes"
+          "content-type": "text/plain; charset=utf-8"
         })
         const proto = yield* call(path, { "content-type": "application/grpc+proto" }, message(requestBytes))
         expect(proto["grpc-status"]).toBe("0")

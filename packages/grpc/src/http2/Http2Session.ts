@@ -24,13 +24,14 @@ import {
   frameBytesMax,
   receiveWindow,
   Setting,
+  tableBytesDefault,
   unpadded,
   windowDefault,
   windowMax
 } from "./frames.ts"
 import { type HeaderList, HpackDecoder, HpackError } from "./HpackDecoder.ts"
 import { Http2Stream, type StreamOwner } from "./Http2Stream.ts"
-import { isRequest } from "./requestHeaders.ts"
+import { contentLengthOf, isRequest } from "./requestHeaders.ts"
 import { Sender } from "./Sender.ts"
 
 export const headerBytesMax = 64 * 1024
@@ -64,6 +65,7 @@ export class Http2Session implements StreamOwner {
    * The last valid header list. The decoder returns the same object for repeated blocks, so it is checked only once.
    */
   private goodHeaders: HeaderList | undefined
+  private goodLength: number | undefined
   private receiveWindow = receiveWindow
   private credit = 0
   /** An incomplete header block; only its CONTINUATION frames may follow. */
@@ -181,8 +183,11 @@ export class Http2Session implements StreamOwner {
     if (this.receiveWindow < 0) throw new ConnectionError(ErrorCode.flowControl, "data exceeds the connection's window")
     this.giveBack(payload.length)
     const stream = this.streams.get(streamId)
-    // The client may have sent this before it received the end of the stream.
-    if (stream === undefined) return
+    if (stream === undefined) {
+      // The client may have sent this before it received the server's reset. Otherwise it has closed the stream itself.
+      if (!this.sender.hasReset(streamId)) this.sender.reset(streamId, ErrorCode.streamClosed)
+      return
+    }
     if (stream.remoteEnded) {
       this.resetStream(stream, ErrorCode.streamClosed)
       return
@@ -195,6 +200,13 @@ export class Http2Session implements StreamOwner {
     const content = unpadded(flags, payload)
     const overhead = payload.length - content.length
     if (overhead > 0) stream.taken(overhead)
+    if (stream.contentLeft !== undefined) {
+      stream.contentLeft -= content.length
+      if (stream.contentLeft < 0) {
+        this.resetStream(stream, ErrorCode.protocol)
+        return
+      }
+    }
     if (content.length > 0) stream.listener?.data(content)
     if ((flags & Flag.endStream) !== 0) this.onRemoteEnd(stream)
   }
@@ -259,14 +271,21 @@ export class Http2Session implements StreamOwner {
         return
       }
       this.goodHeaders = headers
+      this.goodLength = contentLengthOf(headers)
     }
     const stream = new Http2Stream(streamId, this.sender, this)
+    stream.contentLeft = this.goodLength
     this.streams.set(streamId, stream)
     this.handler.request(stream, headers)
     if (endStream) this.onRemoteEnd(stream)
   }
 
   private onRemoteEnd(stream: Http2Stream): void {
+    // RFC 9113, 8.1.1: a request that is shorter than its `content-length` is malformed.
+    if (!stream.gone && (stream.contentLeft ?? 0) > 0) {
+      this.resetStream(stream, ErrorCode.protocol)
+      return
+    }
     stream.remoteEnded = true
     if (!stream.gone) stream.listener?.ended()
     if (stream.localEnded && !stream.isWaiting) this.forget(stream, false)
@@ -308,6 +327,9 @@ export class Http2Session implements StreamOwner {
 
   private onSetting(name: number, value: number): void {
     switch (name) {
+      case Setting.headerTable:
+        if (value < tableBytesDefault) this.sender.owesTableSize = true
+        return
       case Setting.enablePush:
         if (value > 1) throw new ConnectionError(ErrorCode.protocol, "ENABLE_PUSH")
         return

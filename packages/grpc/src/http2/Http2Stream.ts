@@ -43,6 +43,8 @@ export class Http2Stream implements Waiter {
   gone = false
   sendWindow: number
   receiveWindow = receiveWindow
+  /** Bytes that the request's `content-length` has announced and that have not arrived; undefined without that header. */
+  contentLeft: number | undefined
   private credit = 0
   /** Data that does not fit the client's windows yet, in order. */
   private waiting: Array<Uint8Array> = []
@@ -101,8 +103,13 @@ export class Http2Stream implements Waiter {
       this.waitingTrailers = block
       return
     }
-    this.sender.headers(this.id, block, true)
+    this.sender.last(this.id, block)
     this.owner.afterLocalEnd(this)
+  }
+
+  /** Ends the stream without trailers. */
+  end(): void {
+    this.trailers(noBytes)
   }
 
   /** Returns this many received bytes to the client's window. */
@@ -146,7 +153,7 @@ export class Http2Stream implements Waiter {
     if (this.waitingTrailers !== undefined) {
       const block = this.waitingTrailers
       this.waitingTrailers = undefined
-      this.sender.headers(this.id, block, true)
+      this.sender.last(this.id, block)
       this.owner.afterLocalEnd(this)
     } else if (this.toldFull) {
       this.toldFull = false

@@ -7,6 +7,10 @@ import { ConnectionError, ErrorCode, Flag, Frame, frameBytesMax, windowDefault, 
 import { Output } from "./Output.ts"
 
 const noBytes = new Uint8Array(0)
+/** A dynamic table size update to 0 (RFC 7541, 6.3). No header block here uses that table. */
+const emptyTable = 0x20
+/** The most streams whose reset is remembered. */
+const resetsMax = 1_024
 
 /** A stream that can wait for the windows. */
 export interface Waiter {
@@ -22,7 +26,11 @@ export class Sender {
   private readonly output: Output
   /** Streams with waiting data, in the order of their turns. */
   private readonly waiting = new Set<Waiter>()
+  /** The ids of the streams that this side has reset, oldest first. */
+  private readonly resets = new Set<number>()
   private window = windowDefault
+  /** The receiver has limited the table of HPACK, so the next header block must begin with its size (RFC 7541, 4.2). */
+  owesTableSize = false
   /** The initial window of a new stream. */
   streamWindow = windowDefault
 
@@ -55,8 +63,16 @@ export class Sender {
     this.output.bytes(payload)
   }
   headers(streamId: number, block: Uint8Array, end: boolean): void {
-    this.output.head(block.length, Frame.headers, Flag.endHeaders | (end ? Flag.endStream : 0), streamId)
+    const length = block.length + (this.owesTableSize ? 1 : 0)
+    this.output.head(length, Frame.headers, Flag.endHeaders | (end ? Flag.endStream : 0), streamId)
+    if (this.owesTableSize) this.output.uint8(emptyTable)
+    this.owesTableSize = false
     this.output.bytes(block)
+  }
+  /** The last frame of a stream: the trailers, or empty data if there are none. */
+  last(streamId: number, trailers: Uint8Array): void {
+    if (trailers.length > 0) this.headers(streamId, trailers, true)
+    else this.output.head(0, Frame.data, Flag.endStream, streamId)
   }
   /** The caller has already reserved the bytes in the windows. */
   data(streamId: number, head: Uint8Array, body: Uint8Array): void {
@@ -67,6 +83,11 @@ export class Sender {
   reset(streamId: number, code: number): void {
     this.output.head(4, Frame.reset, 0, streamId)
     this.output.uint32(code)
+    this.resets.add(streamId)
+    if (this.resets.size > resetsMax) this.resets.delete(this.resets.values().next().value as number)
+  }
+  hasReset(streamId: number): boolean {
+    return this.resets.has(streamId)
   }
   windowUpdate(streamId: number, bytes: number): void {
     this.output.head(4, Frame.windowUpdate, 0, streamId)

@@ -15,7 +15,14 @@ export const Frame = {
 
 export const Flag = { endStream: 0x1, ack: 0x1, endHeaders: 0x4, padded: 0x8, priority: 0x20 } as const
 
-export const Setting = { enablePush: 2, maxStreams: 3, initialWindow: 4, maxFrame: 5, maxHeaderList: 6 } as const
+export const Setting = {
+  headerTable: 1,
+  enablePush: 2,
+  maxStreams: 3,
+  initialWindow: 4,
+  maxFrame: 5,
+  maxHeaderList: 6
+} as const
 
 export const ErrorCode = {
   none: 0,
@@ -34,6 +41,8 @@ export const preface: Buffer = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "
 export const frameHeadBytes = 9
 /** The initial window of a connection and its streams. */
 export const windowDefault = 65_535
+/** The size of the table of HPACK before any setting. */
+export const tableBytesDefault = 4_096
 export const windowMax = 2 ** 31 - 1
 /** The default limit of HTTP/2, which every receiver must accept. Used for received and sent frames. */
 export const frameBytesMax = 16_384

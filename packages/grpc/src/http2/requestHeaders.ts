@@ -26,10 +26,16 @@ export const isRequest = (headers: HeaderList): boolean => {
       else return false
     } else {
       regular = true
+      if (name === "content-length" && !/^\d{1,15}$/.test(value)) return false
       if (connectionHeaders.has(name) || (name === "te" && value !== "trailers") || name !== name.toLowerCase()) {
         return false
       }
     }
   }
   return method === 1 && scheme === 1 && path === 1 && authority <= 1
+}
+
+export const contentLengthOf = (headers: HeaderList): number | undefined => {
+  const header = headers.find(([name]) => name === "content-length")
+  return header === undefined ? undefined : Number(header[1])
 }

@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto"
 import { Effect } from "effect"
 import { type HttpRequest, type HttpResponse, text } from "../port/HttpServer.ts"
+import { otherMethod } from "../port/Routes.ts"
 
 export interface DashboardFile {
   /** The content type. */
@@ -39,7 +40,7 @@ export const makeFileHandler = (load: (() => Promise<DashboardFiles>) | undefine
       if (request.fullPath === "/dashboard") {
         return { ...text("", 308), headers: { location: "/dashboard/" } }
       }
-      if (request.method !== "GET") return { ...text("only GET is supported\n", 405), headers: { allow: "GET" } }
+      if (request.method !== "GET") return otherMethod(request, ["GET"], text)
       if (load === undefined) return text(notBuilt, 404)
       files ??= yield* Effect.promise(load)
       const file = find(request.path)

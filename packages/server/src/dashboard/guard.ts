@@ -32,7 +32,7 @@ export const foreignRequest = (request: HttpRequest, names: ReadonlyArray<string
   if (isForeign(request)) {
     return `requests of pages from ${origin} are refused: open the dashboard at http://${host}/dashboard/`
   }
-  if (request.method === "GET") return undefined
+  if (request.method !== "POST") return undefined
   const type = request.headers["content-type"] ?? ""
   return /^application\/json\b/i.test(type)
     ? undefined

@@ -14,6 +14,7 @@ import type { Socket } from "node:net"
 import { certificateNameOf } from "@reefkv/grpc"
 import { Cause, Effect, Exit, FiberSet, type Scope } from "effect"
 import type { Caller } from "../access/Clients.ts"
+import { parseTarget } from "./requestTarget.ts"
 
 export const HTTP_BODY_BYTES_MAX = 1024 * 1024
 export const HTTP_REQUEST_DEADLINE_MS = 60_000
@@ -40,13 +41,15 @@ export interface HttpServerOptions {
 }
 
 export interface HttpRequest {
-  /** In upper case. */
+  /** In upper case. HEAD is given as GET: the server leaves out the body of the response. */
   readonly method: string
   /** The path without query and trailing slash, still percent-encoded. */
   readonly path: string
   /** The path as it was sent. */
   readonly fullPath: string
   readonly query: URLSearchParams
+  /** The query as it was sent, for values that are bytes. */
+  readonly queryText: string
   /** The names are in lower case. */
   readonly headers: IncomingHttpHeaders
   readonly body: Uint8Array
@@ -103,9 +106,17 @@ const answer = (
   extra: { readonly [name: string]: string } = {}
 ): void => {
   if (response.headersSent || response.destroyed) return
+  // RFC 9110, 8.6: these have no content, and a length of 0 would be wrong for 304.
+  if (reply.status === 204 || reply.status === 304) {
+    response.writeHead(reply.status, { ...reply.headers, ...extra })
+    response.end()
+    return
+  }
+  const isHead = response.req.method === "HEAD"
   if (typeof reply.body === "function") {
     response.writeHead(reply.status, { "content-type": reply.contentType, ...reply.headers, ...extra })
-    openStream(response, reply.body)
+    if (isHead) response.end()
+    else openStream(response, reply.body)
     return
   }
   response.writeHead(reply.status, {
@@ -114,7 +125,7 @@ const answer = (
     ...reply.headers,
     ...extra
   })
-  response.end(reply.body)
+  response.end(isHead ? undefined : reply.body)
 }
 
 const openStream = (response: ServerResponse, open: (stream: HttpStream) => () => void): void => {
@@ -159,11 +170,14 @@ const read = (
     answer(response, json(message, status), { connection: "close" })
     incoming.resume()
   }
-  let url: URL
-  try {
-    url = new URL(incoming.url ?? "/", "http://localhost")
-  } catch {
+  const target = parseTarget(incoming.url ?? "/")
+  if (target === undefined) {
     refuse(400, `bad request target ${JSON.stringify(incoming.url)}`)
+    return
+  }
+  if (target.path === "*" && incoming.method === "OPTIONS") {
+    answer(response, text("", 204))
+    incoming.resume()
     return
   }
   const chunks: Array<Uint8Array> = []
@@ -191,10 +205,11 @@ const read = (
   incoming.on("end", () => {
     if (isOver) return
     done({
-      method: incoming.method ?? "GET",
-      path: url.pathname.length > 1 ? url.pathname.replace(/\/+$/, "") : url.pathname,
-      fullPath: url.pathname,
-      query: url.searchParams,
+      method: incoming.method === "HEAD" ? "GET" : (incoming.method ?? "GET"),
+      path: target.path.length > 1 ? target.path.replace(/\/+$/, "") : target.path,
+      fullPath: target.path,
+      query: new URLSearchParams(target.queryText),
+      queryText: target.queryText,
       headers: incoming.headers,
       body: chunks.length === 1 && chunks[0] !== undefined ? chunks[0] : Buffer.concat(chunks),
       certificateName: () => certificateNameOf(incoming.socket)

@@ -1,10 +1,10 @@
 /**
  * A table of HTTP routes: method, path with `:name` parts, handler. An unknown path gets status 404, a known path with
- * another method 405.
+ * another method 405. Every path has OPTIONS, and HEAD if it has GET.
  */
 import { SchedulerError } from "@reefkv/scheduler"
 import { Effect, Result } from "effect"
-import { type HttpHandler, type HttpRequest, type HttpResponse, json } from "./HttpServer.ts"
+import { type HttpHandler, type HttpRequest, type HttpResponse, json, text } from "./HttpServer.ts"
 
 /** An error response with its HTTP status and message. */
 export class HttpRefusal {
@@ -19,7 +19,7 @@ export class HttpRefusal {
 
 export type RouteHandler = (
   request: HttpRequest,
-  /** The decoded `:name` parts of the path. */
+  /** The decoded `:name` parts of the path. One that is not UTF-8 stays encoded. */
   params: { readonly [name: string]: string }
 ) => Effect.Effect<HttpResponse, HttpRefusal | SchedulerError>
 
@@ -59,8 +59,7 @@ const match = (pattern: ReadonlyArray<string>, path: ReadonlyArray<string>): { [
       continue
     }
     const decoded = Result.try(() => decodeURIComponent(given))
-    if (Result.isFailure(decoded)) return undefined
-    params[part.slice(1)] = decoded.success
+    params[part.slice(1)] = Result.isSuccess(decoded) ? decoded.success : given
   }
   return params
 }
@@ -104,8 +103,18 @@ export const routesHandler = (
         )
     }
     if (methods.length === 0) return Effect.succeed(refusal(`unknown path ${request.path}`, 404))
-    const allow = methods.join(", ")
-    const message = `${request.method} is not supported for ${request.path}; supported: ${allow}`
-    return Effect.succeed({ ...refusal(message, 405), headers: { allow } })
+    return Effect.succeed(otherMethod(request, methods, refusal))
   }
+}
+
+/** The response for a method that is not among the `methods` of a path: OPTIONS gets their list, any other status 405 with it. */
+export const otherMethod = (
+  { method, path }: HttpRequest,
+  methods: ReadonlyArray<string>,
+  refusal: (message: string, status: number) => HttpResponse
+): HttpResponse => {
+  const allow = [...new Set(methods), ...(methods.includes("GET") ? ["HEAD"] : []), "OPTIONS"].join(", ")
+  const response =
+    method === "OPTIONS" ? text("", 204) : refusal(`${method} is not supported for ${path}; supported: ${allow}`, 405)
+  return { ...response, headers: { ...response.headers, allow } }
 }

@@ -10,6 +10,8 @@ import { callerOf, type HttpHandler, type HttpRequest, type HttpResponse, json }
  */
 const openPaths: ReadonlySet<string> = new Set([
   "/ready",
+  "/health",
+  "/version",
   "/metrics",
   "/status",
   "/config",
@@ -25,7 +27,7 @@ const openPaths: ReadonlySet<string> = new Set([
 const keyspacePath = /^\/pd\/api\/v2\/keyspaces\/[^/]+$/
 
 const levelOf = ({ method, path }: HttpRequest): Level =>
-  method === "GET" && (openPaths.has(path) || keyspacePath.test(path)) ? "any" : "admin"
+  (method === "GET" || method === "OPTIONS") && (openPaths.has(path) || keyspacePath.test(path)) ? "any" : "admin"
 
 export const guardHttp = ({ clients }: PortAccess, handler: HttpHandler): HttpHandler => {
   if (clients === undefined) return handler

@@ -1,7 +1,7 @@
 /** PD's HTTP API on the port of the gRPC services: formats for pd-ctl and dashboards, errors, and changes. */
-import { describe, expect, test } from "bun:test"
+import { describe, expect, spyOn, test } from "bun:test"
 import { connect } from "node:net"
-import { schedulerError } from "@reefkv/scheduler"
+import { etcdBytesMax, schedulerError } from "@reefkv/scheduler"
 import { metapb, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { configChangeOf, parseDuration } from "../../src/pd/http/configJson.ts"
@@ -21,6 +21,20 @@ const send = async (fixture: Fixture, method: string, path: string, body?: unkno
     body === undefined ? { method } : { method, body: typeof body === "string" ? body : JSON.stringify(body) }
   const reply = await within(path, fetch(at(fixture, path), init))
   return { status: reply.status, body: (await reply.json()) as unknown }
+}
+
+/** Without `fetch`, which changes a target and hides a body after HEAD. */
+const sendAsIs = async ({ server }: Fixture, method: string, target: string) => {
+  const socket = connect(server.port, "127.0.0.1")
+  socket.write(`${method} ${target} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n`)
+  const [head = "", body = ""] = Buffer.concat(await socket.toArray())
+    .toString()
+    .split("\r\n\r\n")
+  const [first = "", ...lines] = head.split("\r\n")
+  const { date, ...headers } = Object.fromEntries(
+    lines.map((line) => line.split(": ")).map(([name, value]) => [name.toLowerCase(), value])
+  )
+  return { status: Number(first.split(" ")[1]), headers, body }
 }
 
 describe("reading", () => {
@@ -63,6 +77,75 @@ describe("reading", () => {
       expect(await get(fixture, "/pd/api/v1/region/id/99")).toEqual({ status: 200, body: null })
       expect((await get(fixture, "/pd/api/v1/region/id/x")).status).toBe(400)
       expect((await get(fixture, "/pd/api/v1/region/key/xyz?format=hex")).status).toBe(400)
+    }))
+
+  test("keys are percent-encoded bytes, in the path and in the query, and + is a space", () =>
+    withPd(async (fixture) => {
+      const bounds = ["", "2e", "2f", "6120", "6121", "748001", "748002", "74ef", ""].map((key) =>
+        Buffer.from(key, "hex")
+      )
+      fixture.memory.setRegions(
+        bounds.slice(1).map((endKey, i) => {
+          const made = region(i + 1, "", "")
+          return { ...made, startKey: bounds[i], endKey }
+        })
+      )
+      const asked = async (path: string) => {
+        const { body, status } = await sendAsIs(fixture, "GET", `/pd/api/v1/${path}`)
+        const found = JSON.parse(body)
+        return status === 200 ? (found.regions ?? [found]).map(({ start_key }) => start_key).join() : status
+      }
+      const starts = {
+        "t%80%01%05": "748001",
+        "t%ef": "74EF",
+        "%2E": "2E",
+        "%2e%2E": "2E",
+        "a+b": "6120",
+        "a%2Bb": "6121",
+        "a%zz": 400,
+        "%": 400
+      }
+      for (const [key, start] of Object.entries(starts)) {
+        expect([key, await asked(`region/key/${key}`), await asked(`regions/key?limit=1&key=${key}`)]).toEqual([
+          key,
+          start,
+          start
+        ])
+      }
+      expect(await asked("regions/key?end_key=t%80%02&key=t%80%01")).toBe("748001")
+      for (const limit of ["-1", "0", ""])
+        expect(await asked(`regions/key?key=t%80%01&limit=${limit}`)).toBe("748001,748002,74EF")
+    }))
+
+  test("HEAD has the status and the headers of GET without a body, also for streams; OPTIONS and 405 list the methods", () =>
+    withPd(async (fixture) => {
+      for (const path of ["/pd/api/v1/version", "/pd/api/v1/region/id/x", "/nothing", "/dashboard", "/dashboard/"]) {
+        expect(await sendAsIs(fixture, "HEAD", path)).toEqual({ ...(await sendAsIs(fixture, "GET", path)), body: "" })
+      }
+      for (const path of ["/events", "/dashboard/api/live"]) {
+        const stream = { status: 200, headers: { "content-type": "text/event-stream" }, body: "" }
+        expect(await sendAsIs(fixture, "HEAD", path)).toMatchObject(stream)
+      }
+      for (const [path, allow] of Object.entries({
+        "/metrics": "GET, HEAD, OPTIONS",
+        "/pd/api/v1/operators/records": "GET, DELETE, HEAD, OPTIONS",
+        "/dashboard/": "GET, HEAD, OPTIONS",
+        "/dashboard/api/keys": "POST, OPTIONS"
+      })) {
+        expect(await sendAsIs(fixture, "OPTIONS", path)).toMatchObject({ status: 204, headers: { allow }, body: "" })
+        expect(await sendAsIs(fixture, "PUT", path)).toMatchObject({ status: 405, headers: { allow } })
+      }
+    }))
+
+  test("etcd's /version, and its /health with the alarm of a full server", () =>
+    withPd(async (fixture) => {
+      const asked = (path: string) => sendAsIs(fixture, "GET", path)
+      expect((await asked("/version")).body).toBe('{"etcdserver":"3.5.15","etcdcluster":"3.5.0"}')
+      const healthy = { status: 200, body: '{"health":"true","reason":""}' }
+      expect(await asked("/health")).toMatchObject(healthy)
+      spyOn(fixture.memory.service.etcd, "liveBytes").mockReturnValue(etcdBytesMax)
+      expect(await asked("/health")).toMatchObject({ status: 503, body: '{"health":"false","reason":"ALARM NOSPACE"}' })
+      expect(await asked("/health?exclude=NOSPACE")).toMatchObject(healthy)
     }))
 
   test("stores: count, store and status in PD's names and units", () =>

@@ -1,6 +1,7 @@
 /** Every error that clients treat specially, provoked over the wire. */
 import { describe, expect, test } from "bun:test"
 import type { RegionError } from "@reefkv/core"
+import { GrpcCode } from "@reefkv/grpc"
 import { type errorpb, kvrpcpb, metapb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { bytes, makeStore, run } from "../support/store.ts"
@@ -172,3 +173,22 @@ describe("errors of regions are in the reply of every kind of command", () => {
     )
   }
 })
+
+test("UnsafeDestroyRange that runs into its caller's deadline ends as DEADLINE_EXCEEDED, which clients repeat", () =>
+  run(
+    Effect.gen(function* () {
+      const { channel, clock, prewrite, mutation, router } = yield* makeTxns()
+      yield* prewrite(1n, [mutation("k")])
+      const timeoutMs = 20_000
+      router.write = (_request, answer) => {
+        clock.ms += timeoutMs
+        answer({ _tag: "NotLeader", regionId: 1, leader: undefined })
+      }
+      const request = kvrpcpb.UnsafeDestroyRangeRequest.create({ startKey: bytes("a"), endKey: bytes("z") })
+      const error = yield* Effect.flip(channel.unary(methods.UnsafeDestroyRange, request, { timeoutMs }))
+      expect([error.code, error.message]).toEqual([
+        GrpcCode.deadlineExceeded,
+        expect.stringContaining("still holds keys")
+      ])
+    })
+  ))

@@ -36,6 +36,11 @@ export interface Command<Request extends CommandRequest, Response> {
   readonly shape?: StepShape<Request, Response>
   /** For a call that may take long and can be repeated: a stopping server ends it as UNAVAILABLE and does not wait for it. */
   readonly isEndedByStop?: true
+  /**
+   * For a reply in which clients take every error as final: what is left undone, or "" after a success. If the deadline has passed,
+   * a server ends the call with this text as DEADLINE_EXCEEDED, which clients repeat.
+   */
+  undone?(response: Response): string
   /** A server calls it when it has encoded the response of a unary call, and does not use it any more. */
   onSent?(response: Response): void
 }

@@ -51,6 +51,7 @@ export const unsafeDestroyRange: Command<kvrpcpb.UnsafeDestroyRangeRequest, kvrp
   regionError: ({ message }) => replyWith(message),
   refused: replyWith,
   isEndedByStop: true,
+  undone: ({ error }) => error,
   plan: ({ endKey, startKey }, { config }) => {
     // TiKV ends its process for an open bound: the range would be everything before or after a key.
     if (startKey.length === 0 || endKey.length === 0) {
@@ -93,8 +94,9 @@ const destroyRange = Effect.fnUntraced(function* (store: StoreAccess, range: Key
       { concurrency: regionsAtOnceMax, discard: true }
     )
     if (left === undefined) return ""
-    if (store.monotonicMs() + lookAgainMs >= deadlineMs) return left
-    yield* Effect.sleep(lookAgainMs)
+    yield* Effect.sleep(Math.max(1, Math.min(lookAgainMs, deadlineMs - store.monotonicMs())))
+    // Not earlier: the server tells by the time whether the caller's deadline has ended the call.
+    if (store.monotonicMs() >= deadlineMs) return left
   }
 })
 

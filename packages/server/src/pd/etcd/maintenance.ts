@@ -5,21 +5,23 @@
  */
 
 import { type Binding, GrpcCode, unary } from "@reefkv/grpc"
-import { etcdBytesMax } from "@reefkv/scheduler"
+import { etcdBytesMax, type SchedulerServiceShape } from "@reefkv/scheduler"
 import { etcdserverpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { PdContext } from "../pdCall.ts"
 import { etcdHeader, etcdUnary } from "./etcdCall.ts"
 
 /** The version whose answers these services have. */
-const ETCD_VERSION = "3.5.15"
+export const ETCD_VERSION = "3.5.15"
+
+/** A full server rejects every put, until keys are deleted. */
+export const isEtcdFull = ({ etcd }: SchedulerServiceShape): boolean => etcd.liveBytes() >= etcdBytesMax
 
 export const maintenanceBindings = (pd: PdContext): ReadonlyArray<Binding> => {
   const { Auth, Maintenance } = services
   const { etcd } = pd.scheduler
-  /** A full server rejects every put, until keys are deleted. */
   const alarms = (): Array<etcdserverpb.AlarmMember> =>
-    etcd.liveBytes() < etcdBytesMax ? [] : [{ memberID: pd.memberId, alarm: etcdserverpb.AlarmType.NOSPACE }]
+    isEtcdFull(pd.scheduler) ? [{ memberID: pd.memberId, alarm: etcdserverpb.AlarmType.NOSPACE }] : []
   return [
     etcdUnary(pd, Maintenance.methods.Status, () =>
       Effect.sync(() =>

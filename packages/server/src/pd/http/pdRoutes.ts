@@ -8,6 +8,8 @@ import { readiness } from "../../monitoring/readiness.ts"
 import { json, text } from "../../port/HttpServer.ts"
 import type { PortCounters } from "../../port/OnePort.ts"
 import { idParam, jsonBody, type Route, refuse } from "../../port/Routes.ts"
+import { encodedValue, unescapedBytes } from "../../port/requestTarget.ts"
+import { etcdHealth, etcdVersion } from "../etcd/httpAnswers.ts"
 import type { PdCounts } from "../PdCounts.ts"
 import { clusterStatusJson } from "./clusterStatus.ts"
 import { configChangeOf, configJson, configSection, withApiNames } from "./configJson.ts"
@@ -32,12 +34,15 @@ const UNKNOWN_TS = 2n ** 64n - 1n
 
 const HEX = /^(?:[0-9a-fA-F]{2})*$/
 
-/** A key in a URL: plain text, or hex with `format=hex`. */
-const keyOf = (value: string, query: URLSearchParams) => {
-  if (query.get("format") !== "hex") return Effect.succeed<Uint8Array>(Buffer.from(value, "utf8"))
-  return HEX.test(value)
-    ? Effect.succeed<Uint8Array>(Buffer.from(value, "hex"))
-    : refuse(400, `the key ${JSON.stringify(value)} is not hex`)
+/** A key in a URL: percent-encoded bytes, or hex with `format=hex`. As in PD, `+` is a space, in a path too. */
+const keyOf = (encoded: string, query: URLSearchParams) => {
+  const bytes = unescapedBytes(encoded)
+  if (bytes === undefined) return refuse(400, `the key ${JSON.stringify(encoded)} has a % without two hex digits`)
+  if (query.get("format") !== "hex") return Effect.succeed(bytes)
+  const digits = Buffer.from(bytes).toString("latin1")
+  return HEX.test(digits)
+    ? Effect.succeed<Uint8Array>(Buffer.from(digits, "hex"))
+    : refuse(400, `the key ${JSON.stringify(encoded)} is not hex`)
 }
 
 const keyspaceJson = (keyspace: keyspacepb.KeyspaceMeta) => ({
@@ -200,16 +205,20 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         return json(regionsJson((yield* scheduler.regions).filter(onStore)))
       })
     ),
-    /** At most `limit` regions from `key` to `end_key`. With `format=hex` the keys are hex. */
+    /** At most `limit` regions from `key` to `end_key`; all with a `limit` below 1. Keys are percent-encoded bytes, or hex with `format=hex`. */
     get(`${v1}/regions/key`, (request) =>
       Effect.gen(function* () {
         yield* requireBootstrap
-        const start = yield* keyOf(request.query.get("key") ?? "", request.query)
-        const limitText = request.query.get("limit")
-        const limit = limitText === null ? REGIONS_DEFAULT_LIMIT : Number(limitText)
-        if (!Number.isInteger(limit) || limit < 1) return yield* refuse(400, `bad limit ${JSON.stringify(limitText)}`)
-        const end = yield* keyOf(request.query.get("end_key") ?? "", request.query)
-        const found = yield* scheduler.scanRegions(start, end, Math.min(limit, REGIONS_LIMIT_MAX))
+        const start = yield* keyOf(encodedValue(request.queryText, "key"), request.query)
+        const limitText = request.query.get("limit") ?? ""
+        const limit = limitText === "" ? REGIONS_DEFAULT_LIMIT : Number(limitText)
+        if (!Number.isInteger(limit)) return yield* refuse(400, `bad limit ${JSON.stringify(limitText)}`)
+        const end = yield* keyOf(encodedValue(request.queryText, "end_key"), request.query)
+        const found = yield* scheduler.scanRegions(
+          start,
+          end,
+          limit < 1 ? Number.MAX_SAFE_INTEGER : Math.min(limit, REGIONS_LIMIT_MAX)
+        )
         const ids = new Set(found.map((region) => region.region?.id))
         const all = yield* scheduler.regions
         return json(regionsJson(all.filter((region) => ids.has(region.region?.id))))
@@ -219,9 +228,11 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
     get(`${v1}/region/id/:id`, (_request, params) =>
       Effect.flatMap(idParam("region id", params.id), (id) => regionBy((region) => region.region?.id === id))
     ),
-    /** The region that contains a key, or null. With `format=hex` the key is hex. */
-    get(`${v1}/region/key/:key`, (request, params) =>
-      Effect.flatMap(keyOf(params.key ?? "", request.query), (key) => regionBy((region) => contains(region, key)))
+    /** The region that contains a key, or null. The key is percent-encoded bytes, or hex with `format=hex`. */
+    get(`${v1}/region/key/:key`, ({ path, query }) =>
+      Effect.flatMap(keyOf(path.slice(path.lastIndexOf("/") + 1), query), (key) =>
+        regionBy((region) => contains(region, key))
+      )
     ),
 
     /** The running operators as texts, or with `object` as objects. */
@@ -382,6 +393,10 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
     ),
     /** Status 200 if the scheduler can do its work, otherwise 503 with the reasons. */
     get("/ready", () => Effect.map(schedulerReasons(scheduler), readiness)),
+    /** etcd's health: status 503 if the scheduler is not ready, or if its etcd is full and `exclude` is not `NOSPACE`. */
+    get("/health", ({ query }) => etcdHealth(scheduler, query)),
+    /** The version of etcd whose answers the scheduler has. */
+    get("/version", () => Effect.succeed(etcdVersion)),
     /** The metrics, for Prometheus. */
     get("/metrics", () =>
       Effect.gen(function* () {

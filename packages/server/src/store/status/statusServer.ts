@@ -58,12 +58,15 @@ export const statusRoutes = (source: StatusSource): ReadonlyArray<Route> => {
       method: "GET",
       path: "/regions",
       handler: ({ query }) =>
-        Effect.sync(() => {
+        Effect.suspend(() => {
+          const digits = query.get("from") ?? ""
+          if (!/^(?:[0-9a-f]{2})*$/i.test(digits))
+            return refuse(400, `from must be hex, found ${JSON.stringify(digits)}`)
           const regions = source.router.regions()
-          const from = fromHex(query.get("from") ?? "")
+          const from = fromHex(digits)
           const page =
             from.length === 0 ? regions : regions.filter(({ region }) => compareBytes(region.startKey, from) >= 0)
-          return json({ count: regions.length, regions: page.slice(0, REGIONS_MAX).map(regionJson) })
+          return Effect.succeed(json({ count: regions.length, regions: page.slice(0, REGIONS_MAX).map(regionJson) }))
         })
     },
     /** The raft state of a region's peer, and on the leader the progress of all peers. */

@@ -16,7 +16,7 @@ const unaryCommand = <Request extends CommandRequest, Response>(
   command: Command<Request, Response>
 ): Binding => {
   const { times } = calls
-  const { clients, storage, traces } = calls.parts
+  const { clients, clocks, storage, traces } = calls.parts
   const kind = times.kindOf(command.method.name)
   return unary(command.method, (request, reply, call) => {
     const arrivedMs = times.arrived()
@@ -37,13 +37,17 @@ const unaryCommand = <Request extends CommandRequest, Response>(
       return undefined
     }
     const trace = traces?.begin(call)
+    const deadlineMs = calls.deadlineMs(request.context, call)
     const answer = (response: Response): void => {
-      reply.send(response)
+      const undone = command.undone?.(response) ?? ""
+      if (undone !== "" && deadlineMs !== 0 && clocks.monotonicMs() >= deadlineMs)
+        reply.fail(GrpcCode.deadlineExceeded, undone)
+      else reply.send(response)
       times.answered(kind, arrivedMs, response)
       if (trace !== undefined) traces?.end(trace, kind.type, arrivedMs)
       command.onSent?.(response)
     }
-    storage.run(command, request, calls.deadlineMs(request.context, call), answer, trace?.write)
+    storage.run(command, request, deadlineMs, answer, trace?.write)
     return command.isEndedByStop ? endedByStop : untilAnswered
   })
 }
