@@ -64,16 +64,17 @@ module.exports = {
     only("config", "packages/config", ["core", "scheduler"]),
     only("process", "packages/process", ["client", "config", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "scheduler", "server", "storage", "wire"]),
     only("grpc", "packages/grpc", ["disk", "wire"]),
-    only("sim", "packages/sim", ["client", "config", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "process", "scheduler", "server", "storage", "wire"]),
+    only("pd-client", "packages/pd-client", ["grpc", "wire"]),
+    only("sim", "packages/sim", ["client", "config", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "pd-client", "process", "scheduler", "server", "storage", "wire"]),
     only("ctl", "packages/ctl", ["checksum", "client", "core", "disk", "engine", "grpc", "process", "storage", "wire"]),
     only("reefkv", "packages/reefkv", ["client", "ctl", "process", "wire"]),
-    only("server", "packages/server", ["core", "engine", "grpc", "scheduler", "storage", "wire"]),
+    only("server", "packages/server", ["core", "engine", "grpc", "pd-client", "scheduler", "storage", "wire"]),
     {
       name: "client-imports",
       comment: "the network client knows only the wire and its transport; src/embedded alone starts a store in process",
       severity: "error",
       from: { path: "^packages/client/src/", pathNot: "^packages/client/src/embedded/" },
-      to: { path: "^(packages|apps|bench|chaos|conformance)/", pathNot: ["^packages/client/", "^packages/grpc/", "^packages/wire/"] }
+      to: { path: "^(packages|apps|bench|chaos|conformance)/", pathNot: ["^packages/client/", "^packages/grpc/", "^packages/pd-client/", "^packages/wire/"] }
     },
     {
       name: "embedded-imports",

@@ -2,7 +2,7 @@
 export { makeKv } from "../facade/Kv.ts"
 export { KvError } from "../KvError.ts"
 export type { Change, WatchOptions } from "../options.ts"
-export type { PdClient, RegionInfo } from "../pd/PdClient.ts"
+export { type PdClient, pdClientOver, type RegionInfo } from "../pd/PdClient.ts"
 export { rawClientOver } from "../raw/makeRawClient.ts"
 export type { RawClientService } from "../raw/RawClient.ts"
 export type { Command, RegionReply } from "../routing/Command.ts"

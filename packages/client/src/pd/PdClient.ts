@@ -1,24 +1,24 @@
 /**
- * The client of the scheduler (PD): finds the leader, and requests regions, stores and timestamps.
- *
- * States: no leader → connected to the leader → no leader, after any error of the connection or of leadership. To find
- * the leader it asks the given endpoints and all known members, one after another, until one returns a leader.
- * Concurrent calls share one search. Each call has a deadline, and failures before it are retried with the `scheduler`
- * backoff.
+ * The client of the scheduler (PD): requests regions, stores and timestamps from the leader, which a PdConnection finds. Each
+ * call has a deadline, and failures before it are retried with the `scheduler` backoff.
  */
-import { type GrpcChannel, GrpcCode, GrpcError, isDenial, makeGrpcChannel, notConnected, Security } from "@reefkv/grpc"
+import { GrpcCode, GrpcError, isDenial, makeGrpcChannel, Security } from "@reefkv/grpc"
+import {
+  addressOf,
+  foreignMember,
+  isAddress,
+  isTransient,
+  makePdConnection,
+  type PdConnection,
+  type PdLeader
+} from "@reefkv/pd-client"
 import { type ClusterId, type Method, type metapb, pdpb, type RegionId, type StoreId, services } from "@reefkv/wire"
-import { Clock, Effect, FiberSet, Random, Result, Scheduler, Scope, Semaphore } from "effect"
+import { Clock, Effect, FiberSet, Random, Result, Scheduler, type Scope } from "effect"
 import { KvError } from "../KvError.ts"
 import { monotonicMs } from "../monotonicMs.ts"
 import { Backoff, backoffs } from "../routing/backoff.ts"
-import { unreachableLeader } from "../unreachable.ts"
+import { judgeNoLeader } from "./noLeader.ts"
 import { TimestampStream, type TimestampTaker } from "./TimestampStream.ts"
-
-/** The longest wait for one endpoint before the next is tried. */
-const ATTEMPT_MS = 3_000
-/** The most endpoints to remember; a cluster has only a few. */
-const ENDPOINTS_MAX = 64
 
 const { methods } = services.PD
 
@@ -93,46 +93,11 @@ export interface PdClient {
   ) => Effect.Effect<Response, KvError>
 }
 
-/** `http://10.0.0.1:2379/` → `10.0.0.1:2379`. */
-export const addressOf = (endpoint: string): string => endpoint.replace(/^https?:\/\//, "").replace(/\/+$/, "")
-
-/** Why a search has found no leader. */
-interface NoLeader {
-  readonly message: string
-  /** At no endpoint is a server that accepts this client. */
-  readonly isRefused: boolean
-  /** No endpoint has answered in time. */
-  readonly isLate: boolean
-  /** An endpoint does not accept this client. */
-  readonly denial: GrpcError | undefined
-}
-
-/** Why an endpoint will not accept this client soon, in plain words; undefined for all other errors. */
-const refusalIn = ({ code, message }: GrpcError): string | undefined => {
-  if (message.includes("ECONNREFUSED")) return " refuses connections"
-  if (/ENOTFOUND|Name resolution failed/.test(message)) return " is no known host"
-  if (isDenial({ code })) return `: ${message}`
-  return message.startsWith(tlsProblem) ? `: ${message.slice(tlsProblem.length)}` : undefined
-}
-const tlsProblem = `${notConnected}: `
-
-interface Leader {
-  readonly channel: GrpcChannel
-  readonly timestamps: TimestampStream
-  readonly clusterId: ClusterId
-}
-
 export const makePdClient = Effect.fnUntraced(function* (
   options: PdClientOptions
 ): Effect.fn.Return<PdClient, KvError, Scope.Scope> {
-  const clock = yield* Clock.Clock
-  const random = yield* Random.Random
-  const scope = yield* Effect.scope
-  const searching = yield* Semaphore.make(1)
-  const fork = yield* FiberSet.makeRuntime<never, void, never>()
-  const turns = (yield* Scheduler.Scheduler).makeDispatcher()
   const given = [...new Set(options.endpoints.map(addressOf))]
-  const badEndpoint = given.find((address) => !/^(\[[^\]]+\]|[^:/\s]+):\d{1,5}$/.test(address))
+  const badEndpoint = given.find((address) => !isAddress(address))
   if (given.length === 0 || badEndpoint !== undefined) {
     return yield* new KvError({
       reason: "invalid-argument",
@@ -142,92 +107,47 @@ export const makePdClient = Effect.fnUntraced(function* (
           : `${JSON.stringify(badEndpoint)} is not a scheduler endpoint; expected for example 127.0.0.1:2379`
     })
   }
-  const channels = new Map<string, GrpcChannel>()
-  let endpoints: ReadonlyArray<string> = given
-  let leader: Leader | undefined
-  let closed = false
+  const connection = yield* makePdConnection({
+    endpoints: given,
+    connect: (address) =>
+      makeGrpcChannel(address, {
+        reconnectBackoffMs: 50,
+        reconnectBackoffMaxMs: 1_000,
+        keepsProcess: options.keepsProcess
+      })
+  })
+  return yield* pdClientOver(connection, options)
+})
+
+/** Searches the leader at once, unless the connection knows its cluster already. */
+export const pdClientOver = Effect.fnUntraced(function* (
+  connection: PdConnection,
+  options: Pick<PdClientOptions, "timeoutMs" | "refusedMs">
+): Effect.fn.Return<PdClient, KvError, Scope.Scope> {
+  const clock = yield* Clock.Clock
+  const random = yield* Random.Random
+  const fork = yield* FiberSet.makeRuntime<never, void, never>()
+  const turns = (yield* Scheduler.Scheduler).makeDispatcher()
   const renewToken = (yield* Security).token?.renew
+  const { attemptMs } = connection.times
+  let timestamps: { readonly leader: PdLeader; readonly stream: TimestampStream } | undefined
+  let closed = false
 
-  const channelTo = Effect.fnUntraced(function* (address: string) {
-    const known = channels.get(address)
-    if (known !== undefined) return known
-    const channel = yield* makeGrpcChannel(address, {
-      reconnectBackoffMs: 50,
-      reconnectBackoffMaxMs: 1_000,
-      keepsProcess: options.keepsProcess
-    }).pipe(Scope.provide(scope))
-    channels.set(address, channel)
-    return channel
-  })
-
-  const askMembers = (channel: GrpcChannel, deadlineMs: number) => {
-    const timeoutMs = Math.max(1, Math.min(ATTEMPT_MS, deadlineMs - monotonicMs(clock)))
-    return Effect.result(channel.unary(methods.GetMembers, pdpb.GetMembersRequest.create(), { timeoutMs }))
+  const timestampsOf = (leader: PdLeader): TimestampStream => {
+    if (timestamps?.leader === leader) return timestamps.stream
+    const before = timestamps
+    const defer = (task: () => void) => turns.scheduleTask(task, 0)
+    const stream = new TimestampStream(leader.channel, leader.header, fork, defer, attemptMs)
+    timestamps = { leader, stream }
+    before?.stream.reset("another scheduler is the leader")
+    return stream
   }
-
-  /** Asks one endpoint after another; fails with the errors of all. */
-  const search = Effect.fnUntraced(function* (deadlineMs: number): Effect.fn.Return<Leader, NoLeader> {
-    const said: Array<string> = []
-    let isRefused = true
-    let isLate = true
-    let denial: GrpcError | undefined
-    for (const address of endpoints) {
-      if (monotonicMs(clock) >= deadlineMs) break
-      const answer = yield* askMembers(yield* channelTo(address), deadlineMs)
-      if (Result.isFailure(answer)) {
-        const refusal = refusalIn(answer.failure)
-        said.push(`${address}${refusal ?? `: ${answer.failure.message}`}`)
-        if (refusal === undefined) isRefused = false
-        if (isDenial(answer.failure)) denial = answer.failure
-        if (answer.failure.code !== GrpcCode.deadlineExceeded) isLate = false
-        continue
-      }
-      isRefused = false
-      const { header, members, leader } = answer.success
-      const known = members.flatMap((member) => member.clientUrls.map(addressOf))
-      const url = leader?.clientUrls[0]
-      if (url === undefined || header?.error !== undefined) isLate = false
-      if (header?.error !== undefined) said.push(`${address}: ${header.error.message}`)
-      else if (url === undefined || header === undefined || header.clusterId === 0n)
-        said.push(`${address}: has no leader`)
-      else {
-        const { clusterId } = header
-        const channel = yield* channelTo(addressOf(url))
-        const reached = addressOf(url) === address ? answer : yield* askMembers(channel, deadlineMs)
-        if (Result.isFailure(reached)) {
-          said.push(unreachableLeader(address, channel.address, reached.failure))
-          if (reached.failure.code !== GrpcCode.deadlineExceeded) isLate = false
-          continue
-        }
-        // Keep the given endpoints: the members' own addresses may not be reachable from this machine.
-        endpoints = [...new Set([addressOf(url), ...known, ...given])].slice(0, ENDPOINTS_MAX)
-        const timestamps = new TimestampStream(channel, pdpb.RequestHeader.create({ clusterId }), fork, (task) =>
-          turns.scheduleTask(task, 0)
-        )
-        return { channel, clusterId, timestamps }
-      }
-    }
-    isRefused &&= said.length > 0
-    return yield* Effect.fail({ message: said.join("; ") || "no time left", isRefused, isLate, denial })
-  })
-
-  const findLeader = (deadlineMs: number): Effect.Effect<Leader, NoLeader> =>
-    Effect.suspend(() => {
-      if (leader !== undefined) return Effect.succeed(leader)
-      return searching.withPermits(1)(
-        Effect.gen(function* () {
-          // Another fiber may have found the leader while this one waited.
-          leader ??= yield* search(deadlineMs)
-          return leader
-        })
-      )
-    })
 
   /** Runs `attempt` until it succeeds, fails with a permanent error, or the deadline is reached. */
   const retrying = Effect.fnUntraced(function* <A>(
     what: string,
     deadlineMs: number,
-    attempt: (leader: Leader, timeoutMs: number) => Effect.Effect<A, GrpcError | KvError>,
+    attempt: (leader: PdLeader, timeoutMs: number) => Effect.Effect<A, GrpcError>,
     refusedDeadlineMs = deadlineMs
   ): Effect.fn.Return<A, KvError> {
     const backoff = new Backoff()
@@ -250,12 +170,17 @@ export const makePdClient = Effect.fnUntraced(function* (
     })
     for (;;) {
       if (closed) return yield* new KvError({ reason: "closed", message: `the client is closed, ${what} was not sent` })
-      const left = deadlineMs - monotonicMs(clock)
-      if (left <= 0) break
-      const found = yield* Effect.result(findLeader(deadlineMs))
-      const endMs = Result.isFailure(found) && found.failure.isRefused ? refusedDeadlineMs : deadlineMs
+      if (monotonicMs(clock) >= deadlineMs) break
+      const found = yield* Effect.result(connection.leader(deadlineMs))
+      let endMs = deadlineMs
       if (Result.isFailure(found)) {
-        const { denial, isLate, isRefused, message } = found.failure
+        const foreign = foreignMember(found.failure)
+        if (foreign !== undefined) {
+          const message = `the scheduler at ${foreign.address} belongs to cluster ${foreign.clusterId}, this client to ${connection.clusterId()}`
+          return yield* new KvError({ reason: "refused", message })
+        }
+        const { denial, isLate, isRefused, message } = judgeNoLeader(found.failure)
+        if (isRefused) endMs = refusedDeadlineMs
         if (denial !== undefined) {
           yield* orNewToken(denial)
           continue
@@ -267,10 +192,11 @@ export const makePdClient = Effect.fnUntraced(function* (
         if (!isLate || last === undefined) last = message
       } else {
         const current = found.success
-        const result = yield* Effect.result(attempt(current, Math.min(left, ATTEMPT_MS)))
+        const result = yield* Effect.result(
+          attempt(current, Math.max(1, Math.min(deadlineMs - monotonicMs(clock), attemptMs)))
+        )
         if (Result.isSuccess(result)) return result.success
         const { failure } = result
-        if (failure instanceof KvError) return yield* failure
         if (isDenial(failure)) {
           yield* orNewToken(failure)
           continue
@@ -283,9 +209,9 @@ export const makePdClient = Effect.fnUntraced(function* (
           })
         }
         last = `${current.channel.address}: ${failure.message}`
-        if (leader === current) {
-          leader = undefined
-          current.timestamps.reset(failure.message)
+        if (connection.current() === current) {
+          connection.lose(current)
+          if (timestamps?.leader === current) timestamps.stream.reset(failure.message)
         }
       }
       const wait = backoff.next(backoffs.scheduler, random.nextDoubleUnsafe())
@@ -293,55 +219,47 @@ export const makePdClient = Effect.fnUntraced(function* (
     }
     return yield* new KvError({
       reason: "unavailable",
-      message: `the scheduler did not answer ${what} (endpoints ${endpoints.join(", ")}): ${last ?? "no time was left"}`
+      message: `the scheduler did not answer ${what} (endpoints ${connection.addresses().join(", ")}): ${last ?? "no time was left"}`
     })
   })
 
   const startMs = monotonicMs(clock)
-  const first = yield* retrying(
-    "GetMembers",
-    startMs + options.timeoutMs,
-    (found) => Effect.succeed(found),
-    startMs + options.refusedMs
-  )
+  const clusterId =
+    connection.clusterId() ??
+    (yield* retrying(
+      "GetMembers",
+      startMs + options.timeoutMs,
+      (found) => Effect.succeed(found.clusterId),
+      startMs + options.refusedMs
+    ))
   yield* Effect.addFinalizer(() =>
     Effect.sync(() => {
       closed = true
-      leader?.timestamps.reset("the client is closed")
+      timestamps?.stream.reset("the client is closed")
     })
   )
-  const clusterId = first.clusterId
-  const header = pdpb.RequestHeader.create({ clusterId })
-
-  /** Fails if the scheduler belongs to another cluster than the one that was found first. */
-  const sameCluster = <A>(
-    { channel, clusterId: found }: Leader,
-    ask: () => Effect.Effect<A, GrpcError>
-  ): Effect.Effect<A, GrpcError | KvError> => {
-    if (found === clusterId) return ask()
-    const message = `the scheduler at ${channel.address} belongs to cluster ${found}, this client to ${clusterId}`
-    return Effect.fail(new KvError({ reason: "refused", message }))
-  }
 
   const call: PdClient["call"] = (method, request, deadlineMs) =>
-    retrying(method.name, deadlineMs, (current, timeoutMs) => {
+    retrying(method.name, deadlineMs, ({ channel, header }, timeoutMs) => {
       request.header = header
-      return sameCluster(current, () => current.channel.unary(method, request, { timeoutMs }))
+      return channel.unary(method, request, { timeoutMs })
     })
 
-  const take = ({ timestamps }: Leader): Effect.Effect<bigint, GrpcError> =>
+  const take = (leader: PdLeader): Effect.Effect<bigint, GrpcError> =>
     Effect.callback((resume) => {
+      const stream = timestampsOf(leader)
       const taker: TimestampTaker = {
         onTimestamp: (ts) => resume(Effect.succeed(ts)),
         onFail: (error) => resume(Effect.fail(error))
       }
-      timestamps.take(taker)
-      return Effect.sync(() => timestamps.cancel(taker))
+      stream.take(taker)
+      return Effect.sync(() => stream.cancel(taker))
     })
   const timestamp: PdClient["timestamp"] = (deadlineMs) =>
     Effect.suspend(() => {
-      const retried = retrying("Tso", deadlineMs, (current) => sameCluster(current, () => take(current)))
-      return leader?.clusterId === clusterId ? Effect.catch(take(leader), () => retried) : retried
+      const retried = retrying("Tso", deadlineMs, take)
+      const leader = connection.current()
+      return leader === undefined ? retried : Effect.catch(take(leader), () => retried)
     })
 
   /** Fails if the response header contains an error, except NOT_BOOTSTRAPPED: then the response has no object. */
@@ -368,8 +286,9 @@ export const makePdClient = Effect.fnUntraced(function* (
     call,
     timestamp,
     timestampAtOnce: (onTimestamp, onFail) => {
-      if (leader?.clusterId === clusterId) leader.timestamps.take({ onTimestamp, onFail })
-      else onFail()
+      const leader = connection.current()
+      if (leader === undefined) onFail()
+      else timestampsOf(leader).take({ onTimestamp, onFail })
     },
     scanRegions,
     region: Effect.fnUntraced(function* (key, deadlineMs) {
@@ -432,15 +351,6 @@ const leaderIn = (leader: metapb.Peer | undefined): metapb.Peer | undefined =>
 
 const regionsOf = (regions: ReadonlyArray<pdpb.Region>): ReadonlyArray<RegionInfo> =>
   regions.flatMap(({ region, leader }) => (region === undefined ? [] : [{ region, leader: leaderIn(leader) }]))
-
-/** Errors after which another member may answer, or the same one later. */
-const isTransient = (error: GrpcError): boolean =>
-  error.code === GrpcCode.unavailable ||
-  error.code === GrpcCode.deadlineExceeded ||
-  error.code === GrpcCode.cancelled ||
-  error.code === GrpcCode.resourceExhausted ||
-  error.code === GrpcCode.internal ||
-  /not leader|is not leader|no leader|is not served|not primary/.test(error.message)
 
 const isUnimplemented = (error: KvError): boolean =>
   error.cause instanceof GrpcError && error.cause.code === GrpcCode.unimplemented

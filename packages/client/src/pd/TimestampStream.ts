@@ -5,15 +5,14 @@
  *
  * Each caller gets its timestamp or an error, once. After an error the next caller opens a new stream.
  */
-import { type GrpcChannel, GrpcCode, GrpcError, type RequestStream } from "@reefkv/grpc"
+import { GrpcCode, GrpcError, type RequestStream } from "@reefkv/grpc"
+import { defaultPdTimes, type PdChannel } from "@reefkv/pd-client"
 import { composeTimestamp, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Defer } from "../store/BatchLane.ts"
 
 /** Timestamps in one request. Source: pd `client`, maxMergeTSORequests. */
 const batchMax = 10_000
-/** If the scheduler does not answer for this long, it may be gone. */
-const answerMsMax = 3_000
 
 export interface TimestampTaker {
   onTimestamp(ts: bigint): void
@@ -21,7 +20,7 @@ export interface TimestampTaker {
 }
 
 export class TimestampStream {
-  private readonly channel: GrpcChannel
+  private readonly channel: PdChannel
   private readonly header: pdpb.RequestHeader
   private stream: RequestStream<pdpb.TsoRequest> | undefined
   private waiting: Array<TimestampTaker> = []
@@ -30,13 +29,17 @@ export class TimestampStream {
   private isWatched = false
   private readonly fork: (effect: Effect.Effect<void>) => unknown
   private readonly defer: Defer
+  /** If the scheduler does not answer for this long, it may be gone. */
+  private readonly answerMsMax: number
 
   constructor(
-    channel: GrpcChannel,
+    channel: PdChannel,
     header: pdpb.RequestHeader,
     fork: (effect: Effect.Effect<void>) => unknown,
-    defer: Defer
+    defer: Defer,
+    answerMsMax = defaultPdTimes.attemptMs
   ) {
+    this.answerMsMax = answerMsMax
     this.channel = channel
     this.header = header
     this.fork = fork
@@ -74,10 +77,10 @@ export class TimestampStream {
     const look = Effect.sync(() => {
       this.isWatched = false
       if (this.asked.length === 0) return
-      if (this.requests === request) this.reset(`no timestamp within ${answerMsMax} ms`)
+      if (this.requests === request) this.reset(`no timestamp within ${this.answerMsMax} ms`)
       else this.watch()
     })
-    this.fork(Effect.andThen(Effect.sleep(answerMsMax), look))
+    this.fork(Effect.andThen(Effect.sleep(this.answerMsMax), look))
   }
 
   private open(): RequestStream<pdpb.TsoRequest> {

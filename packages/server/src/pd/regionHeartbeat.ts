@@ -45,7 +45,8 @@ export const regionHeartbeatBinding = (pd: PdContext): Binding =>
       })
     /** Forwards the steps for one store, until the scheduler ends them because the store has opened another stream. */
     const subscribe = (storeId: StoreId) => {
-      if (subscribed?.storeId === storeId) return
+      // A late heartbeat on a stream that the store has given up ends the steps of its new stream, which takes them back here.
+      if (subscribed?.storeId === storeId && subscribed.steps.pollUnsafe() === undefined) return
       subscribed?.steps.interruptUnsafe()
       const steps = pd.run(
         Stream.runForEach(pd.scheduler.operatorSteps(storeId), (step) => write({ ...step, header: okHeader(pd) }))

@@ -3,13 +3,14 @@
  */
 import { describe, expect, test } from "bun:test"
 import type { SchedulerClientService } from "@reefkv/core"
+import { makeGrpcChannel } from "@reefkv/grpc"
+import { makePdConnection } from "@reefkv/pd-client"
 import { schedulerError } from "@reefkv/scheduler"
 import { pdpb } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Schedule, Scope, Stream } from "effect"
 import { makePdServer, type PdServer } from "../../src/PdServer.ts"
 import { make } from "../../src/store/schedulerClient/GrpcSchedulerClient.ts"
 import { makeHeartbeatStream } from "../../src/store/schedulerClient/HeartbeatStream.ts"
-import { makePdConnection } from "../../src/store/schedulerClient/PdConnection.ts"
 import { CLUSTER_ID, type MemoryScheduler, makeMemoryScheduler, peer, region, store } from "../pd/memoryScheduler.ts"
 import { until, within, withPd } from "../pd/rawClient.ts"
 
@@ -235,7 +236,13 @@ describe("heartbeats and steps", () => {
     withPd(async ({ server, memory }) => {
       const scope = Scope.makeUnsafe()
       const stream = await Effect.runPromise(
-        Scope.provide(Effect.flatMap(makePdConnection([server.address]), makeHeartbeatStream), scope)
+        Scope.provide(
+          Effect.flatMap(
+            makePdConnection({ endpoints: [server.address], connect: makeGrpcChannel }),
+            makeHeartbeatStream
+          ),
+          scope
+        )
       )
       const readers = [1, 2].map(() => Effect.runFork(Stream.runDrain(stream.steps)))
       await until("two readers", () => stream.counters().subscribers === 2)

@@ -1,107 +1,27 @@
-/**
- * core's SchedulerClient over gRPC. Each method is one call of the PD port, through PdConnection. Region heartbeats and
- * operator steps share one stream. Closing the layer's scope closes all connections; open calls fail as `unavailable`.
- */
+/** core's SchedulerClient over gRPC. Closing the layer's scope closes all connections; open calls fail as `unavailable`. */
 import { SchedulerClient, type SchedulerClientService } from "@reefkv/core"
-import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
-import { composeTimestamp, pdpb, services } from "@reefkv/wire"
+import { makeGrpcChannel } from "@reefkv/grpc"
+import { makePdConnection } from "@reefkv/pd-client"
 import { Effect, Layer, type Scope } from "effect"
-import { makeHeartbeatStream } from "./HeartbeatStream.ts"
-import { makePdConnection } from "./PdConnection.ts"
+import { schedulerClientOver } from "./schedulerClientOver.ts"
 
 export interface GrpcSchedulerClientOptions {
   /** The addresses of the schedulers (`host:port`), with or without `http://`; at least one. */
   readonly endpoints: ReadonlyArray<string>
 }
 
-const methods = services.PD.methods
+/** Connections with open calls are pinged, to detect a scheduler that is gone. */
+const channelOptions = { keepaliveMs: 10_000, keepaliveTimeoutMs: 3_000 }
 
-export const make = Effect.fnUntraced(function* (
-  options: GrpcSchedulerClientOptions
-): Effect.fn.Return<SchedulerClientService, never, Scope.Scope> {
-  const connection = yield* makePdConnection(options.endpoints)
-  const heartbeats = yield* makeHeartbeatStream(connection)
-  const { call } = connection
-  /** A removed store keeps running without regions. So log once that the scheduler rejects its heartbeats. */
-  let toldRefusal = ""
-  const noteRefusal = ({ reason, message }: SchedulerError): Effect.Effect<void> => {
-    if (reason !== "refused" || message === toldRefusal) return Effect.void
-    toldRefusal = message
-    return Effect.logWarning(`the scheduler refuses this store's heartbeats: ${message}`)
-  }
-  const withLeader = (reply: pdpb.GetRegionResponse) =>
-    reply.region === undefined ? undefined : { region: reply.region, leader: reply.leader }
-
-  return {
-    clusterId: connection.clusterId,
-    isBootstrapped: Effect.map(
-      call(methods.IsBootstrapped, (header) => ({ header })),
-      (reply) => reply.bootstrapped
-    ),
-    bootstrap: (store, region) =>
-      Effect.asVoid(call(methods.Bootstrap, (header) => ({ header, store, region }), { repeatable: false })),
-    allocId: Effect.map(
-      call(methods.AllocID, (header) => ({ header, count: 1 })),
-      (reply) => reply.id
-    ),
-    // One message and its answer, as a unary call: a store needs few timestamps.
-    timestamp: Effect.flatMap(
-      call(methods.Tso, (header) => ({ header, count: 1, dcLocation: "" })),
-      ({ timestamp }) =>
-        timestamp === undefined
-          ? Effect.fail(schedulerError("unavailable", "the scheduler answered Tso without a timestamp"))
-          : Effect.succeed(composeTimestamp(timestamp.physical, timestamp.logical))
-    ),
-    gcSafePoint: Effect.map(
-      call(methods.GetGCSafePoint, (header) => ({ header })),
-      ({ safePoint }) => safePoint
-    ),
-    putStore: (store) => Effect.asVoid(call(methods.PutStore, (header) => ({ header, store }))),
-    getStore: (storeId) =>
-      Effect.flatMap(
-        call(methods.GetStore, (header) => ({ header, storeId })),
-        ({ store }) =>
-          store === undefined
-            ? Effect.fail(schedulerError("unavailable", `the scheduler answered without store ${storeId}`))
-            : Effect.succeed(store)
-      ),
-    getAllStores: Effect.map(
-      call(methods.GetAllStores, (header) => ({ header, excludeTombstoneStores: false })),
-      (reply) => reply.stores
-    ),
-    storeHeartbeat: (stats) =>
-      call(methods.StoreHeartbeat, (header) => pdpb.StoreHeartbeatRequest.create({ header, stats })).pipe(
-        Effect.asVoid,
-        Effect.tapError(noteRefusal)
-      ),
-    regionHeartbeat: heartbeats.send,
-    // The stream belongs to this process, and the scheduler takes the store id from the heartbeats, so the argument is
-    // not needed.
-    operatorSteps: () => heartbeats.steps,
-    askBatchSplit: (region, count) =>
-      Effect.map(
-        call(methods.AskBatchSplit, (header) => ({
-          header,
-          region,
-          splitCount: count,
-          reason: pdpb.SplitReason.SIZE
-        })),
-        (reply) => reply.ids
-      ),
-    reportBatchSplit: (regions) =>
-      Effect.asVoid(call(methods.ReportBatchSplit, (header) => ({ header, regions: [...regions] }))),
-    getRegionById: (regionId) =>
-      Effect.map(
-        call(methods.GetRegionByID, (header) => ({ header, regionId, needBuckets: false })),
-        withLeader
-      ),
-    getRegion: (key) =>
-      Effect.map(
-        call(methods.GetRegion, (header) => ({ header, regionKey: key, needBuckets: false })),
-        withLeader
-      )
-  }
-})
+export const make = ({
+  endpoints
+}: GrpcSchedulerClientOptions): Effect.Effect<SchedulerClientService, never, Scope.Scope> =>
+  makePdConnection({
+    endpoints,
+    connect: (address) => makeGrpcChannel(address, channelOptions),
+    // The operator has chosen this address for the store; the advertised one may be meant for clients.
+    staysWithSoleMember: true
+  }).pipe(Effect.flatMap((connection) => schedulerClientOver(connection)))
 
 export const layer = (options: GrpcSchedulerClientOptions): Layer.Layer<SchedulerClient> =>
   Layer.effect(SchedulerClient, make(options))

@@ -1,6 +1,6 @@
 /**
- * The region heartbeat stream of one store: sends heartbeats and receives operator steps. When the stream ends, a new
- * one is opened.
+ * The region heartbeat stream of one store: sends heartbeats and receives operator steps. When the stream ends or another
+ * member leads, a new one is opened.
  *
  * States: closed (until the first heartbeat or subscriber) → connecting → open → connecting … → over, when the scope
  * closes. While the transport is full or not connected, only the latest heartbeat of each region waits, so the number
@@ -9,20 +9,15 @@
  */
 
 import type { GrpcError, RequestStream } from "@reefkv/grpc"
+import type { PdConnection } from "@reefkv/pd-client"
 import { type pdpb, type RegionId, services } from "@reefkv/wire"
 import { Clock, Deferred, Effect, Latch, Queue, Schedule, type Scope, Stream } from "effect"
-import type { PdConnection } from "./PdConnection.ts"
 
 /** The most unread steps of one subscriber. Above it the oldest are dropped; the scheduler sends steps again. */
 export const STEPS_UNREAD_MAX = 1_024
-/** If a stream lasted this long or received a message, the backoff starts anew. */
-const ESTABLISHED_MS = 3_000
 
-/** The backoff between attempts to open the stream: 100 ms, doubled up to 3 s, each ± 20 %. */
-export const reconnectSchedule = Schedule.min([
-  Schedule.exponential("100 millis", 2),
-  Schedule.spaced("3 seconds")
-]).pipe(Schedule.jittered)
+/** The pause between two streams is this part of the timeout of a call: 100 ms of 3 s. */
+const PAUSE_SHARE = 1 / 30
 
 export interface HeartbeatStream {
   /** Returns at once. */
@@ -40,6 +35,11 @@ export interface HeartbeatStream {
 export const makeHeartbeatStream = Effect.fnUntraced(function* (
   connection: PdConnection
 ): Effect.fn.Return<HeartbeatStream, never, Scope.Scope> {
+  const { attemptMs } = connection.times
+  const pauseMs = attemptMs * PAUSE_SHARE
+  /** After streams that did not work the pause doubles, up to the timeout of a call, each ± 20 %. */
+  const reconnect = Schedule.min([Schedule.exponential(pauseMs, 2), Schedule.spaced(attemptMs)]).pipe(Schedule.jittered)
+  const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
   const unsent = new Map<RegionId, pdpb.RegionHeartbeatRequest>()
   const subscribers = new Set<Queue.Queue<pdpb.RegionHeartbeatResponse>>()
   const wanted = Latch.makeUnsafe(false)
@@ -65,13 +65,13 @@ export const makeHeartbeatStream = Effect.fnUntraced(function* (
 
   /** Opens the stream and waits for its end. Fails if the stream did not work, so that the backoff increases. */
   const live = Effect.gen(function* () {
-    const { channel, header: ours } = yield* connection.channel
+    const leader = yield* connection.leader()
     const ended = Deferred.makeUnsafe<GrpcError | undefined>()
-    const startedMs = yield* Clock.currentTimeMillis
+    const startedMs = yield* nowMs
     let heard = false
     yield* Effect.acquireUseRelease(
       Effect.sync(() => {
-        const call = channel.bidi(services.PD.methods.RegionHeartbeat, {
+        const call = leader.channel.bidi(services.PD.methods.RegionHeartbeat, {
           message: (response) => {
             heard = true
             onResponse(response)
@@ -86,12 +86,12 @@ export const makeHeartbeatStream = Effect.fnUntraced(function* (
         })
         opened++
         stream = call
-        header = ours
+        header = leader.header
         hasRoom = true
         flush()
         return call
       }),
-      () => Deferred.await(ended),
+      () => Effect.raceFirst(Deferred.await(ended), leader.replaced),
       (call) =>
         Effect.sync(() => {
           stream = undefined
@@ -99,14 +99,14 @@ export const makeHeartbeatStream = Effect.fnUntraced(function* (
           call.cancel()
         })
     )
-    connection.moveOn(channel)
-    const livedMs = (yield* Clock.currentTimeMillis) - startedMs
-    if (!heard && livedMs < ESTABLISHED_MS) return yield* Effect.fail("not established" as const)
+    connection.lose(leader)
+    const livedMs = (yield* nowMs) - startedMs
+    if (!heard && livedMs < attemptMs) return yield* Effect.fail("not established" as const)
   })
   yield* wanted.await.pipe(
-    Effect.andThen(Effect.retry(live, reconnectSchedule)),
+    Effect.andThen(Effect.retry(live, reconnect)),
     // After a stream that worked, wait for a short time, in case the scheduler ends every stream at once.
-    Effect.andThen(Effect.sleep("100 millis")),
+    Effect.andThen(Effect.sleep(pauseMs)),
     Effect.forever,
     Effect.forkScoped
   )

@@ -1,2 +1,1 @@
 export * as GrpcSchedulerClient from "./GrpcSchedulerClient.ts"
-export { CALL_TIMEOUT_MS } from "./PdConnection.ts"

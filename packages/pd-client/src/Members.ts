@@ -1,0 +1,73 @@
+/** What a connection knows of the cluster: its id, the addresses of its members, and the order in which to ask them. */
+import type { GrpcError } from "@reefkv/grpc"
+import type { ClusterId, pdpb } from "@reefkv/wire"
+import { Result } from "effect"
+import { addressOf, isAddress } from "./address.ts"
+import type { MemberReport } from "./NoLeader.ts"
+
+/** The most addresses that are learnt from member lists; a cluster has only a few. */
+export const LEARNT_MAX = 64
+
+export type MembersAnswer = Result.Result<pdpb.GetMembersResponse, GrpcError>
+export type Verdict =
+  | MemberReport
+  | { readonly type: "leader"; readonly address: string; readonly clusterId: ClusterId }
+
+const addressesOf = (member: pdpb.Member | undefined): ReadonlyArray<string> =>
+  (member?.clientUrls ?? []).map(addressOf).filter(isAddress)
+
+export class Members {
+  /** Undefined until a member has answered. From then on members of other clusters are ignored. */
+  clusterId: ClusterId | undefined
+  /** They are kept for good: the members' own addresses may not be reachable from this machine. */
+  private readonly given: ReadonlyArray<string>
+  private readonly staysWithSoleMember: boolean
+  private learnt: ReadonlyArray<string> = []
+  private suspect: string | undefined
+
+  constructor(given: ReadonlyArray<string>, staysWithSoleMember: boolean) {
+    this.given = given
+    this.staysWithSoleMember = staysWithSoleMember
+  }
+
+  /** The member that failed last is asked last. */
+  get addresses(): ReadonlyArray<string> {
+    const all = [...new Set([...this.learnt, ...this.given])]
+    return [...all.filter((one) => one !== this.suspect), ...all.filter((one) => one === this.suspect)]
+  }
+
+  onFailure(address: string): void {
+    this.suspect = address
+  }
+
+  /** What was learnt from a member of another cluster is dropped. */
+  belongTo(clusterId: ClusterId): void {
+    if (this.clusterId !== clusterId) this.learnt = []
+    this.clusterId = clusterId
+  }
+
+  /** Judges the answer of one member, and learns from it. A member is the leader only if it says so itself. */
+  onAnswer(address: string, answer: MembersAnswer): Verdict {
+    if (Result.isFailure(answer)) return { type: "failed", address, error: answer.failure, namedBy: undefined }
+    const { header, leader, members } = answer.success
+    if (header?.error !== undefined) return { type: "leaderless", address, message: header.error.message }
+    const clusterId = header?.clusterId ?? 0n
+    if (clusterId === 0n) return { type: "leaderless", address, message: "has no leader" }
+    this.clusterId ??= clusterId
+    if (clusterId !== this.clusterId) return { type: "foreign", address, clusterId }
+    const ofLeader = addressesOf(leader)
+    if (this.staysWithSoleMember && members.length === 1 && members[0]?.memberId === leader?.memberId) {
+      this.learnt = [address]
+      return { type: "leader", address, clusterId }
+    }
+    const isLeader = ofLeader.includes(address)
+    // Only the leader's list removes members: that of a follower may be old.
+    const listed = [...ofLeader, ...members.flatMap(addressesOf), ...(isLeader ? [] : this.learnt)]
+    this.learnt = [...new Set(listed)].slice(0, LEARNT_MAX)
+    if (isLeader) return { type: "leader", address, clusterId }
+    const [named] = ofLeader
+    return named === undefined
+      ? { type: "leaderless", address, message: "has no leader" }
+      : { type: "follower", address, leader: named }
+  }
+}

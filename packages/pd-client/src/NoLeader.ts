@@ -1,0 +1,40 @@
+/** Why a search has found no leader: what each member that was asked has said. */
+import type { GrpcError } from "@reefkv/grpc"
+import type { ClusterId } from "@reefkv/wire"
+import { Data } from "effect"
+
+export type MemberReport = { readonly address: string } & (
+  | /** `namedBy` is a member that takes this one for the leader. */
+  { readonly type: "failed"; readonly error: GrpcError; readonly namedBy: string | undefined }
+  | { readonly type: "follower"; readonly leader: string }
+  | { readonly type: "leaderless"; readonly message: string }
+  | { readonly type: "foreign"; readonly clusterId: ClusterId }
+)
+
+export class NoLeader extends Data.TaggedError("NoLeader")<{
+  /** In the order in which the members were asked. Empty if there was no time to ask one. */
+  readonly reports: ReadonlyArray<MemberReport>
+  readonly message: string
+}> {}
+
+const textOf = (report: MemberReport): string => {
+  switch (report.type) {
+    case "failed":
+      return `${report.address}: ${report.error.message}`
+    case "follower":
+      return `${report.address}: takes ${report.leader} for the leader`
+    case "leaderless":
+      return `${report.address}: ${report.message}`
+    case "foreign":
+      return `${report.address} belongs to cluster ${report.clusterId}`
+  }
+}
+
+export const noLeader = (reports: ReadonlyArray<MemberReport>): NoLeader =>
+  new NoLeader({ reports, message: reports.map(textOf).join("; ") || "no time left" })
+
+/** A member of another cluster, if no member of the right one has answered: asking again will probably not help. */
+export const foreignMember = ({ reports }: NoLeader) =>
+  reports.some(({ type }) => type === "follower" || type === "leaderless")
+    ? undefined
+    : reports.find((report) => report.type === "foreign")

@@ -1,0 +1,201 @@
+/**
+ * The connection to the leader of the schedulers (PD), for clients, stores and the simulator. It knows no method but
+ * GetMembers, and repeats no call: its users decide which calls may be sent again, and until when.
+ *
+ *   no leader ──`leader` searches (searchLeader.ts)──▶ leader ──`lose`, after a call has failed──▶ no leader
+ *
+ * Concurrent callers share one search. After the first leader is found, it is asked for the member list at intervals.
+ * Otherwise a quiet connection would miss the members that join, and could not go on without those that it knows.
+ */
+import { type GrpcChannel, GrpcCode, GrpcError, isDenial } from "@reefkv/grpc"
+import { type ClusterId, pdpb, services } from "@reefkv/wire"
+import { Clock, Deferred, Effect, Exit, FiberSet, Scope } from "effect"
+import { addressOf, isAddress } from "./address.ts"
+import { Members, type MembersAnswer } from "./Members.ts"
+import { type NoLeader, noLeader } from "./NoLeader.ts"
+import { searchLeader } from "./searchLeader.ts"
+
+/** The way to one member: a GrpcChannel, or a link of the simulator. */
+export type PdChannel = Pick<GrpcChannel, "address" | "unary" | "bidi">
+
+/** In milliseconds. */
+export interface PdTimes {
+  /** The timeout of one request to one member. */
+  readonly attemptMs: number
+  /** How long a search waits for one member before it also asks the next. */
+  readonly patienceMs: number
+  /** The interval at which the member list is read. */
+  readonly refreshMs: number
+}
+
+export const defaultPdTimes: PdTimes = { attemptMs: 3_000, patienceMs: 100, refreshMs: 10_000 }
+
+export interface PdConnectionOptions {
+  /** `host:port`, with or without `http://`; at least one. The caller must have checked them. */
+  readonly endpoints: ReadonlyArray<string>
+  /** Opens a channel, which ends with its scope. */
+  readonly connect: (address: string) => Effect.Effect<PdChannel, never, Scope.Scope>
+  /** True: the only member of a cluster is used at the address where it answered, whatever address it advertises. */
+  readonly staysWithSoleMember?: boolean
+  readonly times?: PdTimes | undefined
+}
+
+/** One member as the leader. It is the same object until another member is found to lead. */
+export interface PdLeader {
+  readonly channel: PdChannel
+  readonly clusterId: ClusterId
+  /** For every request. */
+  readonly header: pdpb.RequestHeader
+  /** Waits until another member is found to lead. A stream must move then: a silent member does not end it. */
+  readonly replaced: Effect.Effect<void>
+}
+
+export interface PdConnection {
+  readonly times: PdTimes
+  /** The leader, if no search is needed. */
+  current(): PdLeader | undefined
+  /** The current leader, or the result of one search. `deadlineMs` is monotonic time. */
+  leader(deadlineMs?: number): Effect.Effect<PdLeader, NoLeader>
+  /** A call to this leader has failed in a way that `isTransient`: the next caller searches. */
+  lose(leader: PdLeader): void
+  /** Undefined until a member has answered, or `belongTo` is called. */
+  clusterId(): ClusterId | undefined
+  /** Accepts only members of this cluster. Without it, the first member that answers decides. */
+  belongTo(clusterId: ClusterId): void
+  /** The given and the learnt ones. */
+  addresses(): ReadonlyArray<string>
+}
+
+interface Search {
+  readonly result: Deferred.Deferred<PdLeader, NoLeader>
+  readonly deadlineMs: number
+}
+
+export const makePdConnection = Effect.fnUntraced(function* (
+  options: PdConnectionOptions
+): Effect.fn.Return<PdConnection, never, Scope.Scope> {
+  const { times = defaultPdTimes } = options
+  const given = options.endpoints.map(addressOf)
+  const wrong = given.find((address) => !isAddress(address))
+  if (wrong !== undefined) throw new Error(`scheduler endpoint ${JSON.stringify(wrong)} is not host:port`)
+  if (given.length === 0) throw new Error("no scheduler endpoint given")
+  const clock = yield* Clock.Clock
+  const nowMs = (): number => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  // Before the fibers' own finalizer, so that it closes after them.
+  const channelsScope = yield* Scope.fork(yield* Effect.scope)
+  const fork = yield* FiberSet.makeRuntime<never, unknown, NoLeader>()
+  const members = new Members(given, options.staysWithSoleMember ?? false)
+  const channels = new Map<string, { readonly channel: PdChannel; readonly scope: Scope.Closeable }>()
+  let current: PdLeader | undefined
+  let last: { readonly leader: PdLeader; readonly replaced: Deferred.Deferred<void> } | undefined
+  let search: Search | undefined
+
+  const channelTo = Effect.fnUntraced(function* (address: string) {
+    const known = channels.get(address)
+    if (known !== undefined) return known.channel
+    const scope = yield* Scope.fork(channelsScope)
+    const channel = yield* Scope.provide(options.connect(address), scope)
+    channels.set(address, { channel, scope })
+    return channel
+  }, Effect.uninterruptible)
+  const closeUnknown = Effect.suspend(() => {
+    const kept = [...members.addresses, last?.leader.channel.address]
+    const unknown = [...channels].filter(([address]) => !kept.includes(address))
+    for (const [address] of unknown) channels.delete(address)
+    return Effect.forEach(unknown, ([, { scope }]) => Scope.close(scope, Exit.void), { discard: true })
+  })
+
+  const askMembers = (channel: PdChannel, deadlineMs: number): Effect.Effect<MembersAnswer> => {
+    const timeoutMs = Math.max(1, Math.min(times.attemptMs, deadlineMs - nowMs()))
+    return Effect.result(channel.unary(services.PD.methods.GetMembers, pdpb.GetMembersRequest.create(), { timeoutMs }))
+  }
+
+  const adopt = (channel: PdChannel, clusterId: ClusterId): PdLeader => {
+    const before = last
+    if (before?.leader.channel === channel && before.leader.clusterId === clusterId) {
+      current = before.leader
+      return current
+    }
+    const replaced = Deferred.makeUnsafe<void>()
+    const header = pdpb.RequestHeader.create({ clusterId })
+    const found: PdLeader = { channel, clusterId, header, replaced: Deferred.await(replaced) }
+    current = found
+    last = { leader: found, replaced }
+    if (before === undefined) fork(Effect.forever(Effect.andThen(Effect.sleep(times.refreshMs), refresh)))
+    else Deferred.doneUnsafe(before.replaced, Effect.void)
+    return found
+  }
+  const lose = (lost: PdLeader): void => {
+    if (current !== lost) return
+    current = undefined
+    members.onFailure(lost.channel.address)
+  }
+
+  /** The search runs in the connection's scope, so that a caller that leaves does not end it for the others. */
+  const startSearch = (deadlineMs: number): Search => {
+    const started = { result: Deferred.makeUnsafe<PdLeader, NoLeader>(), deadlineMs }
+    search = started
+    const found = searchLeader({
+      members,
+      ask: (address) => Effect.flatMap(channelTo(address), (channel) => askMembers(channel, deadlineMs)),
+      hasTime: () => nowMs() < deadlineMs,
+      patienceMs: times.patienceMs
+    }).pipe(
+      Effect.flatMap(({ address, clusterId }) =>
+        Effect.map(channelTo(address), (channel) => adopt(channel, clusterId))
+      ),
+      Effect.ensuring(closeUnknown)
+    )
+    fork(found).addObserver((exit) => {
+      search = undefined
+      const isClosed = Exit.hasInterrupts(exit)
+      Deferred.doneUnsafe(
+        started.result,
+        isClosed ? unanswered("the connection is closed") : (exit as Exit.Exit<PdLeader, NoLeader>)
+      )
+    })
+    return started
+  }
+  const unanswered = (message: string): Effect.Effect<never, NoLeader> => {
+    const error = new GrpcError({ code: GrpcCode.deadlineExceeded, message })
+    return Effect.fail(
+      noLeader(members.addresses.map((address) => ({ type: "failed", address, error, namedBy: undefined })))
+    )
+  }
+  const leader = (deadlineMs = Number.POSITIVE_INFINITY): Effect.Effect<PdLeader, NoLeader> =>
+    Effect.suspend(() => {
+      if (current !== undefined) return Effect.succeed(current)
+      const joined = search ?? startSearch(deadlineMs)
+      const result = Deferred.await(joined.result)
+      if (joined.deadlineMs <= deadlineMs) return result
+      const duration = Math.max(0, deadlineMs - nowMs())
+      return Effect.timeoutOrElse(result, { duration, orElse: () => unanswered("no answer in time") })
+    })
+
+  const refresh = Effect.gen(function* () {
+    const asked = current
+    if (asked !== undefined) {
+      const verdict = members.onAnswer(
+        asked.channel.address,
+        yield* askMembers(asked.channel, Number.POSITIVE_INFINITY)
+      )
+      // An expired token is renewed by the next call, and says nothing about the leader.
+      if (verdict.type !== "leader" && !(verdict.type === "failed" && isDenial(verdict.error))) lose(asked)
+    }
+    // Callers report a search that fails; here the next interval tries again.
+    yield* Effect.ignore(leader())
+  })
+
+  return {
+    times,
+    current: () => current,
+    leader,
+    lose,
+    clusterId: () => members.clusterId,
+    belongTo: (clusterId) => {
+      members.belongTo(clusterId)
+      if (current?.clusterId !== clusterId) current = undefined
+    },
+    addresses: () => members.addresses
+  }
+})

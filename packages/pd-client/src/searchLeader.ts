@@ -1,0 +1,77 @@
+/**
+ * One search for the leader. It asks the members in their order with GetMembers, and goes on at once to the leader that a
+ * follower names. It ends when a member says that it leads, or when each member has answered or failed once.
+ *
+ * A silent member does not hold the search up. After `patienceMs` the next member is asked beside it; when all are asked,
+ * those that have answered are asked again, because they may have elected another leader meanwhile. Only the first search
+ * waits for each member in turn: the order of the given addresses then decides which cluster is meant, not their speed.
+ */
+import type { ClusterId } from "@reefkv/wire"
+import { Effect, Latch } from "effect"
+import { LEARNT_MAX, type Members, type MembersAnswer } from "./Members.ts"
+import { type MemberReport, type NoLeader, noLeader } from "./NoLeader.ts"
+
+export interface SearchParts {
+  readonly members: Members
+  /** Ends by itself, at the latest when no time is left. */
+  readonly ask: (address: string) => Effect.Effect<MembersAnswer>
+  readonly hasTime: () => boolean
+  readonly patienceMs: number
+}
+
+export const searchLeader = Effect.fnUntraced(function* ({
+  ask,
+  hasTime,
+  members,
+  patienceMs
+}: SearchParts): Effect.fn.Return<{ readonly address: string; readonly clusterId: ClusterId }, NoLeader> {
+  /** Undefined until the member's first answer. */
+  const reports = new Map<string, MemberReport | undefined>()
+  const namedBy = new Map<string, string>()
+  const open = new Set<string>()
+  const answers: Array<readonly [string, MembersAnswer]> = []
+  const answered = Latch.makeUnsafe(false)
+  // Members that name ever new addresses must not keep the search going.
+  const askedMax = members.addresses.length + LEARNT_MAX
+
+  const unasked = () =>
+    hasTime() && reports.size < askedMax ? members.addresses.find((one) => !reports.has(one)) : undefined
+  const start = (address: string) => {
+    if (!reports.has(address)) reports.set(address, undefined)
+    open.add(address)
+    return Effect.forkChild(
+      Effect.map(ask(address), (answer) => {
+        answers.push([address, answer])
+        answered.openUnsafe()
+      }),
+      { startImmediately: true }
+    )
+  }
+
+  const first = unasked()
+  if (first !== undefined) yield* start(first)
+  while ([...reports.values()].includes(undefined)) {
+    const hasOthers = members.clusterId !== undefined && (unasked() !== undefined || open.size < reports.size)
+    yield* hasOthers ? Effect.timeoutOption(answered.await, patienceMs) : answered.await
+    answered.closeUnsafe()
+    const isSilent = answers.length === 0
+    let next: string | undefined
+    for (const [address, answer] of answers.splice(0)) {
+      open.delete(address)
+      const verdict = members.onAnswer(address, answer)
+      if (verdict.type === "leader") return verdict
+      reports.set(address, verdict)
+      if (verdict.type !== "follower") continue
+      namedBy.set(verdict.leader, address)
+      if (!reports.has(verdict.leader) && unasked() !== undefined) next = verdict.leader
+    }
+    next ??= unasked()
+    if (next !== undefined) yield* start(next)
+    else if (isSilent && hasTime()) for (const address of reports.keys()) if (!open.has(address)) yield* start(address)
+  }
+  return yield* noLeader(
+    [...reports.values()].flatMap((report) =>
+      report?.type === "failed" ? { ...report, namedBy: namedBy.get(report.address) } : (report ?? [])
+    )
+  )
+})

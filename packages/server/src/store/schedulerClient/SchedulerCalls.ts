@@ -1,0 +1,108 @@
+/**
+ * A store's calls to the leader of the schedulers, with their errors as SchedulerError.
+ *
+ * If the leader fails and a search finds another one, the call is sent there. Otherwise it fails as `unavailable`, and the
+ * store asks again later. A call that must not run twice is sent again only if the first member has refused it: after a
+ * lost connection it is unknown whether it was processed.
+ */
+import { GrpcCode, type GrpcError } from "@reefkv/grpc"
+import {
+  foreignMember,
+  isNotLeader,
+  isTransient,
+  isWrongCluster,
+  type NoLeader,
+  type PdConnection,
+  type PdLeader
+} from "@reefkv/pd-client"
+import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
+import type { Method, pdpb } from "@reefkv/wire"
+import { Effect, Result } from "effect"
+import { fromPdError } from "../../contract/errorCodec.ts"
+
+/** The most leaders to which one call is sent. */
+const LEADERS_MAX = 3
+
+/** grpc-js appends this to a message if it has no further information. */
+const NO_NOTE = / Resolution note: (?=;|$)/g
+
+interface WithHeader {
+  readonly header: pdpb.ResponseHeader | undefined
+}
+
+export interface SchedulerCalls {
+  readonly leader: Effect.Effect<PdLeader, SchedulerError>
+  /** `repeatable` is false if a second run would have a different effect than the first. */
+  call<Request, Response extends WithHeader>(
+    method: Method<Request, Response>,
+    make: (header: pdpb.RequestHeader) => Request,
+    options?: { readonly repeatable?: boolean }
+  ): Effect.Effect<Response, SchedulerError>
+}
+
+/** UNKNOWN is the status of a member that has failed in its handler, or of a proxy before it. */
+const isUnanswered = (error: GrpcError): boolean => isTransient(error) || error.code === GrpcCode.unknown
+
+export const makeSchedulerCalls = (connection: PdConnection): SchedulerCalls => {
+  /** The result of the last call. Only a change is logged. */
+  let last: "answered" | "unavailable" | "clusterMismatch" = "answered"
+  const answered = (address: string): Effect.Effect<void> => {
+    if (last === "answered") return Effect.void
+    last = "answered"
+    return Effect.logInfo(`the scheduler answers again, at ${address}`)
+  }
+  const failed = Effect.fnUntraced(function* (reason: "unavailable" | "clusterMismatch", text: string) {
+    const message = text.replace(NO_NOTE, "")
+    const isNew = reason !== last
+    last = reason
+    if (isNew && reason === "unavailable") {
+      yield* Effect.logWarning(`the scheduler does not answer, it will be asked again: ${message}`)
+    } else if (isNew) yield* Effect.logError(message)
+    return yield* schedulerError(reason, message)
+  })
+  const mismatch = (address: string, detail: string) =>
+    failed(
+      "clusterMismatch",
+      `the scheduler at ${address} belongs to another cluster; its answers are ignored: ${detail}`
+    )
+  const leaderFor = (name: string): Effect.Effect<PdLeader, SchedulerError> =>
+    Effect.catch(connection.leader(), (error: NoLeader) => {
+      // Such as a certificate that is not accepted, or the port of another program: asking again does not help.
+      const errors = error.reports.flatMap((report) => (report.type === "failed" ? report.error : []))
+      const refusal = errors.length === error.reports.length ? errors.find((one) => !isUnanswered(one)) : undefined
+      if (refusal !== undefined) return Effect.fail(schedulerError("refused", refusal.message))
+      const foreign = foreignMember(error)
+      return foreign === undefined
+        ? failed("unavailable", `${name} at ${error.message}`)
+        : mismatch(foreign.address, `mismatch cluster id, need ${foreign.clusterId} but got ${connection.clusterId()}`)
+    })
+
+  const call: SchedulerCalls["call"] = Effect.fnUntraced(function* (method, make, { repeatable = true } = {}) {
+    let leader = yield* leaderFor(method.name)
+    for (let tried = 1; ; tried++) {
+      const { channel, header } = leader
+      const result = yield* Effect.result(
+        channel.unary(method, make(header), { timeoutMs: connection.times.attemptMs })
+      )
+      if (Result.isSuccess(result)) {
+        yield* answered(channel.address)
+        const error = result.success.header?.error
+        return error === undefined ? result.success : yield* fromPdError(error)
+      }
+      const { failure } = result
+      if (!isUnanswered(failure)) return yield* schedulerError("refused", failure.message)
+      connection.lose(leader)
+      const mayRepeat = repeatable || isNotLeader(failure) || isWrongCluster(failure)
+      const hasOthers = connection.addresses().length > 1 || isNotLeader(failure)
+      const next = mayRepeat && hasOthers && tried < LEADERS_MAX ? yield* leaderFor(method.name) : leader
+      if (next === leader) {
+        return yield* isWrongCluster(failure)
+          ? mismatch(channel.address, failure.message)
+          : failed("unavailable", `${method.name} at ${channel.address}: ${failure.message}`)
+      }
+      leader = next
+    }
+  })
+
+  return { leader: leaderFor("GetMembers"), call }
+}
