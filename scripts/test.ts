@@ -22,6 +22,12 @@ const runConformance = async (): Promise<Report> => {
 /** A worker keeps its modules from file to file: loading them again for each would take longer than most tests. */
 const inParallel = ["--parallel", "--no-isolate", "--timings=scripts/timings.json"]
 
+/**
+ * All cores run tests, so the runtime's own threads only take time from them. Without its last tier of compilation and its
+ * parallel collector, the simulator's tests need about a fifth less CPU. The tier `system` runs with the defaults.
+ */
+const withoutThreads = { BUN_JSC_useFTLJIT: "0", BUN_JSC_useConcurrentGC: "0", BUN_JSC_numberOfGCMarkers: "1" }
+
 /** Most tests of this tier start the executable, where there is one for the system: process/src/testing/commandOf.ts. */
 const runSystem = async (files: ReadonlyArray<string>): Promise<Report> => {
   if (process.platform !== "linux") return runTests(files)
@@ -38,7 +44,7 @@ if (args.includes("--system")) {
 } else if (selection.length > 0) reports.push(await runTests(selection))
 else {
   reports.push(await runChecks())
-  reports.push(await runTests([...inParallel, "--only-failures", ...exactly(filesOf("quick"))]))
+  reports.push(await runTests([...inParallel, "--only-failures", ...exactly(filesOf("quick"))], withoutThreads))
 }
 if (args.includes("--conformance")) reports.push(await runConformance())
 finish(reports)

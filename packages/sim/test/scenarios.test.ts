@@ -1,9 +1,10 @@
-/** Runs every scenario with two seeds. For more seeds: `bun run sim --workload scenario/NAME --seeds 1..50`, or `weak/NAME`. */
+/** Runs every scenario once, and in `bun run hunt` with two more seeds. By hand: `bun run sim --workload scenario/NAME --seeds 1..50`, or `weak/NAME`. */
 import { expect, test } from "bun:test"
 import { runSeed } from "../src/index.ts"
 import { scenarios } from "../src/workloads/scenarios/index.ts"
 
-const seeds = [1, 2]
+const { REEFKV_SEED } = process.env
+const seeds = REEFKV_SEED === undefined ? [1] : [1, 2, Number(REEFKV_SEED)]
 
 for (const scenario of scenarios) {
   test(scenario.name, () => {
