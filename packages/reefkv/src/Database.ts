@@ -94,8 +94,9 @@ export const makeDatabase = (
   const store = withNamedKeys(raw)
   const background = new Background(clock)
   const indexer = new Indexer(store, leaseMs, background, onEvent)
-  const shapes = new Shapes(store, clock, leaseMs, ({ name }) => indexer.fillInBackground(name))
+  const shapes: Shapes = new Shapes(store, clock, leaseMs, (definition) => indexer.fillInBackground(shapes, definition))
   const expiry = once(() => background.run(() => deleteAtIntervals(store, shapes, background, onEvent)))
+  const processed = new Set<string>()
   const adder = new Adder(store)
   const tables = { shapes, reader: () => store.snapshot(), getNow: newestNow, write: store.transaction }
   const close = async (): Promise<void> => {
@@ -137,7 +138,8 @@ export const makeDatabase = (
   const queueOf = <I, O>(queue: Queue<I, O>): QueueAccess<I, O> => ({
     ...makeSender(queue, transaction),
     ...makeDeadLetters(queue, makeTable(tables, queue.messages), transaction),
-    consume: (handle, options) => consume({ store, background, onEvent, transaction }, queue, handle, options)
+    consume: (handle, options) =>
+      consume({ store, background, onEvent, transaction, processed }, queue, handle, options)
   })
 
   return {

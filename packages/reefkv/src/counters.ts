@@ -3,7 +3,7 @@ import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade
 import { CollectionError, KvError } from "./common/errors.ts"
 import { storedKey } from "./common/storedKey.ts"
 import type { KeyPart } from "./format/key.ts"
-import { decodeValue, encodeValue } from "./format/layout.ts"
+import { decodeValue, encodeValue } from "./format/values.ts"
 
 type Key = ReadonlyArray<KeyPart>
 

@@ -45,3 +45,4 @@ export {
   queue,
   type SendOptions
 } from "./queues/queue.ts"
+export type { Migration } from "./schemas/upgraded.ts"

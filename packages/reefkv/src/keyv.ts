@@ -2,6 +2,8 @@
 import { collection, unchecked } from "./collections/Collection.ts"
 import type { PutOptions } from "./collections/Table.ts"
 import { msMax } from "./common/duration.ts"
+import { errorIn } from "./common/errors.ts"
+import { shown } from "./common/shown.ts"
 import type { Database } from "./Database.ts"
 import { deletePrefix, rowsWithPrefix } from "./stringKeys.ts"
 
@@ -19,6 +21,8 @@ export interface KeyvStore {
   namespace?: string | undefined
   // Keyv and its tests keep settings of their own here.
   readonly opts: Record<string, unknown>
+  /** Each Keyv calls it once. The store has no events. */
+  on(event: string, listener: (...values: Array<never>) => void): KeyvStore
   get<Value>(key: string): Promise<Value | undefined>
   getMany<Value>(keys: Array<string>): Promise<Array<Value | undefined>>
   set(key: string, value: unknown, ttlMs?: number): Promise<boolean>
@@ -28,26 +32,67 @@ export interface KeyvStore {
   iterator(namespace?: string): AsyncGenerator<[string, unknown], void>
 }
 
-/** `new Keyv({ store: keyvStore(db) })`, one for each Keyv. Closing the database is up to the program. */
+/**
+ * `new Keyv({ store: keyvStore(db) })`, one for each Keyv. Closing the database is up to the program.
+ *
+ * `clear` and `iterator` leave out the entries of other namespaces; without a namespace these are also all keys like `a::b`. Both
+ * reject if several namespaces of Keyv 5 have the same store, which cannot tell then which one is meant.
+ */
 export const keyvStore = (db: Database, { collection: name = "keyv" }: KeyvStoreOptions = {}): KeyvStore => {
   const entries = collection(name, { key: [String], value: unchecked<unknown>() })
   const table = db.in(entries)
   const get = async <Value>(key: string) => (await table.get(key)) as Value | undefined
+  const namespaces = db.in(collection(`${name} namespaces`, { key: [String], value: unchecked<true>() }))
+  let namespace: string | undefined
+  let previous: { readonly namespace: string | undefined } | undefined
+  let isSet = false
+  let keyvs = 0
+  let recorded: string | undefined
+
+  /** The keys of `a` and `a:b` both begin with `a:`, so the namespaces that have written are stored. */
+  const record = async (own = namespace): Promise<void> => {
+    if (own === undefined || own === recorded) return
+    if ((await namespaces.get(own)) === undefined) await namespaces.put([own], true)
+    recorded = own
+  }
+  const keysOf = async (own: string | undefined): Promise<(key: string) => boolean> => {
+    // A single Keyv may change its namespace.
+    if (previous !== undefined && keyvs !== 1) {
+      const both = `${shown(previous.namespace)} and ${shown(namespace)}`
+      throw errorIn(name, `the namespaces ${both} have the same store. Call keyvStore(db) for each Keyv`)
+    }
+    const inner = (await Array.fromAsync(rowsWithPrefix(namespaces, prefixOf(own)))).map(([[one]]) => prefixOf(one))
+    // Keyv 6 does not name its namespace when it writes.
+    return (key) => !inner.some((prefix) => key.startsWith(prefix)) && (own !== undefined || key.indexOf("::") < 1)
+  }
+
   const store: KeyvStore = {
+    get namespace() {
+      return namespace
+    },
+    set namespace(next) {
+      if (isSet && next !== namespace) previous = { namespace }
+      isSet = true
+      namespace = next
+    },
+    on: () => {
+      keyvs += 1
+      return store
+    },
     // Keyv 5 iterates only over stores with a dialect that it knows.
     opts: { dialect: "etcd" },
     get,
     getMany: async <Value>(keys: Array<string>) =>
       (await table.getMany(keys.map((key) => [key]))) as Array<Value | undefined>,
     set: async (key: string, value: unknown, ttlMs?: number) => {
-      await table.put([key], value, ttlOf(ttlMs))
+      await Promise.all([table.put([key], value, ttlOf(ttlMs)), record()])
       return true
     },
     has: async (key: string) => (await table.get(key)) !== undefined,
     delete: (key: string) => table.delete(key),
-    clear: () => deletePrefix(db, entries, prefixOf(store.namespace)),
-    iterator: async function* (namespace) {
-      for await (const [[key], value] of rowsWithPrefix(table, prefixOf(namespace))) yield [key, value]
+    clear: async () => deletePrefix(db, entries, prefixOf(namespace), await keysOf(namespace)),
+    iterator: async function* (own) {
+      for await (const [[key], value] of rowsWithPrefix(table, prefixOf(own), await keysOf(own))) yield [key, value]
     }
   }
   return store

@@ -11,10 +11,11 @@ import type { Lifetime } from "./common/Background.ts"
 import type { Clock } from "./common/Clock.ts"
 import { changesUnder } from "./common/changes.ts"
 import { type Duration, millisOf } from "./common/duration.ts"
-import { KvError } from "./common/errors.ts"
+import { errorIn, KvError } from "./common/errors.ts"
 import { checkOptions } from "./common/options.ts"
-import { decodeValue, encodeValue } from "./format/layout.ts"
+import { Renewals } from "./common/Renewals.ts"
 import { msOf } from "./format/timestamps.ts"
+import { decodeValue, encodeValue } from "./format/values.ts"
 
 export interface LockOptions {
   /** How long the lock stays held if this process stops. Renewed while the function runs. */
@@ -37,8 +38,6 @@ interface LockRecord {
   readonly until: number
 }
 
-/** Attempts to renew in the time of a lease. */
-const renewals = 3
 const freeLock: LockRecord = { token: 0n, until: 0 }
 const recordOf = (bytes: Uint8Array | undefined): LockRecord =>
   bytes === undefined ? freeLock : (decodeValue(bytes) as LockRecord)
@@ -56,21 +55,38 @@ export const withLock = async <A>(
   const ttlMs = millisOf("ttl", options.ttl, 100)
   const waitMs = millisOf("wait", options.wait ?? "15s", 0)
   if (typeof body !== "function") {
-    throw new KvError({ reason: "invalid-argument", message: `lock ${name}: the last argument must be a function` })
+    throw errorIn(`lock ${name}`, "the last argument must be a function")
   }
-  const { endMs, token } = await acquireInTurn(store, key, name, ttlMs, waitMs, lifetime)
-  const done = new AbortController()
-  const lost = new AbortController()
-  const renewing = renew(store, lifetime.clock, key, token, ttlMs, endMs, done.signal, lost)
+  const { clock, signal: closing } = lifetime
+  const giveUpMs = clock.nowMs() + waitMs
+  const place = joinLine(store, key)
   try {
-    return await body({ token, signal: AbortSignal.any([lost.signal, lifetime.signal]) })
+    if (!place.turn.aborted) await clock.pause(waitMs, AbortSignal.any([place.turn, closing]))
+    closing.throwIfAborted()
+    // A call whose time is over tries once too, but not while a function of this database has the lock: its lease may have ended only
+    // because it has blocked the process, and it would run beside this one.
+    if (place.isHeldHere()) throw notInTime(name, waitMs)
+    const { endMs, token } = await acquire(store, key, name, ttlMs, { waitMs, giveUpMs }, lifetime)
+    place.hold()
+    const done = new AbortController()
+    const lost = new AbortController()
+    lost.signal.addEventListener("abort", place.leave)
+    const renewing = renew(store, clock, key, token, ttlMs, endMs, done.signal, lost)
+    try {
+      return await body({ token, signal: AbortSignal.any([lost.signal, closing]) })
+    } finally {
+      done.abort()
+      await renewing
+      // If it fails, the lease ends by itself.
+      await change(store, key, token, () => 0).catch(() => false)
+    }
   } finally {
-    done.abort()
-    await renewing
-    // If it fails, the lease ends by itself.
-    await change(store, key, token, () => 0).catch(() => false)
+    place.leave()
   }
 }
+
+const notInTime = (name: string, waitMs: number): Error =>
+  errorIn(`lock ${name}`, `it was held until the waiting time of ${waitMs} ms was over`, "deadline")
 
 interface Acquired {
   readonly token: bigint
@@ -78,34 +94,36 @@ interface Acquired {
   readonly endMs: number
 }
 
-/** The calls that wait, by database and lock, in the order of their arrival. Its controller wakes a call that has become the first. */
-const lines = new WeakMap<ByteStore, Map<string, Set<AbortController>>>()
+/** The calls of one database for one lock. */
+interface Line {
+  /** In the order of their arrival. Its controller wakes a call. */
+  readonly calls: Set<AbortController>
+  holder: AbortController | undefined
+}
+
+const lines = new WeakMap<ByteStore, Map<string, Line>>()
 
 /** Only the first call of a line tries to take the lock. Otherwise each release would start a transaction in every call. */
-const acquireInTurn = async (
-  store: ByteStore,
-  key: Uint8Array,
-  name: string,
-  ttlMs: number,
-  waitMs: number,
-  lifetime: Lifetime
-): Promise<Acquired> => {
-  const { clock } = lifetime
-  const giveUpMs = clock.nowMs() + waitMs
+const joinLine = (store: ByteStore, key: Uint8Array) => {
   const id = Buffer.from(key).toString("latin1")
-  const byLock = lines.get(store) ?? new Map<string, Set<AbortController>>()
-  const line = byLock.get(id) ?? new Set()
+  const byLock = lines.get(store) ?? new Map<string, Line>()
+  const line = byLock.get(id) ?? { calls: new Set(), holder: undefined }
   const turn = new AbortController()
-  lines.set(store, byLock.set(id, line.add(turn)))
-  try {
-    // A call whose time is over tries once too. If the database is closed, each call fails and wakes the next one.
-    if (line.size > 1) await clock.pause(waitMs, turn.signal)
-    return await acquire(store, key, name, ttlMs, { waitMs, giveUpMs }, lifetime)
-  } finally {
-    line.delete(turn)
-    const [first] = line
-    if (first === undefined) byLock.delete(id)
-    else first.abort()
+  lines.set(store, byLock.set(id, line))
+  if (line.calls.add(turn).size === 1) turn.abort()
+  return {
+    turn: turn.signal,
+    isHeldHere: () => line.holder !== undefined,
+    hold: (): void => {
+      line.holder = turn
+    },
+    leave: (): void => {
+      if (!line.calls.delete(turn)) return
+      if (line.holder === turn) line.holder = undefined
+      const [first] = line.calls
+      if (first === undefined) byLock.delete(id)
+      else if (line.holder === undefined) first.abort()
+    }
   }
 }
 
@@ -134,10 +152,7 @@ const acquire = async (
       })
       if (found.token !== undefined) return { token: found.token, endMs }
       const leftMs = giveUpMs - clock.nowMs()
-      if (leftMs <= 0) {
-        const message = `lock ${name}: it was held until the waiting time of ${waitMs} ms was over`
-        throw new KvError({ reason: "deadline", message })
-      }
+      if (leftMs <= 0) throw notInTime(name, waitMs)
       changes ??= changesUnder(store, key, { clock, signal: AbortSignal.any([ended.signal, closing]) })
       await changes.next(Math.min(leftMs, found.heldMs + 1))
     }
@@ -174,16 +189,15 @@ const renew = async (
   done: AbortSignal,
   lost: AbortController
 ): Promise<void> => {
-  let endMs = firstEndMs
+  const lease = new Renewals(clock, ttlMs, firstEndMs)
   for (;;) {
-    await clock.pause(Math.min(ttlMs / renewals, Math.max(0, endMs - clock.nowMs())), done)
+    await lease.untilDue(done)
     if (done.aborted) return
-    const startMs = clock.nowMs()
-    const isRenewed =
-      startMs < endMs &&
-      (await change(store, key, token, (nowMs) => nowMs + ttlMs, endMs - startMs).catch(() => undefined))
-    if (isRenewed === true) endMs = startMs + ttlMs
-    else if (isRenewed === false) {
+    // The token shows whether another process has had the lock meanwhile.
+    const timeoutMs = lease.begin()
+    const isRenewed = await change(store, key, token, (nowMs) => nowMs + ttlMs, timeoutMs).catch(() => undefined)
+    if (isRenewed === true) lease.renewed()
+    else if (isRenewed === false || lease.isOverAfterFailure()) {
       lost.abort(new KvError({ reason: "deadline", message: "the lease of the lock could not be renewed in time" }))
       return
     }

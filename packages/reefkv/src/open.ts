@@ -24,7 +24,7 @@ export interface ConnectOptions extends CommonOptions {
    * to wait for a cluster that is being started.
    */
   readonly connectTimeoutMs?: number
-  /** As the cluster is configured. A cluster with `V1` has either transactional data or raw bytes. Default `V1`. */
+  /** Default: that of the cluster. A cluster with `V1` has either transactional data or raw bytes. */
   readonly apiVersion?: "V1" | "V2"
   /** With `V2`; default `DEFAULT`. */
   readonly keyspace?: string

@@ -1,15 +1,24 @@
 /** Collections whose keys are one string, by the beginning of that string. */
 import type { Collection } from "./collections/Collection.ts"
 import type { TableReader } from "./collections/Table.ts"
+import { pageBytesMax } from "./common/PageSize.ts"
 import type { Database } from "./Database.ts"
+import { encodeValue } from "./format/values.ts"
 
-/** Rows that one transaction deletes. */
+/** The most rows that one transaction deletes. */
 const deletedAtOnce = 256
 
-export async function* rowsWithPrefix<Value>(table: TableReader<[string], Value, never>, prefix: string) {
+type IsWanted = (key: string) => boolean
+
+export async function* rowsWithPrefix<Value>(
+  table: TableReader<[string], Value, never>,
+  prefix: string,
+  isWanted: IsWanted = () => true
+) {
   for await (const row of table.list({ from: [prefix] })) {
-    if (!row[0][0].startsWith(prefix)) return
-    yield row
+    const [[key]] = row
+    if (!key.startsWith(prefix)) return
+    if (isWanted(key)) yield row
   }
 }
 
@@ -17,18 +26,23 @@ export async function* rowsWithPrefix<Value>(table: TableReader<[string], Value,
 export const deletePrefix = async <Value>(
   db: Database,
   definition: Collection<[string], Value, Value, never>,
-  prefix: string
+  prefix: string,
+  isWanted?: IsWanted
 ): Promise<void> => {
   const deletePage = (keys: ReadonlyArray<string>) =>
     db.transaction(async (tx) => {
       for (const key of keys) await tx.in(definition).delete(key)
     })
   let page: Array<string> = []
-  for await (const [[key]] of rowsWithPrefix(db.in(definition), prefix)) {
+  let bytes = 0
+  for await (const [[key], value] of rowsWithPrefix(db.in(definition), prefix, isWanted)) {
     page.push(key)
-    if (page.length < deletedAtOnce) continue
+    // A deletion reads its row.
+    bytes += key.length + encodeValue(value).length
+    if (page.length < deletedAtOnce && bytes < pageBytesMax) continue
     await deletePage(page)
     page = []
+    bytes = 0
   }
   if (page.length > 0) await deletePage(page)
 }

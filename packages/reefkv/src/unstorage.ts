@@ -4,7 +4,7 @@
 import { collection, unchecked } from "./collections/Collection.ts"
 import type { PutOptions } from "./collections/Table.ts"
 import { msMax } from "./common/duration.ts"
-import { KvError } from "./common/errors.ts"
+import { errorIn, KvError } from "./common/errors.ts"
 import { checkOptions } from "./common/options.ts"
 import type { Database } from "./Database.ts"
 import { type ConnectOptions, connect, open } from "./open.ts"
@@ -18,7 +18,7 @@ export interface DriverOptions {
   /** For a cluster: the address of its scheduler. */
   readonly endpoints?: string | ReadonlyArray<string>
   readonly connect?: ConnectOptions
-  /** The collection for the items. Default `"unstorage"`. */
+  /** The collection for the items. Default `"unstorage"`. Drivers with the same one have the same items, so each mount needs its own. */
   readonly collection?: string
   /** Seconds until an item expires, unless `setItem` has a `ttl` of its own. */
   readonly ttl?: number
@@ -52,6 +52,26 @@ export interface StorageDriver {
   dispose(): Promise<void>
 }
 
+/**
+ * The drivers of this process that have the default collection, by their database or cluster. A driver does not learn where it is
+ * mounted, so two of them may be meant as two storages.
+ */
+const unnamedByDatabase = new WeakMap<Database, Set<object>>()
+const unnamedByCluster = new Map<string, Set<object>>()
+
+const unnamedBeside = ({ collection, connect, database, endpoints }: DriverOptions): Set<object> => {
+  const drivers = new Set<object>()
+  if (collection !== undefined) return drivers
+  if (database !== undefined) {
+    if (!unnamedByDatabase.has(database)) unnamedByDatabase.set(database, drivers)
+    return unnamedByDatabase.get(database) ?? drivers
+  }
+  if (endpoints === undefined) return drivers
+  const cluster = JSON.stringify([[endpoints].flat().sort(), connect?.keyspace])
+  if (!unnamedByCluster.has(cluster)) unnamedByCluster.set(cluster, drivers)
+  return unnamedByCluster.get(cluster) ?? drivers
+}
+
 const driver = (options: DriverOptions = {}): StorageDriver => {
   // Nitro passes on `driver`, the name of this module.
   checkOptions("the driver", options, ["collection", "connect", "database", "directory", "driver", "endpoints", "ttl"])
@@ -62,6 +82,7 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
   }
   // Values are text, except those of setItemRaw.
   const items = collection(name, { key: [String], value: unchecked<unknown>() })
+  const unnamed = unnamedBeside(options).add(items)
   let opening: Promise<Database> | undefined
   const instance = (): Promise<Database> => {
     if (database !== undefined) return Promise.resolve(database)
@@ -103,8 +124,16 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
       for await (const [[key]] of rowsWithPrefix(await table(), base)) keys.push(key)
       return keys
     },
-    clear: async (base = "") => deletePrefix(await instance(), items, base),
+    clear: async (base = "") => {
+      if (unnamed.size > (unnamed.has(items) ? 1 : 0)) {
+        const problem =
+          "another driver has the same items, and would lose them. Give each one the option collection: different names keep them apart, the same name shares them"
+        throw errorIn("clear", problem)
+      }
+      await deletePrefix(await instance(), items, base)
+    },
     dispose: async () => {
+      unnamed.delete(items)
       const opened = opening
       opening = undefined
       await (await opened)?.close()
@@ -116,4 +145,4 @@ export default driver
 
 /** Programs write `Infinity` for an item that does not expire. */
 const ttlOf = (seconds: number | undefined): PutOptions =>
-  seconds === undefined || seconds <= 0 || seconds * 1_000 > msMax ? {} : { ttl: `${seconds}s` }
+  seconds === undefined || seconds <= 0 || seconds * 1_000 > msMax ? {} : { ttl: `${Math.ceil(seconds * 1_000)}ms` }

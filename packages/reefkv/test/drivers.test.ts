@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { Keyv } from "keyv"
 import { createStorage } from "unstorage"
 import { open } from "../src/index.ts"
-import { keyvStore } from "../src/keyv.ts"
+import { type KeyvStore, keyvStore } from "../src/keyv.ts"
 import driver from "../src/unstorage.ts"
 import { virtualStore } from "./virtualStore.ts"
 
@@ -128,4 +128,58 @@ test.each([Number.POSITIVE_INFINITY, Number.MAX_SAFE_INTEGER])("an item with the
   await cache.set("forever", "kept", ttl)
   await storage.setItem("forever", "kept", { ttl })
   expect([await cache.get<string>("forever"), await storage.getItem("forever")]).toEqual(["kept", "kept"])
+})
+
+describe("clearing one cache leaves the others", () => {
+  /** What the constructor of Keyv 5 does with its store. */
+  const attach = (store: KeyvStore, namespace: string) => Object.assign(store.on("error", String), { namespace })
+
+  test("one store for two namespaces of Keyv 5 is refused; one Keyv may change its namespace", async () => {
+    await using db = await open()
+    const shared = attach(attach(keyvStore(db), "pages"), "sessions")
+    await shared.set("pages:k", "A")
+    await shared.set("sessions:k", "B")
+    await expect(shared.clear()).rejects.toThrow('"pages" and "sessions" have the same store. Call keyvStore(db)')
+    await expect(shared.iterator("sessions").next()).rejects.toThrow("have the same store")
+    await Object.assign(attach(keyvStore(db), "keyv"), { namespace: "pages" }).clear()
+    expect(await shared.getMany(["pages:k", "sessions:k"])).toEqual([undefined, "B"])
+  })
+
+  test("a namespace that begins with another one, and no namespace", async () => {
+    await using db = await open()
+    const store = keyvStore(db)
+    const [plain, named] = [new Keyv({ store }), new Keyv({ store, namespace: "six" })]
+    const [app, inner] = [attach(keyvStore(db), "app"), attach(keyvStore(db), "app:sessions")]
+    await Promise.all([plain.set("a:b", 1), named.set("k", 2), app.set("app:k", 3), inner.set("app:sessions:k", 4)])
+    await app.clear()
+    await plain.clear()
+    const values = [plain.get("a:b"), named.get("k"), app.get("app:k"), inner.get("app:sessions:k")]
+    expect(await Promise.all(values)).toEqual([undefined, 2, undefined, 4])
+  })
+
+  test("two mounts of unstorage need collections of their own", async () => {
+    await using database = await open()
+    const storage = createStorage()
+    for (const base of ["pages", "sessions"]) storage.mount(base, driver({ database }))
+    storage.mount("own", driver({ database, collection: "own" }))
+    for (const key of ["sessions:k", "own:k"]) await storage.setItem(key, "kept")
+    await expect(storage.clear("pages")).rejects.toThrow("Give each one the option collection")
+    await storage.clear("own")
+    expect([await storage.getItem("sessions:k"), await storage.getItem("own:k")]).toEqual(["kept", null])
+    await storage.unmount("pages")
+    await storage.clear("sessions")
+    expect(await storage.getKeys()).toEqual([])
+  })
+})
+
+test("the drivers return text and bytes as they were", async () => {
+  await using db = await open()
+  const text = `\ufeff${"name;price\n".repeat(10)}`
+  const storage = createStorage({ driver: driver({ database: db }) })
+  await storage.setItem("text", text)
+  await storage.setItemRaw("bytes", Buffer.from(text))
+  await keyvStore(db).set("text", text)
+  expect(await storage.getItem<string>("text")).toBe(text)
+  expect(String(await storage.getItemRaw("bytes"))).toBe(text)
+  expect(await keyvStore(db).get<string>("text")).toBe(text)
 })

@@ -23,6 +23,6 @@ test("the bytes are those of docs/formats.md", async () => {
   const shape = stored.pop()
   expect(spaced(shape?.[0] ?? new Uint8Array())).toBe("02 75 00 15 02")
   expect(stored).toHaveLength(4)
-  const expiring = encodeRow({ value: 1, expiresMs: Date.UTC(2027, 0, 15, 8) })
+  const expiring = encodeRow({ encoded: Uint8Array.of(1), version: 0, expiresMs: Date.UTC(2027, 0, 15, 8) })
   for (const bytes of [...stored.flat(), expiring]) expect(page).toContain(` ${spaced(bytes)}\n`)
 })

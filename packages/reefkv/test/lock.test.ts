@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
-import { decodeValue, encodeValue, lockKey } from "../src/format/layout.ts"
+import { lockKey } from "../src/format/layout.ts"
+import { decodeValue, encodeValue } from "../src/format/values.ts"
 import { type Database, KvError, type Lease } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
@@ -148,4 +149,31 @@ test("wrong arguments are named", async () => {
   expect(await lock(["report"], { ttl: 30 }, () => 1)).toContain("ttl must be a time")
   expect(await lock(["report"], { ttl: "30s", timeout: 1 }, () => 1)).toContain("unknown option timeout")
   expect(await lock(["report"], { ttl: "30s" }, undefined)).toContain("the last argument must be a function")
+})
+
+test("a function that blocks the process beyond its lease keeps the lock, also against calls of its own process", async () => {
+  const steps: Array<string> = []
+  const first = one.lock(["report"], { ttl: "30s" }, async ({ signal }) => {
+    await world.clock.pause(20)
+    world.block(70_000)
+    await world.clock.pause(20)
+    steps.push(`first ends, aborted: ${signal.aborted}`)
+  })
+  const hasty = failure(one.lock(["report"], { ttl: "30s", wait: "1s" }, () => steps.push("hasty")))
+  await Promise.all([first, one.lock(["report"], { ttl: "30s", wait: "1h" }, () => steps.push("second"))])
+  expect(steps).toEqual(["first ends, aborted: false", "second"])
+  expect(await hasty).toMatchObject({ reason: "deadline" })
+})
+
+test("the signal is aborted at the end of the lease if the store does not answer", async () => {
+  let isAway = false
+  const transaction: Kv["transaction"] = (body, options) =>
+    isAway ? Promise.reject(new Error("the store is away")) : store.transaction(body, options)
+  const lostAfterMs = await world.process({}, { transaction }).lock(["report"], { ttl: "30s" }, async ({ signal }) => {
+    const startMs = world.clock.nowMs()
+    isAway = true
+    await world.clock.pause(60_000, signal)
+    return world.clock.nowMs() - startMs
+  })
+  expect(lostAfterMs).toBe(30_000)
 })

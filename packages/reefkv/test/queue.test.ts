@@ -345,3 +345,71 @@ test("nonsense is refused, and named", async () => {
   // @ts-expect-error: a message is no row
   expect(() => db.in(mail).put([1], { to: "ada" })).toThrow(TypeError)
 })
+
+/** Computes for longer than two leases, between two pauses. */
+const compute = async () => {
+  await world.clock.pause(20)
+  world.block(70_000)
+  await world.clock.pause(20)
+}
+const stored = () => db.in(mail.messages).list().toArray()
+
+test.each([1, 2])("a function that blocks the process beyond its lease runs once, with %d consumers", async (count) => {
+  const aborted: Array<boolean> = []
+  await db.in(mail).send({ to: "ada" })
+  const handle: Handle = async ({ signal }) => {
+    await compute()
+    aborted.push(signal.aborted)
+  }
+  for (let i = 0; i < count; i++) consume(handle, { concurrency: 4 })
+  await world.clock.pause(100_000)
+  expect([aborted, await stored()]).toEqual([[false], []])
+})
+
+test.each([
+  ["returns", 5, false],
+  ["calls done", 5, true],
+  ["returns after the last attempt", 1, false]
+])("the success of a function that %s counts if another process has taken its message", async (_, attempts, isDone) => {
+  await db.in(mail).send({ to: "ada" })
+  const runs: Array<string> = []
+  // The timers of this process do not ring while it computes.
+  const pause = (_: number, signal?: AbortSignal) => world.clock.pause(3_600_000, signal)
+  const blocked = world.process({ clock: { ...world.clock, pause } })
+  const first: Handle = async (job) => {
+    runs.push("first")
+    const second: Handle = async () => {
+      runs.push("second")
+      await world.clock.pause(15_000)
+      throw new Error("too late")
+    }
+    consume(second, { attempts })
+    await world.clock.pause(35_000)
+    if (isDone) await blocked.transaction(job.done)
+  }
+  consume(first, { attempts }, blocked)
+  await world.clock.pause(60_000)
+  expect([runs, await stored()]).toEqual([attempts === 1 ? ["first"] : ["first", "second"], []])
+})
+
+test("a message is deleted if the answer to the renewal of its lease was lost", async () => {
+  let losses = 0
+  const transaction: Kv["transaction"] = async (body, options) => {
+    const result = await store.transaction(body, options)
+    if (options?.timeoutMs !== undefined && losses++ === 0) throw new Error("no answer")
+    return result
+  }
+  const aborted: Array<boolean> = []
+  await db.in(mail).send({ to: "ada" })
+  const handle: Handle = ({ signal }) => world.clock.pause(25_000).then(() => aborted.push(signal.aborted))
+  consume(handle, {}, world.process({}, { transaction }))
+  await world.clock.pause(26_000)
+  expect([aborted, await stored()]).toEqual([[false], []])
+})
+
+test("an error whose text is cut in the middle of a character is stored", async () => {
+  await db.in(mail).send({ to: "ada" })
+  consume(() => Promise.reject(`a${"😀".repeat(600)}`), { attempts: 1 })
+  await world.clock.pause(100)
+  expect(await dead()).toMatchObject([{ error: expect.stringMatching(/^a😀/) }])
+})

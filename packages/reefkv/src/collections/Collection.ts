@@ -1,7 +1,10 @@
 /** The definition of a collection: its name, the types of its keys and values, and its indexes. */
 import type { StandardSchemaV1 } from "@standard-schema/spec"
-import { KvError } from "../common/errors.ts"
+import { errorIn } from "../common/errors.ts"
+import { shown } from "../common/shown.ts"
+import type { Limits } from "../format/Copier.ts"
 import { type KeyOf, type KeyPart, type KeyPartType, typeName } from "../format/key.ts"
+import type { Migration } from "../schemas/upgraded.ts"
 
 /** The fields of a value that can have an index. Rows without the field are not in the index. */
 export type IndexableField<Value> = {
@@ -19,6 +22,9 @@ export interface Collection<Key extends ReadonlyArray<KeyPart>, Input, Output, F
   readonly schema: StandardSchemaV1<Input, Output>
   readonly unique: ReadonlyArray<Field>
   readonly index: ReadonlyArray<Field>
+  readonly migrations: ReadonlyArray<Migration>
+  /** Of the values, if they are not the usual ones. */
+  readonly limits?: Limits
   /** Exists in the type alone. */
   readonly "~key"?: Key
 }
@@ -31,12 +37,27 @@ export interface CollectionOptions<
 > {
   /** The types of the key's parts: `[Number]`, `[String, Number]`. Rows are in the order of their keys. */
   readonly key: Types
-  /** A schema of zod, valibot, arktype, Effect or another library of the Standard Schema. `unchecked<T>()` takes any value. */
+  /**
+   * A schema of zod, valibot, arktype, Effect or another library of the Standard Schema. `unchecked<T>()` takes any value.
+   *
+   * Its output is stored. That can have strings, numbers, bigints, booleans, null, undefined, objects, arrays, maps, sets, dates,
+   * regular expressions, errors, buffers and typed arrays, 1,000 levels deep. An instance of a class is read back as a plain object
+   * with its own properties, and one of a subclass of these kinds as that kind. All else that would change is refused with its path.
+   */
   readonly value: Schema
   /** Fields whose value at most one row can have. */
   readonly unique?: ReadonlyArray<Unique>
   /** Fields to find rows by. */
   readonly index?: ReadonlyArray<Index>
+  /**
+   * For changes of the schema that old rows do not fit, such as a renamed field: append a function that makes the new stored value
+   * of the old one. A row is read through those that were appended after it was written, so none can be removed, and each must give
+   * the same result every time. Programs with fewer migrations are refused with `other-shape` from then on.
+   *
+   * A field that is optional or has a default needs none, and older programs go on. A read adds the defaults that a row lacks. An
+   * index of such a field has the rows from before; one that an older program writes later is in it after its next update.
+   */
+  readonly migrations?: ReadonlyArray<Migration>
 }
 
 /** Defines a collection. The store has it from the first use on, and refuses later definitions with other keys or indexes. */
@@ -54,15 +75,17 @@ export const collection = <
   StandardSchemaV1.InferOutput<Schema>,
   Unique | Index
 > => {
-  const wrong = (problem: string) =>
-    new KvError({ reason: "invalid-argument", message: `collection ${JSON.stringify(name)}: ${problem}` })
+  const wrong = (problem: string) => errorIn(`collection ${shown(name)}`, problem)
   if (typeof name !== "string" || name === "") throw wrong("the name must be a string that is not empty")
+  // Different names would be stored as the same one.
+  if (!name.isWellFormed()) throw wrong("the name has a lone surrogate")
   if (typeof options !== "object" || options === null) {
-    throw wrong(`the options must be an object with key and value, this is ${String(options)}`)
+    throw wrong(`the options must be an object with key and value, this is ${shown(options)}`)
   }
-  const { index = [], key, unique = [], value, ...others } = options
+  const { index = [], key, migrations = [], unique = [], value, ...others } = options
   const unknown = Object.keys(others)
-  if (unknown.length > 0) throw wrong(`unknown option ${unknown.join(", ")}; there are key, value, unique and index`)
+  if (unknown.length > 0)
+    throw wrong(`unknown option ${unknown.join(", ")}; there are key, value, unique, index and migrations`)
   if (!Array.isArray(key) || key.length === 0) throw wrong("key must be an array of types, like [Number]")
   const keyTypes = key.map((type) => {
     const found = typeName(type)
@@ -76,10 +99,20 @@ export const collection = <
     throw wrong('unique and index are arrays of fields, like ["email"]')
   const fields: ReadonlyArray<string> = [...unique, ...index]
   if (new Set(fields).size < fields.length) throw wrong("a field has one index at most")
+  if (!Array.isArray(migrations) || !Array.from(migrations).every((one) => typeof one === "function")) {
+    throw wrong("migrations is an array of functions, each from a stored value to that of the next version")
+  }
   type Input = StandardSchemaV1.InferInput<Schema>
   type Output = StandardSchemaV1.InferOutput<Schema>
   // The compiler does not see that a schema has the types that are inferred from it.
-  return { name, keyTypes, schema: value as unknown as StandardSchemaV1<Input, Output>, unique, index }
+  return {
+    name,
+    keyTypes,
+    schema: value as unknown as StandardSchemaV1<Input, Output>,
+    unique,
+    index,
+    migrations: [...migrations]
+  }
 }
 
 /** A schema that accepts every value, for programs that check their data elsewhere. */

@@ -1,4 +1,4 @@
-/** Fills added indexes in the background: in one process of a cluster at a time, and once for each collection. */
+/** Fills added indexes in the background: in one process of a cluster at a time, and once for each definition. */
 import type { ByteStore } from "@reefkv/client/facade"
 import type { Background } from "../common/Background.ts"
 import { CollectionError } from "../common/errors.ts"
@@ -6,7 +6,8 @@ import type { OnEvent } from "../common/events.ts"
 import { fillerKey } from "../format/layout.ts"
 import { withLock } from "../lock.ts"
 import { fillIndexes } from "./fillIndexes.ts"
-import { type AnyCollection, isWholeIn, readShape, type Shapes } from "./shapes.ts"
+import { refreshIndexes } from "./refreshIndexes.ts"
+import { type AnyCollection, isReadyIn, needsOf, readShape, type Shapes } from "./shapes.ts"
 
 const retryMs = 10_000
 
@@ -15,7 +16,7 @@ export class Indexer {
   private readonly leaseMs: number
   private readonly background: Background
   private readonly onEvent: OnEvent
-  private readonly running = new Map<string, Promise<void>>()
+  private readonly running = new Map<AnyCollection, Promise<void>>()
 
   constructor(store: ByteStore, leaseMs: number, background: Background, onEvent: OnEvent) {
     this.store = store
@@ -24,32 +25,31 @@ export class Indexer {
     this.onEvent = onEvent
   }
 
-  /** Ends when all indexes of the definition are whole. */
+  /** Ends when all indexes of the definition are ready. */
   async whole(shapes: Shapes, definition: AnyCollection): Promise<void> {
-    const { index, name, unique } = definition
     await shapes.check(definition)
     for (;;) {
-      const shape = await readShape(this.store.snapshot(), name)
-      if ([...unique, ...index].every((field) => isWholeIn(shape, field))) return
-      await this.fill(name)
+      const shape = await readShape(this.store.snapshot(), definition.name)
+      if ((await needsOf(definition)).every((need) => isReadyIn(shape, need))) return
+      await this.fill(shapes, definition)
     }
   }
 
-  /** Ends when all indexes of the collection are whole. */
-  fill(collection: string): Promise<void> {
-    const running = this.running.get(collection)
+  private fill(shapes: Shapes, definition: AnyCollection): Promise<void> {
+    const running = this.running.get(definition)
     if (running !== undefined) return running
-    const filling = this.fillAlone(collection).finally(() => this.running.delete(collection))
-    this.running.set(collection, filling)
+    const filling = this.fillAlone(shapes, definition).finally(() => this.running.delete(definition))
+    this.running.set(definition, filling)
     return filling
   }
 
-  fillInBackground(collection: string): void {
+  fillInBackground(shapes: Shapes, definition: AnyCollection): void {
+    const { name: collection } = definition
     const { clock, signal } = this.background
     this.background.run(async () => {
       while (!signal.aborted) {
         try {
-          await this.fill(collection)
+          await this.fill(shapes, definition)
           this.onEvent({ type: "indexes-filled", collection })
           return
         } catch (error) {
@@ -62,11 +62,15 @@ export class Indexer {
     })
   }
 
-  private fillAlone(collection: string): Promise<void> {
-    const { clock } = this.background
+  private fillAlone(shapes: Shapes, definition: AnyCollection): Promise<void> {
+    const { background, leaseMs, store } = this
+    const { name: collection } = definition
     const name = `of the indexes of ${collection}`
-    return withLock(this.store, fillerKey(collection), name, { ttl: "10s", wait: "7d" }, this.background, (lease) =>
-      fillIndexes(this.store, collection, this.leaseMs, { clock, signal: lease.signal })
-    )
+    return withLock(store, fillerKey(collection), name, { ttl: "10s", wait: "7d" }, background, async ({ signal }) => {
+      const lifetime = { clock: background.clock, signal }
+      // First, because a row may fit an added index only after its migrations.
+      await refreshIndexes(store, shapes, definition, leaseMs, lifetime)
+      await fillIndexes(store, collection, leaseMs, lifetime)
+    })
   }
 }

@@ -72,6 +72,9 @@ export interface Table<Key extends ReadonlyArray<KeyPart>, Input, Output, Field 
   /**
    * Replaces the value by what `change` returns, and returns the new one. Without a row it returns undefined. The row expires when
    * it would have before. `change` cannot wait for other calls of the transaction, because its writes run one after the other.
+   *
+   * The schema checks the whole value, and transforms only the parts that `change` has changed; these are its input. A part that
+   * equals the stored one is kept. To write that same value as an input, use `put`.
    */
   update(key: Key, change: (value: Output) => Input): Promise<Output | undefined>
   /** Returns false if there was no row. */

@@ -2,13 +2,14 @@
 import type { ByteStore } from "@reefkv/client/facade"
 import type { Lifetime } from "../common/Background.ts"
 import type { OnEvent } from "../common/events.ts"
+import { pageBytesMax } from "../common/PageSize.ts"
 import { unpackKey } from "../format/key.ts"
 import { collectionIn, expiriesBetween, restOf } from "../format/layout.ts"
 import { msOf } from "../format/timestamps.ts"
 import type { Shapes } from "./shapes.ts"
 import { findRow, writeRow } from "./writeRow.ts"
 
-/** Rows in one transaction. */
+/** The most rows in one transaction. */
 const pageRows = 64
 
 /** Deletes what has expired since `fromMs`, in small transactions. Returns the time up to which it has done so. */
@@ -23,6 +24,7 @@ export const deleteExpired = async (
   while (!signal.aborted) {
     const last = await store.transaction(async (txn) => {
       const page = await txn.scan({ ...range, limit: pageRows }).toArray()
+      let bytes = 0
       for (const [entry, packed] of page) {
         const collection = collectionIn(unpackKey(entry, []))
         const shape = await shapes.find(collection)
@@ -33,11 +35,13 @@ export const deleteExpired = async (
           await writeRow(txn, shape.target, packed, row, undefined)
         }
         txn.delete(entry)
+        bytes += entry.length + (row?.encoded.length ?? 0)
+        if (bytes >= pageBytesMax) return entry
       }
-      return page.length < pageRows ? undefined : page.at(-1)
+      return page.length < pageRows ? undefined : page.at(-1)?.[0]
     })
     if (last === undefined) return untilMs
-    range = restOf(range, last[0])
+    range = restOf(range, last)
   }
   return fromMs
 }

@@ -2,23 +2,20 @@
  * Makes the added indexes of a collection whole, one after the other; shapes.ts has the states. Several processes can do this at
  * the same time without harm: a step is stored only if the shape is still the one for which the process has waited.
  *
- * A page of entries is a transaction. If a row of the page leaves the index meanwhile, its writer changes the same entry, so one of
- * the two transactions has a conflict and runs again. Pages become smaller with each conflict, so rows that change all the time
- * do not stop the work.
+ * If a row leaves the index while its entry is being added, its writer changes the same entry, so one of the two transactions has a
+ * conflict and runs again.
  */
-import type { ByteStore } from "@reefkv/client/facade"
+import type { ByteStore, KvSnapshot } from "@reefkv/client/facade"
 import type { Lifetime } from "../common/Background.ts"
-import { CollectionError, KvError, tooLong } from "../common/errors.ts"
+import { CollectionError, tooLong } from "../common/errors.ts"
 import { unpackKey } from "../format/key.ts"
-import { decodeRow, keyBytesMax, type Range, restOf, rowsOf, tuplesWith } from "../format/layout.ts"
-import { hasExpired } from "../format/rows.ts"
+import { keyBytesMax } from "../format/layout.ts"
 import { later, msOf } from "../format/timestamps.ts"
+import { decodeValue } from "../format/values.ts"
+import { forEachRow } from "./forEachRow.ts"
 import { entryOf } from "./indexEntries.ts"
 import { type AddedIndex, changeShape, readShape, type StoredShape, targetOf } from "./shapes.ts"
 import { claimEntry } from "./writeRow.ts"
-
-/** The most rows in one transaction. */
-const pageRowsMax = 128
 
 /**
  * Rejects with CollectionError if the rows do not fit an index, for example because two of them have the same value in a unique
@@ -37,9 +34,7 @@ export const fillIndexes = async (
     const shape = await readShape(snapshot, collection)
     const added = shape?.adding.find(({ field }) => !failed.has(field))
     if (shape === undefined || added === undefined) break
-    await waitUntil(store, later(await snapshot.timestamp(), leaseMs), lifetime)
-    signal.throwIfAborted()
-    // From here on no transaction commits that relies on an earlier shape.
+    await outlastLease(store, snapshot, leaseMs, lifetime)
     const others = shape.adding.filter((one) => one !== added)
     if (added.state === "deletes") {
       await changeShape(store, collection, shape, { adding: [{ ...added, state: "writes" }, ...others] })
@@ -59,11 +54,19 @@ export const fillIndexes = async (
   for (const error of failed.values()) throw error
 }
 
-const waitUntil = async (store: ByteStore, timestamp: bigint, { clock, signal }: Lifetime): Promise<void> => {
-  while (!signal.aborted) {
+/** Ends when no transaction can commit any more that relies on an earlier shape than that of the snapshot. */
+export const outlastLease = async (
+  store: ByteStore,
+  snapshot: KvSnapshot,
+  leaseMs: number,
+  { clock, signal }: Lifetime
+): Promise<void> => {
+  const end = later(await snapshot.timestamp(), leaseMs)
+  for (;;) {
+    signal.throwIfAborted()
     const now = await store.snapshot().timestamp()
-    if (now > timestamp) return
-    await clock.pause(msOf(timestamp) - msOf(now) + 1, signal)
+    if (now > end) return
+    await clock.pause(msOf(end) - msOf(now) + 1, signal)
   }
 }
 
@@ -75,41 +78,15 @@ const fill = async (
   signal: AbortSignal
 ): Promise<void> => {
   const target = targetOf(collection, shape)
-  const rows = rowsOf(collection)
-  let pageRows = pageRowsMax
-  const fillPage = (range: Range) =>
-    store.transaction(
-      async (txn) => {
-        const page = await txn.scan({ ...range, limit: pageRows }).toArray()
-        for (const [key, bytes] of page) {
-          const row = decodeRow(bytes)
-          if (await hasExpired(row, txn)) continue
-          const packed = key.subarray(rows.length)
-          const parts = unpackKey(packed, shape.key)
-          const entry = entryOf(collection, { field, isUnique }, row.value, packed, parts)
-          if (entry === undefined) continue
-          if (entry.length > keyBytesMax) {
-            const problem = `${field} has an index: ${tooLong("its entry", entry.length, keyBytesMax)}`
-            throw new CollectionError("invalid-value", problem, { collection, key: parts, field })
-          }
-          if (isUnique) await claimEntry(txn, target, entry, packed, field)
-          txn.put(entry, packed)
-        }
-        const last = page.length < pageRows ? undefined : page.at(-1)
-        return last === undefined ? undefined : restOf(range, last[0])
-      },
-      // A single row is tried again until the time is over.
-      pageRows === 1 ? {} : { attempts: 1 }
-    )
-  let rest: Range | undefined = tuplesWith(rows)
-  while (rest !== undefined) {
-    signal.throwIfAborted()
-    try {
-      rest = await fillPage(rest)
-      pageRows = Math.min(pageRowsMax, pageRows * 2)
-    } catch (error) {
-      if (!(error instanceof KvError) || error.reason !== "conflict") throw error
-      pageRows = Math.max(1, Math.floor(pageRows / 4))
+  await forEachRow(store, collection, signal, async (txn, packed, row) => {
+    const parts = unpackKey(packed, shape.key)
+    const entry = entryOf(collection, { field, isUnique }, decodeValue(row.encoded), packed, parts)
+    if (entry === undefined) return
+    if (entry.length > keyBytesMax) {
+      const problem = `${field} has an index: ${tooLong("its entry", entry.length, keyBytesMax)}`
+      throw new CollectionError("invalid-value", problem, { collection, key: parts, field })
     }
-  }
+    if (isUnique) await claimEntry(txn, target, entry, packed, field)
+    txn.put(entry, packed)
+  })
 }

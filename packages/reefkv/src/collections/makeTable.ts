@@ -1,14 +1,17 @@
 /** Writes the rows of a collection. */
 import type { KvTransaction } from "@reefkv/client/facade"
 import { millisOf } from "../common/duration.ts"
-import { CollectionError } from "../common/errors.ts"
+import { CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
 import { checkOptions } from "../common/options.ts"
-import { validated } from "../common/validated.ts"
 import type { KeyPart } from "../format/key.ts"
-import { rowsOf } from "../format/layout.ts"
+import { join, rowsOf } from "../format/layout.ts"
 import { msOf } from "../format/timestamps.ts"
+import { isUnchecked } from "../schemas/parts.ts"
+import { updated } from "../schemas/updated.ts"
+import { encoded, validated } from "../schemas/validated.ts"
 import type { Collection } from "./Collection.ts"
-import { invalid, makeTableReader, packedKey, type ReadAccess } from "./makeTableReader.ts"
+import { makeTableReader, packedKey, type ReadAccess } from "./makeTableReader.ts"
+import { readValue } from "./readValue.ts"
 import type { PutOptions, Table } from "./Table.ts"
 import { findRow, type Target, writeRow } from "./writeRow.ts"
 
@@ -23,20 +26,24 @@ export const makeTable = <K extends Key, I, O, F extends string>(
   access: WriteAccess,
   definition: Collection<K, I, O, F>
 ): Table<K, I, O, F> => {
-  const { name: collection, schema } = definition
+  const { limits, name: collection, schema } = definition
+  const version = definition.migrations.length
   const rows = rowsOf(collection)
-  const valueFor = (key: Key, value: unknown): Promise<O> => validated(schema, value, { collection, key })
+  const encode = (value: unknown, details: CollectionErrorDetails): Uint8Array => {
+    if (value !== undefined) return encoded(value, details, limits)
+    throw new CollectionError("invalid-value", "undefined cannot be stored; use delete", details)
+  }
+  const encodeInput = (key: Key, value: unknown): Promise<Uint8Array> => {
+    const details = { collection, key }
+    return validated(schema, value, details, (output) => encode(output, details))
+  }
 
-  const write = async <A>(
-    key: Key,
-    body: (txn: KvTransaction, packed: Uint8Array, target: Target) => Promise<A>
-  ): Promise<A> => {
-    const packed = packedKey(rows, definition, key)
+  const write = async <A>(body: (txn: KvTransaction, target: Target) => Promise<A>): Promise<A> => {
     await access.shapes.check(definition)
     return access.write(async (txn) => {
-      const { limit, target } = await access.shapes.current(collection)
+      const { limit, target } = await access.shapes.current(collection, version)
       txn.limitCommit(limit)
-      return body(txn, packed, target)
+      return body(txn, target)
     })
   }
 
@@ -44,42 +51,48 @@ export const makeTable = <K extends Key, I, O, F extends string>(
     ...makeTableReader(access, definition),
     put: async (key, value, options) => {
       const ttlMs = ttlOf(collection, options)
-      const next = await valueFor(key, value)
-      await write(key, async (txn, packed, target) => {
+      const packed = packedKey(rows, definition, key)
+      const encoded = await encodeInput(key, value)
+      await write(async (txn, target) => {
         const previous = target.indexes.length > 0 ? await findRow(txn, collection, packed) : undefined
-        await writeRow(txn, target, packed, previous, { value: next, expiresMs: await expiryIn(txn, ttlMs) })
+        await writeRow(txn, target, packed, previous, { encoded, expiresMs: await expiryIn(txn, ttlMs), version })
       })
     },
     insert: async (key, value, options) => {
       const ttlMs = ttlOf(collection, options)
-      const next = await valueFor(key, value)
-      await write(key, async (txn, packed, target) => {
+      const packed = packedKey(rows, definition, key)
+      const encoded = await encodeInput(key, value)
+      await write(async (txn, target) => {
         const previous = await findRow(txn, collection, packed)
         if (previous?.isExpired === false) {
           throw new CollectionError("exists", "there is a row with this key", { collection, key })
         }
-        await writeRow(txn, target, packed, previous, { value: next, expiresMs: await expiryIn(txn, ttlMs) })
+        await writeRow(txn, target, packed, previous, { encoded, expiresMs: await expiryIn(txn, ttlMs), version })
       })
     },
     update: async (key, change) => {
-      if (typeof change !== "function") throw invalid(collection, "update needs a function that returns the new value")
-      return write(key, async (txn, packed, target) => {
+      if (typeof change !== "function") throw errorIn(collection, "update needs a function that returns the new value")
+      const packed = packedKey(rows, definition, key)
+      const details = { collection, key }
+      return write(async (txn, target) => {
         const previous = await findRow(txn, collection, packed)
         if (previous === undefined || previous.isExpired) return undefined
-        const { expiresMs, value } = previous
-        // `change` may alter its argument, and the index entries of the row as it was are still needed.
-        const next = await valueFor(key, change((target.indexes.length > 0 ? structuredClone(value) : value) as O))
-        await writeRow(txn, target, packed, previous, { value: next, expiresMs })
-        return next
+        const stored = (await readValue(definition, previous, join(rows, packed))) as O
+        const next = isUnchecked(schema) ? change(stored) : await updated(schema, stored, change, details)
+        const row = { encoded: encode(next, details), expiresMs: previous.expiresMs, version }
+        await writeRow(txn, target, packed, previous, row)
+        return next as O
       })
     },
-    delete: (...key) =>
-      write(key, async (txn, packed, target) => {
+    delete: async (...key) => {
+      const packed = packedKey(rows, definition, key)
+      return write(async (txn, target) => {
         const previous = await findRow(txn, collection, packed)
         if (previous === undefined) return false
         await writeRow(txn, target, packed, previous, undefined)
         return !previous.isExpired
       })
+    }
   }
 }
 

@@ -15,8 +15,11 @@ import type { ByteStore, CommitLimit, KvSnapshot, KvTransaction } from "@reefkv/
 import type { Clock } from "../common/Clock.ts"
 import { CollectionError } from "../common/errors.ts"
 import type { KeyPart } from "../format/key.ts"
-import { decodeValue, encodeValue, shapeKey } from "../format/layout.ts"
+import { shapeKey } from "../format/layout.ts"
 import { later } from "../format/timestamps.ts"
+import { decodeValue, encodeValue } from "../format/values.ts"
+import { newerVersion } from "../schemas/upgraded.ts"
+import { fieldsWithDefaults } from "../schemas/withDefaults.ts"
 import type { Collection } from "./Collection.ts"
 import type { Target } from "./writeRow.ts"
 
@@ -29,6 +32,13 @@ export interface AddedIndex {
   readonly state: "deletes" | "writes"
 }
 
+/** How far the stored rows have the value in an indexed field that a read gives them; see refreshIndexes.ts. */
+export interface Freshness {
+  readonly field: string
+  readonly migrations: number
+  readonly hasDefault: boolean
+}
+
 export interface StoredShape {
   readonly version: 1
   readonly key: ReadonlyArray<string>
@@ -36,12 +46,15 @@ export interface StoredShape {
   readonly unique: ReadonlyArray<string>
   readonly index: ReadonlyArray<string>
   readonly adding: ReadonlyArray<AddedIndex>
+  /** The most that a definition has had. */
+  readonly migrations: number
+  readonly fresh: ReadonlyArray<Freshness>
   /** Grows with each change, so that equal bytes mean that nothing has happened in between. */
   readonly changes: number
 }
 
 /** Programs in other languages can leave these out. */
-const unchanged = { adding: [], changes: 0 }
+const unchanged = { adding: [], migrations: 0, fresh: [], changes: 0 }
 
 /** What a write needs: the indexes that it changes, and how long it may rely on them. */
 export interface Shape {
@@ -62,7 +75,7 @@ export const changeShape = (
   store: ByteStore,
   collection: string,
   before: StoredShape,
-  after: Pick<StoredShape, "adding"> & Partial<Pick<StoredShape, "index" | "unique">>
+  after: Partial<Pick<StoredShape, "adding" | "fresh" | "index" | "unique">>
 ): Promise<boolean> =>
   store.transaction(async (txn) => {
     const found = await readShape(txn, collection)
@@ -89,22 +102,45 @@ export const targetOf = (collection: string, { adding, index, key, unique }: Sto
   ]
 })
 
-export const isWholeIn = (shape: StoredShape | undefined, field: string): boolean =>
+const isWholeIn = (shape: StoredShape | undefined, field: string): boolean =>
   shape !== undefined && (shape.unique.includes(field) || shape.index.includes(field))
+
+export const isFreshIn = (shape: StoredShape | undefined, need: Freshness): boolean => {
+  const { hasDefault = false, migrations = 0 } = shape?.fresh.find(({ field }) => field === need.field) ?? {}
+  return migrations >= need.migrations && (hasDefault || !need.hasDefault)
+}
+
+/** Whether searches can use the index. */
+export const isReadyIn = (shape: StoredShape | undefined, need: Freshness): boolean =>
+  isWholeIn(shape, need.field) && isFreshIn(shape, need)
+
+const needs = new WeakMap<AnyCollection, Promise<ReadonlyArray<Freshness>>>()
+
+/** What the definition needs of each of its indexes. */
+export const needsOf = (definition: AnyCollection): Promise<ReadonlyArray<Freshness>> => {
+  const known = needs.get(definition)
+  if (known !== undefined) return known
+  const fields = [...definition.unique, ...definition.index]
+  const found = fieldsWithDefaults(definition.schema, fields).then((defaults) =>
+    fields.map((field) => ({ field, migrations: definition.migrations.length, hasDefault: defaults.includes(field) }))
+  )
+  needs.set(definition, found)
+  return found
+}
 
 export class Shapes {
   private readonly store: ByteStore
   private readonly clock: Clock
   private readonly leaseMs: number
-  /** Called for definitions with an index that is not whole, once for each. */
+  /** Called for definitions with an index that is not ready, once for each. */
   private readonly onIncomplete: (definition: AnyCollection) => void
   private readonly checked = new WeakSet<AnyCollection>()
   /** What is under way. Calls at the same time share it; otherwise 500 first writes at once would change the shape 500 times. */
   private readonly checking = new Map<AnyCollection, Promise<void>>()
   private readonly reading = new Map<string, Promise<Shape | undefined>>()
   private readonly known = new Map<string, Shape>()
-  /** The earliest timestamp at which an index was seen whole, by collection and field. */
-  private readonly wholeFrom = new Map<string, bigint>()
+  /** The earliest timestamp at which an index was seen ready. */
+  private readonly readyFrom = new WeakMap<Freshness, bigint>()
 
   constructor(store: ByteStore, clock: Clock, leaseMs: number, onIncomplete: (definition: AnyCollection) => void) {
     this.store = store
@@ -118,11 +154,14 @@ export class Shapes {
     return this.checked.has(definition) ? undefined : shared(this.checking, definition, () => this.compare(definition))
   }
 
-  /** For a write. The transaction must have its `limit`. */
-  async current(collection: string): Promise<Shape> {
+  /** For a write by a definition with this many migrations. The transaction must have its `limit`. */
+  async current(collection: string, migrations = 0): Promise<Shape> {
     const shape = await this.find(collection)
-    if (shape !== undefined) return shape
-    throw new CollectionError("other-shape", "its shape was deleted while it was in use", { collection })
+    if (shape === undefined) {
+      throw new CollectionError("other-shape", "its shape was deleted while it was in use", { collection })
+    }
+    if (shape.stored.migrations > migrations) throw newerVersion(shape.stored.migrations, migrations, { collection })
+    return shape
   }
 
   /** The same for a collection that may not exist. */
@@ -131,15 +170,16 @@ export class Shapes {
     return known !== undefined && this.clock.nowMs() < known.staleMs ? known : this.read(collection)
   }
 
-  /** Whether all rows that the reader sees are in the index of the field. */
-  async isWhole(collection: string, field: string, reader: KvSnapshot): Promise<boolean> {
-    const id = JSON.stringify([collection, field])
+  /** Whether all rows that the reader sees are in the index of the field, with the value that the definition gives it. */
+  async isReady(definition: AnyCollection, field: string, reader: KvSnapshot): Promise<boolean> {
+    const need = (await needsOf(definition)).find((one) => one.field === field)
+    if (need === undefined) return false
     const timestamp = await reader.timestamp()
-    const from = this.wholeFrom.get(id)
+    const from = this.readyFrom.get(need)
     if (from !== undefined && from <= timestamp) return true
-    const isWhole = isWholeIn(await readShape(reader, collection), field)
-    if (isWhole) this.wholeFrom.set(id, timestamp)
-    return isWhole
+    const isReady = isReadyIn(await readShape(reader, definition.name), need)
+    if (isReady) this.readyFrom.set(need, timestamp)
+    return isReady
   }
 
   private read(collection: string): Promise<Shape | undefined> {
@@ -173,25 +213,25 @@ export class Shapes {
   private async compare(definition: AnyCollection): Promise<void> {
     const { name: collection } = definition
     const stored = (await this.read(collection))?.stored
-    const shape =
-      stored !== undefined && missingIn(stored, definition).length === 0 ? stored : await this.add(definition)
-    const wanted = [...definition.unique, ...definition.index]
-    if (!wanted.every((field) => isWholeIn(shape, field))) this.onIncomplete(definition)
+    const shape = stored !== undefined && hasAll(stored, definition) ? stored : await this.add(definition)
+    if (!(await needsOf(definition)).every((need) => isReadyIn(shape, need))) this.onIncomplete(definition)
     this.checked.add(definition)
   }
 
-  /** Stores the shape of a new collection, or adds indexes. */
+  /** Stores the shape of a new collection, or adds indexes and migrations. */
   private async add(definition: AnyCollection): Promise<StoredShape> {
     const { index, keyTypes, name, unique } = definition
+    const migrations = definition.migrations.length
+    const fresh = (await needsOf(definition)).filter((need) => !isFreshIn(undefined, need))
     const added = await this.store.transaction(async (txn) => {
       const found = await readShape(txn, name)
       const missing = found === undefined ? [] : missingIn(found, definition)
       // Another process has added it in the meantime.
-      if (found !== undefined && missing.length === 0) return found
+      if (found !== undefined && hasAll(found, definition)) return found
       const shape: StoredShape =
         found === undefined
-          ? { version: 1, key: keyTypes, unique, index, adding: [], changes: 0 }
-          : { ...found, adding: [...found.adding, ...missing], changes: found.changes + 1 }
+          ? { version: 1, key: keyTypes, unique, index, adding: [], migrations, fresh, changes: 0 }
+          : { ...found, adding: [...found.adding, ...missing], migrations, changes: found.changes + 1 }
       writeShape(txn, name, shape)
       return shape
     })
@@ -213,6 +253,9 @@ const shared = <K, A>(running: Map<K, Promise<A>>, key: K, work: () => Promise<A
   return started
 }
 
+const hasAll = (stored: StoredShape, definition: AnyCollection): boolean =>
+  missingIn(stored, definition).length === 0 && stored.migrations === definition.migrations.length
+
 /** The indexes that the store does not have yet. Throws if the definition does not fit the stored shape. */
 const missingIn = (stored: StoredShape, definition: AnyCollection): ReadonlyArray<AddedIndex> => {
   const { keyTypes, name: collection } = definition
@@ -224,6 +267,8 @@ const missingIn = (stored: StoredShape, definition: AnyCollection): ReadonlyArra
   if (stored.key.join() !== keyTypes.join()) {
     refuse(`its keys are stored as [${stored.key.join(", ")}], and defined as [${keyTypes.join(", ")}]`)
   }
+  const { length: migrations } = definition.migrations
+  if (stored.migrations > migrations) throw newerVersion(stored.migrations, migrations, { collection })
   const kinds = new Map([
     ...stored.unique.map((field) => [field, true] as const),
     ...stored.index.map((field) => [field, false] as const),

@@ -6,6 +6,7 @@ import { type KeyPart, packKey, unpackKey } from "../format/key.ts"
 import { decodeRow, join, rowsOf, tuplesWith } from "../format/layout.ts"
 import type { Collection } from "./Collection.ts"
 import { checkedKey } from "./makeTableReader.ts"
+import { readValue } from "./readValue.ts"
 import type { Shapes } from "./shapes.ts"
 import type { RowChange, RowWatch, WatchOptions } from "./Table.ts"
 
@@ -22,10 +23,14 @@ export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends stri
   const range = tuplesWith(join(rows, packKey(checkedKey(definition, prefix, "prefix"))))
   const changes = store.watch({ ...range, ...(since === undefined ? {} : { since }) })
   // The collection's types hold for everything that was written through it.
-  const changeOf = (packed: Uint8Array, value: Uint8Array | undefined, revision: bigint): RowChange<K, O> => {
+  const changeOf = async (
+    packed: Uint8Array,
+    value: Uint8Array | undefined,
+    revision: bigint
+  ): Promise<RowChange<K, O>> => {
     const key = unpackKey(packed.subarray(rows.length), keyTypes) as unknown as K
     if (value === undefined) return { type: "delete", key, value, revision }
-    return { type: "put", key, value: decodeRow(value).value as O, revision }
+    return { type: "put", key, value: (await readValue(definition, decodeRow(value), packed)) as O, revision }
   }
   const iterate = (): AsyncIterator<RowChange<K, O>> => {
     const iterator = changes[Symbol.asyncIterator]()
@@ -35,7 +40,7 @@ export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends stri
         const next = await iterator.next()
         if (next.done === true) return next
         const { key, revision, value } = next.value
-        return { done: false, value: changeOf(key, value, revision) }
+        return { done: false, value: await changeOf(key, value, revision) }
       },
       // Not a generator, whose `return` would wait for the next change.
       return: async () => {

@@ -1,14 +1,12 @@
 /** Writes a row with everything that belongs to it: its index entries and its expiry. */
 import type { KvTransaction } from "@reefkv/client/facade"
 import { CollectionError, describeKey, tooLong } from "../common/errors.ts"
-import { type KeyPart, unpackKey } from "../format/key.ts"
+import { unpackKey } from "../format/key.ts"
 import { decodeRow, encodeRow, expiryKey, join, keyBytesMax, type Row, rowsOf } from "../format/layout.ts"
-import { lossOf } from "../format/lossOf.ts"
 import { hasExpired } from "../format/rows.ts"
+import { decodeValue } from "../format/values.ts"
+import { checkSize } from "../schemas/validated.ts"
 import { entryOf, type Index } from "./indexEntries.ts"
-
-/** The limit of TiKV's clients. */
-const rowBytesMax = 6 * 2 ** 20
 
 /** What must be known of a collection to write its rows. */
 export interface Target {
@@ -28,9 +26,10 @@ export const findRow = async (
 ): Promise<Found | undefined> => {
   const bytes = await txn.get(join(rowsOf(collection), packed))
   if (bytes === undefined) return undefined
-  const { expiresMs, value } = decodeRow(bytes)
-  const isExpired = expiresMs !== Number.POSITIVE_INFINITY && (await hasExpired({ expiresMs, value }, txn))
-  return { expiresMs, value, isExpired }
+  const row = decodeRow(bytes)
+  const { encoded, expiresMs, version } = row
+  const isExpired = expiresMs !== Number.POSITIVE_INFINITY && (await hasExpired(row, txn))
+  return { encoded, expiresMs, version, isExpired }
 }
 
 /**
@@ -53,9 +52,12 @@ export const writeRow = async (
     if (length <= keyBytesMax) continue
     throw new CollectionError("invalid-key", tooLong("with a ttl the key", length, keyBytesMax), { collection })
   }
+  // Entries are made of what is stored, as they will be when the row is changed again.
+  const previousValue = indexes.length > 0 && previous && decodeValue(previous.encoded)
+  const nextValue = indexes.length > 0 && next && decodeValue(next.encoded)
   for (const index of indexes) {
-    const before = previous && entryOf(collection, index, previous.value, packed)
-    const after = next && entryOf(collection, index, next.value, packed, index.isAddedTo ? key() : undefined)
+    const before = previous && entryOf(collection, index, previousValue, packed)
+    const after = next && entryOf(collection, index, nextValue, packed, index.isAddedTo ? key() : undefined)
     if (before !== undefined && after !== undefined && Buffer.compare(before, after) === 0) continue
     // Until a unique index is whole, rows from before it can have the same value, and the entry may be that of another one.
     const mayBeShared = index.isUnique && !index.isWhole
@@ -68,7 +70,8 @@ export const writeRow = async (
     if (index.isUnique) await claimEntry(txn, target, after, packed, index.field)
     added.push(after)
   }
-  const value = next && encoded(collection, key, next)
+  const value = next && encodeRow(next)
+  if (value !== undefined && value !== next?.encoded) checkSize(value, { collection, key: key() })
   if (previous !== undefined && previous.expiresMs !== next?.expiresMs)
     removed.push(...expiryOf(target, packed, previous))
   for (const entry of removed) txn.delete(entry)
@@ -103,21 +106,3 @@ const otherHolder = async (txn: KvTransaction, entry: Uint8Array, packed: Uint8A
 
 const expiryOf = ({ collection }: Target, packed: Uint8Array, { expiresMs }: Row): ReadonlyArray<Uint8Array> =>
   expiresMs === Number.POSITIVE_INFINITY ? [] : [expiryKey(expiresMs, collection, packed)]
-
-const encoded = (collection: string, key: () => ReadonlyArray<KeyPart>, row: Row): Uint8Array => {
-  if (row.value === undefined) {
-    throw new CollectionError("invalid-value", "undefined cannot be stored; use delete", { collection, key: key() })
-  }
-  let bytes: Uint8Array
-  try {
-    bytes = encodeRow(row)
-  } catch (error) {
-    throw new CollectionError("invalid-value", `it cannot be stored: ${String(error)}`, { collection, key: key() })
-  }
-  const problem =
-    bytes.length > rowBytesMax
-      ? `${tooLong("the row", bytes.length, rowBytesMax)}. Divide it into several rows`
-      : lossOf(row.value)
-  if (problem === undefined) return bytes
-  throw new CollectionError("invalid-value", problem, { collection, key: key() })
-}

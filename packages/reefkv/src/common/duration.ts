@@ -1,5 +1,7 @@
 /** Times in words: `"30s"`, `"5m"`. */
+import { terminalLine } from "@reefkv/wire"
 import { KvError } from "./errors.ts"
+import { shown } from "./shown.ts"
 
 const unitMs = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
@@ -11,11 +13,10 @@ export const msMax = 365_000 * unitMs.d
 
 /** Milliseconds. `option` is named in the error. */
 export const millisOf = (option: string, duration: Duration, leastMs = 1): number => {
-  const [, number, unit] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(String(duration)) ?? []
+  const [, number, unit] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(typeof duration === "string" ? duration : "") ?? []
   const ms = Number(number) * (unitMs[unit as keyof typeof unitMs] ?? Number.NaN)
   if (ms >= leastMs && ms <= msMax) return ms
-  const shown = typeof duration === "string" ? JSON.stringify(duration) : String(duration)
   const range = Number.isNaN(ms) ? "" : ` from ${leastMs}ms to ${msMax / unitMs.d}d`
-  const message = `${option} must be a time${range} like "500ms", "30s", "5m", "1.5h" or "7d", this is ${shown}`
-  throw new KvError({ reason: "invalid-argument", message })
+  const message = `${option} must be a time${range} like "500ms", "30s", "5m", "1.5h" or "7d", this is ${shown(duration)}`
+  throw new KvError({ reason: "invalid-argument", message: terminalLine(message) })
 }

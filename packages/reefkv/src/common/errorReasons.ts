@@ -69,7 +69,7 @@ export const collectionErrorReasons: Readonly<Record<CollectionErrorReason, Reas
     retry: "No. Correct the key."
   },
   "invalid-value": {
-    meaning: "The schema refuses the value (see `issues`), or the value cannot be stored.",
+    meaning: "The schema refuses the value (see `issues`), the value cannot be stored, or a migration has failed.",
     mayBeWritten: false,
     retry: "No. Correct the value or the schema."
   },
@@ -84,7 +84,7 @@ export const collectionErrorReasons: Readonly<Record<CollectionErrorReason, Reas
     retry: "Only with another value."
   },
   "other-shape": {
-    meaning: "The stored collection has other types of keys or other indexes.",
+    meaning: "The stored collection has other types of keys, other indexes, or more migrations.",
     mayBeWritten: false,
     retry: "No. Declare the collection as it is stored, or copy its rows to a new one."
   }

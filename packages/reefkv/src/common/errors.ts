@@ -3,8 +3,10 @@
  * arguments do not fit a collection.
  */
 import { KvError as ClientError } from "@reefkv/client"
+import { terminalLine } from "@reefkv/wire"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import type { KeyPart } from "../format/key.ts"
+import { shown } from "./shown.ts"
 
 /** Only after `undetermined` a write may have happened. */
 export type KvErrorReason =
@@ -30,10 +32,10 @@ export const KvError: { new (fields: { reason: KvErrorReason; message: string })
 
 /**
  * - `invalid-key`: a part of the key has another type than the collection, or cannot be ordered (NaN).
- * - `invalid-value`: the schema refuses the value (see `issues`), or it cannot be stored.
+ * - `invalid-value`: the schema refuses the value (see `issues`), it cannot be stored, or a migration has failed.
  * - `exists`: `insert` found a row with this key.
  * - `taken`: another row has the same value in a unique field.
- * - `other-shape`: the stored collection has other types of keys or other indexes.
+ * - `other-shape`: the stored collection has other types of keys, other indexes, or more migrations.
  *
  * Nothing was written in any of these cases.
  */
@@ -58,7 +60,7 @@ export class CollectionError extends Error {
 
   constructor(reason: CollectionErrorReason, problem: string, details: CollectionErrorDetails) {
     const { collection, field, issues, key } = details
-    super(`${collection}${key === undefined ? "" : describeKey(key)}: ${problem}`)
+    super(terminalLine(`${collection}${key === undefined ? "" : describeKey(key)}: ${problem}`))
     this.reason = reason
     this.collection = collection
     this.key = key
@@ -72,15 +74,15 @@ export class CollectionError extends Error {
   }
 }
 
+/** `where` names the collection or the call. Both can have text of the program. */
+export const errorIn = (where: string, problem: string, reason: KvErrorReason = "invalid-argument"): KvError =>
+  new KvError({ reason, message: terminalLine(`${where}: ${problem}`) })
+
+const partsShownMax = 32
+
 /** `[1, "EUR"]`, for messages. */
-export const describeKey = (key: ReadonlyArray<unknown>): string => `[${key.map(describePart).join(", ")}]`
+export const describeKey = (key: ReadonlyArray<unknown>): string =>
+  `[${Array.from(key.slice(0, partsShownMax), shown).join(", ")}]`
 
 export const tooLong = (what: string, bytes: number, most: number): string =>
   `${what} takes ${bytes} bytes, and the limit is ${most}`
-
-const describePart = (part: unknown): string => {
-  if (typeof part === "string") return JSON.stringify(part)
-  if (typeof part === "bigint") return `${part}n`
-  if (part instanceof Uint8Array) return `0x${Buffer.from(part).toString("hex")}`
-  return String(part)
-}

@@ -1,5 +1,7 @@
 /** What happens without a call that could report it. */
+import { terminalLine } from "@reefkv/wire"
 import type { CollectionError } from "./errors.ts"
+import { textOf } from "./shown.ts"
 
 export type DatabaseEvent =
   /** An index that was added to a collection is whole: searches use it from now on. */
@@ -15,9 +17,10 @@ export type OnEvent = (event: DatabaseEvent) => void
 
 /** For programs without `onEvent`: failures are printed by the runtime. */
 export const warn: OnEvent = (event) => {
+  const print = (text: string) => process.emitWarning(terminalLine(`reefkv: ${text}`))
   if (event.type === "index-refused") {
-    process.emitWarning(`reefkv: an index is not used, because the rows do not fit it: ${event.error.message}`)
+    print(`an index is not used, because the rows do not fit it: ${event.error.message}`)
   }
-  if (event.type === "damaged") process.emitWarning(`reefkv: the data is damaged: ${event.message}`)
-  if (event.type === "failed") process.emitWarning(`reefkv: ${event.work}: ${String(event.error)}; it will be repeated`)
+  if (event.type === "damaged") print(`the data is damaged: ${event.message}`)
+  if (event.type === "failed") print(`${event.work}: ${textOf(event.error)}; it will be repeated`)
 }

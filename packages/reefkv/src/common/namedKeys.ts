@@ -1,7 +1,7 @@
 /** Errors about a stored key name it as the program does: `users[1]`, not its bytes. */
 import { KvError } from "@reefkv/client"
 import type { ByteStore } from "@reefkv/client/facade"
-import { printable } from "@reefkv/wire"
+import { printable, terminalLine } from "@reefkv/wire"
 import { describeStored } from "../format/layout.ts"
 
 /** The store, whose transactions reject with such errors. */
@@ -17,6 +17,6 @@ const named = (error: unknown): unknown => {
   if (!(error instanceof KvError) || error.key === undefined) return error
   const name = describeStored(error.key)
   if (name === undefined) return error
-  const message = error.message.replace(printable(error.key), () => name)
+  const message = error.message.replace(printable(error.key), () => terminalLine(name))
   return new KvError({ reason: error.reason, message, keyHex: error.keyHex, cause: error })
 }

@@ -1,17 +1,16 @@
 /** Checks of options for programs without types, which get no error from the compiler for a misspelt one. */
-import { KvError } from "./errors.ts"
+import { errorIn } from "./errors.ts"
+import { shown } from "./shown.ts"
 
 /** `where` begins the message. */
 export const checkOptions = (where: string, options: unknown, known: ReadonlyArray<string>): void => {
-  const invalid = (problem: string) => new KvError({ reason: "invalid-argument", message: `${where}: ${problem}` })
+  const invalid = (problem: string) => errorIn(where, problem)
   if (!isObject(options)) {
     throw invalid(`the options must be an object with ${known.join(", ")}, this is ${shown(options)}`)
   }
   const unknown = Object.keys(options).filter((option) => !known.includes(option))
   if (unknown.length > 0) throw invalid(`unknown option ${unknown.join(", ")}; there are ${known.join(", ")}`)
 }
-
-const shown = (value: unknown): string => (typeof value === "string" ? JSON.stringify(value) : String(value))
 
 /** A URL, a promise or a map has no properties of its own, so it would count as empty options. */
 const isObject = (value: unknown): value is object => Object.prototype.toString.call(value) === "[object Object]"

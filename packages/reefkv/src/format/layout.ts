@@ -1,8 +1,8 @@
 /**
- * What collections write, in transactional keys. All keys are tuples (key.ts), all values are CBOR (RFC 8949) except those of
+ * What collections write, in transactional keys. All keys are tuples (key.ts), all values are CBOR (values.ts) except those of
  * the indexes and of expiries, which are tuples. docs/formats.md has examples.
  *
- *    (name, 0, ...key)                 → value                  a row; with an expiry: the time, then the value
+ *    (name, 0, ...key)                 → value                  a row; see `encodeRow`
  *    (name, 1, field, field's value)   → (...key)               a unique field
  *    (name, 1, field, value, ...key)   → (...key)               an indexed field
  *    (name, 2)                         → the shape              shapes.ts
@@ -11,7 +11,6 @@
  *    ("", 2, time, name, ...key)       → (...key)               the row may expire at this time
  *    ("", 3, name)                     → { token, until }       the lock of the process that fills indexes
  */
-import { Encoder } from "cbor-x/encode"
 import { describeKey } from "../common/errors.ts"
 import { type KeyPart, packKey, unpackKey } from "./key.ts"
 
@@ -93,40 +92,44 @@ export const describeStored = (stored: Uint8Array): string | undefined => {
   return kind === shape ? `the shape of ${collection}` : undefined
 }
 
-// Records are an extension that only this library reads. A copy of bytes does not keep the whole received message alive.
-const encoder = new Encoder({ useRecords: false, mapsAsObjects: true, tagUint8Array: false, copyBuffers: true })
-
-/** A bigint stays a bigint, also if it is small; dates, maps and sets have their standard tags. */
-export const encodeValue = (value: unknown): Uint8Array => encoder.encode(value)
-export const decodeValue = (bytes: Uint8Array): unknown => encoder.decode(bytes)
-
 export interface Row {
-  readonly value: unknown
+  /** The value, for `decodeValue`. */
+  readonly encoded: Uint8Array
   /** Milliseconds since the epoch; Infinity if the row does not expire. */
   readonly expiresMs: number
+  /** How many migrations the value has behind it. */
+  readonly version: number
 }
 
 /** A CBOR time (tag 1) as a double: the seconds since the epoch. */
 const timeHead = [0xc1, 0xfb] as const
 const timeLength = 10
 
+/** A CBOR integer of 16 bits. */
+const versionHead = 0x19
+const versionLength = 3
+
 /**
- * A row that expires is a sequence of two CBOR items (RFC 8742), its expiry and its value. A row that is a date is a time as well, but
- * no other item follows.
+ * A row is a sequence of CBOR items (RFC 8742): its expiry if it has one, its version unless that is 0, and its value. A value can be
+ * a time or an integer as well, but no other item follows it.
  */
-export const encodeRow = ({ expiresMs, value }: Row): Uint8Array => {
-  const encoded = encodeValue(value)
-  if (expiresMs === Number.POSITIVE_INFINITY) return encoded
-  const bytes = new Uint8Array(timeLength + encoded.length)
-  bytes.set(timeHead)
-  new DataView(bytes.buffer).setFloat64(timeHead.length, expiresMs / 1_000)
-  bytes.set(encoded, timeLength)
-  return bytes
+export const encodeRow = ({ encoded, expiresMs, version }: Row): Uint8Array => {
+  const versioned = version === 0 ? encoded : join(Uint8Array.of(versionHead, version >> 8, version & 0xff), encoded)
+  if (expiresMs === Number.POSITIVE_INFINITY) return versioned
+  const time = new Uint8Array(timeLength)
+  time.set(timeHead)
+  new DataView(time.buffer).setFloat64(timeHead.length, expiresMs / 1_000)
+  return join(time, versioned)
 }
 export const decodeRow = (bytes: Uint8Array): Row => {
   if (bytes[0] !== timeHead[0] || bytes[1] !== timeHead[1] || bytes.length <= timeLength) {
-    return { value: decodeValue(bytes), expiresMs: Number.POSITIVE_INFINITY }
+    return decodeVersioned(bytes, Number.POSITIVE_INFINITY)
   }
   const seconds = new DataView(bytes.buffer, bytes.byteOffset).getFloat64(timeHead.length)
-  return { value: decodeValue(bytes.subarray(timeLength)), expiresMs: Math.round(seconds * 1_000) }
+  return decodeVersioned(bytes.subarray(timeLength), Math.round(seconds * 1_000))
+}
+const decodeVersioned = (bytes: Uint8Array, expiresMs: number): Row => {
+  if (bytes[0] !== versionHead || bytes.length <= versionLength) return { encoded: bytes, expiresMs, version: 0 }
+  const version = new DataView(bytes.buffer, bytes.byteOffset).getUint16(1)
+  return { encoded: bytes.subarray(versionLength), expiresMs, version }
 }

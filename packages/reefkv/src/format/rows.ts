@@ -1,5 +1,6 @@
 /** Reads rows, without those that have expired. */
 import type { KvSnapshot } from "@reefkv/client/facade"
+import type { PageSize } from "../common/PageSize.ts"
 import { decodeRow, type Range, type Row, restOf } from "./layout.ts"
 import { msOf } from "./timestamps.ts"
 
@@ -7,11 +8,20 @@ import { msOf } from "./timestamps.ts"
 export const hasExpired = async ({ expiresMs }: Row, reader: KvSnapshot): Promise<boolean> =>
   expiresMs !== Number.POSITIVE_INFINITY && expiresMs <= msOf(await reader.timestamp())
 
-/** The value of a row that exists and has not expired. */
-export const valueIn = async (bytes: Uint8Array | undefined, reader: KvSnapshot): Promise<unknown> => {
+/** A row that exists and has not expired. */
+export const rowIn = async (bytes: Uint8Array | undefined, reader: KvSnapshot): Promise<Row | undefined> => {
   if (bytes === undefined) return undefined
   const row = decodeRow(bytes)
-  return (await hasExpired(row, reader)) ? undefined : row.value
+  return (await hasExpired(row, reader)) ? undefined : row
+}
+
+/** The first rows of the range with their whole keys, also expired ones, and what is left of it. */
+export const readPage = async (reader: KvSnapshot, range: Range, size: PageSize) => {
+  const limit = size.rows
+  const found = await reader.scan({ ...range, limit }).toArray()
+  const page = size.cut(found, ([key, bytes]) => key.length + bytes.length)
+  const last = page.length === found.length && found.length < limit ? undefined : page.at(-1)
+  return { rows: page.map(([key, bytes]) => [key, decodeRow(bytes)] as const), rest: last && restOf(range, last[0]) }
 }
 
 /** Rows with their whole keys, in the order of the keys. */
@@ -20,7 +30,7 @@ export const scanRows = async function* (
   all: Range,
   limit: number | undefined,
   reverse = false
-): AsyncGenerator<readonly [key: Uint8Array, value: unknown]> {
+): AsyncGenerator<readonly [key: Uint8Array, row: Row]> {
   let range = all
   let wanted = limit ?? Number.POSITIVE_INFINITY
   let expired = 0
@@ -39,7 +49,7 @@ export const scanRows = async function* (
       const row = decodeRow(bytes)
       if (await hasExpired(row, reader)) expired += 1
       else {
-        yield [key, row.value]
+        yield [key, row]
         if (--wanted === 0) return
       }
     }

@@ -16,6 +16,7 @@ import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade
 import { compareBytes, denokv } from "@reefkv/wire"
 import { realClock } from "../common/Clock.ts"
 import { type Changes, changesUnder } from "../common/changes.ts"
+import { pageBytesMax } from "../common/PageSize.ts"
 import { packKey } from "../format/key.ts"
 import { join } from "../format/layout.ts"
 import { isArithmetic, Refusal, VERSIONSTAMP_BYTES } from "./requests.ts"
@@ -74,7 +75,7 @@ const entryOf = (key: Uint8Array, { data, encoding, versionstamp }: Row): denokv
 
 const { AtomicWriteStatus, MutationType, SnapshotReadStatus, ValueEncoding } = denokv
 
-/** Expired rows that one transaction deletes. */
+/** The most expired rows that one transaction deletes. */
 const SWEEP_PAGE = 256
 
 export class DenoStore {
@@ -145,7 +146,7 @@ export class DenoStore {
 
   /** Deletes the rows that have expired. */
   async sweep(): Promise<void> {
-    while ((await this.store.transaction(sweepPage)) === SWEEP_PAGE) {}
+    while (await this.store.transaction(sweepPage)) {}
   }
 }
 
@@ -211,14 +212,19 @@ const calculate = async (
   return denokv.KvValue.create({ data, encoding: ValueEncoding.VE_LE64 })
 }
 
-const sweepPage = async (txn: KvTransaction): Promise<number> => {
-  const due = { start: expiries, end: expiryOf(Date.now()), limit: SWEEP_PAGE, keysOnly: true }
+/** Returns whether more may have expired. */
+const sweepPage = async (txn: KvTransaction): Promise<boolean> => {
+  const due = { start: expiries, end: expiryOf(Date.now() + 1), limit: SWEEP_PAGE, keysOnly: true }
   const entries = await txn.scan(due).toArray()
+  let bytes = 0
   for (const [entry] of entries) {
     const row = rowOf(entry.subarray(expiryBytes))
+    const stored = await txn.get(row)
     // The key can have a newer value, with another expiry or none.
-    if (decodeRow(await txn.get(row)) === undefined) txn.delete(row)
+    if (decodeRow(stored) === undefined) txn.delete(row)
     txn.delete(entry)
+    bytes += entry.length + (stored?.length ?? 0)
+    if (bytes >= pageBytesMax) return true
   }
-  return entries.length
+  return entries.length === SWEEP_PAGE
 }

@@ -3,7 +3,7 @@
  * metadata, and then send their reads, writes and watches to the address that it names.
  */
 import { createHash, timingSafeEqual } from "node:crypto"
-import { type Codec, denokv, encode } from "@reefkv/wire"
+import { type Codec, denokv, encode, terminalLine } from "@reefkv/wire"
 import { KvError } from "../common/errors.ts"
 import { checkOptions } from "../common/options.ts"
 import type { Database } from "../Database.ts"
@@ -83,7 +83,9 @@ export const serveKvConnect = async (db: Database, options: KvConnectOptions = {
   })
   const sweeping = setInterval(() => {
     // What could not be deleted is found again at the next time.
-    store.sweep().catch((error: unknown) => console.error(`expired values remain for now: ${String(error)}`))
+    store
+      .sweep()
+      .catch((error: unknown) => console.error(terminalLine(`expired values remain for now: ${String(error)}`)))
   }, sweepEveryMs).unref()
 
   const close = (): Promise<void> => {

@@ -7,13 +7,17 @@ import type { ByteStore } from "@reefkv/client/facade"
 import type { Background } from "../common/Background.ts"
 import { changesUnder } from "../common/changes.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
-import { KvError } from "../common/errors.ts"
+import { errorIn } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
 import { checkOptions } from "../common/options.ts"
+import { PageSize } from "../common/PageSize.ts"
+import { shown, textOf } from "../common/shown.ts"
 import { packKey } from "../format/key.ts"
-import { decodeValue, encodeValue, join, rowsOf } from "../format/layout.ts"
+import { join, rowsOf } from "../format/layout.ts"
 import { msOf } from "../format/timestamps.ts"
-import { idOf, type Message, type MessageKey, type Queue, type QueueTransaction } from "./queue.ts"
+import { encodeValue } from "../format/values.ts"
+import { Held, type Holder, retryMsMax, type Taken } from "./Held.ts"
+import { idOf, type Message, type MessageKey, messageValue, type Queue, type QueueTransaction } from "./queue.ts"
 
 export interface ConsumeOptions {
   /** Messages that are processed at the same time. Default 1. */
@@ -22,7 +26,7 @@ export interface ConsumeOptions {
   readonly attempts?: number
   /** The time until the second attempt; it doubles with each further one, up to an hour. Default `"1s"`. */
   readonly retry?: Duration
-  /** When another consumer gets the message if this process stops. Default `"30s"`. */
+  /** When another consumer gets the message if this process stops, or computes so long without a pause. Default `"30s"`. */
   readonly lease?: Duration
   /** Stops the consumer when it is aborted, like `stop`. */
   readonly signal?: AbortSignal | undefined
@@ -33,7 +37,7 @@ export interface Job<Value> {
   readonly value: Value
   /** 1 for the first attempt. */
   readonly attempt: number
-  /** Aborted when the lease could not be renewed, or the database is closed: another consumer will get the message. */
+  /** Aborted when the lease could not be renewed, or the database is closed: another consumer may get the message. */
   readonly signal: AbortSignal
   /**
    * Removes the message in a transaction. So the other writes of this transaction happen exactly once, also if the process stops
@@ -56,16 +60,15 @@ export interface ConsumerHost {
   readonly store: ByteStore
   readonly background: Background
   readonly onEvent: OnEvent
-  readonly transaction: <A>(body: (tx: QueueTransaction) => Promise<A>, options?: { timeoutMs?: number }) => Promise<A>
+  readonly transaction: Holder["transaction"]
+  /** The ids of the messages that functions of this database have now. None is taken again, even if its lease has ended. */
+  readonly processed: Set<string>
 }
 
 const concurrencyMax = 1_000
-const retryMsMax = 3_600_000
 const errorLengthMax = 1_000
-/** Renewals in the time of a lease. */
-const renewals = 3
-/** The keys of a message that `done` looks for. Each renewal gives the message a new one. */
-const keysMax = 8
+/** After a conflict, a consumer chooses among this many times as many messages as it wants. */
+const crowding = 10
 /** After an error of the store. */
 const pauseMs = 1_000
 /**
@@ -79,13 +82,6 @@ const overlapMs = 60_000
  */
 const backlogMs = 5_000
 
-interface Taken {
-  readonly key: MessageKey
-  readonly message: Message
-  /** When the lease ends, by the clock of the database. */
-  readonly endMs: number
-}
-
 export const consume = <Input, Output>(
   host: ConsumerHost,
   queue: Queue<Input, Output>,
@@ -93,11 +89,11 @@ export const consume = <Input, Output>(
   options: ConsumeOptions = {}
 ): Consumer => {
   const { messages, name } = queue
-  const { background, onEvent, store, transaction } = host
+  const { background, onEvent, processed, store, transaction } = host
   const { clock } = background
   checkOptions(`${name}: consume`, options, ["attempts", "concurrency", "lease", "retry", "signal"])
   checkSignal(`${name}: consume`, options.signal)
-  if (typeof handle !== "function") throw invalid(name, "consume needs a function")
+  if (typeof handle !== "function") throw errorIn(name, "consume needs a function")
   const concurrency = countOf(name, "concurrency", options.concurrency ?? 1, concurrencyMax)
   const attemptsMax = countOf(name, "attempts", options.attempts ?? 5, Number.MAX_SAFE_INTEGER)
   const retryMs = millisOf(`${name}: retry`, options.retry ?? "1s")
@@ -115,19 +111,7 @@ export const consume = <Input, Output>(
     if (!background.signal.aborted) onEvent({ type: "failed", work: `${work} ${name}`, error })
   }
 
-  /** Replaces the message. Returns false if it was taken by another consumer. */
-  const move = (
-    from: MessageKey,
-    to: (nowMs: number) => readonly [MessageKey, Message] | undefined,
-    options: { timeoutMs?: number } = {}
-  ) =>
-    transaction(async (tx) => {
-      const table = tx.in(messages)
-      if (!(await table.delete(...from))) return undefined
-      const next = to(msOf(await tx.timestamp()))
-      if (next !== undefined) await table.put(...next)
-      return next?.[0] ?? from
-    }, options)
+  const holder = { messages, leaseMs, clock, transaction, failed }
   const afterFailure = (
     [, , sent, number]: MessageKey,
     message: Message,
@@ -138,11 +122,12 @@ export const consume = <Input, Output>(
     return [["waiting", nowMs + waitMs, sent, number], message]
   }
 
+  const size = new PageSize(concurrencyMax * crowding)
   let fromMs = 0
   let lookedAtAllMs = 0
   let backlog: { readonly from: MessageKey; readonly untilMs: number } | undefined
-  /** Takes up to `count` messages that are due. `nextMs`: the time until another one is. */
-  const take = (count: number) => {
+  /** Takes up to `free` messages that are due. `nextMs`: the time until another one is. */
+  const take = (free: number) => {
     let attempt = 0
     return transaction(async (tx) => {
       const endMs = clock.nowMs() + leaseMs
@@ -155,15 +140,18 @@ export const consume = <Input, Output>(
       }
       // Consumers that have tried to take the same messages try different ones.
       const isCrowded = attempt++ > 0
-      const limit = isCrowded ? count * 10 : count
+      const limit = Math.min(size.rows, isCrowded ? free * crowding : free)
       const known = backlog !== undefined && nowMs < backlog.untilMs ? backlog : undefined
       const rows = await table.list({ from: known?.from ?? ["waiting", fromMs], limit: limit + 1 }).toArray()
       if (known === undefined) fromMs = Math.max(0, Math.min(nowMs, rows[0]?.[0][1] ?? nowMs) - overlapMs)
       const due = rows.filter(([[, dueMs]]) => dueMs <= nowMs)
       const next = rows[due.length]
-      const first = isCrowded ? Math.floor(Math.random() * Math.max(1, due.length - count)) : 0
+      const available = due.filter(([[, , sent, number]]) => !processed.has(idOf(sent, number)))
+      const wanted = Math.min(free, limit)
+      const first = isCrowded ? Math.floor(Math.random() * Math.max(1, available.length - wanted)) : 0
+      const page = size.cut(available.slice(first, first + wanted), ([, message]) => encodeValue(message).length)
       const taken: Array<Taken> = []
-      for (const [key, before] of due.slice(first, first + count)) {
+      for (const [key, before] of page) {
         const [, , sent, number] = key
         await table.delete(...key)
         if (before.attempts >= attemptsMax) {
@@ -176,78 +164,43 @@ export const consume = <Input, Output>(
         await table.put(leased, message)
         taken.push({ key: leased, message, endMs })
       }
-      const isMoreDue = due.length > first + count || first > 0
+      const isMoreDue = available.length > first + page.length || first > 0
       const from = isMoreDue ? due[0]?.[0] : undefined
       backlog = from && { from, untilMs: known?.untilMs ?? nowMs + backlogMs }
       // After a backlog, the overlap is read before the consumer waits.
       if (isMoreDue || known !== undefined) return { taken, nextMs: 0 }
+      // The late renewal of such a message ends the wait.
+      if (available.length < due.length) return { taken, nextMs: pauseMs }
       return { taken, nextMs: next === undefined ? Number.POSITIVE_INFINITY : next[0][1] - nowMs }
     })
   }
 
-  const run = async ({ endMs: firstEndMs, key: taken, message }: Taken): Promise<void> => {
-    let key = taken
-    /** Newest first. A transaction sees the key of its start, which can be older than `key`, or be committed but not reported yet. */
-    let keys = [taken]
-    let isDone = false
+  const run = async (taken: Taken): Promise<void> => {
+    const { key, message } = taken
+    const id = idOf(key[2], key[3])
+    const held = new Held(holder, taken)
     const finished = new AbortController()
-    const lost = new AbortController()
-    const renewed = AbortSignal.any([finished.signal, background.signal])
-    const lose = (): void =>
-      lost.abort(new KvError({ reason: "deadline", message: `${name}: the lease of the message has ended` }))
-    const renew = async (): Promise<void> => {
-      let endMs = firstEndMs
-      for (;;) {
-        await clock.pause(Math.min(leaseMs / renewals, Math.max(0, endMs - clock.nowMs())), renewed)
-        if (renewed.aborted) return
-        const startMs = clock.nowMs()
-        if (startMs >= endMs) return lose()
-        try {
-          const [, , sent, number] = key
-          const timeoutMs = endMs - startMs
-          const extended = (nowMs: number): readonly [MessageKey, Message] => {
-            const leased: MessageKey = ["waiting", nowMs + leaseMs, sent, number]
-            keys = [leased, ...keys].slice(0, keysMax)
-            return [leased, message]
-          }
-          const next = await move(key, extended, { timeoutMs })
-          if (next === undefined) return isDone ? undefined : lose()
-          key = next
-          endMs = startMs + leaseMs
-        } catch (error) {
-          failed("renewing the lease of a message of", error)
-        }
-      }
-    }
-    const renewing = renew()
-    const [, , sent, number] = key
-    let failure: { readonly error: string } | undefined
+    const renewing = held.renewUntil(AbortSignal.any([finished.signal, background.signal]))
+    let error: string | undefined
     try {
       await handle({
-        id: idOf(sent, number),
-        // It was checked when it was sent. The function gets a copy, because `message` is written again for the next attempt.
-        value: decodeValue(encodeValue(message.value)) as Output,
+        id,
+        value: await messageValue(queue, message),
         attempt: message.attempts,
-        signal: AbortSignal.any([lost.signal, background.signal]),
-        done: async (tx) => {
-          isDone = true
-          if (await tx.in(messages).delete(...key)) return
-          for (const other of keys) if (await tx.in(messages).delete(...other)) return
-          throw new KvError({ reason: "conflict", message: `${name}: another consumer has taken the message` })
-        }
+        signal: AbortSignal.any([held.lost, background.signal]),
+        done: (tx) => held.done(tx)
       })
-    } catch (error) {
-      failure = { error: textOf(error).slice(0, errorLengthMax) }
+    } catch (thrown) {
+      // Half of a surrogate pair could not be stored.
+      error = textOf(thrown).slice(0, errorLengthMax).toWellFormed()
     }
     finished.abort()
     await renewing
-    const { error: _, ...rest } = message
+    const failure = error === undefined ? undefined : { ...message, error }
     try {
-      await move(key, (nowMs) =>
-        failure === undefined ? undefined : afterFailure(key, { ...rest, ...failure }, nowMs)
-      )
-    } catch (error) {
-      failed("ending a message of", error)
+      await (failure === undefined ? held.succeed() : held.move((nowMs) => afterFailure(key, failure, nowMs)))
+    } catch (reason) {
+      failed("ending a message of", reason)
     }
   }
 
@@ -271,7 +224,10 @@ export const consume = <Input, Output>(
       try {
         const { nextMs, taken } = await take(free)
         for (const one of taken) {
+          const id = idOf(one.key[2], one.key[3])
+          processed.add(id)
           const processing = run(one).finally(() => {
+            processed.delete(id)
             running.delete(processing)
             wake()
           })
@@ -300,19 +256,7 @@ export const consume = <Input, Output>(
   return { stop, [Symbol.asyncDispose]: stop }
 }
 
-/** `String` throws for an object without a prototype. */
-const textOf = (error: unknown): string => {
-  try {
-    return String(error)
-  } catch {
-    return Object.prototype.toString.call(error)
-  }
-}
-
-const invalid = (name: string, problem: string): KvError =>
-  new KvError({ reason: "invalid-argument", message: `${name}: ${problem}` })
-
 const countOf = (name: string, option: string, count: number, most: number): number => {
   if (Number.isSafeInteger(count) && count >= 1 && count <= most) return count
-  throw invalid(name, `${option} must be a whole number from 1 to ${most}, this is ${String(count)}`)
+  throw errorIn(name, `${option} must be a whole number from 1 to ${most}, this is ${shown(count)}`)
 }

@@ -12,13 +12,19 @@ import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { type Collection, collection, unchecked } from "../collections/Collection.ts"
 import type { Table } from "../collections/Table.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
-import { KvError } from "../common/errors.ts"
+import { CollectionError, errorIn, KvError } from "../common/errors.ts"
 import { checkOptions } from "../common/options.ts"
-import { validated } from "../common/validated.ts"
+import { shown, textOf } from "../common/shown.ts"
+import { noLimits, valueLimits } from "../format/Copier.ts"
 import { msOf } from "../format/timestamps.ts"
+import { copyOf, decodeValue } from "../format/values.ts"
+import { type Migration, upgraded } from "../schemas/upgraded.ts"
+import { encoded, validated } from "../schemas/validated.ts"
 
 export interface Message {
   readonly value: unknown
+  /** How many migrations the value has behind it; absent if none. */
+  readonly version?: number
   /** How often consumers have taken it. */
   readonly attempts: number
   /** Why the last attempt has failed. */
@@ -32,12 +38,15 @@ export type MessageTable = Table<MessageKey, Message, Message, never>
 export interface Queue<Input, Output> {
   readonly name: string
   readonly schema: StandardSchemaV1<Input, Output>
+  readonly migrations: ReadonlyArray<Migration>
   readonly messages: Messages
 }
 
 export interface QueueOptions<Schema extends StandardSchemaV1> {
   /** A schema of zod, valibot, arktype, Effect or another library of the Standard Schema. `unchecked<T>()` takes any value. */
   readonly value: Schema
+  /** As for a collection. For a consumer with fewer migrations than the sender, the message is a failed attempt. */
+  readonly migrations?: ReadonlyArray<Migration>
 }
 
 /** Defines a queue. Its name must not be that of a collection. */
@@ -45,11 +54,17 @@ export const queue = <Schema extends StandardSchemaV1>(
   name: string,
   options: QueueOptions<Schema>
 ): Queue<StandardSchemaV1.InferInput<Schema>, StandardSchemaV1.InferOutput<Schema>> => {
-  checkOptions(`queue ${JSON.stringify(name)}`, options, ["value"])
+  checkOptions(`queue ${shown(name)}`, options, ["migrations", "value"])
   // Checks the name and the schema.
-  const { schema } = collection(name, { key: [String], value: options.value })
+  const { migrations, schema } = collection(name, { ...options, key: [String] })
   const messages = collection(name, { key: [String, Number, BigInt, Number], value: unchecked<Message>() })
-  return { name, schema, messages }
+  // The value was checked when it was sent. A message that could not be written again would stop its queue.
+  return {
+    name,
+    schema,
+    migrations,
+    messages: { ...messages, limits: { ...valueLimits, depthMax: noLimits.depthMax } }
+  }
 }
 
 /** Tells queues from collections, for `in`. */
@@ -79,21 +94,32 @@ export interface QueueTransaction {
   timestamp(): Promise<bigint>
 }
 
+/** Leaves room for the error of a failed attempt. */
+const messageLimits = { ...valueLimits, bytesMax: valueLimits.bytesMax - 4_096 }
+
+/** What a consumer gets: a copy, with migrations and defaults. */
+export const messageValue = async <Output>(queue: Queue<unknown, Output>, message: Message): Promise<Output> =>
+  upgraded(queue, copyOf(message.value), message.version ?? 0, () => ({ collection: queue.name })) as Output
+
 /** Gives the messages of one transaction their order. */
 let sentByProcess = 0
 
 export const makeSender = <Input, Output>(
-  { messages, name, schema }: Queue<Input, Output>,
+  { messages, migrations, name, schema }: Queue<Input, Output>,
   write: <A>(body: (tx: QueueTransaction) => Promise<A>) => Promise<A>
 ): QueueSender<Input> => ({
   send: async (value, options = {}) => {
     checkOptions(name, options, ["delay"])
     const delayMs = millisOf(`${name}: delay`, options.delay ?? "0s", 0)
     const number = sentByProcess++
-    const checked = await validated(schema, value, { collection: name })
+    const details = { collection: name }
+    const checked = await validated(schema, value, details, (output) =>
+      decodeValue(encoded(output, details, messageLimits))
+    )
+    const message = { value: checked, attempts: 0, ...(migrations.length === 0 ? {} : { version: migrations.length }) }
     return write(async (tx) => {
       const sent = await tx.timestamp()
-      await tx.in(messages).put(["waiting", msOf(sent) + delayMs, sent, number], { value: checked, attempts: 0 })
+      await tx.in(messages).put(["waiting", msOf(sent) + delayMs, sent, number], message)
       return idOf(sent, number)
     })
   }
@@ -101,15 +127,16 @@ export const makeSender = <Input, Output>(
 
 export const idOf = (sent: bigint, number: number): string => `${sent}-${number}`
 
-const partsOf = (id: string): readonly [sent: bigint, number: number] => {
-  const [, sent, number] = /^(\d+)-(\d+)$/.exec(String(id)) ?? []
+const partsOf = (name: string, id: string): readonly [sent: bigint, number: number] => {
+  const [, sent, number] = /^(\d+)-(\d+)$/.exec(textOf(id)) ?? []
   if (sent !== undefined && number !== undefined) return [BigInt(sent), Number(number)]
-  throw new KvError({ reason: "invalid-argument", message: `${JSON.stringify(id)} is no id of a message` })
+  throw errorIn(name, `${shown(id)} is no id of a message`)
 }
 
 /** A message that no consumer could process. */
 export interface DeadLetter<Value> {
   readonly id: string
+  /** As it was sent, if it cannot be migrated. */
   readonly value: Value
   readonly attempts: number
   readonly error: string
@@ -125,26 +152,32 @@ export interface DeadLetters<Value> {
 }
 
 export const makeDeadLetters = <Input, Output>(
-  { messages }: Queue<Input, Output>,
+  queue: Queue<Input, Output>,
   rows: MessageTable,
   write: <A>(body: (tx: QueueTransaction) => Promise<A>) => Promise<A>
 ): DeadLetters<Output> => ({
   dead: async function* () {
-    for await (const [[, , sent, number], { attempts, error = "", value }] of rows.list({ prefix: ["dead"] })) {
-      // It was checked when it was sent.
-      yield { id: idOf(sent, number), value: value as Output, attempts, error }
+    for await (const [[, , sent, number], message] of rows.list({ prefix: ["dead"] })) {
+      const { attempts, error = "" } = message
+      const value = await messageValue(queue, message).catch((reason: unknown) => {
+        // That may be why it is a dead letter, and the program needs its id to discard it.
+        if (reason instanceof CollectionError) return message.value as Output
+        throw reason
+      })
+      yield { id: idOf(sent, number), value, attempts, error }
     }
   },
   resend: async (id) => {
-    const [sent, number] = partsOf(id)
+    const [sent, number] = partsOf(queue.name, id)
     return write(async (tx) => {
-      const table = tx.in(messages)
+      const table = tx.in(queue.messages)
       const letter = await table.get("dead", 0, sent, number)
       if (letter === undefined) return false
       await table.delete("dead", 0, sent, number)
-      await table.put(["waiting", msOf(await tx.timestamp()), sent, number], { value: letter.value, attempts: 0 })
+      const { error: _, ...message } = letter
+      await table.put(["waiting", msOf(await tx.timestamp()), sent, number], { ...message, attempts: 0 })
       return true
     })
   },
-  discard: async (id) => rows.delete("dead", 0, ...partsOf(id))
+  discard: async (id) => rows.delete("dead", 0, ...partsOf(queue.name, id))
 })

@@ -1,0 +1,51 @@
+/**
+ * When the lease of a lock or a message is renewed, and when it counts as lost.
+ *
+ * A process that computes without a pause can miss the end of its lease. That alone loses nothing, as no other process may have
+ * wanted it. So the lease is renewed late, and is over only if the store has failed to answer while this process was listening.
+ */
+import type { Clock } from "./Clock.ts"
+
+/** Renewals in the time of a lease. */
+const renewals = 3
+
+export class Renewals {
+  private readonly clock: Clock
+  private readonly leaseMs: number
+  private readonly intervalMs: number
+  /** Both are by the clock: the end of the lease, and the start of the last attempt. */
+  private endMs: number
+  private startMs = 0
+  private isOver = false
+
+  constructor(clock: Clock, leaseMs: number, endMs: number) {
+    this.clock = clock
+    this.leaseMs = leaseMs
+    this.intervalMs = leaseMs / renewals
+    this.endMs = endMs
+  }
+
+  untilDue(signal: AbortSignal): Promise<void> {
+    const { clock, endMs, intervalMs, isOver } = this
+    return clock.pause(isOver ? intervalMs : Math.min(intervalMs, Math.max(0, endMs - clock.nowMs())), signal)
+  }
+
+  /** Returns the time that the attempt may take. */
+  begin(): number {
+    this.startMs = this.clock.nowMs()
+    return this.startMs < this.endMs ? this.endMs - this.startMs : this.intervalMs
+  }
+
+  renewed(): void {
+    this.endMs = this.startMs + this.leaseMs
+    this.isOver = false
+  }
+
+  isOverAfterFailure(): boolean {
+    const nowMs = this.clock.nowMs()
+    // An attempt that fails long after its deadline was held up by this process.
+    const wasBlocked = this.startMs < this.endMs && nowMs > this.endMs + this.intervalMs
+    this.isOver = nowMs >= this.endMs && !wasBlocked
+    return this.isOver
+  }
+}

@@ -1,0 +1,238 @@
+/**
+ * Goes through a value of a program before it is encoded. The library would drop or change some parts without an error, and
+ * overflow the stack at a cycle. So it gets a copy that has only kinds which it keeps, and everything else is refused with its path.
+ */
+import * as cbor from "cbor-x/decode"
+import { shownPath } from "../common/shown.ts"
+
+export interface Limits {
+  /** How many objects, arrays, maps, sets and errors can be inside each other. */
+  readonly depthMax: number
+  readonly bytesMax: number
+}
+
+/** The depth fits the stack of each runtime several times. The bytes are the limit of TiKV's clients. */
+export const valueLimits: Limits = { depthMax: 1_000, bytesMax: 6 * 2 ** 20 }
+
+/** For a value that was stored before. */
+export const noLimits: Limits = { depthMax: Number.POSITIVE_INFINITY, bytesMax: valueLimits.bytesMax * 2 }
+
+/** The library needs quadratic time for a bigint, and Bun has none above 2^20 bits. */
+const bigintBitsMax = 2 ** 18
+
+/** See values.ts. */
+export const tags = { object: 27, buffer: 64, arrayBuffer: 55_799 }
+
+// The entry exports it, and its declarations do not.
+const { Tag } = cbor as unknown as typeof import("cbor-x")
+
+/** The message begins with the path of the part. */
+export class Unstorable extends Error {}
+
+const typedArrays = new Map<string, new (buffer: ArrayBufferLike, offset: number, length: number) => object>(
+  [
+    Uint8Array,
+    Uint8ClampedArray,
+    Uint16Array,
+    Uint32Array,
+    BigUint64Array,
+    Int8Array,
+    Int16Array,
+    Int32Array,
+    BigInt64Array,
+    Float32Array,
+    Float64Array
+  ].map((one) => [one.name, one])
+)
+
+/** Unlike `instanceof` it works for values of other realms, such as those of a test in jest. */
+export const kindOf = (value: object): string => Object.prototype.toString.call(value).slice(8, -1)
+
+export class Copier {
+  hasNegativeZero = false
+  private readonly limits: Limits
+  private readonly path: Array<unknown> = []
+  /** The objects on the path. */
+  private readonly parents: Array<object> = []
+  /** At most the size of the encoding so far. A small value that has the same part many times can stand for terabytes. */
+  private bytes = 0
+
+  constructor(limits = valueLimits) {
+    this.limits = limits
+  }
+
+  copy(value: unknown): unknown {
+    this.bytes += 1
+    switch (typeof value) {
+      case "string":
+        this.bytes += value.length
+        return value.isWellFormed() ? value : this.refuse("the string has a lone surrogate; toWellFormed() replaces it")
+      case "number":
+        if (Object.is(value, -0)) this.hasNegativeZero = true
+        return value
+      case "bigint":
+        if (BigInt.asIntN(bigintBitsMax, value) === value) return value
+        return this.refuse(`the bigint has more than ${bigintBitsMax} bits`)
+      case "function":
+      case "symbol":
+        return this.refuse(`a ${typeof value} cannot be stored`)
+      case "object":
+        return value === null ? null : this.object(value)
+      default:
+        return value
+    }
+  }
+
+  private refuse(problem: string, path = this.path): never {
+    throw new Unstorable(path.length === 0 ? problem : `${shownPath(path)}: ${problem}`)
+  }
+
+  private part(name: unknown, value: unknown): unknown {
+    const { bytesMax } = this.limits
+    if (this.bytes > bytesMax) {
+      this.refuse(`the value takes more than the limit of ${bytesMax} bytes. Divide it into several rows`, [])
+    }
+    this.path.push(name)
+    const copy = this.copy(value)
+    this.path.pop()
+    return copy
+  }
+
+  private object(value: object): unknown {
+    const { limits, parents } = this
+    if (parents.includes(value)) {
+      const first = shownPath(this.path.slice(0, parents.indexOf(value)))
+      this.refuse(`a cycle cannot be stored, and this is ${first === "" ? "the whole value" : first} again`)
+    }
+    for (const symbol of Object.getOwnPropertySymbols(value)) {
+      if (isEnumerable(value, symbol))
+        this.refuse(`the property ${String(symbol)} would be lost; names must be strings`)
+    }
+    const prototype: object | null = Object.getPrototypeOf(value)
+    const isLiteral = prototype === Object.prototype
+    if (!isLiteral && prototype !== Array.prototype && hasPrivateFields(prototype)) this.refuseClass(value)
+    const kind = isLiteral ? "Object" : value instanceof Error ? "Error" : kindOf(value)
+    const leaf = isLiteral ? undefined : this.leaf(value, kind)
+    if (leaf !== undefined) return leaf
+    if (parents.length === limits.depthMax) this.refuse(`values can be nested ${limits.depthMax} levels deep at most`)
+    parents.push(value)
+    const copy = isLiteral ? this.properties(value) : this.container(value, kind)
+    parents.pop()
+    return copy
+  }
+
+  /** Undefined if the value is of another kind. */
+  private leaf(value: object, kind: string): unknown {
+    const TypedArray = typedArrays.get(kind)
+    if (TypedArray !== undefined) {
+      const { buffer, byteLength, byteOffset, length } = value as Uint8Array
+      this.bytes += byteLength
+      const view = new TypedArray(buffer, byteOffset, length)
+      return Buffer.isBuffer(value) ? new Tag(view, tags.buffer) : view
+    }
+    if (kind !== "ArrayBuffer" && kind !== "Date" && kind !== "RegExp") return undefined
+    this.refuseProperties(value, kind)
+    if (kind === "ArrayBuffer") {
+      const view = new Uint8Array(value as ArrayBuffer)
+      this.bytes += view.length
+      return new Tag(view, tags.arrayBuffer)
+    }
+    if (kind === "RegExp") {
+      const { flags, lastIndex, source } = value as RegExp
+      if (lastIndex !== 0) this.refuse("the lastIndex of a RegExp would be lost")
+      return new RegExp(this.copy(source) as string, flags)
+    }
+    const ms = (value as Date).getTime()
+    // CBOR has seconds. A double has room for their thousandths up to a year near 140,000.
+    if (!Object.is(Math.round((ms / 1_000) * 1_000), ms)) this.refuse("the milliseconds of so far a date would be lost")
+    return new Date(ms)
+  }
+
+  private container(value: object, kind: string): unknown {
+    if (Array.isArray(value)) return this.elements(value)
+    if (kind === "Error") return this.error(value as Error)
+    if (kind === "Map") {
+      this.refuseProperties(value, kind)
+      const copy = new Map<unknown, unknown>()
+      for (const [key, part] of value as Map<unknown, unknown>) copy.set(this.part(key, key), this.part(key, part))
+      return copy
+    }
+    if (kind === "Set") {
+      this.refuseProperties(value, kind)
+      const copy = new Set<unknown>()
+      for (const part of value as Set<unknown>) copy.add(this.part(copy.size, part))
+      return copy
+    }
+    // An instance of a class is stored as its own properties. One without any, or one that can be iterated, has its state elsewhere.
+    const isEmpty = Object.keys(value).length === 0 && (classOf(value) ?? "Object") !== "Object"
+    const isIterable = Symbol.iterator in value || Symbol.asyncIterator in value
+    if (isEmpty || isIterable || kind !== "Object") this.refuseClass(value)
+    for (const name in value) {
+      const isLost = !Object.hasOwn(value, name) && typeof Reflect.get(value, name) !== "function"
+      if (isLost) this.refuse(`the inherited property ${name} would be lost`)
+    }
+    return this.properties(value)
+  }
+
+  private properties(value: object): Record<string, unknown> {
+    const copy: Record<string, unknown> = {}
+    for (const name of Object.keys(value)) {
+      if (name === "__proto__") this.refuse("a property must not be named __proto__; a Map can have this key")
+      this.part(name, name)
+      copy[name] = this.part(name, Reflect.get(value, name))
+    }
+    return copy
+  }
+
+  private elements(array: ReadonlyArray<unknown>): Array<unknown> {
+    const copy: Array<unknown> = []
+    for (let i = 0; i < array.length; i++) {
+      if (!(i in array)) this.refuse(`the array has a hole at ${i}; undefined and null can be stored`)
+      copy.push(this.part(i, array[i]))
+    }
+    this.refuseProperties(array, "array", array.length)
+    return copy
+  }
+
+  private error(error: Error): unknown {
+    const hidden = ["stack", "cause", "errors", "code"].filter((name) => name in error && !isEnumerable(error, name))
+    const content = [
+      this.part("name", error.name),
+      this.part("message", error.message),
+      this.properties(Object.fromEntries(hidden.map((name) => [name, Reflect.get(error, name)]))),
+      this.properties(error)
+    ]
+    return new Tag(content, tags.object)
+  }
+
+  private refuseProperties(value: object, kind: string, elements = 0): void {
+    const name = Object.keys(value)[elements]
+    if (name !== undefined) this.refuse(`the property ${name} of the ${kind} would be lost`)
+  }
+
+  private refuseClass(value: object): never {
+    const name = classOf(value) || kindOf(value)
+    return this.refuse(`the content of a ${name} would be lost; store a string or a plain object instead`)
+  }
+}
+
+const isEnumerable = (value: object, name: PropertyKey): boolean =>
+  Object.prototype.propertyIsEnumerable.call(value, name)
+
+const classOf = (value: object): string | undefined => Object.getPrototypeOf(value)?.constructor?.name
+
+const privateFields = new WeakMap<object, boolean>()
+
+/** Only the source of a class shows them. */
+const hasPrivateFields = (prototype: object | null): boolean => {
+  if (prototype === null) return false
+  let has = privateFields.get(prototype)
+  if (has === undefined) {
+    const made: unknown = prototype.constructor
+    const source = typeof made === "function" ? Function.prototype.toString.call(made) : ""
+    // A private method is followed by its arguments, and has no state.
+    has = /\bthis\.#[\w$]+(?![\w$(])/.test(source) || hasPrivateFields(Object.getPrototypeOf(prototype))
+    privateFields.set(prototype, has)
+  }
+  return has
+}

@@ -1,0 +1,69 @@
+/**
+ * What can be known of a schema without running it. The Standard Schema has only `validate`, which fails for a stored value if a
+ * transform changes a type, and which may be slow or have effects. So the structure of zod's and valibot's schemas is read too.
+ */
+import type { StandardSchemaV1 } from "@standard-schema/spec"
+
+export type Schema = StandardSchemaV1<unknown, unknown>
+
+export type Structure =
+  /** No part of it has a default. */
+  | { readonly type: "no-defaults" }
+  | { readonly type: "object"; readonly fields: ReadonlyArray<readonly [name: string, schema: Schema]> }
+  | { readonly type: "array"; readonly element: Schema }
+  /** Optional, nullable, with a default: other values are those of `inner`. */
+  | { readonly type: "wrapper"; readonly inner: Schema }
+  | { readonly type: "opaque" }
+
+export const isUnchecked = (schema: Schema): boolean => schema["~standard"].vendor === "reefkv"
+
+const structures = new WeakMap<Schema, Structure>()
+
+export const structureOf = (schema: Schema): Structure => {
+  let structure = structures.get(schema)
+  if (structure === undefined) {
+    structure = readStructure(schema)
+    structures.set(schema, structure)
+  }
+  return structure
+}
+
+/** Source: zod.dev/packages/core, `_zod.def`. */
+interface ZodDefinition {
+  readonly type: string
+  readonly shape?: Record<string, Schema>
+  readonly element?: Schema
+  readonly innerType?: Schema
+  readonly getter?: () => Schema
+}
+interface Internals {
+  readonly _zod?: { readonly def?: ZodDefinition }
+  /** Of zod 3. */
+  readonly _def?: { readonly typeName?: string; readonly shape?: () => Record<string, Schema> }
+  /** Of valibot. */
+  readonly entries?: Record<string, Schema>
+  readonly pipe?: unknown
+}
+
+const readStructure = (schema: Schema): Structure => {
+  if (isUnchecked(schema)) return { type: "no-defaults" }
+  const { _def, _zod, entries, pipe } = schema as Internals
+  const { def } = _zod ?? {}
+  if (def !== undefined && !hasZodDefault(schema, new Set())) return { type: "no-defaults" }
+  if (def?.innerType !== undefined) return { type: "wrapper", inner: def.innerType }
+  if (def?.element !== undefined) return { type: "array", element: def.element }
+  const isValibotObject = schema["~standard"].vendor === "valibot" && pipe === undefined
+  const shape = def?.shape ?? (_def?.typeName === "ZodObject" ? _def.shape?.() : isValibotObject ? entries : undefined)
+  return shape === undefined ? { type: "opaque" } : { type: "object", fields: Object.entries(shape) }
+}
+
+/** A lazy schema that makes a new one at each level has no end. Above this number of parts a default is assumed. */
+const partsMax = 2_000
+
+const hasZodDefault = (part: unknown, seen: Set<unknown>): boolean => {
+  if (Array.isArray(part)) return part.some((one) => hasZodDefault(one, seen))
+  const def = (part as Internals | undefined)?._zod?.def
+  if (def === undefined || seen.has(part)) return false
+  if (["default", "prefault", "catch"].includes(def.type) || seen.add(part).size > partsMax) return true
+  return hasZodDefault([...Object.values(def), ...Object.values(def.shape ?? {}), def.getter?.()], seen)
+}

@@ -1,0 +1,69 @@
+/** Checks a value of a program with the schema of its collection or queue, and encodes it. */
+import type { StandardSchemaV1 } from "@standard-schema/spec"
+import { CollectionError, type CollectionErrorDetails, tooLong } from "../common/errors.ts"
+import { shownPath, textOf } from "../common/shown.ts"
+import { Copier, type Limits, Unstorable, valueLimits } from "../format/Copier.ts"
+import { encodeExactly } from "../format/values.ts"
+
+/** The error has all of them in `issues`. */
+const issuesShownMax = 10
+
+/**
+ * Returns what `use` makes of the output of the schema. Unless the schema is asynchronous, `use` is called before this function
+ * returns: the program may change the value afterwards.
+ */
+export const validated = async <Output, A>(
+  schema: StandardSchemaV1<unknown, Output>,
+  value: unknown,
+  details: CollectionErrorDetails,
+  use: (output: Output) => A
+): Promise<A> => {
+  let result: StandardSchemaV1.Result<Output>
+  try {
+    const checking = schema["~standard"].validate(value)
+    result = "then" in checking ? await checking : checking
+  } catch (error) {
+    if (!(error instanceof RangeError && /call stack/i.test(error.message))) throw error
+    // A recursive schema overflows the stack at a cycle, and can do so below the limit of the depth.
+    refusing(details, () => new Copier().copy(value))
+    throw new CollectionError("invalid-value", "it is nested too deeply for its schema", details)
+  }
+  if (result.issues === undefined) return use(result.value)
+  const { issues } = result
+  const where = issues.slice(0, issuesShownMax).map((issue) => {
+    const names = shownPath(pathOf(issue))
+    return names === "" ? issue.message : `${names}: ${issue.message}`
+  })
+  if (issues.length > issuesShownMax) where.push(`${issues.length - issuesShownMax} more`)
+  throw new CollectionError("invalid-value", where.join("; "), { ...details, issues })
+}
+
+export const pathOf = ({ path = [] }: StandardSchemaV1.Issue): Array<PropertyKey> =>
+  Array.from(path, (part) => (typeof part === "object" ? part.key : part))
+
+/** Throws CollectionError if the value would not be read back as it is. */
+export const encoded = (value: unknown, details: CollectionErrorDetails, limits: Limits = valueLimits): Uint8Array => {
+  const bytes = refusing(details, () => encodeExactly(value, limits))
+  checkSize(bytes, details, limits)
+  return bytes
+}
+
+export const checkSize = (
+  { length }: Uint8Array,
+  details: CollectionErrorDetails,
+  { bytesMax } = valueLimits
+): void => {
+  if (length <= bytesMax) return
+  const problem = `${tooLong("the row", length, bytesMax)}. Divide it into several rows`
+  throw new CollectionError("invalid-value", problem, details)
+}
+
+const refusing = <A>(details: CollectionErrorDetails, encode: () => A): A => {
+  try {
+    return encode()
+  } catch (error) {
+    // A getter or a proxy can throw anything.
+    const problem = error instanceof Unstorable ? error.message : `it cannot be stored: ${textOf(error)}`
+    throw new CollectionError("invalid-value", problem, details)
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * Gives a stored value the defaults that its schema has gained since. Only absent fields are taken from the schema: the others are
+ * its output already, and a transform must not change them again.
+ */
+import type { StandardSchemaV1 } from "@standard-schema/spec"
+import { kindOf } from "../format/Copier.ts"
+import { copyOf } from "../format/values.ts"
+import { type Schema, structureOf } from "./parts.ts"
+
+export type Fields = Record<string, unknown>
+
+export const isFields = (value: unknown): value is Fields =>
+  typeof value === "object" && value !== null && kindOf(value) === "Object"
+
+/** Changes the value in place and returns it; a promise of it only if the schema is asynchronous. */
+export const withDefaults = (schema: Schema, value: unknown): unknown => {
+  const pending: Array<Promise<void>> = []
+  fill(schema, value, pending)
+  return pending.length === 0 ? value : Promise.all(pending).then(() => value)
+}
+
+/** Those of the fields that a read may add to a stored value. */
+export const fieldsWithDefaults = async (schema: Schema, fields: ReadonlyArray<string>): Promise<Array<string>> => {
+  const structure = structureOf(schema)
+  if (structure.type === "wrapper") return fieldsWithDefaults(structure.inner, fields)
+  if (structure.type === "opaque") return [...fields]
+  const filled = (await withDefaults(schema, {})) as Fields
+  return fields.filter((field) => Object.hasOwn(filled, field))
+}
+
+const fill = (schema: Schema, value: unknown, pending: Array<Promise<void>>): void => {
+  if (typeof value !== "object" || value === null) return
+  const structure = structureOf(schema)
+  if (structure.type === "wrapper") fill(structure.inner, value, pending)
+  else if (structure.type === "array" && Array.isArray(value)) {
+    for (const element of value) fill(structure.element, element, pending)
+  } else if (structure.type === "object" && isFields(value)) {
+    for (const [name, field] of structure.fields) {
+      if (value[name] !== undefined) fill(field, value[name], pending)
+      else if (structureOf(field).type !== "no-defaults") {
+        probe(field, undefined, pending, (output) => addAbsent(value, { ...value, [name]: output }))
+      }
+    }
+  } else if (structure.type === "opaque") probe(schema, copyOf(value), pending, (output) => addAbsent(value, output))
+}
+
+const probe = (schema: Schema, input: unknown, pending: Array<Promise<void>>, use: (output: unknown) => void): void => {
+  const onResult = (result: Result): void => {
+    if (result !== undefined && result.issues === undefined) use(result.value)
+  }
+  const result = tried(schema, input)
+  if (result instanceof Promise) pending.push(result.then(onResult))
+  else onResult(result)
+}
+
+type Result = StandardSchemaV1.Result<unknown> | undefined
+
+/** Undefined if the schema throws. A transform may do so when it gets its own output, and that is no error of the program. */
+export const tried = (schema: Schema, input: unknown): Result | Promise<Result> => {
+  try {
+    const result = schema["~standard"].validate(input)
+    return "then" in result ? Promise.resolve(result).catch(() => undefined) : result
+  } catch {
+    return undefined
+  }
+}
+
+const addAbsent = (value: unknown, output: unknown): void => {
+  if (value === output) return
+  if (Array.isArray(value) && Array.isArray(output) && value.length === output.length) {
+    for (const [i, element] of value.entries()) addAbsent(element, output[i])
+  } else if (value instanceof Map && output instanceof Map) {
+    for (const [key, element] of value) addAbsent(element, output.get(key))
+  } else if (isFields(value) && isFields(output)) {
+    for (const name of Object.keys(output)) {
+      if (value[name] !== undefined) addAbsent(value[name], output[name])
+      // A schema can return the same default each time, and the program may change what it reads.
+      else if (output[name] !== undefined) value[name] = copyOf(output[name])
+    }
+  }
+}
