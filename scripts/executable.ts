@@ -5,7 +5,7 @@
  */
 import { mkdirSync, statSync } from "node:fs"
 import { dirname, join, resolve } from "node:path"
-import type { BunPlugin } from "bun"
+import type { BunPlugin, PluginBuilder } from "bun"
 import { dashboardFiles } from "../apps/dashboard/src/assets.ts"
 import { version } from "../package.json" with { type: "json" }
 
@@ -20,6 +20,17 @@ const fail = (message: string): never => {
   process.exit(2)
 }
 
+/** An expression that loads a native library. */
+const loading = (library: string): string =>
+  `require(${JSON.stringify(join(import.meta.dir, "loadEmbedded.ts"))}).loadEmbedded(() => require(${JSON.stringify(library)}))`
+
+const replaceIn = (build: PluginBuilder, filter: RegExp, before: string, after: string) =>
+  build.onLoad({ filter }, async ({ path }) => {
+    const source = await Bun.file(path).text()
+    if (!source.includes(before)) throw new Error(`${path} loads its library in another way than expected`)
+    return { contents: source.replace(before, after), loader: path.endsWith(".ts") ? "ts" : "js" }
+  })
+
 /** Packages choose their native part at run time. The bundler has to know it. */
 const withSqlite = (target: Target): BunPlugin => ({
   name: "SQLite",
@@ -27,6 +38,8 @@ const withSqlite = (target: Target): BunPlugin => ({
     build.onResolve({ filter: /^better-sqlite3$/ }, ({ importer }) => ({
       path: Bun.resolveSync(`better-sqlite3/${target}`, dirname(importer))
     }))
+    const library = `../prebuilds/${target}.node`
+    replaceIn(build, /better-sqlite3\/lib\/linux-\w+\.js$/, `require('${library}')`, loading(library))
   }
 })
 
@@ -53,14 +66,8 @@ const findRocksdb = async (target: Target): Promise<string> => {
 const withRocksdb = (library: string): BunPlugin => ({
   name: "RocksDB",
   setup: (build) => {
-    const replace = (filter: RegExp, before: string, after: string) =>
-      build.onLoad({ filter }, async ({ path }) => {
-        const source = await Bun.file(path).text()
-        if (!source.includes(before)) throw new Error(`${path} loads RocksDB's library in another way than expected`)
-        return { contents: source.replace(before, after), loader: path.endsWith(".ts") ? "ts" : "js" }
-      })
-    replace(/engine-rocksdb\/src\/binding\.ts$/, "import(library)", `import("${rocksdb}")`)
-    replace(/rocksdb-js\/dist\/index\.mjs$/, "req(locateBinding())", `require(${JSON.stringify(library)})`)
+    replaceIn(build, /engine-rocksdb\/src\/binding\.ts$/, "import(library)", `import("${rocksdb}")`)
+    replaceIn(build, /rocksdb-js\/dist\/index\.mjs$/, "req(locateBinding())", loading(library))
   }
 })
 

@@ -5,7 +5,7 @@ import { linesOfFile, TextError } from "@reefkv/wire"
 import { Effect, FileSystem } from "effect"
 import { readCities } from "./cities.ts"
 import { Pairs } from "./Pairs.ts"
-import { readRows } from "./tabSeparated.ts"
+import { type Row, readRows } from "./tabSeparated.ts"
 
 export interface DataSet {
   readonly name: string
@@ -36,6 +36,13 @@ const checkSize = (line: number, what: string, text: string, bytesMax: number): 
     throw new TextError(`line ${line}: the ${what} has ${bytes} bytes, and the limit is ${bytesMax}`)
 }
 
+/** Valid rows that an export from a spreadsheet has by accident: further columns, titles, spaces. */
+const surprises: ReadonlyArray<readonly [isSo: (row: Row) => boolean, note: string]> = [
+  [({ value }) => value.includes("\t"), "tabs after the first one are a part of the value"],
+  [({ value }) => value === "", "rows without a value are loaded with an empty one"],
+  [({ key }) => key !== key.trim(), "spaces around a key are a part of it"]
+]
+
 const dataSetOf = (path: string, bytes: Uint8Array): DataSet => {
   const { keptQuotesLine, rows } = readRows(linesOfFile(bytes))
   // If a key occurs twice, load only its last value, because reading back checks every pair.
@@ -47,7 +54,10 @@ const dataSetOf = (path: string, bytes: Uint8Array): DataSet => {
   }
   const pairs = new Pairs()
   for (const [key, value] of values) pairs.add(key, value)
-  const notes: Array<string> = []
+  const notes = surprises.flatMap(([isSo, note]) => {
+    const row = rows.find(isSo)
+    return row === undefined ? [] : [`${note}, as in line ${row.line}`]
+  })
   if (keptQuotesLine !== undefined) notes.push(`quotes are kept as a part of the value, as in line ${keptQuotesLine}`)
   if (values.size < rows.length)
     notes.push(`${rows.length - values.size} of ${rows.length} rows are replaced by a later one with the same key`)

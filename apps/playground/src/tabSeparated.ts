@@ -25,9 +25,7 @@ const isBlank = (text: string): boolean => text.trim() === ""
 const problemOf = (text: string): string => {
   if (text.includes("\t")) return "the key is empty"
   const separator = [";", ",", " "].find((one) => text.trim().includes(one))
-  return separator === undefined
-    ? "there is no tab"
-    : `there is no tab, and ${JSON.stringify(separator)} separates nothing`
+  return separator === undefined ? "there is no tab" : `only a tab separates them, not ${JSON.stringify(separator)}`
 }
 
 const plainRows = (lines: ReadonlyArray<string>): ReadonlyArray<Row> | TextError => {

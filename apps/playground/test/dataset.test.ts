@@ -45,16 +45,27 @@ const loaded = async (content: string | Uint8Array) => {
   })
   return Effect.runPromise(Effect.provide(read, files))
 }
+const emptyValue = (line: number) => `rows without a value are loaded with an empty one, as in line ${line}`
 const keptQuotes = "quotes are kept as a part of the value, as in line 1"
 
 test.each([
   ["CRLF and blank lines", "a\t1\r\n\r\n  \r\n\t\t\r\nb\t2\r\n", ["a=1", "b=2"]],
   ["CR", "a\t1\rb\t2\r", ["a=1", "b=2"]],
   ["UTF-16", Buffer.from("\ufeffü\t1\r\nö\t2", "utf16le"), ["ü=1", "ö=2"]],
-  ["spaces, tabs and empty values", " a\t 1\t2 \nb\t", [" a= 1\t2 ", "b="]],
+  [
+    "spaces, tabs and empty values",
+    " a\t 1\t2 \nb\t",
+    [
+      " a= 1\t2 ",
+      "b=",
+      "tabs after the first one are a part of the value, as in line 1",
+      emptyValue(2),
+      "spaces around a key are a part of it, as in line 1"
+    ]
+  ],
   ["a key twice", "a\t1\na\t2", ["a=2", "1 of 2 rows are replaced by a later one with the same key"]],
   ["a spreadsheet's quotes", 'a\t"{""n"":1}"\nb\t"x,y"\nc\t5"', ['a={"n":1}', "b=x,y", 'c=5"']],
-  ["all fields in quotes", '"a"\t"1"\n\n"b"\t""', ["a=1", "b="]],
+  ["all fields in quotes", '"a"\t"1"\n\n"b"\t""', ["a=1", "b=", emptyValue(3)]],
   ["a line break in quotes", 'a\t"1\r\n2"\r\nb\t3', ["a=1\n2", "b=3"]],
   ["JSON strings", 'a\t"x"\nb\t""\nc\t"say \\"y\\""', ['a="x"', 'b=""', 'c="say \\"y\\""', keptQuotes]],
   ["quotes that belong to two rows", 'a\t"5\nb\t6"', ['a="5', 'b=6"', keptQuotes]]
@@ -64,7 +75,7 @@ test.each([
 
 test.each([
   ["line 2: the text is not UTF-8 at column 2", Buffer.from("a\t1\nMüller\t2", "latin1")],
-  ['line 3: expected key, a tab and a value; there is no tab, and ";" separates nothing', "a\t1\r\n\r\nb;2"],
+  ['line 3: expected key, a tab and a value; only a tab separates them, not ";"', "a\t1\r\n\r\nb;2"],
   ["line 1: expected key, a tab and a value; the key is empty", "\t1"],
   ["line 3: the key has 5000 bytes, and the limit is 4096", `a\t"1\n2"\n${"k".repeat(5_000)}\t1`]
 ])("a file is refused: %s", async (problem, content) => {

@@ -51,6 +51,17 @@ test("get --txn of a raw key says that it is one", async () => {
   expect(await runAt(clusters.V2, "get", "--txn", "raw")).toEndWith("but there is raw data: leave out --txn")
 })
 
+test("if no store answers, a command names the store and does not guess the API version", async () => {
+  const own = Scope.makeUnsafe()
+  const { address, storeAddress } = await startClusterIn(scope, { apiVersion: "V2" }, own)
+  await Effect.runPromise(Scope.close(own, Exit.void))
+  for (const command of ["get", "versions"]) {
+    const said = await runAt(address, command, "a")
+    expect(said).toStartWith("KvError: ")
+    expect(said).toContain(storeAddress)
+  }
+})
+
 test("data is escaped on a terminal, and unchanged in a pipe", async () => {
   const pd = clusters.V2
   const out = async (stdout: "terminal" | "pipe", ...args: Array<string>) => (await outputAt(pd, stdout, ...args)).out

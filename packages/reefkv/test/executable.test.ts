@@ -119,6 +119,30 @@ test("start --engine chooses the engine, and refuses a directory for the one in 
   expect(await run("memory")).toMatchObject({ code: 1, stderr: expect.stringContaining("leave out --data") })
 }, 60_000)
 
+test("without a temporary folder a cluster in memory starts, and an engine with files names the cause", async () => {
+  const env = { TMPDIR: join(root, "absent") }
+  const run = (...flags: ReadonlyArray<string>) =>
+    spawnProcess({
+      name: "start",
+      main: executable,
+      args: ["start", "--stores=1", ...flags, "--", "true"],
+      env
+    }).awaitEnd()
+  const [inMemory, ...withFiles] = await Promise.all([
+    run(),
+    run("--engine=sqlite"),
+    run(`--data=${join(root, "no-tmp-1")}`),
+    run("--engine=rocksdb", `--data=${join(root, "no-tmp-2")}`)
+  ])
+  expect(inMemory).toMatchObject({ code: 0 })
+  for (const ended of withFiles) {
+    expect(ended).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/^error: .*temporary folder .*absent.* set TMPDIR.*$/)
+    })
+  }
+}, 60_000)
+
 test("a cluster for one command: the command has its address, and decides the exit code", async () => {
   const run = (...command: ReadonlyArray<string>) =>
     start("start", ["start", "--stores", "1", "--", ...command]).awaitEnd()

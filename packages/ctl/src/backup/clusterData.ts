@@ -167,6 +167,16 @@ export const findKind = Effect.fnUntraced(function* (raw: RawClientService) {
   return "txn"
 })
 
+/** Stores of TiKV without a status port do not tell their version. Only V1TTL and V2 answer this request. */
+const answersTtl = (raw: RawClientService) =>
+  patiently(raw.getKeyTtl("x")).pipe(
+    Effect.as(true),
+    Effect.catchIf(
+      ({ reason }) => reason !== "unavailable" && reason !== "deadline",
+      () => Effect.succeed(false)
+    )
+  )
+
 export const openCluster = Effect.gen(function* () {
   const { pd: endpoints } = yield* root
   const told = yield* keyForm
@@ -177,8 +187,7 @@ export const openCluster = Effect.gen(function* () {
   )
   const { raw } = yield* connect
   const { txn } = yield* connect
-  // Stores without a status port do not tell their version. Only V1TTL and V2 answer this request.
-  const hasTtl = told.apiVersion !== "V1" || (yield* Effect.result(patiently(raw.getKeyTtl("x"))))._tag === "Success"
+  const hasTtl = told.apiVersion !== "V1" || (yield* answersTtl(raw))
   const form: KeyForm = { apiVersion: told.apiVersion === "V1" && hasTtl ? "V1TTL" : told.apiVersion, keyspace }
   const ofTxn = txnData(txn)
   const ofRaw = rawData(raw, hasTtl)

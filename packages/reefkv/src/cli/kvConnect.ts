@@ -12,8 +12,8 @@ const flags = {
     Flag.optional
   ),
   apiVersion: Flag.Literals("api-version", ["v1", "v2"]).pipe(
-    Flag.withDescription("The API version of the cluster"),
-    Flag.withDefault("v1")
+    Flag.withDescription("The API version of the cluster; default is what its stores say"),
+    Flag.optional
   ),
   data: Flag.String("data").pipe(
     Flag.withDescription("A directory for the data of the store in this process; default is memory"),
@@ -48,7 +48,7 @@ export const kvConnect = Command.make(
           attempt(() =>
             Option.isSome(pd)
               ? connect(pd.value, {
-                  apiVersion: apiVersion === "v2" ? "V2" : "V1",
+                  ...(Option.isNone(apiVersion) ? {} : { apiVersion: apiVersion.value === "v2" ? "V2" : "V1" }),
                   ...(tls === undefined ? {} : { tls }),
                   ...(Option.isNone(clusterToken) ? {} : { token: clusterToken.value })
                 })

@@ -65,9 +65,15 @@ const flags = {
   verbose: Flag.Boolean("verbose").pipe(Flag.withDescription("Print what happens"), Flag.withDefault(false))
 }
 
-/** For a cluster without `--data`. The engine in memory writes nothing there. */
+/** For an engine with files, without `--data`. */
 const temporaryDirectory = Effect.acquireRelease(
-  Effect.sync(() => mkdtempSync(join(tmpdir(), "reefkv-"))),
+  Effect.try({
+    try: () => mkdtempSync(join(tmpdir(), "reefkv-")),
+    catch: (error) =>
+      new StartError({
+        message: `the temporary folder ${tmpdir()} cannot be written (${(error as NodeJS.ErrnoException).code}): give --data, or set TMPDIR`
+      })
+  }),
   (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
 )
 
@@ -113,7 +119,8 @@ export const start = Command.make("start", flags, (input) =>
         port,
         storePort,
         engine,
-        directory: Option.isSome(data) ? data.value : yield* temporaryDirectory,
+        // The engine in memory uses no directory.
+        directory: Option.isSome(data) ? data.value : engine === "memory" ? "memory" : yield* temporaryDirectory,
         storeFlags: { "storage.api-version": apiVersion },
         dashboardFiles: files,
         onStoreEvent: (event) => print(storeEventLine(event)),
