@@ -35,6 +35,7 @@ export {
   type RaftLogService,
   type TruncationMark
 } from "./RaftLog.ts"
+export { runtimeProblem } from "./runtimeProblem.ts"
 export { type DataFamily, type Measured, SizeEstimate, type SizeSource } from "./SizeEstimate.ts"
 export { syncPath } from "./syncPath.ts"
 export { WriteBatch, type WriteOp } from "./WriteBatch.ts"

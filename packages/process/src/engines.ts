@@ -1,8 +1,9 @@
 /** The engines that a configuration can name. A new engine is a package and one line here. */
 
 import type { engineKinds } from "@reefkv/config"
-import type { EngineFactory } from "@reefkv/engine"
+import { type EngineFactory, runtimeProblem } from "@reefkv/engine"
 import { Effect } from "effect"
+import { StartError } from "./command.ts"
 
 export type EngineKind = (typeof engineKinds)[number]
 
@@ -13,8 +14,17 @@ const engines: Readonly<Record<EngineKind, () => Promise<{ readonly engineFactor
   memory: () => import("@reefkv/engine-memory")
 }
 
-export const loadEngine = (kind: EngineKind): Effect.Effect<EngineFactory> =>
-  Effect.map(
-    Effect.promise(() => engines[kind]()),
-    (module) => module.engineFactory
-  )
+const cannotLoad = (kind: EngineKind, cause: unknown): string =>
+  /better-sqlite3/.test(String(cause)) && /cannot find|not found/i.test(String(cause))
+    ? `the engine ${kind} needs the package better-sqlite3: npm install better-sqlite3@13`
+    : `the engine ${kind} cannot be loaded: ${String(cause)}`
+
+export const loadEngine = Effect.fnUntraced(function* (kind: EngineKind): Effect.fn.Return<EngineFactory, StartError> {
+  const problem = kind === "memory" ? undefined : runtimeProblem()
+  if (problem !== undefined) return yield* new StartError({ message: problem })
+  const { engineFactory } = yield* Effect.tryPromise({
+    try: engines[kind],
+    catch: (cause) => new StartError({ message: cannotLoad(kind, cause) })
+  })
+  return engineFactory
+})

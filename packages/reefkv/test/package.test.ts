@@ -47,7 +47,7 @@ const nodes = present([
   ...(process.env["TEST_NODES"] ?? "").split(delimiter),
   ...(hasTools ? [tool("node22/bin/node"), tool("node24/bin/node")] : [])
 ])
-const isOld = (version: string): boolean => Number(/^v(\d+)/.exec(version)?.[1] ?? 0) < oldestNode
+const isOld = (version: string): boolean => !Bun.semver.satisfies(version, `^${oldestNode}.14.0 || >=23.6.0`)
 const denos = present([Bun.which("deno"), hasTools ? tool("deno/deno") : undefined])
 
 const built = join(root, "package")
@@ -118,6 +118,9 @@ for (const { path, version } of nodes) {
       const child = Bun.spawn([path, "program.mjs", "create", "unused"], { cwd: user, stderr: "pipe" })
       expect(await new Response(child.stderr).text()).toContain(`a store with a directory needs Node ${oldestNode}`)
       expect(await child.exited).toBe(1)
+      const command = [path, "node_modules/reefkv/reefkv.js", "start", "--port=0", "--data=unused", "--", "true"]
+      const { exitCode, stderr } = Bun.spawnSync(command, { cwd: user })
+      expect(`${exitCode} ${stderr}`).toStartWith(`1 error: a store with a directory needs Node ${oldestNode}`)
     })
   } else test(`Node ${version}`, () => works([path]), installTimeoutMs)
 }

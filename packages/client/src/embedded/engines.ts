@@ -9,6 +9,7 @@
 import { existsSync, readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
 import type { Engine, EngineError, RaftLog } from "@reefkv/engine"
+import { runtimeProblem } from "@reefkv/engine"
 import { Effect, Layer } from "effect"
 import { invalidArgument, KvError } from "../KvError.ts"
 
@@ -73,14 +74,9 @@ const load = <A>(module: () => Promise<A>): Effect.Effect<A, KvError> =>
     }
   })
 
-const oldestNode = 22
-
-/** On an older Node better-sqlite3 crashes the process. */
 const checkRuntime: Effect.Effect<void, KvError> = Effect.suspend(() => {
-  const { node } = process.versions
-  if (process.versions["bun"] !== undefined || Number.parseInt(node, 10) >= oldestNode) return Effect.void
-  const message = `a store with a directory needs Node ${oldestNode} or later, or Bun; this is Node ${node}`
-  return Effect.fail(new KvError({ reason: "unavailable", message }))
+  const message = runtimeProblem()
+  return message === undefined ? Effect.void : Effect.fail(new KvError({ reason: "unavailable", message }))
 })
 
 /** Rejects a path that is not the directory of an embedded store, before anything is written to it. */
