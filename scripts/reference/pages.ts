@@ -46,7 +46,7 @@ export const configurations: ReadonlyArray<readonly [Port, Table]> = [
 
 export const configurationPage = (): string =>
   page("Configuration", "the tables of packages/config", [
-    `A process reads \`--config FILE\` (TOML), then the environment, then its flags; a later source overrides an earlier one. The key \`data-dir\` in the section \`[storage]\` is the variable ${code(envName("storage", "dataDir"))} and the flag ${code(`--${keyName("storage", "dataDir")}`)}. An unknown key or an invalid value stops the start.`,
+    `A process reads \`--config FILE\` (TOML), then the environment, then its flags; a later source overrides an earlier one. The key \`data-dir\` in the section \`[storage]\` is the variable ${code(envName("storage", "dataDir"))} and the flag ${code(`--${keyName("storage", "dataDir")}`)}. An unknown key or an invalid value stops the start. A key that is left out has its default, unless that contradicts the keys that are set: then it follows them, and the log says so. A path can begin with \`~/\`.`,
     "Complete files: [store](../../reefkv.example.toml), [scheduler](../../reefkv-scheduler.example.toml).",
     ...configurations.flatMap(([process, sections]) => [
       `## The ${process}`,

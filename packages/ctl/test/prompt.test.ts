@@ -3,6 +3,7 @@ import { expect, test } from "bun:test"
 import { mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { commandOf } from "@reefkv/process/testing"
 import { Completions } from "effect/cli"
 import { ctl } from "../src/index.ts"
 import { completeLine } from "../src/prompt/completeLine.ts"
@@ -33,9 +34,9 @@ test(
     try {
       const main = join(import.meta.dir, "../../../apps/ctl/src/main.ts")
       const run = (...lines: ReadonlyArray<string>) =>
-        Bun.spawnSync([process.execPath, main, "prompt"], {
+        Bun.spawnSync([...commandOf(main), "prompt"], {
           cwd: directory,
-          stdin: Buffer.from(`${lines.join("\n")}\n`)
+          stdin: Buffer.from(`${lines.join("\n")}\n`, "latin1")
         })
       const failed = run("certs first --clients 'ada'", "certs second --clients ca", "certs third")
       expect(failed.stderr.toString()).toContain('error: --clients: "ca" cannot be the name of a client')
@@ -44,6 +45,8 @@ test(
       const unknown = run("certificates")
       expect(unknown.stderr.toString()).toContain("there is no command certificates")
       expect(unknown.exitCode).toBe(2)
+      expect(run("", "certs B\xfccher").stderr.toString()).toContain("standard input, line 2: the text is not UTF-8")
+      expect(readdirSync(directory)).toEqual(["first"])
     } finally {
       rmSync(directory, { recursive: true })
     }

@@ -64,3 +64,7 @@ test("control characters and those for the direction of writing are escaped, in 
   expect(json).toBe('{\n "text": "a\\u001b[2J\\u0007\\u007f\\u009b\\u202e\\r😀é\\t\\r\\n"\n}')
   expect(JSON.parse(json)).toEqual({ text })
 })
+
+test("a short first line is returned before more is read", () => {
+  expect([...new TextReader().push(Buffer.from("gc\n"))]).toEqual(["gc"])
+})

@@ -94,11 +94,12 @@ const readLayer = Effect.fnUntraced(function* (folder: string) {
         : new CtlError({ message })
     )
   )
-  const damaged = new CtlError({ message: `${path} is damaged; nothing was written` })
+  const damaged = (why: string) => new CtlError({ message: `${path} is damaged; nothing was written. ${why}` })
   const { backup, sha256 } = yield* Schema.decodeUnknownEffect(Schema.fromJsonString(Sealed))(text).pipe(
-    Effect.mapError(() => damaged)
+    Effect.mapError(() => damaged("It is not JSON with the fields sha256 and backup"))
   )
-  if (sha256Of(JSON.stringify(backup)) !== sha256) return yield* damaged
+  if (sha256Of(JSON.stringify(backup)) !== sha256)
+    return yield* damaged("It does not fit its checksum: a value or the order of its fields was changed")
   const manifest = yield* Schema.decodeUnknownEffect(Manifest)(backup).pipe(
     Effect.mapError((error) => new CtlError({ message: `${path} is of another version: ${error.message}` }))
   )

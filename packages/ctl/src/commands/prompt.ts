@@ -4,6 +4,7 @@
  */
 import { createInterface, type Interface } from "node:readline"
 import { printFailure } from "@reefkv/process"
+import { TextReader } from "@reefkv/wire"
 import { Console, Effect, Exit, Option } from "effect"
 import { CliError, Command, type Completions } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
@@ -24,12 +25,12 @@ const sharedFlags = Effect.map(root, ({ ca, cert, json, key, keyspace, pd, token
   ].map((words): ReadonlyArray<string> => words)
 )
 
-const acquireLines = (isTerminal: boolean, commands: Completions.CommandDescriptor) =>
+const acquireLines = (commands: Completions.CommandDescriptor) =>
   Effect.acquireRelease(
     Effect.sync(() =>
       createInterface({
         input: process.stdin,
-        output: isTerminal ? process.stdout : undefined,
+        output: process.stdout,
         prompt: "reefkv> ",
         historySize,
         completer: (line: string) => completeLine(commands, line)
@@ -61,6 +62,26 @@ const interrupted = (lines: Interface) =>
     return Effect.sync(() => lines.off("SIGINT", onInterrupt))
   })
 
+const isExit = (line: string): boolean => line.trim() === "exit"
+
+async function* pipedLines(): AsyncGenerator<string> {
+  const reader = new TextReader()
+  for await (const chunk of process.stdin) yield* reader.push(chunk)
+  yield* reader.end()
+}
+
+/** Lines from a pipe are a text file like any other: a key in another encoding must not be stored changed. */
+const runPiped = Effect.fnUntraced(function* <E, R>(run: (line: string) => Effect.Effect<void, E, R>) {
+  const lines = pipedLines()
+  const next = Effect.tryPromise({
+    try: () => lines.next(),
+    catch: (error) => new CtlError({ message: `standard input, ${(error as Error).message}` })
+  })
+  // An open pipe would keep the process alive after the last command.
+  yield* Effect.addFinalizer(() => Effect.sync(() => process.stdin.destroy()))
+  for (let line = yield* next; line.done !== true && !isExit(line.value); line = yield* next) yield* run(line.value)
+})
+
 /** The command line library has printed the help of the command, and would print that of `prompt` after it. */
 const usageError = new CtlError({ message: "", exitCode: 2 })
 
@@ -90,20 +111,17 @@ export const makePrompt = <E, R>(
     {},
     Effect.fnUntraced(function* () {
       const shared = yield* sharedFlags
-      const isTerminal = process.stdin.isTTY === true && process.stdout.isTTY === true
-      const lines = yield* acquireLines(isTerminal, commands)
-      if (isTerminal) yield* Console.log("--help lists the commands, the tab key completes them, Ctrl-D ends.")
+      if (process.stdin.isTTY !== true || process.stdout.isTTY !== true) {
+        return yield* runPiped((line) => runLine(line, shared))
+      }
+      const lines = yield* acquireLines(commands)
+      yield* Console.log("--help lists the commands, the tab key completes them, Ctrl-D ends.")
       const arriving = lines[Symbol.asyncIterator]()
       for (;;) {
-        if (isTerminal) lines.prompt(true)
+        lines.prompt(true)
         const { done, value: line } = yield* nextLine(lines, arriving)
-        if (done === true || line.trim() === "exit") return
-        const command = runLine(line, shared)
-        if (!isTerminal) {
-          yield* command
-          continue
-        }
-        const exit = yield* Effect.exit(Effect.raceFirst(command, interrupted(lines)))
+        if (done === true || isExit(line)) return
+        const exit = yield* Effect.exit(Effect.raceFirst(runLine(line, shared), interrupted(lines)))
         if (Exit.isFailure(exit)) printFailure(exit.cause)
       }
     }, Effect.scoped)

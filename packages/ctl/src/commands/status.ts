@@ -1,4 +1,5 @@
 /** `status`: first what is wrong and what to do next, then the stores and the regions in a line each. */
+import { terminalLine } from "@reefkv/wire"
 import { Effect } from "effect"
 import { Command } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
@@ -15,8 +16,8 @@ const idsText = (ids: ReadonlyArray<number>): string => {
 }
 
 const problemLines = ({ advice, region_ids, severity, text }: ClusterHealth["problems"][number]) => [
-  `${severity === "critical" ? "CRITICAL" : "warning "}  ${text}`,
-  `          ${advice}`,
+  `${severity === "critical" ? "CRITICAL" : "warning "}  ${terminalLine(text)}`,
+  `          ${terminalLine(advice)}`,
   ...(region_ids.length === 0
     ? []
     : [`          ${region_ids.length === 1 ? "region" : "regions"} ${idsText(region_ids)}`])

@@ -10,8 +10,8 @@ import {
 } from "@reefkv/server"
 import { Context, Effect, Layer, Scope } from "effect"
 
-/** They run until the scope closes. */
-export const startClusterIn = (scope: Scope.Scope, options: Partial<StoreServerOptions> = {}) =>
+/** They run until the scope closes; the store can have a scope of its own. */
+export const startClusterIn = (scope: Scope.Scope, options: Partial<StoreServerOptions> = {}, storeScope = scope) =>
   Effect.gen(function* () {
     const scheduler = yield* Layer.build(
       schedulerServerLayer({ host: "127.0.0.1", port: 0 }).pipe(Layer.provide(MemoryEngine.layer()))
@@ -23,6 +23,7 @@ export const startClusterIn = (scope: Scope.Scope, options: Partial<StoreServerO
         Layer.provide(GrpcSchedulerClient.layer({ endpoints: [address] })),
         Layer.provide(Layer.merge(MemoryEngine.layer({ disk }), MemoryRaftLog.layer({ disk })))
       )
-    )
-    return { address, storeId: Context.get(store, StoreServer).storeId }
+    ).pipe(Scope.provide(storeScope))
+    const { address: storeAddress, storeId } = Context.get(store, StoreServer)
+    return { address, storeAddress, storeId }
   }).pipe(Scope.provide(scope), Effect.runPromise)

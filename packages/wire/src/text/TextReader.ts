@@ -90,7 +90,8 @@ export class TextReader {
   /** The chunk must not be changed afterwards. */
   *push(chunk: Uint8Array): Generator<string> {
     this.unread = this.unread.length === 0 ? chunk : concatBytes(this.unread, chunk)
-    if (this.encoding !== undefined || this.unread.length >= headBytes) yield* this.split()
+    // The writer of a pipe may wait for the answer to a short first line.
+    if (this.encoding !== undefined || this.unread.length >= headBytes || this.unread.includes(lf)) yield* this.split()
   }
 
   /** The last line, if the file does not end with a line break. */
