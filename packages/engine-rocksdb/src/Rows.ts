@@ -64,6 +64,7 @@ export interface RowsOptions {
   readonly path: string
   readonly cacheBytes: number
   readonly writeBufferBytes: number
+  readonly readOnly?: boolean
 }
 
 const noValue = new Uint8Array(0)
@@ -88,7 +89,7 @@ export class Rows {
   /** The stamp of the row that `get` or a cursor returned last. */
   stamp = 0
 
-  constructor(binding: Binding, { cacheBytes, path, writeBufferBytes }: RowsOptions) {
+  constructor(binding: Binding, { cacheBytes, path, readOnly = false, writeBufferBytes }: RowsOptions) {
     this.binding = binding
     this.path = path
     try {
@@ -96,6 +97,7 @@ export class Rows {
       this.db = binding.RocksDatabase.open(path, {
         encoding: "binary",
         keyEncoding: "binary",
+        readOnly,
         disableWAL: true,
         writeBufferSize: writeBufferBytes,
         maxWriteBufferNumber: writeBuffersMax,

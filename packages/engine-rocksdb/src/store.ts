@@ -10,6 +10,7 @@ import { Context, Effect, Layer, type Scope } from "effect"
 import { loadBinding } from "./binding.ts"
 import { kind } from "./kind.ts"
 import { type RocksdbOptions, sharesOf } from "./options.ts"
+import { peekRocksdb } from "./peek.ts"
 import { openRocksdbEngine, type RocksdbEngineHandle } from "./RocksdbEngine.ts"
 import { toEngineError } from "./rocksdbError.ts"
 import { dataFolder, type Folder, openDirectory, raftFolder } from "./storeDirectory.ts"
@@ -76,6 +77,7 @@ export const rocksdbStoreLayer = (options: RocksdbOptions): Layer.Layer<Engine |
 export const engineFactory: EngineFactory = {
   kind,
   durable: true,
+  peek: peekRocksdb,
   layer: ({ cacheBytes, directory }) =>
     rocksdbStoreLayer({ directory, ...(cacheBytes === undefined ? {} : sharesOf(cacheBytes)) })
 }

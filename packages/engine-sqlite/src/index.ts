@@ -1,5 +1,6 @@
 export type { SqliteRaftLogHandle } from "./log/SqliteRaftLog.ts"
 export { defaults, type SqliteOptions } from "./options.ts"
+export { peekSqlite } from "./peek.ts"
 export type { SqliteEngineHandle } from "./SqliteEngine.ts"
 export { cfDefault, cfLock, cfRaft, cfWrite, dataSchema } from "./schema/data.ts"
 export { raftEntry, raftGroup, raftSchema } from "./schema/raft.ts"

@@ -7,6 +7,7 @@ import { Context, Effect, Layer, type Scope } from "effect"
 import { kind } from "./kind.ts"
 import { openSqliteRaftLog, type SqliteRaftLogHandle } from "./log/SqliteRaftLog.ts"
 import { type SqliteOptions, sharesOf } from "./options.ts"
+import { peekSqlite } from "./peek.ts"
 import { openSqliteEngine, type SqliteEngineHandle } from "./SqliteEngine.ts"
 import { toEngineError } from "./sqliteError.ts"
 import { type OpenedDirectory, openDirectory } from "./storeDirectory.ts"
@@ -80,6 +81,7 @@ export const sqliteStoreLayer = (options: SqliteOptions): Layer.Layer<Engine | R
 export const engineFactory: EngineFactory = {
   kind,
   durable: true,
+  peek: (directory) => peekSqlite(directory, "store"),
   layer: ({ cacheBytes, directory }) =>
     sqliteStoreLayer({ directory, isStaggered: true, ...(cacheBytes === undefined ? {} : sharesOf(cacheBytes)) })
 }

@@ -36,7 +36,8 @@ export const openDirectory = (directory: string, roles: ReadonlyArray<FileRole>)
   }
 }
 
-const prepareFiles = (directory: string, roles: ReadonlyArray<FileRole>): boolean => {
+/** Checks the files of `roles`, whose locks the caller holds, and their partners. Throws EngineError. */
+export const checkFiles = (directory: string, roles: ReadonlyArray<FileRole>) => {
   const data = inspectFile(filePath(directory, dataRole), dataRole, roles.includes(dataRole))
   const raft = inspectFile(filePath(directory, raftRole), raftRole, roles.includes(raftRole))
   if (data !== undefined && raft !== undefined && data.pairId !== raft.pairId) {
@@ -46,21 +47,25 @@ const prepareFiles = (directory: string, roles: ReadonlyArray<FileRole>): boolea
       path: directory
     })
   }
-  let pairId = data?.pairId ?? raft?.pairId
-  let created = false
-  // Create the log first. After a crash between the two files the next start finds an empty log and creates the other file.
-  for (const role of [raftRole, dataRole]) {
-    const present = role === raftRole ? raft : data
-    if (!roles.includes(role) || present !== undefined) continue
+  // The log is first. After a crash between the creation of the two files the next start finds an empty log.
+  const missing = [raftRole, dataRole].filter(
+    (role) => roles.includes(role) && (role === raftRole ? raft : data) === undefined
+  )
+  for (const role of missing) {
     const partner = role === raftRole ? data : raft
     const hasRecords =
       role === raftRole ? hasJournal(filePath(directory, dataRole)) : hasLogJournal(filePath(directory, raftRole))
     if (partner !== undefined && (!partner.empty || hasRecords)) throw missingPart(directory, role, partner)
-    pairId = createFile(filePath(directory, role), role, pairId)
-    created = true
   }
+  return { data, raft, missing }
+}
+
+const prepareFiles = (directory: string, roles: ReadonlyArray<FileRole>): boolean => {
+  const { data, missing, raft } = checkFiles(directory, roles)
+  let pairId = data?.pairId ?? raft?.pairId
+  for (const role of missing) pairId = createFile(filePath(directory, role), role, pairId)
   writeDirectoryMarker(directory, kind)
-  return created
+  return missing.length > 0
 }
 
 /** A missing file must not be replaced by an empty one: acknowledged votes or data would be lost without notice. */

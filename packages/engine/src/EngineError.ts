@@ -2,33 +2,35 @@
  * The failures of an engine or a raft log: of disk, file or process. Reads throw them, writes fail with them in the typed
  * channel.
  */
-import { Data } from "effect"
+import { Data, Schema } from "effect"
 
 /** The cause of a failure. If opening fails, the files are left unchanged. */
-export type EngineErrorReason =
+export const EngineErrorReason = /* @__PURE__ */ Schema.Literals([
   /**
    * Stored data does not match its checksum. With `cf` and `key` one value is lost; with `groupId` the log or state of one
    * group; with neither, no data in the file can be trusted.
    */
-  | "corrupt"
+  "corrupt",
   /** The file was written by a newer version of this software. */
-  | "newer-version"
+  "newer-version",
   /** The directory was written by a version that this one cannot read any more. */
-  | "older-version"
+  "older-version",
   /** The directory belongs to another store or cluster. */
-  | "other-store"
+  "other-store",
   /** The directory was written by another engine. */
-  | "other-engine"
+  "other-engine",
   /** A running process has the file open. */
-  | "locked"
+  "locked",
   /** No space left on the device. */
-  | "disk-full"
+  "disk-full",
   /** The file or directory does not allow writing. */
-  | "read-only"
+  "read-only",
   /** The engine, log or snapshot is closed. */
-  | "closed"
+  "closed",
   /** Any other failure of the disk or the database library. */
-  | "io"
+  "io"
+])
+export type EngineErrorReason = typeof EngineErrorReason.Type
 
 /** What to do with a damaged store of a cluster. An embedded store has no peers. */
 export const rejoinAdvice =

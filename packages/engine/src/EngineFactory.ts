@@ -2,9 +2,10 @@
  * The choice of an engine by configuration. Each engine package exports an `EngineFactory`, and the programs that start a
  * store have a table of them by `kind`. A new engine is a package and one line in that table.
  */
-import type { Layer } from "effect"
+import type { Effect, Layer, Scope } from "effect"
 import type { Engine } from "./Engine.ts"
 import type { EngineError } from "./EngineError.ts"
+import type { Peek } from "./Peek.ts"
 import type { RaftLog } from "./RaftLog.ts"
 
 export interface EngineFactory {
@@ -17,6 +18,8 @@ export interface EngineFactory {
   readonly durable: boolean
   /** Opens engine and raft log of one store in a directory, which is created if absent. The layer's scope closes both. */
   readonly layer: (options: StoreFiles) => Layer.Layer<Engine | RaftLog, EngineError>
+  /** Fails where `layer` would refuse the directory. The scope holds its lock. An engine without files needs none. */
+  readonly peek?: (directory: string) => Effect.Effect<Peek, EngineError, Scope.Scope>
 }
 
 export interface StoreFiles {

@@ -25,8 +25,9 @@ export {
   type Visit,
   versionBytes
 } from "./Engine.ts"
-export { EngineError, type EngineErrorReason, rejoinAdvice } from "./EngineError.ts"
-export type { EngineFactory } from "./EngineFactory.ts"
+export { EngineError, EngineErrorReason, rejoinAdvice } from "./EngineError.ts"
+export type { EngineFactory, StoreFiles } from "./EngineFactory.ts"
+export { emptyPeek, type Peek } from "./Peek.ts"
 export {
   type GroupAppend,
   type GroupLog,

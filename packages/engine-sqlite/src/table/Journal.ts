@@ -20,7 +20,7 @@ import { type JournalHead, RecordFormat } from "../journal/RecordFormat.ts"
 import type { MemTable } from "./MemTable.ts"
 import { OpsWriter } from "./opsCodec.ts"
 
-const format = new RecordFormat({
+export const format = new RecordFormat({
   magic: "RKVj",
   version: 1,
   title: "the journal",

@@ -1,0 +1,57 @@
+/** The Peek of a RocksDB directory. RocksDB changes no file when it is opened for reading only. */
+import { join } from "node:path"
+import {
+  checkDirectoryMarker,
+  columnFamilies,
+  type EngineError,
+  emptyPeek,
+  type Peek,
+  readDirectoryMarker
+} from "@reefkv/engine"
+import { peekSqlite } from "@reefkv/engine-sqlite"
+import { Effect, type Scope } from "effect"
+import { loadBinding } from "./binding.ts"
+import { readGone } from "./goneRecords.ts"
+import { kind } from "./kind.ts"
+import { defaults } from "./options.ts"
+import { RocksdbView } from "./RocksdbView.ts"
+import { Rows } from "./Rows.ts"
+import { toEngineError } from "./rocksdbError.ts"
+import { dataFolder, openDirectory, raftFolder } from "./storeDirectory.ts"
+
+export const peekRocksdb = Effect.fnUntraced(function* (
+  directory: string
+): Effect.fn.Return<Peek, EngineError, Scope.Scope> {
+  const attempt = <A>(step: () => A) =>
+    Effect.try({ try: step, catch: (cause) => toEngineError(cause, "opening the directory", directory) })
+  const binding = yield* loadBinding()
+  yield* attempt(() => checkDirectoryMarker(directory, kind))
+  // The marker is written before the first record.
+  if ((yield* attempt(() => readDirectoryMarker(directory))) === undefined) return emptyPeek
+  yield* Effect.acquireRelease(
+    attempt(() => openDirectory(binding, directory, [dataFolder, raftFolder])),
+    ({ release }) => Effect.sync(release)
+  )
+  yield* peekSqlite(join(directory, raftFolder), "raftLog")
+  const { cacheBytes, writeBufferBytes } = defaults
+  const rows = yield* Effect.acquireRelease(
+    attempt(
+      () => new Rows(binding, { path: join(directory, dataFolder), cacheBytes, writeBufferBytes, readOnly: true })
+    ),
+    (opened) => Effect.sync(() => opened.close())
+  )
+  const state = { gone: yield* attempt(() => readGone(rows)), pin: undefined }
+  const view = new RocksdbView(rows, () => state)
+  const get: Peek["get"] = (cf, key) => view.get(cf, key)
+  const isEmpty = () => {
+    let hasRow = false
+    const first = { start: new Uint8Array(), end: new Uint8Array(), limit: 1, keyOnly: true }
+    for (const cf of columnFamilies) {
+      view.scan(cf, first, () => {
+        hasRow = true
+      })
+    }
+    return !hasRow
+  }
+  return { get, getConstant: get, isEmpty }
+})

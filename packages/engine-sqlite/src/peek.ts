@@ -1,0 +1,140 @@
+/** The Peek of a SQLite directory, in every version of its tables, with the batches that a crash has left in the journal. */
+import { closeSync, existsSync, openSync, readSync, renameSync, rmSync } from "node:fs"
+import {
+  type ColumnFamily,
+  checkDirectoryMarker,
+  damagedRow,
+  type EngineError,
+  emptyPeek,
+  type Peek,
+  rowSum,
+  type WriteOp
+} from "@reefkv/engine"
+import Database from "better-sqlite3"
+import { Effect, type Scope } from "effect"
+import { journalPath, sides } from "./journal/JournalFiles.ts"
+import type { RecordFormat } from "./journal/RecordFormat.ts"
+import { kind } from "./kind.ts"
+import { takeLock } from "./lockFile.ts"
+import { logFormat } from "./log/journalRecords.ts"
+import { busyTimeoutMs } from "./options.ts"
+import { toEngineError } from "./sqliteError.ts"
+import { checkFiles } from "./storeDirectory.ts"
+import { dataRole, type FileInfo, type FileRole, filePath, raftRole } from "./storeFile.ts"
+import { format, readJournal } from "./table/Journal.ts"
+import { readOps } from "./table/opsCodec.ts"
+
+const rolesOf = { store: [raftRole, dataRole], engine: [dataRole], raftLog: [raftRole] }
+/** Rows have checksums since this version. */
+const sumsVersion = 2
+
+/** `part`: what the caller is going to open. */
+export const peekSqlite = Effect.fnUntraced(function* (
+  directory: string,
+  part: keyof typeof rolesOf
+): Effect.fn.Return<Peek, EngineError, Scope.Scope> {
+  const attempt = <A>(step: () => A) =>
+    Effect.try({ try: step, catch: (cause) => toEngineError(cause, "opening the directory", directory) })
+  const holding = <A>(acquire: () => A, release: (held: A) => void) =>
+    Effect.acquireRelease(attempt(acquire), (held) => Effect.sync(() => release(held)))
+
+  yield* attempt(() => checkDirectoryMarker(directory, kind))
+  const roles: ReadonlyArray<FileRole> = rolesOf[part]
+  const paths = roles.map((role) => filePath(directory, role))
+  if (!paths.some(existsSync)) return emptyPeek
+  for (const path of paths) {
+    yield* holding(
+      () => takeLock(path.replace(/\.db$/, ".lock")),
+      (lock) => lock.abandon()
+    )
+    yield* holding(
+      () => keepLogFiles(path),
+      (putBack) => putBack()
+    )
+  }
+  const { data, raft } = yield* attempt(() => checkFiles(directory, roles))
+  const path = filePath(directory, dataRole)
+  if (raft !== undefined) yield* attempt(() => checkJournals(filePath(directory, raftRole), raft, logFormat))
+  if (data === undefined || part === "raftLog") return emptyPeek
+  yield* attempt(() => checkJournals(path, data, format))
+  const db = yield* holding(
+    () => new Database(path, { readonly: true, timeout: busyTimeoutMs }),
+    (opened) => opened.close()
+  )
+  return peekInto(db, path, data)
+})
+
+/**
+ * Even a reader creates SQLite's log, and builds the log's index anew after a crash. So the index is moved aside, and the
+ * returned function restores both. No process writes meanwhile, because the caller has the lock.
+ */
+const keepLogFiles = (path: string): (() => void) => {
+  const [log, index, aside] = [`${path}-wal`, `${path}-shm`, `${path}-shm.aside`]
+  const hadLog = existsSync(log)
+  try {
+    renameSync(index, aside)
+  } catch {
+    // Windows does not rename an index that a viewer of the file has open. A reader does not rebuild such an index.
+    if (existsSync(index)) return () => {}
+  }
+  return () => {
+    if (!hadLog) rmSync(log, { force: true })
+    if (existsSync(aside)) renameSync(aside, index)
+    else rmSync(index, { force: true })
+  }
+}
+
+const checkJournals = (path: string, { pairId }: FileInfo, journal: RecordFormat): void => {
+  for (const file of sides.map((side) => journalPath(path, side)).filter(existsSync)) {
+    const head = Buffer.alloc(journal.recordsAt)
+    const fd = openSync(file, "r")
+    try {
+      journal.readHead(head.subarray(0, readSync(fd, head)), pairId, file)
+    } finally {
+      closeSync(fd)
+    }
+  }
+}
+
+const peekInto = (db: Database.Database, path: string, { empty, pairId, version }: FileInfo): Peek => {
+  const reading = <A>(read: () => A): A => {
+    try {
+      return read()
+    } catch (cause) {
+      throw toEngineError(cause, "reading", path)
+    }
+  }
+  let ops: ReadonlyArray<WriteOp> | undefined
+  /** The oldest first. */
+  const journal = (): ReadonlyArray<WriteOp> => {
+    const lastBatch = () =>
+      Number(db.prepare("SELECT value FROM store_info WHERE name = 'last_batch'").pluck().get() ?? 0)
+    ops ??= readJournal(path, pairId, lastBatch())
+      .toReversed()
+      .flatMap(({ batches }) => batches.flatMap(readOps))
+    return ops
+  }
+  const inFile = (cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined => {
+    const row = db
+      .prepare<[Uint8Array], { value: Uint8Array; sum?: number }>(`SELECT * FROM cf_${cf} WHERE key = ?`)
+      .get(key)
+    if (row !== undefined && version >= sumsVersion && row.sum !== rowSum(key, row.value))
+      throw damagedRow(cf, key, path)
+    return row?.value
+  }
+  const get = (cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined => {
+    const last = journal().findLast((op) => op.cf === cf && touches(op, key))
+    if (last === undefined) return inFile(cf, key)
+    return last.type === "put" ? last.value : undefined
+  }
+  return {
+    get: (cf, key) => reading(() => get(cf, key)),
+    getConstant: (cf, key) => reading(() => inFile(cf, key) ?? get(cf, key)),
+    isEmpty: () => empty && reading(journal).length === 0
+  }
+}
+
+const touches = (op: WriteOp, key: Uint8Array): boolean => {
+  if (op.type === "put" || op.type === "delete") return Buffer.compare(op.key, key) === 0
+  return Buffer.compare(op.start, key) <= 0 && (op.type === "deleteFrom" || Buffer.compare(key, op.end) < 0)
+}

@@ -1,0 +1,16 @@
+/**
+ * A look into a data directory before it is opened. Opening converts old files and repeats what a crash interrupted, so a
+ * program that may refuse the directory looks first. The look makes the checks of an open, and changes no byte.
+ */
+import type { ColumnFamily } from "./ColumnFamily.ts"
+
+/** Its methods throw EngineError. */
+export interface Peek {
+  readonly get: (cf: ColumnFamily, key: Uint8Array) => Uint8Array | undefined
+  /** As `get`, for a record that never changes. That can be much cheaper after a crash. */
+  readonly getConstant: (cf: ColumnFamily, key: Uint8Array) => Uint8Array | undefined
+  readonly isEmpty: () => boolean
+}
+
+/** Of a directory that does not exist or has no data yet. */
+export const emptyPeek: Peek = { get: () => undefined, getConstant: () => undefined, isEmpty: () => true }
