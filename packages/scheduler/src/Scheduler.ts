@@ -2,7 +2,7 @@
  * Makes the scheduler: loads its records, starts its timers, and implements SchedulerService. It needs an engine of its
  * own. Closing the scope ends all streams of operator steps, and persists what is not on disk yet.
  */
-import { Engine } from "@reefkv/engine"
+import { Engine, type Peek } from "@reefkv/engine"
 import { type ClusterId, metapb, pdpb } from "@reefkv/wire"
 import { Clock, Effect, FiberSet, Layer, Random, Semaphore } from "effect"
 import { Cluster } from "./cluster/Cluster.ts"
@@ -14,22 +14,17 @@ import { type EtcdService, makeEtcd } from "./etcd/EtcdService.ts"
 import { makeKeyspaces } from "./keyspaces/Keyspaces.ts"
 import { makeResourceGroups } from "./keyspaces/ResourceGroups.ts"
 import { OperatorController } from "./operators/OperatorController.ts"
-import { makeCommandLog } from "./persist.ts"
+import { makeCommandLog, peekRecords } from "./persist.ts"
 import { findProblems } from "./problems/findProblems.ts"
-import {
-  defaultSchedulerConfig,
-  type SchedulerConfig,
-  schedulerNames,
-  validateSchedulerConfig,
-  withinReserveLimits
-} from "./SchedulerConfig.ts"
+import { type SchedulerConfig, schedulerNames, validateSchedulerConfig } from "./SchedulerConfig.ts"
 import { type SchedulerError, schedulerError } from "./SchedulerError.ts"
 import { SchedulerEvents } from "./SchedulerEvent.ts"
 import { type MemberInfo, SchedulerService, type SchedulerServiceShape } from "./SchedulerService.ts"
 import { makeGcState } from "./service/GcState.ts"
 import { makeHeardTimes, silentBefore } from "./service/HeardTimes.ts"
 import { makeIdAllocator } from "./service/IdAllocator.ts"
-import { identify, takeOver } from "./service/identity.ts"
+import { checkIdentity, identify, takeOver } from "./service/identity.ts"
+import { loadConfig, parseOverrides } from "./service/loadConfig.ts"
 import { batchScan, query, scan, toRegionStatus, toWireRegion } from "./service/lookups.ts"
 import { makeOldestStart } from "./service/oldestStart.ts"
 import { type Parts, whyNotBootstrapped } from "./service/Parts.ts"
@@ -52,21 +47,13 @@ export interface SchedulerOptions {
   readonly isRecovery?: boolean
 }
 
-/** Accepts only known options with values of the right type. Otherwise returns what is wrong. */
-const parseOverrides = (stored: unknown): Partial<SchedulerConfig> | string => {
-  if (stored === undefined) return {}
-  if (typeof stored !== "object" || stored === null) return "it is not an object"
-  const defaults: Readonly<Record<string, unknown>> = { ...defaultSchedulerConfig }
-  const overrides: Record<string, unknown> = {}
-  for (const [name, value] of Object.entries(stored)) {
-    const like = defaults[name]
-    if (like === undefined) return `unknown option ${name}`
-    if (typeof like !== typeof value || Array.isArray(like) !== Array.isArray(value))
-      return `${name} has the wrong type`
-    overrides[name] = value
-  }
-  return overrides
-}
+/** The refusals of `makeScheduler`, before the files are opened and perhaps converted. So a refused start changes no byte. */
+export const admitScheduler = Effect.fnUntraced(function* (peek: Peek, options: SchedulerOptions = {}) {
+  const records = yield* peekRecords(peek)
+  yield* checkIdentity(records, options.clusterId)
+  yield* loadConfig(options.config, records.config)
+  return { clusterId: records.clusterId, bootstrapped: records.bootstrapped }
+})
 
 export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOptions = {}) {
   const engine = yield* Engine
@@ -89,14 +76,9 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   let member: MemberInfo = options.member ?? { name: "scheduler", clientUrls: [], peerUrls: [] }
 
   // Configuration.
-  const base = completeSchedulerConfig(options.config ?? {})
-  const stored = parseOverrides(persisted.config)
-  if (typeof stored === "string")
-    return yield* schedulerError("refused", `cannot use the stored configuration: ${stored}`)
-  let overrides: Partial<SchedulerConfig> = withinReserveLimits(stored)
-  let config = completeSchedulerConfig(overrides, base)
-  const broken = validateSchedulerConfig(config)
-  if (broken.length > 0) return yield* schedulerError("refused", `bad configuration: ${broken.join("; ")}`)
+  const loaded = yield* loadConfig(options.config, persisted.config)
+  const { base } = loaded
+  let { config, overrides } = loaded
 
   // Memory.
   const nowMs = (): number => Number(clock.monotonicTimeNanosUnsafe() / 1_000_000n)
@@ -116,7 +98,8 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   for (const meta of persisted.regions) cluster.loadRegion(meta)
 
   const ids = makeIdAllocator(log, persisted.idWindowEnd, () => config.idReserveStep)
-  const tso = makeTso(log, clock, persisted.tsoWindowMs, () => config.tsoSaveIntervalMs)
+  const tso = yield* makeTso(log, clock, persisted, () => config.tsoSaveIntervalMs)
+  yield* Effect.addFinalizer(() => tso.close)
   const runTimer = yield* FiberSet.makeRuntime<never, void, never>()
   const ownEtcd = makeEtcd({
     log,
@@ -125,7 +108,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     nextDouble: () => random.nextDoubleUnsafe(),
     fork: (timer) => void runTimer(timer)
   })
-  const gc = makeGcState(log, clock, tso, persisted, makeOldestStart(ownEtcd), makeSavedSafePoint(ownEtcd))
+  const gc = makeGcState(log, tso, persisted, makeOldestStart(ownEtcd), makeSavedSafePoint(ownEtcd))
   yield* gc.repairSaved
   const etcd: EtcdService = {
     ...ownEtcd,
@@ -322,6 +305,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
         bootstrapped: cluster.bootstrapped,
         config,
         nowMs: nowMs(),
+        aheadOfClockMs: tso.aheadMs(),
         stores: cluster.stores,
         livenessOf: (store) => livenessOf(store, nowMs(), config),
         regions: cluster.regions.all()

@@ -79,7 +79,7 @@ export interface SchedulerConfig {
   readonly regionFlushIntervalMs: number
   /** How long `splitRegions` waits until a region starts at each key. */
   readonly splitRegionsTimeoutMs: number
-  /** The persisted upper limit of timestamps is raised in steps of this length. */
+  /** The persisted upper limit of timestamps is raised in steps of at most this length. After a crash they wait as long. */
   readonly tsoSaveIntervalMs: number
   /** Number of ids that one write reserves. */
   readonly idReserveStep: number

@@ -3,20 +3,22 @@
  * port. `message` says what was expected, what was found and what to do.
  */
 import { pdpb } from "@reefkv/wire"
-import { Data } from "effect"
+import { Data, Schema } from "effect"
 
 /**
  * `unavailable`: the scheduler could not process the request, retry. `stale`: the epoch or range is older than the known
  * one. `refused`: any other rejection.
  */
-export type SchedulerErrorReason =
-  | "unavailable"
-  | "notBootstrapped"
-  | "alreadyBootstrapped"
-  | "clusterMismatch"
-  | "notFound"
-  | "stale"
-  | "refused"
+export const SchedulerErrorReason = /* @__PURE__ */ Schema.Literals([
+  "unavailable",
+  "notBootstrapped",
+  "alreadyBootstrapped",
+  "clusterMismatch",
+  "notFound",
+  "stale",
+  "refused"
+])
+export type SchedulerErrorReason = typeof SchedulerErrorReason.Type
 
 export class SchedulerError extends Data.TaggedError("SchedulerError")<{
   readonly reason: SchedulerErrorReason

@@ -16,7 +16,7 @@ export { keyspaceIdOf, makeResourceGroups, type ResourceGroups } from "./keyspac
 export { type LocalRegionWithLeader, type LocalSchedulerClient, makeLocalClient } from "./localClient.ts"
 export { type Problem, problemSeverities } from "./problems/findProblems.ts"
 export { votersAmong } from "./replicaCounts.ts"
-export { makeScheduler, type SchedulerOptions, schedulerLayer } from "./Scheduler.ts"
+export { admitScheduler, makeScheduler, type SchedulerOptions, schedulerLayer } from "./Scheduler.ts"
 export {
   defaultSchedulerConfig,
   type SchedulerConfig,
@@ -24,7 +24,7 @@ export {
   validateSchedulerConfig,
   withinReserveLimits
 } from "./SchedulerConfig.ts"
-export { SchedulerError, type SchedulerErrorReason, schedulerError } from "./SchedulerError.ts"
+export { SchedulerError, SchedulerErrorReason, schedulerError } from "./SchedulerError.ts"
 export { type SchedulerEvent, type SchedulerEventSink, SchedulerEvents } from "./SchedulerEvent.ts"
 export {
   type ClusterStatus,
@@ -44,3 +44,5 @@ export {
 export type { RecordEntry } from "./service/Records.ts"
 export { SAVED_SAFE_POINT_KEY } from "./service/savedSafePoint.ts"
 export { makeSingleStoreScheduler, type SingleStoreScheduler } from "./singleStore.ts"
+export { elapsedOnMachine, MachineTime, type MachineTimeService } from "./time/MachineTime.ts"
+export { makeEmbeddedTime, makeStoreTime } from "./time/StoreTime.ts"

@@ -3,13 +3,13 @@
  * can be proposed to a Raft group later. The records are in column family `default` of the scheduler's own engine. Keys,
  * numbers and JSON are readable text, kvproto records are encoded messages.
  *
- *   scheduler/cluster-id · member-id · bootstrapped · cluster · config · id-window · tso-window
+ *   scheduler/cluster-id · member-id · bootstrapped · cluster · config · id-window · tso-window · time
  *   scheduler/store/<id> · heard/<id> · region/<id>          ids padded to 16 digits, so that they sort
  *   scheduler/gc/safe-point · gc/txn-safe-point · gc/barrier/<id> · gc/global-barrier/<id>
  *   scheduler/etcd/revision/<revision> · etcd/compacted · etcd/lease/<id>            revisions padded as ids are
  *   scheduler/record/<key>
  */
-import { columnFamilies, type EngineService, WriteBatch } from "@reefkv/engine"
+import { columnFamilies, type EngineService, type Peek, WriteBatch } from "@reefkv/engine"
 import {
   type ClusterId,
   decode,
@@ -35,6 +35,13 @@ export interface GcHold {
 export const gcHoldKinds = ["barrier", "global-barrier"] as const
 export type GcHoldKind = (typeof gcHoldKinds)[number]
 
+/** The scheduler's time when it wrote the limit of timestamps. */
+export interface SavedTime {
+  readonly atMs: number
+  /** How far it was ahead of the wall clock; negative if it was behind. */
+  readonly aheadMs: number
+}
+
 export type Command =
   | { readonly type: "identity"; readonly clusterId: ClusterId; readonly memberId: MemberId }
   | {
@@ -56,7 +63,7 @@ export type Command =
   /** Ids below `end` may be allocated. */
   | { readonly type: "idWindow"; readonly end: number }
   /** Timestamps with a physical part below `untilMs` may be allocated. */
-  | { readonly type: "tsoWindow"; readonly untilMs: number }
+  | { readonly type: "tsoWindow"; readonly untilMs: number; readonly time?: SavedTime }
   | { readonly type: "gcSafePoint"; readonly ts: bigint }
   | { readonly type: "txnSafePoint"; readonly ts: bigint }
   | { readonly type: "gcHold"; readonly kind: GcHoldKind; readonly hold: GcHold }
@@ -82,6 +89,8 @@ export interface Persisted {
   readonly config: unknown
   readonly idWindowEnd: number
   readonly tsoWindowMs: number
+  /** Undefined if the limit was written without it. */
+  readonly time: SavedTime | undefined
   readonly stores: ReadonlyArray<metapb.Store>
   /** Persisted times of the last heartbeats, in Unix milliseconds. Older versions did not persist them. */
   readonly heard: ReadonlyMap<StoreId, number>
@@ -165,6 +174,8 @@ const addTo = (batch: WriteBatch, command: Command): void => {
       return
     case "tsoWindow":
       put("tso-window", String(command.untilMs))
+      // With the limit in it, the record is seen to be outdated after an older release has written another limit.
+      if (command.time !== undefined) put("time", JSON.stringify({ ...command.time, untilMs: command.untilMs }))
       return
     case "gcSafePoint":
       put("gc/safe-point", String(command.ts))
@@ -226,6 +237,35 @@ const unavailable = (doing: string, cause: unknown): SchedulerError =>
     cause
   })
 
+const randomIdIn = (path: string, value: string | undefined): bigint | undefined => {
+  if (value === undefined) return undefined
+  const id = /^\d+$/.test(value) ? BigInt(value) : 0n
+  if (id === 0n || id > RANDOM_ID_MAX) throw new Error(`${prefix}${path} holds ${value}, not an id of 64 bits`)
+  return id
+}
+
+/** The records that decide whether a scheduler may start in a directory. */
+export const peekRecords = (
+  peek: Peek
+): Effect.Effect<Pick<Persisted, "clusterId" | "foreign" | "bootstrapped" | "config">, SchedulerError> =>
+  Effect.try({
+    try: () => {
+      const getText = (path: string): string | undefined => {
+        const value = peek.get("default", key(path))
+        return value === undefined ? undefined : fromText.decode(value)
+      }
+      const clusterId = randomIdIn("cluster-id", getText("cluster-id"))
+      const config = getText("config")
+      return {
+        clusterId,
+        foreign: clusterId === undefined && !peek.isEmpty(),
+        bootstrapped: getText("bootstrapped") === "1",
+        config: config === undefined ? undefined : JSON.parse(config)
+      }
+    },
+    catch: (cause) => unavailable("loading", cause)
+  })
+
 export const makeCommandLog = (engine: EngineService): CommandLog => {
   const read = <A>(doing: string, use: () => A): Effect.Effect<A, SchedulerError> =>
     Effect.try({ try: use, catch: (cause) => unavailable(doing, cause) })
@@ -252,12 +292,13 @@ export const makeCommandLog = (engine: EngineService): CommandLog => {
     const value = getText(path)
     return value === undefined ? undefined : numberIn(path, value)
   }
-  const getRandomId = (path: string): bigint | undefined => {
-    const value = getText(path)
+  const getRandomId = (path: string): bigint | undefined => randomIdIn(path, getText(path))
+  const savedTime = (): SavedTime | undefined => {
+    const value = getText("time")
     if (value === undefined) return undefined
-    const id = /^\d+$/.test(value) ? BigInt(value) : 0n
-    if (id === 0n || id > RANDOM_ID_MAX) throw new Error(`${prefix}${path} holds ${value}, not an id of 64 bits`)
-    return id
+    const { aheadMs, atMs, untilMs } = JSON.parse(value)
+    if (![aheadMs, atMs, untilMs].every(Number.isFinite)) throw new Error(`${prefix}time holds ${value}, not a time`)
+    return untilMs === getNumber("tso-window") ? { atMs, aheadMs } : undefined
   }
   const holds = (kind: GcHoldKind): ReadonlyArray<GcHold> => {
     const found: Array<GcHold> = []
@@ -313,6 +354,7 @@ export const makeCommandLog = (engine: EngineService): CommandLog => {
         config: config === undefined ? undefined : JSON.parse(config),
         idWindowEnd: getNumber("id-window") ?? 0,
         tsoWindowMs: getNumber("tso-window") ?? 0,
+        time: savedTime(),
         stores,
         heard,
         regions,

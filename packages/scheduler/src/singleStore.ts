@@ -11,12 +11,12 @@ import { makeCommandLog } from "./persist.ts"
 import { type SchedulerError, schedulerError } from "./SchedulerError.ts"
 import { makeIdAllocator } from "./service/IdAllocator.ts"
 import { identify } from "./service/identity.ts"
-import { makeTso } from "./service/Tso.ts"
+import { makeTso, type Tso } from "./service/Tso.ts"
 
 /** Ids that are reserved with one write. */
 const idStep = 1_000
-/** How far the limit of timestamps on disk is ahead, in milliseconds. After a crash the next ones start there. */
-const timestampStepMs = 3_000
+/** How far the limit of timestamps on disk is ahead, at most, in milliseconds. After a crash `ready` waits for it. */
+const timestampStepMs = 1_000
 
 export interface SingleStoreScheduler {
   readonly clusterId: ClusterId
@@ -24,6 +24,8 @@ export interface SingleStoreScheduler {
   readonly client: LocalSchedulerClient
   /** Undefined: not possible without waiting, so use `client.timestamp`. */
   readonly timestampUnsafe: () => bigint | undefined
+  /** The time of the timestamps, and what its owner has to call: `ready` first, `checkClock` now and then, `close` last. */
+  readonly time: Pick<Tso, "nowMs" | "ready" | "checkClock" | "close">
   /**
    * No transaction may read below the first safe point, and versions that are only visible below the second may be
    * deleted. Both never fall. Returns the one that counts now.
@@ -39,7 +41,7 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
     const persisted = yield* log.load
     const { clusterId } = yield* identify(log, persisted)
     const ids = makeIdAllocator(log, persisted.idWindowEnd, () => idStep)
-    const tso = makeTso(log, clock, persisted.tsoWindowMs, () => timestampStepMs)
+    const tso = yield* makeTso(log, clock, persisted, () => timestampStepMs)
     const changing = Semaphore.makeUnsafe(1)
     let { bootstrapped, gcSafePoint, txnSafePoint } = persisted
     let store = persisted.stores[0]
@@ -77,6 +79,7 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
 
     return {
       clusterId,
+      time: tso,
       timestampUnsafe: () => {
         const ts = tso.nextUnsafe(1)
         return ts && composeTimestamp(ts.physical, ts.logical)

@@ -213,8 +213,7 @@ describe("timestamps", () => {
             const disk = new MemoryDisk()
             const open = Effect.gen(function* () {
               const log = makeCommandLog(makeMemoryEngine({ disk }))
-              const { tsoWindowMs } = yield* log.load
-              return makeTso(log, clock, tsoWindowMs, () => 50)
+              return yield* makeTso(log, clock, yield* log.load, () => 50)
             })
             let tso: Tso = yield* open
             let last = 0n
@@ -230,6 +229,7 @@ describe("timestamps", () => {
                 expect(given.physical).toBeLessThan(tsoWindowMs)
               } else {
                 if (step.type === "crash") disk.crash()
+                else yield* tso.close
                 tso = yield* open
               }
             }

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test"
 import { Engine } from "@reefkv/engine"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { Effect } from "effect"
+import { TestClock } from "effect/testing"
 import { makeSingleStoreScheduler } from "../src/index.ts"
 import { MemoryDisk, makePeer, makeRegion, makeStore, refusalOf, run, startScheduler } from "./support.ts"
 
@@ -36,6 +37,7 @@ test("ids, timestamps and safe points go on after a crash", () =>
       expect((yield* after.client.getRegionById(region.id))?.region.peers).toEqual(region.peers)
       expect((yield* after.client.getStore(store.id)).address).toBe(store.address)
       expect(yield* after.client.allocId).toBeGreaterThan(7)
+      yield* TestClock.adjust(100)
       expect(yield* after.client.timestamp).toBeGreaterThan(ts + 1n)
       expect(yield* after.client.gcSafePoint).toBe(20n)
     })

@@ -2,5 +2,6 @@ export { checkHistory, type HistoryEntry, type Operation, type Verdict } from ".
 export { Run } from "./Run.ts"
 export { type RunHooks, type RunResult, runSeed } from "./runSeed.ts"
 export type { Workload } from "./Workload.ts"
+export { faultNames } from "./workloads/faults.ts"
 export { workloadNamed, workloads } from "./workloads/index.ts"
 export { drawOptions, type RunOptions } from "./workloads/options.ts"

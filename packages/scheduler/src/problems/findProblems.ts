@@ -7,6 +7,7 @@ import type { RegionInfo } from "../cluster/RegionInfo.ts"
 import { isDiskFull, isOffline, isTombstone, type Liveness, type StoreInfo, usedRatioOf } from "../cluster/StoreInfo.ts"
 import { votersAmong } from "../replicaCounts.ts"
 import type { SchedulerConfig } from "../SchedulerConfig.ts"
+import { gapAdvice, gapText, notableGapMs } from "../time/gap.ts"
 import { findRegionProblems } from "./regionProblems.ts"
 import { count, duration, listOf } from "./words.ts"
 
@@ -22,6 +23,7 @@ export const problemSeverities = {
   "missing-replica": "warning",
   "unreported-region": "warning",
   "low-space": "warning",
+  "clock-set": "warning",
   "scheduling-halted": "warning"
 } as const
 export type ProblemKind = keyof typeof problemSeverities
@@ -45,6 +47,8 @@ export interface ClusterNow {
   readonly config: SchedulerConfig
   /** Monotonic milliseconds, as in `StoreInfo.heardMs`. */
   readonly nowMs: number
+  /** How far the time of the timestamps is ahead of the wall clock; negative if it is behind. */
+  readonly aheadOfClockMs?: number
   readonly stores: ReadonlyArray<StoreInfo>
   readonly livenessOf: (store: StoreInfo) => Liveness
   readonly regions: Iterable<RegionInfo>
@@ -176,6 +180,10 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
       "It gets no more replicas. Free space, or add a store.",
       { storeIds: [store.meta.id] }
     )
+  }
+  const { aheadOfClockMs = 0 } = now
+  if (Math.abs(aheadOfClockMs) >= notableGapMs) {
+    add("clock-set", `the cluster's time is ${gapText(aheadOfClockMs)} the scheduler's clock`, gapAdvice)
   }
   if (config.haltScheduling) {
     add(

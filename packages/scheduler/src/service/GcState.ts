@@ -13,7 +13,7 @@
  */
 
 import { type etcdserverpb, pdpb, physicalMsOf } from "@reefkv/wire"
-import { type Clock, Effect, Semaphore } from "effect"
+import { Effect, Semaphore } from "effect"
 import type { EtcdRefusal } from "../etcd/EtcdRefusal.ts"
 import { nullKeyspaceId } from "../keyspaces/Keyspaces.ts"
 import type { Command, CommandLog, GcHold, GcHoldKind, Persisted } from "../persist.ts"
@@ -96,7 +96,6 @@ const whyNotBarrierId = (id: string): string | undefined => {
 
 export const makeGcState = (
   log: CommandLog,
-  clock: Clock.Clock,
   tso: Tso,
   persisted: Persisted,
   oldestStart: Effect.Effect<ReportedStart | undefined, SchedulerError>,
@@ -110,7 +109,7 @@ export const makeGcState = (
   }
   // One change at a time: a change compares with the state before its write, and sets it after the write.
   const changing = Semaphore.makeUnsafe(1)
-  const now = (): number => clock.currentTimeMillisUnsafe()
+  const now = (): number => tso.nowMs()
   const live = (kind: GcHoldKind): Array<GcHold> =>
     [...holds[kind].values()].filter((hold) => hold.expiresUnixMs > now())
   const expiry = (ttlSeconds: bigint): number =>

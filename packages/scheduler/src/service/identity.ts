@@ -19,7 +19,7 @@ export interface Identity {
   readonly memberId: MemberId
 }
 
-/** After a restart, the timestamps of a scheduler are ahead of its clock by up to `tsoSaveIntervalMs`. */
+/** The timestamps of the lost scheduler may have been ahead of its clock by this. */
 const timestampLeadMs = defaultSchedulerConfig.tsoSaveIntervalMs
 
 /**
@@ -43,11 +43,10 @@ export const takeOver = Effect.fnUntraced(function* (log: CommandLog, clusterId:
 })
 
 /** Fails if the data is not that of a scheduler, or of another cluster than `wanted`. */
-export const identify = Effect.fnUntraced(function* (
-  log: CommandLog,
-  persisted: Persisted,
+export const checkIdentity = Effect.fnUntraced(function* (
+  persisted: Pick<Persisted, "clusterId" | "foreign">,
   wanted?: ClusterId
-): Effect.fn.Return<Identity, SchedulerError> {
+): Effect.fn.Return<void, SchedulerError> {
   if (persisted.foreign) {
     return yield* schedulerError(
       "refused",
@@ -60,6 +59,14 @@ export const identify = Effect.fnUntraced(function* (
       `the data belongs to cluster ${persisted.clusterId}, not ${wanted}: start with its own data, or with none`
     )
   }
+})
+
+export const identify = Effect.fnUntraced(function* (
+  log: CommandLog,
+  persisted: Persisted,
+  wanted?: ClusterId
+): Effect.fn.Return<Identity, SchedulerError> {
+  yield* checkIdentity(persisted, wanted)
   const clusterId: ClusterId = persisted.clusterId ?? wanted ?? (yield* randomId(clusterIdBits))
   const memberId = persisted.memberId ?? (yield* randomId(memberIdBits))
   if (persisted.clusterId === undefined || persisted.memberId === undefined) {

@@ -1,6 +1,7 @@
 /** The scheduler on its simulated host, with its own disk. */
 import { Engine } from "@reefkv/engine"
 import {
+  MachineTime,
   makeScheduler,
   type SchedulerConfig,
   type SchedulerEvent,
@@ -91,6 +92,8 @@ export class SimScheduler {
     return Effect.gen(function* () {
       const { engine } = yield* disk.open(host)
       return yield* makeScheduler({ config: env.config, clusterId: 0xd00d_0000_0000_0077n }).pipe(
+        // Clocks jump on purpose here.
+        Effect.provideService(MachineTime, { elapsedOf: () => 0, warn: () => Effect.void }),
         Effect.provideContext(
           Context.make(Engine, engine).pipe(Context.add(SchedulerEvents, { listening: () => true, emit: env.onEvent }))
         )

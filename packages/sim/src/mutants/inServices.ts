@@ -82,7 +82,7 @@ export const inServices: MutantsByName = {
     what: "timestamps are allocated before their limit is on disk",
     workload: "mix",
     in: "makeTso",
-    from: 'yield* log.write([{ type: "tsoWindow", untilMs }], { sync: true })'
+    from: "yield* log.write([limit], { sync: true })"
   },
   "tso-follows-clock": {
     what: "timestamps fall when the clock is set back",

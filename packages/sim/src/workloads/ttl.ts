@@ -85,10 +85,13 @@ export const ttl: Workload = {
       () => (clients.some(({ busy }) => busy) ? "one waits" : undefined),
       lastAnswersMaxMs
     )
+    // A scheduler that runs takes a jump for a clock that was set. Across a stop it is elapsed time.
+    cluster.scheduler.kill(false)
     for (const { host } of [...cluster.stores, cluster.scheduler]) {
       host.slewWall(0)
       host.wallSkewMs = laterMs
     }
+    cluster.scheduler.start()
     run.until("expired values use no space", () => whyNotDeleted(cluster), deletionMaxMs)
   }
 }

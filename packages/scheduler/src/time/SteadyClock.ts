@@ -1,0 +1,60 @@
+/**
+ * A time in Unix milliseconds in which differences are elapsed time. It shows a reference, usually the wall clock, as long as
+ * that runs evenly. If the reference is set, it goes on as the monotonic clock does, and then closes the gap slowly.
+ */
+import type { Clock } from "effect"
+
+/** Smaller steps and gaps are noise of reading two clocks. They are followed. */
+export const noiseMs = 100
+/** While there is a gap, time runs faster or slower by this share. So an hour is made up in about four days. */
+export const catchUpRate = 0.01
+
+export interface SteadyClockOptions {
+  readonly clock: Clock.Clock
+  readonly referenceMs: () => number
+  /** How far this time is ahead of the reference at the start; negative if it is behind. */
+  readonly aheadMs: number
+  /** The reference has moved by `stepMs` more than the monotonic clock. Returns the part of that which is elapsed time. */
+  readonly elapsedOf: (stepMs: number) => number
+}
+
+export const monotonicMsOf = (clock: Clock.Clock): number => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+
+export class SteadyClock {
+  private readonly options: SteadyClockOptions
+  /** Of the last reading. */
+  aheadMs: number
+  private wallMs: number
+  private referenceMs: number
+  private monotonicMs: number
+
+  constructor(options: SteadyClockOptions) {
+    this.options = options
+    this.aheadMs = options.aheadMs
+    this.wallMs = options.clock.currentTimeMillisUnsafe()
+    this.referenceMs = options.referenceMs()
+    this.monotonicMs = monotonicMsOf(options.clock)
+  }
+
+  /** It can fall by `noiseMs`. */
+  nowMs(): number {
+    // Most calls are in the millisecond of the last one, and need no second clock.
+    if (this.options.clock.currentTimeMillisUnsafe() !== this.wallMs) this.read()
+    return this.referenceMs + this.aheadMs
+  }
+
+  /** Reads the reference again. */
+  read(): void {
+    const { clock, elapsedOf } = this.options
+    const referenceMs = this.options.referenceMs()
+    const monotonicMs = monotonicMsOf(clock)
+    const elapsedMs = monotonicMs - this.monotonicMs
+    const stepMs = referenceMs - this.referenceMs - elapsedMs
+    let aheadMs = Math.sign(this.aheadMs) * Math.max(0, Math.abs(this.aheadMs) - elapsedMs * catchUpRate)
+    if (Math.abs(stepMs) > noiseMs) aheadMs -= stepMs - elapsedOf(stepMs)
+    this.aheadMs = Math.abs(aheadMs) > noiseMs ? aheadMs : 0
+    this.wallMs = clock.currentTimeMillisUnsafe()
+    this.referenceMs = referenceMs
+    this.monotonicMs = monotonicMs
+  }
+}

@@ -1,0 +1,12 @@
+/** What is reported about a gap between two times. */
+import { duration } from "../problems/words.ts"
+import { catchUpRate } from "./SteadyClock.ts"
+
+/** Smaller gaps are not worth a warning. */
+export const notableGapMs = 2_000
+
+/** `5 s ahead of` or `5 s behind`. */
+export const gapText = (aheadMs: number): string =>
+  `${duration(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead of" : "behind"}`
+
+export const gapAdvice = `Check the clock. TTLs, delays and leases keep their length within ${catchUpRate * 100} %, while the time approaches the clock.`

@@ -1,0 +1,294 @@
+/** Differences of timestamps, and of a store's time, are elapsed time, whatever restarts and clocks do. */
+import { describe, expect, test } from "bun:test"
+import { Engine } from "@reefkv/engine"
+import { makeMemoryEngine } from "@reefkv/engine-memory"
+import { composeTimestamp } from "@reefkv/wire"
+import { Clock, Effect, Exit, Fiber, Scope } from "effect"
+import { TestClock } from "effect/testing"
+import fc from "fast-check"
+import { elapsedOnMachine, MachineTime, makeEmbeddedTime, makeScheduler, makeStoreTime } from "../src/index.ts"
+import { makeCommandLog } from "../src/persist.ts"
+import { makeTso } from "../src/service/Tso.ts"
+import { bootstrap, MemoryDisk, run } from "./support.ts"
+
+const epochMs = Date.UTC(2027, 0, 1)
+const hour = 3_600_000
+
+/** A machine on virtual time whose wall clock can be set. */
+const machine = Effect.gen(function* () {
+  const base = yield* Clock.Clock
+  const self = {
+    skewMs: 0,
+    warnings: [] as Array<string>,
+    trueMs: () => epochMs + base.currentTimeMillisUnsafe(),
+    clock: { ...base, currentTimeMillisUnsafe: (): number => self.trueMs() + self.skewMs },
+    on: <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+      effect.pipe(
+        Effect.provideService(Clock.Clock, self.clock),
+        Effect.provideService(MachineTime, {
+          elapsedOf: () => 0,
+          warn: (message) => Effect.sync(() => void self.warnings.push(message))
+        })
+      )
+  }
+  return self
+})
+type Machine = Effect.Success<typeof machine>
+
+const tsoOn = (host: Machine, disk: MemoryDisk) =>
+  Effect.gen(function* () {
+    const log = makeCommandLog(makeMemoryEngine({ disk }))
+    const tso = yield* host.on(makeTso(log, host.clock, yield* log.load, () => 3_000))
+    /** Lets time pass while the request waits. */
+    const ask = Effect.gen(function* () {
+      const asking = yield* Effect.forkChild(tso.next(1), { startImmediately: true })
+      let waitedMs = 0
+      for (; asking.pollUnsafe() === undefined; waitedMs += 50) yield* TestClock.adjust(50)
+      const { physical } = yield* Fiber.join(asking)
+      return { physical, waitedMs, errorMs: physical - host.trueMs() }
+    })
+    return { ...tso, ask }
+  })
+
+describe("the time of timestamps", () => {
+  test.each(["close", "crash"])("is right after each of 50 restarts by %s", (how) =>
+    run(
+      Effect.gen(function* () {
+        const host = yield* machine
+        const disk = new MemoryDisk()
+        for (let round = 0; round < 50; round++) {
+          const tso = yield* tsoOn(host, disk)
+          const { errorMs, waitedMs } = yield* tso.ask
+          expect(errorMs).toBeWithin(-50, 2)
+          expect(waitedMs).toBeLessThanOrEqual(how === "close" ? 0 : 100)
+          yield* TestClock.adjust(10)
+          if (how === "close") yield* tso.close
+          else disk.crash()
+        }
+        expect(host.warnings).toEqual([])
+      })
+    )
+  )
+
+  test("property: it is right over restarts, crashes, and jumps of the clock that the scheduler sees", () => {
+    const action = fc.oneof(
+      fc.record({ type: fc.constant("wait" as const), ms: fc.integer({ min: 1, max: 4_000 }) }),
+      fc.record({ type: fc.constant("set" as const), ms: fc.constantFrom(-hour, 0, hour, 9_000 * hour) }),
+      fc.record({ type: fc.constantFrom("close" as const, "crash" as const), ms: fc.integer({ min: 0, max: 5_000 }) })
+    )
+    return fc.assert(
+      fc.asyncProperty(fc.array(action, { maxLength: 25 }), (actions) =>
+        run(
+          Effect.gen(function* () {
+            const host = yield* machine
+            const disk = new MemoryDisk()
+            let tso = yield* tsoOn(host, disk)
+            yield* tso.ask
+            for (const { ms, type } of actions) {
+              if (type === "set") host.skewMs = ms
+              else {
+                if (type === "close") yield* tso.close
+                if (type === "crash") disk.crash()
+                yield* TestClock.adjust(ms)
+                if (type !== "wait") tso = yield* tsoOn(host, disk)
+              }
+              const { errorMs } = yield* tso.ask
+              expect(Math.abs(errorMs)).toBeLessThanOrEqual(100 + 0.01 * (host.trueMs() - epochMs))
+            }
+          })
+        )
+      ),
+      { seed: 22, numRuns: 60 }
+    )
+  })
+
+  test.each([-hour, hour])("a jump by %d ms is reported once, and made up slowly", (skewMs) =>
+    run(
+      Effect.gen(function* () {
+        const host = yield* machine
+        const tso = yield* tsoOn(host, new MemoryDisk())
+        host.skewMs = skewMs
+        for (let i = 0; i < 10; i++) {
+          yield* tso.checkClock
+          yield* TestClock.adjust(5 * hour)
+        }
+        expect(tso.aheadMs()).toBe(-skewMs / 2)
+        expect(host.warnings).toEqual([
+          expect.stringContaining(`60 min ${skewMs < 0 ? "ahead of" : "behind"} the clock`)
+        ])
+        yield* TestClock.adjust(50 * hour)
+        expect(tso.aheadMs()).toBe(0)
+      })
+    )
+  )
+
+  test("a clock that is set back during a stop loses only the stop, and that is reported", () =>
+    run(
+      Effect.gen(function* () {
+        const host = yield* machine
+        const disk = new MemoryDisk()
+        yield* (yield* tsoOn(host, disk)).close
+        yield* TestClock.adjust(5_000)
+        host.skewMs = -hour
+        const tso = yield* tsoOn(host, disk)
+        const before = yield* tso.ask
+        expect(before.errorMs).toBe(-5_000)
+        yield* TestClock.adjust(1_000)
+        expect((yield* tso.ask).physical - before.physical).toBe(990)
+        expect(host.warnings[0]).toContain("the length of the stop is not known")
+
+        // The correction, during another stop, is no elapsed time.
+        yield* tso.close
+        host.skewMs = 0
+        expect((yield* (yield* tsoOn(host, disk)).ask).errorMs).toBe(0)
+      })
+    ))
+
+  test("it runs on from the limit of an older release that is far ahead", () =>
+    run(
+      Effect.gen(function* () {
+        const host = yield* machine
+        const disk = new MemoryDisk()
+        yield* (yield* tsoOn(host, disk)).close
+        const untilMs = epochMs + 78_000
+        yield* makeCommandLog(makeMemoryEngine({ disk })).write([{ type: "tsoWindow", untilMs }], { sync: true })
+        const tso = yield* tsoOn(host, disk)
+        expect(yield* tso.ask).toMatchObject({ physical: untilMs, waitedMs: 0 })
+        yield* TestClock.adjust(1_000)
+        expect((yield* tso.ask).physical).toBe(untilMs + 990)
+      })
+    ))
+
+  test("no timestamp follows the close, because the limit was lowered", () =>
+    run(
+      Effect.gen(function* () {
+        const tso = yield* tsoOn(yield* machine, new MemoryDisk())
+        yield* tso.ask
+        yield* tso.close
+        expect((yield* Effect.flip(tso.next(1))).reason).toBe("unavailable")
+      })
+    ))
+})
+
+test("a jump of the scheduler's clock is a problem of the cluster, and ends no GC barrier", () =>
+  run(
+    Effect.gen(function* () {
+      const host = yield* machine
+      const service = yield* host.on(Effect.provideService(makeScheduler(), Engine, makeMemoryEngine()))
+      yield* bootstrap(service)
+      yield* service.setGcBarrier("backup", 5n, 60n, { global: true })
+      const texts = Effect.map(service.problems, (all) =>
+        all.filter(({ kind }) => kind === "clock-set").map(({ text }) => text)
+      )
+      expect(yield* texts).toEqual([])
+      host.skewMs = hour
+      expect(yield* service.globalGcBarriers).toMatchObject([{ ttlSeconds: 60n }])
+      expect(yield* texts).toEqual(["the cluster's time is 60 min behind the scheduler's clock"])
+      host.skewMs = 0
+      expect(yield* texts).toEqual([])
+    })
+  ))
+
+describe("a step of a machine's clock", () => {
+  const stepOf = (options: { sleptMs: number; stepMs: number; fromMs?: number; isStill?: boolean }) => {
+    let wallMs = options.fromMs ?? epochMs
+    let uptimeSeconds = 100
+    const clock = {
+      ...Effect.runSync(Clock.Clock),
+      currentTimeMillisUnsafe: () => (options.isStill ? wallMs : wallMs++),
+      monotonicTimeNanosUnsafe: () => 0n
+    }
+    const elapsedOf = elapsedOnMachine(clock, () => uptimeSeconds)
+    wallMs += options.stepMs
+    uptimeSeconds += options.sleptMs / 1_000
+    return elapsedOf(options.stepMs)
+  }
+  test("is no elapsed time", () => expect(stepOf({ sleptMs: 0, stepMs: hour })).toBe(0))
+  test("counts as far as the machine was suspended", () => {
+    expect(stepOf({ sleptMs: hour - 900, stepMs: hour })).toBe(hour)
+    expect(stepOf({ sleptMs: hour, stepMs: 3 * hour })).toBe(hour)
+  })
+  test("counts if the clock was never set", () =>
+    expect(stepOf({ sleptMs: 0, stepMs: epochMs, fromMs: 9 })).toBe(epochMs))
+  test("counts if a test has stopped the clock", () =>
+    expect(stepOf({ sleptMs: 0, stepMs: hour, isStill: true })).toBe(hour))
+})
+
+describe("the time of a store", () => {
+  /** A store whose scheduler's time is wrong by `scheduler.errorMs`. */
+  const world = Effect.gen(function* () {
+    const host = yield* machine
+    const disk = new MemoryDisk()
+    const scheduler = { errorMs: 0, isUp: true }
+    const timestamp = Effect.suspend(() =>
+      scheduler.isUp ? Effect.succeed(composeTimestamp(host.trueMs() + scheduler.errorMs, 0)) : Effect.fail("down")
+    )
+    const start = Effect.gen(function* () {
+      const scope = yield* Scope.fork(yield* Effect.scope)
+      const nowMs = yield* host.on(Scope.provide(makeStoreTime(makeMemoryEngine({ disk }), timestamp), scope))
+      return { errorMs: () => Math.abs(nowMs() - host.trueMs()), stop: Scope.close(scope, Exit.void) }
+    })
+    return { host, scheduler, start }
+  })
+
+  test.each([
+    ["its clock jumps ahead", hour, 0],
+    ["its clock jumps back", -hour, 0],
+    ["the scheduler's time jumps ahead", 0, hour]
+  ])("stays right if %s, while it runs or during a stop", async (_, skewMs, errorMs) => {
+    for (const isRunning of [true, false]) {
+      await run(
+        Effect.gen(function* () {
+          const { host, scheduler, start } = yield* world
+          const first = yield* start
+          if (!isRunning) yield* first.stop
+          host.skewMs = skewMs
+          scheduler.errorMs = errorMs
+          if (isRunning) expect(first.errorMs()).toBe(0)
+          yield* TestClock.adjust(20_000)
+          if (isRunning) expect(first.errorMs()).toBeLessThanOrEqual(200)
+          yield* first.stop
+          expect((yield* start).errorMs()).toBeLessThanOrEqual(200)
+          expect(host.warnings.at(-1)).toContain("60 min")
+        })
+      )
+    }
+  })
+
+  test("goes on without the scheduler", () =>
+    run(
+      Effect.gen(function* () {
+        const { host, scheduler, start } = yield* world
+        const store = yield* start
+        scheduler.isUp = false
+        host.skewMs = hour
+        yield* TestClock.adjust(30_000)
+        expect(store.errorMs()).toBe(0)
+      })
+    ))
+
+  test("follows if its clock and the scheduler's time agree on a jump", () =>
+    run(
+      Effect.gen(function* () {
+        const { host, scheduler, start } = yield* world
+        const store = yield* start
+        host.skewMs = scheduler.errorMs = hour
+        yield* TestClock.adjust(1_000)
+        expect([store.errorMs(), host.warnings]).toEqual([hour, []])
+      })
+    ))
+
+  test("embedded: the lead of an older release's timestamps shortens no raw TTL, also after a restart", () =>
+    run(
+      Effect.gen(function* () {
+        const host = yield* machine
+        const disk = new MemoryDisk()
+        const start = host.on(
+          Effect.suspend(() => makeEmbeddedTime(makeMemoryEngine({ disk }), () => host.trueMs() + hour))
+        )
+        expect((yield* Effect.scoped(start))()).toBe(epochMs)
+        host.skewMs = -hour
+        expect((yield* start)()).toBe(epochMs)
+      })
+    ))
+})
