@@ -1,13 +1,14 @@
 /** The layers of one scheduler, from its configuration: engine, scheduler and server. */
 import { ConfigProblems, type schedulerKeys, type Values } from "@reefkv/config"
 import { validateSchedulerConfig } from "@reefkv/scheduler"
-import { SchedulerServer, schedulerServerLayer } from "@reefkv/server"
+import { SchedulerServer, schedulerServerLayerInDirectory } from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { Effect, Layer } from "effect"
 import { parseAddress } from "./address.ts"
 import { connectKeys } from "./connectKeys.ts"
 import { loadEngine } from "./engines.ts"
 import { expandHome } from "./expandHome.ts"
+import { layerMachineTime } from "./machineTime.ts"
 import { obeyRules } from "./sectionRules.ts"
 import { securityLayer } from "./security.ts"
 
@@ -34,17 +35,19 @@ export const schedulerProcess = (values: SchedulerValues, dashboardFiles?: Dashb
       yield* obeyRules("schedule", values.schedule, validateSchedulerConfig)
       const clusterId = yield* parseClusterId(values.recovery.clusterId)
       const engine = yield* loadEngine(values.storage.engine)
-      return schedulerServerLayer({
-        host,
-        port,
-        name: values.server.name,
-        advertiseAddress: values.server.advertiseAddr === "" ? undefined : values.server.advertiseAddr,
-        scheduler: { config: values.schedule, ...(clusterId === undefined ? {} : { clusterId, isRecovery: true }) },
-        dashboard: { connectKeys, files: dashboardFiles }
-      }).pipe(
-        Layer.provide(engine.layer({ directory: expandHome(values.storage.dataDir), cacheBytes: schedulerCacheBytes })),
-        Layer.provide(securityLayer(values.security))
-      )
+      const files = { directory: expandHome(values.storage.dataDir), cacheBytes: schedulerCacheBytes }
+      return schedulerServerLayerInDirectory(
+        {
+          host,
+          port,
+          name: values.server.name,
+          advertiseAddress: values.server.advertiseAddr === "" ? undefined : values.server.advertiseAddr,
+          scheduler: { config: values.schedule, ...(clusterId === undefined ? {} : { clusterId, isRecovery: true }) },
+          dashboard: { connectKeys, files: dashboardFiles }
+        },
+        engine,
+        files
+      ).pipe(Layer.provide(layerMachineTime), Layer.provide(securityLayer(values.security)))
     })
   )
 

@@ -1,7 +1,7 @@
 /** The layers of one store, from its configuration: engine, scheduler client, store and servers. */
 import { ConfigProblems, type storeKeys, type Values } from "@reefkv/config"
 import { validateStoreConfig } from "@reefkv/core"
-import { GrpcSchedulerClient, StoreServer, storeServerLayer } from "@reefkv/server"
+import { GrpcSchedulerClient, StoreServer, storeServerLayerInDirectory } from "@reefkv/server"
 import { type ApiVersion, metapb } from "@reefkv/wire"
 import { Effect, Layer } from "effect"
 import { parseAddress } from "./address.ts"
@@ -53,25 +53,25 @@ export const storeProcess = (values: StoreValues) =>
       const engine = yield* loadEngine(storage.engine)
       const { endpoint } = values.tracing
       const tracer = endpoint === "" ? undefined : yield* makeTracer(endpoint)
-      return storeServerLayer({
-        host,
-        port,
-        advertiseAddress: server.advertiseAddr === "" ? undefined : server.advertiseAddr,
-        status,
-        labels,
-        tracer,
-        release: version,
-        gracefulShutdownMs: server.gracefulShutdownTimeoutMs,
-        apiVersion: apiVersions[storage.apiVersion],
-        storage: { ttlCheckPollIntervalMs: storage.ttlCheckPollIntervalMs },
-        store: values.raftstore
-      }).pipe(
-        Layer.provide(
-          Layer.merge(
-            engine.layer({ directory: expandHome(storage.dataDir), cacheBytes: storage.cacheBytes }),
-            GrpcSchedulerClient.layer({ endpoints: values.pd.endpoints })
-          )
-        ),
+      const files = { directory: expandHome(storage.dataDir), cacheBytes: storage.cacheBytes }
+      return storeServerLayerInDirectory(
+        {
+          host,
+          port,
+          advertiseAddress: server.advertiseAddr === "" ? undefined : server.advertiseAddr,
+          status,
+          labels,
+          tracer,
+          release: version,
+          gracefulShutdownMs: server.gracefulShutdownTimeoutMs,
+          apiVersion: apiVersions[storage.apiVersion],
+          storage: { ttlCheckPollIntervalMs: storage.ttlCheckPollIntervalMs },
+          store: values.raftstore
+        },
+        engine,
+        files
+      ).pipe(
+        Layer.provide(GrpcSchedulerClient.layer({ endpoints: values.pd.endpoints })),
         Layer.provide(securityLayer(values.security))
       )
     })

@@ -13,6 +13,7 @@ export { changeOf, makeFirstReport } from "./events/firstReport.ts"
 export { readEventStream } from "./port/readEventStream.ts"
 export {
   layer as schedulerServerLayer,
+  layerInDirectory as schedulerServerLayerInDirectory,
   layerPort as schedulerPortLayer,
   SchedulerServer,
   type SchedulerServerOptions
@@ -22,6 +23,8 @@ export { makeTikvService, type TikvLimits, type TikvParts, type TikvService } fr
 export { GrpcTransport } from "./store/transport/index.ts"
 export {
   layer as storeServerLayer,
+  layerInDirectory as storeServerLayerInDirectory,
+  STORE_CLOSE_GRACE_MS,
   StoreServer,
   type StoreServerError,
   type StoreServerOptions,

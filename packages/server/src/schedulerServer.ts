@@ -2,9 +2,11 @@
  * The layers of one scheduler process: the scheduler on the provided Engine, and its PD port. Closing the scope closes
  * the port first, then the scheduler, which saves its pending changes, and the engine last.
  */
-import type { Engine } from "@reefkv/engine"
+import type { Socket } from "node:net"
+import { type Engine, type EngineError, type EngineFactory, emptyPeek, type StoreFiles } from "@reefkv/engine"
 import type { ListenError } from "@reefkv/grpc"
 import {
+  admitScheduler,
   type SchedulerError,
   SchedulerEvents,
   type SchedulerOptions,
@@ -14,6 +16,7 @@ import {
 import { Clock, Context, Effect, Layer } from "effect"
 import { makeProcessEvents, type ProcessEvents, recordedBy } from "./events/ProcessEvent.ts"
 import { makePdServer, type PdServer, type PdServerOptions } from "./PdServer.ts"
+import { listen } from "./port/OnePort.ts"
 
 export interface SchedulerServerOptions extends PdServerOptions {
   readonly scheduler?: SchedulerOptions
@@ -42,4 +45,21 @@ export const layer = (
       const sink = Layer.succeed(SchedulerEvents, recordedBy(events, yield* SchedulerEvents))
       return Layer.provideMerge(layerPort(options, events), Layer.provide(schedulerLayer(options.scheduler), sink))
     })
+  )
+
+/** As `layer`, but it opens the files itself, after all checks. So a refused start changes no byte of them. */
+export const layerInDirectory = (
+  options: SchedulerServerOptions,
+  factory: EngineFactory,
+  files: StoreFiles
+): Layer.Layer<SchedulerServer | SchedulerService, ListenError | SchedulerError | EngineError> =>
+  Layer.unwrap(
+    Effect.gen(function* () {
+      const peek = yield* factory.peek?.(files.directory) ?? Effect.succeed(emptyPeek)
+      yield* admitScheduler(peek, options.scheduler)
+      // The server binds its port only when the scheduler runs, so this tries it.
+      const turnAway = (socket: Socket) => void socket.destroy()
+      yield* listen({ host: options.host, port: options.port, onGrpc: turnAway, onHttp: turnAway })
+      return Layer.provide(layer(options), factory.layer(files))
+    }).pipe(Effect.scoped)
   )

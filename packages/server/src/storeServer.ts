@@ -13,6 +13,7 @@
 
 import type { Socket } from "node:net"
 import {
+  admitStore,
   defaultStoreConfig,
   Router,
   SchedulerClient,
@@ -21,8 +22,17 @@ import {
   StoreEvents,
   type StoreStartError
 } from "@reefkv/core"
-import { Engine, type EngineError, type RaftLog } from "@reefkv/engine"
+import {
+  Engine,
+  type EngineError,
+  type EngineFactory,
+  emptyPeek,
+  type Peek,
+  RaftLog,
+  type StoreFiles
+} from "@reefkv/engine"
 import { type ListenError, makeGrpcServer, makeHealth } from "@reefkv/grpc"
+import { makeStoreTime } from "@reefkv/scheduler"
 import { assembleStore, type StorageSettings } from "@reefkv/storage"
 import { type ApiVersion, type ClusterId, metapb } from "@reefkv/wire"
 import { Clock, Context, Effect, Layer, type Scope, type Tracer } from "effect"
@@ -86,12 +96,38 @@ export interface StoreServerService {
 
 export class StoreServer extends Context.Service<StoreServer, StoreServerService>()("@reefkv/server/StoreServer") {}
 
+/** A value for `gracefulShutdownMs` that gives accepted calls time to end. */
+export const STORE_CLOSE_GRACE_MS = 5_000
+
 export type StoreServerError = ListenError | StoreStartError
 
 export const layer = (
   options: StoreServerOptions
 ): Layer.Layer<StoreServer | Router | Store, StoreServerError, Engine | RaftLog | SchedulerClient> =>
-  Layer.effectContext(makeStoreServer(options))
+  Layer.effectContext(
+    Effect.flatMap(Effect.context<Engine | RaftLog>(), (given) =>
+      makeStoreServer(options, () => Effect.succeed(Context.pick(Engine, RaftLog)(given)))
+    )
+  )
+
+/** As `layer`, but it opens the files itself, after all checks. So a refused start changes no byte of them. */
+export const layerInDirectory = (
+  options: StoreServerOptions,
+  factory: EngineFactory,
+  files: StoreFiles
+): Layer.Layer<StoreServer | Router | Store, StoreServerError, SchedulerClient> =>
+  Layer.effectContext(
+    makeStoreServer(options, (admit) =>
+      Effect.andThen(
+        Effect.scoped(Effect.flatMap(factory.peek?.(files.directory) ?? Effect.succeed(emptyPeek), admit)),
+        Layer.build(factory.layer(files))
+      )
+    )
+  )
+
+type OpenEngines = (
+  admit: (peek: Peek) => Effect.Effect<void, StoreStartError>
+) => Effect.Effect<Context.Context<Engine | RaftLog>, StoreStartError, Scope.Scope>
 
 const WILDCARDS: ReadonlyArray<string> = ["0.0.0.0", "::", ""]
 const reachable = (host: string, port: number): string =>
@@ -102,16 +138,12 @@ const statusAt = (host: string, port: number, address: string): string =>
   WILDCARDS.includes(host) ? `${address.slice(0, address.lastIndexOf(":"))}:${port}` : formatAddress(host, port)
 
 const makeStoreServer = Effect.fnUntraced(function* (
-  options: StoreServerOptions
-): Effect.fn.Return<
-  Context.Context<StoreServer | Router | Store>,
-  StoreServerError,
-  Engine | RaftLog | SchedulerClient | Scope.Scope
-> {
+  options: StoreServerOptions,
+  openEngines: OpenEngines
+): Effect.fn.Return<Context.Context<StoreServer | Router | Store>, StoreServerError, SchedulerClient | Scope.Scope> {
   const config = options.store ?? defaultStoreConfig
   const apiVersion = options.apiVersion ?? "V1TTL"
   const clock = yield* Clock.Clock
-  const engine = yield* Engine
   const startSeconds = Math.floor(clock.currentTimeMillisUnsafe() / 1000)
 
   const gate = makeGate<Socket>((socket) => socket.destroy())
@@ -147,25 +179,30 @@ const makeStoreServer = Effect.fnUntraced(function* (
         })
       )
     )
+  const meta = metapb.Store.create({
+    address,
+    statusAddress: statusAddress ?? "",
+    labels: [...(options.labels ?? [])],
+    version: CLUSTER_VERSION,
+    // TiKV sends the commit that it was built from. `version` is the TiKV version whose features the store has.
+    gitHash: options.release ?? "",
+    startTimestamp: startSeconds
+  })
+  const engines = yield* openEngines((peek) => admitStore(peek, scheduler, meta, apiVersion))
+  const engine = Context.get(engines, Engine)
   const { clocks, router, storage, store, transport } = yield* assembleStore({
     config,
-    meta: metapb.Store.create({
-      address,
-      statusAddress: statusAddress ?? "",
-      labels: [...(options.labels ?? [])],
-      version: CLUSTER_VERSION,
-      // TiKV sends the commit that it was built from. `version` is the TiKV version whose features the store has.
-      gitHash: options.release ?? "",
-      startTimestamp: startSeconds
-    }),
+    meta,
     apiVersion,
     storage: options.storage,
+    time: makeStoreTime(engine, scheduler.timestamp),
     transport: GrpcTransport.make(),
     deadlocks: Effect.flatMap(makeAddressBook(scheduler), (addresses) =>
       makeDeadlockLink({ scheduler, connect: connectByAddress(addresses) })
     ),
     steps: { listening: () => events.listening, emit: (step) => events.add(step) }
   }).pipe(
+    Effect.provideContext(engines),
     Effect.provideService(StoreEvents, recordedBy(events, yield* StoreEvents)),
     Effect.provideService(SchedulerClient, { ...scheduler, storeHeartbeat })
   )
@@ -219,7 +256,7 @@ const makeStoreServer = Effect.fnUntraced(function* (
       health: tikv.health,
       transport: () => transport.counters(),
       events,
-      nowMs,
+      nowMs: () => clocks.nowSeconds() * 1_000,
       rejection: () => rejection,
       stopping: () => closeAtMs !== undefined,
       serving: () => serving

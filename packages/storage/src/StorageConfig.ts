@@ -50,7 +50,7 @@ export const defaultStorageConfig: StorageConfig = {
 }
 
 export interface StorageClocks {
-  /** Wall time in whole seconds since the epoch. Expiries are compared with it. */
+  /** The store's time in whole seconds since the epoch. Expiries are compared with it. */
   readonly nowSeconds: () => number
   /** Milliseconds on the monotonic clock of `RequestHeader.deadlineMs`. */
   readonly monotonicMs: () => number

@@ -43,6 +43,8 @@ export interface StoreParts<Links extends TransportService> {
   readonly steps?: TransactionStepSink
   /** Default: those of Effect's Clock. */
   readonly clocks?: StorageClocks
+  /** Makes the time for TTLs, in Unix milliseconds. It runs when the store has its id, so it may write to the engine. */
+  readonly time?: Effect.Effect<() => number, never, Scope.Scope>
   /** Returns the router that all other parts use, for a caller that observes requests. */
   readonly wrapRouter?: (router: RouterService, handle: StoreHandle["Service"]) => RouterService
 }
@@ -67,7 +69,7 @@ export const assembleStore = Effect.fnUntraced(function* <Links extends Transpor
   const started = yield* Layer.build(layerStore({ store: parts.meta, apiVersion })).pipe(
     Effect.provideContext(Context.add(routing, Transport, transport))
   )
-  const clocks = parts.clocks ?? clocksOf(yield* Clock.Clock)
+  const clocks = parts.clocks ?? clocksOf(yield* Clock.Clock, parts.time && (yield* parts.time))
   const { keyMaxBytes, valueMaxBytes } = config
   const storage = yield* makeStorage({
     config: { ...defaultStorageConfig, ...parts.storage, apiVersion, keyMaxBytes, valueMaxBytes },
@@ -81,7 +83,7 @@ export const assembleStore = Effect.fnUntraced(function* <Links extends Transpor
   return { router, transport, store: Context.get(started, Store), storage, clocks }
 })
 
-const clocksOf = (clock: Clock.Clock): StorageClocks => ({
-  nowSeconds: () => Math.floor(clock.currentTimeMillisUnsafe() / 1000),
+const clocksOf = (clock: Clock.Clock, nowMs = () => clock.currentTimeMillisUnsafe()): StorageClocks => ({
+  nowSeconds: () => Math.floor(nowMs() / 1000),
   monotonicMs: () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
 })

@@ -18,6 +18,15 @@ export { type WaitForEntry, WaitGraph } from "./command/WaitGraph.ts"
 export type { FeedInput } from "./feed/ChangeFeed.ts"
 export type { FeedOutput } from "./feed/FeedStream.ts"
 export { describeStoredKey } from "./mvcc/describeStoredKey.ts"
+export {
+  defaultRawConfig,
+  makeRawStorage,
+  type RawClocks,
+  type RawCommands,
+  type RawConfig,
+  RawStorage,
+  type RawStorageParts
+} from "./RawStorage.ts"
 export { rawBatchDelete } from "./raw/batchDelete.ts"
 export { rawBatchGet } from "./raw/batchGet.ts"
 export { rawBatchPut } from "./raw/batchPut.ts"

@@ -3,7 +3,7 @@
  * `metapb.Region` is both the type and the codec.
  */
 
-export { Crc64, crc64, RawChecksum } from "./checksum.ts"
+export { Crc64, checksum32, crc64, RawChecksum } from "./checksum.ts"
 export { type Codec, decode, encode, encodeBorrowed, type Method, type Service } from "./codec/Codec.ts"
 export { EMPTY, MESSAGE_DEPTH_MAX, Reader } from "./codec/Reader.ts"
 export { SEAL_FIELD_NUMBER, sealed } from "./codec/sealed.ts"

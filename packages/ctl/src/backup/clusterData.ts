@@ -14,7 +14,7 @@ import {
   type RawClientService,
   type TxnClientService
 } from "@reefkv/client"
-import { type Item, isMemcomparable, type KeyRange, nextKey } from "@reefkv/wire"
+import { type Item, isMemcomparable, type KeyRange, nextKey, physicalMsOf } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { CtlError } from "../CtlError.ts"
 import { showBytes } from "../keys.ts"
@@ -50,6 +50,8 @@ export interface ClusterData {
   /** For an empty cluster, which can take either kind. */
   readonly kindsFor: (kinds: ReadonlyArray<Kind>) => ReadonlyArray<KindData>
   readonly timestamp: Effect.Effect<bigint, KvError>
+  /** The time of the cluster, by which keys expire. The clock of this machine may differ. */
+  readonly nowSeconds: () => number
 }
 
 /** Reads a range with one request after another. `start` is given as a bound also if it is empty. */
@@ -104,9 +106,7 @@ const txnData = (txn: TxnClientService): KindData => ({
     )
 })
 
-const nowSeconds = (): number => Math.floor(Date.now() / 1_000)
-
-const rawData = (raw: RawClientService, hasTtl: boolean): KindData => ({
+const rawData = (raw: RawClientService, hasTtl: boolean, nowSeconds: () => number): KindData => ({
   kind: "raw",
   pages: (range) =>
     pagesOf(range, raw.scan, (entries) => {
@@ -190,10 +190,13 @@ export const openCluster = Effect.gen(function* () {
   const hasTtl = told.apiVersion !== "V1" || (yield* answersTtl(raw))
   const form: KeyForm = { apiVersion: told.apiVersion === "V1" && hasTtl ? "V1TTL" : told.apiVersion, keyspace }
   const ofTxn = txnData(txn)
-  const ofRaw = rawData(raw, hasTtl)
+  const origin = physicalMsOf(yield* patiently(Effect.suspend(() => txn.snapshot().timestamp))) - performance.now()
+  const nowSeconds = () => Math.floor((origin + performance.now()) / 1_000)
+  const ofRaw = rawData(raw, hasTtl, nowSeconds)
   const isRaw = form.apiVersion === "V1TTL" || (form.apiVersion === "V1" && (yield* findKind(raw)) === "raw")
   const cluster: ClusterData = {
     form,
+    nowSeconds,
     kinds: form.apiVersion === "V2" ? [ofTxn, ofRaw] : [isRaw ? ofRaw : ofTxn],
     kindsFor: (wanted) => [ofTxn, ofRaw].filter(({ kind }) => wanted.includes(kind)),
     timestamp: Effect.suspend(() => txn.snapshot().timestamp)

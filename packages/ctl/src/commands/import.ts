@@ -84,7 +84,7 @@ export const importLines = Command.make(
         const text = next.value.trim()
         if (text === "") continue
         const item = itemOf(text)
-        if (item.expiresAt > 0 && item.expiresAt * 1_000 <= Date.now()) expired++
+        if (item.expiresAt > 0 && item.expiresAt <= cluster.nowSeconds()) expired++
         else if (batch.hasRoomFor(item)) add(item)
         else return item
       }

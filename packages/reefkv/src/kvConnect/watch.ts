@@ -29,7 +29,7 @@ export const watchKeys = async (store: DenoStore, request: denokv.Watch, respons
   const keys = request.keys.map(({ key }) => key)
   const changes = store.changes(signal)
   let sent: ReadonlyArray<denokv.KvEntry | undefined> | undefined
-  let sentMs = Date.now()
+  let sentMs = performance.now()
   try {
     while (!signal.aborted) {
       const entries = await store.readKeys(keys)
@@ -40,10 +40,10 @@ export const watchKeys = async (store: DenoStore, request: denokv.Watch, respons
       if (outputs.some(({ changed }) => changed)) {
         const message = denokv.WatchOutput.create({ status: denokv.SnapshotReadStatus.SR_SUCCESS, keys: outputs })
         await send(encode(denokv.WatchOutput, message))
-        sentMs = Date.now()
-      } else if (Date.now() - sentMs > silenceMsMax) {
+        sentMs = performance.now()
+      } else if (performance.now() - sentMs > silenceMsMax) {
         await send(new Uint8Array())
-        sentMs = Date.now()
+        sentMs = performance.now()
       }
       sent = entries
       await changes.next(silenceMsMax)

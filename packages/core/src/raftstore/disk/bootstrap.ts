@@ -22,7 +22,7 @@ import {
   type ReadView,
   WriteBatch
 } from "@reefkv/engine"
-import { type ApiVersion, metapb, type StoreId } from "@reefkv/wire"
+import { type ApiVersion, type ClusterId, metapb, type StoreId } from "@reefkv/wire"
 import { Data, Effect, Schedule } from "effect"
 import type { SchedulerClientService, SchedulerError } from "../contract/SchedulerClient.ts"
 import { readEngine } from "./readEngine.ts"
@@ -70,15 +70,15 @@ const holdsAnything = (view: ReadView): boolean =>
     return found
   })
 
-/** Step 1. Fails if another program, another cluster's store or a store of another API version wrote the data directory. */
-export const identify = Effect.fnUntraced(function* (
-  engine: EngineService,
+/** The checks of `identify`. Returns the id of the scheduler's cluster. */
+export const checkIdent = Effect.fnUntraced(function* (
+  known: StoreIdent | undefined,
+  isEmpty: () => boolean,
   scheduler: SchedulerClientService,
   apiVersion: ApiVersion
-): Effect.fn.Return<StoreIdent, EngineError | SchedulerError | BootstrapError> {
-  const known = yield* readEngine(() => readStoreIdent(engine.latest))
+): Effect.fn.Return<ClusterId, EngineError | SchedulerError | BootstrapError> {
   // A store's first write is its ident, so data without an ident is another program's.
-  if (known === undefined && (yield* readEngine(() => holdsAnything(engine.latest)))) {
+  if (known === undefined && !(yield* readEngine(isEmpty))) {
     return yield* new BootstrapError({
       reason: "foreignData",
       message:
@@ -92,15 +92,24 @@ export const identify = Effect.fnUntraced(function* (
     })
   }
   const clusterId = yield* retryUnavailable(scheduler.clusterId)
-  if (known !== undefined) {
-    if (known.clusterId !== clusterId) {
-      return yield* new BootstrapError({
-        reason: "clusterMismatch",
-        message: `the data directory belongs to cluster ${known.clusterId}, the scheduler to ${clusterId}: point the store at its own scheduler. If that one has lost its data, start it with an empty directory and --recovery.cluster-id ${known.clusterId}`
-      })
-    }
-    return known
+  if (known !== undefined && known.clusterId !== clusterId) {
+    return yield* new BootstrapError({
+      reason: "clusterMismatch",
+      message: `the data directory belongs to cluster ${known.clusterId}, the scheduler to ${clusterId}: point the store at its own scheduler. If that one has lost its data, start it with an empty directory and --recovery.cluster-id ${known.clusterId}`
+    })
   }
+  return clusterId
+})
+
+/** Step 1. Fails if another program, another cluster's store or a store of another API version wrote the data directory. */
+export const identify = Effect.fnUntraced(function* (
+  engine: EngineService,
+  scheduler: SchedulerClientService,
+  apiVersion: ApiVersion
+): Effect.fn.Return<StoreIdent, EngineError | SchedulerError | BootstrapError> {
+  const known = yield* readEngine(() => readStoreIdent(engine.latest))
+  const clusterId = yield* checkIdent(known, () => !holdsAnything(engine.latest), scheduler, apiVersion)
+  if (known !== undefined) return known
   const storeId: StoreId = yield* retryUnavailable(scheduler.allocId)
   const ident = { clusterId, storeId, apiVersion }
   const batch = new WriteBatch()

@@ -7,6 +7,7 @@
  * | key                                  | value                                                          |
  * | ------------------------------------ | -------------------------------------------------------------- |
  * | `store/ident`                        | raft_serverpb.StoreIdent                                       |
+ * | `store/time`                         | JSON: see StoreTime.ts of the scheduler package                |
  * | `store/bootstrap`                    | metapb.Region: the first region, during its bootstrap          |
  * | `region/0000000000000042/apply`      | raft_serverpb.RaftApplyState                                   |
  * | `region/0000000000000042/state`      | raft_serverpb.RegionLocalState                                 |
@@ -87,7 +88,7 @@ const apiVersions: ReadonlyArray<readonly [ApiVersion, kvrpcpb.APIVersion]> = [
   ["V2", kvrpcpb.APIVersion.V2]
 ]
 
-export const readStoreIdent = (view: ReadView): StoreIdent | undefined => {
+export const readStoreIdent = (view: Pick<ReadView, "get">): StoreIdent | undefined => {
   const record = read(view, storeIdentKey, raft_serverpb.StoreIdent)
   if (record === undefined) return undefined
   if (record.clusterId === 0n || record.storeId === 0) {
@@ -309,7 +310,7 @@ export const deleteApplyState = (batch: WriteBatch, regionId: RegionId): void =>
 
 // ---- shared
 
-const read = <T>(view: ReadView, key: Uint8Array, codec: Codec<T>): T | undefined => {
+const read = <T>(view: Pick<ReadView, "get">, key: Uint8Array, codec: Codec<T>): T | undefined => {
   const bytes = view.get("raft", key)
   return bytes === undefined ? undefined : decodeAt(key, codec, bytes)
 }

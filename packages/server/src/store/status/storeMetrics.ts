@@ -183,10 +183,15 @@ const regionMetrics = ({ engine, router, startSeconds, version }: StatusSource):
   ]
 }
 
-const connectionMetrics = ({ grpc, transport }: StatusSource): ReadonlyArray<Family> => {
+const connectionMetrics = ({ grpc, times, transport }: StatusSource): ReadonlyArray<Family> => {
   const { connections, openCalls } = grpc.stats()
   const counts = [...transport()]
   return [
+    counter(
+      "reefkv_grpc_requests_total",
+      "Calls, commands in BatchCommands (batch:) and all of reefkv_grpc_streams_total, since the start.",
+      byLabel("method", [...times.arrivals(), ...grpc.streams()])
+    ),
     counter(
       "reefkv_grpc_streams_total",
       "Messages on streams, and Raft messages with a wrong checksum (broken-seal:), since the start.",

@@ -14,6 +14,9 @@ export interface RequestKind {
   readonly type: string
   /** In TiKV's buckets: 50 µs to 2 minutes. */
   readonly durations: Histogram
+  /** Requests that have arrived as calls, and in BatchCommands. */
+  calls: number
+  batched: number
 }
 
 /** The fields for errors that responses have. `error` is a text in responses to raw commands. */
@@ -43,6 +46,7 @@ const countIn = (counts: Map<string, number>, name: string): void => void counts
 export class RequestTimes {
   /** By the name of the method, and by the name of the member of BatchCommands. */
   private readonly kinds = new Map<string, RequestKind>()
+  private readonly batchNames = new Set<string>()
   private readonly monotonicMs: () => number
   private readonly invalid = this.addKind("invalid")
   /** The time of this turn, if it is known. */
@@ -59,12 +63,14 @@ export class RequestTimes {
     this.monotonicMs = monotonicMs
     everyCommand((command, batch) => {
       const kind = this.addKind(command.method.name)
-      if (batch !== undefined) this.kinds.set(batch.case, kind)
+      if (batch === undefined) return
+      this.kinds.set(batch.case, kind)
+      this.batchNames.add(batch.case)
     })
   }
 
   private addKind(method: string): RequestKind {
-    const kind = { type: snake(method), durations: new Histogram({ firstMs: 0.05, buckets: 22 }) }
+    const kind = { type: snake(method), durations: new Histogram({ firstMs: 0.05, buckets: 22 }), calls: 0, batched: 0 }
     this.kinds.set(method, kind)
     return kind
   }
@@ -73,6 +79,15 @@ export class RequestTimes {
   all(): ReadonlyArray<RequestKind> {
     this.countAnswered()
     return [...new Set(this.kinds.values())].filter(({ durations }) => durations.total > 0)
+  }
+
+  /** Requests that have arrived, by their name on the wire: `RawGet`, or `batch:rawGet` in BatchCommands. */
+  arrivals(): ReadonlyArray<readonly [name: string, count: number]> {
+    return [...this.kinds]
+      .map(([name, { batched, calls }]) =>
+        this.batchNames.has(name) ? ([`batch:${name}`, batched] as const) : ([name, calls] as const)
+      )
+      .filter(([, count]) => count > 0)
   }
 
   /** `name`: of a method or of a member of BatchCommands. */

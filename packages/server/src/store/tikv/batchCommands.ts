@@ -133,6 +133,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     this.runningBytes += bytes
     const { times } = this.calls
     const kind = times.kindOf(command.case)
+    kind.batched++
     const deadlineMs = this.calls.deadlineMs(context, undefined)
     runCommand(this.calls, command, deadlineMs, client, (reply) => {
       times.answered(kind, arrivedMs, reply.value)

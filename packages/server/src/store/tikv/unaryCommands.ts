@@ -19,6 +19,7 @@ const unaryCommand = <Request extends CommandRequest, Response>(
   const { clients, clocks, storage, traces } = calls.parts
   const kind = times.kindOf(command.method.name)
   return unary(command.method, (request, reply, call) => {
+    kind.calls++
     const arrivedMs = times.arrived()
     const refusal = calls.clusterRefusal(request.context)
     if (refusal !== undefined) {

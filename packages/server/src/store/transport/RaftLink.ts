@@ -122,7 +122,7 @@ export const makeRaftLink = Effect.fnUntraced(function* (
     if (address === undefined) return false
     const socket = yield* (options.connect ?? connectTcp)(address.host, address.port)
     const ended = Deferred.makeUnsafe<GrpcError | undefined>()
-    const startedMs = yield* Clock.currentTimeMillis
+    const startedNanos = yield* Clock.monotonicTimeNanos
     yield* Effect.acquireRelease(
       Effect.sync(() => {
         const call: BatchRaftStream = openRequestLink(
@@ -160,7 +160,7 @@ export const makeRaftLink = Effect.fnUntraced(function* (
         })
     )
     yield* Deferred.await(ended)
-    return (yield* Clock.currentTimeMillis) - startedMs >= ESTABLISHED_MS
+    return Number((yield* Clock.monotonicTimeNanos) - startedNanos) / 1e6 >= ESTABLISHED_MS
   }).pipe(Effect.scoped)
 
   const loop = Effect.gen(function* () {

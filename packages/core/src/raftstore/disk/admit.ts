@@ -1,0 +1,28 @@
+/** The refusals of a store's start, before its files are opened and perhaps converted. So a refused start changes no byte. */
+import type { EngineError, Peek } from "@reefkv/engine"
+import { type ApiVersion, metapb } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { SchedulerClientService, SchedulerError } from "../contract/SchedulerClient.ts"
+import { type BootstrapError, checkIdent, retryUnavailable } from "./bootstrap.ts"
+import { readEngine } from "./readEngine.ts"
+import { readStoreIdent, type StoreIdent } from "./records.ts"
+
+/** Undefined if no store has started in the directory. */
+export const peekIdent = (peek: Peek): Effect.Effect<StoreIdent | undefined, EngineError> =>
+  readEngine(() => readStoreIdent({ get: peek.getConstant }))
+
+/** `store` is without its id. */
+export const admitStore = Effect.fnUntraced(function* (
+  peek: Peek,
+  scheduler: SchedulerClientService,
+  store: metapb.Store,
+  apiVersion: ApiVersion
+): Effect.fn.Return<void, EngineError | SchedulerError | BootstrapError> {
+  const known = yield* peekIdent(peek)
+  if (known === undefined && (yield* readEngine(peek.isEmpty))) return
+  yield* checkIdent(known, peek.isEmpty, scheduler, apiVersion)
+  // The scheduler refuses a store that was removed, and one with the address of another.
+  if (known !== undefined && (yield* retryUnavailable(scheduler.isBootstrapped))) {
+    yield* retryUnavailable(scheduler.putStore(metapb.Store.create({ ...store, id: known.storeId })))
+  }
+})
