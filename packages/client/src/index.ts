@@ -9,9 +9,10 @@ export { hold } from "./facade/idle.ts"
 export type { Kv } from "./facade/Kv.ts"
 export { open } from "./facade/open.ts"
 export { KvError, type KvErrorReason } from "./KvError.ts"
-export type { Clients } from "./makeClients.ts"
+export type { Clients, ClientsAndRaw } from "./makeClients.ts"
 export {
   layerClient,
+  layerRawClient,
   makeNetworkClient,
   type NetworkClientOptions,
   readApiVersion,

@@ -5,10 +5,10 @@ import { Clock, Effect, Layer, type Scope } from "effect"
 import { invalidArgument, KvError } from "./KvError.ts"
 import { askApiVersion } from "./keyForm/askApiVersion.ts"
 import { type KeyForm, keyspaceForm, plainForm, searchedForm } from "./keyForm/KeyForm.ts"
-import { type Clients, contextOf, makeClients } from "./makeClients.ts"
+import { type ClientsAndRaw, contextOf, makeClients, withRawMembers } from "./makeClients.ts"
 import { monotonicMs } from "./monotonicMs.ts"
 import { makePdClient, type PdClient } from "./pd/PdClient.ts"
-import type { RawClient } from "./raw/RawClient.ts"
+import { RawClient } from "./raw/RawClient.ts"
 import type { ClientOptions } from "./routing/makeRouting.ts"
 import { makeStores } from "./store/Stores.ts"
 import type { TracingOptions } from "./tracing/CallTraces.ts"
@@ -65,7 +65,7 @@ const BATCH_MAX = 128
 export const makeNetworkClient = Effect.fnUntraced(function* (
   options: NetworkClientOptions,
   keepsProcess = true
-): Effect.fn.Return<Clients, KvError, Scope.Scope> {
+): Effect.fn.Return<ClientsAndRaw, KvError, Scope.Scope> {
   const isHttps = String(options.endpoints).startsWith("https://")
   // A command or a process of the cluster has provided its certificates already.
   const provided = yield* Security
@@ -99,7 +99,7 @@ const wrongTls = (files: object): string | undefined => {
 const connect = Effect.fnUntraced(function* (
   options: NetworkClientOptions,
   keepsProcess: boolean
-): Effect.fn.Return<Clients, KvError, Scope.Scope> {
+): Effect.fn.Return<ClientsAndRaw, KvError, Scope.Scope> {
   const { batchMax = BATCH_MAX, connectionsPerStore = 1, connectTimeoutMs = CONNECT_TIMEOUT_MS } = options
   if (!(connectionsPerStore >= 1 && connectionsPerStore <= CONNECTIONS_MAX)) {
     return yield* invalidArgument(`connectionsPerStore must be from 1 to ${CONNECTIONS_MAX}`)
@@ -119,7 +119,7 @@ const connect = Effect.fnUntraced(function* (
     refusedMs: options.connectTimeoutMs ?? REFUSED_MS,
     keepsProcess
   })
-  return yield* makeClients({
+  const clients = yield* makeClients({
     pd,
     ...(yield* keyForm(pd, options, connectTimeoutMs, keepsProcess)),
     makeStores: (parts) => makeStores(pd, { ...parts, connectionsPerStore, batchMax, keepsProcess }),
@@ -127,6 +127,7 @@ const connect = Effect.fnUntraced(function* (
     renewToken: (yield* Security).token?.renew,
     traces
   })
+  return withRawMembers(clients)
 })
 
 /** Undefined for anything else, which programs without types can pass. */
@@ -172,3 +173,10 @@ export const readApiVersion = Effect.fnUntraced(function* (
 /** The clients for the cluster at `endpoints`; they are closed with the layer. */
 export const layerClient = (options: NetworkClientOptions): Layer.Layer<RawClient | TxnClient, KvError> =>
   Layer.effectContext(Effect.map(makeNetworkClient(options), contextOf))
+
+/** Only the raw client. */
+export const layerRawClient = (options: NetworkClientOptions): Layer.Layer<RawClient, KvError> =>
+  Layer.effect(
+    RawClient,
+    Effect.map(makeNetworkClient(options), ({ raw }) => raw)
+  )

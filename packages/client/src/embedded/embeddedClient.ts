@@ -2,9 +2,10 @@
  * A whole store in this process: scheduler, raft log, engine, storage commands, and the clients. It has one replica, no
  * sockets and no other process, but runs the code of a real cluster, so regions split here too.
  *
- *    start: engines ─▶ scheduler ─▶ router and store (bootstraps a cluster, or opens the existing one) ─▶ raw commands ─▶ client
+ *    start: checks ─▶ engines ─▶ scheduler ─▶ router and store (bootstraps a cluster, or opens the existing one) ─▶ raw commands ─▶ client
  *    close: client (fails open calls) ─▶ raw commands ─▶ store ─▶ scheduler ─▶ engines
  */
+import { join } from "node:path"
 import {
   defaultStoreConfig,
   SchedulerClient,
@@ -13,20 +14,23 @@ import {
   TransportError,
   type TransportService
 } from "@reefkv/core"
-import type { EngineError } from "@reefkv/engine"
-import { makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
+import { Engine, type EngineError } from "@reefkv/engine"
+import { MachineTime, makeEmbeddedTime, makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
 import { assembleStore } from "@reefkv/storage"
 import { kvrpcpb, makeKeyCodec, metapb } from "@reefkv/wire"
-import { Effect, Layer, type Scope } from "effect"
+import { Clock, Context, Effect, Layer, type Scope } from "effect"
 import { invalidArgument, KvError } from "../KvError.ts"
-import { type Clients, contextOf, makeClients } from "../makeClients.ts"
+import { type KeyForm, plainForm } from "../keyForm/KeyForm.ts"
+import { type Clients, type ClientsAndRaw, contextOf, makeClients, withRawMembers } from "../makeClients.ts"
 import type { RawClient } from "../raw/RawClient.ts"
 import type { ClientOptions } from "../routing/makeRouting.ts"
 import type { TxnClient } from "../txn/TxnClient.ts"
+import { admit, type EmbeddedVersion } from "./admit.ts"
 import { Damage, embeddedMessage } from "./Damage.ts"
-import { type EmbeddedEngine, engineLayers } from "./engines.ts"
+import { type EmbeddedEngine, type EngineLayers, engineLayers } from "./engines.ts"
 import { makeInProcessPd } from "./InProcessPd.ts"
 import { makeInProcessStores } from "./InProcessStores.ts"
+import { machineTime } from "./machineTime.ts"
 import { noticeDeletion } from "./noticeDeletion.ts"
 
 export interface EmbeddedOptions extends Partial<ClientOptions> {
@@ -38,10 +42,13 @@ export interface EmbeddedOptions extends Partial<ClientOptions> {
   readonly historyMs?: number
   /** Called when damaged data is found. Calls that need it fail; other parts of a large store can still be read. */
   readonly onDamage?: (message: string) => void
+  /** Called when the machine's clock was set, so that the store's time differs from it. Default: a warning of the process. */
+  readonly onClockWarning?: (message: string) => void
 }
 
 const historyMsDefault = 600_000
 const collectEveryMs = 60_000
+const checkClockEveryMs = 1_000
 
 /** An embedded store has a single keyspace. With API version V2 raw keys have TTLs, and transactions have keys of their own. */
 const keyspaceId = 0
@@ -55,28 +62,63 @@ const noTransport: TransportService = {
 
 export const makeEmbeddedClient = Effect.fnUntraced(function* (
   options: EmbeddedOptions
-): Effect.fn.Return<Clients, KvError, Scope.Scope> {
+): Effect.fn.Return<ClientsAndRaw, KvError, Scope.Scope> {
   const { directory, historyMs = historyMsDefault } = options
   // The collection of garbage runs in the background, where its errors are ignored.
   if (!(Number.isSafeInteger(historyMs) && historyMs >= 0) && historyMs !== Number.POSITIVE_INFINITY) {
     return yield* invalidArgument(`historyMs must be a whole number from 0 on, this is ${historyMs}`)
   }
   const kind = options.engine ?? (directory === undefined ? "memory" : "sqlite")
+  const clients = yield* Effect.mapError(openStores(kind, options), (error) => openError(error, directory))
+  return withRawMembers(clients)
+})
+
+/**
+ * A store of API version V1TTL has no transactions, and V2 lacks its column families, so its data cannot be converted. It keeps
+ * the raw keys, and a second store in the folder `transactions` has the rest. The two kinds of keys are apart in V2 as well.
+ */
+const openStores = Effect.fnUntraced(function* (kind: EmbeddedEngine, options: EmbeddedOptions) {
+  const { directory } = options
   const engines = yield* engineLayers(kind, directory)
-  return yield* start(engines, options).pipe(Effect.mapError((error) => openError(error, directory)))
+  if ((yield* admit(engines, directory)) === "V2" || directory === undefined)
+    return yield* start(engines, "V2", options)
+  const second = { ...options, directory: join(directory, "transactions") }
+  const secondEngines = yield* engineLayers(kind, second.directory)
+  yield* admit(secondEngines, second.directory)
+  const { raw } = yield* start(engines, "V1TTL", options)
+  const { txn } = yield* start(secondEngines, "V2", second)
+  return { raw, txn }
+})
+
+const keyspaceForm = (clusterId: bigint): KeyForm => ({
+  rawCodec: makeKeyCodec("V2", "raw", keyspaceId),
+  txnCodec: makeKeyCodec("V2", "txn", keyspaceId),
+  sharesRegions: false,
+  context: {
+    apiVersion: kvrpcpb.APIVersion.V2,
+    keyspace: { case: "keyspaceId", value: keyspaceId },
+    keyspaceName: "",
+    clusterId
+  }
 })
 
 const start = Effect.fnUntraced(function* (
-  engines: Effect.Success<ReturnType<typeof engineLayers>>,
+  engines: EngineLayers,
+  apiVersion: EmbeddedVersion,
   options: EmbeddedOptions
 ): Effect.fn.Return<Clients, EngineError | SchedulerError | StoreStartError | KvError, Scope.Scope> {
   const storeEngines = yield* Layer.build(engines.store)
-  const scheduler = yield* Effect.provideContext(makeSingleStoreScheduler, yield* Layer.build(engines.scheduler))
+  const scheduler = yield* makeSingleStoreScheduler.pipe(
+    Effect.provideContext(yield* Layer.build(engines.scheduler)),
+    Effect.provideService(MachineTime, machineTime(yield* Clock.Clock, options.onClockWarning))
+  )
+  yield* Effect.addFinalizer(() => scheduler.time.close)
   const damage = new Damage(options.onDamage ?? (() => {}))
   const { router, storage, store } = yield* assembleStore({
     config: defaultStoreConfig,
     meta: metapb.Store.create({ address: "in-process:0", version: "8.5.0" }),
-    apiVersion: "V2",
+    apiVersion,
+    time: makeEmbeddedTime(Context.get(storeEngines, Engine), scheduler.time.nowMs),
     transport: Effect.succeed(noTransport)
   }).pipe(
     Effect.provideContext(storeEngines),
@@ -100,20 +142,19 @@ const start = Effect.fnUntraced(function* (
   if (options.directory !== undefined) {
     yield* Effect.forkScoped(Effect.map(noticeDeletion(options.directory), (message) => damage.onStopped(message)))
   }
+  // Otherwise the first calls after a crash would wait, against their timeouts.
+  yield* scheduler.time.ready
+  // A failure is repeated at the next interval, and fails the calls that need a timestamp.
+  const checkClock = Effect.ignore(scheduler.time.checkClock)
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.sleep(checkClockEveryMs), checkClock)))
+  const pd = makeInProcessPd(storeId, router, scheduler, damage)
   const clients = yield* makeClients({
-    pd: makeInProcessPd(storeId, router, scheduler, damage),
+    pd,
     makeStores: () => Effect.succeed(makeInProcessStores(storeId, storage, damage)),
-    rawCodec: makeKeyCodec("V2", "raw", keyspaceId),
-    txnCodec: makeKeyCodec("V2", "txn", keyspaceId),
-    sharesRegions: false,
-    context: {
-      apiVersion: kvrpcpb.APIVersion.V2,
-      keyspace: { case: "keyspaceId", value: keyspaceId },
-      keyspaceName: "",
-      clusterId
-    },
+    ...(apiVersion === "V2" ? keyspaceForm(clusterId) : plainForm(pd)),
     options
   })
+  if (apiVersion === "V1TTL") return clients
   const { historyMs = historyMsDefault } = options
   // A failure is repeated at the next interval.
   const collect = Effect.ignore(clients.txn.collectGarbage({ historyMs }))

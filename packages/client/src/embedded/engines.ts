@@ -8,9 +8,8 @@
  */
 import { existsSync, readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
-import type { Engine, EngineError, RaftLog } from "@reefkv/engine"
-import { runtimeProblem } from "@reefkv/engine"
-import { Effect, Layer } from "effect"
+import { type Engine, type EngineError, emptyPeek, type Peek, type RaftLog, runtimeProblem } from "@reefkv/engine"
+import { Effect, Layer, type Scope } from "effect"
 import { invalidArgument, KvError } from "../KvError.ts"
 
 export type EmbeddedEngine = "memory" | "sqlite"
@@ -24,6 +23,7 @@ const PART_FILES = ["data.lock", "raft.lock", "data.db", "raft.db"]
 export interface EngineLayers {
   readonly store: Layer.Layer<Engine | RaftLog, EngineError>
   readonly scheduler: Layer.Layer<Engine, EngineError>
+  readonly peek: Effect.Effect<{ readonly store: Peek; readonly scheduler: Peek }, EngineError, Scope.Scope>
 }
 
 export const engineLayers = (engine: EmbeddedEngine, directory: string | undefined) =>
@@ -38,7 +38,8 @@ export const engineLayers = (engine: EmbeddedEngine, directory: string | undefin
         const { MemoryEngine, MemoryRaftLog } = yield* load(() => import("@reefkv/engine-memory"))
         const layers: EngineLayers = {
           store: Layer.merge(MemoryEngine.layer(), MemoryRaftLog.layer()),
-          scheduler: MemoryEngine.layer()
+          scheduler: MemoryEngine.layer(),
+          peek: Effect.succeed({ store: emptyPeek, scheduler: emptyPeek })
         }
         return layers
       }
@@ -50,10 +51,14 @@ export const engineLayers = (engine: EmbeddedEngine, directory: string | undefin
         }
         yield* checkRuntime
         yield* checkDirectory(directory)
-        const { engineFactory, SqliteEngine } = yield* load(() => import("@reefkv/engine-sqlite"))
+        const { engineFactory, peekSqlite, SqliteEngine } = yield* load(() => import("@reefkv/engine-sqlite"))
         const layers: EngineLayers = {
           store: engineFactory.layer({ directory: join(directory, "store") }),
-          scheduler: SqliteEngine.layer({ directory: join(directory, "scheduler") })
+          scheduler: SqliteEngine.layer({ directory: join(directory, "scheduler") }),
+          peek: Effect.all({
+            store: peekSqlite(join(directory, "store"), "store"),
+            scheduler: peekSqlite(join(directory, "scheduler"), "engine")
+          })
         }
         return layers
       }

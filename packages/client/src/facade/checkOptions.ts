@@ -63,7 +63,14 @@ const client: Names<ClientOptions> = {
   watchBytesMax: true,
   resendWrites: true
 }
-const open: Names<EmbeddedOptions> = { directory: true, engine: true, historyMs: true, onDamage: true, ...client }
+const open: Names<EmbeddedOptions> = {
+  directory: true,
+  engine: true,
+  historyMs: true,
+  onDamage: true,
+  onClockWarning: true,
+  ...client
+}
 const connect: Names<Omit<NetworkClientOptions, "endpoints">> = {
   connectTimeoutMs: true,
   apiVersion: true,
