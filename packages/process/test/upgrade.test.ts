@@ -1,6 +1,6 @@
 /**
- * Data of every release opens with this program, and is read and written. `releases/<version>/` has one archive per
- * engine, made by releaseData.ts: a scheduler and a store that were killed.
+ * Real processes open older data, and read and write it. `releases/<version>/` has one archive per engine: a scheduler and a
+ * store that were killed. The data of each released commit is in packages/reefkv/test/releases.
  */
 import { describe, expect, test } from "bun:test"
 import { readdirSync, writeFileSync } from "node:fs"

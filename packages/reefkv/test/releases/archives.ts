@@ -1,0 +1,26 @@
+import { mkdtempSync, readdirSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { hex } from "./sample.ts"
+
+/** Names like `306224a8/embedded-closed`. */
+export const archivesOf = (kind: string): Array<string> => {
+  const names = readdirSync(import.meta.dir, { recursive: true, encoding: "utf8" })
+    .filter((path) => path.includes(`/${kind}`) && path.endsWith(".tar.gz"))
+    .map((path) => path.slice(0, -".tar.gz".length))
+  if (names.length === 0) throw new Error(`there is no archive of the kind ${kind}`)
+  return names.sort()
+}
+
+/** The first release had only raw keys. */
+export const hasTransactions = (archive: string): boolean => !archive.startsWith("306224a8")
+
+/** A temporary directory with the files of the archive. */
+export const unpack = async (archive: string) => {
+  const directory = mkdtempSync(join(tmpdir(), "reefkv-release-"))
+  await new Bun.Archive(await Bun.file(join(import.meta.dir, `${archive}.tar.gz`)).bytes()).extract(directory)
+  return { directory, [Symbol.dispose]: () => rmSync(directory, { recursive: true }) }
+}
+
+/** In the form of the sample's pairs. */
+export const pairsIn = async (reader) => (await reader.scan().toArray()).map((pair) => pair.map(hex))

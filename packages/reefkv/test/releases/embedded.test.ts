@@ -1,0 +1,104 @@
+/** The embedded directories of every release open whole, and one that is refused stays as it is. make.ts wrote them. */
+import { describe, expect, test } from "bun:test"
+import { cpSync, rmSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { open, RawClient } from "@reefkv/client"
+import { layerEmbedded, makeEmbeddedClient } from "@reefkv/client/embedded"
+import { directoryBytes } from "@reefkv/process/testing"
+import { Effect } from "effect"
+import * as reefkv from "../../src/index.ts"
+import { archivesOf, hasTransactions, pairsIn, unpack } from "./archives.ts"
+import { centurySeconds, definitions, rawPairs, txnPairs, users } from "./sample.ts"
+
+const archives = archivesOf("embedded")
+const defined = definitions(reefkv)
+
+test.each(archives)("%s has all keys, takes writes, and has both after a restart", async (archive) => {
+  using files = await unpack(archive)
+  for (const isFirst of [true, false]) {
+    await using kv = await open(join(files.directory, "store"))
+    if (!isFirst) {
+      expect(await kv.getString("new")).toBe("raw")
+      expect(await kv.snapshot().getString("new")).toBe("txn")
+      await kv.delete("new")
+      await kv.transaction((txn) => txn.delete("new"))
+    }
+    expect(await pairsIn(kv)).toEqual(rawPairs)
+    expect(await pairsIn(kv.snapshot())).toEqual(hasTransactions(archive) ? txnPairs : [])
+    expect(await kv.getTtl("century")).toBeWithin(centurySeconds / 2, centurySeconds * 1.01)
+    expect(await kv.getTtl("raw/000")).toBe(Number.POSITIVE_INFINITY)
+    expect((await Effect.runPromise(kv.client.regions())).length).toBe(2)
+    await kv.put("new", "raw", { ttlSeconds: 600 })
+    await kv.transaction((txn) => txn.put("new", "txn"))
+  }
+})
+
+test.each(archives.filter(hasTransactions))("%s has its rows, indexes, messages and counters", async (archive) => {
+  using files = await unpack(archive)
+  const added = { mail: "new@example.org", city: "Lima" }
+  for (const isFirst of [true, false]) {
+    await using db = await reefkv.open(join(files.directory, "store-collections"))
+    const table = db.in(defined.users)
+    const all = isFirst ? users : [...users, added]
+    expect(await table.list().toArray()).toEqual(all.map((value, i) => [[i], value]))
+    expect((await table.by("city", "Lima").toArray()).map(([, value]) => value)).toEqual(
+      all.filter(({ city }) => city === "Lima")
+    )
+    await expect(table.put([99], users[3])).rejects.toMatchObject({ field: "mail" })
+    expect(await db.in(defined.sessions).list().toArray()).toEqual([[["century", 2n], "stays"]])
+    expect(await db.add(["visits"], 1n)).toBe(isFirst ? 43n : 44n)
+
+    await db.in(defined.mail).send("last")
+    const got: Array<unknown> = []
+    const last = Promise.withResolvers<void>()
+    const consumer = db.in(defined.mail).consume(({ value }) => {
+      got.push(value)
+      if (value === "last") last.resolve()
+    })
+    await last.promise
+    await consumer.stop()
+    expect(got).toEqual(isFirst ? ["first", "second", "last"] : ["last"])
+    await table.put([users.length], added)
+  }
+})
+
+test("a directory of the first release opens by each entrance, and takes collections beside its raw keys", async () => {
+  using files = await unpack("306224a8/embedded-killed")
+  const directory = join(files.directory, "store")
+  const value = new TextEncoder().encode("value 007")
+  const made = Effect.flatMap(makeEmbeddedClient({ directory }), (client) => client.get("raw/007"))
+  expect(await Effect.runPromise(Effect.scoped(made))).toEqual(value)
+  const provided = RawClient.use((client) => client.put("in a family", "x", { columnFamily: "lock" }))
+  await Effect.runPromise(Effect.provide(provided, layerEmbedded({ directory })))
+  await using db = await reefkv.open(directory)
+  await db.in(defined.users).put([1], users[1])
+  expect(await db.in(defined.users).get(1)).toEqual(users[1])
+  expect(await pairsIn(db.raw)).toEqual(rawPairs)
+  expect(await db.raw.getString("in a family", { columnFamily: "lock" })).toBe("x")
+})
+
+describe.each(archives.filter((name) => name.endsWith("killed")))("a refused open of %s changes no byte", (archive) => {
+  const replace = (part: string) => async (directory: string) => {
+    using other = await unpack(archive.replace("killed", "closed"))
+    rmSync(join(directory, part), { recursive: true })
+    cpSync(join(other.directory, "store", part), join(directory, part), { recursive: true })
+  }
+  test.each([
+    ["a newer scheduler", (at) => writeFileSync(join(at, "scheduler/format"), "9"), "format version 9"],
+    ["another engine", (at) => writeFileSync(join(at, "scheduler/engine"), "rocksdb"), 'engine "rocksdb"'],
+    ["no scheduler", (at) => rmSync(join(at, "scheduler"), { recursive: true }), '"scheduler" is missing'],
+    ["no store", (at) => rmSync(join(at, "store"), { recursive: true }), '"store" is missing'],
+    ["no log", (at) => rmSync(join(at, "store/raft.db")), "raft.db is missing"],
+    ["another scheduler", replace("scheduler"), "belongs to cluster"]
+  ])("with %s", async (_, spoil, sentence) => {
+    using files = await unpack(archive)
+    const directory = join(files.directory, "store")
+    await spoil(directory)
+    const before = directoryBytes(directory)
+    await expect(open(directory)).rejects.toMatchObject({
+      reason: "refused",
+      message: expect.stringContaining(sentence)
+    })
+    expect(directoryBytes(directory)).toEqual(before)
+  })
+})

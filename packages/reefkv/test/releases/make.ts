@@ -1,0 +1,135 @@
+/**
+ * `bun packages/reefkv/test/releases/make.ts CHECKOUT`: writes the sample with the programs of an installed checkout, and keeps the
+ * files in a folder that is named after its commit. Run it for each release, and commit the archives. Existing ones stay.
+ *
+ * `--opened-by CHECKOUT` also keeps the embedded directory as it is after that later release has tried to open it.
+ */
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join, resolve } from "node:path"
+import { parseArgs } from "node:util"
+import { splitKey, writeCollections, writeRaw, writeTxn } from "./sample.ts"
+
+const { positionals, values } = parseArgs({
+  allowPositionals: true,
+  options: { "opened-by": { type: "string" }, embedded: { type: "string" }, end: { type: "string" } }
+})
+if (positionals.length !== 1) throw new Error("usage: make.ts CHECKOUT [--opened-by CHECKOUT]")
+const checkout = resolve(positionals[0]!)
+const has = (path: string) => existsSync(join(checkout, path))
+const load = (path: string, root = checkout) => import(join(root, "packages", path))
+const client = await load("client/src/index.ts")
+const { Effect } = await import(Bun.resolveSync("effect", join(checkout, "packages/client")))
+const hasTransactions = has("packages/reefkv")
+/** The files keep these addresses, and tests may dial them. So they are below the ports that systems give out. */
+const firstPort = 21_990
+
+const run = (...command: Array<string>): string => {
+  const { exitCode, signalCode, stderr, stdout } = Bun.spawnSync(command)
+  if (exitCode !== 0 && signalCode !== "SIGKILL") throw new Error(`${command.join(" ")}: ${stderr}`)
+  return stdout.toString()
+}
+
+const split = (kv) => Effect.runPromise(kv.client.splitRegions([splitKey]))
+
+/** In a process of its own, which may kill itself. */
+const writeEmbedded = async (directory: string) => {
+  const kv = await client.open(directory)
+  await split(kv)
+  await writeRaw(kv)
+  if (hasTransactions) {
+    await writeTxn(kv)
+    const reefkv = await load("reefkv/src/index.ts")
+    const db = await reefkv.open(`${directory}-collections`)
+    await writeCollections(db, reefkv)
+    if (values.end === "closed") await db.close()
+  }
+  if (values.end === "killed") process.kill(process.pid, "SIGKILL")
+  await kv.close()
+}
+if (values.embedded !== undefined) {
+  await writeEmbedded(values.embedded)
+  process.exit(0)
+}
+
+const commitOf = (root: string) => run("git", "-C", root, "rev-parse", "--short=8", "HEAD").trim()
+const folder = join(import.meta.dir, commitOf(checkout))
+mkdirSync(folder, { recursive: true })
+
+/** `fill` gets an empty directory, and packs that or another one. */
+const archive = async (name: string, fill: (directory: string, pack: (from: string) => void) => Promise<void>) => {
+  const file = join(folder, `${name}.tar.gz`)
+  if (existsSync(file)) return console.log(`${file} is there already`)
+  const directory = mkdtempSync(join(tmpdir(), "reefkv-release-"))
+  try {
+    // RocksDB's own log says where it ran, and is not needed.
+    await fill(directory, (from) => run("tar", "czf", file, "--exclude=LOG", "--owner=0", "--group=0", "-C", from, "."))
+  } finally {
+    rmSync(directory, { recursive: true })
+  }
+  console.log(`${file}: ${Math.ceil(Bun.file(file).size / 1024)} KiB`)
+}
+
+for (const end of ["closed", "killed"]) {
+  const write = (directory: string) =>
+    run(process.execPath, import.meta.path, checkout, "--embedded", join(directory, "store"), "--end", end)
+  await archive(`embedded-${end}`, async (directory, pack) => {
+    write(directory)
+    pack(directory)
+  })
+  const later = values["opened-by"]
+  if (later === undefined) continue
+  await archive(`embedded-${end}-opened-by-${commitOf(later)}`, async (directory, pack) => {
+    write(directory)
+    const { open } = await load("client/src/index.ts", resolve(later))
+    await open(join(directory, "store")).then(
+      (kv) => kv.close(),
+      (error) => console.log(error.message)
+    )
+    pack(directory)
+  })
+}
+
+const { awaitReplicated, startCluster } = await load("process/src/testing/index.ts")
+const startThree = async (engine: string) => {
+  const address = (offset: number) => `127.0.0.1:${firstPort + offset}`
+  const storeFlags = { "storage.api-version": hasTransactions ? "v2" : "v1ttl" }
+  const cluster = await startCluster({ stores: 0, engine, storeFlags, schedulerFlags: { "server.addr": address(0) } })
+  for (const n of [1, 2, 3]) await cluster.addStore({ "server.addr": address(n), "server.status-addr": address(n + 3) })
+  await awaitReplicated(cluster.stores)
+  return cluster
+}
+const connect = (cluster) => client.connect(cluster.scheduler.address, hasTransactions ? { apiVersion: "V2" } : {})
+
+for (const engine of ["sqlite", "rocksdb"].filter((name) => has(`packages/engine-${name}`))) {
+  for (const end of ["stopped", "killed"]) {
+    await archive(`cluster-${engine}-${end}`, async (_, pack) => {
+      await using cluster = await startThree(engine)
+      await using kv = await connect(cluster)
+      await split(kv)
+      await writeRaw(kv)
+      if (hasTransactions) await writeTxn(kv)
+      const members = [...cluster.stores, cluster.scheduler]
+      if (end === "killed") await Promise.all(members.map((member) => member.kill()))
+      else for (const member of members) await member.stop()
+      pack(cluster.workplace.directory)
+    })
+  }
+}
+
+if (has("packages/ctl/src/backup")) {
+  await archive("backups", async (directory, pack) => {
+    await using cluster = await startThree("memory")
+    await using kv = await connect(cluster)
+    const ctl = (...args: Array<string>) =>
+      run(process.execPath, join(checkout, "apps/ctl/src/main.ts"), "--pd", cluster.scheduler.address, ...args)
+    await split(kv)
+    await writeTxn(kv, async () => void ctl("backup", join(directory, "first")))
+    await writeRaw(kv)
+    ctl("backup", "--since", join(directory, "first"), join(directory, "changes"))
+    ctl("backup", join(directory, "whole"))
+    writeFileSync(join(directory, "txn.jsonl"), ctl("export"))
+    writeFileSync(join(directory, "raw.jsonl"), ctl("export", "--raw"))
+    pack(directory)
+  })
+}
