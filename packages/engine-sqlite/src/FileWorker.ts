@@ -6,6 +6,7 @@ import { existsSync } from "node:fs"
 import type { Worker } from "node:worker_threads"
 import type { Database } from "better-sqlite3"
 import { defaults } from "./options.ts"
+import { writerStatements } from "./statements/data.ts"
 import { FileServant, type Work, type WorkerAnswer, type WorkerFile, type WorkerRequest } from "./workerProtocol.ts"
 
 /**
@@ -24,7 +25,7 @@ const findProgram = (): URL | undefined =>
 type Done = (answer: WorkerAnswer) => void
 
 export class FileWorker {
-  private readonly file: WorkerFile
+  private readonly file: Omit<WorkerFile, "statements">
   private readonly here: FileServant
   private readonly beforeHere: () => void
   private worker: Worker | undefined
@@ -45,7 +46,7 @@ export class FileWorker {
   ) {
     this.file = { path, cacheBytes }
     this.beforeHere = beforeHere
-    this.here = new FileServant(db, path)
+    this.here = new FileServant(db, path, writerStatements)
     this.enabled = enabled
   }
 
@@ -105,7 +106,8 @@ export class FileWorker {
     try {
       // Not imported above: Node takes 5 ms to load it, and a small store never starts a thread.
       const threads = process.getBuiltinModule("node:worker_threads")
-      const worker = new threads.Worker(program, { workerData: this.file })
+      const workerData: WorkerFile = { ...this.file, statements: writerStatements() }
+      const worker = new threads.Worker(program, { workerData })
       worker.on("message", (answer: WorkerAnswer) => this.onAnswer(answer))
       worker.on("error", () => this.onLost(worker))
       worker.on("exit", () => this.onLost(worker))

@@ -3,7 +3,7 @@ import { statSync } from "node:fs"
 import { type ByteRange, lockDescriptor } from "@reefkv/disk"
 import type { Database } from "better-sqlite3"
 import { connect } from "./connection.ts"
-import { type FileRole, migrate } from "./storeFile.ts"
+import { type FileSchema, migrate } from "./schema/migrate.ts"
 import { WriteAheadLog } from "./WriteAheadLog.ts"
 
 /** The bytes on which each connection has a shared lock: https://sqlite.org/walformat.html, section 2.3. */
@@ -18,7 +18,7 @@ export class OpenFile {
   private readonly releases: Array<() => void> = []
 
   /** Opens and migrates the file. The caller holds the lock file. */
-  constructor(path: string, role: FileRole, cacheBytes: number) {
+  constructor(path: string, schema: FileSchema, cacheBytes: number) {
     this.path = path
     const hasOldLog = (statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0
     this.db = connect(path, { cacheBytes, readonly: false })
@@ -26,7 +26,7 @@ export class OpenFile {
     try {
       this.db.pragma("journal_mode = WAL")
       if (hasOldLog) this.rewriteOldLog()
-      migrate(this.db, role)
+      migrate(this.db, schema)
       this.keepLock(path, sharedBytes)
       // On macOS the lock would cover the whole file, in which SQLite needs exclusive ones.
       if (process.platform === "linux") this.keepLock(`${path}-shm`, inUseByte)

@@ -10,6 +10,7 @@ import { Effect, type Scope } from "effect"
 import { connect } from "./connection.ts"
 import { SqliteView } from "./SqliteView.ts"
 import { toEngineError } from "./sqliteError.ts"
+import { allInfo } from "./statements/info.ts"
 
 export interface ReaderPoolOptions {
   readonly path: string
@@ -130,7 +131,7 @@ export class ReaderPool {
       db,
       view: new SqliteView(db, path, () => undefined),
       begin: db.prepare("BEGIN"),
-      touch: db.prepare("SELECT 1 FROM store_info LIMIT 1"),
+      touch: db.prepare(allInfo()),
       commit: db.prepare("COMMIT"),
       users: 0
     }

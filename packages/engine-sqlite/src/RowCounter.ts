@@ -1,53 +1,24 @@
 /** Counts rows and bytes of the latest state, a few rows at a time, for estimates. Does not read the values, and checks nothing. */
 import type { ColumnFamily, KeyRange, Measured, SizeSource, Skipped } from "@reefkv/engine"
 import { compareBytes, successor } from "@reefkv/engine/tree"
-import type { Database, Statement } from "better-sqlite3"
-import { prepareRows } from "./SqliteView.ts"
+import type { Database } from "better-sqlite3"
+import { keyAfter, rowSizes, rowSums } from "./statements/data.ts"
+import { prepareRows, type RowStatement } from "./statements/text.ts"
 import { mergeRows } from "./table/LayeredView.ts"
 import type { TableState } from "./table/MemTable.ts"
 import { Overlay } from "./table/Overlay.ts"
 import { deleted } from "./table/Writes.ts"
 
-type Bound = Uint8Array | number
 type Sums = readonly [count: number, bytes: number | null, last: Uint8Array | null]
 type SizeRow = readonly [key: Uint8Array, bytes: number]
-
-/** The same statement for ranges with and without an end. */
-interface Ranged<R> {
-  readonly bounded: Statement<Array<Bound>, R>
-  readonly open: Statement<Array<Bound>, R>
-}
-
-interface FamilyStatements {
-  readonly sums: Ranged<Sums>
-  readonly rows: Ranged<SizeRow>
-  /** The key so many rows after a start. Reads only the index. */
-  readonly keyAfter: Statement<Array<Bound>, readonly [key: unknown]>
-}
-
-const familyStatements = (db: Database, cf: ColumnFamily): FamilyStatements => {
-  const rows = (where: string) =>
-    `SELECT key, length(key) + length(value) AS n FROM cf_${cf} WHERE ${where} ORDER BY key LIMIT +?`
-  // Compute the lengths in the inner query, so that SQLite does not read the values.
-  const sums = (where: string) => `SELECT count(*), sum(n), max(key) FROM (${rows(where)})`
-  const ranged = <R>(sql: (where: string) => string): Ranged<R> => ({
-    bounded: prepareRows<R>(db, sql("key >= ? AND key < ?")),
-    open: prepareRows<R>(db, sql("key >= ?"))
-  })
-  return {
-    sums: ranged<Sums>(sums),
-    rows: ranged<SizeRow>(rows),
-    keyAfter: prepareRows(db, `SELECT key FROM cf_${cf} WHERE key >= ? ORDER BY key LIMIT 1 OFFSET +?`)
-  }
-}
 
 /** `skip` passes at most this many keys of a table in memory for each row of the file. */
 const writtenPerRowMax = 2
 
 export class RowCounter implements SizeSource {
   private readonly db: Database
-  /** Prepared at their first use: a new store has nothing to count. */
-  private readonly statements: Partial<Record<ColumnFamily, FamilyStatements>> = {}
+  /** By their text. Prepared at their first use: a new store has nothing to count. */
+  private readonly statements = new Map<string, RowStatement<unknown>>()
   private readonly tables: () => ReadonlyArray<TableState>
 
   /** `tables` from the newest to the oldest. */
@@ -80,22 +51,22 @@ export class RowCounter implements SizeSource {
 
   /** Undefined also for a key that is corrupt, as far as its type and its order show that. */
   private keyAfter(cf: ColumnFamily, start: Uint8Array, rows: number): Uint8Array | undefined {
-    const key = this.statementsOf(cf).keyAfter.get(start, rows)?.[0]
+    const key = this.prepared<readonly [key: unknown]>(keyAfter(cf)).get(start, rows)?.[0]
     return key instanceof Uint8Array && compareBytes(key, start) >= 0 ? key : undefined
   }
 
-  private statementsOf(cf: ColumnFamily): FamilyStatements {
-    this.statements[cf] ??= familyStatements(this.db, cf)
-    return this.statements[cf]
+  private prepared<R>(text: string): RowStatement<R> {
+    if (!this.statements.has(text)) this.statements.set(text, prepareRows(this.db, text))
+    return this.statements.get(text) as RowStatement<R>
   }
 
   measure(cf: ColumnFamily, start: Uint8Array, end: Uint8Array | undefined, limit: number): Measured {
-    const { rows, sums } = this.statementsOf(cf)
+    const hasEnd = end !== undefined
+    const ends = hasEnd ? [end] : []
     const families = this.tables().map((table) => table[cf])
     const overlay = Overlay.of(families, start, end, false)
     if (overlay === undefined) {
-      const [count, bytes, last] =
-        end === undefined ? sums.open.get(start, limit)! : sums.bounded.get(start, end, limit)!
+      const [count, bytes, last] = this.prepared<Sums>(rowSums(cf, hasEnd)).get(start, ...ends, limit)!
       return measured(count, bytes ?? 0, last ?? undefined, limit)
     }
     let count = 0
@@ -109,8 +80,7 @@ export class RowCounter implements SizeSource {
     mergeRows<SizeRow>(
       overlay,
       { start, end: end ?? noEnd, limit },
-      (rest) =>
-        end === undefined ? rows.open.all(rest.start, rest.limit) : rows.bounded.all(rest.start, end, rest.limit),
+      (rest) => this.prepared<SizeRow>(rowSizes(cf, hasEnd)).all(rest.start, ...ends, rest.limit),
       (row, isHidden) => isHidden || add(row[0], row[1]),
       (key, value) => add(key, key.length + value.length)
     )

@@ -3,13 +3,12 @@
  * make an array of bytes than SQLite takes to find the row. The rows are not checked here.
  */
 import type { ColumnFamily, ScanOptions } from "@reefkv/engine"
-import type { Database, Statement } from "better-sqlite3"
+import type { Database } from "better-sqlite3"
+import { joinedRows } from "./statements/data.ts"
+import { prepareRows, type RowStatement } from "./statements/text.ts"
 
 /** The value is undefined with `keyOnly`, if it is long, or if it is corrupt and no blob. So is a key that is no blob. */
 export type UncheckedRow = readonly [key: Uint8Array | undefined, sum: number, value: Uint8Array | undefined]
-
-/** Longer values are read one by one when they are needed. So the memory of a call is bounded. */
-const joinedBytesMax = 4096
 
 /** The numbers are lists with commas. Everything is null if there is no row. */
 type Joined = readonly [
@@ -33,19 +32,9 @@ const divide = (joined: Uint8Array | null | undefined, lengths: string): Array<U
   })
 }
 
-/** Aggregates receive the rows of a subquery with a LIMIT in its order. */
-const sqlOf = (cf: ColumnFamily, { end, keyOnly, reverse }: ScanOptions): string => {
-  const join = (name: string) => `group_concat(coalesce(length(${name}), -1)), CAST(group_concat(${name}, '') AS BLOB)`
-  const value = `iif(typeof(value) = 'blob' AND length(value) <= ${joinedBytesMax}, value, NULL) AS v`
-  // For a LIMIT that is just a parameter, SQLite prepares the statement again at each call.
-  return `SELECT group_concat(coalesce(CAST(sum AS INTEGER), -1)), ${join("k")}${keyOnly ? "" : `, ${join("v")}`} FROM (
-    SELECT sum, iif(typeof(key) = 'blob', key, NULL) AS k${keyOnly ? "" : `, ${value}`} FROM cf_${cf}
-    WHERE key >= ?${end.length > 0 ? " AND key < ?" : ""} ORDER BY key${reverse ? " DESC" : ""} LIMIT +?)`
-}
-
 export class RowScans {
   private readonly db: Database
-  private readonly statements = new Map<string, Statement<Array<Uint8Array | number>, Joined>>()
+  private readonly statements = new Map<string, RowStatement<Joined>>()
 
   constructor(db: Database) {
     this.db = db
@@ -67,7 +56,8 @@ export class RowScans {
     const name = `${cf}${options.reverse ? "-" : "+"}${options.keyOnly ? "k" : "v"}${options.end.length > 0 ? "]" : ""}`
     let statement = this.statements.get(name)
     if (statement === undefined) {
-      statement = this.db.prepare<Array<Uint8Array | number>, Joined>(sqlOf(cf, options)).raw()
+      const { end, keyOnly = false, reverse = false } = options
+      statement = prepareRows<Joined>(this.db, joinedRows(cf, end.length > 0, reverse, keyOnly))
       this.statements.set(name, statement)
     }
     return statement

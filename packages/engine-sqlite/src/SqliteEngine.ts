@@ -31,6 +31,7 @@ import { ReaderPool } from "./ReaderPool.ts"
 import { RowCounter } from "./RowCounter.ts"
 import { closedError, SqliteView } from "./SqliteView.ts"
 import { toEngineError } from "./sqliteError.ts"
+import { readInfo } from "./statements/info.ts"
 import { dataRole, filePath } from "./storeFile.ts"
 import { Journal, readJournal } from "./table/Journal.ts"
 import { LayeredView } from "./table/LayeredView.ts"
@@ -57,7 +58,7 @@ export const openSqliteEngine = (options: SqliteOptions): SqliteEngineHandle => 
 
 /** Opens the journal. After a crash it has tables that are not in the file. */
 const recover = (db: Database, path: string) => {
-  const info = db.prepare<[string], string>("SELECT value FROM store_info WHERE name = ?").pluck()
+  const info = readInfo(db)
   const lastBatch = Number(info.get("last_batch") ?? 0)
   const pairId = info.get("pair_id") ?? ""
   const kept = readJournal(path, pairId, lastBatch, Number(info.get("needed_batch") ?? 0))

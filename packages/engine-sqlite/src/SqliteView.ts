@@ -16,22 +16,18 @@ import {
   rowSum,
   type ScanOptions
 } from "@reefkv/engine"
-import type { Database, Statement } from "better-sqlite3"
+import type { Database } from "better-sqlite3"
 import { RowScans, type UncheckedRow } from "./RowScans.ts"
 import { toEngineError } from "./sqliteError.ts"
+import { getRow, neighbour } from "./statements/data.ts"
+import { prepareRows, type RowStatement } from "./statements/text.ts"
 
 /** A row of a scan. Its value must be read with `checkedValue`. */
 export type Row = readonly [key: Uint8Array, sum: number, value: Uint8Array | undefined]
 type ValueRow = readonly [value: Uint8Array, sum: number]
 type KeyRow = readonly [key: Uint8Array, sum: number, ...rest: ReadonlyArray<unknown>]
-type Bound = Uint8Array | number
-
-/**
- * Prepares a statement that returns rows as arrays. `R` is not checked: the library only has types for rows as objects.
- * It follows from the SQL and the STRICT tables.
- */
-export const prepareRows = <R>(db: Database, sql: string): Statement<Array<Bound>, R> =>
-  db.prepare<Array<Bound>, R>(sql).raw()
+/** Each is prepared at its first use: most connections need few of them. */
+type PerFamily<R> = Record<ColumnFamily, RowStatement<R> | undefined>
 
 /** If the header of a row is corrupt, a column can have any type. */
 const isBytes = (value: unknown): value is Uint8Array => value instanceof Uint8Array
@@ -41,10 +37,11 @@ const hasKey = (row: UncheckedRow): row is Row => row[0] !== undefined
 export class SqliteView {
   private readonly path: string
   private readonly check: () => void
-  private readonly gets: Record<ColumnFamily, Statement<Array<Bound>, ValueRow>>
+  private readonly db: Database
+  private readonly gets: PerFamily<ValueRow> = perFamily(() => undefined)
   /** The last row below a key, and the first row at or after it. */
-  private readonly below: Record<ColumnFamily, Statement<Array<Bound>, KeyRow>>
-  private readonly above: Record<ColumnFamily, Statement<Array<Bound>, KeyRow>>
+  private readonly below: PerFamily<KeyRow> = perFamily(() => undefined)
+  private readonly above: PerFamily<KeyRow> = perFamily(() => undefined)
   private readonly scans: RowScans
   /** Families that have no row in this transaction; mostly the locks, which reads of transactional keys look for. */
   private readonly empty = new Set<ColumnFamily>()
@@ -54,13 +51,7 @@ export class SqliteView {
     this.scans = new RowScans(db)
     this.path = path
     this.check = check
-    this.gets = perFamily((cf) => prepareRows<ValueRow>(db, `SELECT value, sum FROM cf_${cf} WHERE key = ?`))
-    this.below = perFamily((cf) =>
-      prepareRows<KeyRow>(db, `SELECT key, sum FROM cf_${cf} WHERE key < ? ORDER BY key DESC LIMIT 1`)
-    )
-    this.above = perFamily((cf) =>
-      prepareRows<KeyRow>(db, `SELECT key, sum FROM cf_${cf} WHERE key >= ? ORDER BY key LIMIT 1`)
-    )
+    this.db = db
   }
 
   /** Must be called when a read transaction ends: the next one can have other rows. */
@@ -103,6 +94,7 @@ export class SqliteView {
 
   private read(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
     if (this.empty.has(cf)) return undefined
+    this.gets[cf] ??= prepareRows(this.db, getRow(cf))
     const row = this.gets[cf].get(key)
     if (row === undefined) {
       const isFirst = !this.checkBelow(cf, key)
@@ -117,11 +109,15 @@ export class SqliteView {
 
   /** Returns false if there is no row. */
   private checkBelow(cf: ColumnFamily, start: Uint8Array): boolean {
-    return start.length > 0 && this.checkKey(cf, this.below[cf].get(start))
+    if (start.length === 0) return false
+    this.below[cf] ??= prepareRows(this.db, neighbour(cf, "below"))
+    return this.checkKey(cf, this.below[cf].get(start))
   }
   /** Returns false if there is no row. An empty `end` is +∞, with no row above it. */
   private checkAbove(cf: ColumnFamily, end: Uint8Array): boolean {
-    return end.length > 0 && this.checkKey(cf, this.above[cf].get(end))
+    if (end.length === 0) return false
+    this.above[cf] ??= prepareRows(this.db, neighbour(cf, "above"))
+    return this.checkKey(cf, this.above[cf].get(end))
   }
   /** Throws if the key is corrupt. Returns false if there is no row. */
   checkKey(cf: ColumnFamily, row: KeyRow | undefined): boolean {

@@ -8,10 +8,10 @@ import { FileServant, type WorkerFile, type WorkerRequest } from "./workerProtoc
 
 if (parentPort === null) throw new Error("checkpointWorker runs as a worker of a store only")
 const port = parentPort
-const { cacheBytes, path }: WorkerFile = workerData
+const { cacheBytes, path, statements }: WorkerFile = workerData
 
 const db = connect(path, { cacheBytes, readonly: false })
-const servant = new FileServant(db, path)
+const servant = new FileServant(db, path, () => statements)
 
 /** The thread keeps nothing of a request, so this takes little time. Bun would wait for tens of megabytes of garbage. */
 const collectGarbage =

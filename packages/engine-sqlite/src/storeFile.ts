@@ -1,5 +1,5 @@
 /**
- * One database file of a store: checks an existing file, creates a new one atomically, and runs migrations. Called by
+ * One database file of a store: checks an existing file, and creates a new one atomically. Called by
  * `storeDirectory.ts`, which has the lock.
  *
  * The check does not change the file: it opens it read-only, and deletes the files that SQLite creates for that (an empty
@@ -8,44 +8,36 @@
 import { closeSync, existsSync, openSync, rmSync, statSync } from "node:fs"
 import { basename, join } from "node:path"
 import { renameFile, syncFile } from "@reefkv/disk"
-import { EngineError, entrySum, groupSum, rejoinAdvice, rowSum } from "@reefkv/engine"
+import { EngineError, rejoinAdvice } from "@reefkv/engine"
 import Database from "better-sqlite3"
-import { drizzle } from "drizzle-orm/better-sqlite3"
-import { BetterSQLiteSession } from "drizzle-orm/better-sqlite3/session"
-import type { MigrationMeta } from "drizzle-orm/migrator"
-import { SQLiteSyncDialect } from "drizzle-orm/sqlite-core"
 import { kind } from "./kind.ts"
-import { dataMigrations, dataNewest, raftMigrations, raftNewest } from "./migrations/migrations.ts"
 import { busyTimeoutMs, pageBytes } from "./options.ts"
-import { storeInfo } from "./schema/storeInfo.ts"
+import { type FileSchema, migrate } from "./schema/migrate.ts"
+import { dataVersions, raftVersions } from "./schema/versions.ts"
 import { toEngineError } from "./sqliteError.ts"
+import { anyRow } from "./statements/data.ts"
+import { randomId, readInfo, setInfo } from "./statements/info.ts"
+import { anyGroup } from "./statements/raft.ts"
 
 /** The differences between the two files of a store. */
-export interface FileRole {
-  readonly name: "data.db" | "raft.db"
+export interface FileRole extends FileSchema {
   /** SQLite's application_id, to recognise each kind of file: "RKVd" and "RKVr". */
   readonly applicationId: number
-  readonly migrations: ReadonlyArray<MigrationMeta>
-  /** The SQL of a new file. */
-  readonly newest: string
   /** A query that returns a row if the file has any data. */
-  readonly anyRow: string
+  readonly anyRow: () => string
 }
 
 export const dataRole: FileRole = {
   name: "data.db",
   applicationId: 0x52_4b_56_64,
-  migrations: dataMigrations,
-  newest: dataNewest,
-  anyRow:
-    "SELECT 1 FROM (SELECT key FROM cf_default UNION ALL SELECT key FROM cf_lock UNION ALL SELECT key FROM cf_write UNION ALL SELECT key FROM cf_raft) LIMIT 1"
+  versions: dataVersions,
+  anyRow
 }
 export const raftRole: FileRole = {
   name: "raft.db",
   applicationId: 0x52_4b_56_72,
-  migrations: raftMigrations,
-  newest: raftNewest,
-  anyRow: "SELECT 1 FROM raft_group LIMIT 1"
+  versions: raftVersions,
+  anyRow: anyGroup
 }
 
 /** Metadata of an existing file. */
@@ -81,7 +73,7 @@ export const inspectFile = (path: string, role: FileRole, holdsLock: boolean): F
   let db: Database.Database | undefined
   try {
     db = new Database(path, { readonly: true, timeout: busyTimeoutMs })
-    return readInfo(db, path, role)
+    return infoOf(db, path, role)
   } catch (cause) {
     throw toEngineError(cause, `reading what ${role.name} is`, path)
   } finally {
@@ -103,7 +95,7 @@ const assertWritable = (path: string, role: FileRole): void => {
   }
 }
 
-const readInfo = (db: Database.Database, path: string, role: FileRole): FileInfo => {
+const infoOf = (db: Database.Database, path: string, role: FileRole): FileInfo => {
   const number = (pragma: string): number => Number(db.pragma(pragma, { simple: true }))
   const version = number("user_version")
   const applicationId = number("application_id")
@@ -114,7 +106,7 @@ const readInfo = (db: Database.Database, path: string, role: FileRole): FileInfo
       path
     })
   }
-  const ours = role.migrations.length
+  const ours = role.versions.length
   if (version > ours) {
     throw new EngineError({
       reason: "newer-version",
@@ -122,11 +114,9 @@ const readInfo = (db: Database.Database, path: string, role: FileRole): FileInfo
       path
     })
   }
-  const rows = drizzle(db).select().from(storeInfo).all()
-  const info = new Map(rows.map(({ name, value }) => [name, value]))
-  const pairId = info.get("pair_id")
+  const pairId = readInfo(db).get("pair_id")
   if (pairId === undefined) throw corrupt(path, "the file does not say to which store it belongs")
-  return { pairId, version, empty: db.prepare(role.anyRow).get() === undefined }
+  return { pairId, version, empty: db.prepare(role.anyRow()).get() === undefined }
 }
 
 /** Creates the file under a temporary name and renames it when it is complete. Without a `pairId` it makes a new one. */
@@ -141,14 +131,10 @@ export const createFile = (path: string, role: FileRole, pairId: string | undefi
       db.pragma("journal_mode = MEMORY")
       db.pragma(`page_size = ${pageBytes}`)
       db.pragma(`application_id = ${role.applicationId}`)
-      db.exec(role.newest)
-      const id = pairId ?? String(db.prepare("SELECT lower(hex(randomblob(16)))").pluck().get())
-      const rows = [
-        { name: "engine", value: kind },
-        { name: "part", value: basename(path) },
-        { name: "pair_id", value: id }
-      ]
-      drizzle(db).insert(storeInfo).values(rows).run()
+      migrate(db, role)
+      const id = pairId ?? String(db.prepare(randomId()).pluck().get())
+      const set = db.prepare(setInfo())
+      for (const row of Object.entries({ engine: kind, part: basename(path), pair_id: id })) set.run(...row)
       // The journal mode is stored in the file, for all later connections.
       db.pragma("journal_mode = WAL")
       db.close()
@@ -161,36 +147,6 @@ export const createFile = (path: string, role: FileRole, pairId: string | undefi
   } catch (cause) {
     throw toEngineError(cause, `creating ${role.name}`, path)
   }
-}
-
-/** Runs the migrations that the file does not have yet. */
-export const migrate = (db: Database.Database, role: FileRole): void => {
-  if (db.pragma("user_version", { simple: true }) === role.migrations.length) return
-  defineSums(db)
-  const dialect = new SQLiteSyncDialect()
-  const session = new BetterSQLiteSession(db, dialect, undefined)
-  dialect.migrate([...role.migrations], session)
-}
-
-/** Defines the SQL functions with which the migrations to version 2 compute checksums. No schema uses them. */
-const defineSums = (db: Database.Database): void => {
-  const define = (name: string, sum: (...columns: Array<never>) => number) =>
-    db.function(
-      name,
-      { deterministic: true, varargs: false, directOnly: true },
-      sum as (...columns: Array<unknown>) => number
-    )
-  define("reefkv_row_sum", (key: Uint8Array, value: Uint8Array) => rowSum(key, value))
-  define(
-    "reefkv_entry_sum",
-    (seq: number, groupId: number, index: number, term: number, entryKind: number, data: Uint8Array) =>
-      entrySum(seq, groupId, { index, term, kind: entryKind, data })
-  )
-  define(
-    "reefkv_group_sum",
-    (groupId: number, index: number, term: number, firstSeq: number, state: Uint8Array | null) =>
-      groupSum(groupId, { index, term }, firstSeq, state ?? undefined)
-  )
 }
 
 export const filePath = (directory: string, role: FileRole): string => join(directory, role.name)

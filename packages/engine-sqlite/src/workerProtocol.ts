@@ -2,13 +2,14 @@
 import { codeOf } from "@reefkv/disk"
 import type { Database } from "better-sqlite3"
 import { readOps } from "./table/opsCodec.ts"
-import { TableWriter } from "./table/TableWriter.ts"
+import { TableWriter, type WriterStatements } from "./table/TableWriter.ts"
 import { isSyncFailure, WriteAheadLog } from "./WriteAheadLog.ts"
 
 /** What a thread gets at its start. */
 export interface WorkerFile {
   readonly path: string
   readonly cacheBytes: number
+  readonly statements: WriterStatements
 }
 
 export type Work =
@@ -37,12 +38,14 @@ export const failureOf = (answer: WorkerAnswer): Error | undefined =>
 export class FileServant {
   private readonly db: Database
   private readonly wal: WriteAheadLog
+  private readonly statements: () => WriterStatements
   private tables: TableWriter | undefined
   /** Requests may have been sent before the store heard of a failed sync. They fail too. */
   private syncFailure: unknown
 
-  constructor(db: Database, path: string) {
+  constructor(db: Database, path: string, statements: () => WriterStatements) {
     this.db = db
+    this.statements = statements
     this.wal = new WriteAheadLog(path)
   }
 
@@ -70,7 +73,7 @@ export class FileServant {
   }
 
   private writer(): TableWriter {
-    this.tables ??= new TableWriter(this.db, this.wal)
+    this.tables ??= new TableWriter(this.db, this.wal, this.statements())
     return this.tables
   }
 
@@ -81,7 +84,7 @@ export class FileServant {
         this.db.pragma("wal_checkpoint(PASSIVE)")
         return
       case "copy":
-        this.db.prepare("VACUUM INTO ?").run(request.to)
+        this.db.prepare(this.statements().copyFile).run(request.to)
         return
       case "write":
         this.writer().write(readOps(request.ops), request.isFirst)

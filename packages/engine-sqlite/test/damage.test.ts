@@ -195,13 +195,7 @@ test("files of format version 1, without checksums, get them when they are opene
     Effect.gen(function* () {
       const directory = yield* newPath
       mkdirSync(directory)
-      const first = (role: FileRole): FileRole => {
-        const migrations = role.migrations.slice(0, 1)
-        const migrator =
-          "CREATE TABLE __drizzle_migrations (id SERIAL PRIMARY KEY, hash text NOT NULL, created_at numeric)"
-        const ran = "INSERT INTO __drizzle_migrations (hash, created_at) VALUES ('first', 1)"
-        return { ...role, migrations, newest: [...(migrations[0]?.sql ?? []), migrator, ran].join(";") }
-      }
+      const first = (role: FileRole): FileRole => ({ ...role, versions: role.versions.slice(0, 1) })
       const pairId = createFile(join(directory, "data.db"), first(dataRole), undefined)
       createFile(join(directory, "raft.db"), first(raftRole), pairId)
       const data = new Database(join(directory, "data.db"))

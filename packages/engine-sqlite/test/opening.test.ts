@@ -32,7 +32,6 @@ import {
   SqliteEngine,
   SqliteRaftLog
 } from "../src/index.ts"
-import { dataRole, migrate, raftRole } from "../src/storeFile.ts"
 import { newPath, temporaryDirectory } from "./temporary.ts"
 
 /** A closed store with data in both files. */
@@ -457,25 +456,3 @@ const killAfter = async (child: Bun.Subprocess<"ignore", "pipe">, count: number)
   await child.exited
   return Math.max(0, ...text.split("\n").slice(0, -1).map(Number).filter(Number.isSafeInteger))
 }
-
-test.each([dataRole, raftRole])("a new $name has the same schema as after all migrations", (role) => {
-  const schemaOf = (db: Database.Database) => {
-    const statements = db.prepare("SELECT sql FROM sqlite_master WHERE sql IS NOT NULL").pluck().all()
-    const ran = db
-      .prepare<[], { hash: string; at: number }>("SELECT hash, created_at AS at FROM __drizzle_migrations")
-      .all()
-    return [
-      "-- The newest schema, for new files: the same as after all migrations, which a test compares.\n",
-      ...statements.map((sql) => `${sql};\n`),
-      `INSERT INTO __drizzle_migrations (hash, created_at) VALUES\n`,
-      `${ran.map(({ at, hash }) => `  ('${hash}', ${at})`).join(",\n")};\n`,
-      `PRAGMA user_version = ${db.pragma("user_version", { simple: true })};\n`
-    ].join("")
-  }
-  const migrated = new Database(":memory:")
-  migrate(migrated, role)
-  expect(role.newest).toBe(schemaOf(migrated))
-  const created = new Database(":memory:")
-  created.exec(role.newest)
-  expect(schemaOf(created)).toBe(role.newest)
-})

@@ -6,6 +6,7 @@ import { EngineError, WriteBatch, type WriteOp } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect, Exit, Fiber } from "effect"
+import { writerStatements } from "../src/statements/data.ts"
 import { createFile, dataRole } from "../src/storeFile.ts"
 import { Journal, readJournal } from "../src/table/Journal.ts"
 import { MemTable } from "../src/table/MemTable.ts"
@@ -99,7 +100,7 @@ test("a commit fails if pieces of its table are missing, and does not count the 
       const path = join(yield* temporaryDirectory, "data.db")
       createFile(path, dataRole, undefined)
       const db = new Database(path)
-      const servant = new FileServant(db, path)
+      const servant = new FileServant(db, path, writerStatements)
       const piece = (key: number) => {
         const writer = new OpsWriter()
         writer.put("default", bytes(key), bytes(key))

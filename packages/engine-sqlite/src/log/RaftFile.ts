@@ -19,16 +19,27 @@ import {
   isSumOfEntryHead,
   type LogEntry
 } from "@reefkv/engine"
-import type { Database, Statement } from "better-sqlite3"
+import type { Database } from "better-sqlite3"
 import { OpenFile } from "../OpenFile.ts"
 import { defaults, type SqliteOptions } from "../options.ts"
-import { prepareRows } from "../SqliteView.ts"
+import { readInfo, setInfo } from "../statements/info.ts"
+import { deleteEntries, deleteGroup, insertEntry, readEntries, replaceGroup } from "../statements/raft.ts"
+import { prepareRows, type RowStatement } from "../statements/text.ts"
 import { raftRole } from "../storeFile.ts"
 import type { DeadRun, GroupIndex } from "./GroupIndex.ts"
 import type { JournalRecord } from "./journalRecords.ts"
 import { currentEntries, loadEntries, loadGroups } from "./loadRaftIndex.ts"
 
 type EntryRow = readonly [seq: number, term: number, kind: number, sum: number, data: Uint8Array]
+
+const prepareWrites = (db: Database) => ({
+  insertEntry: db.prepare<[number, number, number, number, number, number, Uint8Array]>(insertEntry()),
+  replaceGroup: db.prepare<[number, number, number, number, number, Uint8Array | null]>(replaceGroup()),
+  deleteGroup: db.prepare<[number]>(deleteGroup()),
+  deleteRows: db.prepare<[number, number]>(deleteEntries()),
+  setInfo: db.prepare<[string, string]>(setInfo())
+})
+type Writes = ReturnType<typeof prepareWrites>
 
 /** The end of a move. The fields are those of `RaftFile`. */
 export interface MoveEnd {
@@ -42,12 +53,8 @@ export class RaftFile {
   readonly path: string
   readonly db: Database
   readonly pairId: string
-  private readonly insertEntry: Statement<[number, number, number, number, number, number, Uint8Array]>
-  private readonly replaceGroup: Statement<[number, number, number, number, number, Uint8Array | null]>
-  private readonly deleteGroup: Statement<[number]>
-  private readonly deleteRows: Statement<[number, number]>
-  private readonly readRows: Statement<[number, number], EntryRow>
-  private readonly setInfo: Statement<[string, string]>
+  private writes: Writes | undefined
+  private readRows: RowStatement<EntryRow> | undefined
   private readonly opened: OpenFile
   /** The groups in the file are as they were after the journal record with this number. */
   last: number
@@ -66,37 +73,27 @@ export class RaftFile {
     const { db } = this.opened
     this.db = db
     try {
-      this.insertEntry = db.prepare(
-        "INSERT INTO raft_entry (seq, group_id, log_index, term, kind, sum, data) VALUES (?, ?, ?, ?, ?, ?, ?)"
-      )
-      this.replaceGroup = db.prepare(
-        "REPLACE INTO raft_group (group_id, truncated_index, truncated_term, first_seq, sum, state) VALUES (?, ?, ?, ?, ?, ?)"
-      )
-      this.deleteGroup = db.prepare("DELETE FROM raft_group WHERE group_id = ?")
-      this.deleteRows = db.prepare("DELETE FROM raft_entry WHERE seq BETWEEN ? AND ?")
-      this.readRows = prepareRows<EntryRow>(
-        db,
-        "SELECT seq, term, kind, sum, data FROM raft_entry WHERE seq BETWEEN ? AND ? ORDER BY seq"
-      )
-      this.setInfo = db.prepare("REPLACE INTO store_info (name, value) VALUES (?, ?)")
-      this.pairId = this.info("pair_id") ?? ""
-      this.last = Number(this.info("last_record") ?? 0)
-      this.lastMoved = this.last - Number(this.info("unmoved_records") ?? 0)
+      const info = readInfo(db)
+      this.pairId = info.get("pair_id") ?? ""
+      this.last = Number(info.get("last_record") ?? 0)
+      this.lastMoved = this.last - Number(info.get("unmoved_records") ?? 0)
     } catch (cause) {
       this.close({ checkpoint: false })
       throw cause
     }
   }
 
-  private info(name: string): string | undefined {
-    return this.db.prepare<[string], string>("SELECT value FROM store_info WHERE name = ?").pluck().get(name)
+  /** Prepared at their first use: a new store writes only to its journal for a long time. */
+  private get statements(): Writes {
+    this.writes ??= prepareWrites(this.db)
+    return this.writes
   }
 
   /** The groups as of record `last`. `unmoved` are the records after `lastMoved` up to that one. */
   load(unmoved: ReadonlyArray<JournalRecord>): Map<number, GroupIndex> {
     const groups = loadGroups(this.db, this.path)
-    const nextSeq = this.info("next_seq")
-    if (nextSeq !== undefined) this.deleteRows.run(Number(nextSeq), Number.MAX_SAFE_INTEGER)
+    const nextSeq = readInfo(this.db).get("next_seq")
+    if (nextSeq !== undefined) this.db.prepare(deleteEntries()).run(Number(nextSeq), Number.MAX_SAFE_INTEGER)
     // `next_seq` stays, so after another crash these rows are deleted and added again.
     if (unmoved.length > 0) {
       this.transaction(() => {
@@ -119,10 +116,10 @@ export class RaftFile {
       for (const { change, seq } of records) nextSeq = this.insertNeeded(change.appends, seq, groups)
       if (end === undefined) return
       for (const groupId of end.changed) this.writeGroup(groupId, groups.get(groupId))
-      for (const [from, to] of this.replaced) this.deleteRows.run(from, to)
-      this.setInfo.run("last_record", String(end.last))
-      this.setInfo.run("unmoved_records", String(end.last - end.lastMoved))
-      this.setInfo.run("next_seq", String(end.nextSeq))
+      for (const [from, to] of this.replaced) this.statements.deleteRows.run(from, to)
+      this.statements.setInfo.run("last_record", String(end.last))
+      this.statements.setInfo.run("unmoved_records", String(end.last - end.lastMoved))
+      this.statements.setInfo.run("next_seq", String(end.nextSeq))
     })
     this.nextSeq = end?.nextSeq ?? nextSeq
     if (end === undefined) return
@@ -162,20 +159,20 @@ export class RaftFile {
 
   private insert(seq: number, groupId: number, entry: LogEntry): void {
     const { data, index, kind, term } = entry
-    this.insertEntry.run(seq, groupId, index, term, kind, entrySum(seq, groupId, entry), data)
+    this.statements.insertEntry.run(seq, groupId, index, term, kind, entrySum(seq, groupId, entry), data)
   }
 
   /** Writes a group without its entries, or deletes it. */
   private writeGroup(groupId: number, group: GroupIndex | undefined): void {
     if (group === undefined) {
-      this.deleteGroup.run(groupId)
+      this.statements.deleteGroup.run(groupId)
       return
     }
     const { damage, firstSeq, state, truncated } = group
     const sum = groupSum(groupId, truncated, firstSeq, state)
     // A right checksum would make a corrupt state look right.
     const written = damage === undefined ? sum : sum + 1 - 2 * (sum % 2)
-    this.replaceGroup.run(groupId, truncated.index, truncated.term, firstSeq, written, state ?? null)
+    this.statements.replaceGroup.run(groupId, truncated.index, truncated.term, firstSeq, written, state ?? null)
   }
 
   /** These rows are not needed any more. */
@@ -198,7 +195,7 @@ export class RaftFile {
       left -= count
     }
     this.transaction(() => {
-      for (const [from, to] of runs) this.deleteRows.run(from, to)
+      for (const [from, to] of runs) this.statements.deleteRows.run(from, to)
     })
     this.dead.splice(0, runs.length, ...(rest === undefined ? [] : [rest]))
   }
@@ -208,6 +205,7 @@ export class RaftFile {
     const first = group.seq(index)
     let count = 1
     while (index + count < end && group.seq(index + count) === first + count && !group.isCached(index + count)) count++
+    this.readRows ??= prepareRows(this.db, readEntries())
     const rows = this.readRows.all(first, Math.min(first + count, this.nextSeq) - 1)
     if (rows.length !== Math.min(count, this.nextSeq - first)) {
       throw damagedFile(`the raft log (${count} entries expected, ${rows.length} found)`, this.path)

@@ -14,9 +14,8 @@ import {
   rejoinAdvice
 } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
-import { drizzle } from "drizzle-orm/better-sqlite3"
-import { prepareRows } from "../SqliteView.ts"
-import { raftGroup } from "../schema/raft.ts"
+import { allGroups, entryHeads } from "../statements/raft.ts"
+import { prepareRows } from "../statements/text.ts"
 import { type DeadRun, GroupIndex } from "./GroupIndex.ts"
 import type { JournalRecord } from "./journalRecords.ts"
 
@@ -38,17 +37,19 @@ type EntryRow = readonly [
   bytes: number
 ]
 
+type GroupRow = readonly [groupId: number, index: number, term: number, firstSeq: number, sum: number, state: unknown]
+
 /** The groups without their entries. */
 export const loadGroups = (db: Database, path: string): Map<number, GroupIndex> => {
   const groups = new Map<number, GroupIndex>()
-  for (const row of drizzle(db).select().from(raftGroup).all()) {
-    const truncated = { index: row.truncatedIndex, term: row.truncatedTerm }
-    if (!isSumOfGroupHead(row.sum, row.groupId, truncated, row.firstSeq)) throw damagedFile("a group's record", path)
-    const group = new GroupIndex(truncated, row.firstSeq, row.state ?? undefined)
-    if (groupSum(row.groupId, truncated, row.firstSeq, group.state) !== row.sum) {
-      group.damage = damagedGroup(row.groupId, "the state", path)
-    }
-    groups.set(row.groupId, group)
+  for (const [groupId, index, term, firstSeq, sum, state] of prepareRows<GroupRow>(db, allGroups()).all()) {
+    const truncated = { index, term }
+    if (!isSumOfGroupHead(sum, groupId, truncated, firstSeq)) throw damagedFile("a group's record", path)
+    // If the header of the row is corrupt, the state can have any type.
+    const group = new GroupIndex(truncated, firstSeq, state instanceof Uint8Array ? state : undefined)
+    if (groupSum(groupId, truncated, firstSeq, group.state) !== sum)
+      group.damage = damagedGroup(groupId, "the state", path)
+    groups.set(groupId, group)
   }
   return groups
 }
@@ -87,10 +88,7 @@ export const loadEntries = (db: Database, path: string, groups: ReadonlyMap<numb
   let nextSeq = 1
   for (const { firstSeq } of groups.values()) nextSeq = Math.max(nextSeq, firstSeq)
   const dead: Array<DeadRun> = []
-  const step = prepareRows<EntryRow>(
-    db,
-    "SELECT seq, group_id, log_index, term, kind, sum, length(data) FROM raft_entry WHERE seq > ? ORDER BY seq LIMIT ?"
-  )
+  const step = prepareRows<EntryRow>(db, entryHeads())
   let last = 0
   for (;;) {
     const rows = step.all(last, rowsPerStep)

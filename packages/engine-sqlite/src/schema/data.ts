@@ -1,11 +1,11 @@
-/**
- * The tables of `data.db` for drizzle: one per column family, and `store_info`. They are created by the SQL in
- * `migrations/`, which also has what drizzle cannot express (WITHOUT ROWID, STRICT, views).
- */
-import { blob, integer, sqliteTable } from "drizzle-orm/sqlite-core"
+/** The tables of `data.db`: one per column family, and `store_info`. A change needs a new version in `versions.ts`. */
+import type { ColumnFamily } from "@reefkv/engine"
+import { sql } from "drizzle-orm"
+import { blob, integer, type SQLiteColumn, type SQLiteTable, sqliteTable } from "drizzle-orm/sqlite-core"
 import { storeInfo } from "./storeInfo.ts"
+import { readableView } from "./views.ts"
 
-const family = <Name extends string>(name: Name) =>
+export const familyTable = <Name extends string>(name: Name) =>
   sqliteTable(name, {
     key: blob("key", { mode: "buffer" }).primaryKey(),
     /** See checksum.ts in `@reefkv/engine`. */
@@ -13,15 +13,55 @@ const family = <Name extends string>(name: Name) =>
     value: blob("value", { mode: "buffer" }).notNull()
   })
 
-/** Its values may be large, so the rows stand in the order of their writes: see migrations/data_0003.sql. */
+/**
+ * Its values may be large, so they stand in the order of their writes, with an index for their keys. A new value then does not write
+ * a page for each scattered key: the index has a few pages for the keys of many.
+ */
 export const cfDefault = sqliteTable("cf_default", {
   id: integer("id").primaryKey(),
   key: blob("key", { mode: "buffer" }).notNull().unique(),
   sum: integer("sum").notNull(),
   value: blob("value", { mode: "buffer" }).notNull()
 })
-export const cfLock = family("cf_lock")
-export const cfWrite = family("cf_write")
-export const cfRaft = family("cf_raft")
+export const cfLock = familyTable("cf_lock")
+export const cfWrite = familyTable("cf_write")
+export const cfRaft = familyTable("cf_raft")
 
 export const dataSchema = { storeInfo, cfDefault, cfLock, cfWrite, cfRaft }
+
+export type KeyValueTable = SQLiteTable & Readonly<Record<"key" | "value", SQLiteColumn>>
+export type FamilyTable = KeyValueTable & { readonly sum: SQLiteColumn }
+
+export const tableOf: Readonly<Record<ColumnFamily, FamilyTable>> = {
+  default: cfDefault,
+  lock: cfLock,
+  write: cfWrite,
+  raft: cfRaft
+}
+
+/** Shows each key as hex, and as text with a dot for each unprintable byte. */
+export const readableKeys = (table: KeyValueTable) => {
+  const key = sql.identifier(table.key.name)
+  const value = sql.identifier(table.value.name)
+  return readableView(
+    table,
+    sql`SELECT
+  hex(${key}) AS key_hex,
+  (
+    WITH RECURSIVE printed (i, text) AS (
+      SELECT 0, ''
+      UNION ALL
+      SELECT i + 1, text || CASE
+        WHEN substr(hex(${key}), 2 * i + 1, 2) BETWEEN '20' AND '7E' THEN CAST(substr(${key}, i + 1, 1) AS TEXT)
+        ELSE '.'
+      END
+      FROM printed
+      WHERE i < length(${key})
+    )
+    SELECT text FROM printed WHERE i = length(${key})
+  ) AS key_text,
+  length(${value}) AS value_bytes,
+  hex(substr(${value}, 1, 64)) AS value_start_hex
+FROM ${table}`
+  )
+}

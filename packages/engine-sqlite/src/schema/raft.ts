@@ -1,9 +1,11 @@
 /**
- * The tables of `raft.db` for drizzle. One table has the entries of all groups in the order of their appends, so every append
- * writes only at the end of one B-tree, for any number of groups.
+ * The tables of `raft.db`. One table has the entries of all groups in the order of their appends, so every append
+ * writes only at the end of one B-tree, for any number of groups. A change needs a new version in `versions.ts`.
  */
-import { blob, integer, sqliteTable } from "drizzle-orm/sqlite-core"
+import { sql } from "drizzle-orm"
+import { blob, integer, type SQLiteColumn, type SQLiteTable, sqliteTable } from "drizzle-orm/sqlite-core"
 import { storeInfo } from "./storeInfo.ts"
+import { readableView } from "./views.ts"
 
 export const raftEntry = sqliteTable("raft_entry", {
   seq: integer("seq").primaryKey(),
@@ -27,3 +29,32 @@ export const raftGroup = sqliteTable("raft_group", {
 })
 
 export const raftSchema = { storeInfo, raftEntry, raftGroup }
+
+type Columns<Name extends string> = SQLiteTable & Readonly<Record<Name, SQLiteColumn>>
+
+/** Shows the entries that count: not those that were replaced or compacted, or are from before a reset. */
+export const readableEntries = (
+  entry: Columns<"seq" | "groupId" | "index" | "term" | "kind" | "data">,
+  group: Columns<"groupId" | "truncatedIndex" | "firstSeq">
+) => {
+  const [groupId, index, term, kind, data] = [entry.groupId, entry.index, entry.term, entry.kind, entry.data].map(
+    ({ name }) => sql.identifier(name)
+  )
+  return readableView(
+    entry,
+    sql`WITH entry AS (
+  SELECT
+    ${entry}.*,
+    min(${entry.index}) OVER (
+      PARTITION BY ${entry.groupId} ORDER BY ${entry.seq} ROWS BETWEEN 1 FOLLOWING AND UNBOUNDED FOLLOWING
+    ) AS replaced_from
+  FROM ${entry}
+  JOIN ${group} ON ${group.groupId} = ${entry.groupId}
+  WHERE ${entry.seq} >= ${group.firstSeq} AND ${entry.index} > ${group.truncatedIndex}
+)
+SELECT ${groupId}, ${index}, ${term}, ${kind}, length(${data}) AS data_bytes, hex(substr(${data}, 1, 64)) AS data_start_hex
+FROM entry
+WHERE replaced_from IS NULL OR replaced_from > ${index}
+ORDER BY ${groupId}, ${index}`
+  )
+}

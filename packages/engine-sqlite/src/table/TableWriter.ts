@@ -9,7 +9,7 @@ import { defaults } from "../options.ts"
 import type { WriteAheadLog } from "../WriteAheadLog.ts"
 
 /** Puts that are one statement. A call of the binding takes as long as SQLite needs for a row. */
-const putsAtOnce = 32
+export const putsAtOnce = 32
 
 interface FamilyStatements {
   readonly puts: Statement<Array<Uint8Array | number>>
@@ -27,19 +27,21 @@ interface KeyRow {
   readonly sum: number
 }
 
-/** With OR FAIL, SQLite keeps no copies of pages to undo the statement. After a failure the whole transaction is rolled back. */
-const insertOf = (cf: ColumnFamily, rows: number): string =>
-  `INSERT OR FAIL INTO cf_${cf} (key, sum, value) VALUES ${Array(rows).fill("(?, ?, ?)").join()}
-   ON CONFLICT (key) DO UPDATE SET sum = excluded.sum, value = excluded.value`
+/** The SQL of statements/data.ts. */
+export interface WriterStatements {
+  readonly families: Readonly<Record<ColumnFamily, Readonly<Record<keyof FamilyStatements, string>>>>
+  readonly setInfo: string
+  readonly copyFile: string
+}
 
-const familyStatements = (db: Database, cf: ColumnFamily): FamilyStatements => ({
-  puts: db.prepare(insertOf(cf, putsAtOnce)),
-  put: db.prepare(insertOf(cf, 1)),
-  delete: db.prepare(`DELETE FROM cf_${cf} WHERE key = ?`),
-  deleteRange: db.prepare(`DELETE FROM cf_${cf} WHERE key >= ? AND key < ?`),
-  deleteFrom: db.prepare(`DELETE FROM cf_${cf} WHERE key >= ?`),
-  below: db.prepare(`SELECT key, sum FROM cf_${cf} WHERE key < ? ORDER BY key DESC LIMIT 1`),
-  above: db.prepare(`SELECT key, sum FROM cf_${cf} WHERE key >= ? ORDER BY key LIMIT 1`)
+const prepareFamily = (db: Database, texts: WriterStatements["families"][ColumnFamily]): FamilyStatements => ({
+  puts: db.prepare(texts.puts),
+  put: db.prepare(texts.put),
+  delete: db.prepare(texts.delete),
+  deleteRange: db.prepare(texts.deleteRange),
+  deleteFrom: db.prepare(texts.deleteFrom),
+  below: db.prepare(texts.below),
+  above: db.prepare(texts.above)
 })
 
 /** A corrupt key could end the deletion of a range early, so that rows of the range would remain. */
@@ -54,18 +56,18 @@ export class TableWriter {
   private readonly statements: Record<ColumnFamily, FamilyStatements>
   private readonly setInfo: Statement<[string, string]>
 
-  constructor(db: Database, wal: WriteAheadLog) {
+  constructor(db: Database, wal: WriteAheadLog, { families, setInfo }: WriterStatements) {
     this.db = db
     this.wal = wal
     // The log grows while an old snapshot is open. SQLite truncates it when it begins the log again.
     db.pragma(`journal_size_limit = ${defaults.walBytesMax}`)
     this.statements = {
-      default: familyStatements(db, "default"),
-      lock: familyStatements(db, "lock"),
-      write: familyStatements(db, "write"),
-      raft: familyStatements(db, "raft")
+      default: prepareFamily(db, families.default),
+      lock: prepareFamily(db, families.lock),
+      write: prepareFamily(db, families.write),
+      raft: prepareFamily(db, families.raft)
     }
-    this.setInfo = db.prepare("REPLACE INTO store_info (name, value) VALUES (?, ?)")
+    this.setInfo = db.prepare(setInfo)
   }
 
   /** If this or a commit throws, the caller must call `rollback`. */

@@ -1,0 +1,70 @@
+/** The SQL that makes one version of a file from the one before. Drizzle's own generator knows neither STRICT nor WITHOUT ROWID. */
+import { getTableColumns, getTableName, type SQL, sql } from "drizzle-orm"
+import { getTableConfig, type SQLiteColumn, type SQLiteTable } from "drizzle-orm/sqlite-core"
+import { textOf } from "../statements/text.ts"
+import type { Version } from "./versions.ts"
+
+const columnsOf = (table: SQLiteTable): ReadonlyArray<SQLiteColumn> => Object.values(getTableColumns(table))
+const list = (parts: ReadonlyArray<SQL>): SQL => sql.join([...parts], sql.raw(", "))
+const named = ({ name }: { readonly name: string }): SQL => sql`${sql.identifier(name)}`
+
+/** Each table is STRICT. One whose key is no integer is WITHOUT ROWID: its rows are in the tree of the key, with no second one. */
+const createTable = (table: SQLiteTable): string => {
+  const { checks, columns, foreignKeys, indexes, name, primaryKeys, uniqueConstraints } = getTableConfig(table)
+  const hasMore =
+    [checks, foreignKeys, indexes, primaryKeys, uniqueConstraints].some(({ length }) => length > 0) ||
+    columns.some((column) => column.default !== undefined || column.generated !== undefined)
+  if (hasMore) throw new Error(`table ${name} has a constraint, index or default that definitions.ts cannot write`)
+  const definitions = columns.map((column) => {
+    const { isUnique, notNull, primary } = column
+    const words = [
+      column.getSQLType().toUpperCase(),
+      primary && "PRIMARY KEY",
+      notNull && "NOT NULL",
+      isUnique && "UNIQUE"
+    ]
+    return sql`${sql.identifier(column.name)} ${sql.raw(words.filter(Boolean).join(" "))}`
+  })
+  const hasRowId = columns.some((column) => column.primary && column.getSQLType() === "integer")
+  return textOf(
+    sql`CREATE TABLE ${table} (${list(definitions)}) ${sql.raw(hasRowId ? "STRICT" : "WITHOUT ROWID, STRICT")}`
+  )
+}
+
+/** Copies the rows into a new table, in the order of their keys. A new integer key numbers them. */
+const rebuildTable = (before: SQLiteTable, after: SQLiteTable, fills: Readonly<Record<string, SQL>>): Array<string> => {
+  const old = sql.identifier(`${getTableName(before)}_old`)
+  const kept = new Set(columnsOf(before).map(({ name }) => name))
+  const columns = columnsOf(after).filter(({ name }) => kept.has(name) || name in fills)
+  const values = columns.map((column) => fills[column.name] ?? named(column))
+  const key = columnsOf(before).filter(({ primary }) => primary)
+  return [
+    textOf(sql`ALTER TABLE ${before} RENAME TO ${old}`),
+    createTable(after),
+    textOf(
+      sql`INSERT INTO ${after} (${list(columns.map(named))}) SELECT ${list(values)} FROM ${old} ORDER BY ${list(key.map(named))}`
+    ),
+    textOf(sql`DROP TABLE ${old}`)
+  ]
+}
+
+export const noTables: Version = { tables: [], views: [] }
+
+export const statementsBetween = (before: Version, after: Version): Array<string> => {
+  const find = ({ tables }: Version, table: SQLiteTable) =>
+    tables.find((one) => getTableName(one) === getTableName(table))
+  return [
+    // A view would follow its table to the old name.
+    ...before.views.map((view) => textOf(sql`DROP VIEW ${named(view)}`)),
+    ...before.tables
+      .filter((table) => find(after, table) === undefined)
+      .map((table) => textOf(sql`DROP TABLE ${table}`)),
+    ...after.tables.flatMap((table) => {
+      const old = find(before, table)
+      if (old === undefined) return [createTable(table)]
+      if (createTable(old) === createTable(table)) return []
+      return rebuildTable(old, table, after.fills?.[getTableName(table)] ?? {})
+    }),
+    ...after.views.map((view) => textOf(sql`CREATE VIEW ${named(view)} AS ${view.query}`))
+  ]
+}
