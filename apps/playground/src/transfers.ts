@@ -35,7 +35,6 @@ const cut = Effect.fnUntraced(function* (scheduler: string) {
   const key = accountKey(ACCOUNTS - 1)
   const { regionId } = yield* post(scheduler, "keys", { op: "get", key, isTransaction: true })
   if (regionId !== undefined) yield* post(scheduler, "actions", { action: "split", regionId })
-  yield* Effect.sleep(CUT_PAUSE)
 })
 
 const transfer = Effect.gen(function* () {
@@ -63,6 +62,7 @@ export const runTransfers = Effect.fnUntraced(function* (scheduler: string) {
       for (let number = 0; number < ACCOUNTS; number++) txn.put(accountKey(number), String(START_BALANCE))
     })
   )
-  yield* Effect.repeat(Effect.ignore(cut(scheduler)), Schedule.recurs(CUTS - 1))
-  yield* Effect.repeat(Effect.ignore(transfer), Schedule.spaced(PAUSE))
+  const cuts = Effect.repeat(Effect.ignore(cut(scheduler)), { schedule: Schedule.spaced(CUT_PAUSE), times: CUTS - 1 })
+  const transfers = Effect.repeat(Effect.ignore(transfer), Schedule.spaced(PAUSE))
+  yield* Effect.all([cuts, transfers], { concurrency: 2, discard: true })
 })

@@ -8,8 +8,10 @@ import {
   awaitCondition,
   awaitReplicated,
   leaderOf,
+  quickStoreFlags,
   regionsOf,
   startCluster,
+  steadyLeaderFlags,
   storeEvents,
   type TestCluster
 } from "@reefkv/process/testing"
@@ -51,7 +53,7 @@ describe("kill -9 during a load", () => {
   test(
     "of a follower's store: no election follows",
     async () => {
-      await using cluster = await threeStores()
+      await using cluster = await startCluster({ stores: 3, engine: "sqlite", storeFlags: steadyLeaderFlags })
       await awaitReplicated(cluster.stores)
       await using kv = await clientOf(cluster)
       const load = startAckedLoad(kv, "follower/")
@@ -62,7 +64,8 @@ describe("kill -9 during a load", () => {
       const termBefore = (await regionsOf(leader))[0]!.term
       await follower.kill()
       await load.awaitMore(someKeys)
-      await follower.restart()
+      // Only this store can time out, so a higher term would be its fault.
+      await follower.restart(quickStoreFlags)
       await load.awaitMore(someKeys)
       await load.stop()
       await load.verify(kv)
@@ -162,9 +165,12 @@ describe("a store that was away while the leader truncated its log", () => {
         else absent.pause()
         const load = startAckedLoad(kv, "away/")
         await load.awaitMore(someKeys)
-        await awaitCondition("the log truncated beyond the absent store's last index", async () =>
-          (await regionsOf(leader))[0]!.truncated_index > before.last_index + entriesUnderWay ? true : undefined
-        )
+        // On both stores, because either can lead when the third one is back.
+        await awaitCondition("the logs truncated beyond the absent store's last index", async () => {
+          const regions = await Promise.all(cluster.stores.filter((store) => store !== absent).map(regionsOf))
+          const isBeyond = regions.every(([region]) => region!.truncated_index > before.last_index + entriesUnderWay)
+          return isBeyond ? true : undefined
+        })
         await load.stop()
         if (away === "stopped") await absent.restart()
         else absent.resume()

@@ -5,6 +5,7 @@ import { join } from "node:path"
 import { connect } from "@reefkv/client"
 import {
   awaitCondition,
+  awaitRefusal,
   awaitReplicated,
   flagArgs,
   leaderOf,
@@ -221,7 +222,7 @@ describe("a full disk", () => {
       await store!.restart({ "raftstore.disk-reserve-size": "4096TiB" })
       await store!.process.waitForLine(/ERROR +store \d+ refuses writes: its disk has \d+ bytes left/)
       await using kv = await connect(cluster.scheduler.address)
-      expect(await failureOf(kv.put("k", "w", { timeoutMs: 5_000 }))).toContain("the disk is full")
+      await awaitRefusal("the disk is full", (options) => kv.put("k", "w", options))
       expect(await kv.getString("k")).toBe("v")
       await store!.stop()
       await store!.restart({ "raftstore.disk-reserve-size": "1MiB" })

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { connect } from "@reefkv/client"
-import { awaitCondition, makeWorkplace } from "@reefkv/process/testing"
+import { awaitCondition, fetchJson, makeWorkplace } from "@reefkv/process/testing"
 
 const START_BALANCE = 1_000
 
@@ -16,9 +16,17 @@ test("with API V2 money moves between accounts of several regions, and none is l
       found.push(Number(new TextDecoder().decode(value)))
     return found
   }
+  await awaitCondition("a split", async () => {
+    const { count } = (await fetchJson(address, "/pd/api/v1/regions")) as { readonly count: number }
+    return count > 1 ? true : undefined
+  })
+  const before = await awaitCondition("the accounts", async () => {
+    const found = await balances()
+    return found.length > 0 ? found : undefined
+  })
   const moved = await awaitCondition("a transfer", async () => {
     const found = await balances()
-    return found.some((balance) => balance !== START_BALANCE) ? found : undefined
+    return found.some((balance, i) => balance !== before[i]) ? found : undefined
   })
   expect(moved.reduce((sum, balance) => sum + balance, 0)).toBe(moved.length * START_BALANCE)
   await kv.close()

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { Engine, WriteBatch } from "@reefkv/engine"
 import { layerStoppedStore } from "@reefkv/process"
-import { awaitReplicated, leaderOf, startCluster, storeRegions } from "@reefkv/process/testing"
+import { awaitReplicated, leaderOf, startCluster, steadyLeaderFlags, storeRegions } from "@reefkv/process/testing"
 import { Effect } from "effect"
 import { runAt } from "./support/runCtl.ts"
 
@@ -19,7 +19,7 @@ const plant = (directory: string, key: string) =>
   }).pipe(Effect.provide(layerStoppedStore(directory)), Effect.runPromise)
 
 test("replicas are equal, until a value is changed on one store", async () => {
-  await using cluster = await startCluster({ stores: 3, engine: "sqlite" })
+  await using cluster = await startCluster({ stores: 3, engine: "sqlite", storeFlags: steadyLeaderFlags })
   const pd = cluster.scheduler.address
   expect(await runAt(pd, "put", "city/delft", "Delft")).toEqual(["stored"])
   await awaitReplicated(cluster.stores)

@@ -3,7 +3,7 @@
  * process.
  */
 import { expect, test } from "bun:test"
-import { awaitCondition, awaitReplicated, leaderOf, startCluster } from "@reefkv/process/testing"
+import { awaitCondition, awaitReplicated, leaderOf, startCluster, steadyLeaderFlags } from "@reefkv/process/testing"
 import { bytes, makeRawCalls } from "./support/rawCalls.ts"
 
 const testTimeoutMs = 60_000
@@ -15,21 +15,25 @@ test(
     await awaitReplicated(cluster.stores)
     await using calls = makeRawCalls(cluster)
     const context = await calls.contextOf(bytes("k"))
-    const old = await leaderOf(cluster.stores, context.regionId)
-    const oldContext = await calls.contextAt(old, context)
-    expect(await calls.put(old, oldContext, "k", "old")).toMatchObject({ regionError: undefined, error: "" })
-    expect((await calls.get(old, oldContext, "k")).value).toEqual(bytes("old"))
+    /** A stall of the machine can cause an election at any time, so the leader is looked up for each attempt. */
+    const putAtLeader = (stores: typeof cluster.stores, value: string) =>
+      awaitCondition(`a leader that writes and reads "${value}"`, async () => {
+        const store = await leaderOf(stores, context.regionId)
+        const own = await calls.contextAt(store, context)
+        const put = await calls.put(store, own, "k", value)
+        const get = await calls.get(store, own, "k")
+        return put.regionError === undefined && get.regionError === undefined ? { store, own, put, get } : undefined
+      })
+    const { get, own: oldContext, put, store: old } = await putAtLeader(cluster.stores, "old")
+    expect([put.error, get.value]).toEqual(["", bytes("old")])
 
     old.pause()
+    const others = cluster.stores.filter((store) => store !== old)
+    // A signal takes effect later. When another store leads, this one is frozen and cannot answer with the value of that time.
+    await leaderOf(others, context.regionId)
     // These requests wait in the sockets of the frozen process, which reads them first after SIGCONT.
     const asked = Array.from({ length: 20 }, () => calls.get(old, oldContext, "k"))
-    const others = cluster.stores.filter((store) => store !== old)
-    const next = await leaderOf(others, context.regionId)
-    const nextContext = await calls.contextAt(next, context)
-    await awaitCondition("the new leader's write", async () => {
-      const { regionError, error } = await calls.put(next, nextContext, "k", "new")
-      return regionError === undefined && error === "" ? true : undefined
-    })
+    expect((await putAtLeader(others, "new")).put.error).toBe("")
     old.resume()
     for (const { regionError, value } of await Promise.all(asked)) {
       if (regionError === undefined) expect(value).toEqual(bytes("new"))
@@ -66,7 +70,7 @@ test(
 test(
   "a second SIGTERM ends a store at once while it waits for other stores",
   async () => {
-    await using cluster = await startCluster({ stores: 3, engine: "memory" })
+    await using cluster = await startCluster({ stores: 3, engine: "memory", storeFlags: steadyLeaderFlags })
     await awaitReplicated(cluster.stores)
     await using calls = makeRawCalls(cluster)
     const context = await calls.contextOf(bytes("k"))

@@ -1,7 +1,7 @@
 /** A store whose disk has less free space than its reserve, with real processes. */
 import { expect, test } from "bun:test"
 import { connect } from "@reefkv/client"
-import { awaitCondition, leaderOf, regionsOf, startCluster } from "@reefkv/process/testing"
+import { awaitCondition, awaitRefusal, leaderOf, regionsOf, startCluster } from "@reefkv/process/testing"
 
 /** More than any disk has. */
 const reserve = { "raftstore.disk-reserve-size": "1000000GiB" }
@@ -14,7 +14,7 @@ test("a store with a full disk refuses writes, and its leaders move to a store w
   await using kv = await connect(scheduler.address)
   const { id } = (await regionsOf(stores[0]!))[0]!
   const leader = await leaderOf(stores, id)
-  await expect(kv.put("key", "refused", { timeoutMs: 3_000 })).rejects.toThrow("the disk is full")
+  await awaitRefusal("the disk is full", (options) => kv.put("key", "refused", options))
 
   const roomy = stores.find((store) => store !== leader)!
   await roomy.stop()

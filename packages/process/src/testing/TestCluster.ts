@@ -102,6 +102,12 @@ export const quickStoreFlags: Flags = {
   "raftstore.store-heartbeat-interval": "500ms"
 }
 
+/**
+ * For tests that rely on the leader to stay: on a busy machine a process can stall for longer than a quick election timeout.
+ * With these an election takes a minute, so leaders change only by transfer.
+ */
+export const steadyLeaderFlags: Flags = { "raftstore.election-ticks": "1200" }
+
 /** Answers when every region has its replicas: from then on any one of three stores may die. */
 export const startCluster = async (options: TestClusterOptions): Promise<TestCluster> => {
   const workplace = makeWorkplace()

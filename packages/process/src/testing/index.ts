@@ -1,4 +1,5 @@
 export { awaitCondition, conditionTimeoutMs } from "./awaitCondition.ts"
+export { awaitRefusal } from "./awaitRefusal.ts"
 export { commandOf } from "./commandOf.ts"
 export { directoryBytes } from "./directoryBytes.ts"
 export { fetchJson, type StoreRegion, storeEvents, storePending, storeRegions } from "./httpStatus.ts"
@@ -12,6 +13,7 @@ export {
   quickStoreFlags,
   type StoreMember,
   startCluster,
+  steadyLeaderFlags,
   type TestCluster,
   type TestClusterOptions,
   type Workplace

@@ -23,29 +23,34 @@ export const leaderOf = <Store extends ObservedStore>(stores: ReadonlyArray<Stor
 const voterRole = 0
 
 /**
- * Waits until every region has a leader and the replicas that the scheduler makes on this number of stores, all with the
- * same applied index.
+ * Waits until every region has a leader and the replicas that the scheduler makes on this number of stores, and each
+ * replica has applied what any of them had applied by then. Under a load their indexes are equal only by chance.
  */
-export const awaitReplicated = (stores: ReadonlyArray<ObservedStore>): Promise<void> =>
-  awaitCondition("all replicas of each region, with equal applied indexes", async () => {
+export const awaitReplicated = async (stores: ReadonlyArray<ObservedStore>): Promise<void> => {
+  const goals = new Map<number, number>()
+  await awaitCondition("all replicas of each region, caught up with each other", async () => {
     const wanted = Math.min(defaultSchedulerConfig.maxReplicas, stores.length)
     const views = await Promise.all(stores.map((store) => storeRegions(store.statusAddress)))
     const ids = new Set(views.flatMap((regions) => regions.map(({ id }) => id)))
     const isReplicated = (id: number): boolean => {
       const replicas = views.flatMap((regions) => regions.filter((region) => region.id === id))
-      return (
+      const isWhole =
         replicas.length === wanted &&
         replicas.every(
-          ({ applied_index, leader_peer_id, peers }) =>
+          ({ leader_peer_id, peers }) =>
             leader_peer_id !== 0 &&
-            applied_index === replicas[0]?.applied_index &&
             peers.length === wanted &&
             peers.filter(({ role }) => role === voterRole).length === votersAmong(wanted)
         )
-      )
+      if (!isWhole) return false
+      const applied = replicas.map(({ applied_index }) => applied_index)
+      const goal = goals.get(id) ?? Math.max(...applied)
+      goals.set(id, goal)
+      return Math.min(...applied) >= goal
     }
-    return ids.size > 0 && [...ids].every(isReplicated) ? true : undefined
-  }).then(() => undefined)
+    return ids.size > 0 && [...ids].map(isReplicated).every(Boolean) ? true : undefined
+  })
+}
 
 /** The regions of one store, sorted by id. */
 export const regionsOf = async (store: ObservedStore): Promise<ReadonlyArray<StoreRegion>> =>
