@@ -1,5 +1,5 @@
 /** The error of this package. Its reason says whether data may have changed. */
-import { fromHex, PERMISSION_DENIED } from "@reefkv/wire"
+import { fromHex, isOverLimit, PERMISSION_DENIED } from "@reefkv/wire"
 import { Data, Equal, Hash } from "effect"
 
 /**
@@ -60,6 +60,11 @@ export class KvError extends Data.TaggedError("KvError")<{
 }
 
 export const invalidArgument = (message: string): KvError => new KvError({ reason: "invalid-argument", message })
+
+export const nothingWritten = "; nothing was written"
+
+/** A store's refusal. One for a size says that the data is unchanged. */
+export const explained = (text: string): string => (isOverLimit(text) ? `${text}${nothingWritten}` : text)
 
 /** The reason of an error that a store has put into a reply as text: `denied` or `refused`. */
 export const reasonOfText = (text: string): "denied" | "refused" =>

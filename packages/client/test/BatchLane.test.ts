@@ -63,6 +63,23 @@ const setUp = (batchMax = 4) => {
 }
 
 describe("a lane", () => {
+  test("ends a message by the bytes of keys too", () => {
+    const { lane, streams, turn } = setUp(128)
+    const key = new Uint8Array(1024 * 1024)
+    const waiter = { onReply: () => {}, onLost: () => {} }
+    for (const request of [
+      { case: "rawGet", value: kvrpcpb.RawGetRequest.create({ key }) },
+      { case: "batchGet", value: kvrpcpb.BatchGetRequest.create({ keys: [key] }) },
+      { case: "scan", value: kvrpcpb.ScanRequest.create({ endKey: key }) },
+      { case: "prewrite", value: kvrpcpb.PrewriteRequest.create({ primaryLock: key }) },
+      { case: "rawGet", value: kvrpcpb.RawGetRequest.create() }
+    ] as const) {
+      lane.send({ waiter, request, id: 0 })
+    }
+    turn()
+    expect(streams[0]?.sent.map(({ requests }) => requests.length)).toEqual([1, 1, 1, 1, 1])
+  })
+
   test("sends the requests of one turn in messages of limited size, on one stream", () => {
     const { lane, messages, send, streams, tasks, turn } = setUp()
     for (const name of "abcdefghij") send(name)

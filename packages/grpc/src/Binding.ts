@@ -80,6 +80,8 @@ interface BindingOf<Kind extends string, Start> {
   readonly kind: Kind
   readonly path: string
   readonly start: Start
+  /** The largest message, instead of the server's limit. */
+  readonly receiveBytesMax?: number
 }
 
 /** A handler over encoded messages. */

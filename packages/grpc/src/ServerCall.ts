@@ -11,6 +11,7 @@
  * compressed.
  */
 import { gunzipSync, inflateSync } from "node:zlib"
+import { requestTooLarge } from "@reefkv/wire"
 import type { Binding, Call, Flow, Inbound, Outbound, Reply, Sink } from "./Binding.ts"
 import { GrpcCode } from "./GrpcStatus.ts"
 import type { HeaderList } from "./http2/HpackDecoder.ts"
@@ -123,7 +124,7 @@ export class Calls {
     }
     peer.isAccepted = true
     this.streams++
-    const call = new ServerCall(this, stream, binding, about, encoding, this.receiveBytesMax)
+    const call = new ServerCall(this, stream, binding, about, encoding, binding.receiveBytesMax ?? this.receiveBytesMax)
     this.openCalls.add(call)
     stream.listen(call)
     call.begin()
@@ -280,7 +281,7 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
   }
 
   onTooLarge(bytes: number): void {
-    this.abort(GrpcCode.resourceExhausted, `a request of ${bytes} bytes exceeds the limit of ${this.receiveBytesMax}`)
+    this.abort(GrpcCode.resourceExhausted, requestTooLarge(bytes, this.receiveBytesMax))
   }
 
   onMessage(bytes: Uint8Array, compressed: boolean): void {

@@ -435,3 +435,43 @@ test("values that were replaced are compacted early if they are large", () =>
       expect(yield* reasonOf(etcd.range(range("k", "", { revision: 20 })))).toBe("no refusal")
     })
   ))
+
+describe("sizes", () => {
+  const mib = "v".repeat(1024 * 1024)
+
+  test("the end of a range counts for the size of a request", () =>
+    withEtcd((etcd) =>
+      Effect.gen(function* () {
+        const value = remove("a", mib + mib)
+        expect(yield* reasonOf(etcd.deleteRange(value))).toBe("requestTooLarge")
+        const txn = etcdserverpb.TxnRequest.create({ success: [{ request: { case: "requestDeleteRange", value } }] })
+        expect(yield* reasonOf(etcd.txn(txn))).toBe("requestTooLarge")
+      })
+    ))
+
+  test("a transaction that would read the same data into a response of 381 MiB is refused, and writes nothing", () =>
+    withEtcd((etcd) =>
+      Effect.gen(function* () {
+        for (const key of "abc") yield* etcd.put(put(key, mib))
+        const reads = new Array(127).fill({ request: { case: "requestRange", value: everything } })
+        const success = [{ request: { case: "requestPut", value: put("d") } }, ...reads]
+        expect(yield* reasonOf(etcd.txn(etcdserverpb.TxnRequest.create({ success })))).toBe("responseTooLarge")
+        expect((yield* etcd.range(range("d"))).count).toBe(0)
+      })
+    ))
+
+  test("large writes that wait together are written in batches of limited size", () =>
+    Effect.gen(function* () {
+      const batches: Array<number> = []
+      const write = (commands: ReadonlyArray<Command>) => Effect.sync(() => void batches.push(commands.length))
+      const etcd = makeEtcd({
+        log: { write, sync: Effect.yieldNow },
+        persisted: { revisions: [], leases: [], compactedRevision: 0 },
+        fork: () => {},
+        nextDouble: () => 0,
+        nowMs: () => 0
+      })
+      yield* Effect.forEach([..."abcdefghijkl"], (key) => etcd.put(put(key, mib)), { concurrency: "unbounded" })
+      expect(batches).toEqual([1, 8, 3])
+    }).pipe(Effect.runPromise))
+})

@@ -17,7 +17,7 @@ const everything: KeyRange = { start: new Uint8Array(), end: new Uint8Array() }
 /** One store with versions that are written directly, as `key`, commit timestamp and type. */
 const makeStore = (versions: ReadonlyArray<readonly [key: string, ts: number, type: WriteType]>) => {
   const engine = makeMemoryEngine({ disk: new MemoryDisk() })
-  const router = new MemoryRouter(engine, [wholeRegion()], { storeId: 1 })
+  const router = new MemoryRouter(engine, [wholeRegion()], { storeId: 1, raftEntryMaxBytes: 256 * 1024 })
   const header = { regionId: 1, epoch: { confVer: 1, version: 1 }, peer: undefined, term: 0, deadlineMs: 0 }
   const write = (commands: Parameters<typeof router.write>[0]["commands"]) =>
     commands.length === 0 ? undefined : Effect.runSync(Effect.sync(() => router.write({ header, commands }, () => {})))
@@ -101,6 +101,24 @@ describe("garbage", () => {
       { numRuns: 200 }
     )
   })
+
+  test("the deletes of long keys are divided so that each batch fits into a Raft entry", () =>
+    Effect.gen(function* () {
+      const long = (i: number) => `${i}`.padEnd(4_000, "k")
+      const store = makeStore([
+        ...Array.from({ length: 100 }, (_, i) => [long(i >> 1), 10 + (i % 2) * 10, "put"] as const),
+        ...Array.from({ length: 40 }, (_, i) => [long(99), 10 + i * 2, "put"] as const)
+      ])
+      yield* makeStorage({
+        config: { ...defaultStorageConfig, apiVersion: "V1", valueMaxBytes: 192 * 1024 },
+        clocks: { nowSeconds: () => 1_000, monotonicMs: () => 0 },
+        router: store.router,
+        engine: store.engine,
+        scheduler: { timestamp: Effect.succeed(0n), gcSafePoint: Effect.succeed(100n) }
+      })
+      yield* TestClock.adjust("3 minutes")
+      expect(store.count("write")).toBe(51)
+    }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise))
 
   test("a store learns the safe point, refuses reads below it at once, and deletes later", () =>
     Effect.gen(function* () {

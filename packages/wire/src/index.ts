@@ -10,6 +10,7 @@ export { SEAL_FIELD_NUMBER, sealed } from "./codec/sealed.ts"
 export { WireError, type WireErrorReason } from "./codec/WireError.ts"
 export { Writer } from "./codec/Writer.ts"
 export { otherVersionAdvice, TRANSACTIONS_ADVICE } from "./errors/apiVersionAdvice.ts"
+export { isOverLimit, keyTooLarge, requestTooLarge, valueTooLarge } from "./errors/overLimit.ts"
 export { PERMISSION_DENIED } from "./errors/permissionDenied.ts"
 export * as regionError from "./errors/regionError.ts"
 export { REPLY_TOO_LARGE } from "./errors/replyTooLarge.ts"
@@ -125,6 +126,7 @@ export {
   regionContains,
   sameEpoch
 } from "./region.ts"
+export { lockBytes, pairBytes, replyBytes } from "./replyBytes.ts"
 export { requestBytes } from "./requestBytes.ts"
 export { linesOfFile, TextError, type TextOptions, TextReader, textOfFile } from "./text/TextReader.ts"
 export { terminalJson, terminalLine, terminalText } from "./text/terminalText.ts"

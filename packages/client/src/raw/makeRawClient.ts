@@ -28,6 +28,7 @@ import type { RawClientService } from "./RawClient.ts"
 import { listRegions, splitAt } from "./regionCalls.ts"
 import { entriesOf, valueOf } from "./replies.ts"
 import { scan } from "./scans.ts"
+import { writeBatch } from "./writeBatch.ts"
 
 export const rawClientOver = (routing: Routing): RawClientService => {
   const { codec, pd, runner, settings, stats } = routing
@@ -94,22 +95,18 @@ export const rawClientOver = (routing: Routing): RawClientService => {
     batchPut: (entries, options) =>
       runner.started(() => {
         const ttl = ttlOf(options)
-        return runBatch(routing, {
+        return writeBatch(routing, {
           items: pairItems(entries),
           deadlineMs: deadline(options),
-          make: (group) => batchPutCommand(codec, group, ttl, how(options)),
-          onReply: nothing,
-          shrink: false
+          make: (group) => batchPutCommand(codec, group, ttl, how(options))
         })
       }),
     batchDelete: (keys, options) =>
       runner.started(() =>
-        runBatch(routing, {
+        writeBatch(routing, {
           items: keyItems(keys),
           deadlineMs: deadline(options),
-          make: (group) => batchDeleteCommand(codec, group, how(options)),
-          onReply: nothing,
-          shrink: false
+          make: (group) => batchDeleteCommand(codec, group, how(options))
         })
       ),
     deleteRange: (range, options) =>

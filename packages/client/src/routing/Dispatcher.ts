@@ -13,10 +13,10 @@
  * Each call is settled exactly once. A write whose answer was lost is sent again only if its command allows it.
  * Otherwise it fails as `undetermined`, as does any call at its deadline if a store may have applied its write.
  */
-import { GrpcCode, type GrpcError, isDenial, type TokenSource, traceHeaders } from "@reefkv/grpc"
-import type { metapb } from "@reefkv/wire"
+import { GrpcCode, GrpcError, isDenial, type TokenSource, traceHeaders } from "@reefkv/grpc"
+import { isOverLimit, type metapb } from "@reefkv/wire"
 import { type Clock, Effect, type Fiber, type Random, Result } from "effect"
-import { KvError, type KvErrorReason, reasonOfText } from "../KvError.ts"
+import { KvError, type KvErrorReason, nothingWritten, reasonOfText } from "../KvError.ts"
 import { withVersionAdvice } from "../keyForm/refusals.ts"
 import { monotonicMs } from "../monotonicMs.ts"
 import type { BatchedReply, Ticket } from "../store/BatchLane.ts"
@@ -28,7 +28,7 @@ import { isUnreachable, storeProblem, unreachableStores } from "../unreachable.t
 import { Backoff, type BackoffSchedule, backoffs } from "./backoff.ts"
 import { Call, type CallListener, type CallOwner } from "./Call.ts"
 import type { Command, RegionReply } from "./Command.ts"
-import { callText, isRefusal, isRefusalOfAll, mayBeApplied, neverSent } from "./callErrors.ts"
+import { callText, isRefusal, isRefusalOfAll, isTooLarge, mayBeApplied, neverSent } from "./callErrors.ts"
 import { Deadlines } from "./Deadlines.ts"
 import { followRegionError } from "./followRegionError.ts"
 import type { Locator } from "./Locator.ts"
@@ -227,7 +227,8 @@ export class Dispatcher implements CallOwner {
     }
     region.peersFailed = 0
     if (error !== undefined && error !== "") {
-      this.fail(call, reasonOfText(error), withVersionAdvice(error))
+      if (isOverLimit(error)) this.refuseForSize(call, error)
+      else this.fail(call, reasonOfText(error), withVersionAdvice(error))
       return
     }
     this.settle(call)
@@ -253,7 +254,8 @@ export class Dispatcher implements CallOwner {
         this.retry(call, why, next.backoff, next.minimumMs)
         return
       case "refuse":
-        this.fail(call, "refused", call.trouble)
+        if (error.raftEntryTooLarge !== undefined) this.refuseForSize(call, call.trouble)
+        else this.fail(call, "refused", call.trouble)
         return
       case "undetermined":
         if (call.command.write) call.uncertain = true
@@ -274,6 +276,11 @@ export class Dispatcher implements CallOwner {
     call.ticket = undefined
     call.trouble = `store ${peer.storeId} at ${call.address}: ${error?.message ?? "the connection was closed"}`
     if (error !== undefined && isUnreachable(error)) this.noteUnreached(call, error)
+    // A stream that ends for a size may end for another request than this one.
+    if (error !== undefined && isTooLarge(error) && !(sent && call.lane !== undefined)) {
+      this.refuseForSize(call, error.message)
+      return
+    }
     if (error?.code === GrpcCode.unauthenticated && this.options.renewToken !== undefined && !call.isTokenRenewed) {
       this.renewToken(call, this.options.renewToken)
       return
@@ -387,6 +394,7 @@ export class Dispatcher implements CallOwner {
   private onSchedulerFailure<Reply extends RegionReply>(call: Call<Reply>, error: KvError): void {
     call.trouble = error.message
     if (error.reason === "unavailable") this.retry(call, "scheduler", backoffs.scheduler)
+    else if (error.cause instanceof GrpcError && isTooLarge(error.cause)) this.refuseForSize(call, error.message)
     else this.fail(call, error.reason, error.message)
   }
 
@@ -436,6 +444,10 @@ export class Dispatcher implements CallOwner {
     call.settled = true
     this.open.delete(call)
     if (call.span !== undefined) this.options.traces?.end(call.span, call.attempts, error)
+  }
+
+  private refuseForSize<Reply extends RegionReply>(call: Call<Reply>, why: string): void {
+    this.fail(call, "refused", call.command.write && !call.uncertain ? `${why}${nothingWritten}` : why)
   }
 
   private fail<Reply extends RegionReply>(call: Call<Reply>, because: KvErrorReason, what: string): void {

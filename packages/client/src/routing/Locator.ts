@@ -19,6 +19,8 @@ import type { CachedRegion, RegionCache } from "./RegionCache.ts"
 const ASKED_MAX = 8
 /** The most keys in one request. */
 const BATCH_MAX = 128
+/** The most bytes of keys in one request, unless it has a single key. */
+const BATCH_BYTES_MAX = 1024 * 1024
 /** The timeout of one request; the caller may try again. */
 const ASK_MS = 5_000
 /** Greater than any key at which a normal cluster splits. If it is not, the search continues from the region found. */
@@ -106,11 +108,19 @@ export class Locator {
     while (this.asked.size < ASKED_MAX && this.waiting.length > 0) {
       const batch: Array<Question> = []
       const later: Array<Question> = []
+      let bytes = 0
       for (const question of this.waiting) {
         const hit = this.lookup(question)
         if (hit !== undefined) question.done(Result.succeed(hit))
-        else if (batch.length === 0 || (batch.length < BATCH_MAX && !question.before && !batch[0]?.before)) {
+        else if (
+          batch.length === 0 ||
+          (batch.length < BATCH_MAX &&
+            bytes + question.key.length <= BATCH_BYTES_MAX &&
+            !question.before &&
+            !batch[0]?.before)
+        ) {
           batch.push(question)
+          bytes += question.key.length
         } else later.push(question)
       }
       this.waiting = later

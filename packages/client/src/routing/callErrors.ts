@@ -1,6 +1,6 @@
 /** What the Dispatcher says of a failed call, and what it concludes from an error of gRPC. */
 import { GrpcCode, type GrpcError, isDenial, notConnected } from "@reefkv/grpc"
-import { printable } from "@reefkv/wire"
+import { isOverLimit, printable } from "@reefkv/wire"
 import { isUnknownHost } from "../unreachable.ts"
 import type { Command, RegionReply } from "./Command.ts"
 
@@ -24,6 +24,10 @@ export const callText = (command: Command<RegionReply>): string => {
 
 /** Errors that every request to this store would get. */
 export const isRefusalOfAll = (error: GrpcError): boolean => error.code === GrpcCode.unimplemented || isDenial(error)
+
+/** The message was refused for its size, before any of it was read. */
+export const isTooLarge = ({ code, message }: GrpcError): boolean =>
+  code === GrpcCode.resourceExhausted && isOverLimit(message)
 
 /** Errors that this request would get again. */
 export const isRefusal = (error: GrpcError): boolean =>

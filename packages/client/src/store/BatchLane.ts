@@ -6,8 +6,8 @@
  * the queue waits for `writable`. When the stream ends, all queued and sent requests fail with `onLost`, and the next
  * request opens a new stream. This is the client's hot path, so it uses no Effect.
  */
-import type { GrpcChannel, GrpcError, RequestStream } from "@reefkv/grpc"
-import { requestBytes, services, type tikvpb } from "@reefkv/wire"
+import { type GrpcChannel, GrpcCode, GrpcError, RECEIVE_BYTES_MAX, type RequestStream } from "@reefkv/grpc"
+import { requestBytes, requestTooLarge, services, type tikvpb } from "@reefkv/wire"
 
 export type BatchedRequest = NonNullable<tikvpb.BatchCommandsRequest_Request["cmd"]>
 export type BatchedReply = NonNullable<tikvpb.BatchCommandsResponse_Response["cmd"]>
@@ -46,6 +46,8 @@ const sweepMin = 1_024
  * be one.
  */
 const messageBytesMax = 1024 * 1024
+/** A larger request is not sent: its message could end the stream, and with it all other requests. */
+const requestBytesMax = RECEIVE_BYTES_MAX - 2 * messageBytesMax
 
 export class BatchLane implements Lane {
   private readonly channel: GrpcChannel
@@ -110,11 +112,17 @@ export class BatchLane implements Lane {
       for (; next < queue.length && requests.length < this.batchMax && bytes < messageBytesMax; next++) {
         const ticket = queue[next] as Ticket
         if (ticket.waiter === undefined) continue
+        const size = requestBytes(ticket.request.value)
+        if (size > requestBytesMax) {
+          const message = requestTooLarge(size, requestBytesMax)
+          ticket.waiter.onLost(new GrpcError({ code: GrpcCode.resourceExhausted, message }), false)
+          continue
+        }
         ticket.id = ++this.lastId
         this.inFlight.set(ticket.id, ticket)
         requests.push({ cmd: ticket.request })
         requestIds.push(ticket.id)
-        bytes += requestBytes(ticket.request.value)
+        bytes += size
       }
       if (requests.length === 0) break
       this.stream ??= this.open()

@@ -10,7 +10,7 @@ import { type kvrpcpb, mapKey } from "@reefkv/wire"
 import { Effect, type Fiber, Stream } from "effect"
 import { keyItems } from "../arguments.ts"
 import { checkedKey, own, toKey, toValue } from "../Bytes.ts"
-import { invalidArgument, type KvError, reasonOfText } from "../KvError.ts"
+import { invalidArgument, type KvError } from "../KvError.ts"
 import { Backoff } from "../routing/backoff.ts"
 import type { KeyItem } from "../routing/keys.ts"
 import type { ClearLocks } from "./clearLocks.ts"
@@ -18,7 +18,7 @@ import { heartBeatCommand, pessimisticLockCommand, unlockCommand, type Writing }
 import { ReadTimestamp } from "./ReadTimestamp.ts"
 import { SnapshotReads } from "./SnapshotReads.ts"
 import type { CommitLimit, Transaction } from "./TxnClient.ts"
-import { conflictAt, refusalOf, type TxnParts } from "./TxnParts.ts"
+import { conflictAt, isAboutRequest, refusalOf, type TxnParts } from "./TxnParts.ts"
 import { WriteBuffer } from "./WriteBuffer.ts"
 
 /** How long other transactions wait for the locks of a client that has stopped. */
@@ -234,7 +234,9 @@ export class OpenTransaction implements Transaction {
               errors.push(...value.errors)
             }
             return undefined
-          }
+          },
+          // The values of all keys may not fit into one reply.
+          { shrink: true }
         )
         if (this.primary !== undefined) this.startHeartBeats(startTs, this.primary)
         left = failed
@@ -264,7 +266,7 @@ export class OpenTransaction implements Transaction {
       const { codec } = this.parts.routing
       for (const error of errors) {
         if (error.locked !== undefined || error.conflict !== undefined) continue
-        const holdsLocks = this.primary !== undefined && reasonOfText(error.abort) !== "denied"
+        const holdsLocks = this.primary !== undefined && !isAboutRequest(error)
         if (error.deadlock !== undefined) {
           this.conflict = conflictAt(
             codec.decodeKey(error.deadlock.lockKey),

@@ -1,8 +1,8 @@
 /** What all parts of the transactional client use: requests to the stores, timestamps, and waits. */
-import { hex, type kvrpcpb, printable } from "@reefkv/wire"
+import { hex, isOverLimit, type kvrpcpb, printable } from "@reefkv/wire"
 import { Duration, Effect, type Random } from "effect"
 
-import { KvError, reasonOfText } from "../KvError.ts"
+import { explained, KvError, reasonOfText } from "../KvError.ts"
 import { type Backoff, backoffs } from "../routing/backoff.ts"
 import type { BatchCommand, RegionReply } from "../routing/Command.ts"
 import type { KeyItem } from "../routing/keys.ts"
@@ -65,11 +65,15 @@ export class TxnParts {
   }
 }
 
+/** True for an error about the request itself. Any other abort of a transaction that holds locks means that it has lost them. */
+export const isAboutRequest = ({ abort }: kvrpcpb.KeyError): boolean =>
+  reasonOfText(abort) === "denied" || isOverLimit(abort)
+
 /** An error of a store that a repetition would not change. */
 export const refusalOf = (error: kvrpcpb.KeyError): KvError =>
   new KvError({
     reason: reasonOfText(error.abort),
-    message: `transaction: ${error.abort || error.retryable || shownError(error)}`
+    message: `transaction: ${explained(error.abort) || error.retryable || shownError(error)}`
   })
 
 const shownError = (error: kvrpcpb.KeyError): string =>

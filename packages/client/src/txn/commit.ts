@@ -14,7 +14,7 @@
 import { hex, type kvrpcpb, printable } from "@reefkv/wire"
 import { Effect } from "effect"
 
-import { KvError, reasonOfText } from "../KvError.ts"
+import { KvError } from "../KvError.ts"
 import { Backoff } from "../routing/backoff.ts"
 import type { KeyItem } from "../routing/keys.ts"
 import type { ClearLocks } from "./clearLocks.ts"
@@ -28,7 +28,7 @@ import {
 } from "./commands.ts"
 import { type Begun, isSmall, makePrewriting, PrewriteRound } from "./commitAtOnce.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
-import { conflictAt, refusalOf, type TxnParts } from "./TxnParts.ts"
+import { conflictAt, isAboutRequest, refusalOf, type TxnParts } from "./TxnParts.ts"
 import type { Mutation } from "./WriteBuffer.ts"
 
 /**
@@ -62,7 +62,7 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
         : undefined
     }
     // The store accepted the locks of this transaction before, so it does not refuse such requests in general.
-    if (abort !== "" && txn.forUpdateTs !== 0n && reasonOfText(abort) !== "denied")
+    if (abort !== "" && txn.forUpdateTs !== 0n && !isAboutRequest(error))
       return conflictAt(undefined, `has lost its locks: ${abort}`)
     return refusalOf(error)
   }

@@ -12,6 +12,7 @@ export type EtcdRefusalReason =
   | "duplicateKey"
   | "tooManyOps"
   | "requestTooLarge"
+  | "responseTooLarge"
   | "compacted"
   | "futureRevision"
   | "leaseNotFound"

@@ -11,20 +11,24 @@ import { etcdserverpb } from "@reefkv/wire"
 import { type Cause, Effect, Exit, Semaphore } from "effect"
 import type { Command, CommandLog, Persisted } from "../persist.ts"
 import type { SchedulerError } from "../SchedulerError.ts"
-import { whyNotKey, whyNotPut, whyNotTxn } from "./checkRequest.ts"
+import { bytesOf, whyNotDelete, whyNotKey, whyNotPut, whyNotTxn } from "./checkRequest.ts"
 import { EtcdRefusal, refuse } from "./EtcdRefusal.ts"
 import { KeyVersions } from "./KeyVersions.ts"
 import { type Lease, Leases, leasesMax, leaseTtlSecondsMax, leaseTtlSecondsMin } from "./Leases.ts"
 import { readRange, whyNotRevision } from "./range.ts"
-import { applyPlan, hasPut, planTxn, whyNotPlan } from "./transaction.ts"
+import { applyPlan, hasPut, planTxn, whyNotPlan, whyNotResponse } from "./transaction.ts"
 import { type SendWatchResponse, WatchStream } from "./WatchStream.ts"
 
 /** The most bytes of all keys and values, with an overhead for each key. Above it, only deletes are accepted. */
 export const liveBytesMax = 256 * 1024 * 1024
 /** The most requests that wait for the write before them. As in etcd. */
 export const waitingWritesMax = 5_000
+/** The same for their bytes. */
+export const waitingBytesMax = 256 * 1024 * 1024
 /** The most requests whose changes are written with one sync. */
 export const batchWritesMax = 256
+/** A batch ends with the request that reaches this size. */
+export const batchBytesMax = 8 * 1024 * 1024
 /** Interval of the timer that deletes expired leases. It runs only while there are leases. As in etcd. */
 export const leaseCheckMs = 500
 
@@ -60,6 +64,7 @@ export interface OwnEtcd extends EtcdService {
 }
 
 interface WaitingWrite {
+  readonly bytes: number
   /** Returns the other records that belong to the same write. */
   apply(): ReadonlyArray<Command>
   undo(): void
@@ -84,6 +89,7 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
   const writing = Semaphore.makeUnsafe(1)
   /** In the order of their requests, without those that are being written. */
   const waiting = new Set<WaitingWrite>()
+  let waitingBytes = 0
   let persistedCompaction = persisted.compactedRevision
   let timerRuns = false
 
@@ -118,9 +124,18 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
     }
     leases.attachAll(keys.scan(allKeys, keys.revision))
   }
+  const stopWaiting = (one: WaitingWrite): void => {
+    if (waiting.delete(one)) waitingBytes -= one.bytes
+  }
   const writeBatch = Effect.suspend(() => {
-    const batch = [...waiting].slice(0, batchWritesMax)
-    for (const one of batch) waiting.delete(one)
+    const batch: Array<WaitingWrite> = []
+    let bytes = 0
+    for (const one of waiting) {
+      if (batch.length === batchWritesMax || bytes >= batchBytesMax) break
+      batch.push(one)
+      bytes += one.bytes
+      stopWaiting(one)
+    }
     const written = Effect.suspend(() => {
       const others = batch.flatMap(({ apply }) => apply())
       keys.trim()
@@ -137,12 +152,15 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
   const write = <A>(
     change: () => A | EtcdRefusal,
     undo: () => void = () => {},
-    others: ReadonlyArray<Command> = []
+    others: ReadonlyArray<Command> = [],
+    bytes = 0
   ): Answer<A> =>
     Effect.suspend(() => {
-      if (waiting.size >= waitingWritesMax) return Effect.fail(refuse("tooManyRequests"))
+      if (waiting.size >= waitingWritesMax || waitingBytes + bytes > waitingBytesMax)
+        return Effect.fail(refuse("tooManyRequests"))
       let answer: Exit.Exit<A, EtcdRefusal | SchedulerError> | undefined
       const own: WaitingWrite = {
+        bytes,
         apply: () => {
           const result = change()
           leases.onChanges(keys.seal())
@@ -155,11 +173,18 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
         }
       }
       waiting.add(own)
+      waitingBytes += bytes
+      // Earlier requests may fill a whole batch.
+      const untilAnswered: Effect.Effect<void> = Effect.suspend(() =>
+        answer === undefined && waiting.has(own)
+          ? Effect.andThen(Effect.uninterruptible(writeBatch), untilAnswered)
+          : Effect.void
+      )
       return writing
-        .withPermit(Effect.suspend(() => (answer === undefined ? Effect.uninterruptible(writeBatch) : Effect.void)))
+        .withPermit(untilAnswered)
         .pipe(
           Effect.andThen(Effect.suspend(() => answer ?? Effect.die(new Error("etcd: a write has no answer")))),
-          Effect.ensuring(Effect.sync(() => waiting.delete(own)))
+          Effect.ensuring(Effect.sync(() => stopWaiting(own)))
         )
     })
 
@@ -175,14 +200,16 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
       : write(
           () => {
             const plan = planTxn(keys, request)
-            const rejected = whyNotPlan(keys, (id) => leases.get(id) !== undefined, plan)
+            const rejected =
+              whyNotPlan(keys, (id) => leases.get(id) !== undefined, plan) ?? whyNotResponse(keys, plan, liveBytesMax)
             if (rejected !== undefined) return rejected
             if (keys.liveBytes >= liveBytesMax && hasPut(plan) && others.length === 0) return refuse("noSpace")
             const response = applyPlan(keys, plan)
             return answerOf({ ...response, header: headerAt(keys.openRevision) })
           },
           undefined,
-          others
+          others,
+          bytesOf(request)
         )
   const only = (request: NonNullable<etcdserverpb.RequestOp["request"]>): etcdserverpb.TxnRequest =>
     etcdserverpb.TxnRequest.create({ success: [{ request }] })
@@ -254,7 +281,7 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
     put: (request) => putWith(request, []),
     putWith,
     deleteRange: (request) =>
-      transact(whyNotKey(request), only({ case: "requestDeleteRange", value: request }), ({ header, responses }) => {
+      transact(whyNotDelete(request), only({ case: "requestDeleteRange", value: request }), ({ header, responses }) => {
         const response = responses[0]?.response
         return etcdserverpb.DeleteRangeResponse.create({
           ...(response?.case === "responseDeleteRange" ? response.value : {}),

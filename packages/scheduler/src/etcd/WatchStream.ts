@@ -123,8 +123,9 @@ export class WatchStream {
     while (watch.nextRevision <= revision && events.length < watchResponseEvents && bytes < watchResponseBytes) {
       for (const change of this.keys.changesAt(watch.nextRevision)) {
         if (!isWatched(watch, change)) continue
-        events.push(this.eventOf(watch, change))
-        bytes += change.key.length + change.value.length
+        const event = this.eventOf(watch, change)
+        events.push(event)
+        bytes += change.key.length + change.value.length + (event.prevKv?.value.length ?? 0)
       }
       watch.nextRevision += 1
     }

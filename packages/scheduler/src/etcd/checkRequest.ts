@@ -20,6 +20,9 @@ export const whyNotPut = (request: etcdserverpb.PutRequest): EtcdRefusal | undef
   return request.key.length + request.value.length > requestBytesMax ? refuse("requestTooLarge") : undefined
 }
 
+export const whyNotDelete = (request: etcdserverpb.DeleteRangeRequest): EtcdRefusal | undefined =>
+  request.key.length + request.rangeEnd.length > requestBytesMax ? refuse("requestTooLarge") : whyNotKey(request)
+
 export const whyNotTxn = (request: etcdserverpb.TxnRequest): EtcdRefusal | undefined => {
   const refusal = whyNotOps(request, txnOpsMax)
   if (refusal !== undefined) return refusal
@@ -88,15 +91,16 @@ const writesOf = (ops: Ops): Writes | undefined => {
   return own.every(putOnce) ? { puts, deletes } : undefined
 }
 
-const bytesOf = ({ compare, failure, success }: etcdserverpb.TxnRequest): number => {
+export const bytesOf = ({ compare, failure, success }: etcdserverpb.TxnRequest): number => {
   let bytes = 0
-  for (const { key, targetUnion } of compare) {
-    bytes += key.length + (targetUnion?.case === "value" ? targetUnion.value.length : 0)
+  for (const { key, rangeEnd, targetUnion } of compare) {
+    bytes += key.length + rangeEnd.length + (targetUnion?.case === "value" ? targetUnion.value.length : 0)
   }
   for (const { request } of [...success, ...failure]) {
     if (request?.case === "requestTxn") bytes += bytesOf(request.value)
     else if (request !== undefined) bytes += request.value.key.length
     if (request?.case === "requestPut") bytes += request.value.value.length
+    else if (request !== undefined && "rangeEnd" in request.value) bytes += request.value.rangeEnd.length
   }
   return bytes
 }

@@ -96,6 +96,20 @@ export const whyNotPlan = (
   }
   return undefined
 }
+/**
+ * One range has at most what the server holds, but a transaction can read that many times. The sizes are those before the
+ * transaction, which adds little.
+ */
+export const whyNotResponse = (keys: KeyVersions, plan: Plan, bytesMax: number): EtcdRefusal | undefined => {
+  const ranges = requestsOf(plan).flatMap((request) => (request.case === "requestRange" ? [request.value] : []))
+  if (ranges.length < 2) return undefined
+  let bytes = 0
+  for (const range of ranges) {
+    for (const { key, value } of readRange(keys, range, keys.openRevision).kvs) bytes += key.length + value.length
+    if (bytes > bytesMax) return refuse("responseTooLarge")
+  }
+  return undefined
+}
 const requestsOf = (plan: Plan): ReadonlyArray<Step["request"]> =>
   plan.steps.flatMap(({ inner, request }) => (inner === undefined ? [request] : requestsOf(inner)))
 

@@ -438,3 +438,25 @@ describe("BatchCommands", () => {
       })
     ))
 })
+
+test("a command above the limit of a request gets a refusal of its own, and the stream goes on", () =>
+  run(
+    Effect.gen(function* () {
+      const { channel, context } = yield* makeStore()
+      const batch = yield* openBatch(channel)
+      const put = (value: Uint8Array) =>
+        ({
+          case: "rawPut",
+          value: kvrpcpb.RawPutRequest.create({ context: context(), key: bytes("k"), value })
+        }) as const
+      batch.send([
+        [1, put(new Uint8Array(65 * 1024 * 1024))],
+        [2, put(bytes("v"))]
+      ])
+      const replies = yield* Effect.raceFirst(batch.take(2), Effect.flatMap(Deferred.await(batch.ended), Effect.fail))
+      expect([1, 2].map((id) => replies.get(id)?.value.error)).toEqual([
+        expect.stringContaining("exceeds the limit of 67108864"),
+        ""
+      ])
+    })
+  ))

@@ -30,6 +30,8 @@ import type { FoundKeys, SweepPlan } from "../command/Command.ts"
 import type { TakeTimestamp } from "../command/CommitTimestamps.ts"
 import type { Runner } from "../command/Runner.ts"
 import type { DataFamily } from "../raw/checks.ts"
+import { sweepBytesMax } from "../region/sizeLimits.ts"
+import type { StorageConfig } from "../StorageConfig.ts"
 import type { RegionExpiries } from "./KnownExpiries.ts"
 
 /** Entries that are searched at once. */
@@ -104,7 +106,7 @@ export class ExpiredKeys {
       let values = 0
       let expired = 0
       for (const cf of places[config.apiVersion].families) {
-        const sweep = new FamilySweep(config.apiVersion, cf, range, nowSeconds, known)
+        const sweep = new FamilySweep(config, cf, range, nowSeconds, known)
         const isDone = yield* this.runner.sweepRegion(header, sweep)
         this.deleted += sweep.deleted
         if (!isDone) return undefined
@@ -135,13 +137,15 @@ class FamilySweep implements SweepPlan<true> {
   /** Deletes that are proposed. The sweep goes on only after they are applied. */
   private proposed = 0
   private readonly api: ApiVersion
+  private readonly bytesMax: number
   private readonly cf: DataFamily
   private readonly range: KeyRange
   private readonly nowSeconds: number
   private readonly known: RegionExpiries
 
-  constructor(api: ApiVersion, cf: DataFamily, range: KeyRange, nowSeconds: number, known: RegionExpiries) {
-    this.api = api
+  constructor(config: StorageConfig, cf: DataFamily, range: KeyRange, nowSeconds: number, known: RegionExpiries) {
+    this.api = config.apiVersion
+    this.bytesMax = sweepBytesMax(config)
     this.cf = cf
     this.range = range
     this.nowSeconds = nowSeconds
@@ -155,15 +159,18 @@ class FamilySweep implements SweepPlan<true> {
     const keys: Array<Uint8Array> = []
     let rest: KeyRange | undefined
     let entries = 0
+    let bytes = 0
     view.scan(this.cf, { start, end, limit: entriesAtOnce + 1 }, (key, stored) => {
-      if (entries === entriesAtOnce || keys.length === keysAtOnce) {
+      if (entries === entriesAtOnce || keys.length === keysAtOnce || bytes >= this.bytesMax) {
         rest = { start: key, end }
         return false
       }
       entries++
       const { expirySeconds } = decodeRawValue(this.api, stored)
-      if (isExpired(expirySeconds, this.nowSeconds)) keys.push(key)
-      else if (expirySeconds !== 0) this.known.onFound(expirySeconds)
+      if (isExpired(expirySeconds, this.nowSeconds)) {
+        keys.push(key)
+        bytes += key.length
+      } else if (expirySeconds !== 0) this.known.onFound(expirySeconds)
       return true
     })
     this.values += entries

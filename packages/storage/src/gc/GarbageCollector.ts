@@ -14,6 +14,7 @@ import { Effect } from "effect"
 import type { SweepPlan } from "../command/Command.ts"
 import type { Runner } from "../command/Runner.ts"
 import { deleteGarbage, findGarbage, keyOfStored } from "../mvcc/garbage.ts"
+import { sweepBytesMax } from "../region/sizeLimits.ts"
 
 /** After so many intervals every store that reaches the scheduler refuses reads below a new safe point. */
 const graceIntervals = 2
@@ -63,7 +64,7 @@ export class GarbageCollector {
         led.add(region.id)
         if (this.searched.get(region.id) !== safePoint) {
           const header = { regionId: region.id, epoch: epochOf(region), peer: undefined, term: 0, deadlineMs: 0 }
-          const isDone = yield* this.runner.sweepRegion(header, planFor(safePoint))
+          const isDone = yield* this.runner.sweepRegion(header, planFor(safePoint, sweepBytesMax(this.runner.config)))
           if (isDone) this.searched.set(region.id, safePoint)
         }
       }
@@ -82,17 +83,18 @@ export class GarbageCollector {
 }
 
 /** The reply is false if some garbage was left. */
-const planFor = (safePoint: bigint): SweepPlan<boolean> => {
+const planFor = (safePoint: bigint, bytesMax: number): SweepPlan<boolean> => {
   let isAll = true
   return {
     type: "sweep",
     pauseMs,
-    find: (view, range) => findGarbage(view, range, safePoint, entriesAtOnce),
+    find: (view, range) => findGarbage(view, range, safePoint, entriesAtOnce, bytesMax),
     run: (view, keys) => ({
       reply: undefined,
       writes: keys.flatMap((stored) => {
-        const writes = deleteGarbage(view, keyOfStored(stored), safePoint, versionsAtOnce)
-        if (writes.length >= versionsAtOnce) isAll = false
+        const versions = Math.min(versionsAtOnce, Math.ceil(bytesMax / (2 * stored.length)))
+        const writes = deleteGarbage(view, keyOfStored(stored), safePoint, versions)
+        if (writes.length >= versions) isAll = false
         return writes
       })
     }),

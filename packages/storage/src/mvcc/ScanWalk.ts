@@ -18,6 +18,7 @@ import {
   keyOfVersioned,
   kvrpcpb,
   nextKey,
+  pairBytes,
   timestampOf
 } from "@reefkv/wire"
 import type { ReplyBudget } from "../region/ReplyBudget.ts"
@@ -168,16 +169,15 @@ export class ScanWalk implements Walk {
   }
 
   private add(key: MvccKey, { value }: FoundValue): boolean {
-    const pair = { error: undefined, key: key.user, value: this.options.keyOnly ? EMPTY : value, commitTs: 0n }
-    if (!this.budget.take(pair.key, pair.value)) {
+    return this.push({ error: undefined, key: key.user, value: this.options.keyOnly ? EMPTY : value, commitTs: 0n })
+  }
+
+  private push(pair: kvrpcpb.KvPair): boolean {
+    if (!this.budget.takeBytes(pairBytes(pair))) {
       this.refusal = this.budget.refusal
       this.over = true
       return false
     }
-    return this.push(pair)
-  }
-
-  private push(pair: kvrpcpb.KvPair): boolean {
     this.pairs.push(pair)
     this.over = this.pairs.length >= this.options.limit
     return !this.over

@@ -72,23 +72,25 @@ export interface FoundGarbage {
   readonly rest: KeyRange | undefined
 }
 
-/** Searches the first `entries` records of the range, and a little more: the last key is searched to its end. */
+/** Searches the first `entries` records of the range, and a little more: the last key is searched to its end. It stops earlier if the deletes would take `bytesMax`. */
 export const findGarbage = (
   view: ReadView,
   { end, start }: KeyRange,
   safePoint: bigint,
-  entries: number
+  entries: number,
+  bytesMax = Number.POSITIVE_INFINITY
 ): FoundGarbage => {
   const keys: Array<Uint8Array> = []
   let sieve = new VersionSieve(safePoint)
   let current: Uint8Array | undefined
   let isDirty = false
   let seen = 0
+  let deletedBytes = 0
   let rest: KeyRange | undefined
   view.scan("write", { start, end, limit: Number.MAX_SAFE_INTEGER }, (versioned, bytes) => {
     const stored = keyOfVersioned(versioned)
     if (current === undefined || !equalBytes(stored, current)) {
-      if (seen >= entries) {
+      if (seen >= entries || deletedBytes >= bytesMax) {
         rest = { start: stored, end }
         return false
       }
@@ -101,6 +103,8 @@ export const findGarbage = (
       isDirty = true
       keys.push(stored)
     }
+    // Every older version may be garbage too, in two families.
+    if (isDirty) deletedBytes += 2 * versioned.length
     return true
   })
   return { keys, rest }

@@ -1,7 +1,8 @@
 /** RawBatchPut: all pairs or none. `ttls` has none, one for all pairs, or one for each; the deprecated `ttl` is not read, as in TiKV. */
 import { type kvrpcpb, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
-import { acceptRequest, checkKey, checkTtl, checkValue } from "./checks.ts"
+import { checkValue } from "../region/sizeLimits.ts"
+import { acceptRequest, checkKey, checkTtl } from "./checks.ts"
 import { putEntry } from "./entries.ts"
 import { planWrites, refusedWrite, writeRefused, writeRegionError } from "./planWrites.ts"
 

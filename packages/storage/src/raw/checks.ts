@@ -5,6 +5,7 @@
  */
 import type { WriteCommand } from "@reefkv/core"
 import { type ApiVersion, EMPTY, kvrpcpb, otherVersionAdvice, printable, splitKeyspace } from "@reefkv/wire"
+import { checkKeySize } from "../region/sizeLimits.ts"
 import type { Refused } from "../region/Walk.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
 
@@ -66,16 +67,8 @@ export const checkKey = (
   context: kvrpcpb.Context | undefined,
   key: Uint8Array
 ): string | undefined => {
-  if (key.length > config.keyMaxBytes) {
-    return `max key size exceeded, size: ${key.length}, limit: ${config.keyMaxBytes}`
-  }
-  return config.apiVersion === "V2" ? checkKeyspace(context, key) : undefined
+  return checkKeySize(config, key) ?? (config.apiVersion === "V2" ? checkKeyspace(context, key) : undefined)
 }
-
-export const checkValue = (config: StorageConfig, value: Uint8Array): string | undefined =>
-  value.length > config.valueMaxBytes
-    ? `max value size exceeded, size: ${value.length}, limit: ${config.valueMaxBytes}`
-    : undefined
 
 /** `ttl` in seconds, 0 for none. The sum with today must stay a number that the stored form can hold. */
 export const checkTtl = (config: StorageConfig, ttl: number): string | undefined => {

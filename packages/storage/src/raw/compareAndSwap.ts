@@ -5,7 +5,8 @@
  */
 import { EMPTY, equalBytes, kvrpcpb, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
-import { acceptRequest, checkKey, checkTtl, checkValue } from "./checks.ts"
+import { checkValue } from "../region/sizeLimits.ts"
+import { acceptRequest, checkKey, checkTtl } from "./checks.ts"
 import { deleteEntry, liveValue, putEntry, toStoredKey } from "./entries.ts"
 
 export const rawCompareAndSwap: Command<kvrpcpb.RawCASRequest, kvrpcpb.RawCASResponse> = {

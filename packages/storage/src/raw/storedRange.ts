@@ -8,6 +8,7 @@ import {
   splitKeyspace,
   toRegionBound
 } from "@reefkv/wire"
+import { checkBoundSizes } from "../region/sizeLimits.ts"
 import type { Refused } from "../region/Walk.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
 import { checkKeyspace } from "./checks.ts"
@@ -19,11 +20,8 @@ export const storedRange = (
   range: KeyRange
 ): KeyRange | Refused => {
   const { start, end } = range
-  // A client continues a scan at the last key and a zero byte, so a bound can be one byte longer than a key.
-  if (start.length > config.keyMaxBytes + 1 || end.length > config.keyMaxBytes + 1) {
-    const size = Math.max(start.length, end.length)
-    return { refused: `max key size exceeded, size: ${size}, limit: ${config.keyMaxBytes}` }
-  }
+  const tooLarge = checkBoundSizes(config, start, end)
+  if (tooLarge !== undefined) return { refused: tooLarge }
   if (end.length > 0 && compareBytes(start, end) > 0)
     return { refused: "invalid range: the start key is after the end key" }
   if (config.apiVersion !== "V2") return range

@@ -15,7 +15,10 @@ export class ReplyBudget {
   }
   /** False: the pair no longer fits. */
   take(key: Uint8Array, value: Uint8Array): boolean {
-    this.left -= key.length + value.length + PAIR_OVERHEAD_BYTES
+    return this.takeBytes(key.length + value.length + PAIR_OVERHEAD_BYTES)
+  }
+  takeBytes(bytes: number): boolean {
+    this.left -= bytes
     return this.left >= 0
   }
   get refusal(): Refused {

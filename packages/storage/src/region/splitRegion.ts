@@ -4,6 +4,7 @@
  */
 import { compareBytes, equalBytes, kvrpcpb, regionError, services, toRegionKey } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
+import { checkBoundSizes } from "./sizeLimits.ts"
 
 /** Split keys in one request; a client with more asks again. */
 const splitKeysMax = 1_024
@@ -24,6 +25,15 @@ export const splitRegion: Command<kvrpcpb.SplitRegionRequest, kvrpcpb.SplitRegio
     }
     if (plain.length > splitKeysMax) {
       return refuse(`SplitRegion takes ${splitKeysMax} split keys at most, found ${plain.length}`)
+    }
+    let abort: string | undefined
+    for (const key of plain) abort ??= checkBoundSizes(config, key, key)
+    // Not a region error, after which clients would send the request again.
+    if (abort !== undefined) {
+      return {
+        type: "answer",
+        reply: kvrpcpb.SplitRegionResponse.create({ errors: [kvrpcpb.KeyError.create({ abort })] })
+      }
     }
     const mode = request.isRawKv ? "raw" : "txn"
     const splitKeys = plain

@@ -32,6 +32,7 @@ import {
 import { Effect } from "effect"
 import type { Command, StoreAccess } from "../command/Command.ts"
 import { readFailure } from "./readFailure.ts"
+import { checkBoundSizes } from "./sizeLimits.ts"
 
 /** How long regions may take to be emptied: several elections. Clients repeat a call that failed. */
 export const destroyRangeMsMax = 30_000
@@ -58,6 +59,8 @@ export const unsafeDestroyRange: Command<kvrpcpb.UnsafeDestroyRangeRequest, kvrp
       const reply = replyWith("UnsafeDestroyRange needs a start key and an end key; one is empty")
       return { type: "answer", reply }
     }
+    const tooLarge = checkBoundSizes(config, startKey, endKey)
+    if (tooLarge !== undefined) return { type: "answer", reply: replyWith(tooLarge) }
     if (compareBytes(startKey, endKey) > 0) {
       const found = `the start key ${printable(startKey)} is after the end key ${printable(endKey)}`
       return { type: "answer", reply: replyWith(`invalid range: ${found}`) }

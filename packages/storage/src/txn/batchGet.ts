@@ -1,5 +1,5 @@
 /** KvBatchGet: a pair for each key that exists, in the order of the request. A locked key has a pair with an error. */
-import { kvrpcpb, regionError, services } from "@reefkv/wire"
+import { kvrpcpb, pairBytes, regionError, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
 import { mvccKey } from "../mvcc/MvccKey.ts"
@@ -42,7 +42,7 @@ export const kvBatchGet: Command<kvrpcpb.BatchGetRequest, kvrpcpb.BatchGetRespon
             (error) => KvPair.create({ error })
           )
           if (pair === undefined) continue
-          if (!budget.take(pair.key, pair.value)) {
+          if (!budget.takeBytes(pairBytes(pair))) {
             return BatchGetResponse.create({ regionError: regionError.otherRegionError(budget.refusal.refused) })
           }
           pairs.push(pair)

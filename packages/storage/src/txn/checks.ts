@@ -1,6 +1,7 @@
 /** What a store refuses before it looks at a transactional request's region. */
 import { keyModeOf, kvrpcpb, otherVersionAdvice, printable, TRANSACTIONS_ADVICE } from "@reefkv/wire"
 import type { Environment } from "../command/Command.ts"
+import { checkKeySize, checkValue } from "../region/sizeLimits.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
 
 /**
@@ -14,7 +15,7 @@ export const refusalOf = (
   keys: ReadonlyArray<Uint8Array>
 ): kvrpcpb.KeyError | undefined => {
   const refuse = (abort: string) => kvrpcpb.KeyError.create({ abort })
-  const { apiVersion, keyMaxBytes } = config
+  const { apiVersion } = config
   if (apiVersion === "V1TTL") {
     return refuse(
       `this store serves raw requests only (API version V1TTL); transactions need API version V1 or V2. ${TRANSACTIONS_ADVICE}`
@@ -27,12 +28,29 @@ export const refusalOf = (
     )
   }
   for (const key of keys) {
-    if (key.length > keyMaxBytes) return refuse(`max key size exceeded, size: ${key.length}, limit: ${keyMaxBytes}`)
+    const tooLarge = checkKeySize(config, key)
+    if (tooLarge !== undefined) return refuse(tooLarge)
     if (apiVersion === "V2" && keyModeOf(key) !== "txn") {
       return refuse(`${printable(key)} does not start with 'x' and a keyspace id, as transactional keys of API V2 do`)
     }
   }
   return undefined
+}
+
+/**
+ * For what a request stores in locks besides their keys. A lock whose primary key is too large could never be resolved, because
+ * every request for that key is refused.
+ */
+export const refusalOfLocks = (
+  config: StorageConfig,
+  primary: Uint8Array,
+  mutations: ReadonlyArray<kvrpcpb.Mutation> = [],
+  secondaries: ReadonlyArray<Uint8Array> = []
+): kvrpcpb.KeyError | undefined => {
+  let abort = checkKeySize(config, primary)
+  for (const key of secondaries) abort ??= checkKeySize(config, key)
+  for (const { value } of mutations) abort ??= checkValue(config, value)
+  return abort === undefined ? undefined : kvrpcpb.KeyError.create({ abort })
 }
 
 /** As `refusalOf`, for a read at a timestamp. */

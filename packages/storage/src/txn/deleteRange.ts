@@ -2,6 +2,7 @@
 import { compareBytes, kvrpcpb, services, toRegionBound } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
+import { checkBoundSizes } from "../region/sizeLimits.ts"
 import { refusalOf } from "./checks.ts"
 
 const { DeleteRangeResponse } = kvrpcpb
@@ -16,6 +17,8 @@ export const kvDeleteRange: Command<kvrpcpb.DeleteRangeRequest, kvrpcpb.DeleteRa
     const answer = (error: string) => ({ type: "answer", reply: DeleteRangeResponse.create({ error }) }) as const
     const refusal = refusalOf(config, context, [])
     if (refusal !== undefined) return answer(refusal.abort)
+    const tooLarge = checkBoundSizes(config, startKey, endKey)
+    if (tooLarge !== undefined) return answer(tooLarge)
     const order = endKey.length === 0 ? -1 : compareBytes(startKey, endKey)
     if (order > 0) return answer("invalid range: the start key is after the end key")
     if (order === 0 || notifyOnly) return answer("")

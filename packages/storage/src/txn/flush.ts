@@ -1,6 +1,7 @@
 /** KvFlush: see mvcc/flush.ts. */
 import { kvrpcpb, services } from "@reefkv/wire"
 import { flush } from "../mvcc/flush.ts"
+import { refusalOfLocks } from "./checks.ts"
 import { txnCommand } from "./txnCommand.ts"
 
 const { FlushResponse } = kvrpcpb
@@ -9,6 +10,7 @@ export const kvFlush = txnCommand<kvrpcpb.FlushRequest, kvrpcpb.FlushResponse>({
   method: services.Tikv.methods.KvFlush,
   keysOf: ({ mutations }) => mutations.map(({ key }) => key),
   needs: ({ mutations, primaryKey }) => ({ right: "write", keys: [primaryKey, ...mutations.map(({ key }) => key)] }),
+  refusalOf: ({ mutations, primaryKey }, config) => refusalOfLocks(config, primaryKey, mutations),
   step: "prewrite",
   primaryOf: ({ primaryKey }) => primaryKey,
   startTsOf: ({ startTs }) => startTs,

@@ -6,7 +6,7 @@
  *   otherwise    a write conflict. The client reads the key at a newer timestamp and asks again. Clients rely on that: a
  *                request that has waited never succeeds, even if the other transaction has changed nothing
  */
-import { EMPTY, kvrpcpb, services } from "@reefkv/wire"
+import { EMPTY, kvrpcpb, regionError, services } from "@reefkv/wire"
 import type { Command, LockWait, Outcome } from "../command/Command.ts"
 import { errorText } from "../command/TransactionSteps.ts"
 import { KeyFailure, lockReleased } from "../mvcc/KeyFailure.ts"
@@ -16,7 +16,8 @@ import { MvccTxn } from "../mvcc/MvccTxn.ts"
 import { type LockedKey, lockPessimistically } from "../mvcc/pessimisticLock.ts"
 import { locksIn } from "../mvcc/SharedLocks.ts"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
-import { refusalOf } from "./checks.ts"
+import { ReplyBudget } from "../region/ReplyBudget.ts"
+import { refusalOf, refusalOfLocks } from "./checks.ts"
 
 const { PessimisticLockKeyResult, PessimisticLockKeyResultType: Result, PessimisticLockResponse } = kvrpcpb
 
@@ -34,7 +35,10 @@ export const kvPessimisticLock: Command<kvrpcpb.PessimisticLockRequest, kvrpcpb.
   },
   plan: (request, { config, txnMemory }) => {
     const keys = request.mutations.map(({ key }) => key)
-    const refusal = refusalOf(config, request.context, keys) ?? refuseForceLock(request)
+    const refusal =
+      refusalOf(config, request.context, keys) ??
+      refusalOfLocks(config, request.primaryLock) ??
+      refuseForceLock(request)
     if (refusal !== undefined) return { type: "answer", reply: failed(request, refusal) }
     // The runner calls `run` again after a wait.
     let awaited: Awaited | undefined
@@ -46,9 +50,15 @@ export const kvPessimisticLock: Command<kvrpcpb.PessimisticLockRequest, kvrpcpb.
         const released =
           awaited !== undefined && !isForceLock(request) ? releasedLock(reader, request, awaited) : undefined
         if (released !== undefined) return { reply: failed(request, released.keyError), writes: [] }
-        return run(new MvccTxn(reader, request.startVersion), request, txnMemory, (wait) => {
-          awaited = wait
-        })
+        return run(
+          new MvccTxn(reader, request.startVersion),
+          request,
+          txnMemory,
+          new ReplyBudget(config.replyMaxBytes),
+          (wait) => {
+            awaited = wait
+          }
+        )
       }
     }
   }
@@ -82,10 +92,19 @@ const run = (
   txn: MvccTxn,
   request: kvrpcpb.PessimisticLockRequest,
   memory: TxnMemory,
+  budget: ReplyBudget,
   onWait: (wait: Awaited) => void
 ): Outcome<kvrpcpb.PessimisticLockResponse> => {
   try {
-    const locked = request.mutations.map((mutation) => lockPessimistically(txn, request, mutation, memory))
+    const locked: Array<LockedKey> = []
+    for (const mutation of request.mutations) {
+      const one = lockPessimistically(txn, request, mutation, memory)
+      if (!budget.take(EMPTY, one.value ?? EMPTY)) {
+        const tooLarge = regionError.otherRegionError(budget.refusal.refused)
+        return { reply: PessimisticLockResponse.create({ regionError: tooLarge }), writes: [] }
+      }
+      locked.push(one)
+    }
     return { reply: replyOf(request, locked), writes: txn.writes }
   } catch (failure) {
     if (!(failure instanceof KeyFailure)) throw failure

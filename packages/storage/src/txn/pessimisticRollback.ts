@@ -50,7 +50,7 @@ export const kvPessimisticRollback: Command<kvrpcpb.PessimisticRollbackRequest, 
     }
     return {
       type: "sweep",
-      find: keysLockedBy(isMeant),
+      find: keysLockedBy(config, isMeant),
       run: (view, found) => ({
         reply: undefined,
         writes: unlock(new MvccTxn(new MvccReader(view), startVersion), found.map(decodeMemcomparable))

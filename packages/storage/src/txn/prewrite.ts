@@ -1,6 +1,7 @@
 /** KvPrewrite: see mvcc/prewrite.ts. */
 import { kvrpcpb, services } from "@reefkv/wire"
 import { prewrite } from "../mvcc/prewrite.ts"
+import { refusalOfLocks } from "./checks.ts"
 import { txnCommand } from "./txnCommand.ts"
 
 const { PrewriteResponse } = kvrpcpb
@@ -13,6 +14,8 @@ export const kvPrewrite = txnCommand<kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteRe
     right: "write",
     keys: [primaryLock, ...secondaries, ...mutations.map(({ key }) => key)]
   }),
+  refusalOf: ({ mutations, primaryLock, secondaries }, config) =>
+    refusalOfLocks(config, primaryLock, mutations, secondaries),
   step: "prewrite",
   primaryOf: ({ primaryLock }) => primaryLock,
   isOnePhase: ({ onePcCommitTs }) => onePcCommitTs > 0n,

@@ -68,7 +68,7 @@ export const kvResolveLock: Command<kvrpcpb.ResolveLockRequest, kvrpcpb.ResolveL
     )
     return {
       type: "sweep",
-      find: keysLockedBy(({ startTs }) => ends.has(startTs)),
+      find: keysLockedBy(env.config, ({ startTs }) => ends.has(startTs)),
       run: (view: ReadView, found) =>
         atomically(undefined, (writes) => {
           const reader = new MvccReader(view)

@@ -1,11 +1,12 @@
 /** KvScanLock: the locks in `[startKey, endKey)` of transactions that started at or before `maxVersion`. */
 import type { ReadView } from "@reefkv/engine"
-import { decodeMemcomparable, type KeyRange, kvrpcpb, nextKey, services, toRegionBound } from "@reefkv/wire"
+import { decodeMemcomparable, type KeyRange, kvrpcpb, lockBytes, nextKey, services, toRegionBound } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
 import { lockInfoOf } from "../mvcc/LockRecord.ts"
 import { decodeStoredLock, locksIn } from "../mvcc/SharedLocks.ts"
-import type { Walk } from "../region/Walk.ts"
+import { ReplyBudget } from "../region/ReplyBudget.ts"
+import type { Refused, Walk } from "../region/Walk.ts"
 import { refusalOf } from "./checks.ts"
 
 const { ScanLockResponse } = kvrpcpb
@@ -25,7 +26,14 @@ export const kvScanLock: Command<kvrpcpb.ScanLockRequest, kvrpcpb.ScanLockRespon
       readTs: maxVersion,
       ranges: [{ start: toRegionBound(apiVersion, "txn", startKey), end: toRegionBound(apiVersion, "txn", endKey) }],
       reverse: false,
-      walk: (range) => new LockWalk(range, maxVersion, limit === 0 ? Number.POSITIVE_INFINITY : limit, locks),
+      walk: (range) =>
+        new LockWalk(
+          range,
+          maxVersion,
+          limit === 0 ? Number.POSITIVE_INFINITY : limit,
+          locks,
+          new ReplyBudget(config.replyMaxBytes)
+        ),
       reply: () => ScanLockResponse.create({ locks })
     }
   }
@@ -33,14 +41,22 @@ export const kvScanLock: Command<kvrpcpb.ScanLockRequest, kvrpcpb.ScanLockRespon
 
 class LockWalk implements Walk {
   over = false
-  readonly refusal = undefined
+  refusal: Refused | undefined
+  private readonly budget: ReplyBudget
   private start: Uint8Array
   private readonly end: Uint8Array
   private readonly maxTs: bigint
   private readonly limit: number
   private readonly locks: Array<kvrpcpb.LockInfo>
 
-  constructor({ end, start }: KeyRange, maxTs: bigint, limit: number, locks: Array<kvrpcpb.LockInfo>) {
+  constructor(
+    { end, start }: KeyRange,
+    maxTs: bigint,
+    limit: number,
+    locks: Array<kvrpcpb.LockInfo>,
+    budget: ReplyBudget
+  ) {
+    this.budget = budget
     this.start = start
     this.end = end
     this.maxTs = maxTs
@@ -56,11 +72,14 @@ class LockWalk implements Walk {
       const key = { user: decodeMemcomparable(stored), stored }
       // All locks of a shared key are added, also above the limit, because clients continue behind the last key.
       for (const lock of locksIn(decodeStoredLock(bytes))) {
-        if (lock.startTs <= this.maxTs) this.locks.push(lockInfoOf(key, lock))
+        if (lock.startTs > this.maxTs) continue
+        const info = lockInfoOf(key, lock)
+        if (!this.budget.takeBytes(lockBytes(info))) this.refusal = this.budget.refusal
+        this.locks.push(info)
       }
-      return this.locks.length < this.limit
+      return this.locks.length < this.limit && this.refusal === undefined
     })
-    this.over = seen < entries || this.locks.length >= this.limit
+    this.over = seen < entries || this.locks.length >= this.limit || this.refusal !== undefined
     return seen
   }
 }

@@ -7,12 +7,15 @@ import { orKeyError } from "../mvcc/KeyFailure.ts"
 import { mvccKey } from "../mvcc/MvccKey.ts"
 import { MvccReader } from "../mvcc/MvccReader.ts"
 import { MvccTxn } from "../mvcc/MvccTxn.ts"
+import type { StorageConfig } from "../StorageConfig.ts"
 import { refusalOf } from "./checks.ts"
 
 export interface TxnCommand<Request extends CommandRequest, Response extends TxnResponse> {
   readonly method: Command<Request, Response>["method"]
   readonly keysOf: (request: Request) => ReadonlyArray<Uint8Array>
   readonly startTsOf: (request: Request) => bigint
+  /** Checks more than the keys of `keysOf`. */
+  readonly refusalOf?: (request: Request, config: StorageConfig) => kvrpcpb.KeyError | undefined
   /** Default: writing `keysOf`. */
   readonly needs?: (request: Request) => Needs
   readonly regionError: (error: errorpb.Error) => Response
@@ -46,7 +49,7 @@ export const txnCommand = <Request extends CommandRequest, Response extends TxnR
   refused: (abort) => command.failed(kvrpcpb.KeyError.create({ abort })),
   plan: (request, env) => {
     const keys = command.keysOf(request)
-    const refusal = refusalOf(env.config, request.context, keys)
+    const refusal = refusalOf(env.config, request.context, keys) ?? command.refusalOf?.(request, env.config)
     if (refusal !== undefined) return { type: "answer", reply: command.failed(refusal) }
     return {
       type: "atomic",

@@ -20,6 +20,7 @@ const refusals: Readonly<Record<EtcdRefusalReason, readonly [code: number, text:
   duplicateKey: [invalidArgument, "duplicate key given in txn request"],
   tooManyOps: [invalidArgument, "too many operations in txn request"],
   requestTooLarge: [invalidArgument, "request is too large"],
+  responseTooLarge: [resourceExhausted, "the ranges of the txn request are too large for one response"],
   compacted: [outOfRange, "mvcc: required revision has been compacted"],
   futureRevision: [outOfRange, "mvcc: required revision is a future revision"],
   leaseNotFound: [notFound, "requested lease not found"],

@@ -15,7 +15,7 @@
 
 import { type Binding, bidi, type Call, type Flow, GrpcCode, type Inbound, type Sink } from "@reefkv/grpc"
 import type { BatchReply, BatchRequest } from "@reefkv/storage"
-import { type kvrpcpb, requestBytes, services, type tikvpb } from "@reefkv/wire"
+import { type kvrpcpb, replyBytes, requestBytes, services, type tikvpb } from "@reefkv/wire"
 import type { Client } from "../../access/Client.ts"
 import { contextOf, runCommand } from "./commands.ts"
 import type { TikvCalls } from "./TikvCalls.ts"
@@ -29,8 +29,16 @@ const feedbackIntervalMs = 1_000
  */
 const repliesPerTurn = 32
 
-export const batchCommandsBinding = (calls: TikvCalls): Binding =>
-  bidi(services.Tikv.methods.BatchCommands, (sink, flow, call) => new BatchStream(calls, sink, flow, call))
+/**
+ * The largest message. It is above the limit of one request, because client-go joins up to 128 requests whatever their size, and
+ * because a message that is too large ends the stream, with the commands of all other callers.
+ */
+const messageBytesMax = 256 * 1024 * 1024
+
+export const batchCommandsBinding = (calls: TikvCalls): Binding => ({
+  ...bidi(services.Tikv.methods.BatchCommands, (sink, flow, call) => new BatchStream(calls, sink, flow, call)),
+  receiveBytesMax: messageBytesMax
+})
 
 class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
   private readonly calls: TikvCalls
@@ -135,7 +143,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     const kind = times.kindOf(command.case)
     kind.batched++
     const deadlineMs = this.calls.deadlineMs(context, undefined)
-    runCommand(this.calls, command, deadlineMs, client, (reply) => {
+    runCommand(this.calls, command, bytes, deadlineMs, client, (reply) => {
       times.answered(kind, arrivedMs, reply.value)
       this.respond(id, bytes, reply)
     })
@@ -175,7 +183,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     this.running--
     this.runningBytes -= bytesBefore
     if (this.ended) return
-    const bytes = replyBytes(reply)
+    const bytes = replyBytes(reply.value)
     if (reply.case === "getHealthFeedback") this.isFeedbackAsked = true
     this.readyIds.push(id)
     this.ready.push({ cmd: reply })
@@ -264,15 +272,3 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     this.sink.fail(GrpcCode.invalidArgument, message)
   }
 }
-
-/** The approximate size of a reply. Only a value or a list of pairs can be large. */
-const replyBytes = ({ value: reply }: BatchReply): number => {
-  if ("value" in reply) return SMALL_REPLY_BYTES + reply.value.length
-  if ("pairs" in reply) return SMALL_REPLY_BYTES + pairBytes(reply.pairs)
-  if ("kvs" in reply) return SMALL_REPLY_BYTES + pairBytes(reply.kvs)
-  return SMALL_REPLY_BYTES
-}
-const SMALL_REPLY_BYTES = 16
-
-const pairBytes = (pairs: ReadonlyArray<{ readonly key: Uint8Array; readonly value: Uint8Array }>): number =>
-  pairs.reduce((sum, { key, value }) => sum + key.length + value.length + SMALL_REPLY_BYTES, 0)

@@ -2,8 +2,9 @@
  * Runs one command of a BatchCommands message. The reply has the same oneof member as the request. A command that is
  * not served gets an error reply, because a status would end the stream and fail all other commands.
  */
-import type { BatchReply, BatchRequest } from "@reefkv/storage"
-import { coprocessor, kvrpcpb } from "@reefkv/wire"
+import { RECEIVE_BYTES_MAX } from "@reefkv/grpc"
+import type { BatchReply, BatchRequest, ReplyInstead } from "@reefkv/storage"
+import { coprocessor, kvrpcpb, requestTooLarge } from "@reefkv/wire"
 import type { Client } from "../../access/Client.ts"
 import { deniedReply } from "./keyAccess.ts"
 import type { RequestContext, TikvCalls } from "./TikvCalls.ts"
@@ -15,6 +16,7 @@ export const contextOf = (command: BatchRequest): RequestContext =>
 export const runCommand = (
   calls: TikvCalls,
   command: BatchRequest,
+  bytes: number,
   deadlineMs: number,
   client: Client | undefined,
   respond: (reply: BatchReply) => void
@@ -23,10 +25,16 @@ export const runCommand = (
   if (command.case === "empty") respond({ case: "empty", value: { testId: command.value.testId } })
   else if (command.case === "getHealthFeedback") respond({ case: command.case, value: healthFeedback(calls) })
   else {
-    const replyInstead = client && deniedReply(calls, client)
+    const replyInstead = bytes > RECEIVE_BYTES_MAX ? tooLargeReply(bytes) : client && deniedReply(calls, client)
     if (!calls.parts.storage.runBatched(command, deadlineMs, respond, replyInstead)) respond(unserved(command.case))
   }
 }
+
+/** A command has the limit of a unary request. */
+const tooLargeReply =
+  (bytes: number): ReplyInstead =>
+  (command) =>
+    command.refused(requestTooLarge(bytes, RECEIVE_BYTES_MAX))
 
 export const healthFeedback = ({ health }: TikvCalls): kvrpcpb.GetHealthFeedbackResponse =>
   kvrpcpb.GetHealthFeedbackResponse.create({ healthFeedback: health.feedback() })

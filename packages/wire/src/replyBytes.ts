@@ -1,0 +1,40 @@
+/** The approximate sizes of a store's replies and their parts, without encoding them. */
+import type { KeyError, KvPair, LockInfo } from "./generated/kvrpcpb.ts"
+
+/** Field numbers, lengths and timestamps of a reply, or of one element of it. */
+const smallBytes = 16
+
+export const lockBytes = ({ key, primaryLock, secondaries }: LockInfo): number =>
+  secondaries.reduce((sum, one) => sum + one.length, 4 * smallBytes + key.length + primaryLock.length)
+
+const errorBytes = (error: KeyError | undefined): number => (error?.locked === undefined ? 0 : lockBytes(error.locked))
+
+/** The pair of a locked key has the lock in its error. */
+export const pairBytes = ({ error, key, value }: KvPair): number =>
+  smallBytes + key.length + value.length + errorBytes(error)
+
+/** The fields of replies that can be large. */
+interface AnyReply {
+  readonly value?: Uint8Array
+  readonly values?: ReadonlyArray<Uint8Array>
+  readonly results?: ReadonlyArray<{ readonly value: Uint8Array }>
+  readonly pairs?: ReadonlyArray<KvPair>
+  readonly kvs?: ReadonlyArray<KvPair>
+  readonly locks?: ReadonlyArray<LockInfo>
+  readonly errors?: ReadonlyArray<KeyError>
+}
+
+export const replyBytes = (given: object): number => {
+  const reply: AnyReply = given
+  if (reply.value !== undefined) return smallBytes + reply.value.length
+  let bytes = smallBytes
+  const pairs = reply.pairs ?? reply.kvs
+  if (pairs !== undefined) for (const pair of pairs) bytes += pairBytes(pair)
+  if (reply.locks !== undefined) for (const lock of reply.locks) bytes += lockBytes(lock)
+  if (reply.errors === undefined) return bytes
+  for (const error of reply.errors) bytes += errorBytes(error)
+  // Of a pessimistic lock.
+  if (reply.values !== undefined) for (const value of reply.values) bytes += value.length
+  if (reply.results !== undefined) for (const { value } of reply.results) bytes += value.length
+  return bytes
+}
