@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import { Effect, Exit, Scope } from "effect"
 import { connect, type Kv, open } from "../src/index.ts"
+import { makeFakeCluster } from "./FakeCluster.ts"
 import { makeRealCluster } from "./RealCluster.ts"
 
 const mib = 1024 * 1024
@@ -38,6 +39,17 @@ const writes: Record<string, (kv: Kv, key: string | Uint8Array, value: string | 
       tx.put(key, value)
     })
 }
+
+test("a key that is too large to ask the scheduler for its region", async () => {
+  const scope = Scope.makeUnsafe()
+  const cluster = await Effect.runPromise(Scope.provide(makeFakeCluster({ stores: 1 }), scope))
+  const kv = await connect(cluster.pd?.address ?? "")
+  const [huge, usual] = await Promise.allSettled([kv.put(aboveMessage, "v"), kv.put("k", "v")])
+  await kv.close()
+  await Effect.runPromise(Scope.close(scope, Exit.void))
+  expect([huge.reason?.reason, usual.status]).toEqual(["refused", "fulfilled"])
+  expect(huge.reason.message).toMatch(/exceeds the limit.*; nothing was written$/)
+})
 
 describe.each(Object.keys(stores))("%s", (name) => {
   const scope = Scope.makeUnsafe()

@@ -1,5 +1,6 @@
 /** What the status of a failed call says about the member that got it. PD has no codes for these cases, only texts. */
 import { GrpcCode, type GrpcError } from "@reefkv/grpc"
+import { isOverLimit } from "@reefkv/wire"
 
 /** The member does not lead, and has not run the request. */
 export const isNotLeader = ({ message }: GrpcError): boolean =>
@@ -17,6 +18,6 @@ const unanswered: ReadonlyArray<number> = [
   GrpcCode.internal
 ]
 
-/** Another member may answer, or the same one later. */
+/** Another member may answer, or the same one later. A request that is too large stays so. */
 export const isTransient = (error: GrpcError): boolean =>
-  unanswered.includes(error.code) || isNotLeader(error) || isWrongCluster(error)
+  (unanswered.includes(error.code) && !isOverLimit(error.message)) || isNotLeader(error) || isWrongCluster(error)
