@@ -1,7 +1,10 @@
-/** What the dashboard's service is made of and needs no socket, for a cluster that lives inside a page. */
+/** The parts of the services that need no socket, for the simulator and for a cluster that lives inside a page. */
 export { HeatMap } from "../dashboard/Heat.ts"
 export { operatorRow, regionRow, schedulerRow, storeRow } from "../dashboard/rows.ts"
 export { Snapshot } from "../dashboard/Snapshot.ts"
 export { eventRow } from "../events/eventRow.ts"
 export { makeFirstReport } from "../events/firstReport.ts"
 export type { ProcessEvent } from "../events/ProcessEvent.ts"
+export { PdCounts } from "../pd/PdCounts.ts"
+export { makePdService } from "../pd/PdService.ts"
+export { schedulerClientOver } from "../store/schedulerClient/schedulerClientOver.ts"

@@ -1,5 +1,6 @@
-/** The scheduler on its simulated host, with its own disk. */
+/** The scheduler on its simulated host, with its own disk and the handlers of the PD port. */
 import { Engine } from "@reefkv/engine"
+import type { Binding } from "@reefkv/grpc"
 import {
   MachineTime,
   makeScheduler,
@@ -8,11 +9,12 @@ import {
   SchedulerEvents,
   type SchedulerServiceShape
 } from "@reefkv/scheduler"
+import { makePdService, PdCounts } from "@reefkv/server/parts"
 import type { pdpb, StoreId } from "@reefkv/wire"
 import { Cause, Context, Effect, type Scope } from "effect"
 import { SimDisk } from "../disk/SimDisk.ts"
+import { pdAddressOf, pdHandlers, simClusterId } from "../network/pdChannel.ts"
 import type { Rpc } from "../network/Rpc.ts"
-import { schedulerHandlers } from "../network/schedulerCalls.ts"
 import type { Host } from "../world/Host.ts"
 import type { World } from "../world/World.ts"
 
@@ -28,6 +30,11 @@ export interface SchedulerEnvironment {
   readonly onStoreHeartbeat: (storeId: StoreId) => () => void
   /** The scheduler has loaded its records and accepts requests. */
   readonly onRunning: () => void
+}
+
+interface Started {
+  readonly service: SchedulerServiceShape
+  readonly bindings: ReadonlyArray<Binding>
 }
 
 export class SimScheduler {
@@ -46,15 +53,10 @@ export class SimScheduler {
     if (this.host.phase !== "down") return
     const { env, host } = this
     this.host.start(this.program(), {
-      onStarted: (service) => {
+      onStarted: ({ bindings, service }) => {
         this.service = service
         env.onRunning()
-        const watched: SchedulerServiceShape = {
-          ...service,
-          regionHeartbeat: (heartbeat) => noted(service.regionHeartbeat(heartbeat), () => env.onHeartbeat(heartbeat)),
-          storeHeartbeat: (stats) => noted(service.storeHeartbeat(stats), () => env.onStoreHeartbeat(stats.storeId))
-        }
-        env.rpc.serve(host, schedulerHandlers(host, watched, env.rpc))
+        env.rpc.serve(host, pdHandlers(host, bindings, env.rpc))
       },
       onFailure: (cause) => env.world.fail(`the scheduler does not start: ${describe(cause)}`)
     })
@@ -87,17 +89,25 @@ export class SimScheduler {
     })
   }
 
-  private program(): Effect.Effect<SchedulerServiceShape, unknown, Scope.Scope> {
+  private program(): Effect.Effect<Started, unknown, Scope.Scope> {
     const { env, host, disk } = this
     return Effect.gen(function* () {
       const { engine } = yield* disk.open(host)
-      return yield* makeScheduler({ config: env.config, clusterId: 0xd00d_0000_0000_0077n }).pipe(
+      const member = { name: host.name, clientUrls: [`http://${pdAddressOf(host)}`], peerUrls: [] }
+      const service = yield* makeScheduler({ config: env.config, clusterId: simClusterId, member }).pipe(
         // Clocks jump on purpose here.
         Effect.provideService(MachineTime, { elapsedOf: () => 0, warn: () => Effect.void }),
         Effect.provideContext(
           Context.make(Engine, engine).pipe(Context.add(SchedulerEvents, { listening: () => true, emit: env.onEvent }))
         )
       )
+      const watched: SchedulerServiceShape = {
+        ...service,
+        regionHeartbeat: (heartbeat) => noted(service.regionHeartbeat(heartbeat), () => env.onHeartbeat(heartbeat)),
+        storeHeartbeat: (stats) => noted(service.storeHeartbeat(stats), () => env.onStoreHeartbeat(stats.storeId))
+      }
+      const { bindings } = yield* makePdService(watched, new PdCounts(() => host.monotonicMs()))
+      return { service, bindings }
     })
   }
 }

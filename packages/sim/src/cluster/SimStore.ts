@@ -12,16 +12,17 @@ import {
 } from "@reefkv/core"
 import { Engine, EngineError, type EngineService, RaftLog, type RaftLogService } from "@reefkv/engine"
 import { deadlockBinding, makeDeadlockLink } from "@reefkv/server/deadlock"
+import { schedulerClientOver } from "@reefkv/server/parts"
 import { assembleStore, everyCommand, type Storage, type TransactionStep } from "@reefkv/storage"
 import { decode, encode, metapb, type StoreId } from "@reefkv/wire"
-import { Cause, Context, Effect, Exit, type Scope } from "effect"
+import { Cause, Context, Effect, Exit, References, type Scope } from "effect"
 import { AnswerCount } from "../checkers/AnswerCount.ts"
 import { ObservedRegions } from "../checkers/ObservedRegions.ts"
 import { type OpenDisk, SimDisk } from "../disk/SimDisk.ts"
 import { connectOver, detectHandlers } from "../network/deadlockStreams.ts"
 import { feedHandlers } from "../network/feedStreams.ts"
+import { connectToPd } from "../network/pdChannel.ts"
 import type { Handler } from "../network/Rpc.ts"
-import { makeSchedulerClient } from "../network/schedulerCalls.ts"
 import { makeTransport, type StoreNetwork, snapshotHandlers } from "../network/storeTransport.ts"
 import { Host } from "../world/Host.ts"
 import type { World } from "../world/World.ts"
@@ -94,7 +95,8 @@ export class SimStore {
   start(): void {
     if (this.host.phase !== "down" || !this.wanted || this.held) return
     const isTombstone = this.env.isTombstone(this.storeId)
-    this.host.start(this.program(), {
+    // A store warns each time its scheduler does not answer, which is normal in a run.
+    this.host.start(Effect.provideService(this.program(), References.MinimumLogLevel, "Error"), {
       onStarted: (storeId) => {
         if (isTombstone) this.env.world.fail(`store ${storeId} is a tombstone and could start again`)
         this.storeId = storeId
@@ -163,7 +165,7 @@ export class SimStore {
     const self = this
     return Effect.gen(function* () {
       const open: OpenDisk = yield* disk.open(host)
-      const client = yield* makeSchedulerClient(host, env.scheduler, env.net.rpc, env.net.network)
+      const client = yield* schedulerClientOver(yield* connectToPd(host, [env.scheduler], env.net.rpc))
       const services = Context.make(Engine, open.engine).pipe(
         Context.add(RaftLog, open.raftLog),
         Context.add(SchedulerClient, client),

@@ -11,7 +11,7 @@ import { Effect } from "effect"
 import type { Host } from "../world/Host.ts"
 import { markAlso, markOfText } from "../world/Trace.ts"
 import type { World } from "../world/World.ts"
-import type { Network } from "./Network.ts"
+import type { Frame, Network } from "./Network.ts"
 
 export type Reply = (bytes: Uint8Array) => void
 export type Handler = (from: Host, bytes: Uint8Array, reply: Reply) => void
@@ -66,10 +66,18 @@ export class Rpc {
     return ++this.streams
   }
 
-  /** Handles a frame without an answer that has arrived at `to`. */
-  deliver(to: Host, from: Host, method: string, bytes: Uint8Array): void {
-    const served = this.handlers.get(to.index)
-    if (served?.generation === to.generation) served.byMethod.get(method)?.(from, bytes, () => {})
+  /** Sends a frame without an answer. It is dropped if `to` has no handler for the method. */
+  send({
+    bytes,
+    method,
+    ...frame
+  }: Omit<Frame, "deliver"> & { readonly method: string; readonly bytes: Uint8Array }): void {
+    const { from, to } = frame
+    const deliver = (): void => {
+      const served = this.handlers.get(to.index)
+      if (served?.generation === to.generation) served.byMethod.get(method)?.(from, bytes, () => {})
+    }
+    this.network.send({ ...frame, deliver })
   }
 
   /** Call it from an event of `from`. `done` runs in a later event of `from`, or never if its incarnation ends before. */

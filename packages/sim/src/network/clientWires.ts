@@ -7,11 +7,12 @@ import {
   type BatchedReply,
   type BatchedRequest,
   type ClientOptions,
-  KvError,
+  type KvError,
   type Lane,
   makeRouting,
   makeTxnClient,
   type PdClient,
+  pdClientOver,
   type RawClientService,
   type Routing,
   rawClientOver,
@@ -23,22 +24,12 @@ import {
 } from "@reefkv/client/parts"
 import { GrpcCode, GrpcError, notConnected } from "@reefkv/grpc"
 import { everyCommand } from "@reefkv/storage"
-import {
-  composeTimestamp,
-  decode,
-  encode,
-  KEYSPACE_ID_NONE,
-  type KeyMode,
-  kvrpcpb,
-  makeKeyCodec,
-  type pdpb,
-  type StoreId
-} from "@reefkv/wire"
+import { decode, encode, KEYSPACE_ID_NONE, type KeyMode, kvrpcpb, makeKeyCodec, type StoreId } from "@reefkv/wire"
 import { Effect, Result, type Scope } from "effect"
 import type { Host } from "../world/Host.ts"
 import { feedOver } from "./feedStreams.ts"
+import { connectToPd, simClusterId } from "./pdChannel.ts"
 import type { Rpc } from "./Rpc.ts"
-import { askScheduler, schedulerMethods } from "./schedulerCalls.ts"
 
 export interface ClientWires {
   /** The client runs on this host. */
@@ -80,78 +71,30 @@ const makeSimRouting = (
   mode: KeyMode,
   options: Partial<ClientOptions>
 ): Effect.Effect<Routing, KvError, Scope.Scope> =>
-  makeRouting({
-    pd: makePd(wires),
-    makeStores: () => Effect.succeed(stores),
-    codec: makeKeyCodec("V1", mode),
-    context: {
-      apiVersion: kvrpcpb.APIVersion.V1,
-      keyspace: { case: "keyspaceId", value: KEYSPACE_ID_NONE },
-      keyspaceName: "",
-      clusterId: anyCluster
-    },
-    options
-  })
+  Effect.flatMap(makePd(wires), (pd) =>
+    makeRouting({
+      pd,
+      makeStores: () => Effect.succeed(stores),
+      codec: makeKeyCodec("V1", mode),
+      context: {
+        apiVersion: kvrpcpb.APIVersion.V1,
+        keyspace: { case: "keyspaceId", value: KEYSPACE_ID_NONE },
+        keyspaceName: "",
+        clusterId: anyCluster
+      },
+      options
+    })
+  )
 
 /** Stores do not check the cluster id of a request. */
 const anyCluster = 0n
 
-const asked = <A>(answer: Effect.Effect<A, { readonly message: string }>): Effect.Effect<A, KvError> =>
-  Effect.mapError(answer, ({ message }) => new KvError({ reason: "unavailable", message }))
-
-/** Interval at which a timestamp is asked for again. */
-const askAgainMs = 20
-
-/** Sends each request once, except for timestamps. The dispatcher retries until the deadline of the call. */
-const makePd = ({ host, rpc, scheduler }: ClientWires): PdClient => {
-  const ask = askScheduler(host, scheduler, rpc)
-  const infoOf = ({ leader, region }: pdpb.GetRegionResponse | pdpb.Region) =>
-    region === undefined ? undefined : { region, leader }
-  const infosOf = ({ regions }: { readonly regions: ReadonlyArray<pdpb.Region> }) =>
-    regions.flatMap((one) => infoOf(one) ?? [])
-  const m = schedulerMethods
-  const askOnce = asked(
-    Effect.map(ask(m.tso, { count: 1 }), (reply) => {
-      if (reply.timestamp === undefined) throw new Error("the scheduler answered Tso without a timestamp")
-      return composeTimestamp(reply.timestamp.physical, reply.timestamp.logical)
-    })
-  )
-  const timestamp = (deadlineMs: number): Effect.Effect<bigint, KvError> =>
-    Effect.catch(askOnce, (error) =>
-      host.monotonicMs() + askAgainMs < deadlineMs
-        ? Effect.andThen(Effect.sleep(askAgainMs), timestamp(deadlineMs))
-        : Effect.fail(error)
-    )
-  return {
-    clusterId: anyCluster,
-    region: (regionKey) => asked(Effect.map(ask(m.getRegion, { regionKey }), infoOf)),
-    previousRegion: (regionKey) => asked(Effect.map(ask(m.getPrevRegion, { regionKey }), infoOf)),
-    regionById: (regionId) => asked(Effect.map(ask(m.getRegionById, { regionId }), infoOf)),
-    scanRegions: ({ end, start }, limit) =>
-      asked(Effect.map(ask(m.scanRegions, { startKey: start, endKey: end, limit }), infosOf)),
-    batchScanRegions: (ranges, limit) =>
-      asked(
-        Effect.map(
-          ask(m.batchScanRegions, {
-            ranges: ranges.map(({ end, start }) => ({ startKey: start, endKey: end })),
-            limit
-          }),
-          infosOf
-        )
-      ),
-    store: (storeId) => asked(Effect.map(ask(m.getStore, { storeId }), ({ store }) => store)),
-    timestamp,
-    timestampAtOnce: (onTimestamp, onFail) =>
-      void host.fork(Effect.match(askOnce, { onSuccess: (ts) => onTimestamp(ts), onFailure: () => onFail() })),
-    // The simulated scheduler has no services that hold the safe point back.
-    advanceTxnSafePoint: (target) => Effect.succeed(target),
-    gcSafePoint: () => asked(Effect.map(ask(m.gcSafePoint, {}), ({ safePoint }) => safePoint)),
-    advanceGcSafePoint: (safePoint) => asked(Effect.asVoid(ask(m.updateGcSafePoint, { safePoint }))),
-    allStores: () => asked(Effect.map(ask(m.getAllStores, {}), ({ stores }) => stores)),
-    call: ({ name }) =>
-      Effect.fail(new KvError({ reason: "refused", message: `the simulated scheduler does not serve ${name}` }))
-  }
-}
+/** The client is told its cluster, so it does not wait for the scheduler before its first call. */
+const makePd = ({ host, rpc, scheduler }: ClientWires): Effect.Effect<PdClient, KvError, Scope.Scope> =>
+  Effect.flatMap(connectToPd(host, [scheduler], rpc), (connection) => {
+    connection.belongTo(simClusterId)
+    return pdClientOver(connection, { timeoutMs: 0, refusedMs: 0 })
+  })
 
 const makeStores = (wires: ClientWires): Stores => {
   const connections = new Map<StoreId, StoreConnection>()

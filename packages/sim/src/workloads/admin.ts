@@ -1,10 +1,9 @@
 /** Random admin requests during the load: operators of the scheduler, and requests to leaders as a control tool sends them. */
 import type { AdminRequest } from "@reefkv/core"
 import type { OperatorRequest } from "@reefkv/scheduler"
-import { composeTimestamp, encode, epochOf, type metapb, pdpb } from "@reefkv/wire"
+import { composeTimestamp, epochOf, type metapb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Cluster } from "../cluster/Cluster.ts"
-import { readAnswer, schedulerCallTimeoutMs, schedulerMethods } from "../network/schedulerCalls.ts"
 import type { Rng } from "../world/Rng.ts"
 import { keyName } from "./KvClient.ts"
 import type { AdminName, RunOptions } from "./options.ts"
@@ -43,15 +42,12 @@ export class Admin {
     // Sometimes almost all timestamps of a millisecond, so that the next request needs another one.
     const count = this.timestamps.chance(0.2) ? this.timestamps.between(100_000, 2 ** 18 - 1) : few
     const floor = cluster.timestamps.floor()
-    const { name, request, response } = schedulerMethods.tso
-    const bytes = encode(request, pdpb.TsoRequest.create({ count }))
-    cluster.rpc.call(cluster.clients, cluster.scheduler.host, name, bytes, schedulerCallTimeoutMs, (end) => {
-      if (end._tag !== "Answered") return
-      const answer = readAnswer(response, end.bytes)
-      if (answer._tag === "Error" || answer.value.timestamp === undefined) return
-      const { physical, logical } = answer.value.timestamp
-      cluster.timestamps.onAnswer(cluster.world, floor, composeTimestamp(physical, logical), count)
-    })
+    // Not through the port, which refuses so many at once.
+    cluster.scheduler.ask((scheduler) =>
+      Effect.map(scheduler.tso(count), ({ logical, physical }) =>
+        cluster.timestamps.onAnswer(cluster.world, floor, composeTimestamp(physical, logical), count)
+      )
+    )
   }
 
   private do(what: AdminName, region: metapb.Region): void {

@@ -1,6 +1,5 @@
 /** Damaged replicas are replaced, whatever their group is doing. */
 import type { SimStore } from "../../../cluster/SimStore.ts"
-import { schedulerMethods } from "../../../network/schedulerCalls.ts"
 import type { Scenario, Scenarios } from "../calm.ts"
 import { bytesOf, peerOn, type Steps } from "../steps.ts"
 
@@ -151,7 +150,7 @@ export const replacement: Scenarios = {
       s.forMs(700)
       if (isOnItsWay) {
         network.hand = ({ label, from }) => {
-          if (label !== schedulerMethods.storeHeartbeat.name || from !== victim.host) return "pass"
+          if (label !== "StoreHeartbeat" || from !== victim.host) return "pass"
           return network.holding > 0 || isReleased ? "lose" : "hold"
         }
         s.until("a heartbeat is on its way", () => network.holding > 0)

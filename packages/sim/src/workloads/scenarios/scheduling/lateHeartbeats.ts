@@ -1,7 +1,8 @@
 /** Heartbeats that arrive late, are lost or overtake each other, and requests for split ids with an old region. */
 
-import { encode, epochOf, metapb, pdpb } from "@reefkv/wire"
-import { readAnswer, schedulerMethods } from "../../../network/schedulerCalls.ts"
+import { epochOf, metapb, pdpb, services } from "@reefkv/wire"
+import { Effect } from "effect"
+import { pdChannel, simClusterId } from "../../../network/pdChannel.ts"
 import type { Scenarios } from "../calm.ts"
 import { hasEpochOf, heartbeatOf } from "../steps.ts"
 
@@ -140,13 +141,13 @@ export const lateHeartbeats: Scenarios = {
       for (const region of [left!, right!]) s.untilReported(region.id, hasEpochOf(region))
       const { rpc, clients, scheduler } = s.cluster
       const ask = (region: metapb.Region): ReadonlyArray<pdpb.SplitID> => {
-        const { name, request, response } = schedulerMethods.askBatchSplit
-        const bytes = encode(request, pdpb.AskBatchSplitRequest.create({ region, splitCount: s.rng.between(1, 3) }))
+        const header = pdpb.RequestHeader.create({ clusterId: simClusterId })
+        const request = pdpb.AskBatchSplitRequest.create({ header, region, splitCount: s.rng.between(1, 3) })
+        const asked = pdChannel(clients, scheduler.host, rpc).unary(services.PD.methods.AskBatchSplit, request, {
+          timeoutMs: 1_000
+        })
         return s.run.wait("ask-split", (done) =>
-          rpc.call(clients, scheduler.host, name, bytes, 1_000, (end) => {
-            const answer = end._tag === "Answered" ? readAnswer(response, end.bytes) : undefined
-            done(answer?._tag === "Ok" ? answer.value.ids : [])
-          })
+          clients.fork(Effect.match(asked, { onSuccess: ({ ids }) => done(ids), onFailure: () => done([]) }))
         )
       }
       const { startKey, endKey } = right!

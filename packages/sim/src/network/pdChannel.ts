@@ -1,0 +1,195 @@
+/**
+ * gRPC calls to the PD port over the simulated network. Both ends are the real ones: PdConnection with its search for the
+ * leader, and the handlers of the port.
+ *
+ * A unary call is a call of Rpc with the method's name. Each message of a stream is a frame with the stream's id. Every answer
+ * begins with a gRPC code: a response follows `ok`, a text any other. Streams are less reliable than real ones, so that one
+ * stream stands for many that broke: a single message can be lost or late, and a stream outlives a restart of the scheduler.
+ */
+import { type Binding, type Call, GrpcCode, GrpcError, type Inbound, notConnected } from "@reefkv/grpc"
+import { makePdConnection, type PdChannel, type PdTimes } from "@reefkv/pd-client"
+import { decode, EMPTY, encode, type Method, type pdpb, services } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { Host } from "../world/Host.ts"
+import { markOfText } from "../world/Trace.ts"
+import type { Handler, Reply, Rpc } from "./Rpc.ts"
+
+export const simClusterId = 0xd00d_0000_0000_0077n
+/** A tenth of those in production, like the other times of a run. */
+const times: PdTimes = { attemptMs: 300, patienceMs: 10, refreshMs: 1_000 }
+
+export const pdAddressOf = (scheduler: Host): string => `${scheduler.name}:2379`
+
+/** The connection of a store or a client on `host`. */
+export const connectToPd = (host: Host, schedulers: ReadonlyArray<Host>, rpc: Rpc) =>
+  makePdConnection({
+    endpoints: schedulers.map(pdAddressOf),
+    connect: (address) =>
+      Effect.sync(() => {
+        const scheduler = schedulers.find((one) => pdAddressOf(one) === address)
+        if (scheduler === undefined) throw new Error(`no simulated scheduler has the address ${address}`)
+        return pdChannel(host, scheduler, rpc)
+      }),
+    times
+  })
+
+const refused = new GrpcError({ code: GrpcCode.unavailable, message: notConnected })
+const lost = new GrpcError({ code: GrpcCode.deadlineExceeded, message: "no answer" })
+const cancelled = new GrpcError({ code: GrpcCode.cancelled, message: "cancelled by the client" })
+
+const heartbeats = services.PD.methods.RegionHeartbeat.name
+/** Scenarios find the frames of a region's heartbeats by this label, and those of operator steps by `step`. */
+const labelOfRequest = (name: string, request: unknown): string =>
+  name === heartbeats ? `heartbeat ${(request as pdpb.RegionHeartbeatRequest).region?.id}` : name
+const labelOfResponse = (name: string): string => (name === heartbeats ? "step" : `${name} answer`)
+
+/** The first byte of a stream's frame to the scheduler. */
+const Sent = { message: 0, cancel: 1 } as const
+
+export const pdChannel = (host: Host, scheduler: Host, rpc: Rpc): PdChannel => ({
+  address: pdAddressOf(scheduler),
+  unary: (method, request, { timeoutMs = times.attemptMs } = {}) =>
+    Effect.flatMap(
+      Effect.suspend(() => rpc.ask(host, scheduler, method.name, encode(method.request, request), timeoutMs)),
+      (end) => {
+        if (end._tag !== "Answered") return Effect.fail(end._tag === "Refused" ? refused : lost)
+        const answer = readAnswer(method, end.bytes)
+        return answer instanceof GrpcError ? Effect.fail(answer) : Effect.succeed(answer)
+      }
+    ),
+  bidi: (method, listener) => {
+    const id = rpc.nextStreamId()
+    const { generation } = host
+    let isOpen = true
+    const end = (error: GrpcError): void => {
+      // A refusal can arrive after a restart of this host.
+      if (!isOpen || host.generation !== generation) return
+      isOpen = false
+      listener.ended(error)
+    }
+    const send = (label: string, what: number, body: Uint8Array): void =>
+      rpc.send({
+        from: host,
+        to: scheduler,
+        method: `${method.name} stream`,
+        bytes: framed(what, withId(id, body)),
+        label,
+        mark: markOfText(label),
+        kind: "stream",
+        onRefused: () => end(refused)
+      })
+    rpc.serve(host, {
+      [`stream ${id}`]: (_from, bytes) => {
+        if (!isOpen) return
+        const answer = readAnswer(method, bytes)
+        if (answer instanceof GrpcError) end(answer)
+        else listener.message(answer)
+      }
+    })
+    const cancel = (): void => {
+      if (isOpen) send(`${method.name} cancel`, Sent.cancel, EMPTY)
+      end(cancelled)
+    }
+    return {
+      write: (request) => {
+        if (isOpen) send(labelOfRequest(method.name, request), Sent.message, encode(method.request, request))
+        return true
+      },
+      end: cancel,
+      cancel,
+      pause: () => {},
+      resume: () => {}
+    }
+  }
+})
+
+/** The handlers of the scheduler's host, for one incarnation. */
+export const pdHandlers = (
+  host: Host,
+  bindings: ReadonlyArray<Binding>,
+  rpc: Rpc
+): Readonly<Record<string, Handler>> => {
+  const handlers: Record<string, Handler> = {}
+  for (const binding of bindings) {
+    if (!binding.path.startsWith("/pdpb.PD/")) continue
+    const name = binding.path.slice("/pdpb.PD/".length)
+    if (binding.kind === "unary") {
+      handlers[name] = (from, bytes, reply) =>
+        void binding.start(bytes, sinkTo(host, name, reply), callOf(binding, from))
+    } else if (binding.kind === "bidi") {
+      // A stream of one request, called as a unary method.
+      handlers[name] = (from, bytes, reply) => {
+        const inbound = binding.start({ ...sinkTo(host, name, reply), end: () => {} }, flow, callOf(binding, from))
+        inbound.message(bytes)
+        inbound.halfClosed()
+      }
+      handlers[`${name} stream`] = streamHandler(host, name, binding, rpc)
+    }
+  }
+  return handlers
+}
+
+const streamHandler = (host: Host, name: string, binding: Extract<Binding, { kind: "bidi" }>, rpc: Rpc): Handler => {
+  /** By id. An ended stream answers each message with its end, in case that frame was lost. */
+  const streams = new Map<number, Inbound<Uint8Array> | "ended">()
+  const label = labelOfResponse(name)
+  const mark = markOfText(label)
+  return (from, frame) => {
+    const id = new DataView(frame.buffer, frame.byteOffset).getUint32(1)
+    const known = streams.get(id)
+    if (frame[0] === Sent.cancel) {
+      streams.set(id, "ended")
+      if (known !== "ended") known?.cancelled()
+      return
+    }
+    const sink = sinkTo(host, name, (bytes) => {
+      if (bytes[0] !== GrpcCode.ok) streams.set(id, "ended")
+      rpc.send({ from: host, to: from, method: `stream ${id}`, bytes, label, mark, kind: "call" })
+    })
+    if (known === "ended") return sink.end()
+    const inbound = known ?? binding.start(sink, flow, callOf(binding, from))
+    streams.set(id, inbound)
+    inbound.message(frame.subarray(1 + idBytes))
+  }
+}
+
+const sinkTo = (host: Host, name: string, reply: Reply) => {
+  const fail = (code: number, message: string): void => {
+    if (code === GrpcCode.internal) host.world.fail(`the scheduler failed in ${name}: ${message}`)
+    reply(framed(code, new TextEncoder().encode(message)))
+  }
+  const write = (response: Uint8Array): boolean => {
+    reply(framed(GrpcCode.ok, response))
+    return true
+  }
+  return { send: write, write, fail, end: () => fail(GrpcCode.unavailable, "the stream has ended") }
+}
+
+const flow = { pause: () => {}, resume: () => {} }
+const callOf = ({ path }: Binding, from: Host): Call => ({
+  path,
+  peer: from.name,
+  certificateName: undefined,
+  metadata: () => undefined,
+  deadlineEpochMs: undefined
+})
+
+const readAnswer = <Request, Response>(method: Method<Request, Response>, bytes: Uint8Array): Response | GrpcError =>
+  bytes[0] === GrpcCode.ok
+    ? decode(method.response, bytes.slice(1))
+    : new GrpcError({ code: bytes[0]!, message: new TextDecoder().decode(bytes.subarray(1)) })
+
+const framed = (first: number, body: Uint8Array): Uint8Array => {
+  const bytes = new Uint8Array(1 + body.length)
+  bytes[0] = first
+  bytes.set(body, 1)
+  return bytes
+}
+
+const idBytes = 4
+const withId = (id: number, body: Uint8Array): Uint8Array => {
+  const bytes = new Uint8Array(idBytes + body.length)
+  new DataView(bytes.buffer).setUint32(0, id)
+  bytes.set(body, idBytes)
+  return bytes
+}
