@@ -35,6 +35,10 @@ export interface AddressBook {
   addressOf(storeId: StoreId): Effect.Effect<string, NoAddress>
   /** A connection to the address failed: ask the scheduler at the next lookup. */
   forget(storeId: StoreId): Effect.Effect<void>
+  /** The last known addresses, for the time without a scheduler. */
+  readonly last: ReadonlyMap<StoreId, string>
+  /** Takes them from the scheduler's list. Stores that are not in it stay: a scheduler that lost its data lists only some. */
+  learn(stores: ReadonlyArray<metapb.Store>): void
 }
 
 const impatience = {
@@ -44,34 +48,34 @@ const impatience = {
 }
 
 export const makeAddressBook = Effect.fnUntraced(function* (
-  scheduler: Pick<SchedulerClientService, "getStore">
+  scheduler: Pick<SchedulerClientService, "getStore">,
+  saved: ReadonlyArray<readonly [StoreId, string]> = []
 ): Effect.fn.Return<AddressBook> {
   /** The last known addresses, the oldest first. */
-  const last = new Map<StoreId, string>()
+  const last = new Map(saved)
   const remember = (storeId: StoreId, address: string): void => {
     last.set(storeId, address)
     if (last.size <= ADDRESSES_MAX) return
     const oldest = last.keys().next()
     if (!oldest.done) last.delete(oldest.value)
   }
+  /** Remembers the store's address and returns it, or why it has none. */
+  const take = (storeId: StoreId, store: metapb.Store): string | NoAddress => {
+    last.delete(storeId)
+    if (store.state === metapb.StoreState.Tombstone) return noAddress(`store ${storeId} is a tombstone`)
+    // A store can have a separate address for other stores.
+    const address = store.peerAddress === "" ? store.address : store.peerAddress
+    if (parseAddress(address) === undefined) {
+      return noAddress(`store ${storeId} has the address ${JSON.stringify(address)}, which is not host:port`)
+    }
+    remember(storeId, address)
+    return address
+  }
   const ask = (storeId: StoreId) =>
-    scheduler.getStore(storeId).pipe(
-      Effect.flatMap((store): Effect.Effect<string, NoAddress> => {
-        last.delete(storeId)
-        if (store.state === metapb.StoreState.Tombstone) {
-          return Effect.fail(noAddress(`store ${storeId} is a tombstone`))
-        }
-        // A store can have a separate address for other stores.
-        const address = store.peerAddress === "" ? store.address : store.peerAddress
-        if (parseAddress(address) === undefined) {
-          return Effect.fail(
-            noAddress(`store ${storeId} has the address ${JSON.stringify(address)}, which is not host:port`)
-          )
-        }
-        remember(storeId, address)
-        return Effect.succeed(address)
-      })
-    )
+    Effect.flatMap(scheduler.getStore(storeId), (store): Effect.Effect<string, NoAddress> => {
+      const taken = take(storeId, store)
+      return typeof taken === "string" ? Effect.succeed(taken) : Effect.fail(taken)
+    })
   const lookup = (storeId: StoreId): Effect.Effect<Found, NoAddress> =>
     (last.has(storeId) ? Effect.timeoutOrElse(ask(storeId), impatience) : ask(storeId)).pipe(
       Effect.map((address) => ({ address, told: true })),
@@ -89,6 +93,10 @@ export const makeAddressBook = Effect.fnUntraced(function* (
   })
   return {
     addressOf: (storeId) => Effect.map(Cache.get(cache, storeId), ({ address }) => address),
-    forget: (storeId) => Cache.invalidate(cache, storeId)
+    forget: (storeId) => Cache.invalidate(cache, storeId),
+    last,
+    learn: (stores) => {
+      for (const store of stores) take(store.id, store)
+    }
   }
 })

@@ -14,6 +14,8 @@ export const SNAPSHOT_TIMEOUT_MS = 120_000
 
 export interface GrpcTransportOptions {
   readonly snapshotTimeoutMs?: number
+  /** Default: a new, empty one. */
+  readonly addresses?: AddressBook
   /** How links connect, and their limits for tests; see RaftLink. */
   readonly link?: Pick<RaftLinkOptions, "connect" | "messagesMax" | "bytesMax" | "frameBytesMax">
 }
@@ -32,7 +34,7 @@ export const make = Effect.fnUntraced(function* (
   // Links are opened when they are first needed, after the store and its gRPC server were built. Finalizers run in reverse
   // order, so in the caller's scope the links would close first, and accepted requests could not be committed any more.
   const scope = yield* Scope.fork(yield* Effect.scope)
-  const addresses: AddressBook = yield* makeAddressBook(scheduler)
+  const addresses = options.addresses ?? (yield* makeAddressBook(scheduler))
   const links = new Map<StoreId, RaftLink>()
   // Forking a link's loop needs the context it runs in, captured once: `send` is called outside of Effect.
   const context = yield* Effect.context<never>()
