@@ -2,16 +2,8 @@
  * The client of the scheduler (PD): requests regions, stores and timestamps from the leader, which a PdConnection finds. Each
  * call has a deadline, and failures before it are retried with the `scheduler` backoff.
  */
-import { GrpcCode, GrpcError, isDenial, makeGrpcChannel, Security } from "@reefkv/grpc"
-import {
-  addressOf,
-  foreignMember,
-  isAddress,
-  isTransient,
-  makePdConnection,
-  type PdConnection,
-  type PdLeader
-} from "@reefkv/pd-client"
+import { GrpcCode, GrpcError, isDenial, type TokenSource } from "@reefkv/grpc"
+import { foreignMember, isTransient, type PdConnection, type PdLeader } from "@reefkv/pd-client"
 import { type ClusterId, type Method, type metapb, pdpb, type RegionId, type StoreId, services } from "@reefkv/wire"
 import { Clock, Effect, FiberSet, Random, Result, Scheduler, type Scope } from "effect"
 import { KvError } from "../KvError.ts"
@@ -34,17 +26,6 @@ export interface RegionInfo {
 export interface RegionRange {
   readonly start: Uint8Array
   readonly end: Uint8Array
-}
-
-export interface PdClientOptions {
-  /** `host:port`, with or without `http://`; at least one. */
-  readonly endpoints: ReadonlyArray<string>
-  /** How long `makePdClient` looks for a leader. */
-  readonly timeoutMs: number
-  /** The same if all endpoints refuse connections: probably no cluster runs there. */
-  readonly refusedMs: number
-  /** See GrpcChannelOptions. */
-  readonly keepsProcess: boolean
 }
 
 /**
@@ -93,42 +74,16 @@ export interface PdClient {
   ) => Effect.Effect<Response, KvError>
 }
 
-export const makePdClient = Effect.fnUntraced(function* (
-  options: PdClientOptions
-): Effect.fn.Return<PdClient, KvError, Scope.Scope> {
-  const given = [...new Set(options.endpoints.map(addressOf))]
-  const badEndpoint = given.find((address) => !isAddress(address))
-  if (given.length === 0 || badEndpoint !== undefined) {
-    return yield* new KvError({
-      reason: "invalid-argument",
-      message:
-        given.length === 0
-          ? "no scheduler endpoint was given; expected for example 127.0.0.1:2379"
-          : `${JSON.stringify(badEndpoint)} is not a scheduler endpoint; expected for example 127.0.0.1:2379`
-    })
-  }
-  const connection = yield* makePdConnection({
-    endpoints: given,
-    connect: (address) =>
-      makeGrpcChannel(address, {
-        reconnectBackoffMs: 50,
-        reconnectBackoffMaxMs: 1_000,
-        keepsProcess: options.keepsProcess
-      })
-  })
-  return yield* pdClientOver(connection, options)
-})
-
 /** Searches the leader at once, unless the connection knows its cluster already. */
 export const pdClientOver = Effect.fnUntraced(function* (
   connection: PdConnection,
-  options: Pick<PdClientOptions, "timeoutMs" | "refusedMs">
+  options: { readonly timeoutMs: number; readonly refusedMs: number; readonly renewToken?: TokenSource["renew"] }
 ): Effect.fn.Return<PdClient, KvError, Scope.Scope> {
   const clock = yield* Clock.Clock
   const random = yield* Random.Random
   const fork = yield* FiberSet.makeRuntime<never, void, never>()
   const turns = (yield* Scheduler.Scheduler).makeDispatcher()
-  const renewToken = (yield* Security).token?.renew
+  const { renewToken } = options
   const { attemptMs } = connection.times
   let timestamps: { readonly leader: PdLeader; readonly stream: TimestampStream } | undefined
   let closed = false
