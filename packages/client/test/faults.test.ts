@@ -1,7 +1,7 @@
 /** Single faults between client and cluster, and the result that the caller must get. */
 import { describe, expect, test } from "bun:test"
 import { GrpcCode } from "@reefkv/grpc"
-import { metapb, regionError } from "@reefkv/wire"
+import { errorpb, metapb, regionError } from "@reefkv/wire"
 import { Clock, Deferred, Effect, Exit, Fiber, Random, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { KvError, makeNetworkClient, type NetworkClientOptions, type RawClientService, toText } from "../src/index.ts"
@@ -471,6 +471,17 @@ describe("the scheduler", () => {
         expect(yield* advancing(client.get("a", { timeoutMs: 5_000 }))).toEqual(bytes("1"))
         cluster.misbehave = () => undefined
         expect(yield* client.get("a")).toEqual(bytes("1"))
+      })
+    ))
+
+  test("while the scheduler is down, a region whose peers have all failed is used again after its election", () =>
+    onTestClock((client, cluster) =>
+      Effect.gen(function* () {
+        yield* cluster.pd?.stop ?? Effect.void
+        cluster.transferLeader("a", 3)
+        cluster.misbehave = first(7, { regionError: errorpb.Error.create({ notLeader: errorpb.NotLeader.create() }) })
+        yield* advancing(client.put("a", "2", { timeoutMs: 60_000 }))
+        expect(yield* client.get("a")).toEqual(bytes("2"))
       })
     ))
 

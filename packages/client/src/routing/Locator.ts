@@ -4,6 +4,8 @@
  *
  * `done` is called exactly once for each lookup, normally later. It gets the region; or undefined if the scheduler has
  * none, or only an older one than the cache, and the caller should ask again later; or the scheduler's error.
+ *
+ * If the scheduler does not answer soon, lookups get the regions that the cache has dropped after an error.
  */
 import { compareBytes, EMPTY, isMemcomparable, type KeyCodec, nextKey, type RegionId } from "@reefkv/wire"
 import { type Clock, Effect, type Fiber, Result } from "effect"
@@ -23,6 +25,8 @@ const BATCH_MAX = 128
 const BATCH_BYTES_MAX = 1024 * 1024
 /** The timeout of one request; the caller may try again. */
 const ASK_MS = 5_000
+/** How long lookups wait for the scheduler before dropped regions are used again. */
+const PATIENCE_MS = 500
 /** Greater than any key at which a normal cluster splits. If it is not, the search continues from the region found. */
 const HIGH_KEY = new Uint8Array(64).fill(0xff)
 
@@ -53,9 +57,12 @@ export interface LocatorOptions {
 export class Locator {
   private readonly options: LocatorOptions
   private waiting: Array<Question> = []
-  private readonly asked = new Set<ReadonlyArray<Question>>()
+  private readonly asked = new Set<Array<Question>>()
   /** Ids of the regions in `refresh`. */
   private readonly refreshing = new Set<RegionId>()
+  private isPatient = false
+  /** The number of requests that the scheduler has answered. */
+  private answers = 0
   private closed = false
 
   constructor(options: LocatorOptions) {
@@ -91,6 +98,30 @@ export class Locator {
     this.waiting.push({ key, before, done })
     // Wait until the end of the turn, so that all misses of one turn are combined.
     if (this.waiting.length === 1) this.options.defer(() => this.pump())
+    if (!this.isPatient && this.options.cache.canRestore) this.restoreLater()
+  }
+
+  /** One timer for all lookups. Their requests stay open, so that the cache gets a late answer. */
+  private restoreLater(): void {
+    const { cache, fork } = this.options
+    const { answers } = this
+    this.isPatient = true
+    const look = Effect.sync(() => {
+      this.isPatient = false
+      if (this.openQuestions === 0 || !cache.canRestore) return
+      if (this.answers !== answers) return this.restoreLater()
+      cache.restore()
+      const found: Array<readonly [Question, CachedRegion]> = []
+      for (const questions of [this.waiting, ...this.asked]) {
+        for (const question of questions.splice(0)) {
+          const region = this.lookup(question)
+          if (region === undefined) questions.push(question)
+          else found.push([question, region])
+        }
+      }
+      for (const [{ done }, region] of found) done(Result.succeed(region))
+    })
+    fork(Effect.andThen(Effect.sleep(PATIENCE_MS), look))
   }
 
   /**
@@ -127,8 +158,9 @@ export class Locator {
       if (batch.length === 0) return
       this.asked.add(batch)
       this.options.fork(
-        Effect.map(Effect.result(this.ask(batch)), (asked) => {
+        Effect.map(Effect.result(this.ask([...batch])), (asked) => {
           if (!this.asked.delete(batch)) return
+          if (Result.isSuccess(asked)) this.answers++
           for (const question of batch) {
             const region = this.lookup(question)
             question.done(

@@ -50,10 +50,15 @@ export interface RegionCacheOptions {
   readonly regionsMax: number
 }
 
+/** The most dropped regions that are kept for `restore`. */
+const DROPPED_MAX = 4_096
+
 export class RegionCache {
   private readonly options: RegionCacheOptions
   /** In ascending order of their start keys. */
   private readonly entries: Array<CachedRegion> = []
+  /** Regions that were dropped after an error, and that the scheduler has not named since. The oldest first. */
+  private readonly dropped = new Map<RegionId, CachedRegion>()
   private hand = 0
 
   constructor(options: RegionCacheOptions) {
@@ -104,6 +109,7 @@ export class RegionCache {
         return known
       }
     }
+    this.dropped.delete(region.id)
     const entry: CachedRegion = {
       id: region.id,
       region: copyRegion(region),
@@ -125,6 +131,30 @@ export class RegionCache {
   /** Removes a region; the next request for its keys asks the scheduler. */
   drop(entry: CachedRegion): void {
     if (!entry.live) return
+    this.remove(entry)
+    this.dropped.set(entry.id, entry)
+    const [oldest] = this.dropped.keys()
+    if (this.dropped.size > DROPPED_MAX && oldest !== undefined) this.dropped.delete(oldest)
+  }
+
+  get canRestore(): boolean {
+    return this.dropped.size > 0
+  }
+
+  /**
+   * Takes the dropped regions back, each with its next voter, unless a newer one overlaps it. For the time without a scheduler:
+   * their peers may have elected a leader meanwhile, or can name newer regions.
+   */
+  restore(): void {
+    const dropped = [...this.dropped.values()]
+    this.dropped.clear()
+    for (const { peer, region } of dropped) {
+      const voters = region.peers.filter((one) => !isLearner(one))
+      this.insert(region, voters[(voters.findIndex(({ id }) => id === peer.id) + 1) % voters.length])
+    }
+  }
+
+  private remove(entry: CachedRegion): void {
     entry.live = false
     const index = this.lastFrom(entry.start)
     if (this.entries[index] !== entry) throw new Error(`region ${entry.id} is live but not in the cache`)
@@ -228,7 +258,7 @@ export class RegionCache {
       if (this.hand >= this.entries.length) this.hand = 0
       const entry = this.entries[this.hand] as CachedRegion
       if (entry !== keep && !entry.used) {
-        this.drop(entry)
+        this.remove(entry)
         return
       }
       entry.used = false
