@@ -37,6 +37,9 @@ describe("update", () => {
     expect(await after(item, tea, (row) => Object.assign(row, { stock: 2 }))).toEqual({ price: 500, stock: 2 })
     expect(await after(item, tea, (row) => ({ ...row, price: 7 }))).toEqual({ price: 700, stock: 1 })
     expect(await after(item, tea, (row) => ({ price: row.price / 100, stock: 2 }))).toEqual({ price: 500, stock: 2 })
+    expect(
+      await after(z.object({ price: z.number().overwrite((euros) => euros * 100) }), { price: 5 }, (same) => same)
+    ).toEqual({ price: 500 })
     expect(await after(cents, 5, (same) => same)).toBe(500)
     await expect(after(item, tea, (row) => ({ ...row, stock: "2" as never }))).rejects.toThrow("items[1]: stock: ")
   })

@@ -188,13 +188,13 @@ const wraps: Record<string, (inner: unknown) => unknown> = {
   sets: (a) => new Set([a]),
   errors: (cause) => Object.assign(Object.create(Error.prototype), { cause })
 }
-test.each(Object.entries(wraps))("%s can be nested 1,000 levels deep", async (_, wrap) => {
-  const value = nested(1_000, wrap)
+test.each(Object.entries(wraps))("%s can be nested 256 levels deep", async (_, wrap) => {
+  const value = nested(256, wrap)
   await things.put(["deep"], value)
-  expect(encodeExactly(await things.update(["deep"], (same) => same)).length).toBeGreaterThan(1_000)
-  for (const depth of [1_001, 20_000]) {
+  expect(encodeExactly(await things.update(["deep"], (same) => same)).length).toBeGreaterThan(256)
+  for (const depth of [257, 20_000]) {
     const message = await refusal(things.put(["deep"], nested(depth, wrap)))
-    expect(message).toMatch(/^invalid-value: .{20,200}: values can be nested 1000 levels deep at most$/)
+    expect(message).toMatch(/^invalid-value: .{20,200}: values can be nested 256 levels deep at most$/)
   }
 })
 
@@ -217,11 +217,11 @@ test("a cycle is named on every path", async () => {
 
 test("a message can be as deep as a row", async () => {
   const jobs = db.in(queue("deep jobs", { value: unchecked() }))
-  expect(await refusal(jobs.send(nested(1_001, (a) => [a])))).toContain("1000 levels")
-  await jobs.send(nested(1_000, (a) => [a]))
+  expect(await refusal(jobs.send(nested(257, (a) => [a])))).toContain("256 levels")
+  await jobs.send(nested(256, (a) => [a]))
   const { promise, resolve } = Promise.withResolvers()
   await using _ = jobs.consume(({ value }) => resolve(value))
-  expect(await promise).toEqual(nested(1_000, (a) => [a]))
+  expect(await promise).toEqual(nested(256, (a) => [a]))
 })
 
 test("a small value that stands for terabytes is refused", async () => {

@@ -41,7 +41,7 @@ export interface CollectionOptions<
    * A schema of zod, valibot, arktype, Effect or another library of the Standard Schema. `unchecked<T>()` takes any value.
    *
    * Its output is stored. That can have strings, numbers, bigints, booleans, null, undefined, objects, arrays, maps, sets, dates,
-   * regular expressions, errors, buffers and typed arrays, 1,000 levels deep. An instance of a class is read back as a plain object
+   * regular expressions, errors, buffers and typed arrays, 256 levels deep. An instance of a class is read back as a plain object
    * with its own properties, and one of a subclass of these kinds as that kind. All else that would change is refused with its path.
    */
   readonly value: Schema

@@ -2,17 +2,22 @@
 import { unpackKey } from "../format/key.ts"
 import type { Row } from "../format/layout.ts"
 import { decodeValue } from "../format/values.ts"
-import { structureOf } from "../schemas/parts.ts"
+import { isUnchecked } from "../schemas/parts.ts"
 import { upgraded } from "../schemas/upgraded.ts"
+import { withDefaults } from "../schemas/withDefaults.ts"
 import type { AnyCollection } from "./shapes.ts"
 
 /** `key` is the stored key of the row, for errors. Returns a promise only if the schema is asynchronous. */
 export const readValue = (definition: AnyCollection, { encoded, version }: Row, key: Uint8Array): unknown => {
-  const { keyTypes, migrations, name: collection, schema } = definition
+  const { migrations, schema } = definition
   const stored = decodeValue(encoded)
-  if (version === migrations.length && structureOf(schema).type === "no-defaults") return stored
-  return upgraded(definition, stored, version, () => ({
+  if (version !== migrations.length) return upgraded(definition, stored, version, detailsOf(definition, key))
+  return isUnchecked(schema) ? stored : withDefaults(schema, stored)
+}
+
+const detailsOf =
+  ({ keyTypes, name: collection }: AnyCollection, key: Uint8Array) =>
+  () => ({
     collection,
     key: unpackKey(key, ["string", "bigint", ...keyTypes]).slice(2)
-  }))
-}
+  })

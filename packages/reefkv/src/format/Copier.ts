@@ -11,8 +11,8 @@ export interface Limits {
   readonly bytesMax: number
 }
 
-/** The depth fits the stack of each runtime several times. The bytes are the limit of TiKV's clients. */
-export const valueLimits: Limits = { depthMax: 1_000, bytesMax: 6 * 2 ** 20 }
+/** The library overflows Node's stack at fewer than 1,000 sets inside each other. The bytes are the limit of TiKV's clients. */
+export const valueLimits: Limits = { depthMax: 256, bytesMax: 6 * 2 ** 20 }
 
 /** For a value that was stored before. */
 export const noLimits: Limits = { depthMax: Number.POSITIVE_INFINITY, bytesMax: valueLimits.bytesMax * 2 }

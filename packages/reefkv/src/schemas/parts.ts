@@ -9,6 +9,7 @@ export type Schema = StandardSchemaV1<unknown, unknown>
 export type Structure =
   /** No part of it has a default. */
   | { readonly type: "no-defaults" }
+  /** With those fields that may have one. */
   | { readonly type: "object"; readonly fields: ReadonlyArray<readonly [name: string, schema: Schema]> }
   | { readonly type: "array"; readonly element: Schema }
   /** Optional, nullable, with a default: other values are those of `inner`. */
@@ -30,7 +31,9 @@ export const structureOf = (schema: Schema): Structure => {
 
 /** Source: zod.dev/packages/core, `_zod.def`. */
 interface ZodDefinition {
-  readonly type: string
+  /** A schema has a type, and a check of a schema its kind. */
+  readonly type?: string
+  readonly check?: string
   readonly shape?: Record<string, Schema>
   readonly element?: Schema
   readonly innerType?: Schema
@@ -45,25 +48,43 @@ interface Internals {
   readonly pipe?: unknown
 }
 
+const isWithoutDefaults = (schema: Schema): boolean =>
+  isUnchecked(schema) ||
+  ((schema as Internals)._zod !== undefined && !hasZodPart(schema, ["default", "prefault", "catch"], new Set()))
+
 const readStructure = (schema: Schema): Structure => {
-  if (isUnchecked(schema)) return { type: "no-defaults" }
+  if (isWithoutDefaults(schema)) return { type: "no-defaults" }
   const { _def, _zod, entries, pipe } = schema as Internals
   const { def } = _zod ?? {}
-  if (def !== undefined && !hasZodDefault(schema, new Set())) return { type: "no-defaults" }
   if (def?.innerType !== undefined) return { type: "wrapper", inner: def.innerType }
   if (def?.element !== undefined) return { type: "array", element: def.element }
   const isValibotObject = schema["~standard"].vendor === "valibot" && pipe === undefined
   const shape = def?.shape ?? (_def?.typeName === "ZodObject" ? _def.shape?.() : isValibotObject ? entries : undefined)
-  return shape === undefined ? { type: "opaque" } : { type: "object", fields: Object.entries(shape) }
+  if (shape === undefined) return { type: "opaque" }
+  const fields = Object.entries(shape).filter(([, field]) => !isWithoutDefaults(field))
+  return { type: "object", fields }
 }
 
-/** A lazy schema that makes a new one at each level has no end. Above this number of parts a default is assumed. */
+const transforming = new WeakMap<Schema, boolean>()
+
+/** False if it is known that the schema leaves its own output as it is. */
+export const mayTransform = (schema: Schema): boolean => {
+  if (isUnchecked(schema)) return false
+  let may = transforming.get(schema)
+  if (may === undefined) {
+    may = (schema as Internals)._zod === undefined || hasZodPart(schema, ["transform", "pipe", "overwrite"], new Set())
+    transforming.set(schema, may)
+  }
+  return may
+}
+
+/** A lazy schema that makes a new one at each level has no end. Above this number of parts each kind is assumed. */
 const partsMax = 2_000
 
-const hasZodDefault = (part: unknown, seen: Set<unknown>): boolean => {
-  if (Array.isArray(part)) return part.some((one) => hasZodDefault(one, seen))
+const hasZodPart = (part: unknown, kinds: ReadonlyArray<string | undefined>, seen: Set<unknown>): boolean => {
+  if (Array.isArray(part)) return part.some((one) => hasZodPart(one, kinds, seen))
   const def = (part as Internals | undefined)?._zod?.def
   if (def === undefined || seen.has(part)) return false
-  if (["default", "prefault", "catch"].includes(def.type) || seen.add(part).size > partsMax) return true
-  return hasZodDefault([...Object.values(def), ...Object.values(def.shape ?? {}), def.getter?.()], seen)
+  if (kinds.includes(def.type ?? def.check) || seen.add(part).size > partsMax) return true
+  return hasZodPart([...Object.values(def), ...Object.values(def.shape ?? {}), def.getter?.()], kinds, seen)
 }

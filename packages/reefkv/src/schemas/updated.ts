@@ -10,7 +10,7 @@ import { isDeepStrictEqual as isEqual } from "node:util"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
 import { shownPath } from "../common/shown.ts"
 import { copyOf, encodeExactly } from "../format/values.ts"
-import type { Schema } from "./parts.ts"
+import { mayTransform, type Schema } from "./parts.ts"
 import { pathOf, validated } from "./validated.ts"
 import { type Fields, isFields, tried } from "./withDefaults.ts"
 
@@ -34,6 +34,7 @@ export const updated = async (
   change: (value: never) => unknown,
   details: CollectionErrorDetails
 ): Promise<unknown> => {
+  if (!mayTransform(schema)) return validated(schema, change(stored as never), details, (value) => value)
   const returned = change(copyOf(stored) as never)
   // A transform may change its input in place.
   const input = orElse(() => copyOf(returned), returned)

@@ -10,7 +10,7 @@ import { type Schema, structureOf } from "./parts.ts"
 export type Fields = Record<string, unknown>
 
 export const isFields = (value: unknown): value is Fields =>
-  typeof value === "object" && value !== null && kindOf(value) === "Object"
+  typeof value === "object" && value !== null && (value.constructor === Object || kindOf(value) === "Object")
 
 /** Changes the value in place and returns it; a promise of it only if the schema is asynchronous. */
 export const withDefaults = (schema: Schema, value: unknown): unknown => {
@@ -37,9 +37,7 @@ const fill = (schema: Schema, value: unknown, pending: Array<Promise<void>>): vo
   } else if (structure.type === "object" && isFields(value)) {
     for (const [name, field] of structure.fields) {
       if (value[name] !== undefined) fill(field, value[name], pending)
-      else if (structureOf(field).type !== "no-defaults") {
-        probe(field, undefined, pending, (output) => addAbsent(value, { ...value, [name]: output }))
-      }
+      else probe(field, undefined, pending, (output) => addAbsent(value, { [name]: output }))
     }
   } else if (structure.type === "opaque") probe(schema, copyOf(value), pending, (output) => addAbsent(value, output))
 }
