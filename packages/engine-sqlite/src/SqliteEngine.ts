@@ -33,7 +33,7 @@ import { closedError, SqliteView } from "./SqliteView.ts"
 import { toEngineError } from "./sqliteError.ts"
 import { readInfo } from "./statements/info.ts"
 import { dataRole, filePath } from "./storeFile.ts"
-import { Journal, readJournal } from "./table/Journal.ts"
+import { Journal, type JournalTable } from "./table/Journal.ts"
 import { LayeredView } from "./table/LayeredView.ts"
 import { TableStack } from "./table/TableStack.ts"
 import { isSyncFailure } from "./WriteAheadLog.ts"
@@ -46,23 +46,20 @@ export interface SqliteEngineHandle extends EngineService {
   readonly close: Effect.Effect<void>
 }
 
-/** Opens `data.db` in a directory whose lock the caller holds. Throws EngineError. */
-export const openSqliteEngine = (options: SqliteOptions): SqliteEngineHandle => {
+/** Opens `data.db` in a directory whose lock the caller holds. `tables` are those of its journal. Throws EngineError. */
+export const openSqliteEngine = (options: SqliteOptions, tables: ReadonlyArray<JournalTable>): SqliteEngineHandle => {
   const path = filePath(options.directory, dataRole)
   try {
-    return new SqliteEngineState(path, options).service()
+    return new SqliteEngineState(path, options, tables).service()
   } catch (cause) {
     throw toEngineError(cause, "opening data.db", path)
   }
 }
 
 /** Opens the journal. After a crash it has tables that are not in the file. */
-const recover = (db: Database, path: string) => {
-  const info = readInfo(db)
-  const lastBatch = Number(info.get("last_batch") ?? 0)
-  const pairId = info.get("pair_id") ?? ""
-  const kept = readJournal(path, pairId, lastBatch, Number(info.get("needed_batch") ?? 0))
-  return { lastBatch, pairId, tables: kept, journal: new Journal(path, pairId, kept) }
+const recover = (db: Database, path: string, tables: ReadonlyArray<JournalTable>) => {
+  const { pairId = "", progress } = readInfo(db)
+  return { lastBatch: progress.lastBatch, pairId, journal: new Journal(path, pairId, tables) }
 }
 
 class SqliteEngineState {
@@ -92,7 +89,7 @@ class SqliteEngineState {
   private copies = 0
   private closed = false
 
-  constructor(path: string, options: SqliteOptions) {
+  constructor(path: string, options: SqliteOptions, recovered: ReadonlyArray<JournalTable>) {
     this.path = path
     this.directory = options.directory
     this.opened = new OpenFile(path, dataRole, options.cacheBytes ?? defaults.cacheBytes)
@@ -100,7 +97,7 @@ class SqliteEngineState {
     this.db = db
     let found: ReturnType<typeof recover>
     try {
-      found = recover(db, path)
+      found = recover(db, path, recovered)
     } catch (cause) {
       this.opened.close({ checkpoint: false })
       throw cause
@@ -131,7 +128,7 @@ class SqliteEngineState {
         // The log can only be used again from its beginning if no transaction reads from it.
         onCheckpointed: () => this.endRead()
       },
-      found.tables
+      recovered
     )
     const tables = () => this.tables.states
     this.file = new SqliteView(db, path, () => this.beginRead())

@@ -1,5 +1,5 @@
 /** The Peek of a SQLite directory, in every version of its tables, with the batches that a crash has left in the journal. */
-import { closeSync, existsSync, openSync, readSync, renameSync, rmSync } from "node:fs"
+import { closeSync, existsSync, openSync, readSync } from "node:fs"
 import {
   type ColumnFamily,
   checkDirectoryMarker,
@@ -15,13 +15,14 @@ import { Effect, type Scope } from "effect"
 import { journalPath, sides } from "./journal/JournalFiles.ts"
 import type { RecordFormat } from "./journal/RecordFormat.ts"
 import { kind } from "./kind.ts"
-import { takeLock } from "./lockFile.ts"
 import { logFormat } from "./log/journalRecords.ts"
 import { busyTimeoutMs } from "./options.ts"
 import { toEngineError } from "./sqliteError.ts"
-import { checkFiles } from "./storeDirectory.ts"
+import { getRow, getValue } from "./statements/data.ts"
+import { prepareRows } from "./statements/text.ts"
+import { checkFiles, journalTables, keepLogFiles, lockOf } from "./storeDirectory.ts"
 import { dataRole, type FileInfo, type FileRole, filePath, raftRole } from "./storeFile.ts"
-import { format, readJournal } from "./table/Journal.ts"
+import { format } from "./table/Journal.ts"
 import { readOps } from "./table/opsCodec.ts"
 
 const rolesOf = { store: [raftRole, dataRole], engine: [dataRole], raftLog: [raftRole] }
@@ -44,7 +45,7 @@ export const peekSqlite = Effect.fnUntraced(function* (
   if (!paths.some(existsSync)) return emptyPeek
   for (const path of paths) {
     yield* holding(
-      () => takeLock(path.replace(/\.db$/, ".lock")),
+      () => lockOf(path),
       (lock) => lock.abandon()
     )
     yield* holding(
@@ -64,26 +65,6 @@ export const peekSqlite = Effect.fnUntraced(function* (
   return peekInto(db, path, data)
 })
 
-/**
- * Even a reader creates SQLite's log, and builds the log's index anew after a crash. So the index is moved aside, and the
- * returned function restores both. No process writes meanwhile, because the caller has the lock.
- */
-const keepLogFiles = (path: string): (() => void) => {
-  const [log, index, aside] = [`${path}-wal`, `${path}-shm`, `${path}-shm.aside`]
-  const hadLog = existsSync(log)
-  try {
-    renameSync(index, aside)
-  } catch {
-    // Windows does not rename an index that a viewer of the file has open. A reader does not rebuild such an index.
-    if (existsSync(index)) return () => {}
-  }
-  return () => {
-    if (!hadLog) rmSync(log, { force: true })
-    if (existsSync(aside)) renameSync(aside, index)
-    else rmSync(index, { force: true })
-  }
-}
-
 const checkJournals = (path: string, { pairId }: FileInfo, journal: RecordFormat): void => {
   for (const file of sides.map((side) => journalPath(path, side)).filter(existsSync)) {
     const head = Buffer.alloc(journal.recordsAt)
@@ -96,7 +77,7 @@ const checkJournals = (path: string, { pairId }: FileInfo, journal: RecordFormat
   }
 }
 
-const peekInto = (db: Database.Database, path: string, { empty, pairId, version }: FileInfo): Peek => {
+const peekInto = (db: Database.Database, path: string, info: FileInfo): Peek => {
   const reading = <A>(read: () => A): A => {
     try {
       return read()
@@ -107,20 +88,16 @@ const peekInto = (db: Database.Database, path: string, { empty, pairId, version 
   let ops: ReadonlyArray<WriteOp> | undefined
   /** The oldest first. */
   const journal = (): ReadonlyArray<WriteOp> => {
-    const lastBatch = () =>
-      Number(db.prepare("SELECT value FROM store_info WHERE name = 'last_batch'").pluck().get() ?? 0)
-    ops ??= readJournal(path, pairId, lastBatch())
+    ops ??= journalTables(path, info)
       .toReversed()
       .flatMap(({ batches }) => batches.flatMap(readOps))
     return ops
   }
   const inFile = (cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined => {
-    const row = db
-      .prepare<[Uint8Array], { value: Uint8Array; sum?: number }>(`SELECT * FROM cf_${cf} WHERE key = ?`)
-      .get(key)
-    if (row !== undefined && version >= sumsVersion && row.sum !== rowSum(key, row.value))
-      throw damagedRow(cf, key, path)
-    return row?.value
+    const hasSums = info.version >= sumsVersion
+    const row = prepareRows<readonly [Uint8Array, number?]>(db, hasSums ? getRow(cf) : getValue(cf)).get(key)
+    if (row !== undefined && hasSums && row[1] !== rowSum(key, row[0])) throw damagedRow(cf, key, path)
+    return row?.[0]
   }
   const get = (cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined => {
     const last = journal().findLast((op) => op.cf === cf && touches(op, key))
@@ -130,7 +107,7 @@ const peekInto = (db: Database.Database, path: string, { empty, pairId, version 
   return {
     get: (cf, key) => reading(() => get(cf, key)),
     getConstant: (cf, key) => reading(() => inFile(cf, key) ?? get(cf, key)),
-    isEmpty: () => empty && reading(journal).length === 0
+    isEmpty: () => info.empty && reading(journal).length === 0
   }
 }
 

@@ -33,32 +33,32 @@ const attempt = <A>(options: SqliteOptions, open: () => A): Effect.Effect<A, Eng
     }
   })
 
-const engine = (options: SqliteOptions) =>
+const engine = (options: SqliteOptions, { tables }: OpenedDirectory) =>
   Effect.acquireRelease(
-    attempt(options, () => openSqliteEngine(options)),
+    attempt(options, () => openSqliteEngine(options, tables.splice(0))),
     (handle) => handle.close
   )
-const raftLog = (options: SqliteOptions) =>
+const raftLog = (options: SqliteOptions, { records }: OpenedDirectory) =>
   Effect.acquireRelease(
-    attempt(options, () => openSqliteRaftLog(options)),
+    attempt(options, () => openSqliteRaftLog(options, records.splice(0))),
     (handle) => handle.close
   )
 
 /** `data.db` alone, closed with the scope. */
 export const makeSqliteEngine = (options: SqliteOptions): Effect.Effect<SqliteEngineHandle, EngineError, Scope.Scope> =>
-  Effect.andThen(directory(options, [dataRole]), engine(options))
+  Effect.flatMap(directory(options, [dataRole]), (opened) => engine(options, opened))
 
 /** `raft.db` alone, closed with the scope. */
 export const makeSqliteRaftLog = (
   options: SqliteOptions
 ): Effect.Effect<SqliteRaftLogHandle, EngineError, Scope.Scope> =>
-  Effect.andThen(directory(options, [raftRole]), raftLog(options))
+  Effect.flatMap(directory(options, [raftRole]), (opened) => raftLog(options, opened))
 
 /** Opens both files of a store. If one of them cannot be opened, neither is opened or created. */
 export const makeSqliteStore = (options: SqliteOptions): Effect.Effect<SqliteStore, EngineError, Scope.Scope> =>
   Effect.gen(function* () {
-    yield* directory(options, [raftRole, dataRole])
-    return { raftLog: yield* raftLog(options), engine: yield* engine(options) }
+    const opened = yield* directory(options, [raftRole, dataRole])
+    return { raftLog: yield* raftLog(options, opened), engine: yield* engine(options, opened) }
   })
 
 export const SqliteEngine = {

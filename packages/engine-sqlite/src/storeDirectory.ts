@@ -1,19 +1,22 @@
 /**
- * Opens a data directory: checks the marker, takes the locks, and checks that both files are valid and of the same store. A
- * failure changes no existing file.
+ * Opens a data directory: checks the marker, takes the locks, and checks that both files and their journals are valid and of the
+ * same store. All that is done before the first write, so a refusal changes no byte.
  */
+import { existsSync, renameSync, rmSync } from "node:fs"
 import { makeDirectory } from "@reefkv/disk"
-import { checkDirectoryMarker, EngineError, writeDirectoryMarker } from "@reefkv/engine"
+import { checkDirectoryMarker, EngineError, rejoinAdvice, writeDirectoryMarker } from "@reefkv/engine"
 import { kind } from "./kind.ts"
 import { type LockFile, takeLock } from "./lockFile.ts"
-import { hasLogJournal } from "./log/LogJournal.ts"
+import type { JournalRecord } from "./log/journalRecords.ts"
+import { hasLogJournal, readLogJournal } from "./log/LogJournal.ts"
 import { toEngineError } from "./sqliteError.ts"
 import { createFile, dataRole, type FileInfo, type FileRole, filePath, inspectFile, raftRole } from "./storeFile.ts"
-import { hasJournal } from "./table/Journal.ts"
+import { hasJournal, type JournalTable, readJournal } from "./table/Journal.ts"
 
 export interface OpenedDirectory {
-  /** True if the files were created by this call. */
-  readonly created: boolean
+  /** What a crash has left in the journals. The engine and the log take theirs out, because it holds whole files in memory. */
+  readonly tables: Array<JournalTable>
+  readonly records: Array<JournalRecord>
   /** Releases the locks. Call it after all files are closed. */
   readonly release: () => void
 }
@@ -21,18 +24,61 @@ export interface OpenedDirectory {
 /** Locks, checks and creates the files of `roles` (one or both). Throws EngineError. */
 export const openDirectory = (directory: string, roles: ReadonlyArray<FileRole>): OpenedDirectory => {
   const locks: Array<LockFile> = []
-  const release = () => {
-    for (const lock of locks.splice(0)) lock.release()
-  }
   try {
     checkDirectoryMarker(directory, kind)
     makeDirectory(directory)
-    for (const role of roles) locks.push(takeLock(filePath(directory, role).replace(/\.db$/, ".lock")))
-    const created = prepareFiles(directory, roles)
-    return { created, release }
+    for (const role of roles) locks.push(lockOf(filePath(directory, role)))
+    const { data, missing, raft } = checkUnchanged(directory, roles)
+    const tables = data && roles.includes(dataRole) ? journalTables(filePath(directory, dataRole), data) : []
+    const records = raft && roles.includes(raftRole) ? journalRecords(filePath(directory, raftRole), raft) : []
+    let pairId = data?.pairId ?? raft?.pairId
+    for (const role of missing) pairId = createFile(filePath(directory, role), role, pairId)
+    writeDirectoryMarker(directory, kind)
+    const release = () => {
+      for (const lock of locks) lock.release()
+    }
+    return { tables: [...tables], records: [...records], release }
   } catch (cause) {
-    release()
+    for (const lock of locks) lock.abandon()
     throw toEngineError(cause, "opening the directory", directory)
+  }
+}
+
+/** `path` is that of a SQLite file. */
+export const lockOf = (path: string): LockFile => takeLock(path.replace(/\.db$/, ".lock"))
+
+export const journalTables = (path: string, { pairId, progress }: FileInfo): ReadonlyArray<JournalTable> =>
+  readJournal(path, pairId, progress.lastBatch, progress.neededBatch)
+
+const journalRecords = (path: string, { pairId, progress }: FileInfo): ReadonlyArray<JournalRecord> =>
+  readLogJournal(path, pairId, progress.lastMoved, progress.lastRecord)
+
+const checkUnchanged = (directory: string, roles: ReadonlyArray<FileRole>) => {
+  const putBacks = roles.map((role) => keepLogFiles(filePath(directory, role)))
+  try {
+    return checkFiles(directory, roles)
+  } finally {
+    for (const putBack of putBacks) putBack()
+  }
+}
+
+/**
+ * Even a reader creates SQLite's log, and builds the log's index anew after a crash. So the index is moved aside, and the
+ * returned function restores both. No process writes meanwhile, because the caller has the lock.
+ */
+export const keepLogFiles = (path: string): (() => void) => {
+  const [log, index, aside] = [`${path}-wal`, `${path}-shm`, `${path}-shm.aside`]
+  const hadLog = existsSync(log)
+  try {
+    renameSync(index, aside)
+  } catch {
+    // Windows does not rename an index that a viewer of the file has open. A reader does not rebuild such an index.
+    if (existsSync(index)) return () => {}
+  }
+  return () => {
+    if (!hadLog) rmSync(log, { force: true })
+    if (existsSync(aside)) renameSync(aside, index)
+    else rmSync(index, { force: true })
   }
 }
 
@@ -56,16 +102,10 @@ export const checkFiles = (directory: string, roles: ReadonlyArray<FileRole>) =>
     const hasRecords =
       role === raftRole ? hasJournal(filePath(directory, dataRole)) : hasLogJournal(filePath(directory, raftRole))
     if (partner !== undefined && (!partner.empty || hasRecords)) throw missingPart(directory, role, partner)
+    if ((role === raftRole ? hasLogJournal : hasJournal)(filePath(directory, role)))
+      throw orphanedJournal(directory, role)
   }
   return { data, raft, missing }
-}
-
-const prepareFiles = (directory: string, roles: ReadonlyArray<FileRole>): boolean => {
-  const { data, missing, raft } = checkFiles(directory, roles)
-  let pairId = data?.pairId ?? raft?.pairId
-  for (const role of missing) pairId = createFile(filePath(directory, role), role, pairId)
-  writeDirectoryMarker(directory, kind)
-  return missing.length > 0
 }
 
 /** A missing file must not be replaced by an empty one: acknowledged votes or data would be lost without notice. */
@@ -73,5 +113,12 @@ const missingPart = (directory: string, role: FileRole, partner: FileInfo): Engi
   new EngineError({
     reason: "corrupt",
     message: `${role.name} is missing from store ${partner.pairId}, whose other file is not empty; put it back, or remove the data directory and start the store again, it joins the cluster with a new store id`,
+    path: directory
+  })
+
+const orphanedJournal = (directory: string, role: FileRole): EngineError =>
+  new EngineError({
+    reason: "corrupt",
+    message: `${role.name} is missing, but its journal has data; put it back, or ${rejoinAdvice}`,
     path: directory
   })

@@ -1,9 +1,6 @@
 /**
  * One database file of a store: checks an existing file, and creates a new one atomically. Called by
  * `storeDirectory.ts`, which has the lock.
- *
- * The check does not change the file: it opens it read-only, and deletes the files that SQLite creates for that (an empty
- * log and its index).
  */
 import { closeSync, existsSync, openSync, rmSync, statSync } from "node:fs"
 import { basename, join } from "node:path"
@@ -16,7 +13,7 @@ import { type FileSchema, migrate } from "./schema/migrate.ts"
 import { dataVersions, raftVersions } from "./schema/versions.ts"
 import { toEngineError } from "./sqliteError.ts"
 import { anyRow } from "./statements/data.ts"
-import { randomId, readInfo, setInfo } from "./statements/info.ts"
+import { type Progress, randomId, readInfo, setInfo } from "./statements/info.ts"
 import { anyGroup } from "./statements/raft.ts"
 
 /** The differences between the two files of a store. */
@@ -43,6 +40,7 @@ export const raftRole: FileRole = {
 /** Metadata of an existing file. */
 export interface FileInfo {
   readonly pairId: string
+  readonly progress: Progress
   readonly version: number
   readonly empty: boolean
 }
@@ -55,9 +53,8 @@ const corrupt = (path: string, message: string): EngineError =>
   })
 
 /**
- * Returns undefined if the file does not exist, and throws EngineError if it cannot be opened in this role. With
- * `holdsLock` it deletes the log and index that this check created; without the lock they may already be in use by another
- * process.
+ * Returns undefined if the file does not exist, and throws EngineError if it cannot be opened in this role. It only reads, but
+ * SQLite may create a write-ahead log and its index for that.
  */
 export const inspectFile = (path: string, role: FileRole, holdsLock: boolean): FileInfo | undefined => {
   if (!existsSync(path)) return undefined
@@ -69,7 +66,6 @@ export const inspectFile = (path: string, role: FileRole, holdsLock: boolean): F
     throw corrupt(path, `the file has ${size} bytes, which is not a whole number of ${pageBytes}-byte pages`)
   }
   if (holdsLock) assertWritable(path, role)
-  const added = [wal, `${path}-shm`].filter((name) => !existsSync(name))
   let db: Database.Database | undefined
   try {
     db = new Database(path, { readonly: true, timeout: busyTimeoutMs })
@@ -78,7 +74,6 @@ export const inspectFile = (path: string, role: FileRole, holdsLock: boolean): F
     throw toEngineError(cause, `reading what ${role.name} is`, path)
   } finally {
     db?.close()
-    if (holdsLock) for (const name of added) rmSync(name, { force: true })
   }
 }
 
@@ -114,9 +109,9 @@ const infoOf = (db: Database.Database, path: string, role: FileRole): FileInfo =
       path
     })
   }
-  const pairId = readInfo(db).get("pair_id")
+  const { pairId, progress } = readInfo(db)
   if (pairId === undefined) throw corrupt(path, "the file does not say to which store it belongs")
-  return { pairId, version, empty: db.prepare(role.anyRow()).get() === undefined }
+  return { pairId, progress, version, empty: db.prepare(role.anyRow()).get() === undefined }
 }
 
 /** Creates the file under a temporary name and renames it when it is complete. Without a `pairId` it makes a new one. */

@@ -6,6 +6,7 @@ import {
   chmodSync,
   chownSync,
   copyFileSync,
+  cpSync,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -16,6 +17,7 @@ import {
   writeFileSync
 } from "node:fs"
 import { join } from "node:path"
+import { crc32 } from "@reefkv/checksum"
 import { Engine, EngineError, RaftLog, WriteBatch } from "@reefkv/engine"
 import { bytes, dumpView, entriesFrom, failureReason, reasonOf, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
@@ -51,10 +53,10 @@ const fill = (directory: string) =>
     })
   )
 
-/** Names and hashes of all files but the lock files, which are always empty. */
+/** Names and hashes of all files. */
 const contents = (directory: string): Array<string> =>
   readdirSync(directory, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && !entry.name.endsWith(".lock"))
+    .filter((entry) => entry.isFile())
     .map((entry) => {
       const file = join(entry.parentPath, entry.name)
       return `${file} ${createHash("sha256").update(readFileSync(file)).digest("hex")}`
@@ -140,6 +142,52 @@ for (const name of ["data.db", "raft.db"]) {
       })
     ))
 }
+
+/** A store as a killed process leaves it: with data in its write-ahead logs and its journals. */
+const killedStore = Effect.gen(function* () {
+  const [directory, copy] = [yield* newPath, yield* newPath]
+  const { engine, raftLog } = yield* makeSqliteStore({ directory, checkpointWorker: false })
+  yield* engine.write(new WriteBatch().put("default", bytes(1), bytes(1)), { sync: true })
+  yield* engine.flush
+  yield* engine.write(new WriteBatch().put("default", bytes(2), bytes(2)), { sync: true })
+  for (const index of [1, 2]) yield* raftLog.append([{ groupId: 1, entries: entriesFrom(index, index, 1, 300) }])
+  cpSync(directory, copy, { recursive: true })
+  return copy
+})
+const change = (file: string, edit: (content: Buffer) => unknown) => {
+  const content = readFileSync(file)
+  edit(content)
+  writeFileSync(file, content)
+}
+
+test.each([
+  ["newer-version", /version 9,/, (directory) => writeFileSync(join(directory, "format"), "9\n")],
+  [
+    "newer-version",
+    /the journal has format version 9/,
+    (directory) =>
+      change(join(directory, "data.journal1"), (head) => {
+        head.writeUInt32LE(9, 4)
+        head.writeUInt32LE(crc32(head.subarray(0, 40)), 40)
+      })
+  ],
+  ["corrupt", /a record of the log's/, (directory) => change(join(directory, "raft.journal0"), (all) => all[1_100]++)],
+  ["corrupt", /data.db is missing/, (directory) => rmSync(join(directory, "data.db"))],
+  [
+    "corrupt",
+    /raft.db is missing, but its journal has data/,
+    (directory) => ["raft.db", "data.db"].map((name) => rmSync(join(directory, name)))
+  ]
+])("a refusal after a kill changes no byte and adds no file: %s, %s", (reason, words, damage) =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* killedStore
+      damage(directory)
+      rmSync(join(directory, "data.lock"))
+      yield* refused(directory, reason, words)
+    })
+  )
+)
 
 test("a corrupt page is reported as corrupt when it is read", () =>
   runScoped(

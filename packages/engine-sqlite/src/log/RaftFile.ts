@@ -73,10 +73,10 @@ export class RaftFile {
     const { db } = this.opened
     this.db = db
     try {
-      const info = readInfo(db)
-      this.pairId = info.get("pair_id") ?? ""
-      this.last = Number(info.get("last_record") ?? 0)
-      this.lastMoved = this.last - Number(info.get("unmoved_records") ?? 0)
+      const { pairId = "", progress } = readInfo(db)
+      this.pairId = pairId
+      this.last = progress.lastRecord
+      this.lastMoved = progress.lastMoved
     } catch (cause) {
       this.close({ checkpoint: false })
       throw cause
@@ -92,8 +92,8 @@ export class RaftFile {
   /** The groups as of record `last`. `unmoved` are the records after `lastMoved` up to that one. */
   load(unmoved: ReadonlyArray<JournalRecord>): Map<number, GroupIndex> {
     const groups = loadGroups(this.db, this.path)
-    const nextSeq = readInfo(this.db).get("next_seq")
-    if (nextSeq !== undefined) this.db.prepare(deleteEntries()).run(Number(nextSeq), Number.MAX_SAFE_INTEGER)
+    const { nextSeq } = readInfo(this.db).progress
+    if (nextSeq !== undefined) this.db.prepare(deleteEntries()).run(nextSeq, Number.MAX_SAFE_INTEGER)
     // `next_seq` stays, so after another crash these rows are deleted and added again.
     if (unmoved.length > 0) {
       this.transaction(() => {
@@ -102,7 +102,7 @@ export class RaftFile {
     }
     const index = loadEntries(this.db, this.path, groups)
     this.dead = index.dead
-    this.nextSeq = Math.max(index.nextSeq, Number(nextSeq ?? 0))
+    this.nextSeq = Math.max(index.nextSeq, nextSeq ?? 0)
     return groups
   }
 

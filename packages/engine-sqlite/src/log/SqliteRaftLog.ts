@@ -34,7 +34,7 @@ import { EntryCache } from "./EntryCache.ts"
 import { GroupIndex } from "./GroupIndex.ts"
 import type { JournalRecord } from "./journalRecords.ts"
 import { LogFlush } from "./LogFlush.ts"
-import { LogJournal, readLogJournal } from "./LogJournal.ts"
+import { LogJournal } from "./LogJournal.ts"
 import type { LogChange } from "./logChange.ts"
 import { RaftFile } from "./RaftFile.ts"
 
@@ -47,11 +47,14 @@ export interface SqliteRaftLogHandle extends RaftLogService {
 const smallAppendEntries = 4
 const nothing = { marks: [], destroyed: [], appends: [] } as const
 
-/** Opens `raft.db` in a directory whose lock the caller holds. Throws EngineError. */
-export const openSqliteRaftLog = (options: SqliteOptions): SqliteRaftLogHandle => {
+/** Opens `raft.db` in a directory whose lock the caller holds. `records` are those of its journal. Throws EngineError. */
+export const openSqliteRaftLog = (
+  options: SqliteOptions,
+  records: ReadonlyArray<JournalRecord>
+): SqliteRaftLogHandle => {
   const path = filePath(options.directory, raftRole)
   try {
-    return new SqliteRaftLogState(path, options).service()
+    return new SqliteRaftLogState(path, options, records).service()
   } catch (cause) {
     throw toEngineError(cause, "opening raft.db", path)
   }
@@ -72,14 +75,13 @@ class SqliteRaftLogState {
   private closed = false
   private readonly syncsOnThread: boolean
 
-  constructor(path: string, options: SqliteOptions) {
+  constructor(path: string, options: SqliteOptions, records: ReadonlyArray<JournalRecord>) {
     this.path = path
     this.cache = new EntryCache(options.entryCacheBytes ?? defaults.entryCacheBytes)
     this.syncsOnThread = options.syncThread ?? defaults.syncThread
     const file = new RaftFile(path, options)
     this.file = file
     try {
-      const records = readLogJournal(path, file.pairId, file.lastMoved, file.last)
       const unmoved = file.last - file.lastMoved
       this.groups = file.load(records.slice(0, unmoved))
       this.nextSeq = file.nextSeq

@@ -26,6 +26,12 @@ export const getRow = statement((cf: ColumnFamily) => {
   return build.select({ value: table.value, sum: table.sum }).from(table).where(eq(table.key, param))
 })
 
+/** For a file of a version without sums. */
+export const getValue = statement((cf: ColumnFamily) => {
+  const table = tableOf[cf]
+  return build.select({ value: table.value }).from(table).where(eq(table.key, param))
+})
+
 /** Key and sum of the last row below a key, or of the first row at or after it. */
 export const neighbour = statement((cf: ColumnFamily, side: "below" | "above") => {
   const table = tableOf[cf]

@@ -15,5 +15,26 @@ export const setInfo = statement(() => {
 /** 32 hex digits. */
 export const randomId = statement(() => sql`SELECT lower(hex(randomblob(16)))`)
 
-export const readInfo = (db: Database): ReadonlyMap<string, string> =>
-  new Map(prepareRows<readonly [string, string]>(db, allInfo()).all())
+/** How much of its journal a file has. A number that the file does not have is 0. */
+export interface Progress {
+  /** Of `data.db`: its last whole batch, and the last one of a table that it has in part. */
+  readonly lastBatch: number
+  readonly neededBatch: number
+  /** Of `raft.db`, see `RaftFile`. */
+  readonly lastRecord: number
+  readonly lastMoved: number
+  readonly nextSeq: number | undefined
+}
+
+export const readInfo = (db: Database): { readonly pairId: string | undefined; readonly progress: Progress } => {
+  const info = new Map(prepareRows<readonly [string, string]>(db, allInfo()).all())
+  const number = (name: string): number => Number(info.get(name) ?? 0)
+  const progress = {
+    lastBatch: number("last_batch"),
+    neededBatch: number("needed_batch"),
+    lastRecord: number("last_record"),
+    lastMoved: number("last_record") - number("unmoved_records"),
+    nextSeq: info.has("next_seq") ? number("next_seq") : undefined
+  }
+  return { pairId: info.get("pair_id"), progress }
+}
