@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
-import { commandOf } from "@reefkv/process/testing"
+import { awaitCondition, commandOf } from "@reefkv/process/testing"
 import { Effect, Exit, Scope } from "effect"
 import { startClusterIn } from "./support/cluster.ts"
 import { runAt } from "./support/runCtl.ts"
@@ -74,6 +74,27 @@ test(
     expect(await shell(`echo '{"key":"b","value":"2"}' | ctl import /dev/stdin`)).toEqual(stored)
     expect(await shell(`ctl import <(echo '{"key":"c","value":"3"}')`)).toEqual(stored)
     expect(await runAt(pd, "scan", "--start", "b")).toEqual(["b\t2", "c\t3"])
+  },
+  timeoutMs
+)
+
+test(
+  "on a terminal the prompt escapes a value, and ends well after a Ctrl-D during a command",
+  async () => {
+    await runAt(pd, "put", "0", "1\r2")
+    let shown = ""
+    const child = Bun.spawn([...commandOf(main), "--pd", pd, "prompt"], {
+      terminal: {
+        data: (terminal, bytes) => {
+          const wasReady = shown.includes("reefkv>")
+          shown += Buffer.from(bytes).toString()
+          if (!wasReady && shown.includes("reefkv>")) terminal.write("get 0\r\u0004")
+        }
+      }
+    })
+    expect(await child.exited).toBe(0)
+    await awaitCondition("the escaped value", () => (shown.includes("1\\r2") ? true : undefined))
+    child.terminal?.close()
   },
   timeoutMs
 )

@@ -117,8 +117,13 @@ export const makePrompt = <E, R>(
       const lines = yield* acquireLines(commands)
       yield* Console.log("--help lists the commands, the tab key completes them, Ctrl-D ends.")
       const arriving = lines[Symbol.asyncIterator]()
+      // Ctrl-D can be typed while a command runs. Lines from before it are still run.
+      let isClosed = false
+      lines.once("close", () => {
+        isClosed = true
+      })
       for (;;) {
-        lines.prompt(true)
+        if (!isClosed) lines.prompt(true)
         const { done, value: line } = yield* nextLine(lines, arriving)
         if (done === true || isExit(line)) return
         const exit = yield* Effect.exit(Effect.raceFirst(runLine(line, shared), interrupted(lines)))
