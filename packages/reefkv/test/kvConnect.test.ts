@@ -204,7 +204,10 @@ describe("refusals", () => {
     )
     expect(await post("/v2/nothing", right)).toStartWith("404")
     expect(await post("/v2/atomic_write", right, "x".repeat(2_000_001))).toStartWith("413")
-    expect((await fetch(server.url)).status).toBe(405)
+    for (const [method, status] of Object.entries({ GET: 405, HEAD: 405, OPTIONS: 204 })) {
+      const reply = await fetch(server.url, { method })
+      expect([reply.status, reply.headers.get("allow")]).toEqual([status, "POST, OPTIONS"])
+    }
   })
 })
 

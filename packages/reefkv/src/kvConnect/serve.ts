@@ -44,7 +44,13 @@ export const serveKvConnect = async (db: Database, options: KvConnectOptions = {
 
   const respond = async (request: Request, response: Response): Promise<void> => {
     const path = new URL(request.url ?? "/", "http://server").pathname
-    if (request.method !== "POST") throw new Refusal(405, "KV Connect has POST requests only")
+    if (request.method !== "POST") {
+      response.setHeader("allow", "POST, OPTIONS")
+      if (request.method !== "OPTIONS") throw new Refusal(405, "KV Connect has POST requests only")
+      response.statusCode = 204
+      response.end()
+      return
+    }
     if (!isAllowed(request.headers.authorization)) throw new Refusal(401, "the access token is wrong")
     const body = await bodyOf(request)
     if (path === "/") {
