@@ -1,12 +1,13 @@
 import { afterAll, expect, test } from "bun:test"
-import { appendFileSync, mkdtempSync, rmSync } from "node:fs"
+import { appendFileSync, mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { crc32 } from "@reefkv/checksum"
+import { watchSyncs } from "@reefkv/disk/testing"
 import { Effect } from "effect"
 import { isIntact, writeDataFile } from "../src/backup/dataFile.ts"
 import { filesIn } from "../src/backup/layerPages.ts"
-import { type FileEntry, Kind, type Layer } from "../src/backup/Manifest.ts"
+import { type FileEntry, Kind, type Layer, writeManifest } from "../src/backup/Manifest.ts"
 
 const folder = mkdtempSync(join(tmpdir(), "reefkv-backup-files-"))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -26,6 +27,20 @@ test("a file is intact only with its length and its checksum", async () => {
   const more = Uint8Array.of(0)
   appendFileSync(path, more)
   expect(await check({ ...written, crc32: crc32(more, written.crc32) })).toBe(false)
+})
+
+test("after a failed sync a file of a backup and its manifest do not get their names", async () => {
+  using syncs = watchSyncs()
+  const empty = mkdtempSync(join(folder, "failed-"))
+  syncs.failOnce(() => true)
+  await expect(Effect.runPromise(writeDataFile(join(empty, "1.raw"), Effect.undefined))).rejects.toThrow("EIO")
+  // The names of the files, the manifest, and its name.
+  for (const nth of [1, 2, 3]) {
+    let left = nth
+    syncs.failOnce(() => --left === 0)
+    await expect(Effect.runPromise(writeManifest(empty, { files: [] }))).rejects.toThrow("EIO")
+  }
+  expect(readdirSync(empty)).toEqual(["1.raw.part"])
 })
 
 test("the files of a range are those of its kind that overlap it", () => {

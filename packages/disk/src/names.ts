@@ -2,17 +2,20 @@
 import {
   closeSync,
   existsSync,
+  fstatSync,
   mkdirSync,
   openSync,
   readdirSync,
+  realpathSync,
   renameSync,
   rmdirSync,
   rmSync,
+  statSync,
   writeFileSync
 } from "node:fs"
 import { dirname, resolve } from "node:path"
 import { codeOf } from "./codeOf.ts"
-import { syncData, syncDirectory } from "./sync.ts"
+import { syncData, syncDirectory, syncFile } from "./sync.ts"
 
 /**
  * Creates a directory and its missing parents, and syncs the parent of each. An empty directory counts as new: a script may have
@@ -32,9 +35,9 @@ export const makeDirectory = (path: string): void => {
 }
 
 /** A parent that the system or the runtime's permissions do not let this process read cannot be synced. */
-const syncParent = (directory: string): void => {
+const syncParent = (path: string): void => {
   try {
-    syncDirectory(dirname(directory))
+    syncDirectory(dirname(path))
   } catch (cause) {
     const isDenied =
       ["EACCES", "EPERM", "ERR_ACCESS_DENIED"].includes(codeOf(cause)) ||
@@ -74,4 +77,17 @@ export const writeWholeFile = (path: string, content: string, mode = 0o666): voi
   } finally {
     rmSync(draft, { force: true })
   }
+}
+
+/** Makes what a command has written to a path durable. The path may be a pipe or a device, which keeps nothing. */
+export const syncOutput = (path: string): void => {
+  if (!statSync(path).isFile()) return
+  const file = realpathSync(path)
+  syncFile(file)
+  syncParent(file)
+}
+
+/** The same if standard output is a file. Its name is not known here. */
+export const syncStandardOutput = (): void => {
+  if (fstatSync(1).isFile()) syncData(1)
 }

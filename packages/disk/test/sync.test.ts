@@ -1,10 +1,28 @@
 /** Syncs of files and names, and what is left when one fails. */
 import { afterEach, beforeEach, expect, mock, spyOn, test } from "bun:test"
-import { closeSync, mkdirSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs"
+import {
+  closeSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync
+} from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import * as libc from "../src/fcntl.ts"
-import { isSyncError, makeDirectory, syncData, syncDataLater, syncDirectory, writeWholeFile } from "../src/index.ts"
+import {
+  isSyncError,
+  makeDirectory,
+  syncData,
+  syncDataLater,
+  syncDirectory,
+  syncOutput,
+  writeWholeFile
+} from "../src/index.ts"
 import { watchSyncs } from "../src/testing/index.ts"
 
 const { platform } = process
@@ -54,6 +72,14 @@ test.each([1, 2])(
     }
   }
 )
+
+test("a command's output is synced with its name, unless it is a device", () => {
+  writeWholeFile(join(root, "out"), "x")
+  using syncs = watchSyncs()
+  syncOutput("/dev/null")
+  syncOutput(join(root, "out"))
+  expect(syncs.all.map(({ path }) => path)).toEqual([join(root, "out"), root].map((path) => realpathSync(path)))
+})
 
 test("a file system that cannot sync a directory is accepted, a full one is not", () => {
   using syncs = watchSyncs()

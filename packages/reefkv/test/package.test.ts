@@ -106,9 +106,17 @@ const connects = (runtime: Runtime, program: string): Promise<void> =>
     expect(normal(output)).toBe(`${written} 1n raw`)
   }).pipe(Effect.scoped, Effect.runPromise)
 
+const keepsLock = async (runtime: Runtime): Promise<void> => {
+  const directory = mkdtempSync(join(root, "store-"))
+  expect(await outputOf(runtime, "lock.mjs", directory, ...runtime, "lock.mjs")).toBe(
+    "thread refused\nprocess refused\ncopy opened\ncopy after its thread opened\n"
+  )
+}
+
 const works = async (runtime: Runtime, program = "program.mjs"): Promise<void> => {
   await reopens(runtime, program)
   await connects(runtime, program)
+  if (program === "program.mjs") await keepsLock(runtime)
 }
 
 test(`Bun ${Bun.version}`, () => works([process.execPath]), installTimeoutMs)

@@ -1,9 +1,11 @@
 /** `export`: a range of keys as JSON lines, for other programs and for a look with an editor. */
+import { syncStandardOutput } from "@reefkv/disk"
 import { EMPTY, prefixEnd, textOf } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import { chosenKind, rawFlag } from "../backup/chosenKind.ts"
 import { openCluster } from "../backup/clusterData.ts"
+import { onFile } from "../backup/dataFile.ts"
 import { CtlError } from "../CtlError.ts"
 import { bytesFlag } from "../keys.ts"
 import { printJson } from "../root.ts"
@@ -47,6 +49,7 @@ export const exportLines = Command.make(
       )
       if (lines.length > 0) yield* printJson(lines.join("\n"))
     }
+    yield* onFile("standard output", async () => syncStandardOutput())
     const rawData = cluster.kinds.find(({ kind }) => kind === "raw")
     if (isEmpty && data.kind === "txn" && rawData !== undefined && (yield* rawData.pages(range, 0n))?.length) {
       return yield* new CtlError({ message: "there are only raw keys to export, and none of transactions: add --raw" })

@@ -1,7 +1,9 @@
 /** `get`, `put`, `delete`, `scan`. */
+import { syncOutput } from "@reefkv/disk"
 import { nextKey } from "@reefkv/wire"
 import { Console, Effect, FileSystem, Option, Stream } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
+import { onFile } from "../backup/dataFile.ts"
 import { CtlError } from "../CtlError.ts"
 import { client } from "../client.ts"
 import { countFlag } from "../countFlag.ts"
@@ -31,6 +33,7 @@ export const get = Command.make(
     if (Option.isSome(file)) {
       const files = yield* FileSystem.FileSystem
       yield* files.writeFile(file.value, value).pipe(Effect.mapError(fileFailed(file.value)))
+      yield* onFile(file.value, async () => syncOutput(file.value))
       yield* print({ ...bytesJson("key", key), written_bytes: value.length }, () => `${value.length} bytes written`)
     } else if ((yield* root).json) {
       yield* printJson(JSON.stringify({ ...bytesJson("key", key), ...bytesJson("value", value) }, null, 2))
