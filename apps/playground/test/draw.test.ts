@@ -63,7 +63,7 @@ test("regions are in key order with the marks of their replicas; a silent store 
   const stores = [store(1), store(2), store(3, { liveness: "disconnected" })]
   const problems = [{ severity: "warning", text: "store 3 has sent no heartbeat for 5 s" }]
   const lines = draw(clusterOf(2, { stores, problems }), { columns: 100, rows: 30, footer: [] }).map(plain)
-  expect(lines[0]).toBe("ReefKV  3 stores, 2 regions, 2.0 MB   store 3 has sent no heartbeat for 5 s")
+  expect(lines[0]).toBe("ReefKV  3 stores, 2 regions, ~2.0 MB   store 3 has sent no heartbeat for 5 s")
   const rows = lines.filter((line) => /(first|last) key/.test(line))
   expect(rows.map((line) => line.trim().split(/\s{2,}/))).toMatchObject([
     ["1", "first key", expect.stringContaining("city/0002"), "1.0 MB", "○ ● ✕"],
@@ -103,7 +103,7 @@ test("a live terminal prints lines above the picture, and overwrites the old one
   expect(written).toBe("")
   nowMs = 1_000
   terminal.show(clusterOf(1))
-  expect(plain(written)).toContain("ReefKV  3 stores, 1 region, 1.0 MB   all is well")
+  expect(plain(written)).toContain("ReefKV  3 stores, 1 region, ~1.0 MB   all is well")
 })
 
 test("control characters in keys, addresses, events and lines do not reach the terminal", () => {

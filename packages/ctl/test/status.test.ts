@@ -28,6 +28,7 @@ test("status: 0 if all is well, 1 with what is wrong first, 3 without an answer"
     "stores    3 of 3 send heartbeats",
     "regions   1"
   ])
+  expect(well.lines[3]).toMatch(/, about \d+ keys? in .* \(estimated\), /)
 
   await Promise.all(cluster.stores.slice(1).map((store) => store.kill()))
   await awaitWell(false)

@@ -49,7 +49,7 @@ const headline = (
   width: number
 ): string => {
   const bytes = regions.reduce((sum, region) => sum + region.bytes, 0)
-  const title = `${counted(stores.length, "store")}, ${counted(regions.length, "region")}, ${size(bytes)}`
+  const title = `${counted(stores.length, "store")}, ${counted(regions.length, "region")}, ~${size(bytes)}`
   const [first] = problems
   const left = width - "ReefKV  ".length - title.length - columnGap
   const state = cut(first?.text ?? "all is well", Math.max(0, left))
@@ -152,7 +152,7 @@ const regionLines = (
     })
   const perColumn = Math.ceil(entries.length / beside)
   const gap = " ".repeat(columnGap)
-  const heading = `${line("region", "from", "up to", "size")}  ${stores.map(({ id }) => cell(String(id), -markWidth)).join("")}`
+  const heading = `${line("region", "from", "up to", "~size")}  ${stores.map(({ id }) => cell(String(id), -markWidth)).join("")}`
   const lines = Array.from({ length: perColumn }, (_, row) =>
     Array.from({ length: beside }, (_, column) => entries[column * perColumn + row] ?? "")
       .filter((entry) => entry !== "")

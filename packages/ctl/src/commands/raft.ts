@@ -19,7 +19,20 @@ interface Found {
   readonly problem: string | null
 }
 
-const HEAD = ["STORE", "PEER", "ROLE", "TERM", "FIRST", "LAST", "COMMITTED", "APPLIED", "MATCH", "NEXT", "KEYS", "SIZE"]
+const HEAD = [
+  "STORE",
+  "PEER",
+  "ROLE",
+  "TERM",
+  "FIRST",
+  "LAST",
+  "COMMITTED",
+  "APPLIED",
+  "MATCH",
+  "NEXT",
+  "~KEYS",
+  "~SIZE"
+]
 const NUMBERS = new Set(HEAD.filter((title) => title !== "ROLE"))
 
 const rowOf = ({ replica, store_id }: Found, leader: LedReplica | undefined): ReadonlyArray<string> => {

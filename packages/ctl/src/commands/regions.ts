@@ -13,8 +13,8 @@ import { table } from "../table.ts"
 import { codecOf, type KeyForm, keyForm } from "../txnKeys.ts"
 import { plural } from "../units.ts"
 
-const HEAD = ["ID", "START", "END", "EPOCH", "LEADER", "STORES", "MIB", "KEYS"]
-const NUMBERS = new Set(["ID", "MIB", "KEYS"])
+const HEAD = ["ID", "START", "END", "EPOCH", "LEADER", "STORES", "~MIB", "~KEYS"]
+const NUMBERS = new Set(["ID", "~MIB", "~KEYS"])
 
 interface Shown {
   readonly id: number
@@ -125,7 +125,7 @@ export const regions = Command.make(
     })
   })
 ).pipe(
-  Command.withDescription("List regions in key order, or the largest first"),
+  Command.withDescription("List regions in key order, or the largest first. Sizes and keys (~) are estimates"),
   Command.withExamples([{ command: "ctl regions --top written --limit 10", description: "Where most is written" }])
 )
 

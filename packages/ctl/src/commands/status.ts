@@ -32,7 +32,7 @@ const show = ({ problems, regions, stores }: ClusterHealth): string => {
   ]
   const regionParts = [
     `${regions.count}`,
-    `${plural(regions.keys, "key")} in ${bytesText(regions.bytes)}`,
+    `about ${plural(regions.keys, "key")} in ${bytesText(regions.bytes)} (estimated)`,
     `${plural(regions.replicas_wanted, "replica")} of each wanted`,
     ...(regions.operators === 0 ? [] : [`${regions.operators} being changed`])
   ]

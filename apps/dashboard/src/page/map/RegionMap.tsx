@@ -25,7 +25,7 @@ const CLICK_ZOOM = 0.1
 const describe = (region: RegionRow): string =>
   `Region ${region.id}, from ${startName(region.start)} to ${endName(region.end)}: ${
     region.leaderStoreId === 0 ? "no leader" : `led by store ${region.leaderStoreId}`
-  }, ${bytes(region.bytes)}, ${rate(region.readKeysRate)} reads, ${rate(region.writeKeysRate)} writes`
+  }, about ${bytes(region.bytes)}, ${rate(region.readKeysRate)} reads, ${rate(region.writeKeysRate)} writes`
 
 export const RegionMap = ({ selectedId }: { readonly selectedId: number }) => {
   const cluster = useCluster()

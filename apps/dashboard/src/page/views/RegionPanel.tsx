@@ -50,7 +50,7 @@ const Facts = ({ region }: { readonly region: RegionRow }) => (
     </dd>
     <dt>Size</dt>
     <dd>
-      {bytes(region.bytes)}, {whole(region.keys)} keys
+      about {bytes(region.bytes)} and {whole(region.keys)} keys (estimated)
     </dd>
     <dt>Traffic</dt>
     <dd>
