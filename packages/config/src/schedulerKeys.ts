@@ -53,7 +53,7 @@ export const schedulerKeys = {
     ),
     storeDisconnectedMs: durationMs(
       d.storeDisconnectedMs,
-      "A store without a heartbeat for this long gets no new leaders or replicas."
+      "A store without a heartbeat for this long gets no new leaders or replicas. A ReefKV store is disconnected sooner, when a heartbeat is 2.5 s late."
     ),
     storeUnhealthyMs: durationMs(d.storeUnhealthyMs, "A store without a heartbeat for this long counts as unhealthy."),
     maxStoreDownMs: durationMs(

@@ -36,6 +36,7 @@ import { StepStreams } from "./service/StepStreams.ts"
 import { isSavedSafePoint, makeSavedSafePoint } from "./service/savedSafePoint.ts"
 import { makeStoreAdmin } from "./service/storeAdmin.ts"
 import { makeTso } from "./service/Tso.ts"
+import { witnessedIds } from "./service/witnessedIds.ts"
 
 export interface SchedulerOptions {
   /** Overrides the defaults. Changes made with `updateConfig` are persisted, and override this. */
@@ -92,12 +93,16 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
       heardMs: nowMs(),
       damage: noDamage,
       silentBeforeMs: silentBefore(heardUnixMs, clock.currentTimeMillisUnsafe(), config),
-      heardUnixMs: heardUnixMs ?? 0
+      heardUnixMs: heardUnixMs ?? 0,
+      run: persisted.runs.get(meta.id)
     })
   }
   for (const meta of persisted.regions) cluster.loadRegion(meta)
 
-  const ids = makeIdAllocator(log, persisted.idWindowEnd, () => config.idReserveStep)
+  const ids = witnessedIds(
+    makeIdAllocator(log, persisted.idWindowEnd, () => config.idReserveStep),
+    { cluster, config: () => config, nowMs, nowUnixMs: () => clock.currentTimeMillisUnsafe() }
+  )
   const tso = yield* makeTso(log, clock, persisted, () => config.tsoSaveIntervalMs)
   yield* Effect.addFinalizer(() => tso.close)
   const runTimer = yield* FiberSet.makeRuntime<never, void, never>()

@@ -26,7 +26,10 @@ export interface SchedulerConfig {
    * during one conf change, and stops if a store fails in this moment.
    */
   readonly useJointConsensus: boolean
-  /** A store receives no new leaders or replicas if its last heartbeat is older than this. */
+  /**
+   * A store receives no new leaders or replicas if its last heartbeat is older than this. One that reports the interval of its
+   * heartbeats is disconnected sooner, when a heartbeat is 2.5 s late.
+   */
   readonly storeDisconnectedMs: number
   readonly storeUnhealthyMs: number
   /** A store is down after this time without a heartbeat, and its replicas are replaced. PD `max-store-down-time`. */

@@ -7,6 +7,7 @@ import type { ClusterView } from "./cluster/ClusterView.ts"
 import { downSecondsOf, isPending, isVoter, peerOnStore, type RegionInfo } from "./cluster/RegionInfo.ts"
 import {
   isDiskFull,
+  isForgottenPeer,
   isOffline,
   isTombstone,
   isUp,
@@ -57,7 +58,8 @@ export const whyNotLeaderOf = (view: ClusterView, region: RegionInfo, storeId: S
   if (isPending(region, peer.id)) return "has a pending replica of the region"
   if (downSecondsOf(region, peer.id) !== undefined) return "has a down replica of the region"
   const store = view.store(storeId)
-  if (store !== undefined && saysDamaged(store, region.meta.id)) return "has a damaged replica of the region"
+  if (store !== undefined && (saysDamaged(store, region.meta.id) || isForgottenPeer(store, peer.id)))
+    return "has a damaged replica of the region"
   return whyNotLeaderTarget(view, storeId)
 }
 

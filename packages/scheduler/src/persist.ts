@@ -4,7 +4,7 @@
  * numbers and JSON are readable text, kvproto records are encoded messages.
  *
  *   scheduler/cluster-id · member-id · bootstrapped · cluster · config · id-window · tso-window · time
- *   scheduler/store/<id> · heard/<id> · region/<id>          ids padded to 16 digits, so that they sort
+ *   scheduler/store/<id> · heard/<id> · run/<id> · region/<id>          ids padded to 16 digits, so that they sort
  *   scheduler/gc/safe-point · gc/txn-safe-point · gc/barrier/<id> · gc/global-barrier/<id>
  *   scheduler/etcd/revision/<revision> · etcd/compacted · etcd/lease/<id>            revisions padded as ids are
  *   scheduler/record/<key>
@@ -58,6 +58,8 @@ export type Command =
   | { readonly type: "store"; readonly store: metapb.Store }
   /** Approximate wall clock time of the store's last heartbeat. */
   | { readonly type: "storeHeard"; readonly storeId: StoreId; readonly unixMs: number }
+  /** Which process runs the store, and the mark of its directory. */
+  | { readonly type: "storeRun"; readonly storeId: StoreId; readonly run: metapb.StoreRun }
   | { readonly type: "region"; readonly region: metapb.Region }
   | { readonly type: "regionGone"; readonly regionId: RegionId }
   /** Ids below `end` may be allocated. */
@@ -94,6 +96,7 @@ export interface Persisted {
   readonly stores: ReadonlyArray<metapb.Store>
   /** Persisted times of the last heartbeats, in Unix milliseconds. Older versions did not persist them. */
   readonly heard: ReadonlyMap<StoreId, number>
+  readonly runs: ReadonlyMap<StoreId, metapb.StoreRun>
   readonly regions: ReadonlyArray<metapb.Region>
   readonly gcSafePoint: bigint
   readonly txnSafePoint: bigint
@@ -116,7 +119,7 @@ const key = (path: string): Uint8Array => text.encode(prefix + path)
 const idDigits = 16
 /** Cluster and member ids have up to 64 bits. */
 const RANDOM_ID_MAX = 2n ** 64n - 1n
-const idKey = (kind: "store" | "heard" | "region" | "etcd/revision", id: number): Uint8Array =>
+const idKey = (kind: "store" | "heard" | "run" | "region" | "etcd/revision", id: number): Uint8Array =>
   key(`${kind}/${String(id).padStart(idDigits, "0")}`)
 /** The exclusive end of all keys below `path`: "0" is the byte after "/". */
 const endOf = (path: string): Uint8Array => key(`${path}0`)
@@ -162,6 +165,9 @@ const addTo = (batch: WriteBatch, command: Command): void => {
       return
     case "storeHeard":
       batch.put("default", idKey("heard", command.storeId), text.encode(String(command.unixMs)))
+      return
+    case "storeRun":
+      batch.put("default", idKey("run", command.storeId), encode(metapb.StoreRun, command.run))
       return
     case "region":
       batch.put("default", idKey("region", command.region.id), encode(metapb.Region, command.region))
@@ -322,6 +328,7 @@ export const makeCommandLog = (engine: EngineService): CommandLog => {
       const config = getText("config")
       const stores: Array<metapb.Store> = []
       const heard = new Map<StoreId, number>()
+      const runs = new Map<StoreId, metapb.StoreRun>()
       const regions: Array<metapb.Region> = []
       const revisions: Array<Persisted["etcd"]["revisions"][number]> = []
       const leases: Array<Persisted["etcd"]["leases"][number]> = []
@@ -335,6 +342,7 @@ export const makeCommandLog = (engine: EngineService): CommandLog => {
       })
       scan("store/", (_, value) => stores.push(decode(metapb.Store, value)))
       scan("heard/", (id, value) => heard.set(Number(id), numberIn(`heard/${id}`, fromText.decode(value))))
+      scan("run/", (id, value) => runs.set(Number(id), decode(metapb.StoreRun, value)))
       scan("region/", (_, value) => regions.push(decode(metapb.Region, value)))
       scan("etcd/revision/", (revision, value) =>
         revisions.push({
@@ -357,6 +365,7 @@ export const makeCommandLog = (engine: EngineService): CommandLog => {
         time: savedTime(),
         stores,
         heard,
+        runs,
         regions,
         gcSafePoint: BigInt(getText("gc/safe-point") ?? "0"),
         txnSafePoint: BigInt(getText("gc/txn-safe-point") ?? "0"),

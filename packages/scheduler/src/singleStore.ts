@@ -111,7 +111,8 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
         allocId: ids.alloc(1),
         timestamp: Effect.map(tso.next(1), ({ logical, physical }) => composeTimestamp(physical, logical)),
         gcSafePoint: Effect.sync(() => gcSafePoint),
-        putStore: (next) => Effect.sync(() => setStore(next)),
+        // Its files and those of the store are copied together, so it is no witness of their age and keeps no mark.
+        putStore: (next) => Effect.sync(() => setStore({ ...next, run: undefined })),
         getStore: (id) =>
           Effect.suspend(() =>
             store?.id === id

@@ -128,5 +128,6 @@ export {
 } from "./region.ts"
 export { lockBytes, pairBytes, replyBytes } from "./replyBytes.ts"
 export { requestBytes } from "./requestBytes.ts"
+export { isMarkBehind, type StoreMark } from "./storeMark.ts"
 export { linesOfFile, TextError, type TextOptions, TextReader, textOfFile } from "./text/TextReader.ts"
 export { terminalJson, terminalLine, terminalText } from "./text/terminalText.ts"

@@ -48,6 +48,7 @@ function onAppend(raft: Raft, role: Follower, m: Message): StepRefusal | undefin
   }
   // An old message, whose first entries are committed here. Answer with the commit index, so that the leader catches up.
   if (m.index < log.committed) {
+    if (contradictsCommitted(raft, m)) return "conflictsWithCommitted"
     respondAppend(raft, m.from, log.committed)
     return undefined
   }
@@ -77,6 +78,16 @@ function onAppend(raft: Raft, role: Follower, m: Message): StepRefusal | undefin
   log.commitTo(Math.min(m.commit, lastNew))
   respondAppend(raft, m.from, lastNew)
   return undefined
+}
+
+/**
+ * True if the append has an entry at a committed index that cannot be the committed one, because terms never fall along a log.
+ * Only a leader that was elected by peers which lost their logs sends it.
+ */
+function contradictsCommitted({ log }: Raft, m: Message): boolean {
+  const committedTerm = log.term(log.committed)
+  const last = m.entries[Math.min(m.entries.length, log.committed - m.index) - 1]
+  return typeof committedTerm === "number" && (last?.term ?? m.logTerm) > committedTerm
 }
 
 function onHeartbeat(raft: Raft, role: Follower, m: Message): void {

@@ -1,5 +1,6 @@
 /** For a router without Raft: the checks that a store makes before it takes a request, and the map that they look at. */
 
+export { markGroupId } from "../raftstore/disk/mark.ts"
 export {
   type CheckedPeer,
   type CheckedStore,

@@ -19,6 +19,8 @@ export interface StoreInfo {
   readonly damage: ReadonlyMap<RegionId, DamageReport>
   /** Unix milliseconds of the last heartbeat; after a restart, the persisted time. 0 before the first. */
   readonly heardUnixMs: number
+  /** The process that runs the store, and the last mark of its directory. Absent for stores that send none, such as TiKV. */
+  readonly run?: metapb.StoreRun | undefined
 }
 
 /** A corrupt replica. The store's heartbeat contains the region id, but not the peer id. */
@@ -64,18 +66,29 @@ export const livenessOf = (store: StoreInfo, nowMs: number, config: SchedulerCon
   if (silentMs > config.storeUnhealthyMs) {
     return silentMs + store.silentBeforeMs > config.maxStoreDownMs ? "down" : "unhealthy"
   }
-  if (silentMs > config.storeDisconnectedMs) return "disconnected"
+  if (silentMs > disconnectedAfterMs(store, config)) return "disconnected"
   return "alive"
 }
+
+/** A heartbeat may be this late before its store counts as disconnected. */
+const heartbeatLateMsMax = 2_500
+
+/** `storeDisconnectedMs` has to allow for stores with any interval of heartbeats. Most say which one they have. */
+const disconnectedAfterMs = ({ run }: StoreInfo, { storeDisconnectedMs }: SchedulerConfig): number =>
+  run === undefined ? storeDisconnectedMs : Math.min(storeDisconnectedMs, run.heartbeatIntervalMs + heartbeatLateMsMax)
+
+/** True if the store's directory was put back to an older copy after the peer got its id. The peer does not run. */
+export const isForgottenPeer = (store: StoreInfo, peerId: PeerId): boolean => peerId < (store.run?.forgottenBelow ?? 0)
 
 /** True if the store reports a corrupt replica of the region: it must not receive a replica or leader of this region. */
 export const saysDamaged = (store: StoreInfo, regionId: RegionId): boolean => store.damage.has(regionId)
 
 /**
- * True if this peer is corrupt. It takes two consecutive heartbeats with the same peer. The first one may have been sent
+ * True if this peer is forgotten or corrupt. The latter takes two consecutive heartbeats with the same peer. The first one may have been sent
  * before this peer existed, and report the peer that it has replaced: a healthy replica must not be removed for that.
  */
 export const isDamagedPeer = (store: StoreInfo, regionId: RegionId, peerId: PeerId): boolean => {
+  if (isForgottenPeer(store, peerId)) return true
   const report = store.damage.get(regionId)
   return report !== undefined && report.peerId === peerId && report.heartbeats >= 2
 }

@@ -18,6 +18,8 @@ export const problemSeverities = {
   "disk-full": "critical",
   "silent-store": "warning",
   "damaged-replica": "warning",
+  "older-copy": "warning",
+  "shared-address": "warning",
   "down-replica": "warning",
   "too-few-stores": "warning",
   "missing-replica": "warning",
@@ -131,13 +133,32 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
       { storeIds: [id] }
     )
   }
-  const { damaged, down, missing, unreported } = regions
+  const { damaged, down, forgotten, missing, unreported } = regions
   if (damaged.total > 0) {
     add(
       "damaged-replica",
       `${count(damaged, "region has", "regions have")} a damaged replica on ${listOf(damaged.stores.map((id) => `store ${id}`))}`,
       "The scheduler replaces them from the other replicas. Check the disk: damage is often the first sign of a failure.",
       { count: damaged.total, storeIds: damaged.stores, regionIds: damaged.regionIds }
+    )
+  }
+  if (forgotten.total > 0) {
+    add(
+      "older-copy",
+      `${count(forgotten, "region has", "regions have")} a halted replica on ${listOf(forgotten.stores.map((id) => `store ${id}`))}: the data directory is an older copy`,
+      "The scheduler replaces them from the other replicas. Keep the other stores running until then.",
+      { count: forgotten.total, storeIds: forgotten.stores, regionIds: forgotten.regionIds }
+    )
+  }
+  const alive = members.filter((store) => livenessOf(store) === "alive")
+  for (const [address, sharing] of Map.groupBy(alive, ({ meta }) => meta.address)) {
+    if (sharing.length === 1) continue
+    const storeIds = sharing.map(({ meta }) => meta.id)
+    add(
+      "shared-address",
+      `${listOf(storeIds.map((id) => `store ${id}`))} have the same address, ${address}`,
+      "Start each with a `server.advertise-addr` of its own.",
+      { count: storeIds.length, storeIds }
     )
   }
   if (down.total > 0) {

@@ -7,7 +7,7 @@
  */
 import { metapb, type RegionId, type StoreId } from "@reefkv/wire"
 import { isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
-import { isDamagedPeer, isTombstone, type Liveness, type StoreInfo } from "../cluster/StoreInfo.ts"
+import { isDamagedPeer, isForgottenPeer, isTombstone, type Liveness, type StoreInfo } from "../cluster/StoreInfo.ts"
 
 export const problemRegionsMax = 100
 
@@ -43,13 +43,15 @@ export const findRegionProblems = (
   const noQuorum = new Affected()
   const down = new Affected()
   const damaged = new Affected()
+  const forgotten = new Affected()
   const missing = new Affected()
   const unreported = new Affected()
   const isSilent = (store: StoreInfo): boolean => isTombstone(store) || livenessOf(store) !== "alive"
   /** Stores on which a replica may be lost, with true if all are. */
   const suspects = new Map<StoreId, { readonly store: StoreInfo; readonly isSilent: boolean }>()
   for (const store of stores) {
-    if (isSilent(store) || store.damage.size > 0) suspects.set(store.meta.id, { store, isSilent: isSilent(store) })
+    const mayHaveDamage = store.damage.size > 0 || isForgottenPeer(store, 0)
+    if (isSilent(store) || mayHaveDamage) suspects.set(store.meta.id, { store, isSilent: isSilent(store) })
   }
   const joined = new Set(stores.map(({ meta }) => meta.id))
   const isUnknown = ({ storeId }: metapb.Peer): boolean => !joined.has(storeId)
@@ -58,6 +60,9 @@ export const findRegionProblems = (
   const onLost = (region: RegionInfo): boolean => {
     const { id, peers } = region.meta
     const corrupt: Array<StoreId> = []
+    /** One report is enough for a warning, though not for a removal. */
+    const reported: Array<StoreId> = []
+    const older: Array<StoreId> = []
     const silent: Array<StoreId> = []
     for (const { id: peerId, storeId } of peers) {
       if (!joined.has(storeId)) {
@@ -66,11 +71,15 @@ export const findRegionProblems = (
       }
       const suspect = suspects.get(storeId)
       if (suspect === undefined) continue
-      if (isDamagedPeer(suspect.store, id, peerId)) corrupt.push(storeId)
+      const isForgotten = isForgottenPeer(suspect.store, peerId)
+      if (!isForgotten && suspect.store.damage.get(id)?.peerId === peerId) reported.push(storeId)
+      if (isForgotten) older.push(storeId)
+      else if (isDamagedPeer(suspect.store, id, peerId)) corrupt.push(storeId)
       else if (suspect.isSilent) silent.push(storeId)
     }
-    if (corrupt.length > 0) damaged.add(id, corrupt)
-    const lost = [...silent, ...corrupt]
+    if (reported.length > 0) damaged.add(id, reported)
+    if (older.length > 0) forgotten.add(id, older)
+    const lost = [...silent, ...corrupt, ...older]
     const isServing = quorumsOf(peers).every(
       (voters) => voters.filter(({ storeId }) => !lost.includes(storeId)).length * 2 > voters.length
     )
@@ -92,5 +101,5 @@ export const findRegionProblems = (
     if (peers.length < wanted.replicas || voters < wanted.voters) missing.add(id, [])
     if (!region.reported) unreported.add(id, [])
   }
-  return { noQuorum, down, damaged, missing, unreported, unknownStores }
+  return { noQuorum, down, damaged, forgotten, missing, unreported, unknownStores }
 }

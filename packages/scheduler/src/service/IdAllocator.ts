@@ -19,6 +19,8 @@ export interface IdAllocator {
   takeUnsafe(): number | undefined
   /** Reserves ids, so that `takeUnsafe` can return `count` of them. */
   ensure(count: number): Effect.Effect<void, SchedulerError>
+  /** True if the id was allocated or skipped. */
+  isPast(id: number): boolean
   /** Skips all ids up to `id`, which a store uses although it was not allocated here. Refuses an id that leaves too few. */
   skipPast(id: number): Effect.Effect<void, SchedulerError>
 }
@@ -50,6 +52,7 @@ export const makeIdAllocator = (log: CommandLog, windowEnd: number, step: () => 
         else next = id + 1
       }
     }),
+    isPast: (id) => id < next,
     takeUnsafe: () => (next < end ? next++ : undefined),
     alloc: Effect.fnUntraced(function* (count: number) {
       if (!Number.isSafeInteger(count) || count < 1 || count > idBatchMax) {

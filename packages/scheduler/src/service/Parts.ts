@@ -7,12 +7,12 @@ import type { CommandLog } from "../persist.ts"
 import type { SchedulerConfig } from "../SchedulerConfig.ts"
 import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
 import type { SchedulerEventSink } from "../SchedulerEvent.ts"
-import type { IdAllocator } from "./IdAllocator.ts"
+import type { WitnessedIds } from "./witnessedIds.ts"
 
 export interface Parts {
   readonly cluster: Cluster
   readonly operators: OperatorController
-  readonly ids: IdAllocator
+  readonly ids: WitnessedIds
   readonly log: CommandLog
   readonly events: SchedulerEventSink
   readonly config: () => SchedulerConfig

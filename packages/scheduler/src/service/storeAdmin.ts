@@ -2,7 +2,7 @@
  * Bootstrap, and the states of a store: Up, Offline (being removed: its replicas move to other stores), Tombstone
  * (removed). A change is on disk before it is visible.
  */
-import { metapb, pdpb, type StoreId } from "@reefkv/wire"
+import { isMarkBehind, metapb, pdpb, type StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
 import { checkRegionShape } from "../cluster/heartbeat.ts"
 import { peerOnStore } from "../cluster/RegionInfo.ts"
@@ -20,8 +20,11 @@ import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
 import type { StoreStatus } from "../SchedulerService.ts"
 import type { HeardTimes } from "./HeardTimes.ts"
 import { type Parts, whyNotBootstrapped } from "./Parts.ts"
+import { findRival, type Rival, whyNotAtAddress, whyNotHeartbeat, whyNotRun } from "./registration.ts"
 
 const { NodeState, StoreState } = metapb
+
+const rivalPollMs = 50
 
 const nodeStateOf = (state: metapb.StoreState): metapb.NodeState =>
   state === StoreState.Up ? NodeState.Serving : state === StoreState.Offline ? NodeState.Removing : NodeState.Removed
@@ -109,25 +112,55 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
         pdpb.ErrorType.STORE_TOMBSTONE
       )
     }
-    const clash = cluster.stores.find(
-      (other) => other.meta.id !== store.id && !isTombstone(other) && other.meta.address === store.address
-    )
-    if (clash !== undefined) {
-      return yield* schedulerError(
-        "refused",
-        `address ${store.address} belongs to store ${clash.meta.id}: remove that store first (if its data is lost: \`ctl remove-store ${clash.meta.id} --lost\`), or give store ${store.id} another address`,
-        pdpb.ErrorType.DUPLICATED_ENTRY
-      )
-    }
-    const meta = inState(store, present?.meta.state ?? StoreState.Up)
+    const taken = whyNotAtAddress(cluster, store)
+    if (taken !== undefined) return yield* taken
+    const rival = findRival(cluster, store, (one) => livenessOf(one, parts.nowMs(), parts.config()) === "alive")
+    if (rival !== undefined || store.run?.isProbe === true) return rival
+    const outdated = present && store.run && whyNotRun(cluster, present, store.run)
+    if (outdated !== undefined) return yield* outdated
+    const meta = inState({ ...store, run: undefined }, present?.meta.state ?? StoreState.Up)
+    const forgottenBelow = Math.max(store.run?.forgottenBelow ?? 0, present?.run?.forgottenBelow ?? 0)
+    const run = store.run && { ...store.run, forgottenBelow }
     yield* ids.skipPast(store.id)
-    yield* log.write([{ type: "store", store: meta }], { sync: true })
+    const ofRun = run === undefined ? [] : [{ type: "storeRun", storeId: store.id, run } as const]
+    yield* log.write([{ type: "store", store: meta }, ...ofRun], { sync: true })
     const now = cluster.store(store.id)
-    cluster.putStore(now === undefined ? joined(meta) : { ...now, meta, heardMs: parts.nowMs(), silentBeforeMs: 0 })
+    const stats = now?.stats && { ...now.stats, isStopping: false }
+    cluster.putStore({ ...(now ?? joined(meta)), meta, run, stats, heardMs: parts.nowMs(), silentBeforeMs: 0 })
+    if (run?.isOlderCopy === true) forgetTerms(store.id)
     if (now === undefined && events.listening()) {
       events.emit({ type: "StoreJoined", storeId: meta.id, address: meta.address })
     }
     parts.wake()
+    return undefined
+  })
+
+  /** The terms of regions without other peers begin again at those of the copy, and their heartbeats must not count as stale. */
+  const forgetTerms = (storeId: StoreId): void => {
+    for (const region of [...cluster.regions.all()]) {
+      if (region.meta.peers.every((peer) => peer.storeId === storeId)) cluster.putRegion({ ...region, term: 0 })
+    }
+  }
+
+  /** A rival has either ended, and soon counts as disconnected, or sends a heartbeat before that. */
+  const putWhenFree = Effect.fnUntraced(function* (store: metapb.Store) {
+    if (store.run?.isProbe === false && cluster.bootstrapped) yield* ids.onHighestId(store.id, store.run.highestId)
+    let before: Rival | undefined
+    for (;;) {
+      const rival = yield* changing(put(store))
+      if (rival === undefined) return
+      if (before?.store.meta.id === rival.store.meta.id && before.store.heardUnixMs !== rival.store.heardUnixMs) {
+        return yield* rival.refusal
+      }
+      before = rival
+      yield* Effect.sleep(rivalPollMs)
+    }
+  })
+
+  /** Without a sync: a lower mark after a power loss only lets a very recent copy pass. */
+  const saveRun = Effect.fnUntraced(function* (storeId: StoreId) {
+    const run = cluster.store(storeId)?.run
+    if (run !== undefined) yield* log.write([{ type: "storeRun", storeId, run }], { sync: false })
   })
 
   const remove = Effect.fnUntraced(function* (storeId: StoreId, force: boolean) {
@@ -165,18 +198,24 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
   return {
     bootstrap: (store: metapb.Store, region: metapb.Region, cluster_: metapb.Cluster) =>
       changing(bootstrap(store, region, cluster_)),
-    putStore: (store: metapb.Store) => changing(put(store)),
+    putStore: putWhenFree,
     removeStore: (storeId: StoreId, force: boolean) => changing(remove(storeId, force)),
     cancelRemoveStore: (storeId: StoreId) => changing(cancelRemove(storeId)),
     setState: (store: StoreInfo, state: metapb.StoreState) => changing(setState(store, state)),
-    getStore: (storeId: StoreId) => Effect.map(known(storeId), (store) => ({ store: store.meta, stats: store.stats })),
+    getStore: (storeId: StoreId) =>
+      Effect.map(known(storeId), (store) => ({ store: { ...store.meta, run: store.run }, stats: store.stats })),
     storeHeartbeat: Effect.fnUntraced(function* (stats: pdpb.StoreStats) {
+      const { run } = stats
+      if (run !== undefined && cluster.bootstrapped) yield* ids.onHighestId(stats.storeId, run.highestId)
       const store = yield* known(stats.storeId)
       if (isTombstone(store)) {
         return yield* schedulerError("refused", `store ${stats.storeId} is a tombstone`, pdpb.ErrorType.STORE_TOMBSTONE)
       }
+      const unknown = run && whyNotHeartbeat(store, run)
+      if (unknown !== undefined) return yield* unknown
       cluster.putStore({
         meta: store.meta,
+        run: store.run && run ? { ...run, forgottenBelow: store.run.forgottenBelow } : store.run,
         stats,
         heardMs: parts.nowMs(),
         silentBeforeMs: 0,
@@ -186,6 +225,8 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
         }),
         heardUnixMs: parts.nowUnixMs()
       })
+      if (run !== undefined && store.run !== undefined && isMarkBehind(store.run, run))
+        yield* changing(saveRun(stats.storeId))
       // The first heartbeat since the start. If the scheduler restarted again before the timer saves its time, the store would
       // count as silent since the time before both starts.
       if (store.stats === undefined) yield* heardTimes.save

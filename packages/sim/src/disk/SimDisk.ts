@@ -140,6 +140,12 @@ export class SimDisk {
     this.disarm()
   }
 
+  /** Replaces the device by an earlier copy of it. The host must be down. Its calls are not recorded. */
+  putBack(copy: MemoryDisk): void {
+    this.isLeft = true
+    this.disk = copy
+  }
+
   // ---- rot: a stored byte changes. False if there is nothing to change.
 
   rotValue(cf: ColumnFamily, key: Uint8Array): boolean {

@@ -9,6 +9,7 @@
  * If a key or a record of the store itself is corrupt, the process ends and cannot start again. Then the workload does what
  * the error message says: it removes the store, and an empty one joins instead.
  */
+import { markGroupId } from "@reefkv/core/testing"
 import { type ColumnFamily, columnFamilies, EngineError } from "@reefkv/engine"
 import { epochOf, equalBytes, isInJointState, isVoter } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -203,7 +204,7 @@ class Decay {
       ["key", 0.2]
     ] as const)
     if (kind === "entry" || kind === "state") {
-      const groups = readable(() => raftLog.groups()) ?? []
+      const groups = readable(() => raftLog.groups().filter((id) => id !== markGroupId)) ?? []
       if (groups.length === 0) return undefined
       const regionId = rng.pick(groups)
       if (kind === "state") return { kind, regionId }

@@ -151,6 +151,8 @@ export interface Store {
   physicallyDestroyed: boolean
   /** Deprecated. */
   nodeState: NodeState
+  /** ReefKV's own, in PutStore and in the response to GetStore. */
+  run: StoreRun | undefined
 }
 
 function makeStore(partial: Partial<Store> = {}): Store {
@@ -167,11 +169,18 @@ function makeStore(partial: Partial<Store> = {}): Store {
     deployPath: partial.deployPath ?? "",
     lastHeartbeat: partial.lastHeartbeat ?? 0n,
     physicallyDestroyed: partial.physicallyDestroyed ?? false,
-    nodeState: partial.nodeState ?? 0
+    nodeState: partial.nodeState ?? 0,
+    run: partial.run
   }
 }
 
 export function writeStore(m: Store, w: Writer): void {
+  if (m.run !== undefined) {
+    const start = w.mark()
+    writeStoreRun(m.run, w)
+    w.lengthSince(start)
+    w.tag(16002)
+  }
   if (m.nodeState !== 0) {
     w.int32(m.nodeState)
     w.tag(104)
@@ -242,7 +251,8 @@ export function readStore(r: Reader, end: number): Store {
     deployPath: "",
     lastHeartbeat: 0n,
     physicallyDestroyed: false,
-    nodeState: 0
+    nodeState: 0,
+    run: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -289,8 +299,14 @@ export function readStore(r: Reader, end: number): Store {
       case 104:
         m.nodeState = r.int32()
         break
+      case 16002: {
+        const to = r.enter()
+        m.run = readStoreRun(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "metapb.Store", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13])
+        r.unknown(tag, "metapb.Store", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 2000])
     }
   }
   return m
@@ -301,6 +317,124 @@ export const Store: Codec<Store> = {
   create: makeStore,
   encode: writeStore,
   decode: readStore
+}
+
+/** ReefKV's own: which process runs a store, and how far its data directory has come. docs/decisions/0027-older-copies.md */
+export interface StoreRun {
+  /** Random, drawn at each start of the process. */
+  id: number
+  /** The mark of the directory: its starts, and the heartbeats since the last one before which the log was written. */
+  starts: number
+  steps: number
+  /** The directory's own mark was lower than the scheduler's: it is an older copy. */
+  isOlderCopy: boolean
+  /** Peers of this store with a lower id may have lost votes and entries, and must not run. */
+  forgottenBelow: number
+  /** The highest id of a store, region or peer that the store knows. */
+  highestId: number
+  heartbeatIntervalMs: number
+  /** PutStore only checks id and address, for a store that has not opened its files yet. */
+  isProbe: boolean
+}
+
+function makeStoreRun(partial: Partial<StoreRun> = {}): StoreRun {
+  return {
+    id: partial.id ?? 0,
+    starts: partial.starts ?? 0,
+    steps: partial.steps ?? 0,
+    isOlderCopy: partial.isOlderCopy ?? false,
+    forgottenBelow: partial.forgottenBelow ?? 0,
+    highestId: partial.highestId ?? 0,
+    heartbeatIntervalMs: partial.heartbeatIntervalMs ?? 0,
+    isProbe: partial.isProbe ?? false
+  }
+}
+
+export function writeStoreRun(m: StoreRun, w: Writer): void {
+  if (m.isProbe) {
+    w.bool(m.isProbe)
+    w.tag(64)
+  }
+  if (m.heartbeatIntervalMs !== 0) {
+    w.uint53(m.heartbeatIntervalMs)
+    w.tag(56)
+  }
+  if (m.highestId !== 0) {
+    w.uint53(m.highestId)
+    w.tag(48)
+  }
+  if (m.forgottenBelow !== 0) {
+    w.uint53(m.forgottenBelow)
+    w.tag(40)
+  }
+  if (m.isOlderCopy) {
+    w.bool(m.isOlderCopy)
+    w.tag(32)
+  }
+  if (m.steps !== 0) {
+    w.uint53(m.steps)
+    w.tag(24)
+  }
+  if (m.starts !== 0) {
+    w.uint53(m.starts)
+    w.tag(16)
+  }
+  if (m.id !== 0) {
+    w.uint53(m.id)
+    w.tag(8)
+  }
+}
+
+export function readStoreRun(r: Reader, end: number): StoreRun {
+  const m: StoreRun = {
+    id: 0,
+    starts: 0,
+    steps: 0,
+    isOlderCopy: false,
+    forgottenBelow: 0,
+    highestId: 0,
+    heartbeatIntervalMs: 0,
+    isProbe: false
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.id = r.uint53()
+        break
+      case 16:
+        m.starts = r.uint53()
+        break
+      case 24:
+        m.steps = r.uint53()
+        break
+      case 32:
+        m.isOlderCopy = r.bool()
+        break
+      case 40:
+        m.forgottenBelow = r.uint53()
+        break
+      case 48:
+        m.highestId = r.uint53()
+        break
+      case 56:
+        m.heartbeatIntervalMs = r.uint53()
+        break
+      case 64:
+        m.isProbe = r.bool()
+        break
+      default:
+        r.unknown(tag, "metapb.StoreRun", [1, 2, 3, 4, 5, 6, 7, 8])
+    }
+  }
+  return m
+}
+
+export const StoreRun: Codec<StoreRun> = {
+  name: "metapb.StoreRun",
+  create: makeStoreRun,
+  encode: writeStoreRun,
+  decode: readStoreRun
 }
 
 export interface RegionEpoch {

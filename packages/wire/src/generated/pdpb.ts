@@ -4938,6 +4938,8 @@ export interface StoreStats {
   networkSlowScores: Map<number, number>
   dfs: DfsStatItem[]
   isStopping: boolean
+  /** ReefKV's own. */
+  run: metapb.StoreRun | undefined
 }
 
 function makeStoreStats(partial: Partial<StoreStats> = {}): StoreStats {
@@ -4973,11 +4975,18 @@ function makeStoreStats(partial: Partial<StoreStats> = {}): StoreStats {
     usedMemory: partial.usedMemory ?? 0,
     networkSlowScores: partial.networkSlowScores ?? new Map(),
     dfs: partial.dfs ?? [],
-    isStopping: partial.isStopping ?? false
+    isStopping: partial.isStopping ?? false,
+    run: partial.run
   }
 }
 
 export function writeStoreStats(m: StoreStats, w: Writer): void {
+  if (m.run !== undefined) {
+    const start = w.mark()
+    metapb.writeStoreRun(m.run, w)
+    w.lengthSince(start)
+    w.tag(16002)
+  }
   if (m.isStopping) {
     w.bool(m.isStopping)
     w.tag(256)
@@ -5170,7 +5179,8 @@ export function readStoreStats(r: Reader, end: number): StoreStats {
     usedMemory: 0,
     networkSlowScores: new Map(),
     dfs: [],
-    isStopping: false
+    isStopping: false,
+    run: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -5325,8 +5335,14 @@ export function readStoreStats(r: Reader, end: number): StoreStats {
       case 256:
         m.isStopping = r.bool()
         break
+      case 16002: {
+        const to = r.enter()
+        m.run = metapb.readStoreRun(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "pdpb.StoreStats", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32])
+        r.unknown(tag, "pdpb.StoreStats", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 2000])
     }
   }
   return m

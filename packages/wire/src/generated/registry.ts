@@ -328,6 +328,7 @@ export const codecs: readonly Codec<object>[] = [
   metapb.Cluster,
   metapb.StoreLabel,
   metapb.Store,
+  metapb.StoreRun,
   metapb.RegionEpoch,
   metapb.BucketStats,
   metapb.Buckets,

@@ -20,6 +20,7 @@
 import { metapb, type PeerId, type RegionId, raft_serverpb, type StoreId } from "@reefkv/wire"
 import { jointVote } from "../../raft/index.ts"
 import type { RegionError } from "../contract/RegionError.ts"
+import { heartbeatStore } from "../peer/storeHeartbeats.ts"
 import { GracefulStop } from "../state/GracefulStop.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
@@ -35,6 +36,7 @@ export const startStop = (store: StoreState, onReady: () => void): void => {
     for (const peer of store.peers.values()) if (peer.isLeader) store.stopping.onLeader(peer.regionId, store.tick)
     store.emit({ type: "StoreStopping", storeId: store.storeId, leaders: store.stopping.transfers.size })
     announceStop(store)
+    heartbeatStore(store)
   }
   if (store.stopping.ready) onReady()
   else store.stopping.onReady.push(onReady)

@@ -18,6 +18,7 @@
  * Source: tikv raftstore `on_prepare_split_region`, `validate_batch_split`, `exec_batch_split`, `on_ready_split_region`.
  */
 
+import { EngineError } from "@reefkv/engine"
 import {
   compareBytes,
   copyBytes,
@@ -35,12 +36,13 @@ import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone, Answer } from "../contract/Router.ts"
 import { deleteOwnedData, ownedRange } from "../disk/ownedData.ts"
 import { initialApplyState, putApplyState, putRegionState, readRegionState } from "../disk/records.ts"
+import { markDamaged, noLog } from "../peer/damage.ts"
 import { heartbeatNow, sendRegionHeartbeat } from "../peer/heartbeats.ts"
 import { onRaftMessage } from "../peer/receive.ts"
 import { checkRequest, epochNotMatch, needsOfSplit } from "../peer/requestChecks.ts"
 import type { AdminOutcome, ApplyPass, Child, PeerApply, SplitOutcome } from "../state/ApplyPass.ts"
 import type { Peer, PendingSplit } from "../state/Peer.ts"
-import { PeerStorage } from "../state/PeerStorage.ts"
+import { type LogReads, PeerStorage, startLog } from "../state/PeerStorage.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { type SplitCheckTask, userKeyOf } from "../workers/splitCheck.ts"
 import { proposeAdmin } from "./propose.ts"
@@ -336,17 +338,25 @@ const isCoveredByOther = (store: StoreState, parentId: RegionId, child: metapb.R
 export const publishSplit = (store: StoreState, parent: Peer, outcome: SplitOutcome): void => {
   const { storeId } = store
   const children: Array<Peer> = []
+  const damage = new Map<Peer, string>()
   for (const { meta, region, skip } of outcome.children) {
-    if (skip === undefined) children.push(makeChild(store, region, meta))
-    else store.emit({ type: "SplitRefused", storeId, regionId: region.id, reason: skip })
+    if (skip !== undefined) {
+      store.emit({ type: "SplitRefused", storeId, regionId: region.id, reason: skip })
+      continue
+    }
+    const why = damageOfChild(store, region.id)
+    const child = makeChild(store, region, meta, why === undefined ? store.services.raftLog : noLog)
+    children.push(child)
+    if (why !== undefined) damage.set(child, why)
   }
   store.regions.split(parent, outcome.parent, children)
+  for (const [child, why] of damage) markDamaged(store, child, why)
   parent.size = store.sizeOf(outcome.parent)
   const leads = parent.isLeader
   for (const child of children) {
     store.counters.peersCreated++
     store.touch(child)
-    if (leads) {
+    if (leads && child.damaged === undefined) {
       child.raft.setNow(store.nowMs)
       child.raft.campaign()
       sendRegionHeartbeat(store, child)
@@ -361,13 +371,24 @@ export const publishSplit = (store: StoreState, parent: Peer, outcome: SplitOutc
   }
 }
 
+/** Why the child must not run: it existed before, and its log is lost, corrupt, or far ahead of this data. */
+const damageOfChild = (store: StoreState, regionId: RegionId): string | undefined => {
+  try {
+    startLog(store.services.raftLog, regionId, initialApplyState)
+    return store.peers.get(regionId)?.damaged
+  } catch (error) {
+    if (error instanceof EngineError && error.reason === "corrupt" && error.groupId === regionId) return error.message
+    throw error
+  }
+}
+
 /** A vote request may have created an uninitialised peer. The child takes over its log, because the votes in it count. */
-const makeChild = (store: StoreState, region: metapb.Region, meta: metapb.Peer): Peer => {
+const makeChild = (store: StoreState, region: metapb.Region, meta: metapb.Peer, log: LogReads): Peer => {
   const uninitialized = store.peers.get(region.id)
   if (uninitialized !== undefined) {
     uninitialized.destroyed = true
     uninitialized.reads.clear({ _tag: "RegionNotFound", regionId: region.id }, store.answers)
   }
-  const storage = new PeerStorage(store.services.raftLog, region, initialApplyState, store.outgoing)
+  const storage = new PeerStorage(log, region, initialApplyState, store.outgoing)
   return store.makePeer({ region, meta, storage, voteQuietTicks: 0 })
 }

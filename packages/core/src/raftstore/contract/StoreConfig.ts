@@ -111,7 +111,7 @@ export const defaultStoreConfig: StoreConfig = {
   splitCheckIntervalMs: 1_000,
   scanSliceEntries: 512,
   regionHeartbeatIntervalMs: 10_000,
-  storeHeartbeatIntervalMs: 3_000,
+  storeHeartbeatIntervalMs: 1_000,
   logGcIntervalMs: 1_000,
   logGcCountLimit: 20_000,
   logGcBytesLimit: 48 * mib,

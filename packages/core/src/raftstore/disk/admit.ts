@@ -21,8 +21,9 @@ export const admitStore = Effect.fnUntraced(function* (
   const known = yield* peekIdent(peek)
   if (known === undefined && (yield* readEngine(peek.isEmpty))) return
   yield* checkIdent(known, peek.isEmpty, scheduler, apiVersion)
-  // The scheduler refuses a store that was removed, and one with the address of another.
+  // The scheduler refuses a store that was removed, a second process of a store, and the address of a running store.
   if (known !== undefined && (yield* retryUnavailable(scheduler.isBootstrapped))) {
-    yield* retryUnavailable(scheduler.putStore(metapb.Store.create({ ...store, id: known.storeId })))
+    const run = metapb.StoreRun.create({ isProbe: true })
+    yield* retryUnavailable(scheduler.putStore(metapb.Store.create({ ...store, id: known.storeId, run })))
   }
 })

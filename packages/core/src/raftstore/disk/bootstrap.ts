@@ -7,7 +7,7 @@
  *   3. ask the scheduler to bootstrap the cluster with this region; it accepts exactly one store
  *   4a. accepted ──▶ delete the bootstrap record, keep the region
  *   4b. another store was accepted ──▶ delete the region's state and the bootstrap record in one batch
- *   5. register the store with the scheduler (loop/Store.ts)
+ *   5. register the store with the scheduler (register.ts)
  *
  * After a crash at step 3 the scheduler answers `alreadyBootstrapped` in both cases. This store was accepted if the
  * scheduler's region with this id has the prepared peer.
@@ -34,6 +34,7 @@ import {
   putPrepareBootstrap,
   putRegionState,
   putStoreIdent,
+  readAllRegionStates,
   readPrepareBootstrap,
   readStoreIdent,
   regionStateKey,
@@ -42,7 +43,13 @@ import {
 
 /** The data directory does not fit the scheduler or the configuration. The store must not start. */
 export class BootstrapError extends Data.TaggedError("BootstrapError")<{
-  readonly reason: "clusterMismatch" | "schedulerRefused" | "foreignData" | "otherApiVersion"
+  readonly reason:
+    | "clusterMismatch"
+    | "schedulerRefused"
+    | "foreignData"
+    | "otherApiVersion"
+    | "missingFiles"
+    | "olderScheduler"
   readonly message: string
 }> {}
 
@@ -69,6 +76,19 @@ const holdsAnything = (view: ReadView): boolean =>
     })
     return found
   })
+
+/** A store writes its ident before its log. With a log of its own under a new id, it would take over the votes of other peers. */
+export const checkFilesBelongTogether = Effect.fnUntraced(function* (
+  engine: EngineService,
+  raftLog: RaftLogService
+): Effect.fn.Return<void, EngineError | BootstrapError> {
+  if (!(yield* readEngine(() => !holdsAnything(engine.latest) && raftLog.groups().length > 0))) return
+  return yield* new BootstrapError({
+    reason: "missingFiles",
+    message:
+      "the data directory has a Raft log, but the data that belongs to it is missing: put all files of the directory back, or start with an empty one"
+  })
+})
 
 /** The checks of `identify`. Returns the id of the scheduler's cluster. */
 export const checkIdent = Effect.fnUntraced(function* (
@@ -124,10 +144,16 @@ export const bootstrap = Effect.fnUntraced(function* (
   raftLog: RaftLogService,
   scheduler: SchedulerClientService,
   store: metapb.Store
-): Effect.fn.Return<metapb.Region | undefined, EngineError | SchedulerError> {
+): Effect.fn.Return<metapb.Region | undefined, EngineError | SchedulerError | BootstrapError> {
   let prepared = yield* readEngine(() => readPrepareBootstrap(engine.latest))
   if (prepared === undefined) {
     if (yield* retryUnavailable(scheduler.isBootstrapped)) return undefined
+    if ((yield* readEngine(() => readAllRegionStates(engine.latest))).length > 0) {
+      return yield* new BootstrapError({
+        reason: "olderScheduler",
+        message: `the store has regions, but the scheduler's data is from before the first of them: start the scheduler with an empty directory and --recovery.cluster-id ${yield* retryUnavailable(scheduler.clusterId)}`
+      })
+    }
     const regionId = yield* retryUnavailable(scheduler.allocId)
     const peerId = yield* retryUnavailable(scheduler.allocId)
     prepared = firstRegion(regionId, { id: peerId, storeId: store.id })

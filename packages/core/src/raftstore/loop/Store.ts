@@ -1,7 +1,8 @@
 /**
  * One store as a layer. Its life:
  *
- * 1. Read or allocate the store id, and bootstrap the cluster if this is its first store (disk/bootstrap.ts).
+ * 1. Read or allocate the store id, and bootstrap the cluster if this is its first store (disk/bootstrap.ts). Register
+ *    with the scheduler, which knows whether the directory is an older copy (disk/register.ts).
  * 2. Load the regions: finish snapshots and removals that a crash interrupted, reset logs that do not fit the data, create the
  *    peers.
  * 3. Run the loop, the workers, the ticks and the stream of operator steps, until the scope closes.
@@ -26,21 +27,25 @@ import { EntryKind } from "../../raft/index.ts"
 import { SchedulerClient, type SchedulerError } from "../contract/SchedulerClient.ts"
 import { validateStoreConfig } from "../contract/StoreConfig.ts"
 import { Transport } from "../contract/Transport.ts"
-import { type BootstrapError, bootstrap, identify, retryUnavailable } from "../disk/bootstrap.ts"
+import { type BootstrapError, bootstrap, checkFilesBelongTogether, identify } from "../disk/bootstrap.ts"
 import { unownedRanges } from "../disk/ownedData.ts"
 import { readEngine } from "../disk/readEngine.ts"
 import {
   initialApplyState,
+  initialLogIndex,
   nothingApplied,
   type RegionState,
   readAllRegionStates,
   readApplyState,
   readDamage
 } from "../disk/records.ts"
+import { register } from "../disk/register.ts"
 import { driveCommits } from "../peer/commitNotices.ts"
 import { haltDamaged, noLog } from "../peer/damage.ts"
 import { startClearing } from "../peer/destroy.ts"
+import type { Peer } from "../state/Peer.ts"
 import { type LogReads, PeerStorage, startLog } from "../state/PeerStorage.ts"
+import { Run } from "../state/Run.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { applySnapshot } from "../workers/snapshot/applySnapshot.ts"
 import { SnapshotFormatError } from "../workers/snapshot/format.ts"
@@ -100,12 +105,15 @@ export const startStore = Effect.fnUntraced(function* (
   const problems = validateStoreConfig(store.config)
   if (problems.length > 0) return yield* Effect.fail({ _tag: "StoreConfigError" as const, problems })
 
+  yield* checkFilesBelongTogether(engine, raftLog)
   const { storeId, clusterId } = yield* identify(engine, scheduler, options.apiVersion ?? "V1TTL")
   const self = metapb.Store.create({ ...options.store, id: storeId })
   const bootstrapped = yield* bootstrap(engine, raftLog, scheduler, self)
-  yield* retryUnavailable(scheduler.putStore(self))
+  const incarnation = Math.floor(random.nextDoubleUnsafe() * 2 ** 32)
+  const heartbeatIntervalMs = store.config.storeHeartbeatIntervalMs
+  const run = new Run(yield* register(engine, raftLog, scheduler, self, { id: incarnation, heartbeatIntervalMs }))
 
-  const workers = yield* makeStoreWorkers(store.config, engine, raftLog, transport, scheduler)
+  const workers = yield* makeStoreWorkers(store.config, engine, raftLog, transport, scheduler, self)
   store.attach({
     storeId,
     clusterId,
@@ -115,7 +123,8 @@ export const startStore = Effect.fnUntraced(function* (
     scheduler,
     workers,
     random: () => random.nextDoubleUnsafe(),
-    incarnation: Math.floor(random.nextDoubleUnsafe() * 2 ** 32)
+    incarnation,
+    run
   })
   if (bootstrapped !== undefined) store.emit({ type: "StoreBootstrapped", storeId, region: bootstrapped })
   yield* diskFailures(load(store))
@@ -178,7 +187,12 @@ const load = Effect.fnUntraced(function* (store: StoreState): Effect.fn.Return<v
   const resets = []
   const finished: Array<metapb.Region> = []
   for (const region of whole) {
-    const found = yield* readEngine(() => damageOrReset(store, region.id))
+    if (store.services.run.hasForgotten(findPeer(region, store.storeId)?.id ?? Number.POSITIVE_INFINITY)) {
+      // Without a damage record: the scheduler decides this at each start.
+      addHalted(store, { region, message: "the data directory is an older copy, which may lack votes and entries" })
+      continue
+    }
+    const found = yield* readEngine(() => damageOrReset(store, region))
     if (typeof found === "string") damaged.push({ region, message: found })
     else {
       finished.push(region)
@@ -200,7 +214,7 @@ const load = Effect.fnUntraced(function* (store: StoreState): Effect.fn.Return<v
     if (isAlone) peer.raft.campaign()
     store.touch(peer)
   }
-  for (const one of damaged) addDamaged(store, one)
+  for (const one of damaged) store.damageDue.push(addHalted(store, one))
   // A crash can interrupt the deletion of data: of a removed peer, or of the old range when a snapshot is applied. Source: tikv
   // `clear_stale_data`.
   const unowned = yield* readEngine(() => unownedRanges(engine.latest, store.regions.all()))
@@ -211,12 +225,18 @@ const load = Effect.fnUntraced(function* (store: StoreState): Effect.fn.Return<v
  * A string is the reason why the region's peer must not run: it was damaged before, or its apply state or log is corrupt.
  * Otherwise returns the reset that the log needs before the peer may run, if any.
  */
-const damageOrReset = (store: StoreState, regionId: RegionId): string | GroupAppend | undefined => {
+const damageOrReset = (store: StoreState, region: metapb.Region): string | GroupAppend | undefined => {
+  const regionId = region.id
   const { engine, raftLog } = store.services
   const known = readDamage(engine.latest, regionId)
   if (known !== undefined) return known
   try {
-    return startLog(raftLog, regionId, readApplyState(engine.latest, regionId) ?? initialApplyState).reset
+    const apply = readApplyState(engine.latest, regionId) ?? initialApplyState
+    // A peer writes its term to the log before it applies anything. An only peer has made no promises to other peers.
+    if (apply.appliedIndex > initialLogIndex && region.peers.length > 1 && raftLog.group(regionId) === undefined) {
+      return "its Raft log is missing, and with it its votes"
+    }
+    return startLog(raftLog, regionId, apply).reset
   } catch (error) {
     if (error instanceof EngineError && error.reason === "corrupt" && (error.groupId ?? error.key) !== undefined) {
       return error.message
@@ -226,15 +246,15 @@ const damageOrReset = (store: StoreState, regionId: RegionId): string | GroupApp
 }
 
 /** Adds a halted peer, so that the store reports it as damaged and the scheduler can replace it. */
-const addDamaged = (store: StoreState, { region, message }: DamagedRegion): void => {
+const addHalted = (store: StoreState, { region, message }: DamagedRegion): Peer => {
   const meta = findPeer(region, store.storeId)
   if (meta === undefined) throw new Error(`${formatRegion(region)} is stored here but has no peer on this store`)
   const storage = new PeerStorage(noLog, region, nothingApplied, store.outgoing)
   const peer = store.makePeer({ region, meta, storage, voteQuietTicks: undefined })
   store.regions.add(peer, "restart")
   haltDamaged(store, peer, message)
-  store.damageDue.push(peer)
   store.touch(peer)
+  return peer
 }
 
 const isSingleVoter = (region: metapb.Region, meta: metapb.Peer): boolean =>

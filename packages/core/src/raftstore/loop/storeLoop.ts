@@ -32,6 +32,7 @@ import { onWrite, proposePending } from "../command/propose.ts"
 import { answerReads, askReadIndex, onRead, onReadStates } from "../command/readFlow.ts"
 import { recover } from "../command/recover.ts"
 import { startTransferIfReady } from "../command/transferLeader.ts"
+import { markAppend } from "../disk/mark.ts"
 import { noteCommit } from "../peer/commitNotices.ts"
 import { containDamage, noticeLogDamage, writeDamage } from "../peer/damage.ts"
 import { refuseAll, writeTombstone } from "../peer/destroy.ts"
@@ -47,6 +48,7 @@ import {
   refuseSnapshot,
   type SnapshotInPlace
 } from "../peer/snapshotFlow.ts"
+import { heartbeatStore } from "../peer/storeHeartbeats.ts"
 import { onUnreachable } from "../peer/unreachable.ts"
 import { ApplyPass } from "../state/ApplyPass.ts"
 import type { Peer } from "../state/Peer.ts"
@@ -94,11 +96,18 @@ const runPass = (store: StoreState): Effect.Effect<void, EngineError> => {
   store.flushOutbox()
 
   const groups = groupsOf(readies)
+  const { run } = store.services
+  if (run.isMarkDue) groups.push(markAppend(run.next))
   if (groups.length === 0) return applyCommitted(store, touched, readies, store.nowMs)
   store.counters.logAppends++
   const appendMs = store.readDurationsMs()
   return Effect.flatMap(store.services.raftLog.append(groups), () => {
     const appendedMs = store.readDurationsMs()
+    run.hasAppended = true
+    if (run.isMarkDue) {
+      run.onMarked()
+      heartbeatStore(store)
+    }
     store.durations?.appendLog.observe(appendedMs - appendMs)
     for (const trace of store.traced.splice(0)) {
       trace.appendMs = appendMs

@@ -7,10 +7,11 @@ import { onHeldTime } from "../command/heldRequests.ts"
 import { reaskTicks } from "../command/readFlow.ts"
 import { startSplitCheck } from "../command/split.ts"
 import { noticeLogDamage } from "../peer/damage.ts"
-import { heartbeatNow, heartbeatStore } from "../peer/heartbeats.ts"
+import { heartbeatNow } from "../peer/heartbeats.ts"
 import { exchangeKeepAlives, hibernateIfIdle, runSlowCheck, wakeOthers } from "../peer/hibernate.ts"
 import { scrubNext } from "../peer/scrubNext.ts"
 import { askSchedulerIfStale } from "../peer/stalePeer.ts"
+import { onStoreHeartbeatDue } from "../peer/storeHeartbeats.ts"
 import { resendTombstones } from "../peer/tombstoneResend.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
@@ -44,7 +45,7 @@ export const onTick = (store: StoreState): void => {
     if (peer.destroyOrder !== undefined) continue
     if (slow) resendTombstones(store, peer)
     if (peer.damaged !== undefined) {
-      // A damaged peer ignores Raft messages, tombstones too. Only the scheduler can report that it was replaced.
+      // A damaged peer does not campaign, so no answer to a vote request can report that it was replaced.
       askSchedulerIfStale(store, peer)
       if (slow) wakeOthers(store, peer)
       continue
@@ -85,7 +86,7 @@ export const onTick = (store: StoreState): void => {
   if (store.logGcRounds > 0) submitLogGc(store)
   if (isDue(store.nextStoreHeartbeatMs, nowMs)) {
     store.nextStoreHeartbeatMs = nowMs + config.storeHeartbeatIntervalMs
-    heartbeatStore(store)
+    onStoreHeartbeatDue(store)
   }
   if (config.consistencyCheckIntervalMs > 0 && isDue(store.nextConsistencyCheckMs, nowMs)) {
     store.nextConsistencyCheckMs = nowMs + config.consistencyCheckIntervalMs

@@ -1,5 +1,6 @@
 /**
- * Halts a peer if its log, its data or its snapshot is corrupt, or if its data differs from the leader's.
+ * Halts a peer if its log, its data or its snapshot is corrupt, or if its data differs from the leader's, or if it has lost
+ * entries that it acknowledged.
  *
  *   a read throws "corrupt" (client, worker, log) ─▶ the region is identified by key or group id ─▶ its peer is halted
  *     ─▶ a damage record is written beside the region's state and synced, so that the peer stays halted after a restart
@@ -31,8 +32,13 @@ export const haltDamaged = (store: StoreState, peer: Peer, message: string): voi
   store.counters.peersDamaged++
   store.emit({ type: "PeerDamaged", storeId: store.storeId, regionId: peer.regionId, peerId: peer.id, message })
   store.damagedRegionIds.add(peer.regionId)
+  store.nextStoreHeartbeatMs = store.nowMs
   refuseAll(store, peer, regionNotFound(peer.regionId), "the peer is damaged")
 }
+
+/** A leader's heartbeat has a commit index only up to the entries that the receiver has acknowledged. */
+export const lostEntries = (acknowledged: number, lastIndex: number): string =>
+  `it has acknowledged entry ${acknowledged}, but its log ends at ${lastIndex}: the data directory is an older copy`
 
 /** Halts the peer if Raft has read a corrupt log entry. */
 export const noticeLogDamage = (store: StoreState, peer: Peer): void => {

@@ -1,7 +1,7 @@
 /**
- * Heartbeats to the scheduler. A leader sends a region heartbeat in each interval, and at once when the leader, the members or
+ * Region heartbeats to the scheduler. A leader sends a region heartbeat in each interval, and at once when the leader, the members or
  * the range have changed, or when a pending peer has received its data. The scheduler client keeps only the newest unsent
- * heartbeat per region, and the worker for store heartbeats only its newest task: the loop never waits for the scheduler.
+ * heartbeat per region: the loop never waits for the scheduler.
  */
 import { type metapb, type PeerId, pdpb, type RegionId } from "@reefkv/wire"
 import type { Peer } from "../state/Peer.ts"
@@ -17,8 +17,6 @@ export const onKeysRead = (store: StoreState, regionId: RegionId, keys: number):
   store.counters.keysRead += keys
   store.counters.bytesRead += bytes
 }
-
-// ---- region heartbeats
 
 export const heartbeatNow = (store: StoreState, peer: Peer): void => {
   if (peer.isLeader && peer.isInitialized && !peer.destroyed) sendRegionHeartbeat(store, peer)
@@ -37,7 +35,7 @@ export const sendRegionHeartbeat = (store: StoreState, peer: Peer): void => {
 }
 
 /** From `startSeconds` until now, in Unix seconds. Empty if the clock was set back, because PD subtracts unsigned numbers. */
-const intervalSince = (store: StoreState, startSeconds: number): pdpb.TimeInterval => {
+export const intervalSince = (store: StoreState, startSeconds: number): pdpb.TimeInterval => {
   const endTimestamp = Math.floor(store.clock.currentTimeMillisUnsafe() / 1000)
   return { startTimestamp: Math.min(startSeconds, endTimestamp), endTimestamp }
 }
@@ -98,57 +96,3 @@ export const onAppendConfirmed = (store: StoreState, peer: Peer, from: PeerId): 
   if (!peer.report.pendingPeerIds.includes(from)) return
   if (!pendingPeersOf(peer).some(({ id }) => id === from)) heartbeatNow(store, peer)
 }
-
-// ---- store heartbeats
-
-export const heartbeatStore = (store: StoreState): void => {
-  const stats = store.engine.stats()
-  const { receiving, staged, applying, inPlace } = store.incoming.counts()
-  const { counters } = store
-  const interval = intervalSince(store, store.reportedAtSeconds)
-  const bytesWritten = counters.bytesWritten - store.reportedBytes
-  const keysWritten = counters.keysWritten - store.reportedKeys
-  const keysRead = counters.keysRead - store.reportedKeysRead
-  const bytesRead = Math.round(counters.bytesRead - store.reportedBytesRead)
-  store.reportedAtSeconds = interval.endTimestamp
-  store.reportedBytes = counters.bytesWritten
-  store.reportedKeys = counters.keysWritten
-  store.reportedKeysRead = counters.keysRead
-  store.reportedBytesRead = counters.bytesRead
-  noteDiskRoom(store, stats.availableBytes)
-  store.services.workers.storeHeartbeat.submit(
-    pdpb.StoreStats.create({
-      storeId: store.storeId,
-      capacity: stats.capacityBytes ?? unboundedCapacityBytes,
-      // The reserve does not count as free space. The scheduler moves all leaders away from a store that reports 0.
-      available: Math.max(
-        0,
-        (stats.availableBytes ?? unboundedCapacityBytes - stats.sizeBytes) - store.config.diskReserveBytes
-      ),
-      usedSize: stats.sizeBytes,
-      regionCount: store.regions.size,
-      sendingSnapCount: store.outgoing.size,
-      receivingSnapCount: receiving + staged,
-      applyingSnapCount: applying + inPlace,
-      startTime: store.startedAtSeconds,
-      isBusy: store.mailbox.load * 2 > store.config.mailboxMax,
-      bytesWritten,
-      keysWritten,
-      bytesRead,
-      keysRead,
-      interval,
-      damagedRegionsId: [...store.damagedRegionIds]
-    }),
-    () => {}
-  )
-}
-
-const noteDiskRoom = (store: StoreState, availableBytes: number | undefined): void => {
-  if (availableBytes === undefined) return
-  const isFull = availableBytes < store.config.diskReserveBytes
-  if (isFull === store.diskFull) return
-  store.diskFull = isFull
-  store.emit({ type: isFull ? "DiskFull" : "DiskHasRoom", storeId: store.storeId, availableBytes })
-}
-/** The capacity that a store without a disk reports, so that the scheduler can compare how full stores are. */
-const unboundedCapacityBytes = 1024 ** 4

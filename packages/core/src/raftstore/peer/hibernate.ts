@@ -27,7 +27,7 @@ import { MessageType } from "../../raft/index.ts"
 import { isJoint } from "../codec/confState.ts"
 import { heardFrom, type Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
-import { epochOfPeer } from "./send.ts"
+import { sendExtra } from "./send.ts"
 
 const { ExtraMessageType } = raft_serverpb
 
@@ -161,25 +161,6 @@ export const onExtraMessage = (
       peer.hibernation.idleTicks = Math.max(0, store.config.hibernateAfterTicks - store.config.electionTicks)
       return
   }
-}
-
-const sendExtra = (
-  store: StoreState,
-  peer: Peer,
-  to: metapb.Peer,
-  type: raft_serverpb.ExtraMessageType,
-  index: number
-): void => {
-  store.send(
-    to.storeId,
-    raft_serverpb.RaftMessage.create({
-      regionId: peer.regionId,
-      fromPeer: peer.meta,
-      toPeer: to,
-      regionEpoch: epochOfPeer(peer),
-      extraMsg: raft_serverpb.ExtraMessage.create({ type, index })
-    })
-  )
 }
 
 /**

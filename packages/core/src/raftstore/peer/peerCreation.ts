@@ -7,6 +7,7 @@
  *     └─ with a higher id ──▶ dropped
  *   it has none
  *     ├─ a tombstone has the same id or a higher one ─▶ dropped; a vote request is answered
+ *     ├─ the directory is an older copy than the peer ─▶ dropped; if only its leader knows that, the peer is created halted
  *     ├─ another region covers the range ─────────────▶ dropped; a vote request is kept until that region has split
  *     └─ otherwise ───────────────────────────────────▶ a vote request or a leader's first heartbeat creates the peer
  *
@@ -29,9 +30,9 @@ import { nothingApplied, type RegionState, readRegionState, readRemoval } from "
 import type { Peer } from "../state/Peer.ts"
 import { type LogReads, PeerStorage } from "../state/PeerStorage.ts"
 import type { StoreState } from "../state/StoreState.ts"
-import { haltDamaged, noLog } from "./damage.ts"
+import { haltDamaged, lostEntries, noLog } from "./damage.ts"
 import { destroyLater } from "./destroy.ts"
-import { confChangePositionOf, sendTombstone } from "./send.ts"
+import { confChangePositionOf, sendTombstone, sendTombstoneOf } from "./send.ts"
 
 /** A Raft message with both peers and the sender's region epoch. Messages without one of them are dropped before. */
 export interface Addressed {
@@ -54,14 +55,7 @@ export const peerFor = (store: StoreState, { message, from, to, epoch }: Address
   }
   if (to.id < peer.id) return undefined
   if (peer.isInitialized && isStaleSender(peer.region, from, epoch)) {
-    if (message.message !== undefined && isVote(message.message)) {
-      sendTombstone(
-        store,
-        { id: peer.regionId, epoch: epochOf(peer.region), change: peer.lastConfChange },
-        peer.meta,
-        from
-      )
-    }
+    if (message.message !== undefined && isVote(message.message)) sendTombstoneOf(store, peer, from)
     return undefined
   }
   if (!peer.isInitialized) peer.memberAtConfVer = Math.max(peer.memberAtConfVer, epoch.confVer)
@@ -81,6 +75,14 @@ const maybeCreate = (store: StoreState, { message, from, to, epoch }: Addressed)
   if (raft === undefined) return undefined
   const state = readRegionState(store.engine.latest, message.regionId)
   if (state !== undefined && answerFromTombstone(store, state, { message, from, to, epoch })) return undefined
+  // The peer may have voted and acknowledged entries after the copy was made. The scheduler replaces it.
+  if (store.services.run.hasForgotten(to.id)) return undefined
+  if (raft.msgType === eraftpb.MessageType.MsgHeartbeat && raft.commit > 0) {
+    const lost = createUninitialized(store, message.regionId, to, noLog)
+    lost.memberAtConfVer = epoch.confVer
+    haltDamaged(store, lost, lostEntries(raft.commit, 0))
+    return undefined
+  }
   if (!mayCreatePeer(raft)) return undefined
   const covered = store.regions.overlapping(message.startKey, message.endKey)
   if (covered.length > 0) {

@@ -1,13 +1,18 @@
 /** Steps the messages of other stores into the Raft nodes of their peers, and creates a peer if a message allows it. */
-import type { raft_serverpb } from "@reefkv/wire"
+import { raft_serverpb } from "@reefkv/wire"
 import { MessageType } from "../../raft/index.ts"
 import { fromEraft } from "../codec/messageCodec.ts"
 import type { Peer } from "../state/Peer.ts"
 import { readTsOf } from "../state/reads.ts"
 import type { StoreState } from "../state/StoreState.ts"
+import { lostEntries, markDamaged } from "./damage.ts"
 import { onAppendConfirmed } from "./heartbeats.ts"
 import { onExtraMessage, wakeByMessage } from "./hibernate.ts"
 import { onTombstoneMessage, peerFor } from "./peerCreation.ts"
+import { answerStalePeer } from "./stalePeer.ts"
+
+/** A stopping store repeats its notice at each tick. It must expire before the store is back, also with long election timeouts. */
+const stopNoticeTicksMax = 10
 
 /** Returns the peer, if the message was passed to its Raft node. */
 export const onRaftMessage = (store: StoreState, message: raft_serverpb.RaftMessage): Peer | undefined => {
@@ -26,7 +31,13 @@ export const onRaftMessage = (store: StoreState, message: raft_serverpb.RaftMess
   store.stopping?.unreachable.delete(from.storeId)
   if (message.regionId === 0) {
     // A keep-alive message (hibernate.ts). Its context is not empty if the store is stopping (command/gracefulStop.ts).
-    if (message.extraCtx.length > 0) store.stoppingStores.set(from.storeId, store.tick + store.config.electionTicks)
+    const untilTick = store.tick + Math.min(store.config.electionTicks, stopNoticeTicksMax)
+    if (message.extraCtx.length > 0) store.stoppingStores.set(from.storeId, untilTick)
+    return undefined
+  }
+  if (message.extraMsg?.type === raft_serverpb.ExtraMessageType.MsgCheckStalePeer) {
+    const member = store.peers.get(message.regionId)
+    if (member !== undefined) answerStalePeer(store, member, from, message.extraMsg.index)
     return undefined
   }
   const peer = peerFor(store, { message, from, to, epoch })
@@ -51,11 +62,23 @@ export const onRaftMessage = (store: StoreState, message: raft_serverpb.RaftMess
     const askAgain = () => void store.mailbox.put({ type: "result", run })
     if (ts !== 0n && !store.regions.allowsReplicaRead(peer.regionId, ts, askAgain)) return undefined
   }
+  if (raft.type === MessageType.heartbeat && raft.term >= peer.raft.term && raft.commit > peer.raft.lastIndex) {
+    markDamaged(store, peer, lostEntries(raft.commit, peer.raft.lastIndex))
+    return undefined
+  }
   wakeByMessage(store, peer, raft.type)
   if (peer.lastHeardMs !== undefined) peer.lastHeardMs.set(from.id, store.nowMs)
   if (raft.type === MessageType.append || raft.type === MessageType.heartbeat) peer.leaderHeardMs = store.nowMs
   peer.raft.setNow(store.nowMs)
-  if (peer.raft.step(raft) !== undefined) counters.raftMessagesDropped++
+  const refusal = peer.raft.step(raft)
+  if (refusal === "conflictsWithCommitted") {
+    markDamaged(
+      store,
+      peer,
+      "it has committed other entries than its leader: the other replicas were put back to older copies"
+    )
+  }
+  if (refusal !== undefined) counters.raftMessagesDropped++
   else if (raft.type === MessageType.appendResponse) onAppendConfirmed(store, peer, from.id)
   store.touch(peer)
   return peer

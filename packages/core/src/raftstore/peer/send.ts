@@ -65,6 +65,35 @@ export const sendTombstone = (
   )
 }
 
+/**
+ * The tombstone message of a member. After a restart or a snapshot it does not know the position of its last conf change, and
+ * sends that of its last applied entry, which is committed too, and not earlier.
+ */
+export const sendTombstoneOf = (store: StoreState, peer: Peer, to: metapb.Peer): void => {
+  const change = peer.lastConfChange ?? { index: peer.appliedIndex, term: peer.appliedTerm }
+  sendTombstone(store, { id: peer.regionId, epoch: epochOf(peer.region), change }, peer.meta, to)
+}
+
+/** A message between peers that Raft does not see. */
+export const sendExtra = (
+  store: StoreState,
+  peer: Peer,
+  to: metapb.Peer,
+  type: raft_serverpb.ExtraMessageType,
+  index: number
+): void => {
+  store.send(
+    to.storeId,
+    raft_serverpb.RaftMessage.create({
+      regionId: peer.regionId,
+      fromPeer: peer.meta,
+      toPeer: to,
+      regionEpoch: epochOfPeer(peer),
+      extraMsg: raft_serverpb.ExtraMessage.create({ type, index })
+    })
+  )
+}
+
 /** The position of the conf change in a tombstone message, if it contains one. */
 export const confChangePositionOf = ({ message }: raft_serverpb.RaftMessage): ConfChangePosition | undefined =>
   message === undefined || message.commit < 1 || message.priority < 1

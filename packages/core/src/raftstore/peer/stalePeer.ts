@@ -1,12 +1,18 @@
 /**
  * Finds a peer that was removed while its store was cut off. If the members that it knew were removed too, no peer sends it a
- * tombstone message. So a peer without a leader for `stalePeerCheckMs` asks the scheduler for its region, and is destroyed if
- * it is no member any more. Source: tikv `on_check_peer_stale_state`, tikv/tikv#1003.
+ * tombstone message. So a peer without a leader for `stalePeerCheckMs` asks the scheduler for its region. If it is no member any
+ * more, it asks the present members, and the tombstone message of one of them destroys it.
+ *
+ * The scheduler's word is not enough: the members may not know yet that the removal is committed, and need this peer's vote
+ * (docs/decisions/0009-tombstones-reject-vote-requests.md). Source: tikv `on_check_peer_stale_state`, tikv/tikv#1003.
  */
-import { epochOf, findPeerById, type metapb, type RegionId } from "@reefkv/wire"
+import { epochOf, findPeerById, type metapb, type RegionId, raft_serverpb } from "@reefkv/wire"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
-import { destroyLater } from "./destroy.ts"
+import { sendExtra, sendTombstoneOf } from "./send.ts"
+
+/** A halted peer asks sooner, because it keeps snapshots of its range away from the store. */
+const haltedElectionTimeouts = 5
 
 /** Called at each tick for awake and for damaged peers. */
 export const askSchedulerIfStale = (store: StoreState, peer: Peer): void => {
@@ -14,15 +20,18 @@ export const askSchedulerIfStale = (store: StoreState, peer: Peer): void => {
     peer.leaderHeardMs = store.nowMs
     return
   }
-  if (peer.staleCheckPending || store.nowMs - peer.leaderHeardMs < store.config.stalePeerCheckMs) return
+  const { electionTicks, raftTickMs, stalePeerCheckMs } = store.config
+  const haltedMs = haltedElectionTimeouts * electionTicks * raftTickMs
+  const waitMs = peer.damaged === undefined ? stalePeerCheckMs : Math.min(stalePeerCheckMs, haltedMs)
+  if (peer.staleCheckPending || store.nowMs - peer.leaderHeardMs < waitMs) return
   peer.staleCheckPending = true
-  // The peer asks again after another `stalePeerCheckMs`, whatever the answer is.
+  // The peer asks again after the same time, whatever the answer is.
   const askedMs = store.nowMs
   peer.leaderHeardMs = askedMs
   store.offLoop(store.services.workers.lookUpRegion, peer.regionId, (answer) => {
     peer.staleCheckPending = false
     if (answer._tag === "Done" && peer.leaderHeardMs === askedMs) {
-      destroyIfRemoved(store, peer.regionId, peer, answer.value?.region)
+      askMembersIfRemoved(store, peer.regionId, peer, answer.value?.region)
     }
   })
 }
@@ -31,7 +40,7 @@ export const askSchedulerIfStale = (store: StoreState, peer: Peer): void => {
  * Only a newer membership without this peer proves that it was removed. The scheduler may not know the region, or may know only
  * an older membership, to which a new peer did not belong yet.
  */
-const destroyIfRemoved = (
+const askMembersIfRemoved = (
   store: StoreState,
   regionId: RegionId,
   asked: Peer,
@@ -41,5 +50,13 @@ const destroyIfRemoved = (
   if (peer === undefined || peer !== asked || region === undefined) return
   if (findPeerById(region, peer.id) !== undefined) return
   const own = Math.max(peer.region.regionEpoch?.confVer ?? 0, peer.memberAtConfVer)
-  if (epochOf(region).confVer > own) destroyLater(store, peer, "stale", { epoch: epochOf(region) })
+  if (epochOf(region).confVer <= own) return
+  const type = raft_serverpb.ExtraMessageType.MsgCheckStalePeer
+  for (const to of region.peers) sendExtra(store, peer, to, type, own)
+}
+
+/** Peer `from` was a member at `confVer`, and the scheduler has said that it was removed. Confirms it if this peer has applied that. */
+export const answerStalePeer = (store: StoreState, peer: Peer, from: metapb.Peer, confVer: number): void => {
+  if (!peer.isInitialized || epochOf(peer.region).confVer <= confVer) return
+  if (findPeerById(peer.region, from.id) === undefined) sendTombstoneOf(store, peer, from)
 }

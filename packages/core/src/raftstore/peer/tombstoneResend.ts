@@ -9,10 +9,10 @@
  * 3. The link is restored. The stores send keep-alive messages for their other regions, so B does not wake before its slow
  *    check, ten minutes later.
  */
-import { epochOf, findPeerById, type metapb } from "@reefkv/wire"
+import { findPeerById, type metapb } from "@reefkv/wire"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
-import { sendTombstone } from "./send.ts"
+import { sendTombstoneOf } from "./send.ts"
 
 /** In election timeouts. A cut link wakes the peer after 1.5 of them (hibernate.ts); the rest allows for lost messages. */
 const resendElectionTimeouts = 10
@@ -22,15 +22,12 @@ export const startTombstoneResend = (store: StoreState, peer: Peer, before: meta
   const untilTick = store.tick + resendElectionTimeouts * store.config.electionTicks
   const removed = before.peers.filter(({ id }) => findPeerById(peer.region, id) === undefined)
   peer.tombstoneResends = [...peer.tombstoneResends, ...removed.map((to) => ({ to, untilTick }))]
-  for (const to of removed) resendTombstone(store, peer, to)
+  for (const to of removed) sendTombstoneOf(store, peer, to)
 }
 
 /** Called every few ticks, also if the peer does not lead any more. */
 export const resendTombstones = (store: StoreState, peer: Peer): void => {
   if (peer.tombstoneResends.length === 0) return
   peer.tombstoneResends = peer.tombstoneResends.filter(({ untilTick }) => store.tick <= untilTick)
-  for (const { to } of peer.tombstoneResends) resendTombstone(store, peer, to)
+  for (const { to } of peer.tombstoneResends) sendTombstoneOf(store, peer, to)
 }
-
-const resendTombstone = (store: StoreState, peer: Peer, to: metapb.Peer): void =>
-  sendTombstone(store, { id: peer.regionId, epoch: epochOf(peer.region), change: peer.lastConfChange }, peer.meta, to)

@@ -54,9 +54,11 @@ export const startLog = (raftLog: LogReads, regionId: RegionId, apply: ApplyStat
   const group = raftLog.group(regionId)
   const hard = decodeHardState(group?.state)
   if (group !== undefined && group.truncated.index > apply.appliedIndex) {
-    throw new Error(
-      `region ${regionId}: the log starts after index ${group.truncated.index} but data is applied only up to ${apply.appliedIndex}`
-    )
+    throw new EngineError({
+      reason: "corrupt",
+      groupId: regionId,
+      message: `region ${regionId}: the log starts after index ${group.truncated.index} but data is applied only up to ${apply.appliedIndex}: the data is an older copy than the log`
+    })
   }
   const fits =
     group === undefined

@@ -34,6 +34,7 @@ import { OutgoingSnapshots } from "./OutgoingSnapshots.ts"
 import { Peer, type PeerOptions, raftConfigOf } from "./Peer.ts"
 import { AnswerBox } from "./proposals.ts"
 import { Regions } from "./Regions.ts"
+import type { Run } from "./Run.ts"
 import { RegionSize } from "./regionSize.ts"
 import type { StoreMessage } from "./storeMessage.ts"
 
@@ -49,6 +50,7 @@ export interface StoreServices {
   readonly random: () => number
   /** A random number, drawn at each start. It distinguishes this store's read contexts from those before a restart. */
   readonly incarnation: number
+  readonly run: Run
 }
 
 export type StorePhase = "starting" | "running" | "stopped"
@@ -248,7 +250,7 @@ export class StoreState {
     }
   }
 
-  /** True if the store announced its stop within the last election timeout. */
+  /** True if the store has announced its stop within the last ticks; see peer/receive.ts. */
   isStopping(storeId: StoreId): boolean {
     return (this.stoppingStores.get(storeId) ?? 0) > this.tick
   }

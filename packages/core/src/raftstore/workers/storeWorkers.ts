@@ -11,6 +11,7 @@ import type { RegionWithLeader, SchedulerClientService, SchedulerError } from ".
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import type { TransportError, TransportService } from "../contract/Transport.ts"
 import type { ApplyState } from "../disk/records.ts"
+import { registerAgain } from "../disk/register.ts"
 import { hashRegion } from "./hashRegion.ts"
 import { compactLogs, type LogGcTask } from "./logGc.ts"
 import { type ScrubTask, scrub } from "./scrub.ts"
@@ -49,6 +50,7 @@ export interface StoreWorkers {
   >
   readonly reportSplit: Worker<ReadonlyArray<metapb.Region>, void, SchedulerError>
   readonly storeHeartbeat: Worker<pdpb.StoreStats, void, SchedulerError>
+  readonly registerAgain: Worker<metapb.StoreRun, void, EngineError | SchedulerError>
   readonly lookUpRegion: Worker<RegionId, RegionWithLeader | undefined, SchedulerError>
   /** Returns the number of bytes sent. */
   readonly sendSnapshot: Worker<
@@ -70,7 +72,8 @@ export const makeStoreWorkers = Effect.fnUntraced(function* (
   engine: EngineService,
   raftLog: RaftLogService,
   transport: TransportService,
-  scheduler: SchedulerClientService
+  scheduler: SchedulerClientService,
+  self: metapb.Store
 ): Effect.fn.Return<StoreWorkers, never, Scope.Scope> {
   const waits = { capacity: tasksMax, overflow: "refuse" } as const
   return {
@@ -87,6 +90,10 @@ export const makeStoreWorkers = Effect.fnUntraced(function* (
     }),
     // The scheduler needs only the newest heartbeat, so at most one waits.
     storeHeartbeat: yield* Worker.make((stats: pdpb.StoreStats) => scheduler.storeHeartbeat(stats), {
+      capacity: 1,
+      overflow: "dropOldest"
+    }),
+    registerAgain: yield* Worker.make((run: metapb.StoreRun) => registerAgain(scheduler, self, run), {
       capacity: 1,
       overflow: "dropOldest"
     }),

@@ -1,8 +1,10 @@
 /** 5.2: a large peer is destroyed in steps, each of which survives a crash: the tombstone first, then the data, then the log. */
+
 import { expect, test } from "bun:test"
 import type { EngineService } from "@reefkv/engine"
 import { MemoryDisk } from "@reefkv/engine-memory"
 import { Effect } from "effect"
+import { markGroupId } from "../../../src/raftstore/disk/mark.ts"
 import { readRegionState } from "../../../src/raftstore/disk/records.ts"
 import { inlineDeleteBytesMax } from "../../../src/raftstore/peer/destroy.ts"
 import { tombstoneFor } from "../support/messages.ts"
@@ -50,7 +52,7 @@ for (const crashes of [false, true]) {
           kind: "Tombstone",
           removedPeerId: region.peers[0]!.id
         })
-        expect(raftLog.groups()).toEqual([])
+        expect(raftLog.groups()).toEqual([markGroupId])
       })
     ))
 }

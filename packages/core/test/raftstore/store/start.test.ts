@@ -8,8 +8,8 @@ import { runTest } from "../support/run.ts"
 const unavailable: SchedulerError = { _tag: "SchedulerError", reason: "unavailable", message: "the scheduler is away" }
 
 test("a store that starts while the scheduler is away waits for it, whichever call fails first", async () => {
-  // clusterId, allocId, isBootstrapped, 2 × allocId, bootstrap, putStore
-  const callsOfStart = 7
+  // clusterId, allocId, isBootstrapped, 2 × allocId, bootstrap, 2 × putStore
+  const callsOfStart = 8
   for (let failing = 1; failing <= callsOfStart; failing++) {
     await runTest(
       Effect.gen(function* () {

@@ -50,6 +50,9 @@ export interface OneStoreOptions {
   /** For a store that starts more than once: its disk, and the cluster's scheduler. */
   readonly disk?: MemoryDisk
   readonly cluster?: SchedulerClientService
+  /** Two processes of one store differ in their seed, and may differ in their address. */
+  readonly seed?: number
+  readonly address?: string
   /** Called in the moment of each event. */
   readonly onEvent?: (event: StoreEvent, engine: EngineService) => void
   /** Replace parts of the services, so that they fail, wait, or are watched. */
@@ -140,10 +143,10 @@ export const startOneStore = Effect.fnUntraced(function* (
     layerRouter(config).pipe(Layer.provide(Layer.succeed(StoreEvents, { listening: () => true, emit })))
   )
   const scope = yield* Scope.fork(yield* Effect.scope)
-  const building = yield* layerStore({ store: metapb.Store.create({ address: "store" }) }).pipe(
+  const building = yield* layerStore({ store: metapb.Store.create({ address: options.address ?? "store" }) }).pipe(
     Layer.provideMerge(services),
     Layer.build,
-    Random.withSeed(1),
+    Random.withSeed(options.seed ?? 1),
     Scope.provide(scope),
     Effect.orDie,
     Effect.forkScoped

@@ -3,6 +3,7 @@ import type { Workload } from "../../Workload.ts"
 import { weakOptions, workloadsOf } from "./calm.ts"
 import { damage } from "./damage/detection.ts"
 import { lostQuorum } from "./damage/lostQuorum.ts"
+import { olderCopies } from "./damage/olderCopies.ts"
 import { replacement } from "./damage/replacement.ts"
 import { confChanges } from "./membership/confChanges.ts"
 import { growth } from "./membership/growth.ts"
@@ -62,6 +63,7 @@ const files = [
   pendingChanges,
   serving,
   damage,
+  olderCopies,
   balance,
   clients,
   transactions,

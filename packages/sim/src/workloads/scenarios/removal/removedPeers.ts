@@ -29,8 +29,9 @@ export const removedPeers: Scenarios = {
     plot: (s, { store, region, followers: [gone] }) => {
       s.put("k000", "before")
       s.holds(gone, "k000", "before")
-      // The peer learns of its removal only from its log.
-      const losing = s.wires.lose((message, _, to) => to === gone && message.isTombstone)
+      // The peer learns of its removal from its log. If the commit index does not reach it, it needs a tombstone in the end.
+      const untilMs = s.world.nowMs + 1_500
+      const losing = s.wires.lose((message, _, to) => to === gone && message.isTombstone && s.world.nowMs < untilMs)
       gone.disk.stallLogMs = s.rng.between(20, 60)
       const first = s.askWrite(store, region, "w0", "v")
       const removal = s.ask(store, region, change(remove(peerOn(region, gone)!)))

@@ -2,7 +2,7 @@
 import { metapb } from "@reefkv/wire"
 import type { SimStore } from "../../../cluster/SimStore.ts"
 import type { Scenarios } from "../calm.ts"
-import { peerOn, type Steps } from "../steps.ts"
+import { change, peerOn, remove, type Steps } from "../steps.ts"
 
 const { PeerRole } = metapb
 const impatient = { stalePeerCheckMs: 500 }
@@ -29,7 +29,7 @@ const untilEmpty = (s: Steps, store: SimStore, regionId: number): void =>
 
 export const stalePeers: Scenarios = {
   stale_peer_out_of_region: {
-    what: "an isolated peer asks the scheduler and is destroyed after all members that it knows were replaced",
+    what: "an isolated peer asks the scheduler for the members, and is destroyed after all members that it knows were replaced",
     options: { stores: 6, store: impatient },
     plot: (s, { region: { id }, followers: [stale] }) => {
       s.put("k", "1")
@@ -44,13 +44,37 @@ export const stalePeers: Scenarios = {
       s.transferLeader("k", spares[0]!)
       for (const { storeId } of known) s.removePeer("k", s.cluster.storeOf(storeId)!)
       s.put("k", "2")
-      if (!reachesScheduler) {
-        s.assert(s.local(stale, "k") === "1", "the stale peer was destroyed although no message reached it")
-        s.heal()
-      }
+      if (reachesScheduler) s.forMs(2 * impatient.stalePeerCheckMs)
+      s.assert(s.local(stale, "k") === "1", "the stale peer was destroyed although no member has confirmed its removal")
+      s.heal()
       if (s.rng.chance(0.3)) s.restart(stale)
       untilGone(s, stale, id)
       s.mustGet("k", "2")
+    }
+  },
+  "removed-voter-waits-for-members": {
+    what: "a removed voter that only the scheduler can reach stays, because the others may still need its vote",
+    options: { stores: 4, store: impatient },
+    plot: (s, { store: leader, followers: [removed, other], spares: [fourth] }) => {
+      s.put("k", "1")
+      s.addCaughtUp("k", fourth)
+      const region = s.region("k")
+      s.untilReplicated(region.id)
+      const commit = s.status(leader, region.id)!.commitIndex
+      s.isolate(removed)
+      // The two others receive the removal, but never learn that it is committed: they count four voters.
+      const lost = s.wires.lose(({ message }, from) => from === leader && (message?.commit ?? 0) > commit)
+      s.ask(leader, region, change(remove(peerOn(region, removed)!)))
+      s.untilReported(region.id, (known) => known.region?.peers.length === 3)
+      s.kill(leader)
+      lost.end()
+      s.forMs(3 * impatient.stalePeerCheckMs)
+      for (const store of [other, fourth]) {
+        s.assert(s.status(store, region.id)?.region.peers.length === 4, `${store.host.name} has applied the removal`)
+      }
+      s.heal()
+      s.put("k", "2")
+      untilGone(s, removed, region.id)
     }
   },
   stale_peer_without_data: {

@@ -207,11 +207,13 @@ export const reads: Scenarios = {
       // MsgTimeoutNow is the last message from the old leader that arrives, and it receives none any more.
       let ordered = false
       const deposed = s.wires.lose((message, from, to) => {
-        if (from !== old || ordered) return from === old || to === old
+        if (ordered) return from === old || to === old
         ordered = typeOf(message) === MessageType.MsgTimeoutNow
         return false
       })
       s.ask(old, region, { type: "transferLeader", peer: peerOn(region, next)! })
+      // The transfer waits for a response of the target, and those to heartbeats are held.
+      s.askWrite(old, region, "other", "1")
       s.until("another one leads", () => [next, other].some((store) => s.status(store, region.id)?.role === "leader"))
       s.assert(s.status(old, region.id)?.role === "leader", "the old leader has learned of the election")
       const write = s.askWrite(s.leader("k").store, region, "k", "2")

@@ -1,0 +1,119 @@
+/**
+ * Registers the store with the scheduler, and finds out whether its directory is the one that it last ran with
+ * (docs/decisions/0027-older-copies.md).
+ *
+ *   1. Compare the directory's mark with the last one that the scheduler received. If it is lower, the directory is an older copy:
+ *      all peers that exist by now may have forgotten votes and entries. A new id is the bound between them and later peers.
+ *   2. Register. The scheduler refuses if another process runs this store, or if the other stores cannot replace these peers.
+ *   3. Raise the mark, and register it. From now on every copy that was made before this start is an older one.
+ *
+ * Nothing is written before step 3, so an older copy does not become a newer one by many refused starts.
+ */
+import { EngineError, type EngineService, type RaftLogService } from "@reefkv/engine"
+import { compareBytes, epochOf, isMarkBehind, metapb, type StoreId, sameEpoch } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { SchedulerClientService, SchedulerError } from "../contract/SchedulerClient.ts"
+import { retryUnavailable } from "./bootstrap.ts"
+import { markAppend, readMark } from "./mark.ts"
+import { readEngine } from "./readEngine.ts"
+import { readAllRegionStates } from "./records.ts"
+
+/** The scheduler answers `stale` if another process has registered this store between two steps. */
+const racesMax = 3
+
+export interface Registration {
+  readonly run: metapb.StoreRun
+  /** False if the scheduler keeps no marks, as PD and that of an embedded store. Then none are written. */
+  readonly isWitnessed: boolean
+}
+
+export const highestIdOf = (regions: Iterable<metapb.Region>): number => {
+  let highest = 0
+  for (const { id, peers } of regions) {
+    highest = Math.max(highest, id)
+    for (const peer of peers) highest = Math.max(highest, peer.id, peer.storeId)
+  }
+  return highest
+}
+
+const knownRun = (scheduler: SchedulerClientService, storeId: StoreId) =>
+  scheduler.getStore(storeId).pipe(
+    Effect.map(({ run }) => run),
+    Effect.catch((error) => (error.reason === "notFound" ? Effect.succeed(undefined) : Effect.fail(error)))
+  )
+
+export const register = Effect.fnUntraced(
+  function* (
+    engine: EngineService,
+    raftLog: RaftLogService,
+    scheduler: SchedulerClientService,
+    self: metapb.Store,
+    process: Pick<metapb.StoreRun, "id" | "heartbeatIntervalMs">
+  ): Effect.fn.Return<Registration, EngineError | SchedulerError> {
+    const own = yield* readEngine(() => readMark(raftLog))
+    const states = yield* readEngine(() => readAllRegionStates(engine.latest))
+    const known = yield* retryUnavailable(knownRun(scheduler, self.id))
+    const isOlderCopy = known !== undefined && isMarkBehind(own, known)
+    const regions = states.flatMap(({ kind, region }) => (kind === "Tombstone" ? [] : [region]))
+    const mustForget = isOlderCopy && !(yield* isWholeCluster(scheduler, regions))
+    const forgottenBelow = mustForget ? yield* retryUnavailable(scheduler.allocId) : (known?.forgottenBelow ?? 0)
+    const { starts, steps } = isOlderCopy ? known : own
+    const highestId = Math.max(self.id, forgottenBelow, highestIdOf(states.map(({ region }) => region)))
+    const found = metapb.StoreRun.create({ ...process, starts, steps, isOlderCopy, forgottenBelow, highestId })
+    yield* retryUnavailable(scheduler.putStore({ ...self, run: found }))
+    if ((yield* retryUnavailable(knownRun(scheduler, self.id))) === undefined) return { run: found, isWitnessed: false }
+
+    const run = { ...found, starts: starts + 1, steps: 0, isOlderCopy: false }
+    yield* raftLog.append([markAppend(run)])
+    yield* retryUnavailable(scheduler.putStore({ ...self, run }))
+    if (isOlderCopy) {
+      const outcome = mustForget
+        ? "its replicas are halted, and the scheduler replaces them from the other stores"
+        : "no other store has a replica, so the writes since the copy are lost"
+      yield* Effect.logWarning(`the data directory of store ${self.id} is an older copy: ${outcome}`)
+    }
+    return { run, isWitnessed: true }
+  },
+  Effect.retry({ times: racesMax, while: (error) => error._tag === "SchedulerError" && error.reason === "stale" })
+)
+
+/** True if the regions cover all keys, have no other peers, and are those that the scheduler knows: a backup of a single store. */
+const isWholeCluster = Effect.fnUntraced(function* (
+  scheduler: SchedulerClientService,
+  regions: ReadonlyArray<metapb.Region>
+): Effect.fn.Return<boolean, SchedulerError> {
+  let end: Uint8Array = new Uint8Array(0)
+  for (const region of [...regions].sort((a, b) => compareBytes(a.startKey, b.startKey))) {
+    if (region.peers.length !== 1 || compareBytes(region.startKey, end) !== 0) return false
+    const known = yield* retryUnavailable(scheduler.getRegionById(region.id))
+    if (known === undefined || !sameEpoch(epochOf(known.region), epochOf(region))) return false
+    end = region.endKey
+  }
+  return regions.length > 0 && end.length === 0
+})
+
+/**
+ * The scheduler has rejected a heartbeat with `run`, because it knows another run of this store or none. If the scheduler is
+ * behind, the store registers again. If the store is behind, this fails with an EngineError, and the process must end.
+ */
+export const registerAgain = Effect.fnUntraced(function* (
+  scheduler: SchedulerClientService,
+  self: metapb.Store,
+  run: metapb.StoreRun
+): Effect.fn.Return<void, EngineError | SchedulerError> {
+  const known = yield* knownRun(scheduler, self.id)
+  if (known?.id === run.id) {
+    if (!isMarkBehind(run, known)) return
+    return yield* new EngineError({
+      reason: "other-store",
+      message: `store ${self.id} was put back to an earlier state while it ran, as by a snapshot of its machine: start it again, and its replicas are replaced`
+    })
+  }
+  if (known !== undefined && known.starts >= run.starts) {
+    return yield* new EngineError({
+      reason: "other-store",
+      message: `another process has started as store ${self.id}, with a copy of this data directory: keep one of the two. For one more store, start with an empty directory`
+    })
+  }
+  yield* scheduler.putStore({ ...self, run })
+})

@@ -1,0 +1,92 @@
+/**
+ * Store heartbeats to the scheduler: disk, load, damaged peers, and the mark of the directory (state/Run.ts). Their worker keeps
+ * only its newest task, so the loop never waits for the scheduler.
+ */
+import { EngineError } from "@reefkv/engine"
+import { type metapb, pdpb } from "@reefkv/wire"
+import { Cause, Option } from "effect"
+import type { SchedulerError } from "../contract/SchedulerClient.ts"
+import { highestIdOf } from "../disk/register.ts"
+import type { StoreState } from "../state/StoreState.ts"
+import { intervalSince } from "./heartbeats.ts"
+
+/** The interval has passed. If the mark must rise first, the loop sends the heartbeat after this pass's append. */
+export const onStoreHeartbeatDue = (store: StoreState): void => {
+  const { run } = store.services
+  if (run.isWitnessed && run.hasAppended) run.isMarkDue = true
+  else heartbeatStore(store)
+}
+
+export const heartbeatStore = (store: StoreState): void => {
+  const stats = store.engine.stats()
+  const { receiving, staged, applying, inPlace } = store.incoming.counts()
+  const { counters } = store
+  const interval = intervalSince(store, store.reportedAtSeconds)
+  const bytesWritten = counters.bytesWritten - store.reportedBytes
+  const keysWritten = counters.keysWritten - store.reportedKeys
+  const keysRead = counters.keysRead - store.reportedKeysRead
+  const bytesRead = Math.round(counters.bytesRead - store.reportedBytesRead)
+  store.reportedAtSeconds = interval.endTimestamp
+  store.reportedBytes = counters.bytesWritten
+  store.reportedKeys = counters.keysWritten
+  store.reportedKeysRead = counters.keysRead
+  store.reportedBytesRead = counters.bytesRead
+  noteDiskRoom(store, stats.availableBytes)
+  const { report } = store.services.run
+  const run = { ...report, highestId: Math.max(report.highestId, highestIdOf(store.regions.all())) }
+  store.services.workers.storeHeartbeat.submit(
+    pdpb.StoreStats.create({
+      storeId: store.storeId,
+      capacity: stats.capacityBytes ?? unboundedCapacityBytes,
+      // The reserve does not count as free space. The scheduler moves all leaders away from a store that reports 0.
+      available: Math.max(
+        0,
+        (stats.availableBytes ?? unboundedCapacityBytes - stats.sizeBytes) - store.config.diskReserveBytes
+      ),
+      usedSize: stats.sizeBytes,
+      regionCount: store.regions.size,
+      sendingSnapCount: store.outgoing.size,
+      receivingSnapCount: receiving + staged,
+      applyingSnapCount: applying + inPlace,
+      startTime: store.startedAtSeconds,
+      isBusy: store.mailbox.load * 2 > store.config.mailboxMax,
+      bytesWritten,
+      keysWritten,
+      bytesRead,
+      keysRead,
+      interval,
+      damagedRegionsId: [...store.damagedRegionIds],
+      isStopping: store.stopping !== undefined,
+      run
+    }),
+    (answer) => {
+      if (answer._tag === "Failed" && isRunUnknown(answer.cause)) {
+        store.mailbox.put({ type: "result", run: () => onRunUnknown(store, run) })
+      }
+    }
+  )
+}
+
+const isRunUnknown = (cause: Cause.Cause<SchedulerError>): boolean =>
+  Option.exists(Cause.findErrorOption(cause), ({ reason }) => reason === "stale" || reason === "notFound")
+
+const onRunUnknown = (store: StoreState, rejected: metapb.StoreRun): void => {
+  const { run, workers } = store.services
+  store.offLoop(workers.registerAgain, { ...run.report, highestId: rejected.highestId }, (answer) => {
+    if (answer._tag === "Done") run.isWitnessed = true
+    if (answer._tag !== "Failed") return
+    // An EngineError ends the store. After an error of the scheduler, the next heartbeat leads here again.
+    const error = Cause.squash(answer.cause)
+    if (error instanceof EngineError || Cause.hasDies(answer.cause)) throw error
+  })
+}
+
+const noteDiskRoom = (store: StoreState, availableBytes: number | undefined): void => {
+  if (availableBytes === undefined) return
+  const isFull = availableBytes < store.config.diskReserveBytes
+  if (isFull === store.diskFull) return
+  store.diskFull = isFull
+  store.emit({ type: isFull ? "DiskFull" : "DiskHasRoom", storeId: store.storeId, availableBytes })
+}
+/** The capacity that a store without a disk reports, so that the scheduler can compare how full stores are. */
+const unboundedCapacityBytes = 1024 ** 4

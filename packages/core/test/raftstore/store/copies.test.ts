@@ -1,0 +1,144 @@
+/** Copies of a store's directory, and of its scheduler's. Older copies in a cluster are scenarios of the simulator. */
+import { expect, test } from "bun:test"
+import { Engine } from "@reefkv/engine"
+import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-memory"
+import { makeLocalClient, makeScheduler } from "@reefkv/scheduler"
+import { Cause, Effect, Exit, Logger } from "effect"
+import { TestClock } from "effect/testing"
+import { markGroupId, readMark } from "../../../src/raftstore/disk/mark.ts"
+import { answerOf, startOneStore } from "../support/oneStore.ts"
+import { bytes } from "../support/values.ts"
+
+const run = (program) =>
+  Effect.gen(program).pipe(Effect.scoped, Effect.provide([TestClock.layer(), Logger.layer([])]), Effect.runPromise)
+
+const schedulerOn = Effect.fnUntraced(function* (disk) {
+  const service = yield* Effect.provideService(makeScheduler({}), Engine, makeMemoryEngine({ disk }))
+  return { service, cluster: yield* makeLocalClient(service) }
+})
+const messageOf = (exit) => (Exit.isFailure(exit) ? Cause.squash(exit.cause).message : "no failure")
+const refusalOf = (options) => Effect.map(Effect.exit(startOneStore(options)), messageOf)
+const markOn = (disk) => readMark(makeMemoryRaftLog({ disk: disk.fork() }))
+
+/** A running store, and a copy of its disk that lacks the write of key "late". */
+const withOlderCopy = Effect.gen(function* () {
+  const disk = new MemoryDisk()
+  const { cluster, service } = yield* schedulerOn(new MemoryDisk())
+  const store = yield* startOneStore({ cluster, disk })
+  yield* store.write("early")
+  const copy = disk.fork()
+  yield* store.write("late")
+  yield* store.forMs(500)
+  return { cluster, copy, disk, service, store }
+})
+
+test("the mark rises only after the log was written, so the copy of an idle store is as good as the store", () =>
+  run(function* () {
+    const { disk, store } = yield* withOlderCopy
+    const idle = markOn(disk)
+    yield* store.forMs(1_000)
+    expect(markOn(disk)).toEqual(idle)
+    yield* store.write("a")
+    yield* store.forMs(300)
+    expect(markOn(disk)).toEqual({ starts: 1, steps: idle.steps + 1 })
+  }))
+
+test("a copy of a running store is refused at any address, stays as it is, and the store goes on", () =>
+  run(function* () {
+    const { cluster, copy, disk, store } = yield* withOlderCopy
+    for (const [other, address] of [
+      [copy, "store"],
+      [copy, "elsewhere"],
+      [disk.fork(), "elsewhere"]
+    ]) {
+      const before = markOn(other)
+      expect(yield* refusalOf({ cluster, disk: other, address, seed: 2 })).toContain("store 1 is running at store")
+      expect(markOn(other)).toEqual(before)
+    }
+    expect(yield* store.write("a")).toBe("Written")
+  }))
+
+test("a process ends when another one has taken over its store", () =>
+  run(function* () {
+    const { cluster, disk, store } = yield* withOlderCopy
+    const second = yield* startOneStore({ cluster, disk: disk.fork(), seed: 2 })
+    expect(messageOf(yield* answerOf(Effect.exit(store.stopped)))).toContain("another process has started as store 1")
+    expect(yield* second.write("a")).toBe("Written")
+  }))
+
+test("a process ends when it was put back with its memory", () =>
+  run(function* () {
+    const { store } = yield* withOlderCopy
+    const { run } = store.state.services
+    run.report = { ...run.report, steps: 0 }
+    expect(messageOf(yield* answerOf(Effect.exit(store.stopped)))).toContain("was put back to an earlier state")
+  }))
+
+test("the only store of a cluster goes on from an older copy, and the scheduler accepts its lower term", () =>
+  run(function* () {
+    const { cluster, copy, disk, service, store } = yield* withOlderCopy
+    yield* store.stop
+    for (const seed of [2, 3]) yield* (yield* startOneStore({ cluster, disk, seed })).stop
+    const restored = yield* startOneStore({ cluster, disk: copy, seed: 4 })
+    yield* restored.admin("a", { type: "split", splitKeys: [bytes("m")] })
+    yield* restored.forMs(500)
+    expect(restored.engine.latest.get("default", bytes("early"))).toBeDefined()
+    expect(yield* service.regions).toHaveLength(2)
+  }))
+
+test("an older copy that no other store can repair is refused with the ways out", () =>
+  run(function* () {
+    const { cluster, copy, disk, store } = yield* withOlderCopy
+    yield* store.admin("a", { type: "split", splitKeys: [bytes("m")] })
+    yield* store.forMs(500)
+    yield* store.stop
+    expect(yield* refusalOf({ cluster, disk: copy, seed: 2 })).toMatch(/is an older copy.*--recovery.cluster-id/)
+    const newest = yield* startOneStore({ cluster, disk, seed: 3 })
+    expect(yield* newest.write("a")).toBe("Written")
+  }))
+
+test("a corrupt mark counts as an older copy, and the start writes a new one", () =>
+  run(function* () {
+    const { cluster, disk, store } = yield* withOlderCopy
+    yield* store.stop
+    expect(disk.flipState(markGroupId, 0, 1)).toBe(true)
+    const { raftLog } = yield* startOneStore({ cluster, disk, seed: 2 })
+    expect(readMark(raftLog).starts).toBe(2)
+  }))
+
+test("a Raft log without its data is refused", () =>
+  run(function* () {
+    const { cluster, disk, store } = yield* withOlderCopy
+    yield* store.stop
+    const raftLog = () => makeMemoryRaftLog({ disk })
+    expect(yield* refusalOf({ cluster, raftLog })).toContain("the data that belongs to it is missing")
+  }))
+
+test("a store does not bootstrap again with a copy of its scheduler from before the first region", () =>
+  run(function* () {
+    const [disk, schedulerDisk] = [new MemoryDisk(), new MemoryDisk()]
+    const { cluster } = yield* schedulerOn(schedulerDisk)
+    const copy = schedulerDisk.fork()
+    yield* (yield* startOneStore({ cluster, disk })).stop
+    const older = yield* schedulerOn(copy)
+    expect(yield* refusalOf({ cluster: older.cluster, disk })).toContain("from before the first of them")
+  }))
+
+test("a running store registers again with an older copy of its scheduler", () =>
+  run(function* () {
+    const [disk, schedulerDisk] = [new MemoryDisk(), new MemoryDisk()]
+    let { cluster, service } = yield* schedulerOn(schedulerDisk)
+    yield* (yield* startOneStore({ cluster, disk })).stop
+    const copy = schedulerDisk.fork()
+    const scheduler = (client) => ({
+      ...client,
+      getStore: (id) => cluster.getStore(id),
+      putStore: (store) => cluster.putStore(store),
+      storeHeartbeat: (stats) => cluster.storeHeartbeat(stats)
+    })
+    const store = yield* startOneStore({ cluster, disk, address: "moved", seed: 2, scheduler })
+    ;({ cluster, service } = yield* schedulerOn(copy))
+    yield* store.forMs(4_000)
+    expect(yield* service.stores).toMatchObject([{ store: { address: "moved" }, liveness: "alive" }])
+    expect(yield* store.write("a")).toBe("Written")
+  }))
