@@ -4,6 +4,7 @@ import type { ByteStore, KvTransaction, SnapshotOptions, TransactionOptions } fr
 import type { Collection } from "./collections/Collection.ts"
 import { deleteAtIntervals } from "./collections/deleteExpired.ts"
 import { Indexer } from "./collections/Indexer.ts"
+import type { IndexFields } from "./collections/indexEntries.ts"
 import { makeTable } from "./collections/makeTable.ts"
 import { type GetNow, makeTableReader } from "./collections/makeTableReader.ts"
 import { Shapes } from "./collections/shapes.ts"
@@ -31,7 +32,7 @@ interface Counters {
 
 /** All reads see the data at the start of the transaction, and its own writes. */
 export interface DatabaseTransaction extends Counters {
-  in<K extends Key, I, O, F extends string>(collection: Collection<K, I, O, F>): Table<K, I, O, F>
+  in<K extends Key, I, O, F extends IndexFields>(collection: Collection<K, I, O, F>): Table<K, I, O, F>
   in<I, O>(queue: Queue<I, O>): QueueSender<I>
   /** The start of the transaction, by the clock of the cluster. */
   timestamp(): Promise<bigint>
@@ -48,7 +49,7 @@ export interface QueueAccess<Input, Output> extends QueueSender<Input>, DeadLett
 }
 
 export interface DatabaseSnapshot {
-  in<K extends Key, I, O, F extends string>(collection: Collection<K, I, O, F>): TableReader<K, O, F>
+  in<K extends Key, I, O, F extends IndexFields>(collection: Collection<K, I, O, F>): TableReader<K, O, F>
   total(key: Key): Promise<bigint>
   /** For `snapshot({ timestamp })`, in this or another process. */
   timestamp(): Promise<bigint>
@@ -56,7 +57,7 @@ export interface DatabaseSnapshot {
 
 export interface Database extends Counters, AsyncDisposable {
   /** Each write is a transaction of its own, each read sees the newest data. */
-  in<K extends Key, I, O, F extends string>(collection: Collection<K, I, O, F>): LiveTable<K, I, O, F>
+  in<K extends Key, I, O, F extends IndexFields>(collection: Collection<K, I, O, F>): LiveTable<K, I, O, F>
   in<I, O>(queue: Queue<I, O>): QueueAccess<I, O>
   /**
    * Runs `body` and writes what it has changed, all or nothing. After a conflict with another transaction it runs `body`
@@ -66,7 +67,7 @@ export interface Database extends Counters, AsyncDisposable {
   /** The data of this moment, or of an earlier timestamp. */
   snapshot(options?: SnapshotOptions): DatabaseSnapshot
   /** Ends when all indexes of the collection are filled. Rejects with CollectionError if the rows do not fit one of them. */
-  indexed<K extends Key, I, O, F extends string>(collection: Collection<K, I, O, F>): Promise<void>
+  indexed<K extends Key, I, O, F extends IndexFields>(collection: Collection<K, I, O, F>): Promise<void>
   /**
    * Runs `body` while no other process or call has the lock with this key. If this process stops, the lock is free after `ttl`.
    * Returns what `body` returns. For work that lasts longer than a transaction; counters and changes of rows need no lock.
@@ -109,7 +110,7 @@ export const makeDatabase = (
     const write = <A>(change: (txn: KvTransaction) => Promise<A>) => inOrder(() => change(txn))
     const access = { shapes, reader: () => txn, getNow: txn.getNow, write }
     const tx: DatabaseTransaction = {
-      in: <K extends Key, I, O, F extends string>(definition: Collection<K, I, O, F> | Queue<I, O>) => {
+      in: <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>) => {
         expiry()
         return (
           isQueue(definition) ? makeSender(definition, (body) => body(tx)) : makeTable(access, definition)
@@ -129,7 +130,7 @@ export const makeDatabase = (
     return store.transaction((txn) => body(transactionOf(txn)), options)
   }
 
-  const liveTableOf = <K extends Key, I, O, F extends string>(
+  const liveTableOf = <K extends Key, I, O, F extends IndexFields>(
     definition: Collection<K, I, O, F>
   ): LiveTable<K, I, O, F> => ({
     ...makeTable(tables, definition),
@@ -143,7 +144,7 @@ export const makeDatabase = (
   })
 
   return {
-    in: <K extends Key, I, O, F extends string>(definition: Collection<K, I, O, F> | Queue<I, O>) => {
+    in: <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>) => {
       expiry()
       return (isQueue(definition) ? queueOf(definition) : liveTableOf(definition)) as LiveTable<K, I, O, F> &
         QueueAccess<I, O>

@@ -15,10 +15,13 @@ export {
   type CollectionOptions,
   collection,
   type IndexableField,
+  type IndexOn,
   unchecked
 } from "./collections/Collection.ts"
 export type {
   FindOptions,
+  IndexListOptions,
+  KeyRange,
   List,
   ListOptions,
   LiveTable,
@@ -27,6 +30,7 @@ export type {
   RowWatch,
   Table,
   TableReader,
+  ValuesOf,
   WatchOptions
 } from "./collections/Table.ts"
 export type { Duration } from "./common/duration.ts"

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
 import { changeShape, readShape } from "../src/collections/shapes.ts"
 import { packKey, unpackKey } from "../src/format/key.ts"
-import { entriesOf, tuplesWith } from "../src/format/layout.ts"
+import { indexOf, join, tuplesWith } from "../src/format/layout.ts"
 import { type Collection, CollectionError, collection, type Database, unchecked } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
@@ -41,9 +41,10 @@ const idsBy = async (db: Database, field: "email" | "age", wanted: string | numb
 
 /** The entries of the index as they are stored, `value → row`. */
 const entries = async (field: string) => {
-  const [start] = [entriesOf("users", field, "")]
-  const prefix = start.subarray(0, start.length - 2)
-  const found = await store.snapshot().scan(tuplesWith(prefix)).toArray()
+  const found = await store
+    .snapshot()
+    .scan(tuplesWith(indexOf("users", field)))
+    .toArray()
   return found.map(([key, packed]) => `${unpackKey(key, [])[3]} → ${unpackKey(packed, ["number"])[0]}`).sort()
 }
 const expected = async (field: "email" | "age") =>
@@ -148,7 +149,7 @@ test("a row with the same value as one in an unfinished unique index does not ta
   if (shape === undefined) throw new Error("the collection has no shape")
   await changeShape(store, "users", shape, { adding: [{ field: "email", unique: true, state: "writes" }] })
   // As after the page with the first row was filled.
-  await store.transaction((txn) => txn.put(entriesOf("users", "email", "ada@x.org"), packKey([1])))
+  await store.transaction((txn) => txn.put(join(indexOf("users", "email"), packKey(["ada@x.org"])), packKey([1])))
   await newer.in(before).delete(2)
   expect(await entries("email")).toEqual(["ada@x.org → 1"])
 })

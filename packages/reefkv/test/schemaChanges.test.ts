@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { z } from "zod"
 import { z as z3 } from "zod/v3"
-import { entriesOf, tuplesWith } from "../src/format/layout.ts"
+import { indexOf, tuplesWith } from "../src/format/layout.ts"
 import { collection, type Database, queue, unchecked } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
@@ -129,7 +129,7 @@ describe("defaults", () => {
     await db.in(first).put([1], stored, { ttl: "10s" })
     const links = collection("links", { key: [Number], value: link, index: ["clicks"] })
     await db.indexed(links)
-    const entries = world.store.snapshot().scan(tuplesWith(entriesOf("links", "clicks", 0)))
+    const entries = world.store.snapshot().scan(tuplesWith(indexOf("links", "clicks")))
     expect(await entries.toArray()).toHaveLength(1)
     expect(await db.in(links).by("clicks", 0).toArray()).toEqual([[[1], whole]])
     world.block(10_000)

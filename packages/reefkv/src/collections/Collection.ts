@@ -5,17 +5,23 @@ import { shown } from "../common/shown.ts"
 import type { Limits } from "../format/Copier.ts"
 import { type KeyOf, type KeyPart, type KeyPartType, typeName } from "../format/key.ts"
 import type { Migration } from "../schemas/upgraded.ts"
+import { type IndexFields, nameOf } from "./indexEntries.ts"
 
 /** The fields of a value that can have an index. Rows without the field are not in the index. */
 export type IndexableField<Value> = {
-  [Field in keyof Value & string]: Value[Field] extends KeyPart | null | undefined ? Field : never
+  [Field in keyof Value & string]: Value[Field] extends KeyPart | Date | null | undefined ? Field : never
 }[keyof Value & string]
+
+/** One field, or several: `["user", "createdAt"]`. Rows that lack a later field come first, and never collide in a unique index. */
+export type IndexOn<Value> =
+  | IndexableField<Value>
+  | readonly [IndexableField<Value>, IndexableField<Value>, ...ReadonlyArray<IndexableField<Value>>]
 
 /**
  * Made by `collection`, used by `in`. `Input` is what the schema takes and `Output` what it gives, which is stored;
  * `Field` has the names of the fields with an index.
  */
-export interface Collection<Key extends ReadonlyArray<KeyPart>, Input, Output, Field extends string> {
+export interface Collection<Key extends ReadonlyArray<KeyPart>, Input, Output, Field extends IndexFields> {
   readonly name: string
   /** The types of the key's parts, by name. */
   readonly keyTypes: ReadonlyArray<string>
@@ -32,8 +38,8 @@ export interface Collection<Key extends ReadonlyArray<KeyPart>, Input, Output, F
 export interface CollectionOptions<
   Types extends ReadonlyArray<KeyPartType>,
   Schema extends StandardSchemaV1,
-  Unique extends string,
-  Index extends string
+  Unique extends IndexFields,
+  Index extends IndexFields
 > {
   /** The types of the key's parts: `[Number]`, `[String, Number]`. Rows are in the order of their keys. */
   readonly key: Types
@@ -45,9 +51,12 @@ export interface CollectionOptions<
    * with its own properties, and one of a subclass of these kinds as that kind. All else that would change is refused with its path.
    */
   readonly value: Schema
-  /** Fields whose value at most one row can have. */
+  /** Fields whose value at most one row can have. An array in it names fields whose combination is unique. */
   readonly unique?: ReadonlyArray<Unique>
-  /** Fields to find rows by. */
+  /**
+   * Fields to find rows by: `["email", ["user", "createdAt"]]` are two indexes, the second one on two fields. On a cluster, add an index
+   * on a date or on several fields only when the package of each program that writes the collection has `listBy`.
+   */
   readonly index?: ReadonlyArray<Index>
   /**
    * For changes of the schema that old rows do not fit, such as a renamed field: append a function that makes the new stored value
@@ -64,8 +73,8 @@ export interface CollectionOptions<
 export const collection = <
   const Types extends readonly [KeyPartType, ...ReadonlyArray<KeyPartType>],
   Schema extends StandardSchemaV1,
-  const Unique extends IndexableField<StandardSchemaV1.InferOutput<Schema>> = never,
-  const Index extends IndexableField<StandardSchemaV1.InferOutput<Schema>> = never
+  const Unique extends IndexOn<StandardSchemaV1.InferOutput<Schema>> = never,
+  const Index extends IndexOn<StandardSchemaV1.InferOutput<Schema>> = never
 >(
   name: string,
   options: CollectionOptions<Types, Schema, Unique, Index>
@@ -97,8 +106,14 @@ export const collection = <
   }
   if (!Array.isArray(unique) || !Array.isArray(index))
     throw wrong('unique and index are arrays of fields, like ["email"]')
-  const fields: ReadonlyArray<string> = [...unique, ...index]
-  if (new Set(fields).size < fields.length) throw wrong("a field has one index at most")
+  const indexes: ReadonlyArray<IndexFields> = [...unique, ...index]
+  for (const fields of indexes) {
+    if (!Array.isArray(fields)) continue
+    const isRight = new Set(fields).size === fields.length && fields.every((field) => typeof field === "string")
+    if (!isRight || fields.length < 2)
+      throw wrong('an index on several fields names different ones, like ["user", "at"]')
+  }
+  if (new Set(indexes.map(nameOf)).size < indexes.length) throw wrong("a field has one index at most")
   if (!Array.isArray(migrations) || !Array.from(migrations).every((one) => typeof one === "function")) {
     throw wrong("migrations is an array of functions, each from a stored value to that of the next version")
   }

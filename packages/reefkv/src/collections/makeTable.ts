@@ -3,17 +3,22 @@ import type { KvTransaction } from "@reefkv/client/facade"
 import { millisOf } from "../common/duration.ts"
 import { CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
 import { checkOptions } from "../common/options.ts"
-import type { KeyPart } from "../format/key.ts"
-import { join, rowsOf } from "../format/layout.ts"
+import { PageSize } from "../common/PageSize.ts"
+import { type KeyPart, unpackKey } from "../format/key.ts"
+import { join, type Range, rowsOf } from "../format/layout.ts"
+import { hasExpired, readPage } from "../format/rows.ts"
 import { msOf } from "../format/timestamps.ts"
 import { isUnchecked } from "../schemas/parts.ts"
 import { updated } from "../schemas/updated.ts"
 import { encoded, validated } from "../schemas/validated.ts"
 import type { Collection } from "./Collection.ts"
-import { makeTableReader, packedKey, type ReadAccess } from "./makeTableReader.ts"
+import type { IndexFields } from "./indexEntries.ts"
+import { makeTableReader, type ReadAccess } from "./makeTableReader.ts"
 import { readValue } from "./readValue.ts"
+import { checkIterable, keyIn, packedKey, rangeOf } from "./rowKeys.ts"
 import type { PutOptions, Table } from "./Table.ts"
-import { findRow, type Target, writeRow } from "./writeRow.ts"
+import { writeMany } from "./writeMany.ts"
+import { findRow, type RowStore, type Target, writeRow } from "./writeRow.ts"
 
 export interface WriteAccess extends ReadAccess {
   /** Runs `body` in the open transaction, or in one of its own. */
@@ -22,7 +27,15 @@ export interface WriteAccess extends ReadAccess {
 
 type Key = ReadonlyArray<KeyPart>
 
-export const makeTable = <K extends Key, I, O, F extends string>(
+/** Of one call with many rows. They are one transaction, which is in memory until it commits. */
+const manyRowsMax = 100_000
+const manyBytesMax = 64 * 2 ** 20
+/** The most rows that one step of `clear` deletes. */
+const clearedRowsMax = 512
+
+type Mode = "put" | "insert"
+
+export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   access: WriteAccess,
   definition: Collection<K, I, O, F>
 ): Table<K, I, O, F> => {
@@ -47,29 +60,54 @@ export const makeTable = <K extends Key, I, O, F extends string>(
     })
   }
 
+  const putRow = async (
+    txn: RowStore,
+    target: Target,
+    mode: Mode,
+    { encoded, packed }: { readonly packed: Uint8Array; readonly encoded: Uint8Array },
+    ttlMs: number | undefined
+  ): Promise<void> => {
+    const previous = readsRows(mode, target) ? await findRow(txn, collection, packed) : undefined
+    if (mode === "insert" && previous?.isExpired === false) {
+      const key = unpackKey(packed, definition.keyTypes)
+      throw new CollectionError("exists", "there is a row with this key", { collection, key })
+    }
+    await writeRow(txn, target, packed, previous, { encoded, expiresMs: await expiryIn(txn, ttlMs), version })
+  }
+  const putOne = async (mode: Mode, key: Key, value: unknown, options: PutOptions | undefined): Promise<void> => {
+    const ttlMs = ttlOf(collection, options)
+    const row = { packed: packedKey(rows, definition, key), encoded: await encodeInput(key, value) }
+    await write((txn, target) => putRow(txn, target, mode, row, ttlMs))
+  }
+  const putMany = async (mode: Mode, given: Iterable<unknown>, options: PutOptions | undefined): Promise<void> => {
+    const call = `${mode}Many`
+    const ttlMs = ttlOf(collection, options)
+    let bytes = 0
+    const encoding = listed(collection, call, given, "[key, value]").map(async (pair) => {
+      if (!Array.isArray(pair) || pair.length !== 2) throw errorIn(collection, `${call}: a row is [key, value]`)
+      const packed = packedKey(rows, definition, pair[0])
+      const details = { collection, key: pair[0] }
+      return validated(schema, pair[1], details, (output) => {
+        const encoded = bytes > manyBytesMax ? undefined : encode(output, details)
+        bytes += packed.length + (encoded?.length ?? 0)
+        if (encoded !== undefined && bytes <= manyBytesMax) return { packed, encoded }
+        throw errorIn(collection, `${call} takes ${manyBytesMax} bytes at most; divide the rows into several calls`)
+      })
+    })
+    const writes = await Promise.all(encoding)
+    await write((txn, target) =>
+      writeMany(txn, target, writes, { readsRows: readsRows(mode, target) }, (store, row) =>
+        putRow(store, target, mode, row, ttlMs)
+      )
+    )
+  }
+
   return {
     ...makeTableReader(access, definition),
-    put: async (key, value, options) => {
-      const ttlMs = ttlOf(collection, options)
-      const packed = packedKey(rows, definition, key)
-      const encoded = await encodeInput(key, value)
-      await write(async (txn, target) => {
-        const previous = target.indexes.length > 0 ? await findRow(txn, collection, packed) : undefined
-        await writeRow(txn, target, packed, previous, { encoded, expiresMs: await expiryIn(txn, ttlMs), version })
-      })
-    },
-    insert: async (key, value, options) => {
-      const ttlMs = ttlOf(collection, options)
-      const packed = packedKey(rows, definition, key)
-      const encoded = await encodeInput(key, value)
-      await write(async (txn, target) => {
-        const previous = await findRow(txn, collection, packed)
-        if (previous?.isExpired === false) {
-          throw new CollectionError("exists", "there is a row with this key", { collection, key })
-        }
-        await writeRow(txn, target, packed, previous, { encoded, expiresMs: await expiryIn(txn, ttlMs), version })
-      })
-    },
+    put: (key, value, options) => putOne("put", key, value, options),
+    insert: (key, value, options) => putOne("insert", key, value, options),
+    putMany: (given, options) => putMany("put", given, options),
+    insertMany: (given, options) => putMany("insert", given, options),
     update: async (key, change) => {
       if (typeof change !== "function") throw errorIn(collection, "update needs a function that returns the new value")
       const packed = packedKey(rows, definition, key)
@@ -84,16 +122,69 @@ export const makeTable = <K extends Key, I, O, F extends string>(
         return next as O
       })
     },
-    delete: async (...key) => {
-      const packed = packedKey(rows, definition, key)
+    delete: async (...args: ReadonlyArray<unknown>) => {
+      const packed = packedKey(rows, definition, keyIn(args))
+      return write((txn, target) => deleteRow(txn, target, packed))
+    },
+    deleteMany: async (keys) => {
+      const all = listed(collection, "deleteMany", keys, "keys")
+      const writes = all.map((key) => ({ packed: packedKey(rows, definition, key) }))
       return write(async (txn, target) => {
-        const previous = await findRow(txn, collection, packed)
-        if (previous === undefined) return false
-        await writeRow(txn, target, packed, previous, undefined)
-        return !previous.isExpired
+        let count = 0
+        await writeMany(txn, target, writes, { readsRows: true }, async (store, { packed }) => {
+          if (await deleteRow(store, target, packed)) count += 1
+        })
+        return count
       })
+    },
+    clear: async (keys = {}) => {
+      checkOptions(collection, keys, ["from", "prefix", "to"])
+      for (const [bound, value] of Object.entries(keys)) {
+        // A variable that was never set must not delete everything.
+        if (value === undefined) throw errorIn(collection, `clear: ${bound} is undefined`)
+      }
+      const size = new PageSize(clearedRowsMax)
+      let count = 0
+      for (let rest: Range | undefined = rangeOf(definition, keys); rest !== undefined; ) {
+        const range: Range = rest
+        const cleared = await write((txn, target) => clearPage(txn, target, range, size))
+        count += cleared.count
+        rest = cleared.rest
+      }
+      return count
     }
   }
+}
+
+const readsRows = (mode: Mode, { indexes }: Target): boolean => mode === "insert" || indexes.length > 0
+
+const deleteRow = async (txn: RowStore, target: Target, packed: Uint8Array): Promise<boolean> => {
+  const previous = await findRow(txn, target.collection, packed)
+  if (previous === undefined) return false
+  await writeRow(txn, target, packed, previous, undefined)
+  return !previous.isExpired
+}
+
+const clearPage = async (txn: KvTransaction, target: Target, range: Range, size: PageSize) => {
+  const keyStart = rowsOf(target.collection).length
+  const { rest, rows } = await readPage(txn, range, size)
+  let count = 0
+  for (const [key, row] of rows) {
+    if (!(await hasExpired(row, txn))) count += 1
+    await writeRow(txn, target, key.subarray(keyStart), row, undefined)
+  }
+  return { count, rest }
+}
+
+/** An iterable need not have an end. */
+const listed = <A>(collection: string, call: string, given: Iterable<A>, what: string): Array<A> => {
+  checkIterable(collection, call, given, what)
+  const all: Array<A> = []
+  for (const one of given) {
+    if (all.push(one) <= manyRowsMax) continue
+    throw errorIn(collection, `${call} takes ${manyRowsMax} rows at most; divide them into several calls`)
+  }
+  return all
 }
 
 const ttlOf = (collection: string, options: PutOptions | undefined): number | undefined => {
@@ -102,5 +193,5 @@ const ttlOf = (collection: string, options: PutOptions | undefined): number | un
   return options.ttl === undefined ? undefined : millisOf(`${collection}: ttl`, options.ttl)
 }
 
-const expiryIn = async (txn: KvTransaction, ttlMs: number | undefined): Promise<number> =>
+const expiryIn = async (txn: RowStore, ttlMs: number | undefined): Promise<number> =>
   ttlMs === undefined ? Number.POSITIVE_INFINITY : msOf(await txn.timestamp()) + ttlMs

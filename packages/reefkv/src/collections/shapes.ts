@@ -21,10 +21,11 @@ import { decodeValue, encodeValue } from "../format/values.ts"
 import { newerVersion } from "../schemas/upgraded.ts"
 import { fieldsWithDefaults } from "../schemas/withDefaults.ts"
 import type { Collection } from "./Collection.ts"
+import { fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
 import type { Target } from "./writeRow.ts"
 
 // biome-ignore lint/suspicious/noExplicitAny: only the stored shape matters here, not the types of the rows
-export type AnyCollection = Collection<ReadonlyArray<KeyPart>, any, any, string>
+export type AnyCollection = Collection<ReadonlyArray<KeyPart>, any, any, IndexFields>
 
 export interface AddedIndex {
   readonly field: string
@@ -120,9 +121,13 @@ const needs = new WeakMap<AnyCollection, Promise<ReadonlyArray<Freshness>>>()
 export const needsOf = (definition: AnyCollection): Promise<ReadonlyArray<Freshness>> => {
   const known = needs.get(definition)
   if (known !== undefined) return known
-  const fields = [...definition.unique, ...definition.index]
-  const found = fieldsWithDefaults(definition.schema, fields).then((defaults) =>
-    fields.map((field) => ({ field, migrations: definition.migrations.length, hasDefault: defaults.includes(field) }))
+  const names = [...definition.unique, ...definition.index].map(nameOf)
+  const found = fieldsWithDefaults(definition.schema, names.flatMap(fieldsOf)).then((defaults) =>
+    names.map((field) => ({
+      field,
+      migrations: definition.migrations.length,
+      hasDefault: fieldsOf(field).some((one) => defaults.includes(one))
+    }))
   )
   needs.set(definition, found)
   return found
@@ -220,7 +225,8 @@ export class Shapes {
 
   /** Stores the shape of a new collection, or adds indexes and migrations. */
   private async add(definition: AnyCollection): Promise<StoredShape> {
-    const { index, keyTypes, name, unique } = definition
+    const { keyTypes, name } = definition
+    const [unique, index] = [definition.unique.map(nameOf), definition.index.map(nameOf)]
     const migrations = definition.migrations.length
     const fresh = (await needsOf(definition)).filter((need) => !isFreshIn(undefined, need))
     const added = await this.store.transaction(async (txn) => {
@@ -276,7 +282,7 @@ const missingIn = (stored: StoredShape, definition: AnyCollection): ReadonlyArra
   ])
   const missing: Array<AddedIndex> = []
   for (const [fields, unique] of [[definition.unique, true] as const, [definition.index, false] as const]) {
-    for (const field of fields) {
+    for (const field of fields.map(nameOf)) {
       const kind = kinds.get(field)
       if (kind === undefined) missing.push({ field, unique, state: "deletes" })
       else if (kind !== unique) refuse(`the stored index of ${field} is ${kind ? "" : "not "}unique`)

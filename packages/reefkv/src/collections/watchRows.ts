@@ -5,12 +5,13 @@ import { checkOptions } from "../common/options.ts"
 import { type KeyPart, packKey, unpackKey } from "../format/key.ts"
 import { decodeRow, join, rowsOf, tuplesWith } from "../format/layout.ts"
 import type { Collection } from "./Collection.ts"
-import { checkedKey } from "./makeTableReader.ts"
+import type { IndexFields } from "./indexEntries.ts"
 import { readValue } from "./readValue.ts"
+import { checkedKey } from "./rowKeys.ts"
 import type { Shapes } from "./shapes.ts"
 import type { RowChange, RowWatch, WatchOptions } from "./Table.ts"
 
-export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends string>(
+export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends IndexFields>(
   { shapes, store }: { readonly shapes: Shapes; readonly store: ByteStore },
   definition: Collection<K, I, O, F>,
   options: WatchOptions<K> = {}

@@ -1,12 +1,19 @@
 /** Writes a row with everything that belongs to it: its index entries and its expiry. */
-import type { KvTransaction } from "@reefkv/client/facade"
 import { CollectionError, describeKey, tooLong } from "../common/errors.ts"
 import { unpackKey } from "../format/key.ts"
 import { decodeRow, encodeRow, expiryKey, join, keyBytesMax, type Row, rowsOf } from "../format/layout.ts"
 import { hasExpired } from "../format/rows.ts"
 import { decodeValue } from "../format/values.ts"
 import { checkSize } from "../schemas/validated.ts"
-import { entryOf, type Index } from "./indexEntries.ts"
+import { entryOf, fieldsOf, type Index } from "./indexEntries.ts"
+
+/** What the write of a row needs of its transaction. */
+export interface RowStore {
+  get(key: Uint8Array): Promise<Uint8Array | undefined>
+  put(key: Uint8Array, value: Uint8Array): void
+  delete(key: Uint8Array): void
+  timestamp(): Promise<bigint>
+}
 
 /** What must be known of a collection to write its rows. */
 export interface Target {
@@ -19,11 +26,7 @@ export interface Found extends Row {
   readonly isExpired: boolean
 }
 
-export const findRow = async (
-  txn: KvTransaction,
-  collection: string,
-  packed: Uint8Array
-): Promise<Found | undefined> => {
+export const findRow = async (txn: RowStore, collection: string, packed: Uint8Array): Promise<Found | undefined> => {
   const bytes = await txn.get(join(rowsOf(collection), packed))
   if (bytes === undefined) return undefined
   const row = decodeRow(bytes)
@@ -37,7 +40,7 @@ export const findRow = async (
  * Writes nothing before all checks have passed, because the program may catch the error and go on with its transaction.
  */
 export const writeRow = async (
-  txn: KvTransaction,
+  txn: RowStore,
   target: Target,
   packed: Uint8Array,
   previous: Row | undefined,
@@ -83,7 +86,7 @@ export const writeRow = async (
 
 /** Throws if another row has the entry of a unique index. An expired row is deleted and does not count. */
 export const claimEntry = async (
-  txn: KvTransaction,
+  txn: RowStore,
   target: Target,
   entry: Uint8Array,
   packed: Uint8Array,
@@ -94,12 +97,12 @@ export const claimEntry = async (
   if (holder === undefined) return
   const row = await findRow(txn, collection, holder)
   if (row?.isExpired === true) return writeRow(txn, target, holder, row, undefined)
-  const problem = `the row ${describeKey(unpackKey(holder, keyTypes))} has the same ${field}`
+  const problem = `the row ${describeKey(unpackKey(holder, keyTypes))} has the same ${fieldsOf(field).join(" and ")}`
   throw new CollectionError("taken", problem, { collection, key: unpackKey(packed, keyTypes), field })
 }
 
 /** The key of the row that has the entry, unless that is `packed`. */
-const otherHolder = async (txn: KvTransaction, entry: Uint8Array, packed: Uint8Array) => {
+const otherHolder = async (txn: RowStore, entry: Uint8Array, packed: Uint8Array) => {
   const holder = await txn.get(entry)
   return holder === undefined || Buffer.compare(holder, packed) === 0 ? undefined : holder
 }

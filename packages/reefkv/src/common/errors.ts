@@ -53,7 +53,7 @@ export class CollectionError extends Error {
   readonly reason: CollectionErrorReason
   readonly collection: string
   readonly key: ReadonlyArray<KeyPart> | undefined
-  /** The field of the index, for `taken`. */
+  /** The field of the index, for `taken`; several as a JSON array. */
   readonly field: string | undefined
   /** What the schema found, for `invalid-value`. */
   readonly issues: ReadonlyArray<StandardSchemaV1.Issue>

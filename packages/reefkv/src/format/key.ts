@@ -96,3 +96,12 @@ export const unpackKey = (bytes: Uint8Array, types: ReadonlyArray<string>): Arra
     if (typeof item === "string" || typeof item === "bigint" || typeof item === "boolean") return item
     throw new Error(`part ${index} of a stored key is no type of this package`)
   })
+
+/** The number of parts; undefined if the bytes are no tuple. */
+export const tupleLength = (bytes: Uint8Array): number | undefined => {
+  try {
+    return unpack(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)).length
+  } catch {
+    return undefined
+  }
+}

@@ -4,7 +4,7 @@
  *
  *    (name, 0, ...key)                 → value                  a row; see `encodeRow`
  *    (name, 1, field, field's value)   → (...key)               a unique field
- *    (name, 1, field, value, ...key)   → (...key)               an indexed field
+ *    (name, 1, field, value, ...key)   → (...key)               an indexed field; indexEntries.ts has several fields
  *    (name, 2)                         → the shape              shapes.ts
  *    ("", 0, ...key)                   → a bigint               a counter
  *    ("", 1, ...key)                   → { token, until }       a lock
@@ -54,8 +54,8 @@ export const keyBytesMax = 4_092
 /** What the keys of all rows begin with. */
 export const rowsOf = (collection: string): Uint8Array => packKey([collection, rows])
 
-export const entriesOf = (collection: string, field: string, value: KeyPart): Uint8Array =>
-  packKey([collection, indexes, field, value])
+/** What all entries of an index begin with. */
+export const indexOf = (collection: string, name: string): Uint8Array => packKey([collection, indexes, name])
 
 export const shapeKey = (collection: string): Uint8Array => packKey([collection, shape])
 

@@ -5,7 +5,7 @@ import { decodeRow, type Range, type Row, restOf } from "./layout.ts"
 import { msOf } from "./timestamps.ts"
 
 /** A row expires at the timestamp of its reader. So a snapshot does not change with the time, and no clock of a machine counts. */
-export const hasExpired = async ({ expiresMs }: Row, reader: KvSnapshot): Promise<boolean> =>
+export const hasExpired = async ({ expiresMs }: Row, reader: Pick<KvSnapshot, "timestamp">): Promise<boolean> =>
   expiresMs !== Number.POSITIVE_INFINITY && expiresMs <= msOf(await reader.timestamp())
 
 /** A row that exists and has not expired. */

@@ -1,0 +1,147 @@
+/**
+ * Finds rows by an index. The place of a row in an index is the values of its fields, then its key. That is its entry, except in a
+ * unique index, whose entries end before the key. Ranges and cursors are made of places.
+ */
+import type { KvSnapshot } from "@reefkv/client/facade"
+import { errorIn } from "../common/errors.ts"
+import { PageSize } from "../common/PageSize.ts"
+import { shown } from "../common/shown.ts"
+import { tupleLength } from "../format/key.ts"
+import { indexOf, join, type Range, restOf, rowsOf, tuplesWith } from "../format/layout.ts"
+import { rowIn, scanRows } from "../format/rows.ts"
+import { entryOf, entryStart, fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
+import { bytesOfCursor, type Listed } from "./listOf.ts"
+import { readValue } from "./readValue.ts"
+import type { AnyCollection, Shapes } from "./shapes.ts"
+import type { FindOptions } from "./Table.ts"
+
+/** The most entries, and the most rows, that one request reads. */
+const pageMax = 128
+/** Without the index, each pass through all rows finds this many. */
+const sortedMax = 8_192
+
+export interface Search {
+  readonly definition: AnyCollection
+  readonly name: string
+  readonly range: Range
+  readonly reverse: boolean
+}
+
+/** A value for an index on one field, an array of values for one on several. */
+type Bounds = Partial<Record<"from" | "prefix" | "to", unknown>>
+
+/** Checks the arguments of `by`, which has a value, and of `listBy`. */
+export const searchOf = (
+  definition: AnyCollection,
+  fields: IndexFields,
+  wanted: { readonly value: unknown } | Bounds,
+  { cursor, reverse = false }: FindOptions
+): Search => {
+  const { name: collection } = definition
+  const names = [...definition.unique, ...definition.index].map(nameOf)
+  const isNamed =
+    typeof fields === "string" || (Array.isArray(fields) && fields.every((one) => typeof one === "string"))
+  const name = isNamed ? nameOf(fields) : shown(fields)
+  if (!names.includes(name)) throw errorIn(collection, `${name} has no index; there are ${names.join(", ") || "none"}`)
+  const all = rangeOf(collection, name, wanted)
+  if (cursor === undefined) return { definition, name, range: all, reverse }
+  const place = bytesOfCursor(collection, cursor)
+  const last = join(indexOf(collection, name), place)
+  if (tupleLength(place) !== fieldsOf(name).length + definition.keyTypes.length || !isIn(all, last)) {
+    throw errorIn(collection, "the cursor belongs to another list")
+  }
+  return { definition, name, range: restOf(all, last, reverse), reverse }
+}
+
+const rangeOf = (collection: string, name: string, wanted: { readonly value: unknown } | Bounds): Range => {
+  const { length } = fieldsOf(name)
+  const startOf = (given: unknown): Uint8Array => {
+    const values = length === 1 ? [given] : given
+    if (!Array.isArray(values) || values.length > length) {
+      throw errorIn(collection, `the index of ${name} takes an array of up to ${length} values`)
+    }
+    if (values.length > 0 && (values[0] === undefined || values[0] === null)) {
+      throw errorIn(collection, `rows without ${fieldsOf(name)[0]} are not in its index`)
+    }
+    return entryStart(collection, name, values)
+  }
+  if ("value" in wanted) return tuplesWith(startOf(wanted.value))
+  const { from, prefix, to } = wanted
+  const { end, start } = tuplesWith(prefix === undefined ? indexOf(collection, name) : startOf(prefix))
+  const [first, after] = [from === undefined ? start : startOf(from), to === undefined ? end : startOf(to)]
+  return { start: Buffer.compare(first, start) > 0 ? first : start, end: Buffer.compare(after, end) < 0 ? after : end }
+}
+
+const isIn = ({ end, start }: Range, place: Uint8Array): boolean =>
+  Buffer.compare(place, start) >= 0 && Buffer.compare(place, end) < 0
+
+/** `entry` is where the next page begins. */
+type Hit = { readonly entry: Uint8Array; readonly place: Uint8Array; readonly packed: Uint8Array }
+
+export const searchIndex = async function* (
+  shapes: Shapes,
+  reader: KvSnapshot,
+  search: Search,
+  limit = Number.POSITIVE_INFINITY
+): AsyncGenerator<Listed> {
+  const { definition, name, reverse } = search
+  const rows = rowsOf(definition.name)
+  const placeStart = indexOf(definition.name, name).length
+  const isReady = await shapes.isReady(definition, name, reader)
+  const atOnce = new PageSize(pageMax)
+  let { range } = search
+  let wanted = limit
+  let skipped = 0
+  while (wanted > 0) {
+    // Expired rows take the places of others. The more there were, the more will probably follow.
+    const size = Math.min(wanted + skipped, isReady ? pageMax : sortedMax)
+    const page = await (isReady ? hitsInIndex : hitsInRows)(reader, { ...search, range }, size)
+    // The entry of a unique index is before its place, so a reverse search meets the row of its cursor again.
+    for (const left = page.filter(({ place }) => isIn(search.range, place)); left.length > 0; ) {
+      const hits = left.splice(0, atOnce.rows).map(({ packed, place }) => ({ key: join(rows, packed), place }))
+      const values = await reader.getMany(hits.map(({ key }) => key))
+      atOnce.cut(values, (bytes) => bytes?.length ?? 0)
+      for (const [i, { key, place }] of hits.entries()) {
+        // The row can be gone too: a transaction reads newer values of the keys that it has locked.
+        const row = await rowIn(values[i], reader)
+        if (row === undefined) skipped += 1
+        else {
+          yield [key, row, place.subarray(placeStart)]
+          if (--wanted === 0) return
+        }
+      }
+    }
+    const last = page.at(-1)
+    if (last === undefined || page.length < size) return
+    range = restOf(range, last.entry, reverse)
+  }
+}
+
+const hitsInIndex = async (reader: KvSnapshot, search: Search, limit: number): Promise<ReadonlyArray<Hit>> => {
+  const { definition, name, range, reverse } = search
+  const isUnique = definition.unique.some((fields) => nameOf(fields) === name)
+  const start = indexOf(definition.name, name).length
+  const { length } = fieldsOf(name)
+  const entries = await reader.scan({ ...range, reverse, limit }).toArray()
+  return entries.map(([entry, packed]) => {
+    const lacksKey = isUnique && (length === 1 || tupleLength(entry.subarray(start)) === length)
+    return { entry, place: lacksKey ? join(entry, packed) : entry, packed }
+  })
+}
+
+/** The same from all rows, as long as the index is not ready. */
+const hitsInRows = async (reader: KvSnapshot, search: Search, limit: number): Promise<ReadonlyArray<Hit>> => {
+  const { definition, name: field, range, reverse } = search
+  const rows = rowsOf(definition.name)
+  const first = (hits: Array<Hit>) =>
+    hits.sort((a, b) => (reverse ? -1 : 1) * Buffer.compare(a.place, b.place)).slice(0, limit)
+  let hits: Array<Hit> = []
+  for await (const [key, row] of scanRows(reader, tuplesWith(rows), undefined)) {
+    const packed = key.subarray(rows.length)
+    const value = await readValue(definition, row, key)
+    const entry = entryOf(definition.name, { field, isUnique: false }, value, packed)
+    if (entry === undefined || !isIn(range, entry)) continue
+    if (hits.push({ entry, place: entry, packed }) >= 2 * limit) hits = first(hits)
+  }
+  return first(hits)
+}
