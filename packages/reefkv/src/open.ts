@@ -64,7 +64,11 @@ export const open = async (directoryOrOptions?: string | OpenOptions): Promise<D
     typeof directoryOrOptions === "string" ? { directory: directoryOrOptions } : (directoryOrOptions ?? {})
   checkOptions("open", options, ["directory", "historyMs", "onEvent", "timeoutMs"])
   const { onEvent = warn, ...storeOptions } = options
-  const store = await openStore({ ...storeOptions, onDamage: (message) => onEvent({ type: "damaged", message }) })
+  const store = await openStore({
+    ...storeOptions,
+    onDamage: (message) => onEvent({ type: "damaged", message }),
+    onClockWarning: (message) => onEvent({ type: "clock-set", message })
+  })
   const { newestNow } = store.txnClient
   return makeDatabase(store, { leaseMs: embeddedLeaseMs, onEvent, newestNow })
 }
