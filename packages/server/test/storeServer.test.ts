@@ -181,6 +181,8 @@ describe("one store", () => {
         expect(metrics).toContain('tikv_raftstore_region_count{type="leader"} 2')
         // In batches, and one as a call.
         expect(metrics).toContain(`tikv_grpc_msg_duration_seconds_count{type="raw_put"} ${count + 1}\n`)
+        const arrived = metrics.matchAll(/^reefkv_grpc_requests_total\{method="(?:RawPut|batch:rawPut)"\} (\d+)$/gm)
+        expect([...arrived].reduce((sum, [, value]) => sum + Number(value), 0)).toBe(count + 1)
         expect(metrics).toMatch(/tikv_storage_engine_async_request_duration_seconds_count\{type="write"\} [1-9]/)
         expect(metrics).toMatch(/tikv_raftstore_append_log_duration_seconds_count [1-9]/)
         expect(metrics).toMatch(/tikv_raftstore_apply_log_duration_seconds_count [1-9]/)

@@ -1,0 +1,95 @@
+/** The clusters, backups and exports of every release are read whole by this program. make.ts wrote them. */
+import { expect, spyOn, test } from "bun:test"
+import { join } from "node:path"
+import { connect } from "@reefkv/client"
+import { type LocalClusterOptions, startLocalCluster } from "@reefkv/process"
+import { awaitCondition, quickStoreFlags } from "@reefkv/process/testing"
+import { Effect, Logger } from "effect"
+import { runAt } from "../../../ctl/test/support/runCtl.ts"
+import { archivesOf, hasTransactions, pairsIn, unpack } from "./archives.ts"
+import { centurySeconds, rawPairs, txnPairs } from "./sample.ts"
+
+const withCluster = (
+  options: Pick<LocalClusterOptions, "directory" | "engine" | "stores"> & { readonly apiVersion: string },
+  use: (pd: string) => Promise<void>
+) =>
+  Effect.gen(function* () {
+    const storeFlags = {
+      ...quickStoreFlags,
+      "storage.api-version": options.apiVersion,
+      "server.graceful-shutdown-timeout": "0s"
+    }
+    const silent = { onStoreEvent: () => {}, onSchedulerEvent: () => {} }
+    const { schedulerAddress, startRest } = yield* startLocalCluster({ ...options, ...silent, port: 0, storeFlags })
+    yield* startRest
+    yield* Effect.promise(() => use(schedulerAddress))
+  }).pipe(Effect.scoped, Effect.provide(Logger.layer([])), Effect.runPromise)
+
+const expectSample = async (kv, withTransactions: boolean) => {
+  expect(await pairsIn(kv)).toEqual(rawPairs)
+  expect(await kv.getTtl("century")).toBeWithin(centurySeconds / 2, centurySeconds * 1.01)
+  if (withTransactions) expect(await pairsIn(kv.snapshot())).toEqual(txnPairs)
+}
+
+/** `runAt` returns the lines of a success, and the text of a failure. */
+const ctl = async (pd: string, ...args: Array<string>) => {
+  const printed = await runAt(pd, ...args)
+  if (typeof printed === "string") throw new Error(printed)
+  return printed.join("\n")
+}
+
+test.each(archivesOf("cluster"))(
+  "%s has all keys on all replicas, takes writes, and has both after a restart",
+  async (archive) => {
+    using files = await unpack(archive)
+    const withTransactions = hasTransactions(archive)
+    const engine = archive.includes("rocksdb") ? "rocksdb" : "sqlite"
+    const options = { directory: files.directory, engine, stores: 3, apiVersion: withTransactions ? "v2" : "v1ttl" }
+    await withCluster(options, async (pd) => {
+      await using kv = await connect(pd, { timeoutMs: 60_000 })
+      await expectSample(kv, withTransactions)
+      await kv.put("new", "raw")
+      if (withTransactions) await kv.transaction((txn) => txn.put("new", "txn"))
+    })
+    await withCluster(options, async (pd) => {
+      await using kv = await connect(pd, { timeoutMs: 60_000 })
+      expect(await kv.getString("new")).toBe("raw")
+      await kv.delete("new")
+      if (withTransactions) {
+        expect(await kv.snapshot().getString("new")).toBe("txn")
+        await kv.transaction((txn) => txn.delete("new"))
+      }
+      await expectSample(kv, withTransactions)
+      // Regions without keys may not have a leader yet.
+      await awaitCondition("all regions are compared", async () => {
+        const printed = await ctl(pd, "consistency-check")
+        if (!/^(\d+) regions of \1: all replicas have the same data$/.test(printed)) throw new Error(printed)
+        return printed
+      })
+    })
+  },
+  120_000
+)
+
+const ways = {
+  "a whole backup": [["restore", "whole"]],
+  "a backup of changes": [["restore", "changes"]],
+  exports: [
+    ["import", "txn.jsonl"],
+    ["import", "raw.jsonl", "--raw"]
+  ]
+}
+test.each(archivesOf("backups").flatMap((archive) => Object.keys(ways).map((way) => [archive, way])))(
+  "%s: all keys come back from %s, also if the clock has jumped past their TTL",
+  async (archive, way) => {
+    using files = await unpack(archive)
+    await withCluster({ directory: files.directory, engine: "memory", stores: 1, apiVersion: "v2" }, async (pd) => {
+      const realNow = Date.now
+      using _ = spyOn(Date, "now").mockImplementation(() => realNow() + 2_000 * centurySeconds)
+      for (const [command, name, ...flags] of ways[way]) await ctl(pd, command, join(files.directory, name), ...flags)
+      await using kv = await connect(pd)
+      await expectSample(kv, true)
+    })
+  },
+  120_000
+)
