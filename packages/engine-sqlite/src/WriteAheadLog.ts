@@ -19,14 +19,16 @@ export class WriteAheadLog {
     this.path = `${path}-wal`
   }
 
+  /** Syncs the log's name. Call it before a transaction: SQLite syncs the name at its first commit, but ignores a failure. */
+  open(): number {
+    if (this.fd === undefined) syncDirectory(dirname(this.path))
+    this.fd ??= openForSync(this.path)
+    return this.fd
+  }
+
   /** Makes all commits durable. */
   sync(): void {
-    if (this.fd === undefined) {
-      // SQLite syncs the name of a new log too, but ignores a failure.
-      syncDirectory(dirname(this.path))
-      this.fd = openForSync(this.path)
-    }
-    syncData(this.fd)
+    syncData(this.open())
   }
 
   close(): void {

@@ -9,7 +9,7 @@
  * or without its optional package) `lockOwner.ts` keeps other processes out.
  */
 import { closeSync, existsSync, fstatSync, openSync, rmSync, statSync } from "node:fs"
-import { type DescriptorLock, lockDescriptor } from "@reefkv/disk"
+import { codeOf, type DescriptorLock, lockDescriptor } from "@reefkv/disk"
 import { EngineError } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { claimLock, isLockClaimed } from "./lockOwner.ts"
@@ -93,7 +93,7 @@ const beginExclusive = (path: string): Database.Database | undefined => {
     return db.exec("BEGIN EXCLUSIVE")
   } catch (cause) {
     db.close()
-    if (toEngineError(cause, "taking the lock", path).reason === "locked") return undefined
+    if (codeOf(cause).startsWith("SQLITE_BUSY")) return undefined
     throw cause
   }
 }

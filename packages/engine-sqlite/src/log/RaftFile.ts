@@ -131,6 +131,7 @@ export class RaftFile {
   }
 
   private transaction(write: () => void): void {
+    this.opened.wal.open()
     this.db.exec("BEGIN IMMEDIATE")
     try {
       write()

@@ -72,6 +72,7 @@ export class TableWriter {
 
   /** If this or a commit throws, the caller must call `rollback`. */
   write(ops: ReadonlyArray<WriteOp>, isFirst: boolean): void {
+    this.wal.open()
     if (isFirst) this.db.exec("BEGIN IMMEDIATE")
     else this.assertBegun()
     for (let from = 0; from < ops.length; from += putsAtOnce) {
