@@ -42,6 +42,7 @@ export { type StoreEvent, type StoreEventSink, StoreEvents } from "./raftstore/c
 export { Transport, TransportError, type TransportService } from "./raftstore/contract/Transport.ts"
 export { admitStore, peekIdent } from "./raftstore/disk/admit.ts"
 export { BootstrapError } from "./raftstore/disk/bootstrap.ts"
+export { answersWithin } from "./raftstore/disk/startAlone.ts"
 export { layerRouter, StoreHandle } from "./raftstore/loop/routerLive.ts"
 export {
   layerStore,

@@ -14,7 +14,9 @@
 import type { Socket } from "node:net"
 import {
   admitStore,
+  answersWithin,
   defaultStoreConfig,
+  peekIdent,
   Router,
   SchedulerClient,
   Store,
@@ -53,12 +55,14 @@ import {
   RequestTraces,
   recoveryBindings
 } from "./store/tikv/index.ts"
-import { GrpcTransport, makeAddressBook } from "./store/transport/index.ts"
+import { GrpcTransport, keepAddresses, loadAddresses, makeAddressBook } from "./store/transport/index.ts"
 
 /** The store has answered all requests when the gRPC server closes; this is the time to send the last answers. */
 const SEND_ANSWERS_MS = 1_000
 /** Connections that wait while the store starts; more are turned away and come again. */
 const WAITING_CONNECTIONS_MAX = 1_024
+/** How long a store that has run before waits for its scheduler. When a whole cluster restarts, that is up by then. */
+const ALONE_AFTER_MS = 5_000
 
 export interface StoreServerOptions {
   readonly host: string
@@ -188,24 +192,32 @@ const makeStoreServer = Effect.fnUntraced(function* (
     gitHash: options.release ?? "",
     startTimestamp: startSeconds
   })
-  const engines = yield* openEngines((peek) => admitStore(peek, scheduler, meta, apiVersion))
+  let aloneAfterMs = ALONE_AFTER_MS
+  const engines = yield* openEngines(
+    Effect.fnUntraced(function* (peek) {
+      const mayStartAlone = (yield* peekIdent(peek))?.apiVersion === apiVersion
+      if (mayStartAlone && !(yield* answersWithin(scheduler, ALONE_AFTER_MS))) aloneAfterMs = 0
+      else yield* admitStore(peek, scheduler, meta, apiVersion)
+    })
+  )
   const engine = Context.get(engines, Engine)
+  const addresses = yield* makeAddressBook(scheduler, yield* loadAddresses(engine))
   const { clocks, router, storage, store, transport } = yield* assembleStore({
     config,
     meta,
     apiVersion,
+    aloneAfterMs,
     storage: options.storage,
     time: makeStoreTime(engine, scheduler.timestamp),
-    transport: GrpcTransport.make(),
-    deadlocks: Effect.flatMap(makeAddressBook(scheduler), (addresses) =>
-      makeDeadlockLink({ scheduler, connect: connectByAddress(addresses) })
-    ),
+    transport: GrpcTransport.make({ addresses }),
+    deadlocks: makeDeadlockLink({ scheduler, connect: connectByAddress(addresses) }),
     steps: { listening: () => events.listening, emit: (step) => events.add(step) }
   }).pipe(
     Effect.provideContext(engines),
     Effect.provideService(StoreEvents, recordedBy(events, yield* StoreEvents)),
     Effect.provideService(SchedulerClient, { ...scheduler, storeHeartbeat })
   )
+  yield* keepAddresses({ addresses, engine, router, scheduler })
   // From here on the store measures them, so that the first request of /metrics has values.
   router.durations()
   const access = yield* PortAccess

@@ -35,6 +35,8 @@ export interface StoreParts<Links extends TransportService> {
   /** Address, labels and version. The store sets the id. */
   readonly meta: metapb.Store
   readonly apiVersion: ApiVersion
+  /** As in StoreOptions. */
+  readonly aloneAfterMs?: number
   readonly storage?: StorageSettings | undefined
   /** Makes the way to the other stores. It runs before the store starts, because loaded peers send messages at once. */
   readonly transport: Effect.Effect<Links, never, Router | StoreHandle | SchedulerClient | Scope.Scope>
@@ -66,9 +68,9 @@ export const assembleStore = Effect.fnUntraced(function* <Links extends Transpor
   const router = parts.wrapRouter?.(own, Context.get(plain, StoreHandle)) ?? own
   const routing = Context.add(plain, Router, router)
   const transport = yield* Effect.provideContext(parts.transport, routing)
-  const started = yield* Layer.build(layerStore({ store: parts.meta, apiVersion })).pipe(
-    Effect.provideContext(Context.add(routing, Transport, transport))
-  )
+  const started = yield* Layer.build(
+    layerStore({ store: parts.meta, apiVersion, aloneAfterMs: parts.aloneAfterMs })
+  ).pipe(Effect.provideContext(Context.add(routing, Transport, transport)))
   const clocks = parts.clocks ?? clocksOf(yield* Clock.Clock, parts.time && (yield* parts.time))
   const { keyMaxBytes, valueMaxBytes } = config
   const storage = yield* makeStorage({

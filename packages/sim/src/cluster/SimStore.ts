@@ -31,6 +31,7 @@ import type { World } from "../world/World.ts"
 const gracefulStopMs = 1_500
 /** Much shorter than in production, so that versions are deleted within a run. */
 const gcAskMs = 300
+const aloneAfterMs = 1_000
 export const ttlCheckPollIntervalMs = 300
 
 export interface StoreEnvironment {
@@ -83,6 +84,7 @@ export class SimStore {
   isLost = false
   /** True while a workload changes the store's files: it must not be started. */
   held = false
+  private hasStartedAlone = false
   private readonly env: StoreEnvironment
 
   constructor(env: StoreEnvironment, slot: number) {
@@ -94,11 +96,14 @@ export class SimStore {
 
   start(): void {
     if (this.host.phase !== "down" || !this.wanted || this.held) return
+    this.hasStartedAlone = false
     const isTombstone = this.env.isTombstone(this.storeId)
     // A store warns each time its scheduler does not answer, which is normal in a run.
     this.host.start(Effect.provideService(this.program(), References.MinimumLogLevel, "Error"), {
       onStarted: (storeId) => {
-        if (isTombstone) this.env.world.fail(`store ${storeId} is a tombstone and could start again`)
+        // A store that has started without its scheduler is refused later.
+        if (isTombstone && !this.hasStartedAlone)
+          this.env.world.fail(`store ${storeId} is a tombstone and could start again`)
         this.storeId = storeId
         this.env.world.log(`${this.host.name} is store ${storeId}`)
         this.env.onRunning(this)
@@ -129,7 +134,8 @@ export class SimStore {
   private onEnd(cause: Cause.Cause<unknown>): void {
     const { world } = this.env
     const error = Cause.squash(cause)
-    if (this.leaving && isRefusal(error)) {
+    const isRefusedLate = this.hasStartedAlone && error instanceof EngineError && error.reason === "other-store"
+    if (this.leaving && (isRefusal(error) || isRefusedLate)) {
       this.comebacksRefused++
       world.log(`${this.host.name} ends: it was removed`)
       this.kill(false)
@@ -168,13 +174,21 @@ export class SimStore {
       const client = yield* schedulerClientOver(yield* connectToPd(host, [env.scheduler], env.net.rpc))
       const services = Context.make(Engine, open.engine).pipe(
         Context.add(RaftLog, open.raftLog),
-        Context.add(SchedulerClient, client),
+        Context.add(SchedulerClient, {
+          ...client,
+          belongTo: (clusterId) => {
+            self.hasStartedAlone = true
+            env.world.log(`${host.name} starts without its scheduler`)
+            client.belongTo?.(clusterId)
+          }
+        }),
         Context.add(StoreEvents, { listening: () => true, emit: (event: StoreEvent) => env.onEvent(self, event) })
       )
       const { clocks, router, storage, store } = yield* assembleStore({
         config: env.config,
         meta: metapb.Store.create({ address: `${host.name}:20160`, version: "8.5.0" }),
         apiVersion: env.apiVersion,
+        aloneAfterMs,
         storage: {
           scanSliceEntries: env.config.scanSliceEntries,
           gcAskMs,

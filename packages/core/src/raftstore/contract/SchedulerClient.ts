@@ -37,6 +37,8 @@ export type OperatorStep = pdpb.RegionHeartbeatResponse
 export interface SchedulerClientService {
   /** A store compares it with the cluster id in its data directory and does not start if they differ. */
   readonly clusterId: Effect.Effect<ClusterId, SchedulerError>
+  /** Called by a store that starts without an answer: schedulers of other clusters are `clusterMismatch` from then on. */
+  readonly belongTo?: (clusterId: ClusterId) => void
   readonly isBootstrapped: Effect.Effect<boolean, SchedulerError>
   /** Registers the cluster's first store and region. Only one call succeeds; all others fail with `alreadyBootstrapped`. */
   bootstrap(store: metapb.Store, region: metapb.Region): Effect.Effect<void, SchedulerError>

@@ -55,6 +55,8 @@ export class BootstrapError extends Data.TaggedError("BootstrapError")<{
 
 const initialEpoch: metapb.RegionEpoch = { confVer: 1, version: 1 }
 
+export const retryPauses = Schedule.min([Schedule.exponential("100 millis", 1.5), Schedule.spaced("3 seconds")])
+
 /**
  * Retries until the scheduler answers, without a limit: a store may start before its scheduler. An error that the scheduler
  * answers is not retried.
@@ -64,7 +66,7 @@ export const retryUnavailable = <A, R>(
 ): Effect.Effect<A, SchedulerError, R> =>
   Effect.retry(effect, {
     while: (error: SchedulerError) => error.reason === "unavailable",
-    schedule: Schedule.min([Schedule.exponential("100 millis", 1.5), Schedule.spaced("3 seconds")])
+    schedule: retryPauses
   })
 
 const everything: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) }

@@ -36,7 +36,7 @@ export const highestIdOf = (regions: Iterable<metapb.Region>): number => {
   return highest
 }
 
-const knownRun = (scheduler: SchedulerClientService, storeId: StoreId) =>
+export const knownRun = (scheduler: SchedulerClientService, storeId: StoreId) =>
   scheduler.getStore(storeId).pipe(
     Effect.map(({ run }) => run),
     Effect.catch((error) => (error.reason === "notFound" ? Effect.succeed(undefined) : Effect.fail(error)))

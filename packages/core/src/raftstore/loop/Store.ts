@@ -40,9 +40,11 @@ import {
   readDamage
 } from "../disk/records.ts"
 import { register } from "../disk/register.ts"
+import { registerLate, startAlone } from "../disk/startAlone.ts"
 import { driveCommits } from "../peer/commitNotices.ts"
 import { haltDamaged, noLog } from "../peer/damage.ts"
 import { startClearing } from "../peer/destroy.ts"
+import { onRegisteredLate } from "../peer/storeHeartbeats.ts"
 import type { Peer } from "../state/Peer.ts"
 import { type LogReads, PeerStorage, startLog } from "../state/PeerStorage.ts"
 import { Run } from "../state/Run.ts"
@@ -60,6 +62,8 @@ export interface StoreOptions {
   readonly store: metapb.Store
   /** The encoding of raw values, V1TTL by default. The first start in a directory fixes it. */
   readonly apiVersion?: ApiVersion
+  /** A store with regions starts without its scheduler after this long: see disk/startAlone.ts. Default: it waits for good. */
+  readonly aloneAfterMs?: number | undefined
 }
 
 export interface StoreService {
@@ -106,12 +110,20 @@ export const startStore = Effect.fnUntraced(function* (
   if (problems.length > 0) return yield* Effect.fail({ _tag: "StoreConfigError" as const, problems })
 
   yield* checkFilesBelongTogether(engine, raftLog)
-  const { storeId, clusterId } = yield* identify(engine, scheduler, options.apiVersion ?? "V1TTL")
+  const { aloneAfterMs: afterMs, apiVersion = "V1TTL" } = options
+  const alone =
+    afterMs === undefined ? undefined : yield* startAlone(engine, raftLog, scheduler, { afterMs, apiVersion })
+  const { storeId, clusterId } = alone?.ident ?? (yield* identify(engine, scheduler, apiVersion))
   const self = metapb.Store.create({ ...options.store, id: storeId })
-  const bootstrapped = yield* bootstrap(engine, raftLog, scheduler, self)
+  const bootstrapped = alone ? undefined : yield* bootstrap(engine, raftLog, scheduler, self)
   const incarnation = Math.floor(random.nextDoubleUnsafe() * 2 ** 32)
-  const heartbeatIntervalMs = store.config.storeHeartbeatIntervalMs
-  const run = new Run(yield* register(engine, raftLog, scheduler, self, { id: incarnation, heartbeatIntervalMs }))
+  const process = { id: incarnation, heartbeatIntervalMs: store.config.storeHeartbeatIntervalMs }
+  const run = new Run(
+    alone
+      ? { run: { ...alone.run, ...process }, isWitnessed: false }
+      : yield* register(engine, raftLog, scheduler, self, process)
+  )
+  run.isAlone = alone !== undefined
 
   const workers = yield* makeStoreWorkers(store.config, engine, raftLog, transport, scheduler, self)
   store.attach({
@@ -143,6 +155,12 @@ export const startStore = Effect.fnUntraced(function* (
       )
     )
   )
+  if (run.isAlone) {
+    yield* Effect.result(registerLate(scheduler, self, run.report)).pipe(
+      Effect.map((result) => store.mailbox.put({ type: "result", run: () => onRegisteredLate(store, result) })),
+      Effect.forkScoped
+    )
+  }
   yield* Effect.forkScoped(driveTicks(store))
   yield* Effect.forkScoped(driveCommits(store))
   yield* Effect.forkScoped(

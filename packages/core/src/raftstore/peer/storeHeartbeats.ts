@@ -4,9 +4,9 @@
  */
 import { EngineError } from "@reefkv/engine"
 import { type metapb, pdpb } from "@reefkv/wire"
-import { Cause, Option } from "effect"
+import { Cause, Option, Result } from "effect"
 import type { SchedulerError } from "../contract/SchedulerClient.ts"
-import { highestIdOf } from "../disk/register.ts"
+import { highestIdOf, type Registration } from "../disk/register.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { intervalSince } from "./heartbeats.ts"
 
@@ -32,7 +32,8 @@ export const heartbeatStore = (store: StoreState): void => {
   store.reportedKeysRead = counters.keysRead
   store.reportedBytesRead = counters.bytesRead
   noteDiskRoom(store, stats.availableBytes)
-  const { report } = store.services.run
+  const { isAlone, report } = store.services.run
+  if (isAlone) return
   const run = { ...report, highestId: Math.max(report.highestId, highestIdOf(store.regions.all())) }
   store.services.workers.storeHeartbeat.submit(
     pdpb.StoreStats.create({
@@ -65,6 +66,15 @@ export const heartbeatStore = (store: StoreState): void => {
       }
     }
   )
+}
+
+/** The end of `registerLate`. An error ends the store. */
+export const onRegisteredLate = (store: StoreState, result: Result.Result<Registration, EngineError>): void => {
+  if (Result.isFailure(result)) throw result.failure
+  const { run } = store.services
+  run.isAlone = false
+  run.isWitnessed = result.success.isWitnessed
+  heartbeatStore(store)
 }
 
 const isRunUnknown = (cause: Cause.Cause<SchedulerError>): boolean =>

@@ -9,6 +9,8 @@ export class Run {
   /** Its mark is durable. */
   report: metapb.StoreRun
   isWitnessed: boolean
+  /** The store has started without its scheduler, and sends no heartbeats before it has registered: see disk/startAlone.ts. */
+  isAlone = false
   /** The log was written since the mark last rose. */
   hasAppended = false
   /** A heartbeat waits until this pass has written the next mark. */

@@ -53,6 +53,7 @@ export interface OneStoreOptions {
   /** Two processes of one store differ in their seed, and may differ in their address. */
   readonly seed?: number
   readonly address?: string
+  readonly aloneAfterMs?: number
   /** Called in the moment of each event. */
   readonly onEvent?: (event: StoreEvent, engine: EngineService) => void
   /** Replace parts of the services, so that they fail, wait, or are watched. */
@@ -143,7 +144,10 @@ export const startOneStore = Effect.fnUntraced(function* (
     layerRouter(config).pipe(Layer.provide(Layer.succeed(StoreEvents, { listening: () => true, emit })))
   )
   const scope = yield* Scope.fork(yield* Effect.scope)
-  const building = yield* layerStore({ store: metapb.Store.create({ address: options.address ?? "store" }) }).pipe(
+  const building = yield* layerStore({
+    store: metapb.Store.create({ address: options.address ?? "store" }),
+    aloneAfterMs: options.aloneAfterMs
+  }).pipe(
     Layer.provideMerge(services),
     Layer.build,
     Random.withSeed(options.seed ?? 1),

@@ -32,6 +32,7 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
       const known = connection.clusterId()
       return known === undefined ? Effect.map(leader, ({ clusterId }) => clusterId) : Effect.succeed(known)
     }),
+    belongTo: connection.belongTo,
     isBootstrapped: Effect.map(
       call(methods.IsBootstrapped, (header) => ({ header })),
       (reply) => reply.bootstrapped
