@@ -140,12 +140,9 @@ const plots: Readonly<Record<string, Growing>> = {
         s.until("a learner has its data", () => hasData(s, store))
         s.until("its operator has ended", () => s.scheduler("operators", (service) => service.operators).length === 0)
       }
-      const { scheduler } = s.cluster
-      scheduler.kill(true)
       for (const store of others) s.kill(store)
+      // Long enough for the leader to miss them, and too short for the scheduler.
       s.forMs(3 * electionMs)
-      scheduler.start()
-      s.until("the scheduler is up", () => scheduler.service !== undefined)
       const { started } = s.cluster.operators
       s.haltScheduling(false)
       s.until("the scheduler plans a promotion", () => s.cluster.operators.started > started)

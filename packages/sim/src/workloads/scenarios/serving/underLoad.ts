@@ -89,14 +89,20 @@ export const serving: Scenarios = {
       s.wires.lose(({ message, regionId }, _from, to) => {
         return to === target && regionId === region.id && (message?.commit ?? 0) > known
       })
+      // The transfer waits for a response of the target, which gets no heartbeat after this one has arrived.
+      const response = s.wires.hold(
+        (message, from) => from === target && typeOf(message) === eraftpb.MessageType.MsgAppendResponse
+      )
       s.put("k", "new")
+      s.until("the target has the entry", () => s.status(target, region.id)!.lastIndex > known)
       s.assert(s.local(target, "k") === "old", "the target has applied the write")
       // Append responses are delayed, heartbeat responses are not. So the target has a lease before it knows the commit index.
       // Then it applies slowly.
       const { MsgAppendResponse } = eraftpb.MessageType
       const acks = s.wires.hold((message, _from, to) => to === target && typeOf(message) === MsgAppendResponse)
       target.disk.stallDataMs = 60
-      s.ask(store, region, { type: "transferLeader", peer: peerOn(region, target)! })
+      s.admin(store, region, { type: "transferLeader", peer: peerOn(region, target)! })
+      response.release()
       s.until("the target leads", () => s.status(target, region.id)?.role === "leader")
       const header = { regionId: region.id, epoch: epochOf(region), peer: undefined, term: 0, deadlineMs: 0 }
       const answers: Array<string> = []
