@@ -4,7 +4,8 @@ import { eraftpb, metapb, raft_serverpb, services, tikvpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Queue, Stream } from "effect"
 import { sealedBatchRaft, sealHeaders } from "../../src/store/transport/raftSeal.ts"
 import { makeRelay } from "../support/relay.ts"
-import { bytes, makeStore, run } from "../support/store.ts"
+import { bytes, CLUSTER_ID, makeStore, run } from "../support/store.ts"
+import { makeSender } from "../transport/fixtures.ts"
 
 const { methods } = services.Tikv
 
@@ -68,6 +69,26 @@ describe("raft messages", () => {
         expect(refused).toMatchObject({ code: GrpcCode.failedPrecondition })
         expect(refused?.message).toContain("for store 3, this is store 1")
         expect(router.raftFrames).toEqual([])
+      })
+    ))
+
+  test("messages and snapshots of another cluster are rejected, although they are for this store's id", () =>
+    run(
+      Effect.gen(function* () {
+        const { port, router } = yield* makeStore()
+        const senderOf = (clusterId: bigint) =>
+          Effect.acquireRelease(
+            Effect.promise(() => makeSender([[1, `127.0.0.1:${port}`]], {}, clusterId)),
+            (sender) => Effect.promise(() => sender.close())
+          )
+        const foreign = yield* senderOf(CLUSTER_ID + 1n)
+        foreign.transport.send(1, [messageTo(1, 7)])
+        const refusal = yield* Effect.flip(foreign.transport.sendSnapshot(1, messageTo(1), Stream.empty))
+        expect(refusal.message).toContain("cluster not match")
+        while (foreign.unreachable.length === 0) yield* Effect.promise(() => Bun.sleep(5))
+        ;(yield* senderOf(CLUSTER_ID)).transport.send(1, [messageTo(1, 8)])
+        while (router.raftFrames.length === 0) yield* Effect.promise(() => Bun.sleep(5))
+        expect(router.raftFrames.flat().map(({ message }) => message?.index)).toEqual([8])
       })
     ))
 

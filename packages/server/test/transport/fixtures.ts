@@ -124,7 +124,8 @@ export interface Sender {
 
 export const makeSender = async (
   stores: ReadonlyArray<readonly [number, string]>,
-  options: GrpcTransportOptions = {}
+  options: GrpcTransportOptions = {},
+  clusterId?: bigint
 ): Promise<Sender> => {
   const addresses: Addresses = {
     of: new Map(stores.map(([id, address]) => [id, metapb.Store.create({ id, address })])),
@@ -143,7 +144,10 @@ export const makeSender = async (
           : Effect.succeed(found)
       })
   }
-  const router: Pick<RouterService, "onUnreachable"> = { onUnreachable: (storeId) => void unreachable.push(storeId) }
+  const router: Pick<RouterService, "onUnreachable" | "clusterId"> = {
+    clusterId: () => clusterId,
+    onUnreachable: (storeId) => void unreachable.push(storeId)
+  }
   const scope = Scope.makeUnsafe()
   const context = Context.make(Router, router as RouterService).pipe(
     Context.add(SchedulerClient, scheduler as SchedulerClientService),

@@ -6,7 +6,7 @@
  * under a valid lease, can be answered before the router's method returns. `answer` must not throw and must not wait.
  */
 import type { EngineError, ReadView } from "@reefkv/engine"
-import type { kvrpcpb, metapb, PeerId, RegionId, raft_cmdpb, raft_serverpb, StoreId } from "@reefkv/wire"
+import type { ClusterId, kvrpcpb, metapb, PeerId, RegionId, raft_cmdpb, raft_serverpb, StoreId } from "@reefkv/wire"
 import type { Effect, Stream } from "effect"
 import { Context } from "effect"
 import type { RecoveryAnswer, RecoveryRequest } from "./Recovery.ts"
@@ -170,6 +170,8 @@ export interface LogEntryText {
 
 export interface RouterService {
   readonly storeId: () => StoreId
+  /** Undefined until the store has started. */
+  readonly clusterId?: () => ClusterId | undefined
   /** Hot path: synchronous, never throws. */
   write(request: WriteRequest, answer: Answer<WriteDone>): void
   read(request: ReadRequest, answer: Answer<ReadDone>): void

@@ -117,6 +117,7 @@ export const makeRouter = (store: StoreState): RouterService => {
 
   return {
     storeId: () => store.storeId,
+    clusterId: () => (store.storeId === 0 ? undefined : store.services.clusterId),
     write,
     read,
     readNow,

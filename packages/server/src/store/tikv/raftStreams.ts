@@ -2,13 +2,14 @@
  * Receives raft messages and snapshots from other stores, and passes them to the router. Raft messages arrive on
  * long-lived streams, which get no reply until they are closed. Each snapshot has a stream of its own.
  *
- * A message for another store id means that the sender has an outdated address. The stream is rejected, so that the
+ * A message for another store or cluster means that the sender has an outdated address. The stream is rejected, so that the
  * sender asks the scheduler for the address again.
  */
 import type { SnapshotRefused } from "@reefkv/core"
 import { type Binding, clientStream, type Flow, GrpcCode, type Inbound, type Reply } from "@reefkv/grpc"
 import { type raft_serverpb, services } from "@reefkv/wire"
 import { Cause, Effect, FiberSet, Queue, type Scope, Stream } from "effect"
+import { wrongCluster } from "../transport/clusterHeader.ts"
 import { isSealed, sealedBatchRaft, sealedSnapshot, watchSeals } from "../transport/raftSeal.ts"
 import type { TikvCalls } from "./TikvCalls.ts"
 
@@ -37,10 +38,20 @@ export const raftBindings = Effect.fnUntraced(function* (
       methods.Snapshot,
       watchSeals(sealedSnapshot, () => calls.count("broken-seal:Snapshot"))
     )
-  ]
+  ].map((binding) => ofOwnCluster(calls, binding))
 })
 
 type StreamBinding = Extract<Binding, { readonly kind: "clientStream" }>
+
+const ofOwnCluster = (calls: TikvCalls, binding: StreamBinding): StreamBinding => ({
+  ...binding,
+  start: (reply, flow, call) => {
+    const refusal = wrongCluster(call, calls.parts.clusterId)
+    if (refusal === undefined) return binding.start(reply, flow, call)
+    reply.fail(GrpcCode.failedPrecondition, refusal)
+    return { message: () => {}, halfClosed: () => {}, cancelled: () => {} }
+  }
+})
 
 /** If the sender adds checksums, they are verified. A sender without them (TiKV) is accepted too. */
 const sealedOrPlain = <M>(bind: (method: M) => StreamBinding, plain: M, sealed: M): StreamBinding => {

@@ -58,9 +58,13 @@ export const make = Effect.fnUntraced(function* (
         addresses.addressOf(toStoreId),
         ({ message }) => new TransportError({ reason: "unreachable", message })
       )
-      yield* sendSnapshotTo(address, head, chunks, options.snapshotTimeoutMs ?? SNAPSHOT_TIMEOUT_MS).pipe(
-        Effect.tapError(() => addresses.forget(toStoreId))
-      )
+      yield* sendSnapshotTo(
+        address,
+        head,
+        chunks,
+        options.snapshotTimeoutMs ?? SNAPSHOT_TIMEOUT_MS,
+        router.clusterId?.()
+      ).pipe(Effect.tapError(() => addresses.forget(toStoreId)))
     }),
     link: (storeId) => links.get(storeId),
     counters: () => {

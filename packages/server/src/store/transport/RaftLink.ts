@@ -13,6 +13,7 @@ import type { raft_serverpb, StoreId } from "@reefkv/wire"
 import { Clock, Deferred, Effect, Latch, Schedule, type Scope } from "effect"
 import { formatAddress, parseAddress } from "../../port/OnePort.ts"
 import type { AddressBook } from "./AddressBook.ts"
+import { clusterHeaders } from "./clusterHeader.ts"
 import { linkSchedule } from "./linkSchedule.ts"
 import { type Frame, framesOf } from "./raftFrames.ts"
 import { sealedBatchRaft, sealHeaders } from "./raftSeal.ts"
@@ -48,7 +49,7 @@ export interface RaftLink {
 export interface RaftLinkOptions {
   readonly toStoreId: StoreId
   readonly addresses: AddressBook
-  readonly router: Pick<RouterService, "onUnreachable">
+  readonly router: Pick<RouterService, "onUnreachable" | "clusterId">
   readonly messagesMax?: number
   readonly bytesMax?: number
   readonly frameBytesMax?: number
@@ -140,7 +141,7 @@ export const makeRaftLink = Effect.fnUntraced(function* (
           },
           {
             authority: formatAddress(address.host, address.port),
-            headers: sealHeaders,
+            headers: { ...sealHeaders, ...clusterHeaders(router.clusterId?.()) },
             keepaliveMs: KEEPALIVE_MS,
             keepaliveTimeoutMs: KEEPALIVE_TIMEOUT_MS
           }

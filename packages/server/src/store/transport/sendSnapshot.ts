@@ -11,8 +11,9 @@
  */
 import { TransportError } from "@reefkv/core"
 import { GrpcCode, type GrpcError, makeGrpcChannel } from "@reefkv/grpc"
-import { EMPTY, type raft_serverpb } from "@reefkv/wire"
+import { type ClusterId, EMPTY, type raft_serverpb } from "@reefkv/wire"
 import { Deferred, Effect, Latch, Stream } from "effect"
+import { clusterHeaders } from "./clusterHeader.ts"
 import { sealedSnapshot, sealHeaders } from "./raftSeal.ts"
 
 const reasonOf = (code: number): TransportError["reason"] => {
@@ -37,7 +38,8 @@ export const sendSnapshotTo = (
   address: string,
   head: raft_serverpb.RaftMessage,
   chunks: Stream.Stream<Uint8Array, unknown>,
-  timeoutMs: number
+  timeoutMs: number,
+  clusterId?: ClusterId
 ): Effect.Effect<void, TransportError> =>
   Effect.gen(function* () {
     const channel = yield* makeGrpcChannel(address)
@@ -69,7 +71,7 @@ export const sendSnapshotTo = (
               Deferred.doneUnsafe(outcome, ended(error))
             }
           },
-          { timeoutMs, headers: sealHeaders }
+          { timeoutMs, headers: { ...sealHeaders, ...clusterHeaders(clusterId) } }
         )
       ),
       (opened) => Effect.sync(() => opened.cancel())

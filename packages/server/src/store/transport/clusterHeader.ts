@@ -1,0 +1,18 @@
+/**
+ * A stream of Raft messages names its cluster in a request header. Every cluster counts its ids from 1, so a store at a reused
+ * address may have the very store, region and peer ids that the messages of another cluster are for. A stream without the
+ * header is accepted: TiKV and earlier releases send none.
+ */
+import type { Call } from "@reefkv/grpc"
+import type { ClusterId } from "@reefkv/wire"
+
+const clusterHeader = "reefkv-cluster-id"
+
+export const clusterHeaders = (clusterId: ClusterId | undefined): { readonly [name: string]: string } =>
+  clusterId === undefined ? {} : { [clusterHeader]: String(clusterId) }
+
+/** The reason to reject the stream, or undefined. */
+export const wrongCluster = (call: Call, own: ClusterId): string | undefined => {
+  const named = call.metadata(clusterHeader)
+  return named === undefined || named === String(own) ? undefined : `cluster not match: this store is of cluster ${own}`
+}
