@@ -17,10 +17,13 @@ const servant = new FileServant(db, path, () => statements)
 const collectGarbage =
   typeof Bun === "undefined" ? undefined : (process.getBuiltinModule("bun:jsc") as typeof import("bun:jsc")).edenGC
 
+/** Deno's port has no `close`. On a worker thread `exit` ends only that thread. */
+const endThread = (): void => (typeof port.close === "function" ? port.close() : process.exit())
+
 port.on("message", (request: WorkerRequest) => {
   const answer = servant.answer(request)
   if (request.type === "close") db.close()
   port.postMessage(answer)
-  if (request.type === "close") port.close()
+  if (request.type === "close") endThread()
   else collectGarbage?.()
 })
