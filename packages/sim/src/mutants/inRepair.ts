@@ -126,5 +126,33 @@ export const inRepair: MutantsByName = {
     in: "refusalOf",
     from: "alive.length * 2 > voters.length",
     to: "voters.length < 0"
+  },
+  "older-copy-votes": {
+    what: "the peers of an older copy of a directory run, with the votes and entries that it has forgotten",
+    workload: "scenario/older-copy-does-not-vote",
+    in: "Run.hasForgotten",
+    from: "peerId < this.report.forgottenBelow",
+    to: "peerId < 0"
+  },
+  "lost-entries-unnoticed": {
+    what: "a follower goes on although its log lacks entries that it has acknowledged",
+    workload: "scenario/older-copy-found-by-leaders",
+    in: "onRaftMessage",
+    from: "raft.commit > peer.raft.lastIndex",
+    to: "raft.commit < 0"
+  },
+  "removed-on-the-schedulers-word": {
+    what: "a removed voter is destroyed when the scheduler says so, although the others may need its vote",
+    workload: "scenario/removed-voter-waits-for-members",
+    in: "askMembersIfRemoved",
+    from: "for (const to of region.peers) sendExtra(store, peer, to, type, own)",
+    to: 'peer.destroyOrder = { cause: "stale", epoch: epochOf(region) }\n  store.touch(peer)'
+  },
+  "transfer-to-the-silent": {
+    what: "a leader transfer begins before its target has responded",
+    workload: "scenario/transfer-to-silent-peer",
+    in: "transferLeader",
+    from: "raft.ping()",
+    to: "raft.transferLeader(target.id)"
   }
 }
