@@ -192,14 +192,14 @@ export const inServices: MutantsByName = {
   },
   "tso-overflows": {
     what: "the logical part of a timestamp overflows into its milliseconds",
-    workload: "mix",
+    workload: "weak/time-and-ids",
     in: "makeTso",
     from: "logical + count >= logicalEnd",
     to: "logical >= logicalEnd"
   },
   "tso-at-the-mark": {
     what: "after a restart timestamps are allocated in the last millisecond that was used before",
-    workload: "mix",
+    workload: "weak/time-and-ids",
     in: "makeTso",
     from: "if (physical >= saved || !isValid",
     to: "if (physical > saved || !isValid"

@@ -256,7 +256,8 @@ export const crashes: Scenarios = {
       s.world.repeat(
         () => (asking ? s.rng.between(1, 8) : undefined),
         () => {
-          admin.askTimestamp()
+          // Several in one millisecond, so that its counter becomes full.
+          for (let i = 0; i < 3; i++) admin.askTimestamp()
           const count = s.rng.between(1, 7)
           scheduler.ask((service) =>
             Effect.map(service.allocId(count), (last) => {
@@ -268,7 +269,7 @@ export const crashes: Scenarios = {
           )
         }
       )
-      for (let round = 0; round < 6; round++) {
+      for (let round = 0; round < 15; round++) {
         s.forMs(s.rng.between(10, 150))
         scheduler.host.wallSkewMs = s.rng.between(-3_600_000, 60_000)
         s.forMs(s.rng.between(0, 50))
@@ -277,6 +278,8 @@ export const crashes: Scenarios = {
         else scheduler.kill(s.rng.chance(0.7))
         s.forMs(s.rng.between(0, 50))
         scheduler.disk.disarm()
+        // With a clock that is set back during the stop, the next timestamp is exactly at the limit.
+        if (s.rng.chance(0.5)) scheduler.host.wallSkewMs = -3_700_000 * (round + 1)
         scheduler.start()
         s.until("it is up", () => scheduler.service !== undefined)
       }
