@@ -16,7 +16,7 @@ const message = z.object({ name: z.string().min(1), text: z.string().min(1).max(
 /** Keys are a room and the timestamp of the message, so each room is in order. */
 const messages = collection("messages", { key: [String, BigInt], value: message })
 
-const db = await open(process.argv[2])
+const db = await open(process.argv[2] ?? ":memory:")
 
 const say = (room: string, said: z.infer<typeof message>): Promise<void> =>
   db.transaction(async (tx) => tx.in(messages).insert([room, await tx.timestamp()], said, { ttl: "7d" }))

@@ -16,7 +16,7 @@ interface Invoice {
 const invoices = collection("invoices", { key: [Number], value: unchecked<Invoice>(), index: ["status"] })
 const payments = queue("payments", { value: unchecked<{ invoice: number }>() })
 
-const db = await open(process.argv[2])
+const db = await open(process.argv[2] ?? ":memory:")
 
 /** The job is sent if the invoice is stored, and only then. */
 const send = (customer: string, cents: number): Promise<void> =>

@@ -17,7 +17,7 @@ const products = collection("products", {
 const order = z.object({ product: z.string(), customer: z.string().min(1), count: z.int().positive() })
 const orders = collection("orders", { key: [Number], value: order, index: ["customer"] })
 
-const db = await open(process.argv[2])
+const db = await open(process.argv[2] ?? ":memory:")
 for (const [id, name, cents, stock] of [
   ["tea", "Green tea", 450, 10],
   ["cup", "Blue cup", 900, 3]

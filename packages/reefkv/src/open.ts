@@ -1,4 +1,6 @@
 /** Opens a database: in this process, or on a cluster. */
+import { existsSync } from "node:fs"
+import { join, resolve } from "node:path"
 import { connect as connectStore, open as openStore } from "@reefkv/client"
 import { type OnEvent, warn } from "./common/events.ts"
 import { checkOptions } from "./common/options.ts"
@@ -56,14 +58,32 @@ const clusterLeaseMs = 5_000
 /** Reading it costs less in process. */
 const embeddedLeaseMs = 200
 
+/** As in SQLite and Deno KV. */
+export const inMemory = ":memory:"
+
 /**
- * `open()` opens a database in memory, `open("some/directory")` one with files in that directory. Rejects with KvError.
+ * `open()` and `open(":memory:")` open a database in memory, `open("some/directory")` one with files in that directory. A directory
+ * that is undefined, as from a variable that is not set, means memory too, with a warning. Rejects with KvError.
  */
-export const open = async (directoryOrOptions?: string | OpenOptions): Promise<Database> => {
-  const options =
-    typeof directoryOrOptions === "string" ? { directory: directoryOrOptions } : (directoryOrOptions ?? {})
+export const open = async (...args: [directoryOrOptions?: string | OpenOptions]): Promise<Database> => {
+  const [given] = args
+  const options = typeof given === "string" ? { directory: given } : (given ?? {})
   checkOptions("open", options, ["directory", "historyMs", "onEvent", "timeoutMs"])
-  const { onEvent = warn, ...storeOptions } = options
+  const { directory, onEvent = warn, ...others } = options
+  const report = (message: string) => onEvent({ type: "location", message })
+  if (directory === undefined && ("directory" in options || (args.length > 0 && !given))) {
+    report(
+      `the directory is undefined, so the data is in memory and is lost at the end. If that is meant, open("${inMemory}")`
+    )
+  }
+  // A store with files in a directory of this name must not be hidden by an empty one.
+  const hasFiles = directory === inMemory ? existsSync(join(inMemory, "store")) : directory !== undefined
+  if (hasFiles && directory === inMemory) {
+    report(
+      `the directory ${resolve(inMemory)} has a database, which is opened. Rename or delete it to get one in memory`
+    )
+  }
+  const storeOptions = hasFiles && directory !== undefined ? { ...others, directory } : others
   const store = await openStore({
     ...storeOptions,
     onDamage: (message) => onEvent({ type: "damaged", message }),

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { KvError } from "./common/errors.ts"
 import type { Database } from "./Database.ts"
-import { type OpenOptions, open } from "./open.ts"
+import { inMemory, type OpenOptions, open } from "./open.ts"
 
 type Hook = (body: () => Promise<void>) => unknown
 
@@ -36,11 +36,11 @@ export const databaseForEachTest = ({ afterEach, beforeEach }: TestHooks, option
     const entry: Running = {}
     running.push(entry)
     // `open` refuses an empty path.
-    if (options?.directory) {
+    if (options?.directory && options.directory !== inMemory) {
       mkdirSync(options.directory, { recursive: true })
       entry.folder = mkdtempSync(join(resolve(options.directory), "test-"))
     }
-    entry.database = await open(entry.folder === undefined ? options : { ...options, directory: entry.folder })
+    entry.database = await open(entry.folder === undefined ? (options ?? {}) : { ...options, directory: entry.folder })
   })
   afterEach(async () => {
     const entry = running.pop()

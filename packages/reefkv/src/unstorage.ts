@@ -86,7 +86,9 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
   let opening: Promise<Database> | undefined
   const instance = (): Promise<Database> => {
     if (database !== undefined) return Promise.resolve(database)
-    opening ??= (endpoints === undefined ? open(directory) : connect(endpoints, options.connect)).catch((error) => {
+    // `open` warns of a directory that is named and undefined.
+    const embedded = () => ("directory" in options ? open(directory) : open())
+    opening ??= (endpoints === undefined ? embedded() : connect(endpoints, options.connect)).catch((error) => {
       opening = undefined
       throw error
     })

@@ -52,7 +52,7 @@ export const kvConnect = Command.make(
                   ...(tls === undefined ? {} : { tls }),
                   ...(Option.isNone(clusterToken) ? {} : { token: clusterToken.value })
                 })
-              : open(Option.getOrUndefined(data))
+              : open(Option.isSome(data) ? data.value : {})
           ),
           (opened) => Effect.promise(opened.close)
         )

@@ -117,7 +117,7 @@ export interface Table<Key extends ReadonlyArray<KeyPart>, Input, Output, Field 
   /** Returns false if there was no row. */
   delete(...key: Key): Promise<boolean>
   delete(key: Key): Promise<boolean>
-  /** Writes all rows or none: up to 100,000 of them, and 64 MiB. */
+  /** Writes all rows or none: up to 100,000 of them and 64 MiB, in one transaction, which must end within `timeoutMs`. */
   putMany(rows: Iterable<readonly [key: Key, value: Input]>, options?: PutOptions): Promise<void>
   /** A `putMany` that rejects with `exists` if there is a row with one of the keys. */
   insertMany(rows: Iterable<readonly [key: Key, value: Input]>, options?: PutOptions): Promise<void>

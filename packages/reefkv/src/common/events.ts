@@ -12,6 +12,8 @@ export type DatabaseEvent =
   | { readonly type: "damaged"; readonly message: string }
   /** The clock of an embedded database's machine was set. TTLs, delays and leases do not follow the jump. */
   | { readonly type: "clock-set"; readonly message: string }
+  /** The data may not be where the program expects it: in memory for an undefined directory, or in a directory named `:memory:`. */
+  | { readonly type: "location"; readonly message: string }
   /** Background work has failed and will be repeated. */
   | { readonly type: "failed"; readonly work: string; readonly error: unknown }
 
@@ -24,6 +26,6 @@ export const warn: OnEvent = (event) => {
     print(`an index is not used, because the rows do not fit it: ${event.error.message}`)
   }
   if (event.type === "damaged") print(`the data is damaged: ${event.message}`)
-  if (event.type === "clock-set") print(event.message)
+  if (event.type === "clock-set" || event.type === "location") print(event.message)
   if (event.type === "failed") print(`${event.work}: ${textOf(event.error)}; it will be repeated`)
 }
