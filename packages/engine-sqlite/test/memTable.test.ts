@@ -145,7 +145,7 @@ test("batches after a lost one do not return when a new batch has its number", (
   runScoped(
     Effect.gen(function* () {
       const { directory, tables } = yield* crashedWithTwoTables
-      truncateSync(join(directory, "data.journal1"), tables()[1]!.end - 1)
+      truncateSync(join(directory, "data.journal1"), tables()[1]!.bytes.length - 1)
       const engine = yield* makeSqliteEngine({ directory })
       expect(dumpView(engine.latest).length).toBe(1)
       yield* engine.write(new WriteBatch().put("default", bytes(9), bytes(9)), { sync: true })
