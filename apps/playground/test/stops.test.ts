@@ -3,25 +3,32 @@
  * outcome either. The longest wait of a client is printed but not checked, because it also depends on the machine.
  */
 import { expect, test } from "bun:test"
-import { awaitReplicated, startCluster } from "@reefkv/process/testing"
+import { awaitReplicated, startCluster, steadyLeaderFlags } from "@reefkv/process/testing"
 import { startMeasuredLoad } from "./support/MeasuredLoad.ts"
 
 const testTimeoutMs = 120_000
 const callsBetween = 500
+/** After its stop a store gets no leaders for ten ticks. This is twice that time. */
+const stopNoticeMs = 1_000
 
 for (const signal of ["SIGTERM", "SIGKILL"] as const) {
   test(
     `${signal} to each store in turn: every call is answered`,
     async () => {
-      // With the timings of a real cluster: an election takes 1 to 2 s.
-      await using cluster = await startCluster({ stores: 3, engine: "sqlite", storeFlags: defaultTimings })
+      // After SIGTERM the leader must be transferred. An election that a stall causes would leave outcomes unknown too.
+      const storeFlags = signal === "SIGTERM" ? steadyLeaderFlags : {}
+      await using cluster = await startCluster({ stores: 3, engine: "sqlite", storeFlags })
       await awaitReplicated(cluster.stores)
       await using load = await startMeasuredLoad(cluster.scheduler.address)
       await load.awaitMore(callsBetween)
+      const noticesOver: Array<Promise<void>> = []
       for (const store of cluster.stores) {
+        // One of the other two stores must be a target for the leader.
+        await noticesOver.at(-2)
         load.take()
         const startMs = performance.now()
         await (signal === "SIGTERM" ? store.stop() : store.kill())
+        noticesOver.push(Bun.sleep(stopNoticeMs))
         const endedMs = Math.round(performance.now() - startMs)
         await load.awaitMore(callsBetween)
         const away = load.take()
@@ -40,11 +47,4 @@ for (const signal of ["SIGTERM", "SIGKILL"] as const) {
     },
     testTimeoutMs
   )
-}
-
-const defaultTimings = {
-  "raftstore.raft-tick": "100ms",
-  "raftstore.heartbeat-ticks": "2",
-  "raftstore.election-ticks": "10",
-  "raftstore.lease": "800ms"
 }
