@@ -30,7 +30,9 @@ test("a store's record has a valid version, its address, and state Up", () =>
         services.PD.methods.GetAllStores,
         pdpb.GetAllStoresRequest.create({ header, excludeTombstoneStores: true })
       )
-      expect(all.stores).toEqual(one.store === undefined ? [] : [one.store])
+      // Only GetStore has the run, which the store itself asks for.
+      expect(all.stores).toEqual([{ ...one.store, run: undefined }])
+      expect(one.store?.run?.starts).toBe(1)
       expect(one.store).toMatchObject({ id: server.storeId, address: server.address, state: metapb.StoreState.Up })
       expect(one.store?.version).toMatch(/^\d+\.\d+\.\d+$/)
     })

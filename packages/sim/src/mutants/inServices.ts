@@ -95,7 +95,9 @@ export const inServices: MutantsByName = {
     what: "ids are allocated before their window is on disk",
     workload: "mix",
     in: "makeIdAllocator",
-    from: 'yield* log.write([{ type: "idWindow", end: newEnd }], { sync: true })'
+    from: 'yield* log.write([{ type: "idWindow", end: newEnd }], { sync: true })',
+    // The stores would report the ids that they know.
+    also: [{ in: "witnessedIds", from: "!ids.isPast(highestId)", to: "highestId < 0" }]
   },
   "stale-heartbeat-accepted": {
     what: "a region heartbeat with an older epoch or term replaces a newer one",

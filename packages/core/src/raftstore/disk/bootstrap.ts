@@ -84,7 +84,7 @@ export const checkFilesBelongTogether = Effect.fnUntraced(function* (
   engine: EngineService,
   raftLog: RaftLogService
 ): Effect.fn.Return<void, EngineError | BootstrapError> {
-  if (!(yield* readEngine(() => !holdsAnything(engine.latest) && raftLog.groups().length > 0))) return
+  if (!(yield* readEngine(() => readStoreIdent(engine.latest) === undefined && raftLog.groups().length > 0))) return
   return yield* new BootstrapError({
     reason: "missingFiles",
     message:
