@@ -75,7 +75,7 @@ const split: Tour = {
   name: "split",
   title: "A split",
   recipe: three(),
-  atMs: 2_500,
+  atMs: 2_800,
   steps: [
     {
       title: "One region holds all keys",
