@@ -75,8 +75,8 @@ const writeManifest = (): void => {
       "A transactional, ordered key-value store: embedded in the process, or a cluster that speaks TiKV's protocol",
     license: manifest.license,
     type: "module",
-    // `require` loads modules too, from Node 22.12 on.
-    engines: { node: ">=22.12" },
+    // SQLite's library needs Node-API 10.
+    engines: { node: ">=22.14" },
     exports: Object.fromEntries(
       entries.map(([name, source]) => {
         const types = `./types/reefkv/src/${moduleOf(source)}.d.ts`

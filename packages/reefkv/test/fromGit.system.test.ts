@@ -71,7 +71,10 @@ test.concurrent.skipIf(Bun.which("npm") === null)(
   "npm builds the package while it installs it",
   async () => {
     // npm leaves out better-sqlite3, as it does for the tarball, if its own Node is too old for it.
-    const hasSqlite = Bun.semver.satisfies((await run(root, "node", "-p", "process.versions.node")).out.trim(), ">=22")
+    const hasSqlite = Bun.semver.satisfies(
+      (await run(root, "node", "-p", "process.versions.node")).out.trim(),
+      ">=22.14"
+    )
     expect(await installAndUse("npm", hasSqlite, "npm", "install", "--no-audit", "--no-fund")).toBe("")
   },
   installTimeoutMs
