@@ -35,8 +35,8 @@ export interface KeyvStore {
 /**
  * `new Keyv({ store: keyvStore(db) })`, one for each Keyv. Closing the database is up to the program.
  *
- * `clear` and `iterator` leave out the entries of other namespaces; without a namespace these are also all keys like `a::b`. Both
- * reject if several namespaces of Keyv 5 have the same store, which cannot tell then which one is meant.
+ * `clear` and `iterator` leave out the entries of other namespaces; without a namespace these are also all keys like `a::b`. `clear`
+ * rejects if several namespaces of Keyv 5 have the same store, which cannot tell then which one is meant.
  */
 export const keyvStore = (db: Database, { collection: name = "keyv" }: KeyvStoreOptions = {}): KeyvStore => {
   const entries = collection(name, { key: [String], value: unchecked<unknown>() })
@@ -56,11 +56,6 @@ export const keyvStore = (db: Database, { collection: name = "keyv" }: KeyvStore
     recorded = own
   }
   const keysOf = async (own: string | undefined): Promise<(key: string) => boolean> => {
-    // A single Keyv may change its namespace.
-    if (previous !== undefined && keyvs !== 1) {
-      const both = `${shown(previous.namespace)} and ${shown(namespace)}`
-      throw errorIn(name, `the namespaces ${both} have the same store. Call keyvStore(db) for each Keyv`)
-    }
     const inner = (await Array.fromAsync(rowsWithPrefix(namespaces, prefixOf(own)))).map(([[one]]) => prefixOf(one))
     // Keyv 6 does not name its namespace when it writes.
     return (key) => !inner.some((prefix) => key.startsWith(prefix)) && (own !== undefined || key.indexOf("::") < 1)
@@ -90,7 +85,14 @@ export const keyvStore = (db: Database, { collection: name = "keyv" }: KeyvStore
     },
     has: async (key: string) => (await table.get(key)) !== undefined,
     delete: (key: string) => table.delete(key),
-    clear: async () => deletePrefix(db, entries, prefixOf(namespace), await keysOf(namespace)),
+    clear: async () => {
+      // A single Keyv may change its namespace.
+      if (previous !== undefined && keyvs !== 1) {
+        const both = `${shown(previous.namespace)} and ${shown(namespace)}`
+        throw errorIn(name, `the namespaces ${both} have the same store. Call keyvStore(db) for each Keyv`)
+      }
+      await deletePrefix(db, entries, prefixOf(namespace), await keysOf(namespace))
+    },
     iterator: async function* (own) {
       for await (const [[key], value] of rowsWithPrefix(table, prefixOf(own), await keysOf(own))) yield [key, value]
     }

@@ -140,7 +140,7 @@ describe("clearing one cache leaves the others", () => {
     await shared.set("pages:k", "A")
     await shared.set("sessions:k", "B")
     await expect(shared.clear()).rejects.toThrow('"pages" and "sessions" have the same store. Call keyvStore(db)')
-    await expect(shared.iterator("sessions").next()).rejects.toThrow("have the same store")
+    expect(await Array.fromAsync(shared.iterator("sessions"))).toEqual([["sessions:k", "B"]])
     await Object.assign(attach(keyvStore(db), "keyv"), { namespace: "pages" }).clear()
     expect(await shared.getMany(["pages:k", "sessions:k"])).toEqual([undefined, "B"])
   })
