@@ -6,7 +6,7 @@ import { expect, test } from "bun:test"
 import { chmodSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
-import { startCluster } from "@reefkv/process/testing"
+import { commandOf, startCluster } from "@reefkv/process/testing"
 import { allMoney, moneyIn, startMixedLoad } from "./support/MixedLoad.ts"
 
 /** Calls before each process is stopped, so that clients are connected to all. */
@@ -27,7 +27,8 @@ test("all processes are replaced as the guide says, and no call fails", async ()
   })
   const { directory } = cluster.workplace
   const program = join(directory, "reefkv")
-  writeFileSync(program, `#!/bin/sh\nexec "${process.execPath}" "${root}/packages/reefkv/src/cli/reefkv.ts" "$@"\n`)
+  const reefkv = commandOf(join(root, "packages/reefkv/src/cli/reefkv.ts"))
+  writeFileSync(program, `#!/bin/sh\nexec "${reefkv.join('" "')}" "$@"\n`)
   chmodSync(program, 0o755)
   const env = { ...process.env, PATH: `${directory}:${process.env["PATH"]}`, REEFKV_PD: cluster.scheduler.address }
   const run = async (commands: string) => {

@@ -52,7 +52,7 @@ region-split-size = "5MiB"
         "region-max-bytes": 9 * 1024 * 1024,
         "region-split-bytes": 6 * 1024 * 1024,
         "split-check-interval-ms": 7_000,
-        "store-heartbeat-interval-ms": 3_000
+        "store-heartbeat-interval-ms": 1_000
       }
     })
     expect(await fetchJson(cluster.scheduler.address, `/pd/api/v1/store/${id}`)).toMatchObject({

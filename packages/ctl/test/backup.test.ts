@@ -1,10 +1,10 @@
 /** Backups of a cluster of real processes that serves writes, restored into another one with another engine. */
-import { afterAll, beforeAll, expect, spyOn, test } from "bun:test"
+import { afterAll, beforeAll, expect, test } from "bun:test"
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { hostname } from "node:os"
 import { join } from "node:path"
 import { connect, type Kv } from "@reefkv/client"
-import { startCluster, type TestCluster } from "@reefkv/process/testing"
+import { awaitCondition, startCluster, type TestCluster } from "@reefkv/process/testing"
 import { runAt } from "./support/runCtl.ts"
 
 const setupMs = 120_000
@@ -259,10 +259,11 @@ test(
     const { address } = target.scheduler
     await using kv = await connect(address, { apiVersion: "V2", keyspace: "expiring" })
     await kv.put("lasting", "a")
-    await kv.put("short", "b", { ttlSeconds: 1_000 })
+    await kv.put("short", "b", { ttlSeconds: 3 })
     await runAt(address, "--keyspace", "expiring", "backup", folder("expiring"))
-    const now = spyOn(Date, "now").mockReturnValue(Date.now() + 2_000_000)
-    const printed = await restore("expired", "expiring").finally(() => now.mockRestore())
+    // Keys expire by the cluster's time, which a test cannot set.
+    await awaitCondition("the key has expired", async () => (await kv.get("short")) === undefined || undefined)
+    const printed = await restore("expired", "expiring")
     expect(printed).toEqual(["1 key restored, read again and found equal"])
   },
   setupMs

@@ -119,7 +119,9 @@ describe("keys and values", () => {
       expect(await db.getTtl("a")).toBe(Number.POSITIVE_INFINITY)
     }
     writeFileSync(file, '{"key":"c","value":"4"}\n{"key":"d"}\n')
-    expect(await runAt(imported.address, "import", file)).toMatch(/line 2: expected an object like .*0 keys before it/)
+    expect(await runAt(imported.address, "import", file)).toMatch(
+      /line 2: value must be a string, but is missing\. 0 keys before it/
+    )
 
     const withoutTtl = await startCluster({ apiVersion: "V1", status: { host: "127.0.0.1", port: 0 } })
     expect(await runAt(withoutTtl.address, "restore", join(directory, "raw"))).toMatch(/can expire: start the stores/)

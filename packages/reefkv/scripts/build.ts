@@ -30,8 +30,8 @@ const versionIn = (folder: string, name: string): string => {
 const buildDeclarations = (): void => {
   const emitted = join(target, "emitted")
   const config = join(home, "tsconfig.declarations.json")
-  // With several threads tsc 7.0.2 sometimes leaves out files, without an error.
-  const options = ["-p", config, "--singleThreaded", "--outDir", emitted]
+  // With several threads tsc 7.0.2 sometimes leaves out files, without an error. `bun run check` checks the types.
+  const options = ["-p", config, "--singleThreaded", "--noCheck", "--outDir", emitted]
   const { exitCode, stdout } = Bun.spawnSync([process.execPath, "x", "tsc", ...options], { cwd: workspace })
   if (exitCode !== 0) throw new Error(`the declarations cannot be built:\n${stdout}`)
 

@@ -51,7 +51,7 @@ const installAndUse = async (name, hasSqlite, ...install) => {
   writeFileSync(join(user, "package.json"), '{ "type": "module" }')
   writeFileSync(join(user, "app.js"), program)
   await run(user, ...install, `git+${pathToFileURL(repository)}`)
-  const app = [process.execPath, "app.js", ...(hasSqlite ? ["app.db"] : [])]
+  const app = [process.execPath, "app.js", hasSqlite ? "app.db" : ":memory:"]
   const first = await run(user, ...app)
   expect(first.out).toBe("0n 1n function function\n")
   expect(await run(user, ...app)).toEqual({ out: `${hasSqlite ? "1n 2n" : "0n 1n"} function function\n`, err: "" })

@@ -181,7 +181,7 @@ test("the command line has the processes of a cluster, the dashboard, and the co
 test.skipIf(nodes.length === 0)("a new store opens without the parts of Node that take long to load", async () => {
   const program = `
     import { collection, open, unchecked } from "reefkv"
-    for (const directory of [undefined, ...process.argv.slice(2)]) {
+    for (const directory of [":memory:", ...process.argv.slice(2)]) {
       const db = await open(directory)
       await db.in(collection("users", { key: [Number], value: unchecked() })).put([1], "Ada")
     }
