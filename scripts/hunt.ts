@@ -39,12 +39,12 @@ const run = async (script: string, ...args: ReadonlyArray<string>): Promise<Repo
 }
 
 const takesSeed = (file: string): boolean => /fast-check|REEFKV_SEED/.test(readFileSync(join(root, file), "utf8"))
-const files = [...filesOf("hunt"), ...filesOf("quick").filter(takesSeed)]
+const files = [...filesOf("hunt"), ...[...filesOf("quick"), ...filesOf("system")].filter(takesSeed)]
 const jobs = ["--jobs", String(availableParallelism())]
 
 console.log(`seed ${seed}; to repeat a test: REEFKV_SEED=${seed} bun test FILE`)
 finish([
-  await runTests(["--parallel", "--only-failures", ...exactly(files)], { REEFKV_SEED: seed }),
+  await runTests(["--parallel", "--only-failures", ...exactly(files)], { env: { REEFKV_SEED: seed } }),
   await run("sim", "mutants", ...jobs),
   await run("sim", "--workload", "all", "--seeds", `${seed}..`, "--minutes", minutes, "--keep-going", ...jobs),
   await run("chaos", "--minutes", minutes, "--seed", seed)

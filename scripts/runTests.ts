@@ -1,6 +1,6 @@
 /** Runs `bun test`, and counts from its report what really ran. */
 import { mkdtemp, rm } from "node:fs/promises"
-import { tmpdir } from "node:os"
+import { getPriority, setPriority, tmpdir } from "node:os"
 import { join } from "node:path"
 import { parseReport, type Report, slowestFiles } from "./report.ts"
 import { root } from "./tiers.ts"
@@ -8,23 +8,33 @@ import { root } from "./tiers.ts"
 /** For one test; a bound on hanging, generous because machines are slow at times. */
 const testTimeoutMs = 120_000
 const slowestShown = 10
+/** On Linux such a process gets a third of the time of a normal one. */
+const lowPriority = 5
 
 /** Without `./` Bun takes a path for a filter, which other files may match too. */
 export const exactly = (files: ReadonlyArray<string>): ReadonlyArray<string> => files.map((file) => `./${file}`)
 
+export interface RunOptions {
+  readonly env?: Readonly<Record<string, string>>
+  /** Leaves the cores to other tests when these need them. */
+  readonly isLowPriority?: boolean
+}
+
 export const runTests = async (
   args: ReadonlyArray<string>,
-  env: Readonly<Record<string, string>> = {}
+  { env, isLowPriority }: RunOptions = {}
 ): Promise<Report> => {
   const folder = await mkdtemp(join(tmpdir(), "reefkv-test-"))
   const file = Bun.file(join(folder, "report.xml"))
   const flags = [`--timeout=${testTimeoutMs}`, "--reporter=junit", `--reporter-outfile=${file.name}`]
-  const code = await Bun.spawn([process.execPath, "test", ...flags, ...args], {
+  const child = Bun.spawn([process.execPath, "test", ...flags, ...args], {
     cwd: root,
     env: { ...process.env, ...env },
     stdout: "inherit",
     stderr: "inherit"
-  }).exited
+  })
+  if (isLowPriority === true) setPriority(child.pid, Math.max(getPriority(), lowPriority))
+  const code = await child.exited
   const xml = (await file.exists()) ? await file.text() : ""
   await rm(folder, { recursive: true })
   console.log("\nThe slowest files:")

@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { runChecks } from "./checks.ts"
 import type { Report } from "./report.ts"
 import { exactly, finish, runTests } from "./runTests.ts"
-import { filesOf, root } from "./tiers.ts"
+import { filesOf, isPatient, root } from "./tiers.ts"
 
 /** Where their languages are absent, the real clients say so and count nothing. */
 const runConformance = async (): Promise<Report> => {
@@ -28,23 +28,36 @@ const inParallel = ["--parallel", "--no-isolate", "--timings=scripts/timings.jso
  */
 const withoutThreads = { BUN_JSC_useFTLJIT: "0", BUN_JSC_useConcurrentGC: "0", BUN_JSC_numberOfGCMarkers: "1" }
 
-/** Most tests of this tier start the executable, where there is one for the system: process/src/testing/commandOf.ts. */
-const runSystem = async (files: ReadonlyArray<string>): Promise<Report> => {
-  if (process.platform !== "linux") return runTests(files)
+const runQuick = (): Promise<ReadonlyArray<Report>> =>
+  Promise.all([
+    runChecks(),
+    runTests([...inParallel, "--only-failures", ...exactly(filesOf("quick"))], { env: withoutThreads })
+  ])
+
+/** Most tests of the tier `system` start the executable, where there is one: process/src/testing/commandOf.ts. */
+const buildExecutable = async (): Promise<Record<string, string>> => {
+  if (process.platform !== "linux") return {}
   const executable = join(root, "node_modules/.cache/reefkv-test/reefkv")
   await Bun.$`${process.execPath} scripts/executable.ts linux-${process.arch} ${executable}`.cwd(root)
-  return runTests(files, { TEST_EXECUTABLE: executable })
+  return { TEST_EXECUTABLE: executable }
+}
+
+/** One file after another, because the timers of clusters need cores that are free. */
+const runSystem = async (selection: ReadonlyArray<string>): Promise<ReadonlyArray<Report>> => {
+  const env = await buildExecutable()
+  if (selection.length > 0) return [await runTests(selection, { env })]
+  const files = filesOf("system")
+  return Promise.all([
+    runTests(["--only-failures", ...exactly(files.filter((file) => !isPatient(file)))], { env }),
+    runTests(["--only-failures", ...exactly(files.filter(isPatient))], { env, isLowPriority: true })
+  ])
 }
 
 const args = process.argv.slice(2)
 const selection = args.filter((argument) => argument !== "--conformance" && argument !== "--system")
 const reports: Array<Report> = []
-if (args.includes("--system")) {
-  reports.push(await runSystem(selection.length > 0 ? selection : ["--only-failures", ...exactly(filesOf("system"))]))
-} else if (selection.length > 0) reports.push(await runTests(selection))
-else {
-  reports.push(await runChecks())
-  reports.push(await runTests([...inParallel, "--only-failures", ...exactly(filesOf("quick"))], withoutThreads))
-}
+if (args.includes("--system")) reports.push(...(await runSystem(selection)))
+else if (selection.length > 0) reports.push(await runTests(selection))
+else reports.push(...(await runQuick()))
 if (args.includes("--conformance")) reports.push(await runConformance())
 finish(reports)

@@ -4,8 +4,19 @@ import { join } from "node:path"
 /** `quick`: virtual time, or one process. `system`: real processes and browsers. `hunt`: new seeds. */
 export type Tier = "quick" | "system" | "hunt"
 
+/**
+ * Tests of the tier `system` that compute or build, and keep no cluster to its timers. They run at a low priority, in the time
+ * that the others spend waiting.
+ */
+const patient: ReadonlyArray<string> = [
+  "packages/reefkv/test/{fromGit.system,package}.test.ts",
+  "packages/sim/test/{determinism,mutants}.test.ts",
+  "scripts/typeErrors.system.test.ts"
+]
+
 const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> = {
   system: [
+    ...patient,
     "**/*.system.test.ts",
     "apps/{dashboard,tab}/test/page.test.ts",
     "apps/playground/test/{gone,growth,kill,playground,restart,stops,transfers,upgrade}.test.ts",
@@ -15,7 +26,7 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/client/test/realCluster.test.ts",
     "packages/ctl/test/{backup,consistencyCheck,ctl,prompt,removeStore,shell,status,unsafe}.test.ts",
     "packages/process/test/{board,frozen,fullDisk,lostScheduler,monitoring,rights,strangers,tls,tracing,upgrade}.test.ts",
-    "packages/reefkv/test/{executable,guides,package,readme,secureGuide,start}.test.ts",
+    "packages/reefkv/test/{executable,guides,readme,secureGuide,start}.test.ts",
     "scripts/release.test.ts"
   ],
   hunt: ["packages/sim/test/random.test.ts"]
@@ -23,10 +34,13 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
 
 export const root = join(import.meta.dir, "..")
 
-const isIn = (tier: keyof typeof patterns, file: string): boolean =>
-  patterns[tier].some((pattern) => new Bun.Glob(pattern).match(file))
+const isIn = (some: ReadonlyArray<string>, file: string): boolean =>
+  some.some((pattern) => new Bun.Glob(pattern).match(file))
 
-export const tierOf = (file: string): Tier => (isIn("hunt", file) ? "hunt" : isIn("system", file) ? "system" : "quick")
+export const isPatient = (file: string): boolean => isIn(patient, file)
+
+export const tierOf = (file: string): Tier =>
+  isIn(patterns.hunt, file) ? "hunt" : isIn(patterns.system, file) ? "system" : "quick"
 
 /** Paths from the root, with `/` between their parts, sorted. */
 export const testFiles = (): ReadonlyArray<string> =>

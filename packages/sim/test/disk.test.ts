@@ -24,7 +24,7 @@ for (const seed of [6, 7]) {
     expect(counts["undecided"]).toBe(0)
     expect(Number(/rot made (\d+)/.exec(lines.join("\n"))?.[1])).toBeGreaterThan(5)
     expect(lines.some((line) => line.includes("PeerDamaged"))).toBe(true)
-  }, 30_000)
+  }, 120_000)
 }
 
 /** Three stores with two keys and without faults. Damaged replicas are not replaced during a test. */
@@ -137,7 +137,7 @@ for (const seed of [4]) {
     expect(crashes).toBeGreaterThan(1)
     expect(copies).toBeGreaterThan(20)
     expect(flips).toBeGreaterThan(20)
-  }, 30_000)
+  }, 120_000)
 }
 
 test("bytes that a run corrupts are corrupted in SQLite's files too, with the same errors", () => {
@@ -149,7 +149,7 @@ test("bytes that a run corrupts are corrupted in SQLite's files too, with the sa
   // No random copies: only the one with the bytes that the run has changed.
   const { flips } = replayDisks(new Map(rotten), 3, 0)
   expect(flips).toBeGreaterThan(rotten.length)
-}, 30_000)
+}, 120_000)
 
 test("the error of a failed replay contains the position of the call", () => {
   const put = (n: number, value: number): DiskCall => ({

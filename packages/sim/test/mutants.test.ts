@@ -78,14 +78,14 @@ test("the search finds mutants and prints the failure", () => {
   for (const [name, says] of quick) expect(out.split("\n").find((line) => line.includes(`\`${name}\``))).toMatch(says)
   expect(out).toContain(`${quick.length} of ${quick.length} found`)
   expect(exitCode).toBe(0)
-}, 60_000)
+}, 120_000)
 
 test("a run with a mutant fails and prints the command that repeats it", () => {
   const { out, exitCode } = run("--seed", "1", "--workload", "splits", "--mutant", "split-without-version")
   expect(out).toContain("means two things")
   expect(out).toContain("bun run sim --seed 1 --workload splits --mutant split-without-version")
   expect(exitCode).toBe(1)
-}, 30_000)
+}, 120_000)
 
 test("an unknown mutant is rejected", () => {
   const { err, exitCode } = run("mutants", "unknown-name")
