@@ -38,6 +38,7 @@ const roomRules = [
     ["port"],
     ["events", "monitoring"],
     ["store", "pd", "dashboard"],
+    ["group"],
     ["parts"]
   ]),
   ...rooms("server-store", "packages/server/src/store", [
@@ -60,6 +61,7 @@ module.exports = {
     only("engine-rocksdb", "packages/engine-rocksdb", ["disk", "engine", "engine-sqlite"]),
     only("core", "packages/core", ["checksum", "engine", "wire"]),
     only("scheduler", "packages/scheduler", ["engine", "wire"]),
+    only("scheduler-group", "packages/scheduler-group", ["core", "engine", "scheduler", "wire"]),
     only("storage", "packages/storage", ["core", "engine", "wire"]),
     only("config", "packages/config", ["core", "scheduler"]),
     only("process", "packages/process", ["client", "config", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "scheduler", "server", "storage", "wire"]),
@@ -68,7 +70,7 @@ module.exports = {
     only("sim", "packages/sim", ["client", "config", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "pd-client", "process", "scheduler", "server", "storage", "wire"]),
     only("ctl", "packages/ctl", ["checksum", "client", "core", "disk", "engine", "grpc", "process", "storage", "wire"]),
     only("reefkv", "packages/reefkv", ["client", "ctl", "process", "wire"]),
-    only("server", "packages/server", ["core", "engine", "grpc", "pd-client", "scheduler", "storage", "wire"]),
+    only("server", "packages/server", ["core", "engine", "grpc", "pd-client", "scheduler", "scheduler-group", "storage", "wire"]),
     {
       name: "client-imports",
       comment: "the network client knows only the wire and its transport; src/embedded alone starts a store in process",

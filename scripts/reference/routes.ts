@@ -67,7 +67,7 @@ export const routesIn = (source: Source): ReadonlyArray<Omit<Route, "port">> => 
 
 /** The folder of a file says which process serves it; both use the others. */
 export const portsOf = (path: string): ReadonlyArray<Port> => {
-  if (/\/server\/src\/(pd|dashboard)\//.test(path)) return ["scheduler"]
+  if (/\/server\/src\/(pd|dashboard|group)\//.test(path)) return ["scheduler"]
   return /\/server\/src\/(store|status)\//.test(path) ? ["store"] : ["scheduler", "store"]
 }
 

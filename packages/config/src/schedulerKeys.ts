@@ -16,7 +16,11 @@ export const schedulerKeys = {
   server: {
     addr: text("127.0.0.1:2379", "The address to listen on, for gRPC, etcd requests and HTTP/1.1 on one port."),
     advertiseAddr: text("", "The address for stores and clients; empty means addr."),
-    name: text("scheduler-1", "The member name that clients receive.")
+    name: text("scheduler-1", "The member name that clients receive."),
+    initialCluster: list(
+      [],
+      "The members of a group of schedulers, this one included, as name=host:port or host:port. Empty: the scheduler runs alone."
+    )
   },
   storage: {
     engine: choice(engineKinds, "sqlite", "The storage engine for the scheduler's data."),

@@ -98,6 +98,13 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     return Effect.map(successful(send), (answer) => (typeof answer === "string" && answer !== "" ? answer : "done"))
   }
 
+  const changeGroup = (method: "DELETE" | "POST", path: string) =>
+    Effect.mapError(change(method, path), (error) =>
+      error.message.startsWith("unknown path")
+        ? new CtlError({ message: "this scheduler runs alone: it was started without server.initial-cluster" })
+        : error
+    )
+
   const stores = Effect.map(get(`${v1}/stores`, formats.Stores), ({ stores }) => stores ?? [])
   return {
     /** What is wrong, what to do next, and the cluster in numbers. */
@@ -156,6 +163,21 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     schedulers: get(`${v1}/schedulers?object`, formats.Schedulers),
     enableScheduler: (name: string) => change("POST", "/schedulers", { name }),
     disableScheduler: (name: string) => change("DELETE", `/schedulers/${encodeURIComponent(name)}`),
+    members: Effect.map(
+      Effect.all([get(`${v1}/members`, formats.Members), get(`${v1}/health`, formats.MemberHealth)]),
+      ([{ leader, members }, health]) =>
+        members.map(({ client_urls, is_learner, name }) => ({
+          name,
+          url: client_urls[0] ?? "",
+          role: name === leader?.name ? "leader" : is_learner === true ? "learner" : "follower",
+          health: health.some((one) => one.name === name && one.health)
+        }))
+    ),
+    removeMember: (name: string) => changeGroup("DELETE", `/members/name/${encodeURIComponent(name)}`),
+    /** Without a name: to any other member. */
+    transferLeadership: (name: string | undefined) =>
+      changeGroup("POST", name === undefined ? "/leader/resign" : `/leader/transfer/${encodeURIComponent(name)}`),
+    keepMemberAlone: changeGroup("POST", "/members/keep-alone"),
     settings: get(`${v1}/config`, formats.Settings),
     changeSetting: (name: string, value: unknown) => change("POST", "/config", { [name]: value })
   }

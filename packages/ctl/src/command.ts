@@ -9,6 +9,7 @@ import { exportLines } from "./commands/export.ts"
 import { gc } from "./commands/gc.ts"
 import { importLines } from "./commands/import.ts"
 import { get, put, remove, scan } from "./commands/keyValue.ts"
+import { member } from "./commands/member.ts"
 import { addPeer, cancel, operators, removePeer, scatter, transferLeader } from "./commands/operators.ts"
 import { makePrompt } from "./commands/prompt.ts"
 import { raft } from "./commands/raft.ts"
@@ -35,6 +36,7 @@ const groups = [
       config,
       removeStore,
       keepStore,
+      member,
       split,
       transferLeader,
       addPeer,

@@ -54,6 +54,14 @@ export type PdStore = typeof PdStore.Type
 
 export const Stores = Schema.Struct({ count: Schema.Number, stores: Schema.NullOr(Schema.Array(PdStore)) })
 export const Regions = Schema.Struct({ count: Schema.Number, regions: Schema.NullOr(Schema.Array(PdRegion)) })
+const PdMember = Schema.Struct({
+  name: Schema.String,
+  client_urls: Schema.Array(Schema.String),
+  /** PD has no such field. */
+  is_learner: Schema.optional(Schema.Boolean)
+})
+export const Members = Schema.Struct({ members: Schema.Array(PdMember), leader: Schema.optional(PdMember) })
+export const MemberHealth = Schema.Array(Schema.Struct({ name: Schema.String, health: Schema.Boolean }))
 export const Operators = Schema.NullOr(Schema.Array(Schema.String))
 export const Schedulers = Schema.Array(
   Schema.Struct({ name: Schema.String, enabled: Schema.Boolean, diagnostic: Schema.String })

@@ -19,6 +19,8 @@ const addressesOf = (member: pdpb.Member | undefined): ReadonlyArray<string> =>
 export class Members {
   /** Undefined until a member has answered. From then on members of other clusters are ignored. */
   clusterId: ClusterId | undefined
+  /** True if the leader's last list has other members, which can take its place. */
+  hasSeveral = false
   /** They are kept for good: the members' own addresses may not be reachable from this machine. */
   private readonly given: ReadonlyArray<string>
   private readonly staysWithSoleMember: boolean
@@ -56,6 +58,7 @@ export class Members {
     this.clusterId ??= clusterId
     if (clusterId !== this.clusterId) return { type: "foreign", address, clusterId }
     const ofLeader = addressesOf(leader)
+    if (ofLeader.includes(address)) this.hasSeveral = members.length > 1
     if (this.staysWithSoleMember && members.length === 1 && members[0]?.memberId === leader?.memberId) {
       this.learnt = [address]
       return { type: "leader", address, clusterId }

@@ -6,6 +6,7 @@
  *
  * Concurrent callers share one search. After the first leader is found, it is asked for the member list at intervals.
  * Otherwise a quiet connection would miss the members that join, and could not go on without those that it knows.
+ * The leader of several members is asked more often: if its machine dies, no call fails, and another member leads soon.
  */
 import { type GrpcChannel, GrpcCode, GrpcError, isDenial } from "@reefkv/grpc"
 import { type ClusterId, pdpb, services } from "@reefkv/wire"
@@ -27,6 +28,9 @@ export interface PdTimes {
   /** The interval at which the member list is read. */
   readonly refreshMs: number
 }
+
+/** The leader of several members is asked this many times per `refreshMs`, and has the same time to answer. */
+const probesPerRefresh = 10
 
 export const defaultPdTimes: PdTimes = { attemptMs: 3_000, patienceMs: 100, refreshMs: 10_000 }
 
@@ -89,6 +93,7 @@ export const makePdConnection = Effect.fnUntraced(function* (
   let current: PdLeader | undefined
   let last: { readonly leader: PdLeader; readonly replaced: Deferred.Deferred<void> } | undefined
   let search: Search | undefined
+  let isProbing = false
 
   const channelTo = Effect.fnUntraced(function* (address: string) {
     const known = channels.get(address)
@@ -111,6 +116,7 @@ export const makePdConnection = Effect.fnUntraced(function* (
   }
 
   const adopt = (channel: PdChannel, clusterId: ClusterId): PdLeader => {
+    probeIfSeveral()
     const before = last
     if (before?.leader.channel === channel && before.leader.clusterId === clusterId) {
       current = before.leader
@@ -172,19 +178,27 @@ export const makePdConnection = Effect.fnUntraced(function* (
       return Effect.timeoutOrElse(result, { duration, orElse: () => unanswered("no answer in time") })
     })
 
-  const refresh = Effect.gen(function* () {
-    const asked = current
-    if (asked !== undefined) {
-      const verdict = members.onAnswer(
-        asked.channel.address,
-        yield* askMembers(asked.channel, Number.POSITIVE_INFINITY)
-      )
-      // An expired token is renewed by the next call, and says nothing about the leader.
-      if (verdict.type !== "leader" && !(verdict.type === "failed" && isDenial(verdict.error))) lose(asked)
-    }
-    // Callers report a search that fails; here the next interval tries again.
-    yield* Effect.ignore(leader())
-  })
+  const askLeaderWithin = (timeoutMs: number) =>
+    Effect.gen(function* () {
+      const asked = current
+      if (asked !== undefined) {
+        const verdict = members.onAnswer(asked.channel.address, yield* askMembers(asked.channel, nowMs() + timeoutMs))
+        // An expired token is renewed by the next call, and says nothing about the leader.
+        if (verdict.type !== "leader" && !(verdict.type === "failed" && isDenial(verdict.error))) lose(asked)
+        probeIfSeveral()
+      }
+      // Callers report a search that fails; here the next interval tries again.
+      yield* Effect.ignore(leader())
+    })
+  const refresh = askLeaderWithin(Number.POSITIVE_INFINITY)
+  const probeMs = times.refreshMs / probesPerRefresh
+  const probe = askLeaderWithin(probeMs)
+  const probeIfSeveral = (): void => {
+    if (isProbing || !members.hasSeveral) return
+    isProbing = true
+    const turn = Effect.suspend(() => (members.hasSeveral ? probe : Effect.void))
+    fork(Effect.forever(Effect.andThen(Effect.sleep(probeMs), turn)))
+  }
 
   return {
     times,

@@ -191,6 +191,21 @@ withGroup(
   }
 )
 
+withGroup("a silent leader of several members is replaced within two seconds", [a], function* ({ find, group, pd }) {
+  const { leader } = yield* find
+  group.own[a] = silent
+  group.leader = b
+  expect((yield* timed(leader.replaced)).ms).toBeLessThan(2_000 + patienceMs)
+  expect(pd.current().channel.address).toBe(b)
+})
+
+withGroup("the only member is asked once per interval", [a], function* ({ find, group }) {
+  group.members = [a]
+  yield* find
+  yield* TestClock.adjust(refreshMs + 10)
+  expect(group.asked).toEqual([a, a])
+})
+
 withGroup(
   "a member of another cluster is ignored, with its member list",
   [a, "x:1"],

@@ -40,6 +40,22 @@ const certificatesIn = (path: string, tls: Tls, warn: (text: string) => void): R
   return readRightsFile(path, warn).set(own, Client.ofCertificate(own, { server: true }))
 }
 
+/** Without a file of rights: only certificates with the common name of this process are servers. */
+export const ownNameOnly = (tls: Tls): Effect.Effect<Clients, string> =>
+  Effect.try({
+    try: () => {
+      const own = commonNameOf(tls)
+      const certificates = new Map([[own, Client.ofCertificate(own, { server: true })]])
+      const rules: AccessRules = { allowedNames: undefined, certificates, tokenKeys: undefined }
+      // Only tokens need the time.
+      return new Clients(
+        () => rules,
+        () => 0
+      )
+    },
+    catch: messageOf
+  })
+
 /** Fails with a message for the operator if a file cannot be used now. */
 export const makeClients = Effect.fnUntraced(function* ({
   allowedNames,

@@ -1,14 +1,17 @@
 /** The layers of one scheduler, from its configuration: engine, scheduler and server. */
 import { ConfigProblems, type schedulerKeys, type Values } from "@reefkv/config"
+import { Security } from "@reefkv/grpc"
 import { validateSchedulerConfig } from "@reefkv/scheduler"
-import { SchedulerServer, schedulerServerLayerInDirectory } from "@reefkv/server"
+import { memberServerLayerInDirectory, SchedulerServer, schedulerServerLayerInDirectory } from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { Effect, Layer } from "effect"
 import { parseAddress } from "./address.ts"
 import { connectKeys } from "./connectKeys.ts"
 import { loadEngine } from "./engines.ts"
 import { expandHome } from "./expandHome.ts"
+import { parseInitialCluster } from "./initialCluster.ts"
 import { layerMachineTime } from "./machineTime.ts"
+import { ownNameOnly } from "./rights.ts"
 import { obeyRules } from "./sectionRules.ts"
 import { securityLayer } from "./security.ts"
 
@@ -50,5 +53,31 @@ export const schedulerProcess = (values: SchedulerValues, dashboardFiles?: Dashb
       ).pipe(Layer.provide(layerMachineTime), Layer.provide(securityLayer(values.security)))
     })
   )
+
+/** As `schedulerProcess`, for a member of a group: `server.initial-cluster` is set. */
+export const memberProcess = (values: SchedulerValues, dashboardFiles?: DashboardOptions["files"]) =>
+  Layer.unwrap(
+    Effect.gen(function* () {
+      const { host, port } = yield* parseAddress("server.addr", values.server.addr)
+      const seats = yield* parseInitialCluster(values.server)
+      yield* obeyRules("schedule", values.schedule, validateSchedulerConfig)
+      if (values.recovery.clusterId !== "") {
+        const problem =
+          "recovery.cluster-id: recover with one scheduler alone, and set server.initial-cluster afterwards"
+        return yield* new ConfigProblems({ problems: [problem] })
+      }
+      const engine = yield* loadEngine(values.storage.engine)
+      const files = { directory: expandHome(values.storage.dataDir), cacheBytes: schedulerCacheBytes }
+      const { tls } = yield* Security
+      const { caPath, rightsPath } = values.security
+      const peers =
+        tls === undefined || caPath === "" || rightsPath !== ""
+          ? undefined
+          : yield* Effect.mapError(ownNameOnly(tls), (text) => new ConfigProblems({ problems: [`security: ${text}`] }))
+      const dashboard = { connectKeys, files: dashboardFiles }
+      const options = { host, port, ...seats, config: values.schedule, dashboard, peers }
+      return memberServerLayerInDirectory(options, engine, files)
+    })
+  ).pipe(Layer.provide(layerMachineTime), Layer.provide(securityLayer(values.security)))
 
 export { SchedulerServer }

@@ -14,7 +14,7 @@ import { type EtcdService, makeEtcd } from "./etcd/EtcdService.ts"
 import { makeKeyspaces } from "./keyspaces/Keyspaces.ts"
 import { makeResourceGroups } from "./keyspaces/ResourceGroups.ts"
 import { OperatorController } from "./operators/OperatorController.ts"
-import { makeCommandLog, peekRecords } from "./persist.ts"
+import { type CommandLog, makeCommandLog, peekRecords } from "./persist.ts"
 import { findProblems } from "./problems/findProblems.ts"
 import { type SchedulerConfig, schedulerNames, validateSchedulerConfig } from "./SchedulerConfig.ts"
 import { type SchedulerError, schedulerError } from "./SchedulerError.ts"
@@ -46,6 +46,10 @@ export interface SchedulerOptions {
   readonly clusterId?: ClusterId
   /** The cluster `clusterId` exists, and its scheduler's data is lost. Without effect if there is data. */
   readonly isRecovery?: boolean
+  /** Where the records are written. Default: directly to the engine. */
+  readonly log?: CommandLog
+  /** An upper limit for `tsoSaveIntervalMs`. */
+  readonly tsoWindowMsMax?: number
 }
 
 /** The refusals of `makeScheduler`, before the files are opened and perhaps converted. So a refused start changes no byte. */
@@ -61,7 +65,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   const clock = yield* Clock.Clock
   const random = yield* Random.Random
   const events = yield* SchedulerEvents
-  const log = makeCommandLog(engine)
+  const log = options.log ?? makeCommandLog(engine)
   let persisted = yield* log.load
   if (
     options.isRecovery === true &&
@@ -103,7 +107,8 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     makeIdAllocator(log, persisted.idWindowEnd, () => config.idReserveStep),
     { cluster, config: () => config, nowMs, nowUnixMs: () => clock.currentTimeMillisUnsafe() }
   )
-  const tso = yield* makeTso(log, clock, persisted, () => config.tsoSaveIntervalMs)
+  const { tsoWindowMsMax = Number.POSITIVE_INFINITY } = options
+  const tso = yield* makeTso(log, clock, persisted, () => Math.min(config.tsoSaveIntervalMs, tsoWindowMsMax))
   yield* Effect.addFinalizer(() => tso.close)
   const runTimer = yield* FiberSet.makeRuntime<never, void, never>()
   const ownEtcd = makeEtcd({

@@ -6,7 +6,7 @@
  * Before the bootstrap, methods fail with `notBootstrapped`. Exceptions are `isBootstrapped`, `bootstrap`, `allocId`,
  * `tso`, members, records and configuration.
  */
-import type { ClusterId, metapb, pdpb, RegionId, StoreId } from "@reefkv/wire"
+import type { ClusterId, MemberId, metapb, pdpb, RegionId, StoreId } from "@reefkv/wire"
 import { Context, type Effect, type Stream } from "effect"
 import type { Liveness } from "./cluster/StoreInfo.ts"
 import type { EtcdService } from "./etcd/EtcdService.ts"
@@ -146,8 +146,14 @@ export interface SchedulerServiceShape extends Records {
   readonly status: Effect.Effect<ClusterStatus>
 
   // Members.
-  /** All members (one today) and the leader. `clientUrls` is empty before `announce`. */
-  readonly members: Effect.Effect<{ readonly members: ReadonlyArray<pdpb.Member>; readonly leader: pdpb.Member }>
+  /** All members and the leader. `clientUrls` is empty before `announce`. */
+  readonly members: Effect.Effect<{
+    readonly members: ReadonlyArray<pdpb.Member>
+    readonly leader: pdpb.Member
+    /** In a group: the members that do not vote, and those that do not answer. */
+    readonly learnerIds?: ReadonlyArray<MemberId>
+    readonly silentIds?: ReadonlyArray<MemberId>
+  }>
   announce(member: MemberInfo): Effect.Effect<void>
 
   // Ids and time.

@@ -14,6 +14,7 @@ export {
 } from "./keyspaces/Keyspaces.ts"
 export { keyspaceIdOf, makeResourceGroups, type ResourceGroups } from "./keyspaces/ResourceGroups.ts"
 export { type LocalRegionWithLeader, type LocalSchedulerClient, makeLocalClient } from "./localClient.ts"
+export { batchOf, type CommandLog, deleteIdentity, makeCommandLog, peekRecords } from "./persist.ts"
 export { type Problem, problemSeverities } from "./problems/findProblems.ts"
 export { votersAmong } from "./replicaCounts.ts"
 export { admitScheduler, makeScheduler, type SchedulerOptions, schedulerLayer } from "./Scheduler.ts"
@@ -41,6 +42,7 @@ export {
   type StoreStatus,
   type Timestamp
 } from "./SchedulerService.ts"
+export { randomClusterId, skipLostWindows } from "./service/identity.ts"
 export type { RecordEntry } from "./service/Records.ts"
 export { SAVED_SAFE_POINT_KEY } from "./service/savedSafePoint.ts"
 export { makeSingleStoreScheduler, type SingleStoreScheduler } from "./singleStore.ts"

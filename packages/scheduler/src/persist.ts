@@ -1,6 +1,6 @@
 /**
  * The scheduler's records on disk. All changes are commands, and `write` is the only way to disk, so that the same commands
- * can be proposed to a Raft group later. The records are in column family `default` of the scheduler's own engine. Keys,
+ * can be proposed to a Raft group. The records are in column family `default` of the scheduler's own engine. Keys,
  * numbers and JSON are readable text, kvproto records are encoded messages.
  *
  *   scheduler/cluster-id · member-id · bootstrapped · cluster · config · id-window · tso-window · time
@@ -220,6 +220,19 @@ const addTo = (batch: WriteBatch, command: Command): void => {
   }
 }
 
+/** The puts and deletes of the commands. */
+export const batchOf = (commands: ReadonlyArray<Command>): WriteBatch => {
+  const batch = new WriteBatch()
+  for (const command of commands) addTo(batch, command)
+  return batch
+}
+
+/** Deletes the ids. A scheduler that runs alone, of any release, then refuses the directory as that of another program. */
+export const deleteIdentity = (batch: WriteBatch): void => {
+  batch.delete("default", key("cluster-id"))
+  batch.delete("default", key("member-id"))
+}
+
 export interface CommandLog {
   /** Atomic. Durable on return with `sync`; otherwise a crash can lose the latest writes. */
   write(commands: ReadonlyArray<Command>, options: { readonly sync: boolean }): Effect.Effect<void, SchedulerError>
@@ -317,11 +330,9 @@ export const makeCommandLog = (engine: EngineService): CommandLog => {
   }
   return {
     write: (commands, options) =>
-      Effect.suspend(() => {
-        const batch = new WriteBatch()
-        for (const command of commands) addTo(batch, command)
-        return engine.write(batch, options)
-      }).pipe(Effect.mapError((cause) => unavailable("writing", cause))),
+      Effect.suspend(() => engine.write(batchOf(commands), options)).pipe(
+        Effect.mapError((cause) => unavailable("writing", cause))
+      ),
     sync: Effect.mapError(engine.sync, (cause) => unavailable("syncing", cause)),
     load: read("loading", () => {
       const cluster = engine.latest.get("default", key("cluster"))

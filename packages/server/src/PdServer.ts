@@ -5,7 +5,7 @@
  * interrupts the remaining handlers.
  */
 
-import { type ListenError, makeGrpcServer, Security } from "@reefkv/grpc"
+import { type Binding, type ListenError, makeGrpcServer, Security } from "@reefkv/grpc"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import type { ClusterId } from "@reefkv/wire"
 import { Clock, Effect, type Scope } from "effect"
@@ -19,7 +19,7 @@ import { pdRoutes } from "./pd/http/pdRoutes.ts"
 import { PdCounts } from "./pd/PdCounts.ts"
 import { makePdService } from "./pd/PdService.ts"
 import { guardHttp } from "./port/guardHttp.ts"
-import { json, makeHttpServer } from "./port/HttpServer.ts"
+import { type HttpHandler, type HttpRequest, type HttpResponse, json, makeHttpServer } from "./port/HttpServer.ts"
 import { formatAddress, listen, type OnePort, parseAddress } from "./port/OnePort.ts"
 import { routesHandler } from "./port/Routes.ts"
 
@@ -53,6 +53,85 @@ const WILDCARDS: ReadonlyArray<string> = ["0.0.0.0", "::", ""]
 const reachable = (host: string, port: number): string =>
   WILDCARDS.includes(host) ? formatAddress("127.0.0.1", port) : formatAddress(host, port)
 
+/** What a port does with the requests for one scheduler, without its access rules. */
+export interface PdHandlers {
+  readonly bindings: ReadonlyArray<Binding>
+  readonly http: HttpHandler
+}
+
+/** The host names under which browsers may use the dashboard, besides those of the machine. */
+export const hostNamesOf = (options: PdServerOptions): ReadonlyArray<string> => [
+  options.host,
+  parseAddress(options.advertiseAddress ?? "")?.host ?? ""
+]
+
+export const foreignPageRefusal = (request: HttpRequest): HttpResponse | undefined =>
+  // PD's API accepts a body of any type, so a web page could send it a form.
+  request.method !== "GET" && isForeign(request)
+    ? json("pages of other origins must not change the cluster", 403)
+    : undefined
+
+/** The counters of a process, which follow its events until the scope closes. */
+export const makePdCounts = Effect.fnUntraced(function* (events: ProcessEvents) {
+  const clock = yield* Clock.Clock
+  const counts = new PdCounts(() => Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
+  yield* Effect.acquireRelease(
+    Effect.sync(() => events.listenToRare(({ event }) => counts.onEvent(event))),
+    (stop) => Effect.sync(stop)
+  )
+  return counts
+})
+
+/** `process`: what outlives a scheduler that is one term of a group. */
+export const makePdHandlers = Effect.fnUntraced(function* (
+  scheduler: SchedulerServiceShape,
+  options: PdServerOptions,
+  process: {
+    readonly events: ProcessEvents
+    readonly counts: PdCounts
+    readonly startSeconds: number
+    readonly port: () => OnePort | undefined
+  }
+): Effect.fn.Return<PdHandlers, never, Scope.Scope> {
+  const { counts, events, port, startSeconds } = process
+  const { tls } = yield* Security
+  const { bindings } = yield* makePdService(scheduler, counts)
+  const routes = pdRoutes({ scheduler, portCounters: () => port()?.counters, counts, startSeconds })
+  const pd = routesHandler([...routes, eventsRoute(events)])
+  const dashboard = yield* makeDashboard({
+    scheduler,
+    events,
+    hostNames: () => hostNamesOf(options),
+    endpoint: () => {
+      const local = reachable(options.host, port()?.port ?? options.port)
+      // A certificate may have only the name for clients.
+      return tls === undefined ? local : options.advertiseAddress || local
+    },
+    dashboard: options.dashboard ?? {}
+  })
+  const http: HttpHandler = (request) => {
+    if (isDashboardPath(request.path)) return dashboard(request)
+    const refusal = foreignPageRefusal(request)
+    return refusal === undefined ? pd(request) : Effect.succeed(refusal)
+  }
+  return { bindings, http }
+})
+
+/** Listens, and applies the access rules. */
+export const openPdPort = Effect.fnUntraced(function* (
+  handlers: PdHandlers,
+  { host, port }: PdServerOptions
+): Effect.fn.Return<OnePort, ListenError, Scope.Scope> {
+  const access = yield* PortAccess
+  const grpc = yield* makeGrpcServer({
+    bindings: guardBindings(access, handlers.bindings),
+    refusalOf: refusalOfCall(access),
+    graceMs: PD_CLOSE_GRACE_MS
+  })
+  const http = yield* makeHttpServer(guardHttp(access, handlers.http), { refusalOf: refusalOfCall(access) })
+  return yield* listen({ host, port, onGrpc: grpc.accept, onHttp: http.accept })
+})
+
 export const makePdServer = Effect.fnUntraced(function* (
   scheduler: SchedulerServiceShape,
   options: PdServerOptions,
@@ -61,50 +140,16 @@ export const makePdServer = Effect.fnUntraced(function* (
 ): Effect.fn.Return<PdServer, ListenError, Scope.Scope> {
   const clock = yield* Clock.Clock
   const nowMs = () => clock.currentTimeMillisUnsafe()
-  const counts = new PdCounts(() => Number(clock.monotonicTimeNanosUnsafe()) / 1e6)
-  const service = yield* makePdService(scheduler, counts)
-  const access = yield* PortAccess
   const { tls } = yield* Security
-  const grpc = yield* makeGrpcServer({
-    bindings: guardBindings(access, service.bindings),
-    refusalOf: refusalOfCall(access),
-    graceMs: PD_CLOSE_GRACE_MS
-  })
-  let onePort: OnePort | undefined
-  const routes = pdRoutes({
-    scheduler,
-    portCounters: () => onePort?.counters,
-    counts,
-    startSeconds: Math.floor(nowMs() / 1_000)
-  })
   const events = given ?? makeProcessEvents(nowMs)
-  yield* Effect.acquireRelease(
-    Effect.sync(() => events.listenToRare(({ event }) => counts.onEvent(event))),
-    (stop) => Effect.sync(stop)
-  )
-  const pd = routesHandler([...routes, eventsRoute(events)])
-  const dashboard = yield* makeDashboard({
-    scheduler,
+  let onePort: OnePort | undefined
+  const handlers = yield* makePdHandlers(scheduler, options, {
     events,
-    hostNames: () => [options.host, parseAddress(options.advertiseAddress ?? "")?.host ?? ""],
-    endpoint: () => {
-      const local = reachable(options.host, onePort?.port ?? options.port)
-      // A certificate may have only the name for clients.
-      return tls === undefined ? local : options.advertiseAddress || local
-    },
-    dashboard: options.dashboard ?? {}
+    counts: yield* makePdCounts(events),
+    startSeconds: Math.floor(nowMs() / 1_000),
+    port: () => onePort
   })
-  const http = yield* makeHttpServer(
-    guardHttp(access, (request) => {
-      if (isDashboardPath(request.path)) return dashboard(request)
-      // PD's API accepts a body of any type, so a web page could send it a form.
-      return request.method !== "GET" && isForeign(request)
-        ? Effect.succeed(json("pages of other origins must not change the cluster", 403))
-        : pd(request)
-    }),
-    { refusalOf: refusalOfCall(access) }
-  )
-  onePort = yield* listen({ host: options.host, port: options.port, onGrpc: grpc.accept, onHttp: http.accept })
+  onePort = yield* openPdPort(handlers, options)
   const advertiseAddress = options.advertiseAddress || reachable(options.host, onePort.port)
   const url = `${tls === undefined ? "http" : "https"}://${advertiseAddress}`
   // Before this call the member has no URLs; clients treat that as "no leader" and retry.

@@ -10,6 +10,12 @@ export {
   storeEventLine
 } from "./events/eventLine.ts"
 export { changeOf, makeFirstReport } from "./events/firstReport.ts"
+export {
+  layer as memberServerLayer,
+  layerInDirectory as memberServerLayerInDirectory,
+  MemberServer,
+  type MemberServerOptions
+} from "./memberServer.ts"
 export { readEventStream } from "./port/readEventStream.ts"
 export {
   layer as schedulerServerLayer,

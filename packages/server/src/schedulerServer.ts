@@ -13,6 +13,7 @@ import {
   SchedulerService,
   schedulerLayer
 } from "@reefkv/scheduler"
+import { refuseMemberDirectory } from "@reefkv/scheduler-group"
 import { Clock, Context, Effect, Layer } from "effect"
 import { makeProcessEvents, type ProcessEvents, recordedBy } from "./events/ProcessEvent.ts"
 import { makePdServer, type PdServer, type PdServerOptions } from "./PdServer.ts"
@@ -56,7 +57,9 @@ export const layerInDirectory = (
   Layer.unwrap(
     Effect.gen(function* () {
       const peek = yield* factory.peek?.(files.directory) ?? Effect.succeed(emptyPeek)
-      yield* admitScheduler(peek, options.scheduler)
+      yield* Effect.tapError(admitScheduler(peek, options.scheduler), ({ reason }) =>
+        reason === "refused" ? refuseMemberDirectory(peek) : Effect.void
+      )
       // The server binds its port only when the scheduler runs, so this tries it.
       const turnAway = (socket: Socket) => void socket.destroy()
       yield* listen({ host: options.host, port: options.port, onGrpc: turnAway, onHttp: turnAway })

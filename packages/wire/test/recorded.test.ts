@@ -42,8 +42,8 @@ test("the recorded bytes contain most messages", () => {
     .trimEnd()
     .split("\n")
   const seen = new Set(lines.map((line) => (JSON.parse(line) as Recording).message))
-  // kvproto has no messages of Deno KV; packages/reefkv tests those with Deno's clients.
-  const ofKvproto = codecs.filter(({ name }) => !name.startsWith("denokv."))
+  // kvproto has no messages of Deno KV, which packages/reefkv tests with Deno's clients, nor of our group of schedulers.
+  const ofKvproto = codecs.filter(({ name }) => !/^(denokv|grouppb)\./.test(name))
   expect(seen.size).toBeGreaterThan(0.9 * ofKvproto.length)
 })
 

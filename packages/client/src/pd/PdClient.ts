@@ -94,7 +94,10 @@ export const pdClientOver = Effect.fnUntraced(function* (
     const defer = (task: () => void) => turns.scheduleTask(task, 0)
     const stream = new TimestampStream(leader.channel, leader.header, fork, defer, attemptMs)
     timestamps = { leader, stream }
-    before?.stream.reset("another scheduler is the leader")
+    const why = "another scheduler is the leader"
+    before?.stream.reset(why)
+    // Callers must not wait for a silent leader once another member leads.
+    if (connection.addresses().length > 1) fork(Effect.map(leader.replaced, () => stream.reset(why)))
     return stream
   }
 

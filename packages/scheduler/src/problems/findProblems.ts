@@ -16,6 +16,7 @@ export const problemSeverities = {
   "no-store": "critical",
   "no-quorum": "critical",
   "disk-full": "critical",
+  "silent-scheduler": "warning",
   "silent-store": "warning",
   "damaged-replica": "warning",
   "older-copy": "warning",

@@ -14,6 +14,8 @@ const randomId = (bits: number) => Effect.map(Random.next, (double) => BigInt(Ma
 const clusterIdBits = 63
 const memberIdBits = 64
 
+export const randomClusterId: Effect.Effect<ClusterId> = /* @__PURE__ */ randomId(clusterIdBits)
+
 export interface Identity {
   readonly clusterId: ClusterId
   readonly memberId: MemberId
@@ -37,6 +39,20 @@ export const takeOver = Effect.fnUntraced(function* (log: CommandLog, clusterId:
       { type: "takeOver" },
       { type: "idWindow", end: nowMs },
       { type: "tsoWindow", untilMs: nowMs + timestampLeadMs }
+    ],
+    { sync: true }
+  )
+})
+
+/** For records that may lack their last writes: ids and timestamps go on above all that were allocated, as after `takeOver`. */
+export const skipLostWindows = Effect.fnUntraced(function* (log: CommandLog, nowUnixMs: number) {
+  const nowMs = Math.floor(nowUnixMs)
+  const { idWindowEnd, time, tsoWindowMs } = yield* log.load
+  const ownMs = nowMs + Math.max(0, time?.aheadMs ?? 0)
+  yield* log.write(
+    [
+      { type: "idWindow", end: Math.max(idWindowEnd, nowMs) },
+      { type: "tsoWindow", untilMs: Math.max(tsoWindowMs, ownMs) + timestampLeadMs }
     ],
     { sync: true }
   )
@@ -67,7 +83,7 @@ export const identify = Effect.fnUntraced(function* (
   wanted?: ClusterId
 ): Effect.fn.Return<Identity, SchedulerError> {
   yield* checkIdentity(persisted, wanted)
-  const clusterId: ClusterId = persisted.clusterId ?? wanted ?? (yield* randomId(clusterIdBits))
+  const clusterId: ClusterId = persisted.clusterId ?? wanted ?? (yield* randomClusterId)
   const memberId = persisted.memberId ?? (yield* randomId(memberIdBits))
   if (persisted.clusterId === undefined || persisted.memberId === undefined) {
     yield* log.write([{ type: "identity", clusterId, memberId }], { sync: true })

@@ -104,6 +104,7 @@ const levels: Readonly<Record<Level | "keys", ReadonlyArray<Served>>> = {
     Tikv.methods.BatchRaft,
     Tikv.methods.Snapshot,
     Deadlock.methods.Detect,
+    ...Object.values(services.Group.methods),
     PD.methods.Bootstrap,
     PD.methods.AllocID,
     PD.methods.PutStore,

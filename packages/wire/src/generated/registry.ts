@@ -15,6 +15,7 @@ import * as denokv from "./denokv.ts"
 import * as eraftpb from "./eraftpb.ts"
 import * as errorpb from "./errorpb.ts"
 import * as etcdserverpb from "./etcdserverpb.ts"
+import * as grouppb from "./grouppb.ts"
 import * as health from "./health.ts"
 import * as keyspacepb from "./keyspacepb.ts"
 import * as kvrpcpb from "./kvrpcpb.ts"
@@ -149,6 +150,11 @@ export const codecs: readonly Codec<object>[] = [
   etcdserverpb.AuthStatusResponse,
   etcdserverpb.AuthenticateRequest,
   etcdserverpb.AuthenticateResponse,
+  grouppb.Member,
+  grouppb.HelloRequest,
+  grouppb.HelloResponse,
+  grouppb.JoinRequest,
+  grouppb.JoinResponse,
   health.HealthCheckRequest,
   health.HealthCheckResponse,
   keyspacepb.KeyspaceMeta,

@@ -11,6 +11,7 @@ import * as coprocessor from "./coprocessor.ts"
 import * as deadlock from "./deadlock.ts"
 import * as debugpb from "./debugpb.ts"
 import * as etcdserverpb from "./etcdserverpb.ts"
+import * as grouppb from "./grouppb.ts"
 import * as health from "./health.ts"
 import * as keyspacepb from "./keyspacepb.ts"
 import * as kvrpcpb from "./kvrpcpb.ts"
@@ -243,6 +244,28 @@ export const Auth = {
       path: "/etcdserverpb.Auth/Authenticate",
       request: etcdserverpb.AuthenticateRequest,
       response: etcdserverpb.AuthenticateResponse,
+      requestStream: false,
+      responseStream: false
+    }
+  }
+} as const satisfies Service
+
+export const Group = {
+  name: "grouppb.Group",
+  methods: {
+    Hello: {
+      name: "Hello",
+      path: "/grouppb.Group/Hello",
+      request: grouppb.HelloRequest,
+      response: grouppb.HelloResponse,
+      requestStream: false,
+      responseStream: false
+    },
+    Join: {
+      name: "Join",
+      path: "/grouppb.Group/Join",
+      request: grouppb.JoinRequest,
+      response: grouppb.JoinResponse,
       requestStream: false,
       responseStream: false
     }

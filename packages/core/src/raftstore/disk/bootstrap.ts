@@ -166,6 +166,17 @@ export const bootstrap = Effect.fnUntraced(function* (
   return accepted ? prepared : undefined
 })
 
+/**
+ * For stores that agree on their ids and their first region without a scheduler. All voters of `region` must start with the
+ * same data. A store without `region` gets its peer from the leader.
+ */
+export const putPreparedStore = (batch: WriteBatch, ident: StoreIdent, region: metapb.Region | undefined): void => {
+  putStoreIdent(batch, ident)
+  if (region === undefined) return
+  putRegionState(batch, { kind: "Normal", region, removedPeerId: 0 })
+  putApplyState(batch, region.id, initialApplyState)
+}
+
 const firstRegion = (id: number, peer: { readonly id: number; readonly storeId: StoreId }): metapb.Region =>
   metapb.Region.create({ id, regionEpoch: { ...initialEpoch }, peers: [metapb.Peer.create(peer)] })
 

@@ -117,16 +117,26 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
     ),
     /** The members, each with its health. */
     get(`${v1}/health`, () =>
-      Effect.map(scheduler.members, ({ members }) =>
-        json(members.map((m) => ({ name: m.name, member_id: m.memberId, client_urls: m.clientUrls, health: true })))
+      Effect.map(scheduler.members, ({ members, silentIds = [] }) =>
+        json(
+          members.map((m) => ({
+            name: m.name,
+            member_id: m.memberId,
+            client_urls: m.clientUrls,
+            health: !silentIds.includes(m.memberId)
+          }))
+        )
       )
     ),
     /** The members and their leader. */
     get(`${v1}/members`, () =>
-      Effect.map(scheduler.members, ({ members, leader }) =>
+      Effect.map(scheduler.members, ({ members, leader, learnerIds = [] }) =>
         json({
           header: { cluster_id: scheduler.clusterId },
-          members: members.map(memberJson),
+          members: members.map((m) => ({
+            ...memberJson(m),
+            ...(learnerIds.includes(m.memberId) && { is_learner: true })
+          })),
           leader: memberJson(leader),
           etcd_leader: memberJson(leader)
         })

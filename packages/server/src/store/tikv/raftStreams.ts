@@ -5,15 +5,25 @@
  * A message for another store or cluster means that the sender has an outdated address. The stream is rejected, so that the
  * sender asks the scheduler for the address again.
  */
-import type { SnapshotRefused } from "@reefkv/core"
+import type { RouterService, SnapshotRefused } from "@reefkv/core"
 import { type Binding, clientStream, type Flow, GrpcCode, type Inbound, type Reply } from "@reefkv/grpc"
-import { type raft_serverpb, services } from "@reefkv/wire"
+import { type ClusterId, type raft_serverpb, services } from "@reefkv/wire"
 import { Cause, Effect, FiberSet, Queue, type Scope, Stream } from "effect"
 import { wrongCluster } from "../transport/clusterHeader.ts"
 import { isSealed, sealedBatchRaft, sealedSnapshot, watchSeals } from "../transport/raftSeal.ts"
-import type { TikvCalls } from "./TikvCalls.ts"
+import type { TikvLimits } from "./TikvCalls.ts"
 
 const { methods } = services.Tikv
+
+/** The part of TikvCalls that a member of a group of schedulers has too. */
+interface RaftCalls {
+  count(name: string): void
+  readonly parts: {
+    readonly clusterId: ClusterId
+    readonly router: Pick<RouterService, "storeId" | "onRaftMessages" | "onSnapshot">
+    readonly limits: Pick<TikvLimits, "snapshotChunksWaitingMax">
+  }
+}
 
 /** The stream ended before the last chunk. */
 class SnapshotCut extends Error {
@@ -21,7 +31,7 @@ class SnapshotCut extends Error {
 }
 
 export const raftBindings = Effect.fnUntraced(function* (
-  calls: TikvCalls
+  calls: RaftCalls
 ): Effect.fn.Return<ReadonlyArray<Binding>, never, Scope.Scope> {
   const fork = yield* FiberSet.makeRuntime<never, void, never>()
   return [
@@ -43,7 +53,7 @@ export const raftBindings = Effect.fnUntraced(function* (
 
 type StreamBinding = Extract<Binding, { readonly kind: "clientStream" }>
 
-const ofOwnCluster = (calls: TikvCalls, binding: StreamBinding): StreamBinding => ({
+const ofOwnCluster = (calls: RaftCalls, binding: StreamBinding): StreamBinding => ({
   ...binding,
   start: (reply, flow, call) => {
     const refusal = wrongCluster(call, calls.parts.clusterId)
@@ -60,7 +70,7 @@ const sealedOrPlain = <M>(bind: (method: M) => StreamBinding, plain: M, sealed: 
 }
 
 const messagesInto = <Frame>(
-  calls: TikvCalls,
+  calls: RaftCalls,
   reply: Reply<raft_serverpb.Done>,
   messagesOf: (frame: Frame) => ReadonlyArray<raft_serverpb.RaftMessage>
 ): Inbound<Frame> => ({
@@ -75,7 +85,7 @@ const messagesInto = <Frame>(
   cancelled: () => {}
 })
 
-const wrongStore = (calls: TikvCalls, messages: ReadonlyArray<raft_serverpb.RaftMessage>): string | undefined => {
+const wrongStore = (calls: RaftCalls, messages: ReadonlyArray<raft_serverpb.RaftMessage>): string | undefined => {
   const own = calls.parts.router.storeId()
   const stray = messages.find((message) => message.toPeer?.storeId !== own)
   return stray === undefined
@@ -90,14 +100,14 @@ type ForkRun = (effect: Effect.Effect<void>) => { interruptUnsafe(): void }
  * rejected the snapshot.
  */
 class SnapshotStream implements Inbound<raft_serverpb.SnapshotChunk> {
-  private readonly calls: TikvCalls
+  private readonly calls: RaftCalls
   private readonly reply: Reply<raft_serverpb.Done>
   private readonly flow: Flow
   private readonly fork: ForkRun
   private chunks: Queue.Queue<Uint8Array, SnapshotCut | Cause.Done> | undefined
   private paused = false
 
-  constructor(calls: TikvCalls, reply: Reply<raft_serverpb.Done>, flow: Flow, fork: ForkRun) {
+  constructor(calls: RaftCalls, reply: Reply<raft_serverpb.Done>, flow: Flow, fork: ForkRun) {
     this.calls = calls
     this.reply = reply
     this.flow = flow

@@ -1,0 +1,67 @@
+/** `member list`, `member remove`, `member transfer-leader`, `member keep-alone`: the group of schedulers. */
+import { Effect, Option } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { CtlError } from "../CtlError.ts"
+import { pdApi, print } from "../root.ts"
+import { table } from "../table.ts"
+
+const name = Argument.String("name").pipe(Argument.withDescription("As `ctl member list` shows it"))
+
+const list = Command.make(
+  "list",
+  {},
+  Effect.fnUntraced(function* () {
+    const all = yield* (yield* pdApi).members
+    yield* print(all, () =>
+      table(
+        ["NAME", "ADDRESS", "ROLE", "STATE"],
+        all.map(({ health, name, role, url }) => [name, url, role, health ? "up" : "silent"])
+      )
+    )
+  })
+).pipe(Command.withDescription("List the schedulers and their leader"))
+
+const remove = Command.make(
+  "remove",
+  { name },
+  Effect.fnUntraced(function* ({ name }) {
+    yield* (yield* pdApi).removeMember(name)
+    yield* print({ name, removed: true }, () => `${name} is removed`)
+  })
+).pipe(Command.withDescription("Remove a scheduler from its group; its process then ends"))
+
+const transferLeader = Command.make(
+  "transfer-leader",
+  { name: Argument.optional(name) },
+  Effect.fnUntraced(function* ({ name }) {
+    const api = yield* pdApi
+    yield* api.transferLeadership(Option.getOrUndefined(name))
+    const leader = (yield* api.members).find(({ role }) => role === "leader")?.name
+    yield* print({ leader }, () => `${leader} leads`)
+  })
+).pipe(Command.withDescription("Make this scheduler the leader; without a name, any other"))
+
+const keepAlone = Command.make(
+  "keep-alone",
+  {
+    force: Flag.Boolean("force").pipe(
+      Flag.withDescription("The other members are lost for good"),
+      Flag.withDefault(false)
+    )
+  },
+  Effect.fnUntraced(function* ({ force }) {
+    if (!force) {
+      return yield* new CtlError({
+        message:
+          "this gives up all other schedulers, and the last writes that only they have. Make sure that they never start again with their data, then add --force"
+      })
+    }
+    const text = yield* (yield* pdApi).keepMemberAlone
+    yield* print({ text }, () => text)
+  })
+).pipe(Command.withDescription("Unsafe, after the loss of a majority: the scheduler at --pd becomes the only member"))
+
+export const member = Command.make("member").pipe(
+  Command.withDescription("List and change the group of schedulers"),
+  Command.withSubcommands([list, remove, transferLeader, keepAlone])
+)

@@ -1,0 +1,320 @@
+/**
+ * One member of a group of schedulers, on the provided engine and log.
+ *
+ *   made: it answers `hello` ─▶ `start`: it enters a group (discover.ts) and runs its replica (replica.ts)
+ *     ─▶ while it leads, a scheduler runs on the replicated records (Leadership.ts)
+ *   the scope of `start` closes ─▶ it hands the leadership over; its links must be open until then
+ */
+import type { RouterService, StoreConfig, StoreStartError, WriteCommand } from "@reefkv/core"
+import { Engine, type EngineError, type Peek, RaftLog } from "@reefkv/engine"
+import {
+  admitScheduler,
+  batchOf,
+  type CommandLog,
+  makeCommandLog,
+  makeScheduler,
+  peekRecords,
+  type SchedulerError,
+  type SchedulerOptions,
+  type SchedulerServiceShape,
+  schedulerError,
+  skipLostWindows
+} from "@reefkv/scheduler"
+import { type ClusterId, grouppb } from "@reefkv/wire"
+import { Cause, Clock, Context, Deferred, Effect, Random, type Scope } from "effect"
+import { discover, listOf } from "./discover.ts"
+import { GroupError, type GroupLinks, helloIntervalMs, type Member, type Seat, seatText } from "./GroupLinks.ts"
+import { GroupView } from "./GroupView.ts"
+import { greetOthers } from "./greet.ts"
+import { keepAlone } from "./keepAlone.ts"
+import { type Leadership, makeLeadership, type Term, type Write } from "./Leadership.ts"
+import { type Membership, makeMembership } from "./Membership.ts"
+import { emptyRoster, enterGroup, readIdentity, readRoster, regionId, writeIdentity } from "./records.ts"
+import { type MakeTransport, replicaConfig, startReplica } from "./replica.ts"
+
+/** A new leader waits until the window of its predecessor has passed. This one passes during the election. */
+const defaultTsoWindowMsMax = 1_000
+const tendIntervalMs = 200
+/** A reason to wait is logged once it has lasted this long. */
+const quietWaitMs = 3_000
+const idBits = 48
+
+export interface GroupMemberOptions<A> {
+  /** One of `initialMembers`. */
+  readonly seat: Seat
+  readonly initialMembers: ReadonlyArray<Seat>
+  readonly config?: SchedulerOptions["config"]
+  readonly replica?: Partial<StoreConfig>
+  readonly tsoWindowMsMax?: number
+  readonly links: GroupLinks
+  readonly transport: MakeTransport
+  /** Makes what serves the requests of one term. */
+  readonly serve: (scheduler: SchedulerServiceShape) => Effect.Effect<A, never, Scope.Scope>
+}
+
+export type MemberError = GroupError | SchedulerError | StoreStartError
+
+export interface GroupMember<A> extends Pick<Leadership<A>, "now" | "confirmed"> {
+  readonly view: GroupView
+  /** 0 until the member is in a group. */
+  clusterId(): ClusterId
+  /** Undefined until the replica runs. */
+  router(): RouterService | undefined
+  /** False until a member that has joined has received the records. */
+  hasRecords(): boolean
+  /** Why the member is in no group yet. */
+  waitsFor(): string | undefined
+  hello(request: grouppb.HelloRequest): grouppb.HelloResponse
+  join(request: grouppb.JoinRequest): Effect.Effect<grouppb.JoinResponse>
+  /** On the leader, and not for the leader itself. */
+  remove(id: number): Effect.Effect<void, SchedulerError>
+  /** On the leader. Without an id: to the voter that is furthest ahead. */
+  transferLeader(id?: number): Effect.Effect<void, SchedulerError>
+  /** Unsafe: see keepAlone.ts. */
+  readonly keepAlone: Effect.Effect<void, SchedulerError>
+  /** Returns when the member is in a group, which may have no leader yet. */
+  readonly start: Effect.Effect<void, MemberError, Scope.Scope>
+  /** Fails when the member cannot go on: it was removed, or its disk has failed. */
+  readonly failed: Effect.Effect<never, MemberError>
+}
+
+/** The refusals of a member's start that need no other member. So they come before the files are opened. */
+export const admitMember = Effect.fnUntraced(function* (peek: Peek, seat: Seat, config?: SchedulerOptions["config"]) {
+  const identity = yield* readIdentity(peek)
+  if (identity === undefined) yield* admitScheduler(peek, config === undefined ? {} : { config })
+  else if (identity.group !== undefined) yield* checkSeat(identity.self, seat)
+})
+
+const checkSeat = (own: Seat, seat: Seat): Effect.Effect<void, GroupError> =>
+  seatText(own) === seatText(seat)
+    ? Effect.void
+    : Effect.fail(
+        new GroupError({
+          message: `the data directory is that of the member ${seatText(own)}, not of ${seatText(seat)}. To move a member, remove it and start it with an empty directory`
+        })
+      )
+
+const commandsOf = (commands: Parameters<CommandLog["write"]>[0]): ReadonlyArray<WriteCommand> =>
+  batchOf(commands)
+    .takeOps()
+    .map((op) => {
+      if (op.cf !== "default" || (op.type !== "put" && op.type !== "delete")) {
+        throw new Error(`a scheduler's ${op.type} in column family ${op.cf} cannot be replicated`)
+      }
+      return { ...op, cf: op.cf }
+    })
+
+const notLeader = () => schedulerError("unavailable", "not leader")
+
+export const makeGroupMember = Effect.fnUntraced(function* <A>(
+  options: GroupMemberOptions<A>
+): Effect.fn.Return<GroupMember<A>, GroupError | SchedulerError, Engine | RaftLog> {
+  const { initialMembers, links, seat, tsoWindowMsMax = defaultTsoWindowMsMax } = options
+  const engine = yield* Engine
+  const engines = yield* Effect.context<Engine | RaftLog>().pipe(Effect.map(Context.pick(Engine, RaftLog)))
+  const clock = yield* Clock.Clock
+  const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const get: Peek["get"] = (cf, key) => engine.latest.get(cf, key)
+  const found = yield* readIdentity({ get })
+  if (found?.group !== undefined) yield* checkSeat(found.self, seat)
+  // An id that was saved for another name or address has never voted.
+  let identity = found !== undefined && seatText(found.self) === seatText(seat) ? found : undefined
+  const { clusterId: ownClusterId } = yield* peekRecords({ get, getConstant: get, isEmpty: () => true })
+  const id = identity?.self.id ?? 1 + Math.floor((yield* Random.next) * 2 ** idBits)
+  const self: Member = { id, name: seat.name, address: seat.address }
+  const view = new GroupView(self, nowMs)
+  const failure = Deferred.makeUnsafe<never, MemberError>()
+  const clusterId = (): ClusterId => BigInt(identity?.group?.clusterId ?? 0)
+  let greeter: string | undefined
+  let wait: { readonly reason: string; readonly sinceMs: number; isLogged: boolean } | undefined
+  let leadership: Leadership<A> | undefined
+  /** Of the newest term. */
+  let membership: Membership | undefined
+
+  const save = (next: NonNullable<typeof identity>): Effect.Effect<void, EngineError> =>
+    Effect.map(writeIdentity(engine, next), () => {
+      identity = next
+    })
+  const saveMayLackWrites = (mayLackWrites: boolean) =>
+    Effect.suspend(() => save({ ...identity, self, mayLackWrites })).pipe(
+      Effect.mapError(({ message }) => schedulerError("unavailable", message))
+    )
+  const onWait = (reason: string) => {
+    if (wait?.reason !== reason) wait = { reason, sinceMs: nowMs(), isLogged: false }
+    if (wait.isLogged || nowMs() - wait.sinceMs < quietWaitMs) return Effect.void
+    wait.isLogged = true
+    return Effect.logWarning(`scheduler ${self.name} waits: ${reason}`)
+  }
+
+  const openTerm = Effect.fnUntraced(
+    function* (router: RouterService, write: Write) {
+      const local = makeCommandLog(engine)
+      const log: CommandLog = {
+        ...local,
+        write: (commands) => Effect.suspend(() => write(commandsOf(commands))),
+        sync: Effect.void,
+        load: Effect.map(local.load, (all) => ({
+          ...all,
+          clusterId: clusterId(),
+          memberId: BigInt(id),
+          foreign: false
+        }))
+      }
+      if (identity?.mayLackWrites === true) {
+        yield* skipLostWindows(log, clock.currentTimeMillisUnsafe())
+        yield* saveMayLackWrites(false)
+      }
+      const roster = readRoster(engine) ?? emptyRoster
+      view.onRoster(roster)
+      const own = makeMembership({ router, view, links, write, roster })
+      membership = own
+      const scheduler = yield* makeScheduler({ config: options.config ?? {}, log, tsoWindowMsMax })
+      yield* own.tend.pipe(
+        Effect.catch(({ message }) => Effect.logDebug(`the group's members: ${message}`)),
+        Effect.andThen(Effect.sleep(tendIntervalMs)),
+        Effect.forever,
+        Effect.forkScoped
+      )
+      const problems = Effect.map(scheduler.problems, (all) => [
+        ...all.filter(({ severity }) => severity === "critical"),
+        ...view.problems(),
+        ...all.filter(({ severity }) => severity !== "critical")
+      ])
+      return yield* options.serve({ ...scheduler, problems })
+    },
+    Effect.provideService(Engine, engine)
+  )
+
+  /** The voter with the longest log among those that answer. */
+  const successor = (): number | undefined => {
+    const fit = view.members().filter((one) => one.isVoter && one.isHealthy && one.id !== id)
+    return view.router
+      ?.progress(regionId)
+      .filter(({ peerId }) => fit.some((one) => one.id === peerId))
+      .sort((a, b) => b.matchIndex - a.matchIndex)[0]?.peerId
+  }
+
+  const watchReplica = (router: RouterService) =>
+    Effect.suspend(() => {
+      const damage = router.region(regionId)?.damage
+      if (damage !== undefined) {
+        const message = `the scheduler's replica is damaged: ${damage}. Start it with an empty data directory, and the other members fill it`
+        return Effect.fail(new GroupError({ message }))
+      }
+      const roster = readRoster(engine)
+      if (roster !== undefined) view.onRoster(roster)
+      return Effect.sleep(helloIntervalMs)
+    })
+
+  const start = Effect.gen(function* () {
+    if (identity?.group === undefined) {
+      const becomeReady = Effect.suspend(() => (identity === undefined ? save({ self }) : Effect.void))
+      const discovery = { self, initialMembers, ownClusterId, links, greeter: () => greeter, becomeReady, onWait }
+      identity = yield* enterGroup(engine, self, yield* discover(discovery))
+      wait = undefined
+    }
+    const first = identity.group?.members ?? []
+    view.learn(first)
+    view.onRoster(readRoster(engine) ?? { ...emptyRoster, members: first })
+    const { router, store } = yield* startReplica({
+      clusterId: clusterId(),
+      addressOf: (memberId) => view.member(memberId)?.address,
+      transport: options.transport,
+      config: { ...replicaConfig, ...options.replica }
+    }).pipe(Effect.provideContext(engines))
+    view.router = router
+    const own = yield* makeLeadership(router, (write) => openTerm(router, write))
+    leadership = own
+    const duties: ReadonlyArray<Effect.Effect<void, MemberError>> = [
+      store.stopped,
+      own.failed,
+      Effect.forever(watchReplica(router)),
+      Effect.forever(greetOthers({ clusterId: clusterId(), view, links, initialMembers }))
+    ]
+    for (const duty of duties) {
+      yield* Effect.forkScoped(
+        Effect.onError(duty, (cause) =>
+          Cause.hasInterruptsOnly(cause) ? Effect.void : Deferred.failCause(failure, cause)
+        )
+      )
+    }
+    yield* Effect.addFinalizer(() => own.retire(successor))
+  })
+
+  const confirmed = Effect.suspend((): Effect.Effect<Term<A> | undefined> => leadership?.confirmed ?? Effect.undefined)
+  const asLeader = <B>(use: (members: Membership, own: Leadership<A>) => Effect.Effect<B, SchedulerError>) =>
+    Effect.flatMap(confirmed, (term) =>
+      term === undefined || membership === undefined || leadership === undefined
+        ? Effect.fail(notLeader())
+        : use(membership, leadership)
+    )
+
+  return {
+    view,
+    clusterId,
+    router: () => view.router,
+    hasRecords: () => (view.router?.region(regionId)?.appliedIndex ?? 0) > 0,
+    waitsFor: () => (view.router === undefined ? (wait?.reason ?? "the scheduler is starting") : undefined),
+    now: () => leadership?.now(),
+    confirmed,
+    start,
+    failed: Deferred.await(failure),
+    hello: ({ clusterId: theirs, sender }) => {
+      if (sender !== undefined && theirs !== 0n) {
+        if (theirs === clusterId()) view.onHeard(sender)
+        else greeter = sender.address
+      }
+      const group = identity?.group
+      return grouppb.HelloResponse.create({
+        clusterId: clusterId(),
+        receiver: self,
+        initialMembers: group === undefined ? listOf(initialMembers) : [],
+        isReady: identity !== undefined,
+        hasRecords: ownClusterId !== undefined,
+        founders: group?.isFounder === true ? [...group.members] : [],
+        members: [...view.members()],
+        removed: [...view.roster.removed],
+        leaderAddress: view.leader()?.address ?? ""
+      })
+    },
+    join: ({ clusterId: theirs, member }) =>
+      asLeader((members) =>
+        theirs !== clusterId() || member === undefined || member.id === 0
+          ? Effect.fail(schedulerError("refused", `the request does not name a member for cluster ${clusterId()}`))
+          : members.add(member)
+      ).pipe(
+        Effect.match({
+          onSuccess: () => grouppb.JoinResponse.create({ members: [...view.members()] }),
+          onFailure: ({ message, reason }) =>
+            grouppb.JoinResponse.create({ refusal: message, isTemporary: reason === "unavailable" })
+        })
+      ),
+    remove: (memberId) =>
+      asLeader((members) =>
+        memberId === id
+          ? Effect.fail(schedulerError("refused", `${self.name} leads the group: transfer the leadership first`))
+          : members.remove(memberId)
+      ),
+    transferLeader: (wanted) =>
+      asLeader((_, own) => {
+        const to = view.members().find((one) => one.id === (wanted ?? successor()))
+        if (to?.id === id) return Effect.void
+        if (to === undefined || !to.isVoter || !to.isHealthy) {
+          const why = to === undefined ? "no other voter answers" : `${to.name} does not vote, or does not answer`
+          return Effect.fail(schedulerError("refused", `${self.name} remains the leader: ${why}`))
+        }
+        return Effect.flatMap(
+          own.resign(() => to.id),
+          (hasMoved) =>
+            hasMoved
+              ? Effect.void
+              : Effect.fail(schedulerError("unavailable", `${to.name} has not taken the leadership in time`))
+        )
+      }),
+    keepAlone: Effect.suspend(() =>
+      view.router === undefined
+        ? Effect.fail(schedulerError("refused", `scheduler ${self.name} is in no group`))
+        : keepAlone(view.router, view, saveMayLackWrites(true))
+    )
+  }
+})

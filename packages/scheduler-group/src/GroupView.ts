@@ -1,0 +1,98 @@
+/** What one member knows of the group: its members, their addresses, which of them answer, and which leads. */
+import type { RouterService } from "@reefkv/core"
+import type { Problem } from "@reefkv/scheduler"
+import { metapb } from "@reefkv/wire"
+import { helloIntervalMs, helloTimeoutMs, type Member } from "./GroupLinks.ts"
+import { emptyRoster, type Roster, regionId } from "./records.ts"
+
+/** A member that has not answered for this long is not healthy. */
+const silenceMs = 2 * (helloIntervalMs + helloTimeoutMs)
+/** Far more than a group has members. */
+const addressesMax = 256
+
+export interface MemberStatus extends Member {
+  /** False until its promotion is complete: before that the old voters are still needed. */
+  readonly isVoter: boolean
+  readonly isHealthy: boolean
+}
+
+export class GroupView {
+  readonly self: Member
+  /** Undefined until the replica runs. */
+  router: RouterService | undefined
+  /** The last one that was read. */
+  roster: Roster = emptyRoster
+  private readonly known = new Map<number, { readonly member: Member; heardMs: number }>()
+  private readonly nowMs: () => number
+
+  constructor(self: Member, nowMs: () => number) {
+    this.self = self
+    this.nowMs = nowMs
+    this.learn([self])
+  }
+
+  /** The name and address of an id never change, so every source is as good as the roster. */
+  learn(members: ReadonlyArray<Member>): void {
+    for (const { address, id, name } of members) {
+      if (this.known.has(id)) continue
+      if (this.known.size >= addressesMax) this.forgetOthers()
+      this.known.set(id, { member: { id, name, address }, heardMs: Number.NEGATIVE_INFINITY })
+    }
+  }
+  private forgetOthers(): void {
+    const kept = [this.self, ...this.members()].map(({ id }) => id)
+    for (const id of this.known.keys()) if (!kept.includes(id)) this.known.delete(id)
+  }
+  onRoster(roster: Roster): void {
+    this.roster = roster
+    this.learn([...roster.members, ...roster.joining])
+  }
+  onHeard(member: Member): void {
+    this.learn([member])
+    this.known.get(member.id)!.heardMs = this.nowMs()
+  }
+
+  member(id: number): Member | undefined {
+    return this.known.get(id)?.member
+  }
+
+  /** By name. Before the replica has its first snapshot: those of the roster. */
+  members(): ReadonlyArray<MemberStatus> {
+    const peers = this.router?.region(regionId)?.region.peers ?? []
+    const ids = (peers.length > 0 ? peers : this.roster.members).map(({ id }) => id)
+    return ids
+      .flatMap((id) => this.known.get(id) ?? [])
+      .map(({ heardMs, member }) => ({
+        ...member,
+        isVoter: peers.some((peer) => peer.id === member.id && peer.role === metapb.PeerRole.Voter),
+        isHealthy: member.id === this.self.id || this.nowMs() - heardMs < silenceMs
+      }))
+      .sort((a, b) => (a.name < b.name ? -1 : 1))
+  }
+
+  /** As Raft on this member knows it. It may have been deposed. */
+  leader(): Member | undefined {
+    return this.member(this.router?.region(regionId)?.leaderPeerId ?? 0)
+  }
+
+  problems(): ReadonlyArray<Problem> {
+    const members = this.members()
+    const silent = members.filter(({ isHealthy }) => !isHealthy)
+    if (silent.length === 0) return []
+    const voters = members.filter((member) => member.isVoter)
+    const isAtRisk = (voters.filter(({ isHealthy }) => isHealthy).length - 1) * 2 <= voters.length
+    const names = silent.map(({ address, name }) => (name === address ? name : `${name} (${address})`)).join(", ")
+    const text = silent.length === 1 ? `scheduler ${names} does not answer` : `schedulers ${names} do not answer`
+    return [
+      {
+        kind: "silent-scheduler",
+        severity: "warning",
+        count: silent.length,
+        text: isAtRisk ? `${text}: if one more stops, the cluster has no scheduler` : text,
+        advice: "Start it again, with an empty directory if its data is lost, or remove it with `ctl member remove`.",
+        storeIds: [],
+        regionIds: []
+      }
+    ]
+  }
+}

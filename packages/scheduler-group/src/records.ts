@@ -1,0 +1,106 @@
+/**
+ * The group's records, as JSON. The scheduler's own are beside them, without its ids: those are in `group/self`.
+ *
+ *   raft    · group/self       Identity: of this directory only
+ *   default · group/members    Roster: replicated
+ */
+import { putPreparedStore } from "@reefkv/core"
+import { type EngineService, type Peek, WriteBatch } from "@reefkv/engine"
+import { deleteIdentity, type SchedulerError, schedulerError } from "@reefkv/scheduler"
+import { type ClusterId, metapb } from "@reefkv/wire"
+import { Effect, Schema } from "effect"
+import { GroupError, type Member } from "./GroupLinks.ts"
+
+/** The one region. It has all keys, and never splits. */
+export const regionId = 1
+
+const identityKey = Buffer.from("group/self")
+export const rosterKey: Uint8Array = Buffer.from("group/members")
+
+const MemberRecord = Schema.Struct({ id: Schema.Int, name: Schema.String, address: Schema.String })
+const Members = Schema.Array(MemberRecord)
+
+const Identity = Schema.Struct({
+  self: MemberRecord,
+  /** Absent while the member only waits for the founding. */
+  group: Schema.optionalKey(
+    Schema.Struct({
+      clusterId: Schema.String.check(Schema.isPattern(/^[1-9]\d*$/)),
+      /** The members when this one became one: their addresses are needed before the roster has arrived. */
+      members: Members,
+      isFounder: Schema.Boolean
+    })
+  ),
+  /** The other members were given up, and with them perhaps the last limits of ids and timestamps. */
+  mayLackWrites: Schema.optionalKey(Schema.Boolean)
+})
+export type Identity = typeof Identity.Type
+
+/** Names and addresses. The region's peers alone say which are members. */
+const Roster = Schema.Struct({
+  members: Members,
+  /** Written before the conf change that adds it, which may not follow. */
+  joining: Members,
+  /** Written after the conf change, so a process that finds its id here can end: no vote of it is needed any more. */
+  removed: Members
+})
+export type Roster = typeof Roster.Type
+export const emptyRoster: Roster = { members: [], joining: [], removed: [] }
+
+export const encodeRecord = (record: Identity | Roster): Uint8Array => Buffer.from(JSON.stringify(record))
+const parse = (bytes: Uint8Array): unknown => JSON.parse(Buffer.from(bytes).toString())
+const decodeRoster = Schema.decodeUnknownSync(Roster)
+
+export const readIdentity = (view: Pick<Peek, "get">): Effect.Effect<Identity | undefined, GroupError> =>
+  Effect.try({
+    try: () => {
+      const bytes = view.get("raft", identityKey)
+      return bytes === undefined ? undefined : Schema.decodeUnknownSync(Identity)(parse(bytes))
+    },
+    catch: (cause) => new GroupError({ message: `the record group/self cannot be read: ${String(cause)}` })
+  })
+
+/** Explains why a scheduler that starts alone is refused: on the records of a member it would be a second leader. */
+export const refuseMemberDirectory = (peek: Peek): Effect.Effect<void, SchedulerError> =>
+  Effect.flatMap(
+    Effect.try({
+      try: () => peek.get("raft", identityKey),
+      catch: (cause) => schedulerError("unavailable", `the data directory cannot be read: ${String(cause)}`)
+    }),
+    (identity) =>
+      identity === undefined
+        ? Effect.void
+        : Effect.fail(
+            schedulerError("refused", "the data directory belongs to a group of schedulers: set server.initial-cluster")
+          )
+  )
+
+/** Undefined before the first snapshot, and while a snapshot replaces the data. Throws if it cannot be read. */
+export const readRoster = (engine: EngineService): Roster | undefined => {
+  const bytes = engine.latest.get("default", rosterKey)
+  return bytes === undefined ? undefined : decodeRoster(parse(bytes))
+}
+
+export const writeIdentity = (engine: EngineService, identity: Identity) =>
+  engine.write(new WriteBatch().put("raft", identityKey, encodeRecord(identity)), { sync: true })
+
+export const peerOf = (id: number, role: metapb.PeerRole = metapb.PeerRole.Voter): metapb.Peer =>
+  metapb.Peer.create({ id, storeId: id, role })
+
+export interface Entrance {
+  readonly clusterId: ClusterId
+  readonly members: ReadonlyArray<Member>
+  readonly isFounder: boolean
+}
+
+/** Makes the directory that of a member, in one write. All founders write the same region and the same roster. */
+export const enterGroup = (engine: EngineService, self: Member, { clusterId, isFounder, members }: Entrance) => {
+  const identity: Identity = { self, group: { clusterId: String(clusterId), members, isFounder } }
+  const batch = new WriteBatch().put("raft", identityKey, encodeRecord(identity))
+  const peers = members.map(({ id }) => peerOf(id))
+  const region = metapb.Region.create({ id: regionId, regionEpoch: { confVer: 1, version: 1 }, peers })
+  putPreparedStore(batch, { clusterId, storeId: self.id, apiVersion: "V1" }, isFounder ? region : undefined)
+  if (isFounder) batch.put("default", rosterKey, encodeRecord({ ...emptyRoster, members }))
+  deleteIdentity(batch)
+  return Effect.as(engine.write(batch, { sync: true }), identity)
+}

@@ -1,0 +1,90 @@
+/** Forwards an HTTP request to the leader. The member has checked the client's rights and origin, and uses its own certificate. */
+import { Agent, type IncomingMessage, request as plainRequest } from "node:http"
+import { Agent as SecureAgent, request as secureRequest } from "node:https"
+import type { Tls } from "@reefkv/grpc"
+import { Effect } from "effect"
+import type { HttpRequest, HttpResponse } from "../port/HttpServer.ts"
+import { parseAddress } from "../port/OnePort.ts"
+import { FORWARDED_HEADER } from "./Dispatch.ts"
+
+/** On the answer of a member that does not lead to a forwarded request, which it has not run. */
+export const NOT_LEADER_HEADER = "reefkv-not-leader"
+
+/** Not the global agents, which may use `http_proxy`. Without keep-alive, so that a refused connection means "not sent". */
+const agent = new Agent()
+const secureAgent = new SecureAgent()
+
+const passedOn = ["accept", "accept-encoding", "content-type", "if-none-match", "last-event-id"]
+const ofConnection = ["connection", "keep-alive", "content-length", "content-type", "transfer-encoding", "date"]
+
+export interface NotForwarded {
+  readonly message: string
+  /** The leader has certainly not run the request. */
+  readonly isUnsent: boolean
+}
+
+const headOf = ({ headers, statusCode }: IncomingMessage) => ({
+  status: statusCode ?? 502,
+  contentType: headers["content-type"] ?? "text/plain",
+  headers: Object.fromEntries(
+    Object.entries(headers).flatMap(([name, value]) =>
+      typeof value === "string" && !ofConnection.includes(name) ? [[name, value]] : []
+    )
+  )
+})
+
+/** `onReplaced` calls its listener when the leader is replaced, until the returned function is called. */
+export const forwardHttp = (
+  tls: Tls | undefined,
+  address: string,
+  request: HttpRequest,
+  onReplaced: (listener: () => void) => () => void
+): Effect.Effect<HttpResponse, NotForwarded> =>
+  Effect.callback((resume) => {
+    const { body, fullPath, method, queryText } = request
+    const options = {
+      ...parseAddress(address),
+      method,
+      path: queryText === "" ? fullPath : `${fullPath}?${queryText}`,
+      headers: {
+        ...Object.fromEntries(Object.entries(request.headers).filter(([name]) => passedOn.includes(name))),
+        "content-length": body.length,
+        [FORWARDED_HEADER]: "1"
+      }
+    }
+    const fail = (message: string, isUnsent = false) => resume(Effect.fail({ message, isUnsent }))
+    const onResponse = (response: IncomingMessage): void => {
+      response.on("error", ({ message }) => fail(message))
+      if (response.headers[NOT_LEADER_HEADER] !== undefined) {
+        response.resume()
+        return void fail("it does not lead any more", true)
+      }
+      const head = headOf(response)
+      if (!head.contentType.startsWith("text/event-stream")) {
+        const chunks: Array<Uint8Array> = []
+        response.on("data", (chunk: Uint8Array) => chunks.push(chunk))
+        response.on("end", () => resume(Effect.succeed({ ...head, body: Buffer.concat(chunks) })))
+        return
+      }
+      const open: HttpResponse["body"] = (stream) => {
+        response.setEncoding("utf8")
+        response.on("data", (text: string) => stream.write(text))
+        response.on("close", () => stream.end())
+        return () => void outgoing.destroy()
+      }
+      resume(Effect.succeed({ ...head, body: open }))
+    }
+    const { ca, cert, key } = tls?.current() ?? {}
+    const outgoing =
+      tls === undefined
+        ? plainRequest({ ...options, agent }, onResponse)
+        : secureRequest({ ...options, agent: secureAgent, ca, cert, key }, onResponse)
+    const stopListening = onReplaced(() => {
+      fail("the leader has changed")
+      outgoing.destroy()
+    })
+    outgoing.on("close", stopListening)
+    outgoing.on("error", (error: NodeJS.ErrnoException) => fail(error.message, error.code === "ECONNREFUSED"))
+    outgoing.end(body)
+    return Effect.sync(() => void outgoing.destroy())
+  })

@@ -1,0 +1,69 @@
+/** The gRPC methods that every member answers itself: the member list, and the calls between members. */
+import { type Binding, GrpcCode, makeHealth, unary } from "@reefkv/grpc"
+import type { Member } from "@reefkv/scheduler-group"
+import { pdpb, services } from "@reefkv/wire"
+import { Effect, type Scope } from "effect"
+import { guardBindings } from "../access/guardBindings.ts"
+import type { PortAccess } from "../access/PortAccess.ts"
+import { raftBindings } from "../store/tikv/raftStreams.ts"
+import { defaultTikvLimits } from "../store/tikv/TikvCalls.ts"
+import { type MemberPort, noLeaderText } from "./Dispatch.ts"
+
+export const toPdMember = ({ address, id, name }: Member, scheme: string): pdpb.Member => {
+  const urls = [`${scheme}://${address}`]
+  return pdpb.Member.create({ name, memberId: BigInt(id), clientUrls: urls, peerUrls: urls })
+}
+
+export const memberBindings = Effect.fnUntraced(function* (
+  { member, run }: MemberPort,
+  scheme: string,
+  peerAccess: PortAccess
+): Effect.fn.Return<ReadonlyArray<Binding>, never, Scope.Scope> {
+  const { Group, PD } = services
+  const { view } = member
+  const header = () => ({ clusterId: member.clusterId(), error: undefined })
+  const raft = yield* raftBindings({
+    count: () => {},
+    parts: {
+      get clusterId() {
+        return member.clusterId()
+      },
+      limits: defaultTikvLimits,
+      router: {
+        storeId: () => view.self.id,
+        // Before the replica runs they are dropped, and Raft sends them again.
+        onRaftMessages: (messages) => member.router()?.onRaftMessages(messages),
+        onSnapshot: (head, chunks) =>
+          member.router()?.onSnapshot(head, chunks) ??
+          Effect.fail({ _tag: "SnapshotRefused", reason: "the scheduler is starting" })
+      }
+    }
+  })
+  const ofPeers = [
+    ...raft,
+    unary(Group.methods.Hello, (request, reply) => reply.send(member.hello(request))),
+    unary(Group.methods.Join, (request, reply) => {
+      run(Effect.map(member.join(request), (response) => reply.send(response)))
+    })
+  ]
+  return [
+    ...guardBindings(peerAccess, ofPeers),
+    ...makeHealth(["pdpb.PD"]).bindings,
+    unary(PD.methods.GetMembers, (_, reply) => {
+      if (member.router() === undefined) return reply.fail(GrpcCode.unavailable, noLeaderText(member))
+      // Clients trust a member that names itself, so it must have confirmed that it leads.
+      run(
+        Effect.map(member.confirmed, (term) => {
+          const known = view.leader()
+          const named = term !== undefined ? view.self : known?.id === view.self.id ? undefined : known
+          const leader = named && toPdMember(named, scheme)
+          const members = view.members().map((one) => toPdMember(one, scheme))
+          reply.send(pdpb.GetMembersResponse.create({ header: header(), members, leader, etcdLeader: leader }))
+        })
+      )
+    }),
+    unary(PD.methods.GetClusterInfo, (_, reply) =>
+      reply.send(pdpb.GetClusterInfoResponse.create({ header: header(), serviceModes: [pdpb.ServiceMode.PD_SVC_MODE] }))
+    )
+  ]
+})

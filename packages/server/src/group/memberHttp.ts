@@ -1,0 +1,135 @@
+/** The HTTP side of a member's port. Readiness and metrics are its own; the leader serves everything else. */
+import type { Tls } from "@reefkv/grpc"
+import type { GroupMember } from "@reefkv/scheduler-group"
+import { Clock, Effect, Exit, Result } from "effect"
+import { processMetrics } from "../monitoring/processMetrics.ts"
+import { byLabel, gauge, PROMETHEUS_TYPE, prometheusText } from "../monitoring/prometheus.ts"
+import { readiness } from "../monitoring/readiness.ts"
+import { type HttpHandler, type HttpRequest, type HttpResponse, json, text } from "../port/HttpServer.ts"
+import { routesHandler } from "../port/Routes.ts"
+import {
+  destinationOf,
+  FORWARDED_HEADER,
+  LEADER_POLL_MS,
+  LEADER_WAIT_MS,
+  type MemberPort,
+  noLeaderText,
+  type Served,
+  untilReplaced
+} from "./Dispatch.ts"
+import { forwardHttp, NOT_LEADER_HEADER } from "./forwardHttp.ts"
+import { keepAlonePath, memberRoutes } from "./memberRoutes.ts"
+
+const groupPath = /^\/pd\/api\/v1\/(members|leader)\/./
+
+const groupMetrics = ({ view }: GroupMember<Served>, isLeader: boolean) => {
+  const members = view.members()
+  const voters = members.filter(({ isVoter }) => isVoter)
+  return [
+    gauge("etcd_server_is_leader", "In a group: 1 if this scheduler leads it.", Number(isLeader)),
+    gauge(
+      "etcd_server_has_leader",
+      "In a group: 1 if this scheduler knows a leader.",
+      Number(view.leader() !== undefined)
+    ),
+    gauge(
+      "reefkv_scheduler_members",
+      "In a group: its voters and learners, and those of both that do not answer this scheduler.",
+      byLabel("state", [
+        ["voter", voters.length],
+        ["learner", members.length - voters.length],
+        ["silent", members.filter(({ isHealthy }) => !isHealthy).length]
+      ])
+    )
+  ]
+}
+
+export const memberHttp = (
+  { member, run }: MemberPort,
+  options: {
+    readonly tls: Tls | undefined
+    readonly startSeconds: number
+    /** For a web page of another origin. The leader cannot tell that of a forwarded request. */
+    readonly refusalOfPage: (request: HttpRequest) => HttpResponse | undefined
+  }
+): HttpHandler => {
+  const { view } = member
+  const changes = routesHandler(memberRoutes(member, (request) => dispatch(request, true)))
+
+  const onReplaced = (address: string) => (listener: () => void) => {
+    const fiber = run(untilReplaced(member, address))
+    fiber.addObserver((exit) => Exit.isSuccess(exit) && listener())
+    return () => fiber.interruptUnsafe()
+  }
+
+  const dispatch = Effect.fnUntraced(function* (
+    request: HttpRequest,
+    mayForward: boolean
+  ): Effect.fn.Return<HttpResponse> {
+    const startedNanos = yield* Clock.monotonicTimeNanos
+    for (;;) {
+      const destination = yield* destinationOf(member, mayForward)
+      if (destination === undefined) {
+        const refusal = json(noLeaderText(member), 503)
+        return mayForward ? refusal : { ...refusal, headers: { [NOT_LEADER_HEADER]: "1" } }
+      }
+      if (typeof destination !== "string") {
+        if (groupPath.test(request.path)) return yield* changes(request)
+        const response = yield* destination.served.http(request)
+        const { body } = response
+        if (typeof body !== "function") return response
+        return {
+          ...response,
+          body: (stream) => {
+            const close = body(stream)
+            const stopListening = destination.onEnd(() => stream.end())
+            return () => {
+              stopListening()
+              close()
+            }
+          }
+        }
+      }
+      const result = yield* Effect.result(forwardHttp(options.tls, destination, request, onReplaced(destination)))
+      if (Result.isSuccess(result)) return result.success
+      const { isUnsent, message } = result.failure
+      const waitedMs = Number((yield* Clock.monotonicTimeNanos) - startedNanos) / 1e6
+      if (waitedMs > LEADER_WAIT_MS || !(isUnsent || request.method === "GET")) {
+        return json(`the leader ${destination} does not answer: ${message}`, 503)
+      }
+      yield* Effect.sleep(LEADER_POLL_MS)
+    }
+  })
+
+  const ready = (request: HttpRequest) =>
+    Effect.flatMap(member.confirmed, (term) => {
+      if (term !== undefined) return term.served.http(request)
+      const members = view.members()
+      const isLed = members.some(({ id, isHealthy }) => id === view.leader()?.id && id !== view.self.id && isHealthy)
+      if (!isLed) return Effect.succeed(readiness([noLeaderText(member)]))
+      return Effect.succeed(readiness(member.hasRecords() ? [] : ["the scheduler is receiving the group's records"]))
+    })
+
+  const metrics = Effect.fnUntraced(function* (request: HttpRequest): Effect.fn.Return<HttpResponse> {
+    const term = member.now()
+    const ofLeader = term && (yield* term.served.http(request))
+    const others =
+      ofLeader?.status === 200 && typeof ofLeader.body === "string"
+        ? ofLeader.body
+        : prometheusText(processMetrics(options.startSeconds))
+    const body = others + prometheusText(groupMetrics(member, term !== undefined))
+    return { status: 200, contentType: PROMETHEUS_TYPE, body }
+  })
+
+  return (request) => {
+    const refusal = options.refusalOfPage(request)
+    if (refusal !== undefined) return Effect.succeed(refusal)
+    if (request.path === keepAlonePath) return changes(request)
+    if (request.method === "GET") {
+      if (request.path === "/ready") return ready(request)
+      if (request.path === "/metrics") return metrics(request)
+      if (request.path === "/pd/api/v1/ping") return Effect.succeed(text(""))
+    }
+    return dispatch(request, request.headers[FORWARDED_HEADER] === undefined)
+  }
+}

@@ -1,0 +1,55 @@
+/** The routes that change a group of schedulers. Source: pd `server/api/member.go`. */
+import type { GroupMember } from "@reefkv/scheduler-group"
+import { Effect } from "effect"
+import { type HttpHandler, type HttpRequest, json } from "../port/HttpServer.ts"
+import { idParam, type Route, refuse } from "../port/Routes.ts"
+import type { Served } from "./Dispatch.ts"
+
+export const keepAlonePath = "/pd/api/v1/members/keep-alone"
+
+/** `again` serves a request anew, after the leadership has moved. */
+export const memberRoutes = (member: GroupMember<Served>, again: HttpHandler): ReadonlyArray<Route> => {
+  const { view } = member
+  const named = (name: string | undefined) =>
+    Effect.suspend(() => {
+      const all = view.members()
+      const found = all.find((one) => one.name === name)
+      const names = all.map((one) => one.name).join(", ")
+      return found === undefined
+        ? refuse(404, `no member has the name ${JSON.stringify(name)}; there are ${names}`)
+        : Effect.succeed(found.id)
+    })
+  const remove = (request: HttpRequest) => (id: number) =>
+    id === view.self.id
+      ? Effect.andThen(member.transferLeader(), again(request))
+      : Effect.as(member.remove(id), json(`removed, pd: ${view.member(id)?.name ?? id}`))
+  const moved = json("The leadership is transferred.")
+  return [
+    /** In a group: removes the member, which then ends. A leader first transfers the leadership. */
+    {
+      method: "DELETE",
+      path: "/pd/api/v1/members/name/:name",
+      handler: (request, { name }) => Effect.flatMap(named(name), remove(request))
+    },
+    /** The same by the member's id. */
+    {
+      method: "DELETE",
+      path: "/pd/api/v1/members/id/:id",
+      handler: (request, { id }) => Effect.flatMap(idParam("the member id", id), remove(request))
+    },
+    /** In a group: another voter becomes the leader. */
+    { method: "POST", path: "/pd/api/v1/leader/resign", handler: () => Effect.as(member.transferLeader(), moved) },
+    /** In a group: this member becomes the leader. */
+    {
+      method: "POST",
+      path: "/pd/api/v1/leader/transfer/:name",
+      handler: (_request, { name }) => Effect.as(Effect.flatMap(named(name), member.transferLeader), moved)
+    },
+    /** Unsafe, for a group that has lost its majority for good: the member that gets the request gives up all others. */
+    {
+      method: "POST",
+      path: "/pd/api/v1/members/keep-alone",
+      handler: () => Effect.as(member.keepAlone, json(`${view.self.name} is the only member.`))
+    }
+  ]
+}

@@ -1,0 +1,127 @@
+/**
+ * One member of a group of schedulers as a process: the member on its engine and log, and the PD port, on which members also
+ * speak Raft. The port is open before the member is in a group. Closing the scope first hands the leadership over.
+ */
+import type { Socket } from "node:net"
+import { type Engine, type EngineFactory, emptyPeek, type RaftLog, type StoreFiles } from "@reefkv/engine"
+import { type ListenError, Security } from "@reefkv/grpc"
+import { SchedulerEvents, type SchedulerOptions, type SchedulerServiceShape } from "@reefkv/scheduler"
+import { admitMember, type MemberError, makeGroupMember, type Seat } from "@reefkv/scheduler-group"
+import { Clock, Context, Effect, Exit, Fiber, FiberSet, Layer, type Scope } from "effect"
+import type { Clients } from "./access/Clients.ts"
+import { isDashboardPath } from "./dashboard/Dashboard.ts"
+import { foreignRequest } from "./dashboard/guard.ts"
+import { makeProcessEvents, recordedBy } from "./events/ProcessEvent.ts"
+import type { MemberPort, Served } from "./group/Dispatch.ts"
+import { memberBindings, toPdMember } from "./group/memberBindings.ts"
+import { memberHttp } from "./group/memberHttp.ts"
+import { makePeers } from "./group/Peers.ts"
+import { termBindings } from "./group/termBindings.ts"
+import {
+  foreignPageRefusal,
+  hostNamesOf,
+  makePdCounts,
+  makePdHandlers,
+  openPdPort,
+  type PdServer,
+  type PdServerOptions
+} from "./PdServer.ts"
+import { type HttpHandler, type HttpRequest, json } from "./port/HttpServer.ts"
+import { listen, type OnePort } from "./port/OnePort.ts"
+import { GrpcTransport } from "./store/transport/index.ts"
+
+export interface MemberServerOptions extends Pick<PdServerOptions, "host" | "port" | "dashboard"> {
+  /** The name and the advertised address; one of `initialMembers`. */
+  readonly seat: Seat
+  readonly initialMembers: ReadonlyArray<Seat>
+  readonly config?: SchedulerOptions["config"]
+  /** Which clients are servers, where the port's own rules give every certificate all rights. */
+  readonly peers?: Clients | undefined
+}
+
+export interface MemberServerService extends PdServer {
+  /** Fails when the member cannot go on: it was removed, or its disk has failed. */
+  readonly failed: Effect.Effect<never, MemberError>
+}
+
+export class MemberServer extends Context.Service<MemberServer, MemberServerService>()("@reefkv/server/MemberServer") {}
+
+/** Returns when the member is in a group, which may have no leader yet. */
+const makeMemberServer = Effect.fnUntraced(function* (
+  options: MemberServerOptions
+): Effect.fn.Return<MemberServerService, ListenError | MemberError, Engine | RaftLog | Scope.Scope> {
+  const { config, initialMembers, seat } = options
+  const pdOptions: PdServerOptions = { ...options, advertiseAddress: seat.address }
+  const clock = yield* Clock.Clock
+  const { tls } = yield* Security
+  const scheme = tls === undefined ? "http" : "https"
+  const events = makeProcessEvents(() => clock.currentTimeMillisUnsafe())
+  const startSeconds = Math.floor(clock.currentTimeMillisUnsafe() / 1_000)
+  let onePort: OnePort | undefined
+  const ofProcess = { events, counts: yield* makePdCounts(events), startSeconds, port: () => onePort }
+
+  const serve = Effect.fnUntraced(function* (
+    scheduler: SchedulerServiceShape
+  ): Effect.fn.Return<Served, never, Scope.Scope> {
+    const members: SchedulerServiceShape["members"] = Effect.sync(() => {
+      const all = member.view.members()
+      return {
+        members: all.map((one) => toPdMember(one, scheme)),
+        leader: toPdMember(member.view.self, scheme),
+        learnerIds: all.filter(({ isVoter }) => !isVoter).map(({ id }) => BigInt(id)),
+        silentIds: all.filter(({ isHealthy }) => !isHealthy).map(({ id }) => BigInt(id))
+      }
+    })
+    const handlers = yield* makePdHandlers({ ...scheduler, members }, pdOptions, ofProcess)
+    const runInTerm = yield* FiberSet.makeRuntime<never, unknown, never>()
+    // Only the end of the term interrupts a handler. Interrupted during its write, it would leave memory behind the records.
+    const http: HttpHandler = (request) =>
+      Effect.flatMap(
+        Effect.suspend(() => Fiber.await(runInTerm(handlers.http(request)))),
+        (exit) => (Exit.hasInterrupts(exit) ? Effect.succeed(json("the scheduler's leader has changed", 503)) : exit)
+      )
+    return { bindings: new Map(handlers.bindings.map((binding) => [binding.path, binding])), http }
+  })
+
+  const peers = yield* makePeers
+  const transport = GrpcTransport.make()
+  const member = yield* makeGroupMember({ seat, initialMembers, config, links: peers, transport, serve })
+  const port: MemberPort = { member, run: yield* FiberSet.makeRuntime<never, unknown, unknown>() }
+  const refusalOfPage = (request: HttpRequest) => {
+    if (!isDashboardPath(request.path)) return foreignPageRefusal(request)
+    const error = foreignRequest(request, hostNamesOf(pdOptions))
+    return error === undefined ? undefined : json({ error }, 403)
+  }
+  onePort = yield* openPdPort(
+    {
+      bindings: [...(yield* memberBindings(port, scheme, { clients: options.peers })), ...termBindings(port, peers)],
+      http: memberHttp(port, { tls, startSeconds, refusalOfPage })
+    },
+    pdOptions
+  )
+  yield* Effect.provideService(member.start, SchedulerEvents, recordedBy(events, yield* SchedulerEvents))
+  const { address: advertiseAddress } = seat
+  const url = `${scheme}://${advertiseAddress}`
+  return { ...onePort, clusterId: member.clusterId(), advertiseAddress, url, failed: member.failed }
+})
+
+export const layer = (
+  options: MemberServerOptions
+): Layer.Layer<MemberServer, ListenError | MemberError, Engine | RaftLog> =>
+  Layer.effect(MemberServer, makeMemberServer(options))
+
+/** As `layer`, but it opens the files itself, after the checks that need no other member. */
+export const layerInDirectory = (
+  options: MemberServerOptions,
+  factory: EngineFactory,
+  files: StoreFiles
+): Layer.Layer<MemberServer, ListenError | MemberError> =>
+  Layer.unwrap(
+    Effect.gen(function* () {
+      const peek = yield* factory.peek?.(files.directory) ?? Effect.succeed(emptyPeek)
+      yield* admitMember(peek, options.seat, options.config)
+      const turnAway = (socket: Socket) => void socket.destroy()
+      yield* listen({ host: options.host, port: options.port, onGrpc: turnAway, onHttp: turnAway })
+      return Layer.provide(layer(options), factory.layer(files))
+    }).pipe(Effect.scoped)
+  )

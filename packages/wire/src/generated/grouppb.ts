@@ -1,0 +1,400 @@
+/**
+ * Generated from proto/grouppb.proto by `bun run generate`; do not edit.
+ *
+ * ReefKV's own: how the members of a group of schedulers find each other. docs/decisions/0028-scheduler-group.md
+ */
+
+import type { Codec } from "../codec/Codec.ts"
+import { type Reader } from "../codec/Reader.ts"
+import type { Writer } from "../codec/Writer.ts"
+
+export interface Member {
+  /** Drawn at random for a data directory. */
+  id: number
+  name: string
+  /** host:port */
+  address: string
+}
+
+function makeMember(partial: Partial<Member> = {}): Member {
+  return {
+    id: partial.id ?? 0,
+    name: partial.name ?? "",
+    address: partial.address ?? ""
+  }
+}
+
+export function writeMember(m: Member, w: Writer): void {
+  if (m.address !== "") {
+    w.string(m.address)
+    w.tag(26)
+  }
+  if (m.name !== "") {
+    w.string(m.name)
+    w.tag(18)
+  }
+  if (m.id !== 0) {
+    w.uint53(m.id)
+    w.tag(8)
+  }
+}
+
+export function readMember(r: Reader, end: number): Member {
+  const m: Member = {
+    id: 0,
+    name: "",
+    address: ""
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.id = r.uint53()
+        break
+      case 18:
+        m.name = r.string()
+        break
+      case 26:
+        m.address = r.string()
+        break
+      default:
+        r.unknown(tag, "grouppb.Member", [1, 2, 3])
+    }
+  }
+  return m
+}
+
+export const Member: Codec<Member> = {
+  name: "grouppb.Member",
+  create: makeMember,
+  encode: writeMember,
+  decode: readMember
+}
+
+export interface HelloRequest {
+  /** 0 while the sender belongs to no group. */
+  clusterId: bigint
+  sender: Member | undefined
+}
+
+function makeHelloRequest(partial: Partial<HelloRequest> = {}): HelloRequest {
+  return {
+    clusterId: partial.clusterId ?? 0n,
+    sender: partial.sender
+  }
+}
+
+export function writeHelloRequest(m: HelloRequest, w: Writer): void {
+  if (m.sender !== undefined) {
+    const start = w.mark()
+    writeMember(m.sender, w)
+    w.lengthSince(start)
+    w.tag(18)
+  }
+  if (m.clusterId !== 0n) {
+    w.uint64(m.clusterId)
+    w.tag(8)
+  }
+}
+
+export function readHelloRequest(r: Reader, end: number): HelloRequest {
+  const m: HelloRequest = {
+    clusterId: 0n,
+    sender: undefined
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.clusterId = r.uint64()
+        break
+      case 18: {
+        const to = r.enter()
+        m.sender = readMember(r, to)
+        r.leave(to)
+        break
+      }
+      default:
+        r.unknown(tag, "grouppb.HelloRequest", [1, 2])
+    }
+  }
+  return m
+}
+
+export const HelloRequest: Codec<HelloRequest> = {
+  name: "grouppb.HelloRequest",
+  create: makeHelloRequest,
+  encode: writeHelloRequest,
+  decode: readHelloRequest
+}
+
+export interface HelloResponse {
+  /** 0 while the receiver belongs to no group. */
+  clusterId: bigint
+  receiver: Member | undefined
+  /** Before it belongs to a group: its setting, as sorted `name=address`. */
+  initialMembers: string[]
+  /** Its id is on disk, so it can be a founder. */
+  isReady: boolean
+  /** Its directory is that of a scheduler that ran alone. */
+  hasRecords: boolean
+  /** The first members, if it was one of them. */
+  founders: Member[]
+  members: Member[]
+  removed: Member[]
+  /** Empty if it knows no leader. */
+  leaderAddress: string
+}
+
+function makeHelloResponse(partial: Partial<HelloResponse> = {}): HelloResponse {
+  return {
+    clusterId: partial.clusterId ?? 0n,
+    receiver: partial.receiver,
+    initialMembers: partial.initialMembers ?? [],
+    isReady: partial.isReady ?? false,
+    hasRecords: partial.hasRecords ?? false,
+    founders: partial.founders ?? [],
+    members: partial.members ?? [],
+    removed: partial.removed ?? [],
+    leaderAddress: partial.leaderAddress ?? ""
+  }
+}
+
+export function writeHelloResponse(m: HelloResponse, w: Writer): void {
+  if (m.leaderAddress !== "") {
+    w.string(m.leaderAddress)
+    w.tag(74)
+  }
+  for (let i = m.removed.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeMember(m.removed[i]!, w)
+    w.lengthSince(start)
+    w.tag(66)
+  }
+  for (let i = m.members.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeMember(m.members[i]!, w)
+    w.lengthSince(start)
+    w.tag(58)
+  }
+  for (let i = m.founders.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeMember(m.founders[i]!, w)
+    w.lengthSince(start)
+    w.tag(50)
+  }
+  if (m.hasRecords) {
+    w.bool(m.hasRecords)
+    w.tag(40)
+  }
+  if (m.isReady) {
+    w.bool(m.isReady)
+    w.tag(32)
+  }
+  for (let i = m.initialMembers.length - 1; i >= 0; i--) {
+    w.string(m.initialMembers[i]!)
+    w.tag(26)
+  }
+  if (m.receiver !== undefined) {
+    const start = w.mark()
+    writeMember(m.receiver, w)
+    w.lengthSince(start)
+    w.tag(18)
+  }
+  if (m.clusterId !== 0n) {
+    w.uint64(m.clusterId)
+    w.tag(8)
+  }
+}
+
+export function readHelloResponse(r: Reader, end: number): HelloResponse {
+  const m: HelloResponse = {
+    clusterId: 0n,
+    receiver: undefined,
+    initialMembers: [],
+    isReady: false,
+    hasRecords: false,
+    founders: [],
+    members: [],
+    removed: [],
+    leaderAddress: ""
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.clusterId = r.uint64()
+        break
+      case 18: {
+        const to = r.enter()
+        m.receiver = readMember(r, to)
+        r.leave(to)
+        break
+      }
+      case 26:
+        m.initialMembers.push(r.string())
+        break
+      case 32:
+        m.isReady = r.bool()
+        break
+      case 40:
+        m.hasRecords = r.bool()
+        break
+      case 50: {
+        const to = r.enter()
+        m.founders.push(readMember(r, to))
+        r.leave(to)
+        break
+      }
+      case 58: {
+        const to = r.enter()
+        m.members.push(readMember(r, to))
+        r.leave(to)
+        break
+      }
+      case 66: {
+        const to = r.enter()
+        m.removed.push(readMember(r, to))
+        r.leave(to)
+        break
+      }
+      case 74:
+        m.leaderAddress = r.string()
+        break
+      default:
+        r.unknown(tag, "grouppb.HelloResponse", [1, 2, 3, 4, 5, 6, 7, 8, 9])
+    }
+  }
+  return m
+}
+
+export const HelloResponse: Codec<HelloResponse> = {
+  name: "grouppb.HelloResponse",
+  create: makeHelloResponse,
+  encode: writeHelloResponse,
+  decode: readHelloResponse
+}
+
+export interface JoinRequest {
+  clusterId: bigint
+  member: Member | undefined
+}
+
+function makeJoinRequest(partial: Partial<JoinRequest> = {}): JoinRequest {
+  return {
+    clusterId: partial.clusterId ?? 0n,
+    member: partial.member
+  }
+}
+
+export function writeJoinRequest(m: JoinRequest, w: Writer): void {
+  if (m.member !== undefined) {
+    const start = w.mark()
+    writeMember(m.member, w)
+    w.lengthSince(start)
+    w.tag(18)
+  }
+  if (m.clusterId !== 0n) {
+    w.uint64(m.clusterId)
+    w.tag(8)
+  }
+}
+
+export function readJoinRequest(r: Reader, end: number): JoinRequest {
+  const m: JoinRequest = {
+    clusterId: 0n,
+    member: undefined
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.clusterId = r.uint64()
+        break
+      case 18: {
+        const to = r.enter()
+        m.member = readMember(r, to)
+        r.leave(to)
+        break
+      }
+      default:
+        r.unknown(tag, "grouppb.JoinRequest", [1, 2])
+    }
+  }
+  return m
+}
+
+export const JoinRequest: Codec<JoinRequest> = {
+  name: "grouppb.JoinRequest",
+  create: makeJoinRequest,
+  encode: writeJoinRequest,
+  decode: readJoinRequest
+}
+
+export interface JoinResponse {
+  /** Empty if the sender is a member. */
+  refusal: string
+  /** The same request can succeed a moment later. */
+  isTemporary: boolean
+  members: Member[]
+}
+
+function makeJoinResponse(partial: Partial<JoinResponse> = {}): JoinResponse {
+  return {
+    refusal: partial.refusal ?? "",
+    isTemporary: partial.isTemporary ?? false,
+    members: partial.members ?? []
+  }
+}
+
+export function writeJoinResponse(m: JoinResponse, w: Writer): void {
+  for (let i = m.members.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeMember(m.members[i]!, w)
+    w.lengthSince(start)
+    w.tag(26)
+  }
+  if (m.isTemporary) {
+    w.bool(m.isTemporary)
+    w.tag(16)
+  }
+  if (m.refusal !== "") {
+    w.string(m.refusal)
+    w.tag(10)
+  }
+}
+
+export function readJoinResponse(r: Reader, end: number): JoinResponse {
+  const m: JoinResponse = {
+    refusal: "",
+    isTemporary: false,
+    members: []
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10:
+        m.refusal = r.string()
+        break
+      case 16:
+        m.isTemporary = r.bool()
+        break
+      case 26: {
+        const to = r.enter()
+        m.members.push(readMember(r, to))
+        r.leave(to)
+        break
+      }
+      default:
+        r.unknown(tag, "grouppb.JoinResponse", [1, 2, 3])
+    }
+  }
+  return m
+}
+
+export const JoinResponse: Codec<JoinResponse> = {
+  name: "grouppb.JoinResponse",
+  create: makeJoinResponse,
+  encode: writeJoinResponse,
+  decode: readJoinResponse
+}
