@@ -1,5 +1,5 @@
 /** The pages of docs/reference that are tables. */
-import { envName, keyName, schedulerKeys, storeKeys, type Table } from "../../packages/config/src/index.ts"
+import { envName, keyName, nodeKeys, schedulerKeys, storeKeys, type Table } from "../../packages/config/src/index.ts"
 import {
   collectionErrorReasons,
   kvErrorReasons,
@@ -39,9 +39,11 @@ export const errorsPage = (): string =>
     reasonsTable(collectionErrorReasons)
   ])
 
-export const configurations: ReadonlyArray<readonly [Port, Table]> = [
+export const configurations: ReadonlyArray<readonly [Port | "node", Table]> = [
   ["store", storeKeys],
-  ["scheduler", schedulerKeys]
+  ["scheduler", schedulerKeys],
+  // Its other keys are those of the two.
+  ["node", { node: nodeKeys.node }]
 ]
 
 export const configurationPage = (): string =>

@@ -11,6 +11,7 @@ export {
   type Values
 } from "./decode.ts"
 export { choice, durationMs, flag, integer, type Key, list, ratio, sizeBytes, storeIds, text } from "./key.ts"
+export { nodeKeys } from "./nodeKeys.ts"
 export { schedulerKeys } from "./schedulerKeys.ts"
 export { securityKeys } from "./securityKeys.ts"
 export { engineKinds, storeKeys } from "./storeKeys.ts"

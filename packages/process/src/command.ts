@@ -22,12 +22,16 @@ import { tomlText } from "./tomlText.ts"
 /** An error that the operator can fix: printed without a stack trace. */
 export class StartError extends Schema.TaggedError<StartError>()("StartError", { message: Schema.String }) {}
 
-const keyFlags = (table: Table): Record<string, Flag.Flag<Option.Option<string>>> => {
+/** Short names of flags, by the names of their keys. */
+type Aliases = Readonly<Record<string, string>>
+
+const keyFlags = (table: Table, aliases: Aliases): Record<string, Flag.Flag<Option.Option<string>>> => {
   const flags: Record<string, Flag.Flag<Option.Option<string>>> = {}
   for (const [section, keys] of Object.entries(table)) {
     for (const [key, spec] of Object.entries(keys)) {
       const name = keyName(section, key)
-      flags[name] = Flag.String(name).pipe(
+      const alias = aliases[name]
+      flags[name] = (alias === undefined ? Flag.String(name) : Flag.withAlias(Flag.String(name), alias)).pipe(
         Flag.withDescription(
           `${spec.doc} Expects ${spec.expects}; default ${spec.defaultText === "" ? "empty" : spec.defaultText}; environment ${envName(section, key)}`
         ),
@@ -44,13 +48,14 @@ export const configCommand = <T extends Table, E, R>(
   description: string,
   table: T,
   env: Readonly<Record<string, string | undefined>>,
-  run: (values: Values<T>, adjustments: ReadonlyArray<Adjustment>) => Effect.Effect<void, E, R>
+  run: (values: Values<T>, adjustments: ReadonlyArray<Adjustment>) => Effect.Effect<void, E, R>,
+  aliases: Aliases = {}
 ) =>
   Command.make(
     name,
     {
       config: Flag.String("config").pipe(Flag.withDescription("TOML file to read"), Flag.optional),
-      keys: keyFlags(table)
+      keys: keyFlags(table, aliases)
     },
     Effect.fnUntraced(function* ({ config, keys }) {
       const flags: Record<string, string> = {}

@@ -1,0 +1,82 @@
+/** A node is a store and, on the hosts of `node.peers`, a member of the group of schedulers. This derives the settings of both. */
+import { join } from "node:path"
+import { ConfigProblems, type nodeKeys, type Values } from "@reefkv/config"
+import { Effect } from "effect"
+import { addressOf, parseAddress } from "./address.ts"
+import { expandHome } from "./expandHome.ts"
+import type { SchedulerValues } from "./schedulerProcess.ts"
+import type { StoreValues } from "./storeProcess.ts"
+
+export type NodeValues = Values<typeof nodeKeys>
+
+const schedulerPort = 2379
+const portMax = 65_535
+/** Of a file system's root, and of a home directory. */
+const isHarmless = (name: string): boolean => name === "lost+found" || name.startsWith(".")
+
+const problem = (text: string) => new ConfigProblems({ problems: [text] })
+
+/** `host` or `host:port`. */
+const parseHost = Effect.fnUntraced(function* (key: string, text: string) {
+  const hasPort = /^(\[.*\]|[^:]*):\d+$/.test(text)
+  const { host, port } = yield* Effect.mapError(
+    parseAddress(key, hasPort ? text : addressOf(text, schedulerPort)),
+    () => problem(`${key}: expected a host or host:port, found "${text}"`)
+  )
+  if (port === 0 || host === "0.0.0.0" || host === "::") {
+    return yield* problem(`${key}: other nodes cannot connect to "${text}"`)
+  }
+  return { host, address: addressOf(host, port) }
+})
+
+/** `entries`: the names in the node's directory. */
+export const nodeParts = Effect.fnUntraced(function* (
+  values: NodeValues,
+  entries: ReadonlyArray<string>
+): Effect.fn.Return<{ readonly store: StoreValues; readonly member: SchedulerValues | undefined }, ConfigProblems> {
+  const { log, node, raftstore, schedule, security, storage, tracing } = values
+  const { address, host } = yield* parseHost("node.host", node.host)
+  const listed = yield* Effect.forEach(node.peers, (peer) => parseHost("node.peers", peer))
+  const peers = listed.length === 0 ? [address] : listed.map((peer) => peer.address)
+  const twice = peers.find((peer, index) => peers.indexOf(peer) !== index)
+  if (twice !== undefined) return yield* problem(`node.peers: ${twice} is listed twice`)
+  for (const [key, port] of Object.entries({ "store-port": node.storePort, "status-port": node.statusPort })) {
+    if (port < 0 || port > portMax) return yield* problem(`node.${key}: expected 0 to ${portMax}, found ${port}`)
+  }
+  const directory = expandHome(node.dataDir)
+  const other = entries.find((name) => name !== "scheduler" && name !== "store" && !isHarmless(name))
+  if (other !== undefined) {
+    return yield* problem(
+      `node.data-dir: ${directory} has "${other}", which no node wrote: give the node its own directory`
+    )
+  }
+  const isMember = peers.includes(address)
+  if (!isMember && entries.includes("scheduler")) {
+    return yield* problem(
+      `node.peers: this node has run a scheduler, so list ${address} too. If it was removed, delete ${join(directory, "scheduler")}`
+    )
+  }
+  const store: StoreValues = {
+    server: {
+      ...values.server,
+      addr: addressOf(host, node.storePort),
+      advertiseAddr: "",
+      statusAddr: addressOf(host, node.statusPort)
+    },
+    pd: { endpoints: peers },
+    storage: { ...storage, dataDir: join(directory, "store") },
+    log,
+    tracing,
+    security,
+    raftstore
+  }
+  const member: SchedulerValues = {
+    server: { addr: address, advertiseAddr: "", name: address, initialCluster: peers },
+    storage: { engine: storage.engine, dataDir: join(directory, "scheduler") },
+    log,
+    security,
+    recovery: { clusterId: "" },
+    schedule
+  }
+  return { store, member: isMember ? member : undefined }
+})

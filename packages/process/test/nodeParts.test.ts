@@ -1,0 +1,43 @@
+/** Which processes a node is made of, and which settings it refuses. */
+import { expect, test } from "bun:test"
+import { decodeConfig, nodeKeys } from "@reefkv/config"
+import { Effect } from "effect"
+import { nodeParts } from "../src/nodeParts.ts"
+
+const partsOf = (host: string, peers: string, entries: ReadonlyArray<string> = []) =>
+  Effect.flatMap(
+    decodeConfig(nodeKeys, {
+      flags: { "node.host": host, "node.peers": peers, "node.data-dir": "/d", "schedule.max-replicas": "5" }
+    }),
+    (values) => nodeParts(values, entries)
+  )
+
+test("a listed host runs a scheduler and a store", () => {
+  const { member, store } = Effect.runSync(partsOf("h1", "h1:2379,h2:1,::1", ["store", "scheduler", "lost+found"]))
+  const peers = ["h1:2379", "h2:1", "[::1]:2379"]
+  expect(member).toMatchObject({
+    server: { addr: "h1:2379", initialCluster: peers },
+    storage: { dataDir: "/d/scheduler" },
+    schedule: { maxReplicas: 5 }
+  })
+  expect(store).toMatchObject({
+    server: { addr: "h1:20160", statusAddr: "h1:20180" },
+    pd: { endpoints: peers },
+    storage: { dataDir: "/d/store" }
+  })
+})
+
+test("another host runs only a store, and one without peers is a group of one", () => {
+  expect(Effect.runSync(partsOf("h4", "h1")).member).toBeUndefined()
+  expect(Effect.runSync(partsOf("h4", "")).member?.server.initialCluster).toEqual(["h4:2379"])
+})
+
+test.each([
+  ["0.0.0.0", "h1", [], "other nodes cannot connect"],
+  ["h 1", "h1", [], 'expected a host or host:port, found "h 1"'],
+  ["h1", "h1,h1:2379", [], "h1:2379 is listed twice"],
+  ["h1", "h1", ["data.sqlite"], "which no node wrote"],
+  ["h2", "h1", ["scheduler"], "this node has run a scheduler"]
+])("host %s with peers %s and the files %p is refused", (host, peers, entries, text) =>
+  expect(Effect.runSync(Effect.flip(partsOf(host, peers, entries))).message).toContain(text)
+)
