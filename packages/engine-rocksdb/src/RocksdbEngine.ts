@@ -74,6 +74,7 @@ class RocksdbEngineState {
   /** What the writes since the last sync take in RocksDB's table in memory. */
   private unsyncedBytes = 0
   private readonly syncBytes: number
+  private readonly threaded: boolean
   private closed = false
   /** True while a write waits on a thread of RocksDB; `held` are the writes behind it. */
   private waiting = false
@@ -81,6 +82,7 @@ class RocksdbEngineState {
 
   constructor(binding: Binding, options: RocksdbOptions) {
     this.directory = options.directory
+    this.threaded = options.syncThread ?? defaults.syncThread
     const writeBufferBytes = options.writeBufferBytes ?? defaults.writeBufferBytes
     this.syncBytes = writeBufferBytes * syncShare
     this.rows = new Rows(binding, {
@@ -105,7 +107,7 @@ class RocksdbEngineState {
       )
       this.sizes = new SizeEstimate(sizeSource(this.latest), this.rows.isEmpty() ? 0 : this.rows.liveBytes())
       lowerMergePriority()
-      this.flusher = new Flusher(this.rows, options.syncThread ?? defaults.syncThread)
+      this.flusher = new Flusher(this.rows, this.threaded)
     } catch (cause) {
       this.rows.close()
       throw cause
@@ -164,7 +166,7 @@ class RocksdbEngineState {
     if (refusal !== undefined) return Effect.fail(refusal)
     try {
       if (this.rows.failure !== undefined) this.rows.resume()
-      if (this.rows.stalled) return this.writeLater(ops)
+      if (this.threaded && this.rows.stalled) return this.writeLater(ops)
       this.snapshots.beforeWrite()
       for (let left = commitsMax; ; left--) {
         const { gone, stage } = this.stage(ops)

@@ -19,8 +19,8 @@ export interface RocksdbOptions {
   /** Memory for single rows that `latest` has read, so that the next reads need no call to RocksDB. Default 12 MiB. */
   readonly rowCacheBytes?: number
   /**
-   * Sync on a thread, so that the calling thread is not blocked. False for callers on simulated time, which must wait for the
-   * result in the same turn. Default true.
+   * Syncs and delayed writes wait on a thread, so that the calling thread is not blocked. False for callers on simulated time,
+   * which must have the result in the same turn. Default true.
    */
   readonly syncThread?: boolean
 }

@@ -9,12 +9,12 @@ import { openRocksdbEngine } from "../src/RocksdbEngine.ts"
 import { type Faults, faultyBinding } from "./faultyBinding.ts"
 import { newPath } from "./temporary.ts"
 
-const open = Effect.fnUntraced(function* (faults: Faults) {
+const open = Effect.fnUntraced(function* (faults: Faults, syncThread = true) {
   const directory = yield* newPath
   mkdirSync(directory)
   const binding = yield* faultyBinding(faults)
   return yield* Effect.acquireRelease(
-    Effect.sync(() => openRocksdbEngine(binding, { directory })),
+    Effect.sync(() => openRocksdbEngine(binding, { directory, syncThread })),
     ({ close }) => close
   )
 })
@@ -60,6 +60,16 @@ test("while a delayed write waits, the thread goes on, and later writes keep the
       expect(dumpView(engine.latest)).toEqual([])
       yield* Fiber.join(third)
       expect(dumpView(engine.latest)).toEqual(["default 01 01", "default 02 02", "default 03 03", "raft 01 03"])
+    })
+  ))
+
+test("without a thread for syncs, a delayed write ends in the caller's turn", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* open({ stalled: true, conflicts: 0, broken: undefined }, false)
+      const write = yield* Effect.forkChild(engine.write(put(1), noSync), { startImmediately: true })
+      expect(write.pollUnsafe()?._tag).toBe("Success")
+      expect(dumpView(engine.latest)).toEqual(["default 01 01", "raft 01 01"])
     })
   ))
 
