@@ -3,7 +3,7 @@
  * `{ ...row, stock: 2 }`. The schema would transform the parts that it has left alone a second time: 500 cents would become 50,000.
  * So these parts keep what is stored, and only the changed ones get the schema's output.
  *
- * A schema can also compute one field from others, and such a field must follow them. It is told from a transformed one by running
+ * A schema can also compute one field from others, and such a field must follow them. It is distinguished from a transformed one by running
  * the schema on the stored value: a computed field stays as it is.
  */
 import { isDeepStrictEqual as isEqual } from "node:util"
