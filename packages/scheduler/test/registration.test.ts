@@ -153,6 +153,18 @@ test("an older copy of the scheduler allocates no id before the stores have repo
     })
   ))
 
+test("after a restart of the whole cluster, a store at a new address does not wait for its own last run", () =>
+  run(
+    Effect.gen(function* () {
+      const disk = new MemoryDisk()
+      yield* (yield* cluster(disk)).stop
+      const { service } = yield* startScheduler(disk)
+      const start = yield* fork(service.putStore(makeStore(5, { address: "elsewhere:1", run: runOf({ id: 2 }) })))
+      yield* TestClock.adjust(10)
+      expect(start.pollUnsafe()?._tag).toBe("Success")
+    })
+  ))
+
 test("a probe is refused like a start, and changes nothing if it is not", () =>
   run(
     Effect.gen(function* () {
