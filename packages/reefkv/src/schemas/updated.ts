@@ -6,13 +6,15 @@
  * A schema can also compute one field from others, and such a field must follow them. It is distinguished from a transformed one by running
  * the schema on the stored value: a computed field stays as it is.
  */
-import { isDeepStrictEqual as isEqual } from "node:util"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
 import { shownPath } from "../common/shown.ts"
 import { copyOf, encodeExactly } from "../format/values.ts"
 import { mayTransform, type Schema } from "./parts.ts"
 import { pathOf, validated } from "./validated.ts"
 import { type Fields, isFields, tried } from "./withDefaults.ts"
+
+// An import of `node:util` makes Node load its streams and threads too, which slows the start.
+const { isDeepStrictEqual: isEqual } = process.getBuiltinModule("node:util")
 
 /** The same part of five values. */
 interface Sides {
