@@ -53,6 +53,24 @@ export const storeEventLine = (event: StoreEvent): EventLine => {
         "info",
         `region ${event.regionId} split into ${listed(event.regions.map(({ id }) => id))} at ${listed(event.regions.slice(1).map(({ startKey }) => shortBound(startKey)))}`
       )
+    case "MergeRefused":
+      return line("info", `region ${event.regionId} does not merge into ${event.targetId}: ${event.reason}`)
+    case "MergePrepared":
+      return line(
+        "info",
+        `region ${event.regionId} prepares its merge into ${event.targetId} (log index ${event.index})`
+      )
+    case "MergeFrozen":
+      return line(
+        "debug",
+        `region ${event.regionId} on store ${event.storeId} is frozen for its merge into ${event.targetId}`
+      )
+    case "MergeCommitted":
+      return line("info", `region ${event.source.id} merged into ${region(event.region)}`)
+    case "MergeAborted":
+      return line("warning", `region ${event.regionId} aborted the merge of region ${event.sourceId}`)
+    case "MergeRolledBack":
+      return line("info", `region ${event.regionId} rolled back its merge into ${event.targetId}, and serves again`)
     case "LeaderElected":
       return line("info", `region ${event.regionId} is led by store ${event.storeId} (term ${event.term})`)
     case "LeaderLost":
@@ -79,7 +97,10 @@ export const storeEventLine = (event: StoreEvent): EventLine => {
     case "SnapshotRefused":
       return line("debug", `region ${event.regionId}: store ${event.storeId} rejected a snapshot: ${event.reason}`)
     case "RegionDestroyed":
-      return line("info", `region ${event.regionId} was removed from store ${event.storeId} (${event.cause})`)
+      return line(
+        event.cause === "merged" ? "debug" : "info",
+        `region ${event.regionId} was removed from store ${event.storeId} (${event.cause})`
+      )
     case "LogCompacted":
       return line(
         "debug",

@@ -1,4 +1,4 @@
-/** Each replica of a region reports a split or a change of its members. People want to read it once. */
+/** Each replica of a region reports a split, a merge or a change of its members. People want to read it once. */
 import type { ProcessEvent } from "./ProcessEvent.ts"
 
 /** The last changes that were reported. A replica that is further behind is reported again. */
@@ -9,6 +9,11 @@ export const changeOf = (event: ProcessEvent): string | undefined => {
   switch (event.type) {
     case "SplitApplied":
       return `split ${event.regionId} ${event.regions[0]?.regionEpoch?.version}`
+    case "MergeCommitted":
+      return `merge ${event.source.id}`
+    case "MergeAborted":
+    case "MergeRolledBack":
+      return `merge ended ${event.regionId} ${event.version}`
     case "ConfChangeApplied":
       return `members ${event.regionId} ${event.region.regionEpoch?.confVer}`
     default:

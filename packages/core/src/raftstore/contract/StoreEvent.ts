@@ -1,5 +1,5 @@
 /**
- * What happens in a store, as typed values: elections, splits, conf changes, snapshots. The playground prints them, the
+ * What happens in a store, as typed values: elections, splits, merges, snapshots. The playground prints them, the
  * simulator records them, tests assert on them. A hot path checks `listening` before it builds an event.
  */
 import type { metapb, PeerId, RegionId, StoreId } from "@reefkv/wire"
@@ -37,6 +37,18 @@ export type StoreEvent =
       readonly newRegionIds: ReadonlyArray<RegionId>
     })
   | (AtRegion & { readonly type: "SplitApplied"; readonly regions: ReadonlyArray<metapb.Region> })
+  /** In the events of a merge with a `targetId`, `regionId` is the source. Its leader rejects the merge; nothing has changed. */
+  | (AtRegion & { readonly type: "MergeRefused"; readonly targetId: RegionId; readonly reason: string })
+  /** The source's leader has proposed PrepareMerge. */
+  | (AtRegion & { readonly type: "MergePrepared"; readonly targetId: RegionId; readonly index: number })
+  /** A replica of the source has applied PrepareMerge, and serves no requests. `version` is the source's afterwards. */
+  | (AtRegion & { readonly type: "MergeFrozen"; readonly targetId: RegionId; readonly version: number })
+  /** A replica of the target `regionId` has taken over the source's keys. `region` is the target afterwards. */
+  | (AtRegion & { readonly type: "MergeCommitted"; readonly source: metapb.Region; readonly region: metapb.Region })
+  /** A replica of the target `regionId` has raised its version to `version`, so that the merge can never be committed. */
+  | (AtRegion & { readonly type: "MergeAborted"; readonly sourceId: RegionId; readonly version: number })
+  /** A replica of the source serves requests again. `version` is the source's afterwards. */
+  | (AtRegion & { readonly type: "MergeRolledBack"; readonly targetId: RegionId; readonly version: number })
   | (AtRegion & {
       readonly type: "RegionCreated"
       readonly peerId: PeerId
@@ -45,7 +57,7 @@ export type StoreEvent =
   | (AtRegion & {
       readonly type: "RegionDestroyed"
       readonly peerId: PeerId
-      readonly cause: "removed" | "stale"
+      readonly cause: "removed" | "stale" | "merged"
     })
   | (AtRegion & { readonly type: "ConfChangeProposed"; readonly index: number; readonly summary: string })
   | (AtRegion & { readonly type: "ConfChangeApplied"; readonly region: metapb.Region; readonly summary: string })
