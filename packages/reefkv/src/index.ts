@@ -10,6 +10,7 @@ export type {
   TransactionOptions,
   Watch
 } from "@reefkv/client/facade"
+export type { ClusterOptions } from "./cluster/ClusterOptions.ts"
 export {
   type Collection,
   type CollectionOptions,

@@ -2,6 +2,8 @@
 import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { connect as connectStore, open as openStore } from "@reefkv/client"
+import type { ClusterOptions } from "./cluster/ClusterOptions.ts"
+import { errorIn } from "./common/errors.ts"
 import { type OnEvent, warn } from "./common/events.ts"
 import { checkOptions } from "./common/options.ts"
 import { type Database, makeDatabase } from "./Database.ts"
@@ -18,6 +20,8 @@ export interface OpenOptions extends CommonOptions {
   readonly directory?: string
   /** How long old versions are kept for snapshots, in milliseconds. Default 10 minutes. */
   readonly historyMs?: number
+  /** Makes this process a node of a cluster, with its replicas in `directory`. */
+  readonly cluster?: ClusterOptions
 }
 
 export interface ConnectOptions extends CommonOptions {
@@ -61,15 +65,37 @@ const embeddedLeaseMs = 200
 /** As in SQLite and Deno KV. */
 export const inMemory = ":memory:"
 
+type OpenArguments = [directoryOrOptions?: string | OpenOptions, options?: Omit<OpenOptions, "directory">]
+
+const openOptionNames = ["cluster", "historyMs", "onEvent", "timeoutMs"]
+
+const optionsOf = ([first, second]: OpenArguments): OpenOptions => {
+  // `directories.map(open)` passes an index.
+  if (second === undefined || typeof second === "number") {
+    const options = typeof first === "string" ? { directory: first } : (first ?? {})
+    checkOptions("open", options, ["directory", ...openOptionNames])
+    return options
+  }
+  if (first !== undefined && typeof first !== "string") {
+    throw errorIn("open", "with two arguments, the first must be the directory")
+  }
+  checkOptions("open", second, openOptionNames)
+  return first === undefined ? second : { ...second, directory: first }
+}
+
 /**
  * `open()` and `open(":memory:")` open a database in memory, `open("some/directory")` one with files in that directory. A directory
- * that is undefined, as from a variable that is not set, means memory too, with a warning. Rejects with KvError.
+ * that is undefined, as from a variable that is not set, means memory too, with a warning. Options can follow the directory:
+ * `open("app.db", { cluster: { host, peers } })`. Rejects with KvError.
  */
-export const open = async (...args: [directoryOrOptions?: string | OpenOptions]): Promise<Database> => {
+export const open = async (...args: OpenArguments): Promise<Database> => {
   const [given] = args
-  const options = typeof given === "string" ? { directory: given } : (given ?? {})
-  checkOptions("open", options, ["directory", "historyMs", "onEvent", "timeoutMs"])
+  const { cluster, ...options } = optionsOf(args)
   const { directory, onEvent = warn, ...others } = options
+  if (cluster !== undefined) {
+    const { openNode } = await import("./cluster/openNode.ts")
+    return makeDatabase(await openNode({ ...options, cluster, onEvent }), { leaseMs: clusterLeaseMs, onEvent })
+  }
   const report = (message: string) => onEvent({ type: "location", message })
   if (directory === undefined && ("directory" in options || (args.length > 0 && !given))) {
     report(
