@@ -1,10 +1,16 @@
 /** The configuration keys of a node: those of a store and [schedule]. [node] takes the place of their addresses and directories. */
-import { integer, list, text } from "./key.ts"
+import { integer, type Key, list, text } from "./key.ts"
 import { schedulerKeys } from "./schedulerKeys.ts"
 import { storeKeys } from "./storeKeys.ts"
 
 const { log, raftstore, security, server, storage, tracing } = storeKeys
 const { dataDir: _, ...storageWithoutDirectory } = storage
+
+/** Nodes that share a host differ in the port of `host`, and cannot all have the usual other ports. */
+const port = (name: string, usual: number, doc: string): Key<number> => ({
+  ...integer(usual, `${doc} 0 lets the system choose, and is the default if node.host has another port than 2379.`),
+  resolve: (given) => Number(given[name] ?? (/^(\[.*\]|[^:]*):(?!2379$)\d+$/.test(String(given.host)) ? 0 : usual))
+})
 
 export const nodeKeys = {
   node: {
@@ -17,8 +23,8 @@ export const nodeKeys = {
       [],
       "The hosts of the nodes that run schedulers; empty means this one alone. Other nodes run only a store. Short: --peers."
     ),
-    storePort: integer(20_160, "The port of the store."),
-    statusPort: integer(20_180, "The store's port for /status, /metrics and /config.")
+    storePort: port("storePort", 20_160, "The port of the store."),
+    statusPort: port("statusPort", 20_180, "The store's port for /status, /metrics and /config.")
   },
   server: { labels: server.labels, gracefulShutdownTimeoutMs: server.gracefulShutdownTimeoutMs },
   storage: storageWithoutDirectory,

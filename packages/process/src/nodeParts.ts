@@ -33,7 +33,10 @@ const parseHost = Effect.fnUntraced(function* (key: string, text: string) {
 export const nodeParts = Effect.fnUntraced(function* (
   values: NodeValues,
   entries: ReadonlyArray<string>
-): Effect.fn.Return<{ readonly store: StoreValues; readonly member: SchedulerValues | undefined }, ConfigProblems> {
+): Effect.fn.Return<
+  { readonly address: string; readonly store: StoreValues; readonly member: SchedulerValues | undefined },
+  ConfigProblems
+> {
   const { log, node, raftstore, schedule, security, storage, tracing } = values
   const { address, host } = yield* parseHost("node.host", node.host)
   const listed = yield* Effect.forEach(node.peers, (peer) => parseHost("node.peers", peer))
@@ -78,5 +81,5 @@ export const nodeParts = Effect.fnUntraced(function* (
     recovery: { clusterId: "" },
     schedule
   }
-  return { store, member: isMember ? member : undefined }
+  return { address, store, member: isMember ? member : undefined }
 })

@@ -1,19 +1,15 @@
 /** The commands `store`, `scheduler` and `node`: one process of a cluster each. */
-import { type Adjustment, ConfigProblems, nodeKeys, schedulerKeys, storeKeys } from "@reefkv/config"
-import { validateStoreConfig } from "@reefkv/core"
+import { type Adjustment, nodeKeys, schedulerKeys, storeKeys } from "@reefkv/config"
 import { MemberServer } from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { terminalLine } from "@reefkv/wire"
-import { Console, Effect, FileSystem, Layer } from "effect"
+import { Console, Effect, Layer } from "effect"
 import { configCommand } from "./command.ts"
-import { expandHome } from "./expandHome.ts"
-import { fileProblem } from "./fileProblem.ts"
 import { keepMemoryTarget } from "./memoryTarget.ts"
-import { nodeParts } from "./nodeParts.ts"
 import { layerProcessLog } from "./processLog.ts"
 import { memberProcess, SchedulerServer, type SchedulerValues, schedulerProcess } from "./schedulerProcess.ts"
-import { obeyRules } from "./sectionRules.ts"
 import { tellReach } from "./security.ts"
+import { startNodeWith } from "./startNode.ts"
 import { StoreServer, type StoreValues, storeProcess } from "./storeProcess.ts"
 
 type Env = Readonly<Record<string, string | undefined>>
@@ -21,12 +17,12 @@ type Env = Readonly<Record<string, string | undefined>>
 const logAdjustments = (adjustments: ReadonlyArray<Adjustment>) =>
   Effect.forEach(adjustments, ({ isWarning, text }) => (isWarning ? Effect.logWarning(text) : Effect.logInfo(text)))
 
+const storeLine = ({ address, clusterId, statusAddress, storeId }: StoreServer["Service"]): string =>
+  `store ${storeId} of cluster ${clusterId} listening on ${address}${statusAddress === undefined ? "" : `, status on ${statusAddress}`}`
+
 const serveStore = Effect.fnUntraced(function* ({ security, server: { addr, statusAddr }, storage }: StoreValues) {
   const server = yield* StoreServer
-  const status = server.statusAddress === undefined ? "" : `, status on ${server.statusAddress}`
-  yield* Console.log(
-    terminalLine(`store ${server.storeId} of cluster ${server.clusterId} listening on ${server.address}${status}`)
-  )
+  yield* Console.log(terminalLine(storeLine(server)))
   yield* tellReach(security, [addr, statusAddr])
   yield* keepMemoryTarget(storage.cacheBytes)
   yield* server.stopped
@@ -71,15 +67,7 @@ export const schedulerCommand = (env: Env, dashboardFiles?: DashboardOptions["fi
   )
 }
 
-const entriesOf = Effect.fnUntraced(function* (directory: string) {
-  const files = yield* FileSystem.FileSystem
-  return yield* Effect.mapError(
-    Effect.flatMap(files.exists(directory), (exists) => (exists ? files.readDirectory(directory) : Effect.succeed([]))),
-    (error) => new ConfigProblems({ problems: [`node.data-dir: ${directory} cannot be read: ${fileProblem(error)}`] })
-  )
-})
-
-/** The store stops first, while the scheduler still answers it. If one of the two fails, the process ends. */
+/** If its store or its scheduler fails, the process ends. */
 export const nodeCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]) =>
   configCommand(
     "node",
@@ -89,15 +77,14 @@ export const nodeCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]
     (values, adjustments) =>
       Effect.gen(function* () {
         yield* logAdjustments(adjustments)
-        const { member, store } = yield* nodeParts(values, yield* entriesOf(expandHome(values.node.dataDir)))
-        // Before the scheduler writes anything.
-        yield* obeyRules("raftstore", store.raftstore, validateStoreConfig)
-        const runStore = Effect.provide(serveStore(store), storeProcess(store))
-        if (member === undefined) return yield* runStore
-        const runBoth = Effect.flatMap(MemberServer, (server) =>
-          Effect.andThen(announceScheduler(server, dashboardFiles), Effect.raceFirst(runStore, server.failed))
-        )
-        yield* Effect.provide(runBoth, memberProcess(member, dashboardFiles))
-      }).pipe(Effect.provide(layerProcessLog(values.log))),
+        const { address, clusterId, failed, store } = yield* startNodeWith(values, dashboardFiles)
+        const lines = [`node of cluster ${clusterId} listening on ${address}`, storeLine(store)]
+        const scheme = values.security.certPath === "" ? "http" : "https"
+        if (dashboardFiles !== undefined) lines.push(`dashboard at ${scheme}://${address}/dashboard/`)
+        yield* Console.log(lines.map(terminalLine).join("\n"))
+        yield* tellReach(values.security, [address])
+        yield* keepMemoryTarget(values.storage.cacheBytes)
+        return yield* failed
+      }).pipe(Effect.scoped, Effect.provide(layerProcessLog(values.log))),
     { "node.data-dir": "data", "node.host": "host", "node.peers": "peers" }
   )

@@ -1,0 +1,98 @@
+/**
+ * A node in a scope. It handles no signal, prints nothing and never ends the process, so it also runs in a worker thread or beside
+ * other nodes. It logs through Effect's logger, `StoreEvents` and `SchedulerEvents`.
+ */
+import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
+import { ConfigProblems, decodeConfig, nodeKeys } from "@reefkv/config"
+import { validateStoreConfig } from "@reefkv/core"
+import { MemberServer } from "@reefkv/server"
+import type { DashboardOptions } from "@reefkv/server/dashboard"
+import type { ClusterId } from "@reefkv/wire"
+import { Context, Effect, FileSystem, Layer, type Scope } from "effect"
+import { expandHome } from "./expandHome.ts"
+import { fileProblem } from "./fileProblem.ts"
+import { type NodeValues, nodeParts } from "./nodeParts.ts"
+import { memberProcess } from "./schedulerProcess.ts"
+import { obeyRules } from "./sectionRules.ts"
+import { StoreServer, storeProcess } from "./storeProcess.ts"
+
+export interface NodeOptions {
+  /** Holds the folders `scheduler` and `store`. */
+  readonly directory: string
+  /** `host`, or `host:port` for another port than 2379. */
+  readonly host: string
+  /** Written as `host` is. Absent or empty: this node alone. */
+  readonly peers?: ReadonlyArray<string> | undefined
+  /** Default: 20160, or one that the system chooses if `host` has another port than 2379. */
+  readonly storePort?: number | undefined
+  /** Default: 20180, or chosen as `storePort` is. */
+  readonly statusPort?: number | undefined
+  /** The paths of PEM files. */
+  readonly tls?: { readonly ca?: string | undefined; readonly cert: string; readonly key: string } | undefined
+  /** Any other keys of `reefkv node`, written as its flags: `{ "storage.engine": "rocksdb" }`. */
+  readonly settings?: Readonly<Record<string, string>> | undefined
+  readonly dashboardFiles?: DashboardOptions["files"]
+}
+
+/** Each has a `message` for the operator, except a StoreConfigError, which has `problems`. */
+export type NodeError = Layer.Error<ReturnType<typeof memberProcess> | ReturnType<typeof storeProcess>>
+
+export interface RunningNode {
+  readonly clusterId: ClusterId
+  /** `host:port` of the node. */
+  readonly address: string
+  /** For a client of the cluster. */
+  readonly endpoints: ReadonlyArray<string>
+  readonly store: StoreServer["Service"]
+  /** Fails when the node cannot go on, as after an error of its disk. The owner must then close the scope. */
+  readonly failed: Effect.Effect<never, NodeError>
+}
+
+/** Returns when the node's store serves. An empty node waits for its peers until then. Closing the scope stops it gracefully. */
+export const startNode = Effect.fnUntraced(function* (
+  options: NodeOptions
+): Effect.fn.Return<RunningNode, NodeError, Scope.Scope> {
+  const given = {
+    "node.data-dir": options.directory,
+    "node.host": options.host,
+    "node.peers": options.peers?.join(","),
+    "node.store-port": options.storePort,
+    "node.status-port": options.statusPort,
+    "security.ca-path": options.tls?.ca,
+    "security.cert-path": options.tls?.cert,
+    "security.key-path": options.tls?.key
+  }
+  const flags = { ...options.settings }
+  for (const [name, value] of Object.entries(given)) if (value !== undefined) flags[name] = String(value)
+  return yield* startNodeWith(yield* decodeConfig(nodeKeys, { flags }), options.dashboardFiles)
+})
+
+const entriesOf = Effect.fnUntraced(function* (directory: string) {
+  const files = yield* FileSystem.FileSystem
+  return yield* Effect.mapError(
+    Effect.flatMap(files.exists(directory), (exists) => (exists ? files.readDirectory(directory) : Effect.succeed([]))),
+    (error) => new ConfigProblems({ problems: [`node.data-dir: ${directory} cannot be read: ${fileProblem(error)}`] })
+  )
+}, Effect.provide(NodeFileSystem.layer))
+
+/** As `startNode`, from a decoded configuration. */
+export const startNodeWith = Effect.fnUntraced(function* (
+  values: NodeValues,
+  dashboardFiles?: DashboardOptions["files"]
+): Effect.fn.Return<RunningNode, NodeError, Scope.Scope> {
+  const parts = yield* nodeParts(values, yield* entriesOf(expandHome(values.node.dataDir)))
+  // Before the scheduler writes anything.
+  yield* obeyRules("raftstore", parts.store.raftstore, validateStoreConfig)
+  const memberFailed =
+    parts.member === undefined
+      ? Effect.never
+      : Context.get(yield* Layer.build(memberProcess(parts.member, dashboardFiles)), MemberServer).failed
+  const store = Context.get(yield* Effect.raceFirst(Layer.build(storeProcess(parts.store)), memberFailed), StoreServer)
+  return {
+    clusterId: store.clusterId,
+    address: parts.address,
+    endpoints: parts.store.pd.endpoints,
+    store,
+    failed: Effect.raceFirst(Effect.andThen(store.stopped, Effect.never), memberFailed)
+  }
+})
