@@ -1,0 +1,152 @@
+/**
+ * A whole store in this process: scheduler, raft log, engine and storage commands. It has one replica, but runs the code of a real
+ * cluster, so regions split here too.
+ *
+ *    start: checks ─▶ engines ─▶ scheduler ─▶ router and store (bootstraps a cluster, or opens the existing one) ─▶ commands
+ *    close: commands ─▶ store ─▶ scheduler ─▶ engines
+ */
+import { join } from "node:path"
+import {
+  defaultStoreConfig,
+  SchedulerClient,
+  StoreEvents,
+  type StoreStartError,
+  TransportError,
+  type TransportService
+} from "@reefkv/core"
+import { Engine, type EngineError } from "@reefkv/engine"
+import { MachineTime, makeEmbeddedTime, makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
+import { assembleStore, type Storage } from "@reefkv/storage"
+import { metapb, type StoreId } from "@reefkv/wire"
+import { Clock, Context, Effect, Layer, type Scope } from "effect"
+import { KvError } from "../KvError.ts"
+import { admit, type EmbeddedVersion } from "./admit.ts"
+import { Damage, embeddedMessage } from "./Damage.ts"
+import { type EmbeddedEngine, type EngineLayers, engineLayers } from "./engines.ts"
+import { makeInProcessPd } from "./InProcessPd.ts"
+import { makeInProcessStores } from "./InProcessStores.ts"
+import { machineTime } from "./machineTime.ts"
+import { noticeDeletion } from "./noticeDeletion.ts"
+import { clientsOfPart, type StorePart } from "./StorePart.ts"
+
+export interface HostOptions {
+  readonly engine: EmbeddedEngine
+  readonly directory: string | undefined
+  /** The longest time that a user of the store wants old versions to be kept. */
+  readonly historyMs: () => number
+  readonly onDamage: (message: string) => void
+  readonly onClockWarning: ((message: string) => void) | undefined
+}
+
+export interface HostedPart extends StorePart {
+  readonly storeId: StoreId
+  readonly storage: Storage
+}
+
+const collectEveryMs = 60_000
+const checkClockEveryMs = 1_000
+
+/** An embedded store has no other stores to send to. */
+const noTransport: TransportService = {
+  send: () => {},
+  sendSnapshot: () =>
+    Effect.fail(new TransportError({ reason: "unreachable", message: "an embedded store has no other stores" }))
+}
+
+/** Returns one part, or that of the raw keys and that of the transactions. */
+export const openHost = (options: HostOptions): Effect.Effect<ReadonlyArray<HostedPart>, KvError, Scope.Scope> =>
+  Effect.mapError(openParts(options), (error) => openError(error, options.directory))
+
+/**
+ * A store of API version V1TTL has no transactions, and V2 lacks its column families, so its data cannot be converted. It keeps
+ * the raw keys, and a second store in the folder `transactions` has the rest. The two kinds of keys are apart in V2 as well.
+ */
+const openParts = Effect.fnUntraced(function* (options: HostOptions) {
+  const { directory, engine } = options
+  const engines = yield* engineLayers(engine, directory)
+  if ((yield* admit(engines, directory)) === "V2" || directory === undefined)
+    return [yield* start(engines, "V2", options)]
+  const second = { ...options, directory: join(directory, "transactions") }
+  const secondEngines = yield* engineLayers(engine, second.directory)
+  yield* admit(secondEngines, second.directory)
+  return [yield* start(engines, "V1TTL", options), yield* start(secondEngines, "V2", second)]
+})
+
+const start = Effect.fnUntraced(function* (
+  engines: EngineLayers,
+  apiVersion: EmbeddedVersion,
+  options: HostOptions
+): Effect.fn.Return<HostedPart, EngineError | SchedulerError | StoreStartError | KvError, Scope.Scope> {
+  const storeEngines = yield* Layer.build(engines.store)
+  const scheduler = yield* makeSingleStoreScheduler.pipe(
+    Effect.provideContext(yield* Layer.build(engines.scheduler)),
+    Effect.provideService(MachineTime, machineTime(yield* Clock.Clock, options.onClockWarning))
+  )
+  yield* Effect.addFinalizer(() => scheduler.time.close)
+  const damage = new Damage(options.onDamage)
+  const { router, storage, store } = yield* assembleStore({
+    config: defaultStoreConfig,
+    meta: metapb.Store.create({ address: "in-process:0", version: "8.5.0" }),
+    apiVersion,
+    time: makeEmbeddedTime(Context.get(storeEngines, Engine), scheduler.time.nowMs),
+    transport: Effect.succeed(noTransport)
+  }).pipe(
+    Effect.provideContext(storeEngines),
+    Effect.provideService(SchedulerClient, scheduler.client),
+    Effect.provideService(StoreEvents, {
+      listening: () => true,
+      emit: (event) => {
+        if (event.type === "PeerDamaged") damage.onRegion(event.regionId, event.message)
+      }
+    })
+  )
+  const { stopped, storeId } = store
+  const reason = damage.ofAll(router.regions().length)
+  if (reason !== undefined) {
+    const message = `cannot open the store in ${options.directory}: its data is damaged: ${reason}. It has no other replica, so restore a backup`
+    return yield* new KvError({ reason: "refused", message })
+  }
+  yield* Effect.forkScoped(
+    Effect.catch(stopped, (error) => Effect.sync(() => damage.onStopped(embeddedMessage(error))))
+  )
+  if (options.directory !== undefined) {
+    yield* Effect.forkScoped(Effect.map(noticeDeletion(options.directory), (message) => damage.onStopped(message)))
+  }
+  // Otherwise the first calls after a crash would wait, against their timeouts.
+  yield* scheduler.time.ready
+  // A failure is repeated at the next interval, and fails the calls that need a timestamp.
+  const checkClock = Effect.ignore(scheduler.time.checkClock)
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.sleep(checkClockEveryMs), checkClock)))
+  const pd = makeInProcessPd(storeId, router, scheduler, damage)
+  const part: HostedPart = { apiVersion, pd, stores: makeInProcessStores(storeId, storage, damage), storage, storeId }
+  if (apiVersion !== "V1TTL") yield* Effect.forkScoped(collectAtIntervals(part, options.historyMs))
+  return part
+})
+
+/** It has a client of its own, because each user of the store can close theirs. */
+const collectAtIntervals = Effect.fnUntraced(function* (part: StorePart, historyMs: () => number) {
+  yield* Effect.sleep(collectEveryMs)
+  const { txn } = yield* clientsOfPart(part, {})
+  for (;;) {
+    // A failure is repeated at the next interval.
+    yield* Effect.ignore(txn.collectGarbage({ historyMs: historyMs() }))
+    yield* Effect.sleep(collectEveryMs)
+  }
+}, Effect.scoped)
+
+const openError = (
+  error: EngineError | SchedulerError | StoreStartError | KvError,
+  directory: string | undefined
+): KvError => {
+  if (error._tag === "KvError") return error
+  const where = directory === undefined ? "the store" : `the store in ${directory}`
+  const why =
+    error._tag === "EngineError"
+      ? embeddedMessage(error)
+      : "problems" in error
+        ? error.problems.join("; ")
+        : error.message
+  // A locked directory may become available later; the other errors last until the user changes something.
+  const reason = error._tag === "EngineError" && error.reason === "locked" ? "unavailable" : "refused"
+  return new KvError({ reason, message: `cannot open ${where}: ${why}`, cause: error })
+}
