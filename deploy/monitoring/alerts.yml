@@ -8,6 +8,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} regions can be neither read nor written: most of their replicas are lost or silent"
+      - alert: SchedulerLeaderMissing
+        expr: max by (job) (etcd_server_is_leader) == 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "no scheduler leads the group: all transactions wait"
       - alert: ProcessDown
         expr: up{job=~"tikv|pd"} == 0
         for: 1m
@@ -25,6 +31,18 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "store {{ $labels.store }} sends no heartbeats to the scheduler"
+      - alert: SchedulerSilent
+        expr: max by (name) (reefkv_scheduler_member_up) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "scheduler {{ $labels.name }} does not answer its leader"
+      - alert: MachineIndispensable
+        expr: sum by (kind) (reefkv_cluster_problems{kind=~"schedulers-on-one-machine|replicas-on-one-machine"}) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "the death of one machine would stop the cluster, or some of its regions: {{ $labels.kind }}"
       - alert: LeaderMissing
         expr: tikv_raftstore_leader_missing > 0
         for: 1m

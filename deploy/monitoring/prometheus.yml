@@ -11,4 +11,4 @@ scrape_configs:
       - targets: ["10.0.0.1:20180", "10.0.0.2:20180", "10.0.0.3:20180"] # server.status-addr of each store
   - job_name: pd
     static_configs:
-      - targets: ["10.0.0.1:2379"] # server.addr of the scheduler
+      - targets: ["10.0.0.1:2379", "10.0.0.2:2379", "10.0.0.3:2379"] # each node or scheduler

@@ -90,6 +90,12 @@ export const ClusterHealth = Schema.Struct({
       region_ids: Schema.Array(Schema.Number)
     })
   ),
+  /** Earlier releases have no such field. */
+  schedulers: Schema.optional(
+    Schema.Array(
+      Schema.Struct({ name: Schema.String, address: Schema.String, role: Schema.String, is_silent: Schema.Boolean })
+    )
+  ),
   stores: Schema.Struct({
     count: Schema.Number,
     alive: Schema.Number,

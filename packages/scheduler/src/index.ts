@@ -16,6 +16,7 @@ export { keyspaceIdOf, makeResourceGroups, type ResourceGroups } from "./keyspac
 export { type LocalRegionWithLeader, type LocalSchedulerClient, makeLocalClient } from "./localClient.ts"
 export { batchOf, type CommandLog, deleteIdentity, makeCommandLog, peekRecords } from "./persist.ts"
 export { type Problem, problemSeverities } from "./problems/findProblems.ts"
+export { findReplicaRisks, findSchedulerRisks, isRisk, sharesMachines } from "./problems/machineRisks.ts"
 export { votersAmong } from "./replicaCounts.ts"
 export { admitScheduler, makeScheduler, type SchedulerOptions, schedulerLayer } from "./Scheduler.ts"
 export {

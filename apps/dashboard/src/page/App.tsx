@@ -12,6 +12,7 @@ import { type Route, useRoute } from "./state/route.ts"
 import { ClusterContext } from "./state/useLive.ts"
 import { Guide } from "./views/Guide.tsx"
 import { Header } from "./views/Header.tsx"
+import { Members } from "./views/Members.tsx"
 import { RegionPanel } from "./views/RegionPanel.tsx"
 import { SchedulingView } from "./views/SchedulingView.tsx"
 import { Status } from "./views/Status.tsx"
@@ -27,7 +28,12 @@ const View = ({ route }: { readonly route: Route }) => {
     case "traffic":
       return <TrafficView />
     case "stores":
-      return <StoresView />
+      return (
+        <>
+          <StoresView />
+          <Members />
+        </>
+      )
     case "scheduling":
       return <SchedulingView />
     case "keys":

@@ -1,4 +1,4 @@
-/** `status`: first what is wrong and what to do next, then the stores and the regions in a line each. */
+/** `status`: first what is wrong and what to do next, then the stores, the regions and a group of schedulers in a line each. */
 import { terminalLine } from "@reefkv/wire"
 import { Effect } from "effect"
 import { Command } from "effect/cli"
@@ -23,7 +23,13 @@ const problemLines = ({ advice, region_ids, severity, text }: ClusterHealth["pro
     : [`          ${region_ids.length === 1 ? "region" : "regions"} ${idsText(region_ids)}`])
 ]
 
-const show = ({ problems, regions, stores }: ClusterHealth): string => {
+const memberLines = (members: NonNullable<ClusterHealth["schedulers"]>): ReadonlyArray<string> => {
+  if (members.length < 2) return []
+  const texts = members.map(({ is_silent, name, role }) => `${name} ${role}${is_silent ? " (silent)" : ""}`)
+  return [`members   ${terminalLine(texts.join(", "))}`]
+}
+
+const show = ({ is_well, problems, regions, schedulers = [], stores }: ClusterHealth): string => {
   const silent = stores.count - stores.alive
   const storeParts = [
     `${stores.alive} of ${stores.count} send heartbeats`,
@@ -37,10 +43,12 @@ const show = ({ problems, regions, stores }: ClusterHealth): string => {
     ...(regions.operators === 0 ? [] : [`${regions.operators} being changed`])
   ]
   return [
-    ...(problems.length === 0 ? ["All is well."] : problems.flatMap(problemLines)),
+    ...(is_well ? ["All is well."] : []),
+    ...problems.flatMap(problemLines),
     "",
     `stores    ${stores.count === 0 ? "none" : storeParts.join(", ")}`,
-    `regions   ${regionParts.join(", ")}${silent > 0 ? " (as last reported)" : ""}`
+    `regions   ${regionParts.join(", ")}${silent > 0 ? " (as last reported)" : ""}`,
+    ...memberLines(schedulers)
   ].join("\n")
 }
 
@@ -54,6 +62,6 @@ export const status = Command.make(
   })
 ).pipe(
   Command.withDescription(
-    "What is wrong and what to do next. Exits with 0 if all is well, 1 if not, 3 without an answer"
+    "What is wrong and what to do next. Exits with 0 if all is well, even if one machine is indispensable; 1 if not; 3 without an answer"
   )
 )

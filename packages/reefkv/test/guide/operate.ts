@@ -53,7 +53,7 @@ test(
     await using guide = new Reader("operate.md")
     const { awaitWell, store } = await startMachines(guide)
     const [status = "", look = ""] = await guide.read("Look at it")
-    expect(status).toStartWith("All is well.\n\nstores    3 of 3 send heartbeats")
+    expect(status).toMatch(/^All is well\.\n(.+\n)*\nstores {4}3 of 3 send heartbeats/)
     expect(look).toEndWith("stored\nhello\n")
     expect(await guide.read("Watch it")).toEqual(["ready\n", "", ""])
     expect(await guide.read("Delete old versions")).toEqual([expect.stringContaining("the safe point is ")])

@@ -27,7 +27,9 @@ export const problemSeverities = {
   "unreported-region": "warning",
   "low-space": "warning",
   "clock-set": "warning",
-  "scheduling-halted": "warning"
+  "scheduling-halted": "warning",
+  "schedulers-on-one-machine": "warning",
+  "replicas-on-one-machine": "warning"
 } as const
 export type ProblemKind = keyof typeof problemSeverities
 

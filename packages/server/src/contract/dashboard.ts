@@ -22,6 +22,8 @@ export interface ClusterState {
   /** Most urgent first. Empty means that all is well. */
   readonly problems: ReadonlyArray<Problem>
   readonly stores: ReadonlyArray<StoreRow>
+  /** The scheduler processes, by name. */
+  readonly members?: ReadonlyArray<MemberRow>
   /** In key order. */
   readonly regions: ReadonlyArray<RegionRow>
   readonly operators: ReadonlyArray<OperatorRow>
@@ -35,6 +37,7 @@ export interface ClusterChange {
   readonly nowMs: number
   readonly problems?: ReadonlyArray<Problem>
   readonly stores?: ReadonlyArray<StoreRow>
+  readonly members?: ReadonlyArray<MemberRow>
   /** Regions that are new or changed. */
   readonly regions?: ReadonlyArray<RegionRow>
   readonly removedRegionIds?: ReadonlyArray<number>
@@ -53,6 +56,15 @@ export interface Problem {
   readonly storeIds: ReadonlyArray<number>
   /** At most 100. */
   readonly regionIds: ReadonlyArray<number>
+}
+
+export interface MemberRow {
+  readonly name: string
+  readonly address: string
+  /** A learner has the records, but no vote. */
+  readonly role: "leader" | "follower" | "learner"
+  /** It does not answer the leader. */
+  readonly isSilent: boolean
 }
 
 export interface StoreRow {

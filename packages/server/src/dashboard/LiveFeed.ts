@@ -15,6 +15,7 @@ import { CHANGE_INTERVAL_MS, type EventRow } from "../contract/dashboard.ts"
 import type { Recorded } from "../events/EventRing.ts"
 import { eventRow } from "../events/eventRow.ts"
 import type { ProcessEvent, ProcessEvents } from "../events/ProcessEvent.ts"
+import { memberRows, problemsWithRisks } from "../pd/memberRows.ts"
 import { eventStream, lastEventId, messageText } from "../port/eventStream.ts"
 import type { HttpRequest, HttpResponse, HttpStream } from "../port/HttpServer.ts"
 import { type HttpRefusal, refuse } from "../port/Routes.ts"
@@ -68,10 +69,11 @@ export const makeLiveFeed = Effect.fnUntraced(function* (
     )
     const lists = {
       stores: stores.map(storeRow),
+      members: yield* memberRows(scheduler),
       operators: (yield* scheduler.operators).map(operatorRow),
       schedulers: (yield* scheduler.schedulers).map(schedulerRow)
     }
-    return turn++ % problemsEvery === 0 ? { problems: yield* scheduler.problems, ...lists } : lists
+    return turn++ % problemsEvery === 0 ? { problems: yield* problemsWithRisks(scheduler), ...lists } : lists
   })
 
   /** Sends to all pages what has changed since the last call. */

@@ -2,6 +2,7 @@
 import type { Tls } from "@reefkv/grpc"
 import type { GroupMember } from "@reefkv/scheduler-group"
 import { Clock, Effect, Exit, Result } from "effect"
+import { leadershipMetrics } from "../monitoring/leadershipMetrics.ts"
 import { processMetrics } from "../monitoring/processMetrics.ts"
 import { byLabel, gauge, PROMETHEUS_TYPE, prometheusText } from "../monitoring/prometheus.ts"
 import { readiness } from "../monitoring/readiness.ts"
@@ -22,16 +23,10 @@ import { keepAlonePath, memberRoutes } from "./memberRoutes.ts"
 
 const groupPath = /^\/pd\/api\/v1\/(members|leader)\/./
 
-const groupMetrics = ({ view }: GroupMember<Served>, isLeader: boolean) => {
+const groupMetrics = ({ view }: GroupMember<Served>) => {
   const members = view.members()
   const voters = members.filter(({ isVoter }) => isVoter)
   return [
-    gauge("etcd_server_is_leader", "In a group: 1 if this scheduler leads it.", Number(isLeader)),
-    gauge(
-      "etcd_server_has_leader",
-      "In a group: 1 if this scheduler knows a leader.",
-      Number(view.leader() !== undefined)
-    ),
     gauge(
       "reefkv_scheduler_members",
       "In a group: its voters and learners, and those of both that do not answer this scheduler.",
@@ -116,8 +111,11 @@ export const memberHttp = (
     const others =
       ofLeader?.status === 200 && typeof ofLeader.body === "string"
         ? ofLeader.body
-        : prometheusText(processMetrics(options.startSeconds))
-    const body = others + prometheusText(groupMetrics(member, term !== undefined))
+        : prometheusText([
+            ...processMetrics(options.startSeconds),
+            ...leadershipMetrics({ isLeader: term !== undefined, hasLeader: view.leader() !== undefined })
+          ])
+    const body = others + prometheusText(groupMetrics(member))
     return { status: 200, contentType: PROMETHEUS_TYPE, body }
   })
 

@@ -20,6 +20,7 @@ const applyChange = (state: ClusterState, change: ClusterChange): ClusterState =
   nowMs: change.nowMs,
   problems: change.problems ?? state.problems,
   stores: change.stores ?? state.stores,
+  members: change.members ?? state.members ?? [],
   operators: change.operators ?? state.operators,
   schedulers: change.schedulers ?? state.schedulers,
   regions: changeRegions(state.regions, change.regions ?? [], change.removedRegionIds ?? []),

@@ -29,7 +29,7 @@ const ProblemLine = ({ problem }: { readonly problem: Problem }) => (
 )
 
 export const Status = ({ lost }: { readonly lost: boolean }) => {
-  const { problems, regions, stores, replicas, nowMs } = useCluster()
+  const { problems, regions, stores, replicas, nowMs, members = [] } = useCluster()
   const sum = (of: "readKeysRate" | "writeKeysRate"): number => regions.reduce((total, region) => total + region[of], 0)
   // Only another problem is spoken, not each second of its age.
   const first = lost ? "The scheduler does not answer" : (problems[0]?.text ?? "All is well")
@@ -46,8 +46,10 @@ export const Status = ({ lost }: { readonly lost: boolean }) => {
           <li className="critical">
             <strong>The scheduler does not answer.</strong>{" "}
             <span>
-              Below is what it said at {new Date(nowMs).toLocaleTimeString("en-GB")}. Look at its process first; this
-              page goes on by itself.
+              Below is what it said at {new Date(nowMs).toLocaleTimeString("en-GB")}.{" "}
+              {members.length > 1
+                ? `Each scheduler serves this page: ${members.map(({ address }) => address).join(", ")}.`
+                : "Look at its process first; this page goes on by itself."}
             </span>
           </li>
         )}
@@ -60,6 +62,8 @@ export const Status = ({ lost }: { readonly lost: boolean }) => {
             <span>
               {counted(membersOf(stores).length, "store")} keep {counted(regions.length, "region")}, each {replicas}{" "}
               times. {rate(sum("readKeysRate"))} reads, {rate(sum("writeKeysRate"))} writes.
+              {members.length > 1 &&
+                ` ${members.find(({ role }) => role === "leader")?.name} leads ${members.length} schedulers.`}
             </span>
           </li>
         )}

@@ -2,18 +2,42 @@
  * `GET /status` on the scheduler's port: what is wrong and what to do next, then stores and regions in numbers. The problems
  * are those that the dashboard shows. `ctl status` prints this response.
  */
-import type { ClusterStatus, Problem, RegionStatus, SchedulerConfig, StoreStatus } from "@reefkv/scheduler"
+import {
+  type ClusterStatus,
+  isRisk,
+  type Problem,
+  type RegionStatus,
+  type SchedulerConfig,
+  type SchedulerServiceShape,
+  type StoreStatus
+} from "@reefkv/scheduler"
 import { metapb } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { MemberRow } from "../../contract/dashboard.ts"
+import { memberRows, problemsWithRisks } from "../memberRows.ts"
 
 export interface ClusterFacts {
   readonly cluster: ClusterStatus
   readonly config: SchedulerConfig
   readonly problems: ReadonlyArray<Problem>
+  readonly schedulers: ReadonlyArray<MemberRow>
   readonly stores: ReadonlyArray<StoreStatus>
   readonly regions: ReadonlyArray<RegionStatus>
 }
 
-export const clusterStatusJson = ({ cluster, config, problems, regions, stores }: ClusterFacts) => {
+export const clusterFacts = (scheduler: SchedulerServiceShape): Effect.Effect<ClusterFacts> => {
+  const { config, regions, status: cluster, stores } = scheduler
+  return Effect.all({
+    cluster,
+    config,
+    problems: problemsWithRisks(scheduler),
+    regions,
+    schedulers: memberRows(scheduler),
+    stores
+  })
+}
+
+export const clusterStatusJson = ({ cluster, config, problems, regions, schedulers, stores }: ClusterFacts) => {
   const members = stores.filter(({ store }) => store.state !== metapb.StoreState.Tombstone)
   const alive = members.filter(({ liveness }) => liveness === "alive")
   const sum = (of: (store: StoreStatus) => number | undefined): number =>
@@ -21,7 +45,7 @@ export const clusterStatusJson = ({ cluster, config, problems, regions, stores }
   return {
     // A string, because it can use all 64 bits.
     cluster_id: String(cluster.clusterId),
-    is_well: problems.length === 0,
+    is_well: problems.every(isRisk),
     problems: problems.map(({ advice, regionIds, severity, storeIds, text }) => ({
       severity,
       text,
@@ -29,6 +53,7 @@ export const clusterStatusJson = ({ cluster, config, problems, regions, stores }
       store_ids: storeIds,
       region_ids: regionIds
     })),
+    schedulers: schedulers.map(({ address, isSilent, name, role }) => ({ name, address, role, is_silent: isSilent })),
     stores: {
       count: members.length,
       alive: alive.length,

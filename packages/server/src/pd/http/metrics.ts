@@ -12,6 +12,8 @@ import {
   type StoreStatus
 } from "@reefkv/scheduler"
 import { metapb, type StoreId } from "@reefkv/wire"
+import type { MemberRow } from "../../contract/dashboard.ts"
+import { leadershipMetrics } from "../../monitoring/leadershipMetrics.ts"
 import { processMetrics } from "../../monitoring/processMetrics.ts"
 import { byLabel, counter, type Family, gauge, histogram, type Sample } from "../../monitoring/prometheus.ts"
 import type { PortCounters } from "../../port/OnePort.ts"
@@ -24,6 +26,7 @@ const emptyBytesMax = MIB
 export interface MetricsInput {
   readonly cluster: ClusterStatus
   readonly config: SchedulerConfig
+  readonly schedulers: ReadonlyArray<MemberRow>
   readonly stores: ReadonlyArray<StoreStatus>
   readonly regions: ReadonlyArray<RegionStatus>
   readonly operators: ReadonlyArray<OperatorStatus>
@@ -35,6 +38,12 @@ export interface MetricsInput {
 
 export const pdMetrics = (input: MetricsInput): ReadonlyArray<Family> => [
   ...problemMetrics(input),
+  ...leadershipMetrics({ isLeader: true, hasLeader: true }),
+  gauge(
+    "reefkv_scheduler_member_up",
+    "Each scheduler with its role: 1 if it answers the leader.",
+    input.schedulers.map(({ isSilent, name, role }) => ({ labels: { name, role }, value: Number(!isSilent) }))
+  ),
   ...storeMetrics(input),
   regionMetrics(input),
   ...callMetrics(input.counts),

@@ -11,7 +11,7 @@ import { idParam, jsonBody, type Route, refuse } from "../../port/Routes.ts"
 import { encodedValue, unescapedBytes } from "../../port/requestTarget.ts"
 import { etcdHealth, etcdVersion } from "../etcd/httpAnswers.ts"
 import type { PdCounts } from "../PdCounts.ts"
-import { clusterStatusJson } from "./clusterStatus.ts"
+import { clusterFacts, clusterStatusJson } from "./clusterStatus.ts"
 import { configChangeOf, configJson, configSection, withApiNames } from "./configJson.ts"
 import { pdMetrics } from "./metrics.ts"
 import { operatorJson, operatorRequestOf, operatorStatusText, operatorText } from "./operatorJson.ts"
@@ -395,12 +395,7 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
     ),
 
     /** What is wrong with the cluster and what to do, as in `ctl status`. */
-    get("/status", () =>
-      Effect.gen(function* () {
-        const { config, problems, regions, status: cluster, stores } = scheduler
-        return json(clusterStatusJson(yield* Effect.all({ cluster, config, problems, regions, stores })))
-      })
-    ),
+    get("/status", () => Effect.map(clusterFacts(scheduler), (facts) => json(clusterStatusJson(facts)))),
     /** Status 200 if the scheduler can do its work, otherwise 503 with the reasons. */
     get("/ready", () => Effect.map(schedulerReasons(scheduler), readiness)),
     /** etcd's health: status 503 if the scheduler is not ready, or if its etcd is full and `exclude` is not `NOSPACE`. */
@@ -410,8 +405,7 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
     /** The metrics, for Prometheus. */
     get("/metrics", () =>
       Effect.gen(function* () {
-        const { config, operators, problems, regions, status: cluster, stores } = scheduler
-        const now = yield* Effect.all({ cluster, config, operators, problems, regions, stores })
+        const now = { ...(yield* clusterFacts(scheduler)), operators: yield* scheduler.operators }
         const { counts, startSeconds } = options
         const body = prometheusText(pdMetrics({ ...now, counts, startSeconds, port: options.portCounters() }))
         return { status: 200, contentType: PROMETHEUS_TYPE, body }

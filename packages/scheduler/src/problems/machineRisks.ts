@@ -1,0 +1,87 @@
+/**
+ * The machines whose death would stop the cluster, or some of its regions. A machine is the host of an address. A cluster that is on
+ * one machine as a whole, as for development, is meant to die with it and has no such problem.
+ */
+import { metapb, type StoreId } from "@reefkv/wire"
+import { isVoter } from "../cluster/RegionInfo.ts"
+import { type Problem, type ProblemKind, problemSeverities } from "./findProblems.ts"
+import { Affected } from "./regionProblems.ts"
+import { count, listOf } from "./words.ts"
+
+/** These kinds describe how the cluster is laid out. Nothing has failed, so the cluster still counts as well. */
+export const isRisk = ({ kind }: { readonly kind: ProblemKind }): boolean =>
+  kind === "schedulers-on-one-machine" || kind === "replicas-on-one-machine"
+
+const thisMachine = "127.0.0.1"
+
+/** Of `host:port` or a URL. */
+const hostOf = (address: string): string => {
+  const host = address.replace(/^\w+:\/\/|:\d+$/g, "").toLowerCase()
+  return host === "localhost" || host === "[::1]" ? thisMachine : host
+}
+
+const storesByHost = (stores: ReadonlyArray<metapb.Store>) =>
+  Map.groupBy(
+    stores.filter(({ state }) => state !== metapb.StoreState.Tombstone),
+    ({ address }) => hostOf(address)
+  )
+
+/** `voters`: the addresses of the schedulers that vote. */
+export const findSchedulerRisks = (
+  voters: ReadonlyArray<string>,
+  stores: ReadonlyArray<metapb.Store>
+): ReadonlyArray<Problem> => {
+  const storeHosts = storesByHost(stores)
+  const byHost = Map.groupBy(voters, hostOf)
+  // A loopback address may be on the machine of the other processes.
+  const named = new Set([...storeHosts.keys(), ...byHost.keys()].filter((host) => host !== thisMachine))
+  if (Math.max(storeHosts.size, byHost.size, named.size) < 2) return []
+  const kind = "schedulers-on-one-machine"
+  return [...byHost]
+    .filter(([, own]) => own.length * 2 >= voters.length)
+    .map(([host, own]) => ({
+      kind,
+      severity: problemSeverities[kind],
+      count: own.length,
+      text: `if ${host} dies, all transactions stop: it has ${voters.length === 1 ? "the only scheduler that votes" : `${own.length} of the ${voters.length} schedulers that vote`}`,
+      advice: "Run three schedulers or nodes, each on a machine of its own: docs/guide/schedulers.md.",
+      storeIds: [],
+      regionIds: []
+    }))
+}
+
+/** Only then `findReplicaRisks` finds something, so the regions need not be read otherwise. */
+export const sharesMachines = (stores: ReadonlyArray<metapb.Store>): boolean => {
+  const hosts = [...storesByHost(stores).values()]
+  return hosts.length > 1 && hosts.some(({ length }) => length > 1)
+}
+
+/** A region with a single voter is left out: its machine is no cause of that. */
+export const findReplicaRisks = (
+  regions: Iterable<metapb.Region>,
+  stores: ReadonlyArray<metapb.Store>
+): ReadonlyArray<Problem> => {
+  if (!sharesMachines(stores)) return []
+  const shared = [...storesByHost(stores)]
+    .filter(([, own]) => own.length > 1)
+    .map(([host, own]) => ({ host, ids: new Set<StoreId>(own.map(({ id }) => id)), affected: new Affected() }))
+  for (const { id, peers } of regions) {
+    const voters = peers.filter(isVoter).map(({ storeId }) => storeId)
+    for (const { affected, ids } of shared) {
+      const own = voters.filter((storeId) => ids.has(storeId))
+      if (own.length > 1 && own.length * 2 >= voters.length) affected.add(id, own)
+    }
+  }
+  const kind = "replicas-on-one-machine"
+  return shared
+    .filter(({ affected }) => affected.total > 0)
+    .map(({ affected, host }) => ({
+      kind,
+      severity: problemSeverities[kind],
+      count: affected.total,
+      text: `if ${host} dies, ${count(affected, "region loses its", "regions lose their")} quorum: ${listOf(affected.stores.map((id) => `store ${id}`))} are on that machine`,
+      advice: "Run stores on at least three machines, and one store on each.",
+      storeIds: affected.stores,
+      regionIds: affected.regionIds
+    }))
+}

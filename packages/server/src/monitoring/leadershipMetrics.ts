@@ -1,0 +1,10 @@
+/** What every scheduler says about the leadership, under the names that PD has from etcd. */
+import { type Family, gauge } from "./prometheus.ts"
+
+export const leadershipMetrics = (state: {
+  readonly isLeader: boolean
+  readonly hasLeader: boolean
+}): ReadonlyArray<Family> => [
+  gauge("etcd_server_is_leader", "1 if this scheduler leads its group, or runs alone.", Number(state.isLeader)),
+  gauge("etcd_server_has_leader", "1 if this scheduler knows a leader.", Number(state.hasLeader))
+]

@@ -1,0 +1,22 @@
+/** The schedulers as status, metrics and the dashboard show them, and the problems that depend on their addresses. */
+import { findReplicaRisks, findSchedulerRisks, type SchedulerServiceShape, sharesMachines } from "@reefkv/scheduler"
+import { Effect } from "effect"
+import type { MemberRow } from "../contract/dashboard.ts"
+
+export const memberRows = (scheduler: SchedulerServiceShape): Effect.Effect<ReadonlyArray<MemberRow>> =>
+  Effect.map(scheduler.members, ({ leader, learnerIds = [], members, silentIds = [] }) =>
+    members.map(({ clientUrls, memberId, name }) => ({
+      name,
+      address: clientUrls[0]?.replace(/^\w+:\/\//, "") ?? "",
+      role: memberId === leader.memberId ? "leader" : learnerIds.includes(memberId) ? "learner" : "follower",
+      isSilent: silentIds.includes(memberId)
+    }))
+  )
+
+/** The scheduler's own problems, and then the machines whose death would stop the cluster. */
+export const problemsWithRisks = Effect.fnUntraced(function* (scheduler: SchedulerServiceShape) {
+  const stores = (yield* scheduler.stores).map(({ store }) => store)
+  const voters = (yield* memberRows(scheduler)).filter(({ role }) => role !== "learner").map(({ address }) => address)
+  const regions = sharesMachines(stores) ? (yield* scheduler.regions).flatMap(({ region }) => region ?? []) : []
+  return [...(yield* scheduler.problems), ...findSchedulerRisks(voters, stores), ...findReplicaRisks(regions, stores)]
+})
