@@ -109,6 +109,7 @@ export {
   TIMESTAMP_MAX,
   timestampOf
 } from "./keys/timestamp.ts"
+export { whyNotMergeable, whyRangesCannotMerge } from "./merge.ts"
 export {
   cloneRegion,
   epochOf,

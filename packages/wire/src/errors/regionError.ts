@@ -113,7 +113,7 @@ export function readIndexNotReady(regionId: RegionId, reason: string): RegionErr
 
 export function proposalInMergingMode(regionId: RegionId): RegionError {
   return RegionError.create({
-    message: `region ${regionId} is merging and takes no writes`,
+    message: `region ${regionId} is merging and takes no requests`,
     proposalInMergingMode: { regionId }
   })
 }

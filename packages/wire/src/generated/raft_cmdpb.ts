@@ -43,7 +43,9 @@ export const AdminCmdType = {
   PrepareFlashback: 12,
   FinishFlashback: 13,
   BatchSwitchWitness: 14,
-  UpdateGcPeer: 15
+  UpdateGcPeer: 15,
+  /** ReefKV's own, in the log of a merge's target. Its body is `commit_merge`, of the merge that must not happen. */
+  AbortMerge: 2000
 } as const
 /** Open, as in proto3: a newer peer may send a number that has no name here. */
 export type AdminCmdType = (typeof AdminCmdType)[keyof typeof AdminCmdType] | (number & {})

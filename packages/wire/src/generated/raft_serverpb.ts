@@ -41,7 +41,15 @@ export const ExtraMessageType = {
   MsgSnapGenPrecheckRequest: 15,
   MsgSnapGenPrecheckResponse: 16,
   MsgPreLoadRegionRequest: 17,
-  MsgPreLoadRegionResponse: 18
+  MsgPreLoadRegionResponse: 18,
+  /** ReefKV's own, between the peers of a merge's source: core/src/raftstore/merge/mergeMessages.ts. */
+  MsgMergeProbe: 2000,
+  MsgMergeProbeResponse: 2001,
+  MsgMergeFrozenRequest: 2002,
+  MsgMergeFrozenResponse: 2003,
+  MsgMergeTargetGone: 2004,
+  MsgCommitMerge: 2005,
+  MsgAbortMerge: 2006
 } as const
 /** Open, as in proto3: a newer peer may send a number that has no name here. */
 export type ExtraMessageType = (typeof ExtraMessageType)[keyof typeof ExtraMessageType] | (number & {})
