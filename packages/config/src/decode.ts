@@ -125,6 +125,12 @@ const names = (table: Table): Map<string, string> => {
 const kindOf = (value: unknown): string =>
   value instanceof Date ? "a date; write text in quotes" : Array.isArray(value) ? "an array in an array" : "a table"
 
+const partsOf = (value: unknown, isPairs: boolean): ReadonlyArray<unknown> => {
+  if (Array.isArray(value)) return value
+  if (!isPairs || typeof value !== "object" || value === null || value instanceof Date) return [value]
+  return Object.entries(value).map(([key, one]) => (typeof one === "object" ? one : `${key}=${one}`))
+}
+
 const readToml = (table: Table, { toml }: Sources, written: Map<string, Written>, problems: Array<string>): void => {
   if (toml === undefined) return
   const document = Result.try({ try: () => parseTomlFile(toml), catch: (error) => (error as Error).message })
@@ -133,6 +139,11 @@ const readToml = (table: Table, { toml }: Sources, written: Map<string, Written>
     return
   }
   const known = names(table)
+  const ofPairs = new Set(
+    Object.entries(table).flatMap(([section, keys]) =>
+      Object.keys(keys).flatMap((key) => (keys[key]?.isPairs ? [keyName(section, key)] : []))
+    )
+  )
   for (const [section, body] of Object.entries(document.success)) {
     if (typeof body !== "object" || body === null || Array.isArray(body) || body instanceof Date) {
       problems.push(`${toml.path}: "${section}" must be in a section; sections: ${sectionNames(table)}`)
@@ -142,7 +153,7 @@ const readToml = (table: Table, { toml }: Sources, written: Map<string, Written>
       const name = `${section}.${key}`
       if (!known.has(name)) problems.push(`${toml.path}: unknown key ${name}${suggestion(name, known.keys())}`)
       else {
-        const parts: ReadonlyArray<unknown> = Array.isArray(value) ? value : [value]
+        const parts = partsOf(value, ofPairs.has(name))
         const nested = parts.find((part) => typeof part === "object")
         if (nested === undefined) written.set(name, { text: parts.join(","), where: toml.path })
         else problems.push(`${name} (${toml.path}): expected a single value, found ${kindOf(nested)}`)

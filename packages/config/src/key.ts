@@ -11,6 +11,8 @@ export interface Key<A> {
   readonly doc: string
   /** Decodes the text of the value. */
   readonly schema: Schema.Codec<A, string>
+  /** In TOML the value may also be a table. */
+  readonly isPairs?: true
   /** For a key with rules: its value, from the values of those keys of its section that are set. */
   readonly resolve?: (given: Readonly<Record<string, unknown>>) => A
 }
@@ -120,6 +122,9 @@ const items = (written: string): Array<string> =>
 /** Items separated by commas; in TOML also an array. */
 export const list = (defaultItems: ReadonlyArray<string>, doc: string): Key<ReadonlyArray<string>> =>
   readBy('a list such as "a,b"', defaultItems.join(","), doc, Schema.Array(Schema.String), items)
+
+/** A list of `key=value`; in TOML also a table, as TiKV's labels are. */
+export const pairs = (doc: string): Key<ReadonlyArray<string>> => ({ ...list([], doc), isPairs: true })
 
 /** A number from 0 to 1. */
 export const ratio = (defaultValue: number, doc: string): Key<number> =>

@@ -42,6 +42,14 @@ export const schedulerKeys = {
       d.maxReplicas,
       "The number of replicas of each region. An odd number of them vote: with 3 one store may die, with 5 two; of 2 or 4 replicas one is a learner."
     ),
+    locationLabels: list(
+      d.locationLabels,
+      'The keys of the labels that say where a store is, the largest place first, such as "zone,host". Replicas of a region are kept apart by them. Empty: by the label host, for stores that have it.'
+    ),
+    isolationLevel: text(
+      d.isolationLevel,
+      "Empty, or one of location-labels: no replica is added in a place of this level that has one, even if a region then has too few."
+    ),
     leaderScheduleLimit: integer(d.leaderScheduleLimit, "The most operators that transfer leaders at the same time."),
     regionScheduleLimit: integer(
       d.regionScheduleLimit,

@@ -1,6 +1,6 @@
 /** The configuration keys of a store. [raftstore] has the fields of StoreConfig, with its defaults. */
 import { completeStoreConfig, defaultStoreConfig as d, type StoreConfig } from "@reefkv/core"
-import { choice, durationMs, following, integer, list, sizeBytes, text } from "./key.ts"
+import { choice, durationMs, following, integer, list, pairs, sizeBytes, text } from "./key.ts"
 import { securityKeys } from "./securityKeys.ts"
 
 export const engineKinds = ["sqlite", "rocksdb", "memory"] as const
@@ -13,9 +13,8 @@ export const storeKeys = {
       "127.0.0.1:20180",
       "The HTTP address of /status, /metrics and /config; empty means that they are not served."
     ),
-    labels: list(
-      [],
-      "Labels of the store, each as key=value. A real PD places replicas by them; our scheduler only shows them."
+    labels: pairs(
+      "Labels of the store, each as key=value, such as zone=a. The scheduler keeps replicas apart by schedule.location-labels. A node's label host is its host unless it is given."
     ),
     gracefulShutdownTimeoutMs: durationMs(
       20_000,

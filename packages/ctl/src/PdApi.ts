@@ -127,6 +127,8 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     removeStore: (id: number) => change("DELETE", `/store/${id}`),
     /** The store is lost: it is no member from now on, whatever replicas it has. */
     buryStore: (id: number) => change("DELETE", `/store/${id}?force=true`),
+    /** An empty value removes its label. */
+    setLabels: (id: number, labels: Readonly<Record<string, string>>) => change("POST", `/store/${id}/label`, labels),
     keepStore: (id: number) => change("POST", `/store/${id}/state?state=Up`),
     regions: Effect.map(get(`${v1}/regions`, formats.Regions), ({ regions }) => regions ?? []),
     region: Effect.fnUntraced(function* (id: number) {

@@ -17,7 +17,7 @@ import { ready } from "./commands/ready.ts"
 import { region, regionForKey, regions, split } from "./commands/regions.ts"
 import { pause, resume, schedulers } from "./commands/schedulers.ts"
 import { status } from "./commands/status.ts"
-import { keepStore, removeStore, store, stores } from "./commands/stores.ts"
+import { keepStore, label, removeStore, store, stores } from "./commands/stores.ts"
 import { token } from "./commands/token.ts"
 import { unsafe } from "./commands/unsafe.ts"
 import { versions } from "./commands/versions.ts"
@@ -36,6 +36,7 @@ const groups = [
       config,
       removeStore,
       keepStore,
+      label,
       member,
       split,
       transferLeader,

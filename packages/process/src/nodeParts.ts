@@ -29,6 +29,10 @@ const parseHost = Effect.fnUntraced(function* (key: string, text: string) {
   return { host, address: addressOf(host, port) }
 })
 
+/** Several nodes of one machine fail together. A label cannot have the colons of an IPv6 address. */
+const withHostLabel = (labels: ReadonlyArray<string>, host: string): ReadonlyArray<string> =>
+  labels.some((label) => /^host=/i.test(label)) ? labels : [...labels, `host=${host.replace(/[^\w./-]/g, "-")}`]
+
 /** `entries`: the names in the node's directory. */
 export const nodeParts = Effect.fnUntraced(function* (
   values: NodeValues,
@@ -62,6 +66,7 @@ export const nodeParts = Effect.fnUntraced(function* (
   const store: StoreValues = {
     server: {
       ...values.server,
+      labels: withHostLabel(values.server.labels, host),
       addr: addressOf(host, node.storePort),
       advertiseAddr: "",
       statusAddr: addressOf(host, node.statusPort)

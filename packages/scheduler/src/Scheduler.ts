@@ -35,6 +35,7 @@ import { makeResolvedReports } from "./service/resolvedReports.ts"
 import { StepStreams } from "./service/StepStreams.ts"
 import { isSavedSafePoint, makeSavedSafePoint } from "./service/savedSafePoint.ts"
 import { makeStoreAdmin } from "./service/storeAdmin.ts"
+import { setStoreLabels } from "./service/storeLabels.ts"
 import { makeTso } from "./service/Tso.ts"
 import { witnessedIds } from "./service/witnessedIds.ts"
 
@@ -264,6 +265,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
         cluster.stores.filter((store) => !(excludeTombstone && isTombstone(store))).map((store) => store.meta)
       ),
     putStore: stores.putStore,
+    setStoreLabels: (storeId, labels, how) => parts.changing(setStoreLabels(parts, storeId, labels, how)),
     removeStore: (storeId, { force }) => stores.removeStore(storeId, force),
     cancelRemoveStore: stores.cancelRemoveStore,
     storeHeartbeat: stores.storeHeartbeat,

@@ -9,6 +9,16 @@ export interface SchedulerConfig {
    * stores, a region has one replica per store.
    */
   readonly maxReplicas: number
+  /**
+   * The keys of the labels that say where a store is, the largest place first: `zone`, `host`. Replicas of a region are kept as
+   * far apart as the stores allow: see cluster/locations.ts. PD `location-labels`.
+   */
+  readonly locationLabels: ReadonlyArray<string>
+  /**
+   * Empty, or one of `locationLabels`. A replica is never added in a place of this level that has one already, even if the
+   * region then has too few. PD `isolation-level`.
+   */
+  readonly isolationLevel: string
   /** Most running operators that balance leaders. PD `leader-schedule-limit`. */
   readonly leaderScheduleLimit: number
   /**
@@ -101,6 +111,8 @@ export const schedulerNames = ["balance-leader", "balance-region"] as const
 
 export const defaultSchedulerConfig: SchedulerConfig = {
   maxReplicas: 3,
+  locationLabels: [],
+  isolationLevel: "",
   leaderScheduleLimit: 4,
   regionScheduleLimit: 16,
   replicaScheduleLimit: 64,
@@ -176,6 +188,25 @@ export const withinReserveLimits = (settings: Partial<SchedulerConfig>): Partial
   return lowered
 }
 
+export const locationLabelsMax = 6
+
+/** The form of PD, so that the same labels work with both. */
+export const whyNotLabelKey = (key: unknown): string | undefined =>
+  typeof key === "string" && /^\$?[a-z\d]([\w./-]{0,251}[a-z\d])?$/i.test(key)
+    ? undefined
+    : `a label's key has letters, digits and "-_./", and begins and ends with a letter or digit, found ${JSON.stringify(key)}`
+
+const whyNotLocations = ({ isolationLevel, locationLabels }: SchedulerConfig): string | undefined => {
+  const malformed = locationLabels.map(whyNotLabelKey).find((why) => why !== undefined)
+  if (malformed !== undefined) return `locationLabels: ${malformed}`
+  const keys = new Set(locationLabels.map((key) => key.toLowerCase()))
+  if (keys.size < locationLabels.length || keys.size > locationLabelsMax) {
+    return `locationLabels must be at most ${locationLabelsMax} different keys, is ${locationLabels.join(",")}`
+  }
+  if (isolationLevel === "" || locationLabels.includes(isolationLevel)) return undefined
+  return `isolationLevel must be empty or one of locationLabels (${locationLabels.join(",") || "none"}), is ${JSON.stringify(isolationLevel)}`
+}
+
 /** One sentence for each rule that the configuration violates; empty if it is valid. */
 export const validateSchedulerConfig = (config: SchedulerConfig): ReadonlyArray<string> => {
   const broken: Array<string> = []
@@ -214,6 +245,8 @@ export const validateSchedulerConfig = (config: SchedulerConfig): ReadonlyArray<
       `operatorResendMs (${config.operatorResendMs}) must be below leaderOperatorTimeoutMs (${config.leaderOperatorTimeoutMs}), or a lost step is never sent again`
     )
   }
+  const misplaced = whyNotLocations(config)
+  if (misplaced !== undefined) broken.push(misplaced)
   for (const name of config.schedulers) {
     if (!(schedulerNames as ReadonlyArray<string>).includes(name)) {
       broken.push(`unknown scheduler ${name}; known are ${schedulerNames.join(", ")}`)

@@ -184,6 +184,12 @@ export interface SchedulerServiceShape extends Records {
   }): Effect.Effect<ReadonlyArray<metapb.Store>, SchedulerError>
   /** Registers a store, or changes its address, labels and version. Rejects an address that another live store has. */
   putStore(store: metapb.Store): Effect.Effect<void, SchedulerError>
+  /** Sets labels of a store; an empty value removes one. With `replace` all others are removed. */
+  setStoreLabels(
+    storeId: StoreId,
+    labels: ReadonlyArray<metapb.StoreLabel>,
+    options: { readonly replace: boolean }
+  ): Effect.Effect<void, SchedulerError>
   /** Up → Offline: its replicas move to other stores, then it becomes a tombstone. With `force` a tombstone at once. */
   removeStore(storeId: StoreId, options: { readonly force: boolean }): Effect.Effect<void, SchedulerError>
   /** Offline → Up. Rejected for a tombstone. */

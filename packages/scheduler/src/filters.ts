@@ -4,6 +4,7 @@
  */
 import type { StoreId } from "@reefkv/wire"
 import type { ClusterView } from "./cluster/ClusterView.ts"
+import { crowding, type Role, type Roles, rolesWithout, staysApart, whyNotIsolated } from "./cluster/locations.ts"
 import { downSecondsOf, isPending, isVoter, peerOnStore, type RegionInfo } from "./cluster/RegionInfo.ts"
 import {
   isDiskFull,
@@ -74,19 +75,55 @@ export const mayLead =
 export const isHealthy = (region: RegionInfo): boolean =>
   region.downPeers.length === 0 && region.pendingPeers.length === 0
 
+/** Names a store of the region that does not run, or is being removed. */
+export const whyNotAllAlive = (view: ClusterView, region: RegionInfo): string | undefined => {
+  for (const { storeId } of region.meta.peers) {
+    const store = view.store(storeId)
+    const dead = store === undefined ? "is not known" : whyNotAlive(view, store)
+    if (dead !== undefined) return `store ${storeId} ${dead}`
+  }
+  return undefined
+}
+
 /**
- * All stores that may receive a replica of the region, the emptiest first. A store that still reports a damaged replica of
- * the region is excluded, also after that replica was removed: the new one would count as damaged.
+ * The stores that may receive a replica of the region beside the `others`, the emptiest first. Only those that are farthest from
+ * the others count. If these are busy there are none: a replica in a worse place would have to move again.
+ *
+ * A store that still reports a damaged replica of the region is excluded, also after that replica was removed: the new one would
+ * count as damaged.
  */
-export const replicaTargets = (view: ClusterView, region: RegionInfo): ReadonlyArray<StoreInfo> => {
-  const able = view.stores.filter(
+export const replicaTargets = (
+  view: ClusterView,
+  region: RegionInfo,
+  others: Roles = rolesWithout(region),
+  role: Role = "voter"
+): ReadonlyArray<StoreInfo> => {
+  const possible = view.stores.filter(
     (store) =>
       peerOnStore(region.meta, store.meta.id) === undefined &&
+      !others.has(store.meta.id) &&
       !saysDamaged(store, region.meta.id) &&
-      whyNotReplicaTarget(view, store) === undefined
+      whyNotAlive(view, store) === undefined &&
+      usedRatioOf(store) <= view.config.lowSpaceRatio &&
+      whyNotIsolated(view, others, store.meta.id) === undefined
   )
-  return byScore(view, able)
+  const crowded = possible.map((store) => crowding(view, others, store.meta.id, role))
+  const least = Math.min(...crowded)
+  return byScore(
+    view,
+    possible.filter((store, at) => crowded[at] === least && whyNotReplicaTarget(view, store) === undefined)
+  )
 }
+
+/** The stores that may take over the region's replica from this one. */
+export const replacementTargets = (view: ClusterView, region: RegionInfo, storeId: StoreId): ReadonlyArray<StoreInfo> =>
+  replicaTargets(view, region, rolesWithout(region, storeId), rolesWithout(region).get(storeId))
+
+/** For balance, which must not bring the replicas of a region closer together. */
+export const moveTargets = (view: ClusterView, region: RegionInfo, storeId: StoreId): ReadonlyArray<StoreInfo> =>
+  replacementTargets(view, region, storeId).filter(({ meta }) =>
+    staysApart(view, rolesWithout(region), storeId, meta.id)
+  )
 
 /** Ascending by region score. The order of equal stores is random, or the first store would always be chosen. */
 export const byScore = (view: ClusterView, stores: ReadonlyArray<StoreInfo>): ReadonlyArray<StoreInfo> => {
@@ -96,9 +133,11 @@ export const byScore = (view: ClusterView, stores: ReadonlyArray<StoreInfo>): Re
 }
 
 /** For each store, the reason why it cannot receive a replica of the region. */
-export const explainNoTarget = (view: ClusterView, region: RegionInfo): string => {
+export const explainNoTarget = (view: ClusterView, region: RegionInfo, leaving?: StoreId): string => {
+  const whyNot = (store: StoreInfo) =>
+    whyNotReplicaTarget(view, store) ?? whyNotIsolated(view, rolesWithout(region, leaving), store.meta.id)
   const reasons = view.stores
     .filter((store) => isUp(store) && peerOnStore(region.meta, store.meta.id) === undefined)
-    .map((store) => `store ${store.meta.id} ${whyNotReplicaTarget(view, store) ?? "is able"}`)
+    .map((store) => `store ${store.meta.id} ${whyNot(store) ?? "is able"}`)
   return reasons.length === 0 ? "every store already holds a replica" : reasons.join("; ")
 }

@@ -1,10 +1,12 @@
 /**
  * Spreads the regions of a group evenly over the stores. Each replica moves to the store with the fewest replicas of the
  * group, the leader to the store with the fewest leaders of the group. A replica stays if no other store has fewer, so a
- * second scatter of the same regions moves nothing. The newest groups are kept in memory.
+ * second scatter of the same regions moves nothing. No replica moves closer to the others (cluster/locations.ts). The newest
+ * groups are kept in memory.
  */
 import type { RegionId, StoreId } from "@reefkv/wire"
 import type { ClusterView } from "./cluster/ClusterView.ts"
+import { rolesWithout, staysApart } from "./cluster/locations.ts"
 import { isInJoint, isLearner, isVoter, peerOnStore, type RegionInfo } from "./cluster/RegionInfo.ts"
 import { isUp } from "./cluster/StoreInfo.ts"
 import { byScore, isHealthy, whyNotLeaderTarget, whyNotReplicaTarget } from "./filters.ts"
@@ -67,9 +69,12 @@ export class Scatterer {
     const roles = new Map<StoreId, "voter" | "learner">()
     // Stores with a replica come first, so that a replica stays if the counts are equal.
     const candidates = [...able].sort((a, b) => Number(holds(region, b)) - Number(holds(region, a)))
+    const placed = rolesWithout(region)
     for (const peer of region.meta.peers) {
       const free = candidates.filter(
-        (storeId) => !roles.has(storeId) && (storeId === peer.storeId || !holds(region, storeId))
+        (storeId) =>
+          !roles.has(storeId) &&
+          (storeId === peer.storeId || (!holds(region, storeId) && staysApart(view, placed, peer.storeId, storeId)))
       )
       let chosen: StoreId = peer.storeId
       let least = free.includes(peer.storeId) ? count(group.replicas, peer.storeId) : Number.POSITIVE_INFINITY
@@ -79,7 +84,10 @@ export class Scatterer {
           least = count(group.replicas, storeId)
         }
       }
-      roles.set(chosen, isLearner(peer) ? "learner" : "voter")
+      const role = isLearner(peer) ? "learner" : "voter"
+      roles.set(chosen, role)
+      placed.delete(peer.storeId)
+      placed.set(chosen, role)
     }
     const leaders = [...roles.keys()].filter(
       (storeId) => roles.get(storeId) === "voter" && whyNotLeaderTarget(view, storeId) === undefined

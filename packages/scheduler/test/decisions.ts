@@ -13,6 +13,7 @@ export const mib = 1024 * 1024
 
 export interface StoreWords {
   readonly state?: metapb.StoreState
+  readonly labels?: Readonly<Record<string, string>>
   readonly silentMs?: number
   readonly silentBeforeMs?: number
   readonly stats?: Partial<pdpb.StoreStats>
@@ -56,7 +57,10 @@ export class DecisionWorld {
   }
   store(id: number, words: StoreWords): this {
     this.cluster.putStore({
-      meta: makeStore(id, { state: words.state ?? metapb.StoreState.Up }),
+      meta: makeStore(id, {
+        state: words.state ?? metapb.StoreState.Up,
+        labels: Object.entries(words.labels ?? {}).map(([key, value]) => ({ key, value }))
+      }),
       stats: pdpb.StoreStats.create({ storeId: id, capacity: 1_000, available: 900, ...words.stats }),
       heardMs: this.nowMs - (words.silentMs ?? 0),
       silentBeforeMs: words.silentBeforeMs ?? 0,

@@ -1,4 +1,4 @@
-/** `stores`, `store <id>`, `remove-store <id>`, `keep-store <id>`. */
+/** `stores`, `store <id>`, `remove-store <id>`, `keep-store <id>`, `label <id> <key=value…>`. */
 import { Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
@@ -28,8 +28,18 @@ const row = ({ status, store }: PdStore): ReadonlyArray<string> => [
   releaseOf(store)
 ]
 
-const show = (stores: ReadonlyArray<PdStore>): string =>
-  stores.length === 0 ? "no stores" : table(HEAD, stores.map(row), NUMBERS)
+const labelsOf = ({ store }: PdStore): string =>
+  (store.labels ?? []).map(({ key, value }) => `${key}=${value}`).join(",")
+
+const show = (stores: ReadonlyArray<PdStore>): string => {
+  if (stores.length === 0) return "no stores"
+  if (stores.every((one) => labelsOf(one) === "")) return table(HEAD, stores.map(row), NUMBERS)
+  return table(
+    [...HEAD, "LABELS"],
+    stores.map((one) => [...row(one), labelsOf(one) || "-"]),
+    NUMBERS
+  )
+}
 
 /** Of the critical problems, only a lost quorum names regions. */
 const lostQuorums = Effect.gen(function* () {
@@ -181,3 +191,25 @@ export const keepStore = Command.make(
     yield* print({ id, kept: true }, () => `store ${id} stays`)
   })
 ).pipe(Command.withDescription("Cancel the removal of a store that still has replicas"))
+
+export const label = Command.make(
+  "label",
+  {
+    id: storeId,
+    labels: Argument.String("label").pipe(Argument.withDescription("key=value; key= removes it"), Argument.atLeast(1))
+  },
+  Effect.fnUntraced(function* ({ id, labels }) {
+    const malformed = labels.find((text) => text.indexOf("=") < 1)
+    if (malformed !== undefined) {
+      return yield* new CtlError({ message: `expected key=value, found ${JSON.stringify(malformed)}` })
+    }
+    const api = yield* pdApi
+    const pairs = labels.map((text) => [text.slice(0, text.indexOf("=")), text.slice(text.indexOf("=") + 1)])
+    yield* api.setLabels(id, Object.fromEntries(pairs))
+    const found = yield* api.store(id)
+    yield* print(found, () => show([found]))
+  })
+).pipe(
+  Command.withDescription("Set labels of a store, by which replicas are kept apart"),
+  Command.withExamples([{ command: "ctl label 4 zone=b host=h2", description: "Say where store 4 is" }])
+)

@@ -7,17 +7,20 @@
  * 3. Replace a replica whose store is down, whose data is corrupt, or whose store is being removed, in this order.
  * 4. Too few replicas: add a learner.
  * 5. Too many replicas: remove a learner.
+ * 6. Replicas share a zone or a host: move one (location.ts).
  *
  * A replica on an unknown store is not replaced, because that store may be about to register.
  */
 import type { metapb, StoreId } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
+import { crowding, type Roles } from "../cluster/locations.ts"
 import { downSecondsOf, isLearner, isPending, isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
 import { isDamagedPeer, isOffline, isTombstone } from "../cluster/StoreInfo.ts"
-import { explainNoTarget, replicaTargets } from "../filters.ts"
+import { explainNoTarget, replacementTargets, replicaTargets } from "../filters.ts"
 import { type Decision, nothing, Priority } from "../operators/Operator.ts"
 import { type PlanWords, planAdd, planRemove, planReplace, planTarget, presentRoles } from "../operators/plans.ts"
 import { votersAmong } from "../replicaCounts.ts"
+import { improveLocation } from "./location.ts"
 
 export type ReplicaTrouble = "down" | "damaged" | "offline"
 
@@ -62,12 +65,12 @@ export const checkReplica = (view: ClusterView, region: RegionInfo): Decision =>
     if (peer !== undefined) return replace(view, region, peer, trouble)
   }
   if (peers.length < maxReplicas) {
-    const target = replicaTargets(view, region)[0]
-    if (target === undefined) return nothing(`no store for a missing replica: ${explainNoTarget(view, region)}`)
-    return planAdd(view, region, target.meta.id, "learner", makeUp)
+    const target = replicaTargets(view, region, presentRoles(region), "learner")[0]
+    if (target !== undefined) return planAdd(view, region, target.meta.id, "learner", makeUp)
+    waiting = `no store for a missing replica: ${explainNoTarget(view, region)}`
   }
   if (peers.length > maxReplicas) return removeLearner(view, region)
-  return nothing(waiting ?? "as many replicas as wanted")
+  return improveLocation(view, region) ?? nothing(waiting ?? "as many replicas as wanted")
 }
 
 const makeUp: PlanWords = { desc: "make-up-replica", kind: "replica", priority: Priority.normal }
@@ -93,7 +96,15 @@ const grow = (view: ClusterView, region: RegionInfo, voters: number): Decision =
     .filter((peer) => isUsable(view, region, peer))
     .sort((a, b) => Number(isPending(region, a.id)) - Number(isPending(region, b.id)))
     .slice(0, missing)
-  const added = replicaTargets(view, region).slice(0, missing - learners.length)
+  const planned = presentRoles(region)
+  for (const peer of learners) planned.set(peer.storeId, "voter")
+  const added: Array<StoreId> = []
+  while (learners.length + added.length < missing) {
+    const next = replicaTargets(view, region, planned)[0]?.meta.id
+    if (next === undefined) break
+    planned.set(next, "voter")
+    added.push(next)
+  }
   if (learners.length + added.length < missing) {
     return nothing(`${voters} voters until ${missing} more can be added at once: ${explainNoTarget(view, region)}`)
   }
@@ -102,7 +113,7 @@ const grow = (view: ClusterView, region: RegionInfo, voters: number): Decision =
     return nothing(`learner ${late.id} of region ${region.meta.id} has no snapshot yet`)
   }
   const roles = presentRoles(region)
-  for (const store of added) roles.set(store.meta.id, late === undefined ? "voter" : "learner")
+  for (const storeId of added) roles.set(storeId, late === undefined ? "voter" : "learner")
   if (late === undefined) for (const peer of learners) roles.set(peer.storeId, "voter")
   return planTarget(view, region, { roles }, added.length > 0 ? makeUp : promoting)
 }
@@ -119,7 +130,7 @@ const replace = (view: ClusterView, region: RegionInfo, peer: metapb.Peer, troub
   if (learner !== undefined && isPending(region, learner.id)) {
     return nothing(`learner ${learner.id} of region ${region.meta.id} has no snapshot yet`)
   }
-  const target: StoreId | undefined = learner?.storeId ?? replicaTargets(view, region)[0]?.meta.id
+  const target: StoreId | undefined = learner?.storeId ?? replacementTargets(view, region, peer.storeId)[0]?.meta.id
   if (target !== undefined) return planReplace(view, region, peer.storeId, target, words(`replace-${trouble}-replica`))
   if (isLearner(peer)) return planRemove(view, region, peer.storeId, words(`remove-extra-${trouble}-replica`))
   // No other store can receive a replica: remove the damaged one first, so that its store can receive a new one. This does
@@ -128,7 +139,7 @@ const replace = (view: ClusterView, region: RegionInfo, peer: metapb.Peer, troub
     return planRemove(view, region, peer.storeId, words("remove-damaged-replica"))
   }
   return nothing(
-    `no store to replace the ${trouble} replica on store ${peer.storeId}: ${explainNoTarget(view, region)}`
+    `no store to replace the ${trouble} replica on store ${peer.storeId}: ${explainNoTarget(view, region, peer.storeId)}`
   )
 }
 const successor = (view: ClusterView, region: RegionInfo): metapb.Peer | undefined => {
@@ -150,23 +161,32 @@ const othersAreGood = (view: ClusterView, region: RegionInfo, peer: metapb.Peer)
 }
 
 /**
- * The replicas to remove first: down, damaged or offline ones; then those without data or on a silent store; then those on
- * the fullest stores. The leader is last.
+ * The replicas to remove first: down, damaged or offline ones; then those without data or on a silent store; then those that
+ * are closest to the others in `roles`; then those on the fullest stores. The leader is the last of equally close ones.
  */
 const worstFirst = (
   view: ClusterView,
   region: RegionInfo,
-  peers: ReadonlyArray<metapb.Peer>
+  peers: ReadonlyArray<metapb.Peer>,
+  roles: Roles = presentRoles(region)
 ): ReadonlyArray<metapb.Peer> => {
   const rank = (peer: metapb.Peer): number =>
     replicaTrouble(view, region, peer) !== undefined
-      ? 3
-      : isPending(region, peer.id) || (isLearner(peer) && !isUsable(view, region, peer))
-        ? 2
-        : peer.id === region.leader?.id
-          ? 0
-          : 1
-  return [...peers].sort((a, b) => rank(b) - rank(a) || view.regionScore(b.storeId) - view.regionScore(a.storeId))
+      ? 2
+      : Number(isPending(region, peer.id) || (isLearner(peer) && !isUsable(view, region, peer)))
+  const closeness = ({ storeId }: metapb.Peer): number => {
+    const others = new Map(roles)
+    others.delete(storeId)
+    return crowding(view, others, storeId, roles.get(storeId) ?? "voter")
+  }
+  const leads = (peer: metapb.Peer): number => Number(rank(peer) === 0 && peer.id === region.leader?.id)
+  return [...peers].sort(
+    (a, b) =>
+      rank(b) - rank(a) ||
+      closeness(b) - closeness(a) ||
+      leads(a) - leads(b) ||
+      view.regionScore(b.storeId) - view.regionScore(a.storeId)
+  )
 }
 
 /** Removes all extra voters in one joint change. One by one, a region with three voters would have two in between. */
@@ -177,8 +197,11 @@ const shrink = (
   excess: number
 ): Decision => {
   const roles = presentRoles(region)
-  const worst = worstFirst(view, region, voters).slice(0, excess)
-  for (const peer of worst) {
+  const worst: Array<metapb.Peer> = []
+  while (worst.length < excess) {
+    const remaining = voters.filter((voter) => !worst.includes(voter))
+    const peer = worstFirst(view, region, remaining, roles)[0]!
+    worst.push(peer)
     const isWanted = roles.size <= view.config.maxReplicas && replicaTrouble(view, region, peer) === undefined
     if (isWanted) roles.set(peer.storeId, "learner")
     else roles.delete(peer.storeId)

@@ -4,7 +4,8 @@
  */
 import { metapb, type StoreId } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
-import { isLearner, peerOnStore, type RegionInfo } from "../cluster/RegionInfo.ts"
+import { type Role, rolesWithout } from "../cluster/locations.ts"
+import { peerOnStore, type RegionInfo } from "../cluster/RegionInfo.ts"
 import { mayLead } from "../filters.ts"
 import { buildSteps, type TargetReplicas } from "./build.ts"
 import { type Decision, nothing, type OperatorPlan, planFor } from "./Operator.ts"
@@ -12,8 +13,7 @@ import { type Decision, nothing, type OperatorPlan, planFor } from "./Operator.t
 export type PlanWords = Pick<OperatorPlan, "desc" | "kind" | "priority">
 
 /** The region's present replicas by store. A target is made by changing them. */
-export const presentRoles = (region: RegionInfo): Map<StoreId, "voter" | "learner"> =>
-  new Map(region.meta.peers.map((peer) => [peer.storeId, isLearner(peer) ? "learner" : "voter"]))
+export const presentRoles = (region: RegionInfo): Map<StoreId, Role> => rolesWithout(region)
 
 export const planTarget = (
   view: ClusterView,

@@ -8,6 +8,7 @@ import { isDiskFull, isOffline, isTombstone, type Liveness, type StoreInfo, used
 import { votersAmong } from "../replicaCounts.ts"
 import type { SchedulerConfig } from "../SchedulerConfig.ts"
 import { gapAdvice, gapText, notableGapMs } from "../time/gap.ts"
+import { findLocationProblems } from "./locationProblems.ts"
 import { findRegionProblems } from "./regionProblems.ts"
 import { count, duration, listOf } from "./words.ts"
 
@@ -24,6 +25,8 @@ export const problemSeverities = {
   "down-replica": "warning",
   "too-few-stores": "warning",
   "missing-replica": "warning",
+  "unlabelled-store": "warning",
+  "shared-location": "warning",
   "unreported-region": "warning",
   "low-space": "warning",
   "clock-set": "warning",
@@ -83,7 +86,8 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
   }
   const staying = members.filter((store) => !isOffline(store))
   const replicasWanted = Math.min(config.maxReplicas, Math.max(1, staying.length))
-  const regions = findRegionProblems(now.regions, now.stores, livenessOf, {
+  const allRegions = [...now.regions]
+  const regions = findRegionProblems(allRegions, now.stores, livenessOf, {
     replicas: replicasWanted,
     voters: votersAmong(replicasWanted)
   })
@@ -184,9 +188,16 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
     add(
       "missing-replica",
       `${count(missing, "region has", "regions have")} fewer replicas than wanted`,
-      config.haltScheduling ? "Scheduling is halted, so none are added." : "The scheduler adds them by itself.",
+      config.haltScheduling
+        ? "Scheduling is halted, so none are added."
+        : config.isolationLevel === ""
+          ? "The scheduler adds them by itself."
+          : `The scheduler adds them by itself, but only one in each ${config.isolationLevel}, because of isolation-level.`,
       { count: missing.total, regionIds: missing.regionIds }
     )
+  }
+  for (const { advice, kind, text, ...of } of findLocationProblems(config, now.stores, staying, allRegions)) {
+    add(kind, text, advice, of)
   }
   if (unreported.total > 0 && noQuorum.total === 0) {
     add(

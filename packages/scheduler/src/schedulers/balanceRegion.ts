@@ -7,7 +7,7 @@ import type { ClusterView } from "../cluster/ClusterView.ts"
 import { isInJoint, isVoter, type RegionInfo, regionScoreOf } from "../cluster/RegionInfo.ts"
 import type { IdSet } from "../cluster/Regions.ts"
 import { isOffline, isUp, type StoreInfo } from "../cluster/StoreInfo.ts"
-import { replicaTargets } from "../filters.ts"
+import { moveTargets } from "../filters.ts"
 import { type Decision, nothing, Priority } from "../operators/Operator.ts"
 import { planReplace } from "../operators/plans.ts"
 import { votersAmong } from "../replicaCounts.ts"
@@ -62,7 +62,7 @@ const pick = (
       continue
     }
     const need = Math.max(2 * regionScoreOf(region), tolerance)
-    const target = replicaTargets(view, region).find(
+    const target = moveTargets(view, region, source.meta.id).find(
       (candidate) => view.regionScore(source.meta.id) - view.regionScore(candidate.meta.id) >= need
     )
     if (target === undefined) {

@@ -21,6 +21,7 @@ import type { StoreStatus } from "../SchedulerService.ts"
 import type { HeardTimes } from "./HeardTimes.ts"
 import { type Parts, whyNotBootstrapped } from "./Parts.ts"
 import { findRival, type Rival, whyNotAtAddress, whyNotHeartbeat, whyNotRun } from "./registration.ts"
+import { labelsAtStart } from "./storeLabels.ts"
 
 const { NodeState, StoreState } = metapb
 
@@ -118,7 +119,8 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     if (rival !== undefined || store.run?.isProbe === true) return rival
     const outdated = present && store.run && whyNotRun(cluster, present, store.run)
     if (outdated !== undefined) return yield* outdated
-    const meta = inState({ ...store, run: undefined }, present?.meta.state ?? StoreState.Up)
+    const labels = yield* labelsAtStart(parts, store)
+    const meta = inState({ ...store, labels, run: undefined }, present?.meta.state ?? StoreState.Up)
     const forgottenBelow = Math.max(store.run?.forgottenBelow ?? 0, present?.run?.forgottenBelow ?? 0)
     const run = store.run && { ...store.run, forgottenBelow }
     yield* ids.skipPast(store.id)

@@ -238,6 +238,7 @@ export const makeMemoryScheduler = (): MemoryScheduler => {
       needed(() => {
         stores.set(next.id, next)
       }),
+    setStoreLabels: () => unsupported("setStoreLabels"),
     removeStore: (id, { force }) =>
       needed(() => {
         const found = stores.get(id)

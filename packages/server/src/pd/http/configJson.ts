@@ -11,6 +11,8 @@ type Key = keyof SchedulerConfig
 /** From PD's name to our key and its section. Durations under PD's names are Go duration texts. */
 const pdNames: { readonly [name: string]: { readonly key: Key; readonly section: "schedule" | "replication" } } = {
   "max-replicas": { key: "maxReplicas", section: "replication" },
+  "location-labels": { key: "locationLabels", section: "replication" },
+  "isolation-level": { key: "isolationLevel", section: "replication" },
   "leader-schedule-limit": { key: "leaderScheduleLimit", section: "schedule" },
   "region-schedule-limit": { key: "regionScheduleLimit", section: "schedule" },
   "replica-schedule-limit": { key: "replicaScheduleLimit", section: "schedule" },
@@ -38,11 +40,23 @@ const namesOfKeys = new Map<string, string>([
 export const withApiNames = (message: string): string =>
   message.replace(/\b[a-z]+[A-Z]\w*/g, (word) => namesOfKeys.get(word) ?? word)
 
+const inPdForm = (key: Key, value: SchedulerConfig[Key]) => {
+  if (key.endsWith("Ms")) return durationText(Number(value))
+  // PD has one text with commas.
+  return key === "locationLabels" ? String(value) : value
+}
+
+const fromPdForm = (key: Key, value: unknown): unknown => {
+  if (typeof value !== "string") return value
+  if (key.endsWith("Ms")) return parseDuration(value)
+  return key === "locationLabels" ? value.split(",").flatMap((item) => item.trim() || []) : value
+}
+
 export const configSection = (config: SchedulerConfig, section: "schedule" | "replication") =>
   Object.fromEntries(
     Object.entries(pdNames)
       .filter(([, at]) => at.section === section)
-      .map(([name, { key }]) => [name, key.endsWith("Ms") ? durationText(Number(config[key])) : config[key]])
+      .map(([name, { key }]) => [name, inPdForm(key, config[key])])
   )
 
 export const configJson = (config: SchedulerConfig, clusterVersion: string) => ({
@@ -79,8 +93,7 @@ export const configChangeOf = (body: unknown): Result.Result<Partial<SchedulerCo
     const key = pdNames[name]?.key ?? ownNames.get(name)
     if (key === undefined) return Result.fail(`unknown configuration item ${JSON.stringify(given)}`)
     const expected = defaultSchedulerConfig[key]
-    const isDuration = key.endsWith("Ms") && typeof value === "string"
-    const converted = isDuration ? parseDuration(value) : value
+    const converted = fromPdForm(key, value)
     const fits = Array.isArray(expected) ? Array.isArray(converted) : typeof converted === typeof expected
     if (!fits) {
       const wanted = key.endsWith("Ms") ? "a duration such as 30m or a number of milliseconds" : `a ${typeof expected}`

@@ -13,6 +13,7 @@ import { etcdHealth, etcdVersion } from "../etcd/httpAnswers.ts"
 import type { PdCounts } from "../PdCounts.ts"
 import { clusterFacts, clusterStatusJson } from "./clusterStatus.ts"
 import { configChangeOf, configJson, configSection, withApiNames } from "./configJson.ts"
+import { labelRoutes } from "./labelRoutes.ts"
 import { pdMetrics } from "./metrics.ts"
 import { operatorJson, operatorRequestOf, operatorStatusText, operatorText } from "./operatorJson.ts"
 import { memberJson, regionJson, regionsJson, storeJson } from "./regionJson.ts"
@@ -87,8 +88,21 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
     })
   const contains = (region: RegionStatus, key: Uint8Array) =>
     region.region !== undefined && keyInRange(key, region.region.startKey, region.region.endKey)
+  const changeConfig: Route["handler"] = (request) =>
+    Effect.gen(function* () {
+      const change = configChangeOf(yield* jsonBody(request))
+      if (Result.isFailure(change)) return yield* refuse(400, change.failure)
+      yield* scheduler.updateConfig(change.success).pipe(
+        Effect.catchIf(
+          ({ reason }) => reason === "refused",
+          ({ message }) => refuse(400, withApiNames(message))
+        )
+      )
+      return json("The config is updated.")
+    })
 
   return [
+    ...labelRoutes(scheduler),
     /** The version of PD whose features the scheduler has. */
     get(`${v1}/version`, () => Effect.succeed(json({ version: `v${CLUSTER_VERSION}` }))),
     /** An empty answer. */
@@ -317,19 +331,11 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
       Effect.map(scheduler.config, (config) => json(configSection(config, "replication")))
     ),
     /** Changes the settings that the body names. They are kept over restarts. */
-    post(`${v1}/config`, (request) =>
-      Effect.gen(function* () {
-        const change = configChangeOf(yield* jsonBody(request))
-        if (Result.isFailure(change)) return yield* refuse(400, change.failure)
-        yield* scheduler.updateConfig(change.success).pipe(
-          Effect.catchIf(
-            ({ reason }) => reason === "refused",
-            ({ message }) => refuse(400, withApiNames(message))
-          )
-        )
-        return json("The config is updated.")
-      })
-    ),
+    post(`${v1}/config`, changeConfig),
+    /** The same as `POST /pd/api/v1/config`. */
+    post(`${v1}/config/schedule`, changeConfig),
+    /** The same as `POST /pd/api/v1/config`. */
+    post(`${v1}/config/replicate`, changeConfig),
     /** The safe point of garbage collection, and those of services. */
     get(`${v1}/gc/safepoint`, () =>
       Effect.gen(function* () {

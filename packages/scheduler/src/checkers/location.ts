@@ -1,0 +1,44 @@
+/**
+ * Moves a replica that shares a zone or a host with another one, if a store is farther from the others (cluster/locations.ts).
+ * Each move lowers the region's crowding, so the moves end. Only a region whose replicas are all well is changed.
+ */
+import type { ClusterView } from "../cluster/ClusterView.ts"
+import { crowding, rolesWithout } from "../cluster/locations.ts"
+import { isLearner, type RegionInfo } from "../cluster/RegionInfo.ts"
+import { isHealthy, replacementTargets, whyNotAllAlive } from "../filters.ts"
+import { type Decision, nothing, Priority } from "../operators/Operator.ts"
+import { type PlanWords, planReplace, planTarget } from "../operators/plans.ts"
+
+const words: PlanWords = { desc: "move-to-better-location", kind: "replica", priority: Priority.normal }
+
+/** Undefined if no replica has a better place now. */
+export const improveLocation = (view: ClusterView, region: RegionInfo): Decision | undefined => {
+  const crowded = region.meta.peers
+    .map((peer) => {
+      const role = isLearner(peer) ? ("learner" as const) : ("voter" as const)
+      const others = rolesWithout(region, peer.storeId)
+      return { storeId: peer.storeId, role, others, now: crowding(view, others, peer.storeId, role) }
+    })
+    .filter(({ now }) => now > 0)
+  if (crowded.length === 0) return undefined
+  if (!isHealthy(region) || whyNotAllAlive(view, region) !== undefined) {
+    return nothing(`region ${region.meta.id} stays in its places until all its replicas are well`)
+  }
+  const leads = (storeId: number): number => Number(storeId === region.leader?.storeId)
+  crowded.sort((a, b) => b.now - a.now || leads(a.storeId) - leads(b.storeId))
+  for (const { now, others, role, storeId } of crowded) {
+    const target = replacementTargets(view, region, storeId)[0]?.meta.id
+    if (target !== undefined && crowding(view, others, target, role) < now) {
+      return planReplace(view, region, storeId, target, words)
+    }
+    if (role === "learner") continue
+    // A learner in a better place becomes the voter.
+    const voters = new Map([...others].filter(([, other]) => other === "voter"))
+    const amongVoters = (id: number): number => crowding(view, voters, id, "voter")
+    const heir = [...others.keys()].find((id) => !voters.has(id) && amongVoters(id) < amongVoters(storeId))
+    if (heir !== undefined) {
+      return planTarget(view, region, { roles: others.set(heir, "voter").set(storeId, "learner") }, words)
+    }
+  }
+  return undefined
+}

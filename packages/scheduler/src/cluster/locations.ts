@@ -1,0 +1,109 @@
+/**
+ * Where stores are, by their labels. `locationLabels` names the levels from the largest to the smallest, such as zone and host.
+ * Two stores share a place of a level if they agree in its label and in all before it. Case is ignored, as in PD.
+ *
+ * Stores that lack one of these labels share one place, because they may fail together. Without `locationLabels` the only level
+ * is `host`, and a store without this label is a host of its own.
+ */
+import type { metapb, StoreId } from "@reefkv/wire"
+import type { SchedulerConfig } from "../SchedulerConfig.ts"
+import { isLearner, type RegionInfo } from "./RegionInfo.ts"
+import type { StoreInfo } from "./StoreInfo.ts"
+
+export type Role = "voter" | "learner"
+export type Roles = ReadonlyMap<StoreId, Role>
+
+export interface Topology {
+  readonly config: SchedulerConfig
+  store(id: StoreId): StoreInfo | undefined
+}
+
+const onlyHost = ["host"]
+export const levelsOf = ({ locationLabels }: SchedulerConfig): ReadonlyArray<string> =>
+  locationLabels.length > 0 ? locationLabels : onlyHost
+
+export const isSameKey = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase()
+
+/** Empty if the store has no such label. */
+export const labelOf = (store: metapb.Store, key: string): string =>
+  store.labels.find((label) => isSameKey(label.key, key))?.value ?? ""
+
+/** The patrol asks for the places of all replicas of all regions. An entry ends with its record. */
+const known = new WeakMap<
+  metapb.Store,
+  { readonly levels: ReadonlyArray<string>; readonly places: ReadonlyArray<string> }
+>()
+
+/** The store's place on each level, such as `zone=a` and `zone=a,host=h1`. Empty if it shares none. */
+export const placesOf = (topology: Topology, storeId: StoreId): ReadonlyArray<string> => {
+  const store = topology.store(storeId)?.meta
+  if (store === undefined) return []
+  const levels = levelsOf(topology.config)
+  const cached = known.get(store)
+  if (cached?.levels === levels) return cached.places
+  const labels = levels.map((key) => `${key}=${labelOf(store, key).toLowerCase()}`)
+  const isAlone = levels === onlyHost && labelOf(store, "host") === ""
+  const places = isAlone ? [] : labels.map((_, level) => labels.slice(0, level + 1).join(","))
+  known.set(store, { levels, places })
+  return places
+}
+
+/** The region's replicas, without the one on the store `leaving`. */
+export const rolesWithout = (region: RegionInfo, leaving?: StoreId): Map<StoreId, Role> => {
+  const roles = new Map<StoreId, Role>()
+  for (const peer of region.meta.peers) {
+    if (peer.storeId !== leaving) roles.set(peer.storeId, isLearner(peer) ? "learner" : "voter")
+  }
+  return roles
+}
+
+/** `crowding` has two digits per level in this base, so that `locationLabelsMax` levels fit a safe integer. */
+const base = 16
+
+/**
+ * How close a replica on the store is to the `others`: 0 if it shares no place with them, and lower is better. A shared place of
+ * a larger level weighs more than all of smaller levels. What voters share with voters weighs most, because only they make a
+ * majority.
+ */
+export const crowding = (topology: Topology, others: Roles, storeId: StoreId, role: Role): number => {
+  const places = placesOf(topology, storeId)
+  let amongVoters = 0
+  let amongAll = 0
+  for (const [level, place] of places.entries()) {
+    let voters = 0
+    let all = 0
+    for (const [otherId, otherRole] of others) {
+      if (placesOf(topology, otherId)[level] !== place) continue
+      all++
+      if (role === "voter" && otherRole === "voter") voters++
+    }
+    amongVoters = amongVoters * base + Math.min(voters, base - 1)
+    amongAll = amongAll * base + Math.min(all, base - 1)
+  }
+  return amongVoters * base ** places.length + amongAll
+}
+
+/** Why `isolationLevel` forbids a replica on the store beside the `others`; undefined if it does not. */
+export const whyNotIsolated = (topology: Topology, others: Roles, storeId: StoreId): string | undefined => {
+  const { isolationLevel, locationLabels } = topology.config
+  const level = locationLabels.indexOf(isolationLevel)
+  const place = level < 0 ? undefined : placesOf(topology, storeId)[level]
+  if (place === undefined) return undefined
+  for (const otherId of others.keys()) {
+    if (placesOf(topology, otherId)[level] === place) {
+      return `shares its ${isolationLevel} with store ${otherId}, which isolation-level forbids`
+    }
+  }
+  return undefined
+}
+
+/** True if the replica on `fromStoreId` is as far from the others on `toStoreId`, or farther. */
+export const staysApart = (topology: Topology, roles: Roles, fromStoreId: StoreId, toStoreId: StoreId): boolean => {
+  const role = roles.get(fromStoreId) ?? "voter"
+  const others = new Map(roles)
+  others.delete(fromStoreId)
+  return (
+    whyNotIsolated(topology, others, toStoreId) === undefined &&
+    crowding(topology, others, toStoreId, role) <= crowding(topology, others, fromStoreId, role)
+  )
+}
