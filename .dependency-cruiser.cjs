@@ -67,7 +67,7 @@ module.exports = {
     only("process", "packages/process", ["client", "config", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "scheduler", "server", "storage", "wire"]),
     only("grpc", "packages/grpc", ["disk", "wire"]),
     only("pd-client", "packages/pd-client", ["grpc", "wire"]),
-    only("sim", "packages/sim", ["client", "config", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "pd-client", "process", "scheduler", "server", "storage", "wire"]),
+    only("sim", "packages/sim", ["client", "config", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "pd-client", "process", "scheduler", "scheduler-group", "server", "storage", "wire"]),
     only("ctl", "packages/ctl", ["checksum", "client", "core", "disk", "engine", "grpc", "process", "storage", "wire"]),
     only("reefkv", "packages/reefkv", ["client", "ctl", "process", "wire"]),
     only("server", "packages/server", ["core", "engine", "grpc", "pd-client", "scheduler", "scheduler-group", "storage", "wire"]),

@@ -42,7 +42,7 @@ export const runSeed = (workload: Workload, seed: number, hooks: RunHooks = {}):
   const world = new World({ seed, trace, preemption: options.preemption, budget: eventBudget })
   const run = new Run(world, options)
   const { cluster, nemesis } = run
-  const disks = [...cluster.stores, cluster.scheduler]
+  const disks = [...cluster.stores, ...cluster.scheduler.processes]
   if (hooks.disks !== undefined) for (const { disk } of disks) disk.calls = [[]]
   hooks.watch?.(run)
   let failure: string | undefined
@@ -80,6 +80,8 @@ export const runSeed = (workload: Workload, seed: number, hooks: RunHooks = {}):
       splits: cluster.regions.splits,
       confChanges: cluster.regions.confChanges,
       faults: nemesis.faults,
+      failovers: cluster.group?.failovers ?? 0,
+      memberChanges: cluster.group?.operator.changes ?? 0,
       states: cluster.replicas.statesCompared,
       entries: cluster.replicas.entriesCompared,
       timestamps: cluster.timestamps.count

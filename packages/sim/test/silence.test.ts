@@ -14,7 +14,8 @@ const make = (gone: ReadonlyArray<number> = []) => {
     maxStoreDownMs: 4_000,
     storeUnhealthyMs: 1_000,
     storeDisconnectedMs: 500,
-    scheduler,
+    areClocksRight: () => scheduler.wallSkewMs === 0,
+    clockRateMax: 1,
     isTombstone: (storeId) => gone.includes(storeId)
   })
   const at = (nowMs: number): Silence => {

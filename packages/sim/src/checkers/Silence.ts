@@ -6,7 +6,6 @@
  */
 import type { SchedulerEvent } from "@reefkv/scheduler"
 import type { pdpb, StoreId } from "@reefkv/wire"
-import type { Host } from "../world/Host.ts"
 import type { Checker } from "./Checker.ts"
 
 export interface SilenceOptions {
@@ -14,7 +13,10 @@ export interface SilenceOptions {
   readonly maxStoreDownMs: number
   readonly storeUnhealthyMs: number
   readonly storeDisconnectedMs: number
-  readonly scheduler: Host
+  /** True while all wall clocks of the scheduler show the world's time. */
+  readonly areClocksRight: () => boolean
+  /** Of the fastest monotonic clock that the scheduler may have. */
+  readonly clockRateMax: number
   readonly isTombstone: (storeId: StoreId) => boolean
 }
 
@@ -59,13 +61,13 @@ export class Silence implements Checker {
   /** The reason why the replica must not count as down; undefined if it may. */
   whyNotDown(storeId: StoreId, peerId: number): string | undefined {
     const nowMs = this.options.nowMs()
-    const { maxStoreDownMs, storeUnhealthyMs, storeDisconnectedMs, isTombstone } = this.options
+    const { clockRateMax, maxStoreDownMs, storeUnhealthyMs, storeDisconnectedMs, isTombstone } = this.options
     this.look()
     if (isTombstone(storeId)) return undefined
     const heardMs = this.heardMs.get(storeId) ?? 0
-    const silentMs = nowMs - heardMs + slackMs
+    const silentMs = (nowMs - heardMs) * clockRateMax + slackMs
     // The scheduler measures the silence before its start with its wall clock. `storeUnhealthyMs` it always waits itself.
-    const waitedMs = nowMs - Math.max(heardMs, this.startedMs) + slackMs
+    const waitedMs = (nowMs - Math.max(heardMs, this.startedMs)) * clockRateMax + slackMs
     const isOver = this.isMoved && heardMs < this.startedMs ? waitedMs > storeUnhealthyMs : silentMs > maxStoreDownMs
     if (isOver) return undefined
     if (waitedMs > storeDisconnectedMs && (this.missedMs.get(peerId) ?? 0) >= maxStoreDownMs) return undefined
@@ -73,6 +75,6 @@ export class Silence implements Checker {
   }
 
   private look(): void {
-    this.isMoved ||= this.options.scheduler.wallSkewMs !== 0
+    this.isMoved ||= !this.options.areClocksRight()
   }
 }

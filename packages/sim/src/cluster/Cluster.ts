@@ -21,6 +21,8 @@ import { Host } from "../world/Host.ts"
 import { markAlso, markOfText } from "../world/Trace.ts"
 import type { World } from "../world/World.ts"
 import type { ClusterOptions } from "./ClusterOptions.ts"
+import type { SchedulerEnvironment, Schedulers } from "./Schedulers.ts"
+import { SimGroup } from "./SimGroup.ts"
 import { SimScheduler } from "./SimScheduler.ts"
 import { SimStore } from "./SimStore.ts"
 
@@ -34,7 +36,9 @@ export class Cluster {
   readonly options: ClusterOptions
   readonly network: Network
   readonly rpc: Rpc
-  readonly scheduler: SimScheduler
+  readonly scheduler: Schedulers
+  /** The same as `scheduler`, if that is a group. */
+  readonly group: SimGroup | undefined
   readonly stores: ReadonlyArray<SimStore>
   /** The host of all clients. It is never killed. */
   readonly clients: Host
@@ -56,7 +60,7 @@ export class Cluster {
   constructor(world: World, options: ClusterOptions) {
     this.world = world
     this.options = options
-    const schedulerHost = new Host(world, "scheduler")
+    const { group } = options
     const waits = { ...defaultSchedulerConfig, ...options.scheduler }
     this.elections = new Elections(world)
     this.regions = new Regions(world)
@@ -67,7 +71,9 @@ export class Cluster {
       maxStoreDownMs: waits.maxStoreDownMs,
       storeUnhealthyMs: waits.storeUnhealthyMs,
       storeDisconnectedMs: waits.storeDisconnectedMs,
-      scheduler: schedulerHost,
+      // The wall clocks of members differ from the start if their rates do.
+      areClocksRight: () => this.scheduler.hosts.every(({ rate, wallSkewMs }) => rate === 1 && wallSkewMs === 0),
+      clockRateMax: group === undefined ? 1 : 1 + options.clockDrift,
       isTombstone: (storeId) => this.storeStates.isTombstone(storeId)
     })
     this.operators = new Operators(world, {
@@ -100,21 +106,6 @@ export class Cluster {
     this.clients = new Host(world, "clients")
     // This host has no program. Workloads add its events themselves.
     this.clients.phase = "up"
-    this.scheduler = new SimScheduler(
-      {
-        world,
-        rpc: this.rpc,
-        config: options.scheduler,
-        diskTimes: options.disk,
-        onEvent: (event) => this.onSchedulerEvent(event),
-        onHeartbeat: (heartbeat) => all(this.checkers.map((one) => one.onRegionHeartbeat?.(heartbeat))),
-        onStoreHeartbeat: (storeId) => all(this.checkers.map((one) => one.onStoreHeartbeat?.(storeId))),
-        onRunning: () => {
-          for (const checker of this.checkers) checker.onSchedulerStart?.()
-        }
-      },
-      schedulerHost
-    )
     const net: StoreNetwork = {
       network: this.network,
       rpc: this.rpc,
@@ -129,7 +120,7 @@ export class Cluster {
         {
           world,
           net,
-          scheduler: schedulerHost,
+          scheduler: () => this.scheduler,
           config: options.store,
           diskTimes: options.disk,
           clockRate: 1 + options.clockDrift * (2 * drift.double() - 1),
@@ -150,6 +141,21 @@ export class Cluster {
       )
     })
     this.byHost = new Map(this.stores.map((store) => [store.host, store]))
+    const ofScheduler: SchedulerEnvironment = {
+      world,
+      rpc: this.rpc,
+      config: options.scheduler,
+      diskTimes: options.disk,
+      onEvent: (event) => this.onSchedulerEvent(event),
+      onHeartbeat: (heartbeat) => all(this.checkers.map((one) => one.onRegionHeartbeat?.(heartbeat))),
+      onStoreHeartbeat: (storeId) => all(this.checkers.map((one) => one.onStoreHeartbeat?.(storeId))),
+      onRunning: () => {
+        for (const checker of this.checkers) checker.onSchedulerStart?.()
+      }
+    }
+    this.group =
+      group && new SimGroup({ ...ofScheduler, net }, { ...group, clockDrift: options.clockDrift }, this.stores)
+    this.scheduler = this.group ?? new SimScheduler(ofScheduler)
   }
 
   start(): void {
@@ -191,7 +197,10 @@ export class Cluster {
 
   probe(): void {
     const { world } = this
-    if (this.scheduler.host.isUp) for (const checker of this.checkers) checker.probeScheduler?.()
+    const { host, service } = this.scheduler
+    if (service !== undefined && host.isUp && !host.paused) {
+      for (const checker of this.checkers) checker.probeScheduler?.()
+    }
     for (const store of this.stores) {
       const { running, host } = store
       if (running === undefined || running.handle.phase !== "running") continue
@@ -208,6 +217,7 @@ export class Cluster {
   /** The state of all stores and regions, for the report of a failure. */
   dump(): string {
     const lines = [`virtual time ${this.world.nowMs.toFixed(0)} ms, network ${JSON.stringify(this.network.counts)}`]
+    lines.push(...(this.group?.dump() ?? []))
     for (const { host, storeId, running } of this.stores) {
       lines.push(
         `${host.name} store ${storeId} ${host.phase}${host.paused ? " paused" : ""} ${running?.handle.phase ?? ""}`

@@ -1,7 +1,16 @@
 /** The options of a run that the cluster and its clients need. */
 import type { StoreConfig } from "@reefkv/core"
 import type { SchedulerConfig } from "@reefkv/scheduler"
+import type { GroupMemberOptions } from "@reefkv/scheduler-group"
 import type { NetworkFaults } from "../network/Network.ts"
+
+export interface GroupOptions {
+  /** Number of initial members. */
+  readonly size: number
+  /** Member N runs on the machine of store N, as in a node: they share clocks, links, pauses and kills. */
+  readonly sharesMachines: boolean
+  readonly member: Pick<GroupMemberOptions<unknown>, "replica" | "tsoWindowMsMax">
+}
 
 export interface ClusterOptions {
   readonly seed: number
@@ -24,6 +33,8 @@ export interface ClusterOptions {
   readonly network: NetworkFaults
   readonly store: StoreConfig
   readonly scheduler: Partial<SchedulerConfig>
+  /** Without it the scheduler is a single process. */
+  readonly group?: GroupOptions | undefined
   readonly disk: { readonly syncMaxMs: number; readonly writeMaxMs: number }
   /** Largest deviation of a clock's rate. */
   readonly clockDrift: number

@@ -21,11 +21,12 @@ import { ObservedRegions } from "../checkers/ObservedRegions.ts"
 import { type OpenDisk, SimDisk } from "../disk/SimDisk.ts"
 import { connectOver, detectHandlers } from "../network/deadlockStreams.ts"
 import { feedHandlers } from "../network/feedStreams.ts"
-import { connectToPd } from "../network/pdChannel.ts"
+import { connectToPd, type PdPorts } from "../network/pdChannel.ts"
 import type { Handler } from "../network/Rpc.ts"
 import { makeTransport, type StoreNetwork, snapshotHandlers } from "../network/storeTransport.ts"
 import { Host } from "../world/Host.ts"
 import type { World } from "../world/World.ts"
+import type { SchedulerProcess } from "./Schedulers.ts"
 
 /** Timeout of a graceful stop. */
 const gracefulStopMs = 1_500
@@ -37,7 +38,7 @@ export const ttlCheckPollIntervalMs = 300
 export interface StoreEnvironment {
   readonly world: World
   readonly net: StoreNetwork
-  readonly scheduler: Host
+  readonly scheduler: () => PdPorts
   readonly config: StoreConfig
   readonly diskTimes: { readonly syncMaxMs: number; readonly writeMaxMs: number }
   readonly clockRate: number
@@ -84,6 +85,8 @@ export class SimStore {
   isLost = false
   /** True while a workload changes the store's files: it must not be started. */
   held = false
+  /** The member of the group on the same machine. It is killed, stopped and started with the store. */
+  beside: SchedulerProcess | undefined
   private hasStartedAlone = false
   private readonly env: StoreEnvironment
 
@@ -96,6 +99,7 @@ export class SimStore {
 
   start(): void {
     if (this.host.phase !== "down" || !this.wanted || this.held) return
+    this.beside?.start()
     this.hasStartedAlone = false
     const isTombstone = this.env.isTombstone(this.storeId)
     // A store warns each time its scheduler does not answer, which is normal in a run.
@@ -114,6 +118,7 @@ export class SimStore {
   /** kill -9. With `power` it is a power loss, which removes unsynced writes. */
   kill(power: boolean): void {
     if (this.host.phase === "down") return
+    this.beside?.kill(power)
     this.host.kill()
     this.running = undefined
     if (power) this.disk.crash()
@@ -121,6 +126,7 @@ export class SimStore {
   }
   stop(onStopped: () => void): void {
     const { running } = this
+    if (this.beside?.host.paused === false) this.beside.stop(() => {})
     this.host.stop(() => {
       this.running = undefined
       if (running !== undefined && running.answers.open > 0) {
@@ -171,7 +177,7 @@ export class SimStore {
     const self = this
     return Effect.gen(function* () {
       const open: OpenDisk = yield* disk.open(host)
-      const client = yield* schedulerClientOver(yield* connectToPd(host, [env.scheduler], env.net.rpc))
+      const client = yield* schedulerClientOver(yield* connectToPd(host, env.scheduler(), env.net.rpc))
       const services = Context.make(Engine, open.engine).pipe(
         Context.add(RaftLog, open.raftLog),
         Context.add(SchedulerClient, {

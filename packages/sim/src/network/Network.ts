@@ -72,7 +72,7 @@ export class Network {
   }
 
   cut(from: Host, to: Host): void {
-    this.cuts.add(linkOf(from, to))
+    if (from === to || from.machine !== to.machine) this.cuts.add(linkOf(from, to))
   }
   /** Cuts all links between hosts of different sides. */
   partition(sides: ReadonlyArray<ReadonlyArray<Host>>): void {
@@ -193,8 +193,8 @@ export class Network {
   }
 }
 
-/** One direction between two hosts, as a number. */
+/** One direction between two machines, as a number. */
 type Link = number
 /** A world has fewer hosts than this. */
 const hostsMax = 4_096
-const linkOf = (from: Host, to: Host): Link => from.index * hostsMax + to.index
+const linkOf = (from: Host, to: Host): Link => from.machine * hostsMax + to.machine

@@ -28,13 +28,13 @@ import { decode, encode, KEYSPACE_ID_NONE, type KeyMode, kvrpcpb, makeKeyCodec, 
 import { Effect, Result, type Scope } from "effect"
 import type { Host } from "../world/Host.ts"
 import { feedOver } from "./feedStreams.ts"
-import { connectToPd, simClusterId } from "./pdChannel.ts"
+import { connectToPd, type PdPorts } from "./pdChannel.ts"
 import type { Rpc } from "./Rpc.ts"
 
 export interface ClientWires {
   /** The client runs on this host. */
   readonly host: Host
-  readonly scheduler: Host
+  readonly scheduler: PdPorts
   readonly rpc: Rpc
   readonly hostOf: (storeId: StoreId) => Host | undefined
   /** See `feedOver`. */
@@ -91,8 +91,10 @@ const anyCluster = 0n
 
 /** The client is told its cluster, so it does not wait for the scheduler before its first call. */
 const makePd = ({ host, rpc, scheduler }: ClientWires): Effect.Effect<PdClient, KvError, Scope.Scope> =>
-  Effect.flatMap(connectToPd(host, [scheduler], rpc), (connection) => {
-    connection.belongTo(simClusterId)
+  Effect.flatMap(connectToPd(host, scheduler, rpc), (connection) => {
+    if (scheduler.clusterId === undefined)
+      throw new Error(`a client on ${host.name} starts before its cluster is founded`)
+    connection.belongTo(scheduler.clusterId)
     return pdClientOver(connection, { timeoutMs: 0, refusedMs: 0 })
   })
 

@@ -8,7 +8,7 @@
  */
 import { type Binding, type Call, GrpcCode, GrpcError, type Inbound, notConnected } from "@reefkv/grpc"
 import { makePdConnection, type PdChannel, type PdTimes } from "@reefkv/pd-client"
-import { decode, EMPTY, encode, type Method, type pdpb, services } from "@reefkv/wire"
+import { type ClusterId, decode, EMPTY, encode, type Method, type pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Host } from "../world/Host.ts"
 import { markOfText } from "../world/Trace.ts"
@@ -20,18 +20,31 @@ const times: PdTimes = { attemptMs: 300, patienceMs: 10, refreshMs: 1_000 }
 
 export const pdAddressOf = (scheduler: Host): string => `${scheduler.name}:2379`
 
+export const hostAt = (schedulers: ReadonlyArray<Host>, address: string): Host => {
+  const scheduler = schedulers.find((one) => pdAddressOf(one) === address)
+  if (scheduler === undefined) throw new Error(`no simulated scheduler has the address ${address}`)
+  return scheduler
+}
+
+export interface PdPorts {
+  /** All that can have a PD port. */
+  readonly hosts: ReadonlyArray<Host>
+  /** Those that stores and clients are given. They learn the others. */
+  readonly endpoints: ReadonlyArray<Host>
+  /** Undefined until a group is founded. */
+  readonly clusterId: ClusterId | undefined
+}
+
 /** The connection of a store or a client on `host`. */
-export const connectToPd = (host: Host, schedulers: ReadonlyArray<Host>, rpc: Rpc) =>
+export const connectToPd = (host: Host, { endpoints, hosts }: PdPorts, rpc: Rpc) =>
   makePdConnection({
-    endpoints: schedulers.map(pdAddressOf),
-    connect: (address) =>
-      Effect.sync(() => {
-        const scheduler = schedulers.find((one) => pdAddressOf(one) === address)
-        if (scheduler === undefined) throw new Error(`no simulated scheduler has the address ${address}`)
-        return pdChannel(host, scheduler, rpc)
-      }),
+    endpoints: endpoints.map(pdAddressOf),
+    connect: (address) => Effect.sync(() => pdChannel(host, hostAt(hosts, address), rpc)),
     times
   })
+
+const pdPrefix = "/pdpb.PD/"
+export const isOfPd = (path: string): boolean => path.startsWith(pdPrefix)
 
 const refused = new GrpcError({ code: GrpcCode.unavailable, message: notConnected })
 const lost = new GrpcError({ code: GrpcCode.deadlineExceeded, message: "no answer" })
@@ -50,7 +63,10 @@ export const pdChannel = (host: Host, scheduler: Host, rpc: Rpc): PdChannel => (
   address: pdAddressOf(scheduler),
   unary: (method, request, { timeoutMs = times.attemptMs } = {}) =>
     Effect.flatMap(
-      Effect.suspend(() => rpc.ask(host, scheduler, method.name, encode(method.request, request), timeoutMs)),
+      Effect.suspend(() => {
+        const name = isOfPd(method.path) ? method.name : method.path
+        return rpc.ask(host, scheduler, name, encode(method.request, request), timeoutMs)
+      }),
       (end) => {
         if (end._tag !== "Answered") return Effect.fail(end._tag === "Refused" ? refused : lost)
         const answer = readAnswer(method, end.bytes)
@@ -111,15 +127,21 @@ export const pdHandlers = (
 ): Readonly<Record<string, Handler>> => {
   const handlers: Record<string, Handler> = {}
   for (const binding of bindings) {
-    if (!binding.path.startsWith("/pdpb.PD/")) continue
-    const name = binding.path.slice("/pdpb.PD/".length)
+    if (!isOfPd(binding.path)) continue
+    const name = binding.path.slice(pdPrefix.length)
     if (binding.kind === "unary") {
       handlers[name] = (from, bytes, reply) =>
         void binding.start(bytes, sinkTo(host, name, reply), callOf(binding, from))
     } else if (binding.kind === "bidi") {
       // A stream of one request, called as a unary method.
       handlers[name] = (from, bytes, reply) => {
-        const inbound = binding.start({ ...sinkTo(host, name, reply), end: () => {} }, flow, callOf(binding, from))
+        let isAnswered = false
+        const sink = sinkTo(host, name, (answer) => {
+          // The end of a term can fail the stream between its response and its end.
+          if (!isAnswered || answer[0] === GrpcCode.ok) reply(answer)
+          isAnswered = true
+        })
+        const inbound = binding.start({ ...sink, end: () => {} }, flow, callOf(binding, from))
         inbound.message(bytes)
         inbound.halfClosed()
       }
@@ -153,7 +175,7 @@ const streamHandler = (host: Host, name: string, binding: Extract<Binding, { kin
   }
 }
 
-const sinkTo = (host: Host, name: string, reply: Reply) => {
+export const sinkTo = (host: Host, name: string, reply: Reply) => {
   const fail = (code: number, message: string): void => {
     if (code === GrpcCode.internal) host.world.fail(`the scheduler failed in ${name}: ${message}`)
     reply(framed(code, new TextEncoder().encode(message)))
@@ -165,8 +187,8 @@ const sinkTo = (host: Host, name: string, reply: Reply) => {
   return { send: write, write, fail, end: () => fail(GrpcCode.unavailable, "the stream has ended") }
 }
 
-const flow = { pause: () => {}, resume: () => {} }
-const callOf = ({ path }: Binding, from: Host): Call => ({
+export const flow = { pause: () => {}, resume: () => {} }
+export const callOf = ({ path }: Binding, from: Host): Call => ({
   path,
   peer: from.name,
   certificateName: undefined,
@@ -174,7 +196,10 @@ const callOf = ({ path }: Binding, from: Host): Call => ({
   deadlineEpochMs: undefined
 })
 
-const readAnswer = <Request, Response>(method: Method<Request, Response>, bytes: Uint8Array): Response | GrpcError =>
+export const readAnswer = <Request, Response>(
+  method: Method<Request, Response>,
+  bytes: Uint8Array
+): Response | GrpcError =>
   bytes[0] === GrpcCode.ok
     ? decode(method.response, bytes.slice(1))
     : new GrpcError({ code: bytes[0]!, message: new TextDecoder().decode(bytes.subarray(1)) })

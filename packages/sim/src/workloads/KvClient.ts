@@ -321,10 +321,7 @@ export class KvClient {
     this.busy = true
     const sinceMs = world.nowMs
     this.client ??= clients.fork(
-      Scope.provide(
-        makeSimClient({ host: clients, scheduler: scheduler.host, rpc, hostOf }, settings),
-        Scope.makeUnsafe()
-      )
+      Scope.provide(makeSimClient({ host: clients, scheduler, rpc, hostOf }, settings), Scope.makeUnsafe())
     )
     const operation = Effect.flatMap(Fiber.join(this.client), (client) => {
       if (this.rng.chance(options.wander)) this.mislead(client, key)

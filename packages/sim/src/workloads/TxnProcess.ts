@@ -56,7 +56,7 @@ export class TxnProcess {
     const { cluster, host } = this
     const wires = {
       host,
-      scheduler: cluster.scheduler.host,
+      scheduler: cluster.scheduler,
       rpc: cluster.rpc,
       hasFullFeed: this.hasFullFeed,
       hostOf: (storeId: number) => cluster.storeOf(storeId)?.host

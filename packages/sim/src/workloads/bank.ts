@@ -172,10 +172,7 @@ class Clerk implements Acting {
     const { clients, rpc, scheduler, world } = this.run.cluster
     const hostOf = (storeId: number) => this.run.cluster.storeOf(storeId)?.host
     this.client ??= clients.fork(
-      Scope.provide(
-        makeSimTxnClient({ host: clients, scheduler: scheduler.host, rpc, hostOf }, settings),
-        Scope.makeUnsafe()
-      )
+      Scope.provide(makeSimTxnClient({ host: clients, scheduler, rpc, hostOf }, settings), Scope.makeUnsafe())
     )
     const operation = Effect.flatMap(Fiber.join(this.client), use)
     clients.fork(Effect.result(operation)).addObserver((exit) => {

@@ -3,6 +3,7 @@
  * seed then decides which runs have it.
  */
 import type { Cluster } from "../cluster/Cluster.ts"
+import type { SchedulerProcess } from "../cluster/Schedulers.ts"
 import type { SimStore } from "../cluster/SimStore.ts"
 import type { Host } from "../world/Host.ts"
 import type { Rng } from "../world/Rng.ts"
@@ -14,7 +15,7 @@ export interface Fault {
   readonly begin: (cluster: Cluster, rng: Rng) => End
 }
 
-const none: End = () => {}
+export const none: End = () => {}
 /** Longest time of a graceful stop. */
 const stopMaxMs = 2_500
 
@@ -26,7 +27,7 @@ export const killed = (store: SimStore, power: boolean): End => {
   return () => store.start()
 }
 /** A graceful stop. The store starts when both the stop and the fault have ended. */
-export const stopped = ({ world }: Cluster, store: SimStore): End => {
+export const stopped = ({ world }: Cluster, store: SimStore | SchedulerProcess): End => {
   const { host } = store
   if (!host.isUp || host.paused) return none
   let isOver = false
@@ -43,7 +44,7 @@ export const stopped = ({ world }: Cluster, store: SimStore): End => {
     store.start()
   }
 }
-const stalled = ({ disk }: SimStore, rng: Rng): End => {
+export const stalled = ({ disk }: SimStore | SchedulerProcess, rng: Rng): End => {
   const ms = rng.between(10, 300)
   const which = rng.pick(["log", "data", "both"] as const)
   if (which !== "data") disk.stallLogMs = ms
@@ -77,13 +78,15 @@ const isolated = ({ network, stores }: Cluster, store: SimStore): End => {
 // ---- targets
 
 const someStore = ({ stores }: Cluster, rng: Rng): SimStore => rng.pick(stores)
+const someScheduler = ({ group, scheduler }: Cluster, rng: Rng): Pick<SchedulerProcess, "host"> =>
+  group === undefined ? scheduler : rng.pick(group.members)
 const someLeader = (cluster: Cluster, rng: Rng): SimStore => {
   const leaders = cluster.knownRegions().flatMap(({ id }) => cluster.leaderOf(id)?.store ?? [])
   return leaders.length === 0 ? someStore(cluster, rng) : rng.pick(leaders)
 }
 const hostsOf = ({ stores, scheduler, clients }: Cluster): Array<Host> => [
   ...stores.map(({ host }) => host),
-  scheduler.host,
+  ...scheduler.endpoints,
   clients
 ]
 /** Starts a leader transfer in a random region. */
@@ -201,7 +204,7 @@ export const faults = {
   clockJump: {
     lastsMs: [0, 0],
     begin: (cluster, rng) => {
-      const { host } = rng.chance(0.3) ? cluster.scheduler : someStore(cluster, rng)
+      const { host } = rng.chance(0.3) ? someScheduler(cluster, rng) : someStore(cluster, rng)
       host.wallSkewMs = rng.between(-5_000, 5_000)
       return none
     }
@@ -210,7 +213,7 @@ export const faults = {
   clockSlew: {
     lastsMs: [100, 2_000],
     begin: (cluster, rng) => {
-      const { host } = rng.chance(0.3) ? cluster.scheduler : someStore(cluster, rng)
+      const { host } = rng.chance(0.3) ? someScheduler(cluster, rng) : someStore(cluster, rng)
       host.slewWall(rng.pick([-0.5, 0.5, 2]))
       return () => host.slewWall(0)
     }
@@ -260,7 +263,7 @@ export const faults = {
   schedulerRestart: {
     lastsMs: [0, 0],
     begin: ({ scheduler }) => {
-      if (scheduler.host.isUp) scheduler.stop(() => scheduler.start())
+      if (scheduler.host.isUp && !scheduler.host.paused) scheduler.stop(() => scheduler.start())
       return none
     }
   },
@@ -268,7 +271,7 @@ export const faults = {
   schedulerCut: {
     lastsMs: cutMs,
     begin: ({ network, scheduler, stores }) => {
-      network.partition([[scheduler.host], stores.map(({ host }) => host)])
+      network.partition([scheduler.hosts, stores.map(({ host }) => host)])
       return () => network.heal()
     }
   }

@@ -2,7 +2,8 @@
 import type { Cluster } from "../cluster/Cluster.ts"
 import type { Rng } from "../world/Rng.ts"
 import { type End, type Fault, faults } from "./faults.ts"
-import type { RunOptions } from "./options.ts"
+import { groupFaults } from "./group/faults.ts"
+import type { GroupTrouble, RunOptions } from "./options.ts"
 
 export class Nemesis {
   /** Number of faults so far. */
@@ -26,6 +27,15 @@ export class Nemesis {
     const name = rng.weighted(weights)
     cluster.world.log(`nemesis ${name}`)
     this.begin(faults[name])
+  }
+
+  /** Apart from `act`, so that the faults of the group do not thin out those of the stores. */
+  actOnGroup(weights: GroupTrouble["faults"]): void {
+    if (this.isOver || weights.length === 0) return
+    this.faults++
+    const name = this.rng.weighted(weights)
+    this.cluster.world.log(`nemesis ${name}`)
+    this.begin(groupFaults[name])
   }
 
   begin({ begin, lastsMs }: Fault): void {

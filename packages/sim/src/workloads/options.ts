@@ -3,9 +3,10 @@
  * the faults, because some bugs appear only without certain faults (swarm testing: Groce et al., 2012).
  */
 import { defaultStoreConfig, leaseBoundMs } from "@reefkv/core"
-import type { ClusterOptions } from "../cluster/ClusterOptions.ts"
+import type { ClusterOptions, GroupOptions } from "../cluster/ClusterOptions.ts"
 import { Rng } from "../world/Rng.ts"
 import { type FaultName, faultNames } from "./faults.ts"
+import { type GroupFaultName, groupFaultNames } from "./group/faults.ts"
 
 export const adminNames = [
   "split",
@@ -26,10 +27,17 @@ export type AdminName = (typeof adminNames)[number]
 /** Approximate virtual time of start and settle in a small run. */
 const startMs = 2_000
 
+export interface GroupTrouble {
+  /** Each with its weight. */
+  readonly faults: ReadonlyArray<readonly [GroupFaultName, number]>
+  readonly everyMs: number
+}
+
 export interface RunOptions extends ClusterOptions {
   /** Each with its weight. */
   readonly faults: ReadonlyArray<readonly [FaultName, number]>
   readonly admin: ReadonlyArray<readonly [AdminName, number]>
+  readonly groupTrouble?: GroupTrouble | undefined
 }
 
 /** The longest safe lease if the leader's clock is slower by `drift`, and a voter's clock is faster by `drift`. */
@@ -41,6 +49,40 @@ export const longestLeaseMs = (store: Parameters<typeof leaseBoundMs>[0], drift:
  * the next entries.
  */
 export const drawCommitDelayMs = (seed: number): number => new Rng(`commit delay ${seed}`).pick([0, 5])
+
+/** Members tick less often than stores: a failover takes 0.2 to 0.8 seconds, and a run is cheaper. */
+export const drawGroup = (seed: number, drift: number): GroupOptions => {
+  const rng = new Rng(`group ${seed}`)
+  const ticks = { raftTickMs: rng.pick([25, 40]), electionTicks: 10 }
+  return {
+    size: rng.pick([1, 3, 3, 3, 5]),
+    sharesMachines: rng.chance(0.4),
+    member: {
+      replica: {
+        ...ticks,
+        heartbeatTicks: 3,
+        leaseMs: longestLeaseMs(ticks, drift),
+        commitDelayMs: drawCommitDelayMs(seed),
+        requestTimeoutMs: 1_000,
+        storeHeartbeatIntervalMs: 200,
+        logGcIntervalMs: 500,
+        logGcCountLimit: rng.pick([20, 200]),
+        logGcThreshold: rng.pick([5, 50]),
+        snapshotChunkBytes: rng.pick([512, 8_192]),
+        snapshotTimeoutMs: 2_000
+      }
+    }
+  }
+}
+
+/** Operators end with each failover, so a run of the stores must have long times without one. */
+export const drawGroupTrouble = (seed: number): GroupTrouble => {
+  const rng = new Rng(`group trouble ${seed}`)
+  return {
+    faults: groupFaultNames.filter(() => rng.chance(0.5)).map((name) => [name, 0.2 + rng.double()] as const),
+    everyMs: rng.pick([700, 2_000, 5_000])
+  }
+}
 
 export const drawOptions = (seed: number): RunOptions => {
   const rng = new Rng(`options ${seed}`)
@@ -121,13 +163,16 @@ export const drawOptions = (seed: number): RunOptions => {
       storePersistIntervalMs: 500,
       prepareTimeoutMs: 1_000,
       regionFlushIntervalMs: 300,
-      tsoSaveIntervalMs: 50,
+      // Only a window that outlasts an election shows a deposed leader.
+      tsoSaveIntervalMs: new Rng(`window ${seed}`).pick([50, 300, 1_000]),
       idReserveStep: rng.pick([10, 1_000]),
       useJointConsensus: rng.chance(0.8),
       schedulers: coin() ? ["balance-leader", "balance-region"] : []
     },
     disk: { syncMaxMs: rng.pick([0, 1, 4]), writeMaxMs: rng.pick([0, 1, 5]) },
-    clockDrift: drift
+    clockDrift: drift,
+    group: drawGroup(seed, drift),
+    groupTrouble: drawGroupTrouble(seed)
   }
 }
 

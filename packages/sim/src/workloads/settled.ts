@@ -13,6 +13,8 @@ export const whyNotSettled = (cluster: Cluster): string | undefined => {
   const running = cluster.runningStores
   if (running.length < stores.length) return `${running.length} of ${stores.length} stores run`
   if (cluster.scheduler.service === undefined) return "the scheduler is down"
+  const ofGroup = cluster.group?.operator.whyNotWhole()
+  if (ofGroup !== undefined) return ofGroup
   const regions = cluster.knownRegions()
   const led = []
   for (const { id } of regions) {

@@ -86,8 +86,8 @@ export const ttl: Workload = {
       lastAnswersMaxMs
     )
     // A scheduler that runs takes a jump for a clock that was set. Across a stop it is elapsed time.
-    cluster.scheduler.kill(false)
-    for (const { host } of [...cluster.stores, cluster.scheduler]) {
+    for (const one of cluster.scheduler.processes) one.kill(false)
+    for (const { host } of [...cluster.stores, ...cluster.scheduler.processes]) {
       host.slewWall(0)
       host.wallSkewMs = laterMs
     }

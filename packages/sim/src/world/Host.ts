@@ -1,5 +1,5 @@
 /**
- * One machine, with its own Effect Scheduler, Clock and Random. All its events are in the world's heap.
+ * One process, with its own Effect Scheduler, Clock and Random. All its events are in the world's heap.
  *
  *   down ─start─▶ up ─kill─▶ down      kill -9: tasks, timers and finalizers of this incarnation do not run any more
  *                 up ─stop─▶ stopping ─▶ down      SIGTERM: the program's scope closes
@@ -60,6 +60,8 @@ export class Host {
   readonly name: string
   /** Unique in the world. */
   readonly index: number
+  /** The index of the first host on its machine. Links are between machines. */
+  readonly machine: number
   generation = 0
   phase: HostPhase = "down"
   paused = false
@@ -71,13 +73,19 @@ export class Host {
   private idleSleeps: Array<Sleep> = []
   private scope: Scope.Closeable | undefined
   /** A new piece begins with each jump and each change of the rate. */
-  private readonly wall: Array<WallPiece> = [{ fromMs: 0, skewMs: 0, slew: 0 }]
+  private readonly wall: Array<WallPiece>
+  private readonly guests: Array<Host> = []
 
-  constructor(world: World, name: string, rate = 1) {
+  /** `clock` is the rate, or another host on the same machine: this one has its clocks and links, and is paused with it. */
+  constructor(world: World, name: string, clock: number | Host = 1) {
     this.world = world
     this.name = name
     this.index = world.nextHostIndex()
-    this.rate = rate
+    const isAlone = typeof clock === "number"
+    this.machine = isAlone ? this.index : clock.machine
+    this.rate = isAlone ? clock : clock.rate
+    this.wall = isAlone ? [{ fromMs: 0, skewMs: 0, slew: 0 }] : clock.wall
+    if (!isAlone) clock.guests.push(this)
     this.random = world.rng(`host ${name}`)
     this.boot()
   }
@@ -172,10 +180,12 @@ export class Host {
 
   pause(): void {
     if (this.phase !== "up" || this.paused) return
+    for (const guest of this.guests) guest.pause()
     this.paused = true
     this.world.log(`${this.name} pause`)
   }
   resume(): void {
+    for (const guest of this.guests) guest.resume()
     if (!this.paused) return
     this.paused = false
     const { stalled } = this

@@ -11,7 +11,7 @@ import type { Workload } from "../../Workload.ts"
 import { Rng } from "../../world/Rng.ts"
 import { type KvClient, keyName } from "../KvClient.ts"
 import type { Acting } from "../load.ts"
-import type { RunOptions } from "../options.ts"
+import { drawGroup, type RunOptions } from "../options.ts"
 import { calmOptions } from "./calm.ts"
 import { addVoter, type Command, change, type Led, peerOn, remove, Steps } from "./steps.ts"
 
@@ -57,7 +57,11 @@ export interface Aim {
 export const aimed = ({ name, what, act = anything, options, setup, rounds }: Aim): Workload => ({
   name,
   what,
-  options: (seed) => options(calmOptions(seed), new Rng(`${name} options ${seed}`)),
+  options: (seed) => {
+    const drawn = options(calmOptions(seed), new Rng(`${name} options ${seed}`))
+    // The rounds aim at stores, and need a scheduler that answers meanwhile.
+    return { ...drawn, group: { ...drawGroup(seed, drawn.clockDrift), sharesMachines: false } }
+  },
   play: (run) => {
     run.start()
     const s = new Steps(run)

@@ -6,7 +6,7 @@ import { defaultStoreConfig, type StoreConfig } from "@reefkv/core"
 import type { SchedulerConfig } from "@reefkv/scheduler"
 import type { Workload } from "../../Workload.ts"
 import { Rng } from "../../world/Rng.ts"
-import { drawCommitDelayMs, type RunOptions } from "../options.ts"
+import { drawCommitDelayMs, drawGroup, type RunOptions } from "../options.ts"
 import type { Scene } from "./stage.ts"
 import { Steps } from "./steps.ts"
 
@@ -19,6 +19,8 @@ export interface CalmChange {
   readonly wander?: number
   readonly store?: Partial<StoreConfig>
   readonly scheduler?: Partial<SchedulerConfig>
+  /** The scheduler is a group with so many members, on machines of their own. Default: a single process. */
+  readonly members?: number
   readonly network?: Partial<RunOptions["network"]>
   readonly disk?: Partial<RunOptions["disk"]>
 }
@@ -31,7 +33,7 @@ export const leaseMs = 80
 
 export const calmOptions = (seed: number, change: CalmChange = {}): RunOptions => {
   const rng = new Rng(`calm options ${seed}`)
-  return {
+  const options: RunOptions = {
     seed,
     stores: change.stores ?? 3,
     clients: 0,
@@ -95,6 +97,9 @@ export const calmOptions = (seed: number, change: CalmChange = {}): RunOptions =
     disk: { syncMaxMs: rng.pick([0, 1, 2]), writeMaxMs: rng.pick([0, 1, 2]), ...change.disk },
     clockDrift: rng.pick([0, 0.01])
   }
+  const { members: size } = change
+  if (size === undefined) return options
+  return { ...options, group: { ...drawGroup(seed, options.clockDrift), size, sharesMachines: false } }
 }
 
 /** A plot on a calm cluster. */

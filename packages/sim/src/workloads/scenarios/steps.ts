@@ -139,9 +139,25 @@ export class Steps extends Requests {
 
   /** Asks the running scheduler, and waits for the answer. */
   scheduler<A>(what: string, question: (service: SchedulerServiceShape) => Effect.Effect<A, unknown>): A {
-    return this.run.wait<A>(what, (done) =>
-      this.cluster.scheduler.ask((service) => Effect.tap(question(service), (value) => Effect.sync(() => done(value))))
-    )
+    const { group, scheduler } = this.cluster
+    let answer: { readonly value: A } | undefined
+    let asked: unknown
+    this.run.until(what, () => {
+      if (answer !== undefined) return undefined
+      // A request can be lost with the leader of a group.
+      if (asked === undefined || (group !== undefined && asked !== scheduler.service)) {
+        asked = scheduler.service
+        scheduler.ask((service) =>
+          Effect.tap(question(service), (value) =>
+            Effect.sync(() => {
+              answer = { value }
+            })
+          )
+        )
+      }
+      return "no answer yet"
+    })
+    return answer!.value
   }
   newId(): number {
     return this.scheduler("an id", (service) => service.allocId(1))

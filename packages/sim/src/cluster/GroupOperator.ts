@@ -1,0 +1,124 @@
+/**
+ * Changes the members of a group as a careful operator would: one change at a time, and only if the group keeps a majority of
+ * its directories. Each method does nothing otherwise. Other faults go on during a change.
+ */
+import { isInJointState, isVoter } from "@reefkv/wire"
+import type { World } from "../world/World.ts"
+import type { SimMember } from "./SimMember.ts"
+
+const votersMax = 5
+
+interface Group {
+  readonly processes: ReadonlyArray<SimMember>
+  readonly members: ReadonlyArray<SimMember>
+  readonly endpoints: ReadonlyArray<unknown>
+  readonly leader: SimMember
+}
+
+export class GroupOperator {
+  /** Number of changes so far. */
+  changes = 0
+  /** Set by a workload that wipes a member during the founding: another one may be left with an id that never served. */
+  expectsOrphan = false
+  private leaving: { readonly member: SimMember; readonly id: number } | undefined
+  private gone: SimMember | undefined
+  private readonly world: World
+  private readonly group: Group
+
+  constructor(world: World, group: Group) {
+    this.world = world
+    this.group = group
+  }
+
+  add(): void {
+    const spare = this.spare()
+    if (spare !== undefined && this.whyNotWhole() === undefined) this.startEmpty(spare, "is added", 0)
+  }
+  /** The member loses its directory, and starts again after `downMs`. */
+  wipe(member: SimMember, downMs: number): void {
+    if (this.canSpare(member)) this.startEmpty(member, "is wiped", downMs)
+  }
+  remove(member: SimMember): void {
+    if (this.canSpare(member)) this.beginRemoval(member)
+  }
+  /** The member's machine is gone for good, and a spare one is started. At most once in a run. */
+  bury(member: SimMember): void {
+    const spare = this.spare()
+    if (this.gone !== undefined || spare === undefined || !this.canSpare(member)) return
+    // Stores and clients that start must know a member that is left.
+    if (this.group.endpoints.length === 1 && this.isEndpoint(member)) return
+    this.beginRemoval(member)
+    this.gone = member
+    member.wanted = false
+    member.kill(true)
+    this.startEmpty(spare, `replaces ${member.host.name}, which is gone for good`, 0)
+  }
+  startEmpty(member: SimMember, why: string, downMs: number): void {
+    this.world.log(`${member.host.name} ${why}`)
+    this.changes++
+    member.kill(true)
+    member.disk.replace()
+    member.wanted = true
+    member.listed = this.group.members.map(({ seat }) => seat)
+    member.restartAtMs = this.world.nowMs + downMs
+  }
+
+  /** Called at intervals. Repeats the request for a removal, which may have been lost with a leader. */
+  tend(): void {
+    const { leader } = this.group
+    if (this.leaving === undefined || leader.host.paused) return
+    const { id, member } = this.leaving
+    if (member === this.gone && leader.running?.view.roster.removed.some((one) => one.id === id)) {
+      this.leaving = undefined
+    } else leader.run((running) => (member === leader ? running.transferLeader() : running.remove(id)))
+  }
+
+  onRefused(member: SimMember, message: string): void {
+    if (this.expectsOrphan && /belongs to cluster/.test(message)) {
+      // With a directory of its own it starts again; with an empty one it only has to ask again.
+      if (message.startsWith("the data directory")) this.startEmpty(member, "is wiped: its founding was lost", 0)
+    } else if (member === this.leaving?.member && message.includes("was removed")) {
+      this.leaving = undefined
+      if (this.isEndpoint(member)) this.startEmpty(member, "joins again", 500)
+      else member.wanted = false
+    } else this.world.fail(`${member.host.name} is refused: ${message}`)
+  }
+
+  /** Undefined if all members have the records and know each other, and no learner is due to become a voter. */
+  whyNotWhole(): string | undefined {
+    const { members } = this.group
+    if (this.leaving !== undefined) return `${this.leaving.member.host.name} is not removed yet`
+    let voters: string | undefined
+    for (const { host, running } of members) {
+      const region = running?.hasRecords() ? running.router()?.regions()[0]?.region : undefined
+      if (region === undefined || !host.isUp) return `${host.name} is not in the group`
+      const { peers } = region
+      const isListed = (one: SimMember) => peers.some(({ id }) => id === one.running?.view.self.id)
+      if (peers.length !== members.length || !members.every(isListed)) return `${host.name} has other members`
+      if (isInJointState(region)) return `${host.name} is in a joint state`
+      const ids = peers.filter(isVoter).map(({ id }) => id)
+      voters ??= ids.join()
+      if (voters !== ids.join()) return `${host.name} has other voters`
+      const next = ids.length + (ids.length % 2 === 0 ? 1 : 2)
+      if (next <= Math.min(votersMax, peers.length)) return `${ids.length} of ${peers.length} members vote`
+    }
+    return undefined
+  }
+
+  private beginRemoval(member: SimMember): void {
+    this.world.log(`${member.host.name} is removed`)
+    this.changes++
+    this.leaving = { member, id: member.running!.view.self.id }
+  }
+  private canSpare(member: SimMember): boolean {
+    if (!member.wanted || this.whyNotWhole() !== undefined) return false
+    const voters = member.running!.view.members().filter((one) => one.isVoter)
+    return voters.length >= 3 || voters.every(({ name }) => name !== member.seat.name)
+  }
+  private spare(): SimMember | undefined {
+    return this.group.processes.find((one) => !one.wanted && one !== this.gone)
+  }
+  private isEndpoint({ host }: SimMember): boolean {
+    return this.group.endpoints.includes(host)
+  }
+}

@@ -1,0 +1,127 @@
+/** The random faults of a group of schedulers, besides the kills, restarts, partitions and clocks of ../faults.ts. */
+import type { Cluster } from "../../cluster/Cluster.ts"
+import type { SimGroup } from "../../cluster/SimGroup.ts"
+import type { SimMember } from "../../cluster/SimMember.ts"
+import type { Host } from "../../world/Host.ts"
+import type { Rng } from "../../world/Rng.ts"
+import { type End, type Fault, none, stalled, stopped } from "../faults.ts"
+
+interface Target {
+  readonly cluster: Cluster
+  readonly group: SimGroup
+  readonly member: SimMember
+  readonly rng: Rng
+}
+
+/** A fault of one member, mostly of the leader. */
+const at = (lastsMs: Fault["lastsMs"], begin: (target: Target) => End | void): Fault => ({
+  lastsMs,
+  begin: (cluster, rng) => {
+    const { group } = cluster
+    if (group === undefined) throw new Error("a fault of the group in a cluster without one")
+    const member = rng.chance(0.7) ? group.leader : rng.pick(group.members)
+    return begin({ cluster, group, member, rng }) ?? none
+  }
+})
+
+const othersOf = ({ group, member }: Target): ReadonlyArray<Host> => group.hosts.filter((one) => one !== member.host)
+const cutOff = ({ cluster: { network }, member }: Target, from: ReadonlyArray<Host>): End => {
+  network.partition([[member.host], from])
+  return () => network.heal()
+}
+const transfer = ({ group, rng }: Target): void => {
+  const to = rng.chance(0.5) ? undefined : rng.pick(group.members).running?.view.self.id
+  group.leader.run((running) => running.transferLeader(to))
+}
+
+/** From less than an election to several. */
+const someMs = [20, 1_200] as const
+const atOnce = [0, 0] as const
+
+export const groupFaults = {
+  memberKill: at(someMs, ({ member, rng }) => {
+    member.kill(rng.chance(0.8))
+    return () => member.start()
+  }),
+  memberKillAtWrite: at(someMs, ({ member, rng }) => {
+    const point = rng.pick([undefined, "append", "write", "sync"] as const)
+    const disarm = member.disk.crashAt(point, rng.chance(0.5) ? "before" : "after", () => member.kill(true))
+    return () => {
+      disarm()
+      member.start()
+    }
+  }),
+  memberRestart: at(someMs, ({ cluster, member }) => stopped(cluster, member)),
+  /** A power loss of all members at once. */
+  groupPowerOff: at([1, 300], ({ cluster, group, rng }) => {
+    for (const member of group.members) member.kill(true)
+    return () => {
+      for (const member of group.members) cluster.world.after(rng.between(0, 400), undefined, () => member.start())
+    }
+  }),
+  memberPause: at(someMs, ({ member: { host } }) => {
+    host.pause()
+    return () => host.resume()
+  }),
+  /** Stores and clients reach it, but the other members do not. */
+  memberIsolated: at(someMs, (target) => cutOff(target, othersOf(target))),
+  /** The other members reach it, but stores and clients do not. Source: tikv/pd#6403. */
+  memberUnreachable: at(someMs, (target) => {
+    const { clients, stores } = target.cluster
+    return cutOff(target, [clients, ...stores.map(({ host }) => host)])
+  }),
+  /** It only sends or only receives, on some of its links. */
+  memberOneWay: at(someMs, (target) => {
+    const { cluster, member, rng } = target
+    const isDeaf = rng.chance(0.5)
+    for (const other of othersOf(target).filter(() => rng.chance(0.7))) {
+      if (isDeaf) cluster.network.cut(other, member.host)
+      else cluster.network.cut(member.host, other)
+    }
+    return () => cluster.network.heal()
+  }),
+  memberDiskFailure: at(someMs, ({ member, rng }) => member.disk.failAfter(rng.below(4))),
+  memberDiskReadFailure: at([1, 400], ({ member: { disk }, rng }) => {
+    disk.failReadsAfter(rng.below(20))
+    return () => disk.repairReads()
+  }),
+  memberDiskStall: at(someMs, ({ member, rng }) => stalled(member, rng)),
+  memberDiskFull: at(someMs, ({ member: { disk } }) => {
+    disk.full = true
+    return () => {
+      disk.full = false
+    }
+  }),
+  /** Several transfers of the leadership in a row. Source: tikv/pd#5742. */
+  transfers: at([100, 600], (target) => {
+    let isOver = false
+    target.cluster.world.repeat(
+      () => (isOver ? undefined : target.rng.between(1, 120)),
+      () => transfer(target)
+    )
+    return () => {
+      isOver = true
+    }
+  }),
+  /** The old leader does not learn how its transfer has ended. */
+  memberCutInTransfer: at(someMs, (target) => {
+    const { cluster, group, rng } = target
+    const old = { ...target, member: group.leader }
+    let isOver = false
+    transfer(target)
+    cluster.world.after(rng.double() * 30, undefined, () => {
+      if (!isOver) cutOff(old, othersOf(old))
+    })
+    return () => {
+      isOver = true
+      cluster.network.heal()
+    }
+  }),
+  memberAdded: at(atOnce, ({ group }) => group.operator.add()),
+  memberRemoved: at(atOnce, ({ group, member }) => group.operator.remove(member)),
+  memberWiped: at(atOnce, ({ group, member, rng }) => group.operator.wipe(member, rng.between(0, 800))),
+  memberGone: at(atOnce, ({ group, member }) => group.operator.bury(member))
+} satisfies Readonly<Record<string, Fault>>
+
+export type GroupFaultName = keyof typeof groupFaults
+export const groupFaultNames = Object.keys(groupFaults) as ReadonlyArray<GroupFaultName>
