@@ -50,13 +50,25 @@ export const longestLeaseMs = (store: Parameters<typeof leaseBoundMs>[0], drift:
  */
 export const drawCommitDelayMs = (seed: number): number => new Rng(`commit delay ${seed}`).pick([0, 5])
 
-/** Members tick less often than stores: a failover takes 0.2 to 0.8 seconds, and a run is cheaper. */
-export const drawGroup = (seed: number, drift: number): GroupOptions => {
+/** 0 is a scheduler without a group, which has code of its own. */
+export const drawMembers = (seed: number): number => new Rng(`members ${seed}`).pick([0, 1, 3, 3, 3, 3, 5, 0])
+
+/**
+ * `sharing` is the probability that members run on the machines of stores. Members tick less often than stores: a failover
+ * takes 0.2 to 0.8 seconds, and a run is cheaper.
+ */
+export const drawGroup = (
+  seed: number,
+  drift: number,
+  size = drawMembers(seed),
+  sharing = 0.4
+): GroupOptions | undefined => {
+  if (size === 0) return undefined
   const rng = new Rng(`group ${seed}`)
   const ticks = { raftTickMs: rng.pick([25, 40]), electionTicks: 10 }
   return {
-    size: rng.pick([1, 3, 3, 3, 5]),
-    sharesMachines: rng.chance(0.4),
+    size,
+    sharesMachines: rng.double() < sharing,
     member: {
       replica: {
         ...ticks,
@@ -76,7 +88,7 @@ export const drawGroup = (seed: number, drift: number): GroupOptions => {
 }
 
 /** Operators end with each failover, so a run of the stores must have long times without one. */
-export const drawGroupTrouble = (seed: number): GroupTrouble => {
+const drawGroupTrouble = (seed: number): GroupTrouble => {
   const rng = new Rng(`group trouble ${seed}`)
   return {
     faults: groupFaultNames.filter(() => rng.chance(0.5)).map((name) => [name, 0.2 + rng.double()] as const),
@@ -172,7 +184,7 @@ export const drawOptions = (seed: number): RunOptions => {
     disk: { syncMaxMs: rng.pick([0, 1, 4]), writeMaxMs: rng.pick([0, 1, 5]) },
     clockDrift: drift,
     group: drawGroup(seed, drift),
-    groupTrouble: drawGroupTrouble(seed)
+    groupTrouble: drawMembers(seed) === 0 ? undefined : drawGroupTrouble(seed)
   }
 }
 

@@ -97,9 +97,7 @@ export const calmOptions = (seed: number, change: CalmChange = {}): RunOptions =
     disk: { syncMaxMs: rng.pick([0, 1, 2]), writeMaxMs: rng.pick([0, 1, 2]), ...change.disk },
     clockDrift: rng.pick([0, 0.01])
   }
-  const { members: size } = change
-  if (size === undefined) return options
-  return { ...options, group: { ...drawGroup(seed, options.clockDrift), size, sharesMachines: false } }
+  return { ...options, group: drawGroup(seed, options.clockDrift, change.members ?? 0, 0) }
 }
 
 /** A plot on a calm cluster. */
