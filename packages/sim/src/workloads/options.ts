@@ -176,7 +176,7 @@ export const drawOptions = (seed: number): RunOptions => {
       prepareTimeoutMs: 1_000,
       regionFlushIntervalMs: 300,
       // Only a window that outlasts an election shows a deposed leader.
-      tsoSaveIntervalMs: new Rng(`window ${seed}`).pick([50, 300, 1_000]),
+      tsoSaveIntervalMs: drawMembers(seed) === 0 ? 50 : new Rng(`window ${seed}`).pick([50, 300, 1_000]),
       idReserveStep: rng.pick([10, 1_000]),
       useJointConsensus: rng.chance(0.8),
       schedulers: coin() ? ["balance-leader", "balance-region"] : []
