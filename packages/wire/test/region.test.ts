@@ -162,7 +162,7 @@ describe("region errors", () => {
       "merging",
       regionError.proposalInMergingMode(5),
       "proposalInMergingMode",
-      "region 5 is merging and takes no writes"
+      "region 5 is merging and takes no requests"
     ],
     [
       "stale read",
