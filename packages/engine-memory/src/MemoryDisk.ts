@@ -13,7 +13,7 @@
  *
  * The `flip…` methods corrupt stored bytes, so that reads fail.
  */
-import { type ColumnFamily, columnFamilies, EngineError, type TruncationMark, type WriteOp } from "@reefkv/engine"
+import { allFamilies, type ColumnFamily, EngineError, type TruncationMark, type WriteOp } from "@reefkv/engine"
 import type { GroupEntries } from "./GroupEntries.ts"
 import { Rot } from "./Rot.ts"
 import { applyOps, cloneTrees, emptyTrees, type Trees } from "./trees.ts"
@@ -165,7 +165,7 @@ export class MemoryDisk {
   /** Bytes of the synced state, all column families. */
   get syncedBytes(): number {
     let bytes = 0
-    for (const cf of columnFamilies) bytes += this.synced[cf].bytes
+    for (const cf of allFamilies) bytes += this.synced[cf].bytes
     return bytes
   }
 }

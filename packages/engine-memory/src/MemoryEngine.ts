@@ -2,7 +2,7 @@
  * The Engine in memory: one tree per column family; a snapshot is a clone of the trees. All data is lost with the process. A
  * MemoryDisk keeps the data over a simulated crash or restart.
  */
-import { columnFamilies, Engine, EngineError, type EngineService } from "@reefkv/engine"
+import { allFamilies, Engine, EngineError, type EngineService } from "@reefkv/engine"
 import { CachedReads } from "@reefkv/engine/cache"
 import { Effect, Layer } from "effect"
 import { CorruptibleView } from "./CorruptibleView.ts"
@@ -27,7 +27,7 @@ export const makeMemoryEngine = (options: MemoryEngineOptions = {}): MemoryEngin
   const opened = disk?.openTrees()
   const trees = opened?.trees ?? emptyTrees()
   const generation = opened?.generation ?? 0
-  const dataTrees = [trees.default, trees.lock, trees.write]
+  const dataTrees = [trees.default, trees.lock, trees.write, trees.raw, trees.raw_lock, trees.raw_write]
   let closed = false
   let openSnapshots = 0
 
@@ -87,6 +87,7 @@ export const makeMemoryEngine = (options: MemoryEngineOptions = {}): MemoryEngin
 
   return {
     kind,
+    hasRawFamilies: true,
     latest,
     snapshot: Effect.map(
       Effect.acquireRelease(openView, ({ release }) => Effect.sync(release)),
@@ -113,7 +114,7 @@ export const makeMemoryEngine = (options: MemoryEngineOptions = {}): MemoryEngin
     stats: () => {
       checkRead()
       let sizeBytes = 0
-      for (const cf of columnFamilies) sizeBytes += trees[cf].bytes
+      for (const cf of allFamilies) sizeBytes += trees[cf].bytes
       return { kind, sizeBytes, capacityBytes: undefined, availableBytes: undefined, openSnapshots }
     },
     close: () => {

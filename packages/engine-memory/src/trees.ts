@@ -1,20 +1,12 @@
 /** The state of a memory engine: one tree per column family. */
-import type { ColumnFamily, WriteOp } from "@reefkv/engine"
+import { type ColumnFamily, perFamily, type WriteOp } from "@reefkv/engine"
 import { Tree } from "@reefkv/engine/tree"
 
 export type Trees = Record<ColumnFamily, Tree>
 
 /** Empty trees; for `nodeSize` see Tree. */
-export const emptyTrees = (nodeSize?: number): Trees => {
-  const tree = (): Tree => new Tree(undefined, nodeSize)
-  return { default: tree(), lock: tree(), write: tree(), raft: tree() }
-}
-export const cloneTrees = (trees: Trees): Trees => ({
-  default: trees.default.clone(),
-  lock: trees.lock.clone(),
-  write: trees.write.clone(),
-  raft: trees.raft.clone()
-})
+export const emptyTrees = (nodeSize?: number): Trees => perFamily(() => new Tree(undefined, nodeSize))
+export const cloneTrees = (trees: Trees): Trees => perFamily((cf) => trees[cf].clone())
 
 export const applyOps = (trees: Trees, ops: ReadonlyArray<WriteOp>): void => {
   for (let i = 0; i < ops.length; i++) {

@@ -105,7 +105,9 @@ class RocksdbEngineState {
         () => this.gone,
         () => this.closedRefusal()
       )
-      this.sizes = new SizeEstimate(sizeSource(this.latest), this.rows.isEmpty() ? 0 : this.rows.liveBytes())
+      this.sizes = new SizeEstimate(sizeSource(this.latest), this.rows.isEmpty() ? 0 : this.rows.liveBytes(), {
+        hasRawFamilies: true
+      })
       lowerMergePriority()
       this.flusher = new Flusher(this.rows, this.threaded)
     } catch (cause) {
@@ -117,6 +119,7 @@ class RocksdbEngineState {
   service(): RocksdbEngineHandle {
     return {
       kind,
+      hasRawFamilies: true,
       latest: this.cached,
       snapshot: this.snapshots.snapshot,
       write: (batch, { sync }) => Effect.suspend(() => this.write(batch, sync)),

@@ -2,7 +2,7 @@
  * Deletes the dead rows of gone ranges, a few with each write, in the same batch. So the work of a range delete is spread over
  * the writes after it, and a crash in the middle needs no repair: the range begins at the first row that is not swept.
  */
-import { type ColumnFamily, columnFamilies } from "@reefkv/engine"
+import { allFamilies, type ColumnFamily } from "@reefkv/engine"
 import { successor } from "@reefkv/engine/tree"
 import type { GoneRange, GoneRanges } from "./GoneRanges.ts"
 import type { Gone } from "./goneRecords.ts"
@@ -20,11 +20,11 @@ const rangesUsual = 256
 
 /** Returns what is left after this step. `ops` is the number of operations of the write that pays for it. */
 export const sweep = (rows: Rows, stage: Stage, gone: Gone, ops: number): Gone => {
-  const count = columnFamilies.reduce((sum, cf) => sum + gone.families[cf].list.length, 0)
+  const count = allFamilies.reduce((sum, cf) => sum + gone.families[cf].list.length, 0)
   if (count === 0) return gone
   let budget = Math.max(rowsPerWrite, ops * 2) * Math.max(1, count / rangesUsual)
   const families: Record<ColumnFamily, GoneRanges> = { ...gone.families }
-  for (const cf of columnFamilies) {
+  for (const cf of allFamilies) {
     while (budget > 0 && families[cf].list.length > 0) {
       const range = families[cf].list[0]!
       const step = sweepRange(rows, stage, spaceOf[cf], range, budget)

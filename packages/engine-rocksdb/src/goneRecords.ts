@@ -5,7 +5,7 @@
  *    "gone", space (1 byte), start    →  number (6 bytes), end
  *    "number"                         →  number (6 bytes)
  */
-import { type ColumnFamily, columnFamilies, perFamily } from "@reefkv/engine"
+import { allFamilies, type ColumnFamily, perFamily } from "@reefkv/engine"
 import { type GoneRange, GoneRanges, maybeRefilled } from "./GoneRanges.ts"
 import type { Rows, Stage } from "./Rows.ts"
 import { ownSpace, spaceOf } from "./spaces.ts"
@@ -54,7 +54,7 @@ export const readGone = (rows: Rows): Gone => {
 /** Adds the differences between two states to a batch. */
 export const stageGone = (stage: Stage, before: Gone, after: Gone): void => {
   if (after.number !== before.number) stage.put(ownSpace, numberName, bytesOf(after.number))
-  for (const cf of columnFamilies) {
+  for (const cf of allFamilies) {
     const old = before.families[cf].list
     const now = after.families[cf].list
     if (old === now) continue

@@ -1,8 +1,8 @@
 /** The Peek of a RocksDB directory. RocksDB changes no file when it is opened for reading only. */
 import { join } from "node:path"
 import {
+  allFamilies,
   checkDirectoryMarker,
-  columnFamilies,
   type EngineError,
   emptyPeek,
   type Peek,
@@ -46,7 +46,7 @@ export const peekRocksdb = Effect.fnUntraced(function* (
   const isEmpty = () => {
     let hasRow = false
     const first = { start: new Uint8Array(), end: new Uint8Array(), limit: 1, keyOnly: true }
-    for (const cf of columnFamilies) {
+    for (const cf of allFamilies) {
       view.scan(cf, first, () => {
         hasRow = true
       })

@@ -4,4 +4,12 @@ import type { ColumnFamily } from "@reefkv/engine"
 /** Records of the engine itself: see GoneRanges.ts and RocksdbEngine.ts. */
 export const ownSpace = 1
 
-export const spaceOf: Readonly<Record<ColumnFamily, number>> = { default: 2, lock: 3, write: 4, raft: 5 }
+export const spaceOf: Readonly<Record<ColumnFamily, number>> = {
+  default: 2,
+  lock: 3,
+  write: 4,
+  raft: 5,
+  raw: 6,
+  raw_lock: 7,
+  raw_write: 8
+}

@@ -153,12 +153,13 @@ class SqliteEngineState {
       }
     })
     this.counter = new RowCounter(db, tables)
-    this.sizes = new SizeEstimate(this.counter, this.usedBytes())
+    this.sizes = new SizeEstimate(this.counter, this.usedBytes(), { hasRawFamilies: true })
   }
 
   service(): SqliteEngineHandle {
     return {
       kind,
+      hasRawFamilies: true,
       latest: this.cached,
       snapshot: this.readers.snapshot,
       write: (batch, { sync }) => Effect.suspend(() => this.write(batch, sync)),

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { columnFamilies } from "@reefkv/engine"
+import { allFamilies, columnFamilies } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { integer, sqliteTable } from "drizzle-orm/sqlite-core"
 import { migrate } from "../src/schema/migrate.ts"
@@ -65,7 +65,8 @@ for (const role of roles) {
       const db = released(role, version)
       migrate(db, role)
       expect(structureOf(db)).toEqual(structureOf(created(role)))
-      expect(rowsOf(db)).toEqual(rowsOf(released(role, 3)))
+      const filled = (one) => rowsOf(one).filter(([name, rows]) => name !== "__drizzle_migrations" && rows.length > 0)
+      expect(filled(db)).toEqual(filled(released(role, 3)))
     }
   )
 
@@ -77,7 +78,7 @@ for (const role of roles) {
 }
 
 test("a file of the newest version is not written", () => {
-  const db = released(dataRole, 3)
+  const db = created(dataRole)
   const before = db.serialize()
   migrate(db, dataRole)
   expect(db.serialize()).toEqual(before)
@@ -99,7 +100,7 @@ test("a schema with more than the definitions can write is refused", () => {
 test("each read of rows searches an index and sorts nothing", () => {
   const both = [true, false]
   const reads = [
-    ...columnFamilies.flatMap((cf) => [
+    ...allFamilies.flatMap((cf) => [
       data.getRow(cf),
       data.keyAfter(cf),
       data.neighbour(cf, "below"),

@@ -1,10 +1,16 @@
-/** `raft` holds the store's own records (region states, apply states); the other three hold user data. */
+/** The families of every engine. `raft` holds the store's own records (region states, apply states); the other three hold user data. */
 export const columnFamilies = ["default", "lock", "write", "raft"] as const
-export type ColumnFamily = (typeof columnFamilies)[number]
+/** Where a store of API version dual keeps raw values. Only an engine with `hasRawFamilies` is given them. */
+export const rawFamilies = ["raw", "raw_lock", "raw_write"] as const
+export const allFamilies = [...columnFamilies, ...rawFamilies] as const
+export type ColumnFamily = (typeof allFamilies)[number]
 
 export const perFamily = <A>(make: (cf: ColumnFamily) => A): Record<ColumnFamily, A> => ({
   default: make("default"),
   lock: make("lock"),
   write: make("write"),
-  raft: make("raft")
+  raft: make("raft"),
+  raw: make("raw"),
+  raw_lock: make("raw_lock"),
+  raw_write: make("raw_write")
 })

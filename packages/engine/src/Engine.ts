@@ -1,5 +1,5 @@
 /**
- * The interface of an ordered key-value engine: bytes to bytes in four column families, on one store.
+ * The interface of an ordered key-value engine: bytes to bytes in column families, on one store.
  *
  * Reads are synchronous: the store loop and the readers share one thread, and a read never waits. Writes are Effects,
  * because a disk may stall or fail. An engine does not depend on Raft, regions or transactions.
@@ -63,7 +63,7 @@ export interface Derived {
 }
 export type Derive = (versioned: Uint8Array, value: Uint8Array, view: ReadView) => Derived | undefined
 
-/** Estimated size of a range in the three data column families. Cheap; its precision depends on the engine. */
+/** Estimated size of a range in the data column families. Cheap; its precision depends on the engine. */
 export interface RangeEstimate {
   readonly bytes: number
   readonly keys: number
@@ -93,6 +93,8 @@ export interface EngineStats {
 export interface EngineService {
   /** "sqlite", "memory", …: the name in the configuration and in the marker file of a data directory. */
   readonly kind: string
+  /** The engine has `rawFamilies` besides `columnFamilies`. A store of API version dual needs them. */
+  readonly hasRawFamilies?: boolean | undefined
   /**
    * The current state, for point reads without the cost of a snapshot. Consistent only until the next `yield*`: after that
    * it may contain later writes.
@@ -122,7 +124,7 @@ export interface EngineService {
   readonly skip?: Skip
   approximateSize(range: KeyRange): RangeEstimate
   /**
-   * At most `maxKeys` keys that split the range into pieces of about `pieceBytes`, counted over the three data column
+   * At most `maxKeys` keys that split the range into pieces of about `pieceBytes`, counted over the data column
    * families. The keys are ascending, strictly inside the range, and exist in one of the families. Empty if the range is
    * too small. Estimated from samples or an index, without a full scan.
    */

@@ -2,7 +2,9 @@
  * The failures of an engine or a raft log: of disk, file or process. Reads throw them, writes fail with them in the typed
  * channel.
  */
+
 import { Data, Schema } from "effect"
+import type { ColumnFamily } from "./ColumnFamily.ts"
 
 /** The cause of a failure. If opening fails, the files are left unchanged. */
 export const EngineErrorReason = /* @__PURE__ */ Schema.Literals([
@@ -43,7 +45,7 @@ export class EngineError extends Data.TaggedError("EngineError")<{
   /** The directory or file, if there is one. */
   readonly path?: string | undefined
   /** Column family and key of the corrupt value, if only that value is lost. */
-  readonly cf?: "default" | "lock" | "write" | "raft" | undefined
+  readonly cf?: ColumnFamily | undefined
   readonly key?: Uint8Array | undefined
   /** The group whose log or state is corrupt, if only that is lost. */
   readonly groupId?: number | undefined

@@ -7,13 +7,13 @@
  * while sizes are rarely requested. A request measures at most `costMax`; the rest is estimated from the size of the files
  * and measured by later requests.
  */
-import type { ColumnFamily } from "./ColumnFamily.ts"
+import { type ColumnFamily, rawFamilies } from "./ColumnFamily.ts"
 import type { KeyRange, RangeEstimate } from "./Engine.ts"
 import { successor } from "./tree/successor.ts"
 import type { WriteOp } from "./WriteBatch.ts"
 
 const dataFamilies = ["default", "lock", "write"] as const
-export type DataFamily = (typeof dataFamilies)[number]
+export type DataFamily = Exclude<ColumnFamily, "raft">
 
 /** What a step of a measurement found. */
 export interface Measured {
@@ -236,13 +236,25 @@ class FamilyBuckets {
 
 export class SizeEstimate {
   private readonly families: Record<DataFamily, FamilyBuckets>
+  private readonly counted: ReadonlyArray<DataFamily>
+  /** Raw families that may be empty, although they got a share of the stored bytes. */
+  private unprobed: ReadonlyArray<DataFamily>
   /** State of a xorshift generator. Sampling every eighth operation could follow a pattern in the writes. */
   private random = 0x9e3779b9
 
   /** `bytes` is the approximate size of the stored data; 0 only if there is none. */
-  constructor(source: SizeSource, bytes: number) {
+  constructor(source: SizeSource, bytes: number, { hasRawFamilies = false } = {}) {
     const make = (cf: DataFamily) => new FamilyBuckets(source, cf, bytes / dataFamilies.length)
-    this.families = { default: make("default"), lock: make("lock"), write: make("write") }
+    this.families = {
+      default: make("default"),
+      lock: make("lock"),
+      write: make("write"),
+      raw: make("raw"),
+      raw_lock: make("raw_lock"),
+      raw_write: make("raw_write")
+    }
+    this.counted = hasRawFamilies ? [...dataFamilies, ...rawFamilies] : dataFamilies
+    this.unprobed = hasRawFamilies && bytes > 0 ? rawFamilies : []
   }
 
   /** Counts written operations. */
@@ -297,7 +309,7 @@ export class SizeEstimate {
   /** The first existing key from `key` on: a bucket may start between keys, but a split key must exist. */
   private firstKey(key: Uint8Array): Uint8Array | undefined {
     let first: Uint8Array | undefined
-    for (const cf of dataFamilies) {
+    for (const cf of this.counted) {
       const found = this.families[cf].firstKey(key)
       if (found !== undefined && (first === undefined || compare(found, first) < 0)) first = found
     }
@@ -306,9 +318,13 @@ export class SizeEstimate {
 
   private bucketsIn(range: KeyRange): Array<Bucket> {
     if (range.end.length > 0 && compare(range.start, range.end) >= 0) return []
+    for (const cf of this.unprobed) {
+      if (this.families[cf].firstKey(emptyKey) === undefined) this.families[cf].deleteRange(emptyKey, undefined)
+    }
+    this.unprobed = []
     const found: Array<Bucket> = []
     let budget = costMax
-    for (const cf of dataFamilies) {
+    for (const cf of this.counted) {
       const family = this.families[cf]
       budget = family.refresh(range, budget)
       const to = range.end.length > 0 ? family.at(range.end) : family.buckets.length

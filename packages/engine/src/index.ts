@@ -1,5 +1,5 @@
 export { assertAppend, assertCompactable, assertKept, type LogBounds } from "./assertAppend.ts"
-export { type ColumnFamily, columnFamilies, perFamily } from "./ColumnFamily.ts"
+export { allFamilies, type ColumnFamily, columnFamilies, perFamily, rawFamilies } from "./ColumnFamily.ts"
 export {
   entrySum,
   groupSum,

@@ -17,17 +17,23 @@ export const familyTable = <Name extends string>(name: Name) =>
  * Its values may be large, so they stand in the order of their writes, with an index for their keys. A new value then does not write
  * a page for each scattered key: the index has a few pages for the keys of many.
  */
-export const cfDefault = sqliteTable("cf_default", {
-  id: integer("id").primaryKey(),
-  key: blob("key", { mode: "buffer" }).notNull().unique(),
-  sum: integer("sum").notNull(),
-  value: blob("value", { mode: "buffer" }).notNull()
-})
+const valuesTable = <Name extends string>(name: Name) =>
+  sqliteTable(name, {
+    id: integer("id").primaryKey(),
+    key: blob("key", { mode: "buffer" }).notNull().unique(),
+    sum: integer("sum").notNull(),
+    value: blob("value", { mode: "buffer" }).notNull()
+  })
+
+export const cfDefault = valuesTable("cf_default")
 export const cfLock = familyTable("cf_lock")
 export const cfWrite = familyTable("cf_write")
 export const cfRaft = familyTable("cf_raft")
+export const cfRaw = valuesTable("cf_raw")
+export const cfRawLock = familyTable("cf_raw_lock")
+export const cfRawWrite = familyTable("cf_raw_write")
 
-export const dataSchema = { storeInfo, cfDefault, cfLock, cfWrite, cfRaft }
+export const dataSchema = { storeInfo, cfDefault, cfLock, cfWrite, cfRaft, cfRaw, cfRawLock, cfRawWrite }
 
 export type KeyValueTable = SQLiteTable & Readonly<Record<"key" | "value", SQLiteColumn>>
 export type FamilyTable = KeyValueTable & { readonly sum: SQLiteColumn }
@@ -36,7 +42,10 @@ export const tableOf: Readonly<Record<ColumnFamily, FamilyTable>> = {
   default: cfDefault,
   lock: cfLock,
   write: cfWrite,
-  raft: cfRaft
+  raft: cfRaft,
+  raw: cfRaw,
+  raw_lock: cfRawLock,
+  raw_write: cfRawWrite
 }
 
 /** Shows each key as hex, and as text with a dot for each unprintable byte. */

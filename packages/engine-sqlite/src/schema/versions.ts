@@ -55,6 +55,8 @@ export const dataVersions: Versions = [
     )
   }),
   // The values of `cf_default` stand in the order of their writes.
+  () => dataVersion(columnFamilies.map((cf) => tableOf[cf])),
+  // The raw families.
   () => dataVersion(Object.values(tableOf))
 ]
 

@@ -1,5 +1,5 @@
 /** The statements on `data.db`. A range is a start and, with `hasEnd`, an end that is not part of it. */
-import { type ColumnFamily, perFamily } from "@reefkv/engine"
+import { type ColumnFamily, columnFamilies, perFamily } from "@reefkv/engine"
 import { and, count, desc, eq, gte, lt, type SQL, sql } from "drizzle-orm"
 import { type FamilyTable, tableOf } from "../schema/data.ts"
 import { putsAtOnce, type WriterStatements } from "../table/TableWriter.ts"
@@ -11,11 +11,11 @@ const joinedBytesMax = 4096
 
 const inRange = ({ key }: FamilyTable, hasEnd: boolean) => and(gte(key, param), hasEnd ? lt(key, param) : undefined)
 
-/** Returns a row if the file has any data. It names only the keys, which every version has. */
+/** Returns a row if the file has any data. It names only what every version has; raw families are never filled alone. */
 export const anyRow = statement(
   () =>
     sql`SELECT 1 WHERE ${sql.join(
-      Object.values(tableOf).map((table) => sql`EXISTS (SELECT ${table.key} FROM ${table})`),
+      columnFamilies.map((cf) => sql`EXISTS (SELECT ${tableOf[cf].key} FROM ${tableOf[cf]})`),
       sql` OR `
     )}`
 )

@@ -2,7 +2,7 @@
  * Sends a frozen table to the worker thread, in pieces. The worker commits a large table in parts of a few pieces
  * (docs/sqlite-engine.md). Reads do not notice that, because the table hides its rows in the file until it is dropped.
  */
-import { columnFamilies } from "@reefkv/engine"
+import { allFamilies } from "@reefkv/engine"
 import type { FileWorker } from "../FileWorker.ts"
 import { failureOf, type WorkerAnswer } from "../workerProtocol.ts"
 import type { MemTable } from "./MemTable.ts"
@@ -41,11 +41,11 @@ function* piecesOf({ families }: MemTable): Generator<Piece> {
     { length: piecesAhead },
     () => new OpsWriter(new SharedArrayBuffer(pieceBytes + pieceBytes / 8))
   )
-  const allKeys = columnFamilies.reduce((sum, cf) => sum + families[cf].sorted.count, 0)
+  const allKeys = allFamilies.reduce((sum, cf) => sum + families[cf].sorted.count, 0)
   let keys = 0
   let sent = 0
   let writer = writers[0]!
-  for (const cf of columnFamilies) {
+  for (const cf of allFamilies) {
     for (const { end, start } of families[cf].ranges.ranges) writer.deleteRange(cf, start, end)
     for (const cursor = families[cf].cursor(everything); cursor.key !== undefined; cursor.next()) {
       const value = cursor.value()

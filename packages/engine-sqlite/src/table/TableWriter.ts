@@ -65,7 +65,10 @@ export class TableWriter {
       default: prepareFamily(db, families.default),
       lock: prepareFamily(db, families.lock),
       write: prepareFamily(db, families.write),
-      raft: prepareFamily(db, families.raft)
+      raft: prepareFamily(db, families.raft),
+      raw: prepareFamily(db, families.raw),
+      raw_lock: prepareFamily(db, families.raw_lock),
+      raw_write: prepareFamily(db, families.raw_write)
     }
     this.setInfo = db.prepare(setInfo)
   }

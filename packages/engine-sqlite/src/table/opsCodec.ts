@@ -3,7 +3,7 @@
  *
  *   u8 type and family · u32 length of key or start · u32 length of value or end · both
  *
- * Numbers are little-endian.
+ * Numbers are little-endian. In the first byte, bits 2 and 3 are the type; bits 0, 1 and 4 are the family.
  */
 import type { ColumnFamily, WriteOp } from "@reefkv/engine"
 import { assertBytes, ByteWriter } from "../journal/ByteWriter.ts"
@@ -12,8 +12,18 @@ const types = ["put", "delete", "deleteRange", "deleteFrom"] as const
 /** Bytes of an operation besides its keys and its value. */
 const opHeadBytes = 9
 const nothing = new Uint8Array(0)
-const families = ["default", "lock", "write", "raft"] as const
-const indexOf: Record<ColumnFamily, number> = { default: 0, lock: 1, write: 2, raft: 3 }
+const typeBits = 0b1100
+const bitsOf: Record<ColumnFamily, number> = {
+  default: 0,
+  lock: 1,
+  write: 2,
+  raft: 3,
+  raw: 16,
+  raw_lock: 17,
+  raw_write: 18
+}
+const families: Array<ColumnFamily | undefined> = []
+for (const [cf, bits] of Object.entries(bitsOf)) families[bits] = cf as ColumnFamily
 
 export class OpsWriter extends ByteWriter {
   put(cf: ColumnFamily, key: Uint8Array, value: Uint8Array): void {
@@ -36,7 +46,7 @@ export class OpsWriter extends ByteWriter {
     assertBytes(first)
     assertBytes(second)
     let at = this.skip(opHeadBytes + first.length + second.length)
-    this.bytes[at] = type * families.length + indexOf[cf]
+    this.bytes[at] = (type << 2) | bitsOf[cf]
     this.view.setUint32(at + 1, first.length, true)
     this.view.setUint32(at + 5, second.length, true)
     at += opHeadBytes
@@ -52,8 +62,8 @@ export const readOps = (bytes: Uint8Array): Array<WriteOp> => {
   let at = 0
   while (at < bytes.length) {
     const tag = view.getUint8(at)
-    const type = types[tag >> 2]
-    const cf = families[tag & 3]
+    const type = types[(tag & typeBits) >> 2]
+    const cf = families[tag & ~typeBits]
     const firstEnd = at + opHeadBytes + view.getUint32(at + 1, true)
     const end = firstEnd + view.getUint32(at + 5, true)
     if (type === undefined || cf === undefined || end > bytes.length)

@@ -28,7 +28,15 @@ const firstBytes = 64 * 1024
 const growth = 4
 /** Runtimes limit the length of an array. */
 const largestBytes = 2 ** 31
-const familyCodes: Readonly<Record<ColumnFamily, number>> = { default: 0, lock: 1, write: 2, raft: 3 }
+const familyCodes: Readonly<Record<ColumnFamily, number>> = {
+  default: 0,
+  lock: 1,
+  write: 2,
+  raft: 3,
+  raw: 4,
+  raw_lock: 5,
+  raw_write: 6
+}
 
 export class RowCache {
   private readonly bytesMax: number

@@ -3,8 +3,7 @@
  * strings sort in the order of the bytes. `copy` copies everything, as a snapshot.
  */
 
-import type {} from "../ColumnFamily.ts"
-import { type ColumnFamily, columnFamilies } from "../ColumnFamily.ts"
+import { type ColumnFamily, columnFamilies, perFamily } from "../ColumnFamily.ts"
 import type { KeyRange, ReadView } from "../Engine.ts"
 import type { WriteOp } from "../WriteBatch.ts"
 
@@ -20,12 +19,11 @@ export class NaiveState {
   private readonly families: Record<ColumnFamily, Map<string, Uint8Array>>
 
   constructor(families?: Record<ColumnFamily, Map<string, Uint8Array>>) {
-    this.families = families ?? { default: new Map(), lock: new Map(), write: new Map(), raft: new Map() }
+    this.families = families ?? perFamily(() => new Map())
   }
 
   copy(): NaiveState {
-    const { default: data, lock, raft, write } = this.families
-    return new NaiveState({ default: new Map(data), lock: new Map(lock), write: new Map(write), raft: new Map(raft) })
+    return new NaiveState(perFamily((cf) => new Map(this.families[cf])))
   }
 
   apply(ops: ReadonlyArray<WriteOp>): void {

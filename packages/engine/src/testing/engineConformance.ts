@@ -5,7 +5,7 @@
 import { describe, expect, test } from "bun:test"
 import { Cause, Effect, Exit, Fiber, Scope } from "effect"
 import fc from "fast-check"
-import { type ColumnFamily, columnFamilies } from "../ColumnFamily.ts"
+import { allFamilies, type ColumnFamily, columnFamilies, rawFamilies } from "../ColumnFamily.ts"
 import type { EngineService, ReadView, ScanOptions } from "../Engine.ts"
 import { EngineError } from "../EngineError.ts"
 import { WriteBatch } from "../WriteBatch.ts"
@@ -129,6 +129,21 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
           true,
           false
         ])
+      }))
+
+    it("raw families, if the engine has them, are separate and count in estimates", (engine) =>
+      Effect.gen(function* () {
+        const families = engine.hasRawFamilies === true ? allFamilies : columnFamilies
+        const batch = new WriteBatch()
+        for (const cf of families) batch.put(cf, key("k"), key(cf))
+        yield* engine.write(batch, noSync)
+        yield* engine.write(new WriteBatch().deleteFrom("default", bytes()), { sync: true })
+        for (const cf of families.slice(1)) expect(collect(engine.latest, cf).length).toBe(1)
+        for (const cf of families.slice(1)) expect(engine.latest.get(cf, key("k"))).toEqual(key(cf))
+        for (const cf of engine.hasRawFamilies === true ? rawFamilies : []) {
+          yield* engine.write(new WriteBatch().put(cf, key(`z${cf}.`), new Uint8Array(50_000)), { sync: true })
+          expect(engine.approximateSize({ start: key(`z${cf}.`), end: key(`z${cf}/`) }).bytes > 25_000).toBe(true)
+        }
       }))
 
     it("a later operation of a batch overrides an earlier one, range deletes included", (engine) =>
