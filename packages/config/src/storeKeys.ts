@@ -104,7 +104,7 @@ export const storeKeys = {
     ),
     diskReserveBytes: sizeBytes(
       d.diskReserveBytes,
-      "Writes are rejected while the disk has less free space than this; checked at each store heartbeat."
+      "Writes that add data are rejected while the disk has less free space than this; deletes go on. Checked at each store heartbeat."
     ),
     requestTimeoutMs: durationMs(d.requestTimeoutMs, "The timeout of requests without their own deadline."),
     regionMaxBytes: sizeBytes(d.regionMaxBytes, "A region larger than this is split."),

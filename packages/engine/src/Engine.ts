@@ -88,7 +88,16 @@ export interface EngineStats {
   readonly capacityBytes: number | undefined
   readonly availableBytes: number | undefined
   readonly openSnapshots: number
+  /** Of `sizeBytes`: what the engine expects to give back to the disk, and what new data can use until then. */
+  readonly reclaimableBytes?: number
+  readonly reusableBytes?: number
+  /** Given back since the engine was opened. */
+  readonly reclaimedBytes?: number
 }
+
+/** The space for new data. Free space inside the files counts while half of the reserve is there: journals cannot use it. */
+export const roomOnDisk = ({ availableBytes, reusableBytes = 0 }: EngineStats, reserveBytes: number) =>
+  availableBytes === undefined || availableBytes < reserveBytes / 2 ? availableBytes : availableBytes + reusableBytes
 
 export interface EngineService {
   /** "sqlite", "memory", …: the name in the configuration and in the marker file of a data directory. */
@@ -120,6 +129,8 @@ export interface EngineService {
    * compaction, then sync later.
    */
   readonly prefersLaterSync?: () => boolean
+  /** For an engine that gives disk space back: that work must leave this much free, and hurries when little more is. */
+  readonly setReserve?: (bytes: number) => void
   /** In the latest state. Only for an engine in which that takes much less time than a scan. */
   readonly skip?: Skip
   approximateSize(range: KeyRange): RangeEstimate

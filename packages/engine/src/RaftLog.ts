@@ -76,6 +76,9 @@ export interface RaftLogService {
     readonly sizeBytes: number
     readonly entries: number
     readonly groups: number
+    /** As in `EngineStats`. */
+    readonly reclaimableBytes?: number
+    readonly reclaimedBytes?: number
   }
 }
 

@@ -19,6 +19,7 @@ export {
   type KeyRange,
   type RangeEstimate,
   type ReadView,
+  roomOnDisk,
   type ScanOptions,
   type Skip,
   type Skipped,
@@ -36,6 +37,7 @@ export {
   type RaftLogService,
   type TruncationMark
 } from "./RaftLog.ts"
+export { type Reclaim, reclaimSpace } from "./reclaimSpace.ts"
 export { runtimeProblem } from "./runtimeProblem.ts"
 export { type DataFamily, type Measured, SizeEstimate, type SizeSource } from "./SizeEstimate.ts"
 export { syncPath } from "./syncPath.ts"

@@ -25,3 +25,28 @@ test("a store with a full disk refuses writes, and its leaders move to a store w
   await kv.put("key", "stored")
   expect(await kv.getString("key")).toBe("stored")
 }, 120_000)
+
+test("a full disk accepts raw and transactional deletes, and no new values", async () => {
+  await using cluster = await startCluster({ stores: 1, engine: "sqlite", storeFlags: { "storage.api-version": "v2" } })
+  await using kv = await connect(cluster.scheduler.address, { apiVersion: "V2" })
+  const keys = ["a", "b", "c"]
+  await kv.putMany(keys.map((key) => [key, "v"]))
+  await kv.transaction((tx) => {
+    for (const key of keys) tx.put(key, "v")
+  })
+  await cluster.stores[0]!.stop()
+  await cluster.stores[0]!.restart(reserve)
+  await awaitRefusal("the disk is full", (options) => kv.put("key", "refused", options))
+  await awaitRefusal("the disk is full", (options) => kv.transaction((tx) => tx.put("key", "refused"), options))
+
+  await kv.delete("a")
+  await kv.deleteRange({ prefix: "b" })
+  await kv.transaction((tx) => tx.delete("a"))
+  await kv.transaction(async (tx) => {
+    await tx.getForUpdate("b")
+    tx.delete("b")
+  })
+  await kv.collectGarbage({ historyMs: 0 })
+  expect(await kv.scan({}).toArray()).toHaveLength(1)
+  expect(await kv.snapshot().scan({}).toArray()).toHaveLength(1)
+}, 120_000)

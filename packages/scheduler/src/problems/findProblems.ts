@@ -116,7 +116,7 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
     add(
       "disk-full",
       `the disk of store ${store.meta.id} is full: the store refuses writes`,
-      "Free space on this disk. More stores take over a part of the data.",
+      "Delete data, which the store still accepts, or free space on this disk. More stores take over a part of the data.",
       { storeIds: [store.meta.id] }
     )
   }

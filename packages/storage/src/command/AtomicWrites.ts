@@ -75,13 +75,13 @@ export class AtomicWrites {
   /** Latches the keys, reads them, and writes what the plan makes of them. */
   run<Response>(
     header: RequestHeader,
-    plan: Pick<AtomicPlan<Response>, "keys" | "run"> & Pick<SweepPlan<Response>, "isExclusive">,
+    plan: Pick<AtomicPlan<Response>, "keys" | "run" | "isAllowedOnFullDisk"> & Pick<SweepPlan<Response>, "isExclusive">,
     refuse: Refuse,
     done: (response: Response) => void,
     /** Set when the request has waited for a lock before: all its waits together have one end. */
     waitEndsMs?: number
   ): void {
-    const { isExclusive, keys, run } = plan
+    const { isAllowedOnFullDisk, isExclusive, keys, run } = plan
     const names = keys.map(mapKey)
     const isAccepted = this.latches.acquire(names, (unlatch) => {
       const release = isExclusive ? this.close(names, unlatch) : unlatch
@@ -115,7 +115,7 @@ export class AtomicWrites {
         const commit =
           commitsAfterTs === undefined ? undefined : this.parts.commits.begin(header.regionId, keys, commitsAfterTs)
         this.parts.router.write(
-          { header: { ...header, term, deadlineMs: NO_DEADLINE_MS }, commands: writes },
+          { header: { ...header, term, deadlineMs: NO_DEADLINE_MS }, commands: writes, isAllowedOnFullDisk },
           (result) => {
             if (commit !== undefined) this.parts.commits.end(commit)
             release()
@@ -166,7 +166,7 @@ export class AtomicWrites {
         if (keys.length > 0) {
           this.run<Response | undefined>(
             header,
-            { keys, isExclusive, run: (latest) => plan.run(latest, keys) },
+            { keys, isExclusive, isAllowedOnFullDisk: true, run: (latest) => plan.run(latest, keys) },
             refuse,
             (reply) => {
               if (reply !== undefined) done(reply)

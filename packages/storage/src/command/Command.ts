@@ -112,6 +112,8 @@ export interface AtomicPlan<Response> {
   /** In stored form: latched, and then read. Duplicates do no harm. */
   readonly keys: ReadonlyArray<Uint8Array>
   readonly run: (view: ReadView, bounds: RegionBounds) => Outcome<Response>
+  /** Its puts add no data: they delete, or end or prolong a transaction. So it is with every sweep. */
+  readonly isAllowedOnFullDisk?: boolean | undefined
 }
 
 export interface Outcome<Response> {

@@ -186,6 +186,8 @@ export class Runner {
     const isStale = request.context?.staleRead ?? false
     const replicaRead = isStale || (request.context?.replicaRead ?? false)
     const refuse = (error: errorpb.Error): void => done(command.regionError(error))
+    // As in TiKV, a client can ask for the reserve of the disk, for writes that lead to more space.
+    const isAllowedOnFullDisk = (request.context?.diskFullOpt ?? 0) !== 0
     switch (plan.type) {
       case "read": {
         const { keys, readTs } = plan
@@ -206,16 +208,17 @@ export class Runner {
       case "write":
         if (this.atomic.areClosed(plan.writes)) {
           const { reply, writes } = plan
-          this.atomic.run(header, { keys: writes.flatMap(keysOf), run: () => ({ reply, writes }) }, refuse, done)
+          const keys = writes.flatMap(keysOf)
+          this.atomic.run(header, { keys, isAllowedOnFullDisk, run: () => ({ reply, writes }) }, refuse, done)
           return
         }
-        this.router.write({ header, commands: plan.writes }, (result) => {
+        this.router.write({ header, commands: plan.writes, isAllowedOnFullDisk }, (result) => {
           if (result._tag === "Written") done(plan.reply)
           else refuse(toErrorpb(result))
         })
         return
       case "atomic":
-        this.atomic.run(header, plan, refuse, done)
+        this.atomic.run(header, isAllowedOnFullDisk ? { ...plan, isAllowedOnFullDisk } : plan, refuse, done)
         return
       case "sweep":
         this.atomic.sweep(header, plan, undefined, refuse, done)

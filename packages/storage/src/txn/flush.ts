@@ -11,6 +11,7 @@ export const kvFlush = txnCommand<kvrpcpb.FlushRequest, kvrpcpb.FlushResponse>({
   keysOf: ({ mutations }) => mutations.map(({ key }) => key),
   needs: ({ mutations, primaryKey }) => ({ right: "write", keys: [primaryKey, ...mutations.map(({ key }) => key)] }),
   refusalOf: ({ mutations, primaryKey }, config) => refusalOfLocks(config, primaryKey, mutations),
+  mutationsOf: ({ mutations }) => mutations,
   step: "prewrite",
   primaryOf: ({ primaryKey }) => primaryKey,
   startTsOf: ({ startTs }) => startTs,

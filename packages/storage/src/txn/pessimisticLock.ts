@@ -44,6 +44,8 @@ export const kvPessimisticLock: Command<kvrpcpb.PessimisticLockRequest, kvrpcpb.
     let awaited: Awaited | undefined
     return {
       type: "atomic",
+      // The transaction may only delete. Otherwise its prewrite is refused.
+      isAllowedOnFullDisk: true,
       keys: keys.map((key) => mvccKey(key).stored),
       run: (view) => {
         const reader = new MvccReader(view)

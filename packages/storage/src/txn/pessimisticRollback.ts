@@ -44,6 +44,7 @@ export const kvPessimisticRollback: Command<kvrpcpb.PessimisticRollbackRequest, 
     if (keys.length > 0) {
       return {
         type: "atomic",
+        isAllowedOnFullDisk: true,
         keys: keys.map((key) => mvccKey(key).stored),
         run: (view) => ({ reply, writes: unlock(new MvccTxn(new MvccReader(view), startVersion), keys) })
       }

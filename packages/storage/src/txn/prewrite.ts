@@ -16,6 +16,7 @@ export const kvPrewrite = txnCommand<kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteRe
   }),
   refusalOf: ({ mutations, primaryLock, secondaries }, config) =>
     refusalOfLocks(config, primaryLock, mutations, secondaries),
+  mutationsOf: ({ mutations }) => mutations,
   step: "prewrite",
   primaryOf: ({ primaryLock }) => primaryLock,
   isOnePhase: ({ onePcCommitTs }) => onePcCommitTs > 0n,

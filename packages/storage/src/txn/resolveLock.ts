@@ -55,6 +55,7 @@ export const kvResolveLock: Command<kvrpcpb.ResolveLockRequest, kvrpcpb.ResolveL
     if (keys.length > 0) {
       return {
         type: "atomic",
+        isAllowedOnFullDisk: true,
         keys: keys.map((key) => mvccKey(key).stored),
         run: (view) =>
           atomically(resolved, (writes) => {

@@ -24,9 +24,13 @@ export interface TxnCommand<Request extends CommandRequest, Response extends Txn
   readonly step?: TransactionStepName
   readonly primaryOf?: (request: Request) => Uint8Array
   readonly isOnePhase?: (response: Response) => boolean
+  /** For a command that can write values, which a full disk refuses. */
+  readonly mutationsOf?: (request: Request) => ReadonlyArray<kvrpcpb.Mutation>
   /** Adds writes to `txn` and returns the reply. If it throws KeyFailure, nothing is written. */
   readonly run: (txn: MvccTxn, request: Request, env: Environment) => Response
 }
+
+const hasValue = ({ op }: kvrpcpb.Mutation): boolean => op === kvrpcpb.Op.Put || op === kvrpcpb.Op.Insert
 
 export const txnCommand = <Request extends CommandRequest, Response extends TxnResponse>(
   command: TxnCommand<Request, Response>
@@ -54,6 +58,7 @@ export const txnCommand = <Request extends CommandRequest, Response extends TxnR
     return {
       type: "atomic",
       keys: keys.map((key) => mvccKey(key).stored),
+      isAllowedOnFullDisk: command.mutationsOf?.(request).some(hasValue) !== true,
       run: (view, bounds) => {
         const txn = new MvccTxn(new MvccReader(view), command.startTsOf(request), [], bounds)
         return orKeyError<Outcome<Response>>(

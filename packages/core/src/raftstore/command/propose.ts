@@ -8,7 +8,7 @@ import type { ProposeRefusal, ProposeResult } from "../../raft/index.ts"
 import { type AdminCommand, type CommandHeader, commandBytes, encodeAdmin, encodeWrite } from "../codec/commandCodec.ts"
 import { confChangeOf, encodeConfChange } from "../codec/confChangeCodec.ts"
 import type { RegionError } from "../contract/RegionError.ts"
-import type { AdminDone, Answer, WriteCommand } from "../contract/Router.ts"
+import type { AdminDone, Answer, WriteRequest } from "../contract/Router.ts"
 import { checkCommands, checkRequest, needsOfWrite } from "../peer/requestChecks.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { PendingWrite } from "../state/proposals.ts"
@@ -31,7 +31,7 @@ export const onWrite = (store: StoreState, message: Extract<HeldRequest, { reado
     message,
     (found) =>
       checkRequest(store, found, header, needsOfWrite) ??
-      (found && (checkCommands(commands, found.region) ?? checkSizes(store, found, commands, bytes)))
+      (found && (checkCommands(commands, found.region) ?? checkSizes(store, found, request, bytes)))
   )
   if (peer === undefined) return
   peer.pendingWrites ??= []
@@ -44,7 +44,7 @@ export const onWrite = (store: StoreState, message: Extract<HeldRequest, { reado
 const checkSizes = (
   store: StoreState,
   peer: Peer,
-  commands: ReadonlyArray<WriteCommand>,
+  { commands, isAllowedOnFullDisk }: WriteRequest,
   bytes: number
 ): RegionError | undefined => {
   const { config } = store
@@ -60,7 +60,7 @@ const checkSizes = (
   if (writes >= config.proposalsMaxPerRegion) {
     return { _tag: "ServerIsBusy", reason: `region ${peer.regionId}: ${writes} writes wait for their commit` }
   }
-  if (store.diskFull) {
+  if (store.diskFull && isAllowedOnFullDisk !== true && commands.some(({ type }) => type === "put")) {
     return { _tag: "DiskFull", storeId: store.storeId, message: `less than ${config.diskReserveBytes} bytes are left` }
   }
   if (commands.length === 0) return { _tag: "Refused", message: "the write has no commands" }

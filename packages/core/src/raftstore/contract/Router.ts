@@ -70,6 +70,8 @@ export interface WriteObserver {
 export interface WriteRequest {
   readonly header: RequestHeader
   readonly commands: ReadonlyArray<WriteCommand>
+  /** The write adds no data, though it has puts: a lock that deletes, or a commit. Mere deletes are always allowed. */
+  readonly isAllowedOnFullDisk?: boolean | undefined
 }
 /** The write is committed and applied on this store. */
 export interface WriteDone {

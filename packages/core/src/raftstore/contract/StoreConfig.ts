@@ -41,7 +41,7 @@ export interface StoreConfig {
   readonly proposalsMaxPerRegion: number
   /** Bytes of all writes on this store that are not answered yet. Above it, writes are rejected with ServerIsBusy. */
   readonly openWritesMaxBytes: number
-  /** Writes are rejected with DiskFull while the disk has less free space. Checked with each store heartbeat. */
+  /** Writes that add data are rejected with DiskFull while the disk has less free space. Checked with each store heartbeat. */
   readonly diskReserveBytes: number
   /** Timeout of a request that names no deadline. The answer is then DeadlineExceeded or UndeterminedResult. */
   readonly requestTimeoutMs: number

@@ -41,6 +41,7 @@ import {
 } from "../disk/records.ts"
 import { register } from "../disk/register.ts"
 import { registerLate, startAlone } from "../disk/startAlone.ts"
+import { trimLogs } from "../disk/trimLogs.ts"
 import { driveCommits } from "../peer/commitNotices.ts"
 import { haltDamaged, noLog } from "../peer/damage.ts"
 import { startClearing } from "../peer/destroy.ts"
@@ -110,6 +111,7 @@ export const startStore = Effect.fnUntraced(function* (
   if (problems.length > 0) return yield* Effect.fail({ _tag: "StoreConfigError" as const, problems })
 
   yield* checkFilesBelongTogether(engine, raftLog)
+  engine.setReserve?.(store.config.diskReserveBytes)
   const { aloneAfterMs: afterMs, apiVersion = "V1TTL" } = options
   const alone =
     afterMs === undefined ? undefined : yield* startAlone(engine, raftLog, scheduler, { afterMs, apiVersion })
@@ -173,7 +175,9 @@ export const startStore = Effect.fnUntraced(function* (
   yield* Effect.addFinalizer(() =>
     Effect.suspend(() => {
       store.mailbox.close()
-      return Effect.exit(Deferred.await(ended))
+      return Effect.flatMap(Effect.exit(Deferred.await(ended)), (exit) =>
+        Exit.isSuccess(exit) ? trimLogsAtStop(store) : Effect.void
+      )
     })
   )
   const ready = Effect.callback<void>((resume) => {
@@ -190,6 +194,18 @@ export const startStore = Effect.fnUntraced(function* (
 /** The loop and the creation of peers read the engine synchronously. So an EngineError is a defect there: make it a failure. */
 const diskFailures = <A, R>(effect: Effect.Effect<A, EngineError, R>): Effect.Effect<A, EngineError, R> =>
   Effect.catchDefect(effect, (defect) => (defect instanceof EngineError ? Effect.fail(defect) : Effect.die(defect)))
+
+const trimLogsAtStop = (store: StoreState): Effect.Effect<void> => {
+  const sound = [...store.peers.values()].filter(
+    (peer) =>
+      peer.damaged === undefined && peer.destroyOrder === undefined && !store.incoming.replacesData(peer.regionId)
+  )
+  const regions = sound.map(({ region }) => region)
+  // The next start truncates them.
+  return Effect.catch(trimLogs(store.services, store.config, regions), ({ message }) =>
+    Effect.logWarning(`the Raft logs were not truncated: ${message}`)
+  )
+}
 
 const stop = (store: StoreState, why: string): void => {
   store.phase = "stopped"
@@ -218,6 +234,7 @@ const load = Effect.fnUntraced(function* (store: StoreState): Effect.fn.Return<v
     }
   }
   if (resets.length > 0) yield* raftLog.append(resets)
+  yield* trimLogs(store.services, store.config, finished)
   for (const region of finished) {
     const apply = (yield* readEngine(() => readApplyState(engine.latest, region.id))) ?? initialApplyState
     const meta = findPeer(region, store.storeId)

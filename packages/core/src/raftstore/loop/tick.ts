@@ -15,7 +15,7 @@ import { onStoreHeartbeatDue } from "../peer/storeHeartbeats.ts"
 import { resendTombstones } from "../peer/tombstoneResend.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
-import { chooseCompactIndex, type LogGcTask } from "../workers/logGc.ts"
+import { chooseCompactIndex, isOverQuietSize, type LogGcTask, quietLogBytes } from "../workers/logGc.ts"
 
 /** Puts a tick into the mailbox every `raftTickMs`, unless the previous tick still waits there. */
 export const driveTicks = (store: StoreState): Effect.Effect<never> =>
@@ -110,10 +110,27 @@ const expireSplitCaller = (store: StoreState, peer: Peer): void => {
 
 // ---- log GC
 
+/** A few entries are truncated as soon as they have this size. */
+const busyLogBytes = 1024 * 1024
+
+/** Reads the log, because `logBytes` is a poor estimate for a few entries of different sizes, and is 0 after a restart. */
+const hasLargeEntries = (peer: Peer): boolean => {
+  const { appliedIndex, truncatedIndex } = peer.storage.applyState
+  if (peer.smallLogIndex === appliedIndex) return false
+  const entries = peer.storage.entries(truncatedIndex + 1, appliedIndex + 1, quietLogBytes)
+  if (typeof entries !== "string" && isOverQuietSize(entries, appliedIndex - truncatedIndex)) return true
+  peer.smallLogIndex = appliedIndex
+  return false
+}
+
 const compactIfWorth = (store: StoreState, peer: Peer): void => {
   const { config } = store
   const { appliedIndex, truncatedIndex } = peer.storage.applyState
-  if (appliedIndex - truncatedIndex <= config.logGcThreshold && peer.logBytes < config.logGcBytesLimit) return
+  const isQuiet = peer.logGcIndex === appliedIndex
+  peer.logGcIndex = appliedIndex
+  const isShort = appliedIndex - truncatedIndex <= config.logGcThreshold && peer.logBytes < config.logGcBytesLimit
+  const isForSize = isShort && (isQuiet ? hasLargeEntries(peer) : peer.logBytes > busyLogBytes)
+  if (isShort && !isForSize) return
   const matchIndexes: Array<number> = []
   const pendingSnapshotIndexes: Array<number> = []
   for (const [id, progress] of peer.raft.status().progress) {
@@ -124,7 +141,7 @@ const compactIfWorth = (store: StoreState, peer: Peer): void => {
   }
   const index = chooseCompactIndex(
     { firstIndex: truncatedIndex + 1, appliedIndex, matchIndexes, pendingSnapshotIndexes, logBytes: peer.logBytes },
-    config
+    isForSize ? { ...config, logGcThreshold: 1 } : config
   )
   if (index === undefined) return
   // If the proposal is rejected or lost, the next round proposes a compaction again.

@@ -2,7 +2,7 @@
  * Store heartbeats to the scheduler: disk, load, damaged peers, and the mark of the directory (state/Run.ts). Their worker keeps
  * only its newest task, so the loop never waits for the scheduler.
  */
-import { EngineError } from "@reefkv/engine"
+import { EngineError, roomOnDisk } from "@reefkv/engine"
 import { type metapb, pdpb } from "@reefkv/wire"
 import { Cause, Option, Result } from "effect"
 import type { SchedulerError } from "../contract/SchedulerClient.ts"
@@ -31,7 +31,8 @@ export const heartbeatStore = (store: StoreState): void => {
   store.reportedKeys = counters.keysWritten
   store.reportedKeysRead = counters.keysRead
   store.reportedBytesRead = counters.bytesRead
-  noteDiskRoom(store, stats.availableBytes)
+  const roomBytes = roomOnDisk(stats, store.config.diskReserveBytes)
+  noteDiskRoom(store, roomBytes)
   const { isAlone, report } = store.services.run
   if (isAlone) return
   const run = { ...report, highestId: Math.max(report.highestId, highestIdOf(store.regions.all())) }
@@ -40,10 +41,7 @@ export const heartbeatStore = (store: StoreState): void => {
       storeId: store.storeId,
       capacity: stats.capacityBytes ?? unboundedCapacityBytes,
       // The reserve does not count as free space. The scheduler moves all leaders away from a store that reports 0.
-      available: Math.max(
-        0,
-        (stats.availableBytes ?? unboundedCapacityBytes - stats.sizeBytes) - store.config.diskReserveBytes
-      ),
+      available: Math.max(0, (roomBytes ?? unboundedCapacityBytes - stats.sizeBytes) - store.config.diskReserveBytes),
       usedSize: stats.sizeBytes,
       regionCount: store.regions.size,
       sendingSnapCount: store.outgoing.size,

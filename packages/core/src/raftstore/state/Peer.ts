@@ -166,6 +166,9 @@ export class Peer {
   readonly report: RegionReport
   /** Estimated size of the entries in the log. */
   logBytes = 0
+  /** The applied index at the last round of log GC, and the one at which the log was last found to be small. */
+  logGcIndex = 0
+  smallLogIndex = 0
   /** See RegionStatus. They are kept in memory only, so a new peer and one with a new snapshot start with the applied index. */
   lastWriteIndex: number
   lastDeleteRangeIndex: number

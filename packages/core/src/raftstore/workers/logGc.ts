@@ -52,6 +52,13 @@ export const chooseCompactIndex = (state: LogGcState, limits: LogGcLimits): numb
 /** At this multiple of a limit, entries after a snapshot that is being sent are truncated too. */
 const forcedOverLimits = 2
 
+/** A region without new entries keeps at most about this much of its log, however few entries that is. */
+export const quietLogBytes = 16 * 1024
+
+/** `read`: the first of `count` entries, read with a limit of `quietLogBytes`. */
+export const isOverQuietSize = (read: ReadonlyArray<{ readonly data: Uint8Array }>, count: number): boolean =>
+  read.length < count || (read[0]?.data.length ?? 0) > quietLogBytes
+
 export interface LogGcTask {
   readonly regionId: RegionId
   /** Index and term of the last entry to truncate, as in the apply state. */

@@ -1,4 +1,5 @@
 /** Why a store is not ready. */
+import { roomOnDisk } from "@reefkv/engine"
 import type { StatusSource } from "./StatusSource.ts"
 
 /** How many ids a reason names. */
@@ -16,7 +17,7 @@ export const storeReasons = (source: StatusSource): ReadonlyArray<string> => {
     const more = leaderless.length > idsMax ? ", …" : ""
     reasons.push(`regions without a leader: ${leaderless.length} (${ids.join(", ")}${more})`)
   }
-  const { availableBytes } = source.engine.stats()
+  const availableBytes = roomOnDisk(source.engine.stats(), source.config.diskReserveBytes)
   if (availableBytes !== undefined && availableBytes < source.config.diskReserveBytes) {
     reasons.push(
       `the disk is full: ${availableBytes} bytes are free, and writes need ${source.config.diskReserveBytes}`

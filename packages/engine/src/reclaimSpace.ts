@@ -1,0 +1,38 @@
+/** Gives disk space back in the background, by the steps that an engine or a log offers. */
+import { Clock, Effect, type Scope } from "effect"
+import type { EngineError } from "./EngineError.ts"
+
+/**
+ * One bounded step. `worked`: another one should follow soon. `idle`: nothing is due. Steps that are `idle` are about a second
+ * apart, so an engine can count them to let work gather.
+ */
+export type Reclaim = Effect.Effect<"worked" | "idle", EngineError>
+
+/** The first step is early, for programs that run only for a moment. */
+const firstPauseMs = 200
+const idlePauseMs = 1_000
+/** After a step follows a pause of so many times its duration: clients keep at least 7/8 of the disk and of a core. */
+const pausePerWork = 7
+const workPauseMsMax = 5_000
+const failurePauseMs = 30_000
+
+/** Runs the steps until the scope closes. A failed step changes no data; it is logged, and repeated later. */
+export const reclaimSpace = (step: Reclaim): Effect.Effect<void, never, Scope.Scope> =>
+  Effect.gen(function* () {
+    const clock = yield* Clock.Clock
+    const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+    for (let pauseMs = firstPauseMs; ; ) {
+      yield* Effect.sleep(pauseMs)
+      const startMs = nowMs()
+      pauseMs = yield* Effect.matchEffect(step, {
+        onSuccess: (result) =>
+          Effect.succeed(
+            result === "idle"
+              ? idlePauseMs
+              : Math.min(workPauseMsMax, Math.ceil((nowMs() - startMs) * pausePerWork) + 1)
+          ),
+        onFailure: ({ message }) =>
+          Effect.as(Effect.logWarning(`disk space could not be given back: ${message}`), failurePauseMs)
+      })
+    }
+  }).pipe(Effect.forkScoped, Effect.asVoid)
