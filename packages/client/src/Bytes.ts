@@ -1,4 +1,5 @@
 /** Keys and values as arguments: bytes, or a string for its UTF-8 bytes. Results are always bytes. */
+import { isBytes } from "@reefkv/wire"
 import { invalidArgument } from "./KvError.ts"
 
 export type Bytes = Uint8Array | string
@@ -33,7 +34,7 @@ export const checkWellFormed = (name: string, key: Bytes): void => {
 export const checkedKey = (key: Bytes): Uint8Array => {
   checkWellFormed("a key", key)
   const bytes = toBytes(key)
-  if (!(bytes instanceof Uint8Array)) throw invalidArgument(`a key must be a string or bytes, this is ${typeof key}`)
+  if (!isBytes(bytes)) throw invalidArgument(`a key must be a string or bytes, this is ${typeof key}`)
   if (bytes.length === 0) throw invalidArgument("the key is empty")
   return bytes
 }
@@ -44,7 +45,6 @@ export const toKey = (key: Bytes): Uint8Array => (typeof key === "string" ? chec
 /** A copy of the bytes of a value, which may be empty. Throws KvError if it is neither a string nor bytes. */
 export const toValue = (value: Bytes): Uint8Array => {
   const bytes = toBytes(value)
-  if (!(bytes instanceof Uint8Array))
-    throw invalidArgument(`a value must be a string or bytes, this is ${typeof value}`)
+  if (!isBytes(bytes)) throw invalidArgument(`a value must be a string or bytes, this is ${typeof value}`)
   return typeof value === "string" ? bytes : own(bytes)
 }

@@ -30,6 +30,8 @@ export type KvErrorReason =
   | "exists"
   | "too-old"
 
+const brand = Symbol.for("reefkv/KvError")
+
 /** A failed call. `message` contains the call, the problem and, if possible, what to do. */
 export class KvError extends Data.TaggedError("KvError")<{
   readonly reason: KvErrorReason
@@ -43,6 +45,14 @@ export class KvError extends Data.TaggedError("KvError")<{
     Object.defineProperty(KvError, "name", { value: "KvError" })
     // Effect makes errors look like plain objects when they are printed, without the stack.
     Object.defineProperty(KvError.prototype, Symbol.for("nodejs.util.inspect.custom"), { value: undefined })
+    Object.defineProperty(KvError.prototype, brand, { value: true })
+  }
+
+  /** A store that stays open through a hot reload throws the errors of the module that was loaded before. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    // biome-ignore lint/complexity/noThisInStatic: a subclass keeps the usual meaning
+    if (this !== KvError) return Function.prototype[Symbol.hasInstance].call(this, value)
+    return typeof value === "object" && value !== null && brand in value
   }
 
   /** The key of a `conflict` or `exists`. */

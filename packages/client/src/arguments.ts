@@ -2,7 +2,7 @@
  * Checks and converts the arguments of calls. All functions throw KvError `invalid-argument`, before anything is sent.
  */
 
-import { compareBytes, EMPTY, prefixEnd, TIMESTAMP_MAX } from "@reefkv/wire"
+import { compareBytes, EMPTY, isBytes, prefixEnd, TIMESTAMP_MAX } from "@reefkv/wire"
 import { type Bytes, checkWellFormed, own, toBytes, toKey, toValue } from "./Bytes.ts"
 import { invalidArgument } from "./KvError.ts"
 import type { CallOptions, KeyRangeOptions, PutOptions, WatchOptions } from "./options.ts"
@@ -44,7 +44,7 @@ const checkIterable = (what: string, items: unknown): void => {
 }
 
 export const keyItems = (keys: Iterable<Bytes>): Array<KeyItem> => {
-  if (typeof keys === "string" || keys instanceof Uint8Array) {
+  if (typeof keys === "string" || isBytes(keys)) {
     throw invalidArgument("expected several keys, in an array or another iterable; this is a single key")
   }
   checkIterable("keys", keys)
@@ -67,7 +67,7 @@ export const pairItems = (entries: Iterable<readonly [Bytes, Bytes]>): Array<Pai
 const boundOf = (name: string, bound: Bytes): Uint8Array => {
   checkWellFormed(name, bound)
   const bytes = toBytes(bound)
-  if (bytes instanceof Uint8Array) return own(bytes)
+  if (isBytes(bytes)) return own(bytes)
   throw invalidArgument(`${name} must be a string or bytes, this is ${typeof bound}`)
 }
 

@@ -212,14 +212,12 @@ describe("open", () => {
     expect(await two.get("a")).toBeUndefined()
   })
 
-  test("a directory can be open only once at a time", async () => {
+  test("a directory that is opened twice is one store, which closes with the last user", async () => {
     const directory = newDirectory()
     const first = await open(directory)
-    await expect(open(directory)).rejects.toMatchObject({ _tag: "KvError", reason: "unavailable" })
-    await expect(open(directory)).rejects.toThrow("has this directory open")
+    await using second = await open(directory)
     await first.put("a", "1")
     await first.close()
-    await using second = await open(directory)
     expect(await second.get("a")).toEqual(bytes("1"))
   })
 

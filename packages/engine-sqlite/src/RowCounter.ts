@@ -1,5 +1,7 @@
 /** Counts rows and bytes of the latest state, a few rows at a time, for estimates. Does not read the values, and checks nothing. */
+
 import type { ColumnFamily, KeyRange, Measured, SizeSource, Skipped } from "@reefkv/engine"
+import { isBytes } from "@reefkv/engine"
 import { compareBytes, successor } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
 import { keyAfter, rowSizes, rowSums } from "./statements/data.ts"
@@ -52,7 +54,7 @@ export class RowCounter implements SizeSource {
   /** Undefined also for a key that is corrupt, as far as its type and its order show that. */
   private keyAfter(cf: ColumnFamily, start: Uint8Array, rows: number): Uint8Array | undefined {
     const key = this.prepared<readonly [key: unknown]>(keyAfter(cf)).get(start, rows)?.[0]
-    return key instanceof Uint8Array && compareBytes(key, start) >= 0 ? key : undefined
+    return isBytes(key) && compareBytes(key, start) >= 0 ? key : undefined
   }
 
   private prepared<R>(text: string): RowStatement<R> {

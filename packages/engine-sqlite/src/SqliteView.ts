@@ -11,6 +11,7 @@ import {
   damagedFile,
   damagedRow,
   EngineError,
+  isBytes,
   isSumOfKey,
   perFamily,
   rowSum,
@@ -30,7 +31,6 @@ type KeyRow = readonly [key: Uint8Array, sum: number, ...rest: ReadonlyArray<unk
 type PerFamily<R> = Record<ColumnFamily, RowStatement<R> | undefined>
 
 /** If the header of a row is corrupt, a column can have any type. */
-const isBytes = (value: unknown): value is Uint8Array => value instanceof Uint8Array
 
 const hasKey = (row: UncheckedRow): row is Row => row[0] !== undefined
 

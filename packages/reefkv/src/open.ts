@@ -3,10 +3,12 @@ import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { connect as connectStore, open as openStore } from "@reefkv/client"
 import type { ClusterOptions } from "./cluster/ClusterOptions.ts"
+import { makeRealClock } from "./common/Clock.ts"
 import { errorIn } from "./common/errors.ts"
 import { type OnEvent, warn } from "./common/events.ts"
 import { checkOptions } from "./common/options.ts"
 import { type Database, makeDatabase } from "./Database.ts"
+import { embeddedOf } from "./embeddedOf.ts"
 
 export interface CommonOptions {
   /** Milliseconds until a call fails, with everything that it tries again. Default 15,000. */
@@ -16,7 +18,7 @@ export interface CommonOptions {
 }
 
 export interface OpenOptions extends CommonOptions {
-  /** The directory of the store, created if absent. Only one process at a time can open it. Without it data is in memory. */
+  /** The directory of the store, created if absent. Several processes of one machine can have it open. Without it data is in memory. */
   readonly directory?: string
   /** How long old versions are kept for snapshots, in milliseconds. Default 10 minutes. */
   readonly historyMs?: number
@@ -116,7 +118,15 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
     onClockWarning: (message) => onEvent({ type: "clock-set", message })
   })
   const { newestNow } = store.txnClient
-  return makeDatabase(store, { leaseMs: embeddedLeaseMs, onEvent, newestNow })
+  const clock = makeRealClock()
+  embeddedOf.set(store, {
+    advanceClock: (ms) => {
+      if (!store.embedded.advanceClock(ms)) return false
+      clock.advance(ms)
+      return true
+    }
+  })
+  return makeDatabase(store, { leaseMs: embeddedLeaseMs, onEvent, newestNow, clock })
 }
 
 /** Connects to a cluster by the address of its scheduler, like `"127.0.0.1:2379"`. */

@@ -1,14 +1,16 @@
-/** `reefkv/testing`: an empty database for each test, for vitest, `bun test` and `node:test`. */
+/** `reefkv/testing`: an empty database for each test, and a way to move its clock; for vitest, jest, `bun test` and `node:test`. */
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path"
+import { type Duration, millisOf } from "./common/duration.ts"
 import { KvError } from "./common/errors.ts"
 import type { Database } from "./Database.ts"
+import { embeddedOf } from "./embeddedOf.ts"
 import { inMemory, type OpenOptions, open } from "./open.ts"
 
 type Hook = (body: () => Promise<void>) => unknown
 
-/** All three runners export these functions. */
+/** All runners export these functions. */
 export interface TestHooks {
   readonly beforeEach: Hook
   readonly afterEach: Hook
@@ -55,4 +57,23 @@ export const databaseForEachTest = ({ afterEach, beforeEach }: TestHooks, option
   }
   // The proxy has the methods of the current database, so it is one.
   return new Proxy({}, { get: find }) as Database
+}
+
+/**
+ * Lets time pass at once for an embedded database: rows and raw keys expire, delayed messages and retries become due, and leases end.
+ * Consumers get their messages a moment later. `Date` and the timers of the program stay as they are, and a directory keeps the later
+ * time. Throws KvError for a cluster, and for a directory that another process owns.
+ *
+ *    await db.in(sessions).put(["ada"], session, { ttl: "1h" })
+ *    advanceClock(db, "61m")
+ */
+export const advanceClock = (db: Database, duration: Duration): void => {
+  const ms = millisOf("advanceClock: the duration", duration, 0)
+  const embedded = embeddedOf.get(db?.raw)
+  if (embedded?.advanceClock(ms) === true) return
+  const why =
+    embedded === undefined
+      ? "it needs a database from `open`, without a cluster"
+      : "another process or thread owns the directory; give each test a directory of its own"
+  throw new KvError({ reason: "refused", message: `advanceClock: ${why}` })
 }

@@ -3,7 +3,7 @@
  * So a test waits with `clock.pause`, and the speed of the machine changes nothing.
  */
 import { makeEmbeddedClient } from "@reefkv/client/embedded"
-import { makeKv } from "@reefkv/client/parts"
+import { makeKv, realTimers } from "@reefkv/client/parts"
 import { Clock, Duration, Effect, Exit, Random, Scope } from "effect"
 import { makeClock } from "../src/common/Clock.ts"
 import { type DatabaseOptions, makeDatabase } from "../src/Database.ts"
@@ -27,6 +27,7 @@ const startTime = () => {
     isBusy = true
     return real(...args)
   }) as typeof real
+  realTimers.setImmediate = globalThis.setImmediate
   const turn = (): void => {
     if (!isRunning) return
     const wasBusy = isBusy
@@ -64,6 +65,7 @@ const startTime = () => {
     stop: () => {
       isRunning = false
       globalThis.setImmediate = real
+      realTimers.setImmediate = real
     }
   }
 }

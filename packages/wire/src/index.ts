@@ -53,6 +53,7 @@ export {
   fromHex,
   getUint64,
   hex,
+  isBytes,
   keyInRange,
   mapKey,
   nextKey,

@@ -14,7 +14,7 @@ import {
   TransportError,
   type TransportService
 } from "@reefkv/core"
-import { Engine, type EngineError } from "@reefkv/engine"
+import { Engine, EngineError } from "@reefkv/engine"
 import { MachineTime, makeEmbeddedTime, makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
 import { assembleStore, type Storage } from "@reefkv/storage"
 import { metapb, type StoreId } from "@reefkv/wire"
@@ -26,6 +26,7 @@ import { type EmbeddedEngine, type EngineLayers, engineLayers } from "./engines.
 import { makeInProcessPd } from "./InProcessPd.ts"
 import { makeInProcessStores } from "./InProcessStores.ts"
 import { machineTime } from "./machineTime.ts"
+import { makeMovedClock } from "./movedClock.ts"
 import { noticeDeletion } from "./noticeDeletion.ts"
 import { clientsOfPart, type StorePart } from "./StorePart.ts"
 
@@ -35,12 +36,14 @@ export interface HostOptions {
   /** The longest time that a user of the store wants old versions to be kept. */
   readonly historyMs: () => number
   readonly onDamage: (message: string) => void
-  readonly onClockWarning: ((message: string) => void) | undefined
+  readonly onClockWarning: (message: string) => void
 }
 
 export interface HostedPart extends StorePart {
   readonly storeId: StoreId
   readonly storage: Storage
+  /** Moves the time of timestamps and TTLs ahead. */
+  readonly advanceClock: (ms: number) => void
 }
 
 const collectEveryMs = 60_000
@@ -78,7 +81,9 @@ const start = Effect.fnUntraced(function* (
   options: HostOptions
 ): Effect.fn.Return<HostedPart, EngineError | SchedulerError | StoreStartError | KvError, Scope.Scope> {
   const storeEngines = yield* Layer.build(engines.store)
+  const clock = makeMovedClock(yield* Clock.Clock)
   const scheduler = yield* makeSingleStoreScheduler.pipe(
+    Effect.provideService(Clock.Clock, clock),
     Effect.provideContext(yield* Layer.build(engines.scheduler)),
     Effect.provideService(MachineTime, machineTime(yield* Clock.Clock, options.onClockWarning))
   )
@@ -118,7 +123,14 @@ const start = Effect.fnUntraced(function* (
   const checkClock = Effect.ignore(scheduler.time.checkClock)
   yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.sleep(checkClockEveryMs), checkClock)))
   const pd = makeInProcessPd(storeId, router, scheduler, damage)
-  const part: HostedPart = { apiVersion, pd, stores: makeInProcessStores(storeId, storage, damage), storage, storeId }
+  const part: HostedPart = {
+    apiVersion,
+    pd,
+    stores: makeInProcessStores(storeId, storage, damage),
+    storage,
+    storeId,
+    advanceClock: clock.advance
+  }
   if (apiVersion !== "V1TTL") yield* Effect.forkScoped(collectAtIntervals(part, options.historyMs))
   return part
 })
@@ -133,6 +145,9 @@ const collectAtIntervals = Effect.fnUntraced(function* (part: StorePart, history
     yield* Effect.sleep(collectEveryMs)
   }
 }, Effect.scoped)
+
+/** True for the error of `openHost` if another store has the directory open. */
+export const isLocked = ({ cause }: KvError): boolean => cause instanceof EngineError && cause.reason === "locked"
 
 const openError = (
   error: EngineError | SchedulerError | StoreStartError | KvError,

@@ -31,14 +31,17 @@ const keyspaceForm = (clusterId: bigint): KeyForm => ({
   }
 })
 
+export const formOf = ({ apiVersion, pd }: StorePart): KeyForm =>
+  apiVersion === "V2" ? keyspaceForm(pd.clusterId) : plainForm(pd)
+
 export const clientsOfPart = (
-  { apiVersion, pd, stores }: StorePart,
+  part: StorePart,
   options: Partial<ClientOptions>
 ): Effect.Effect<Clients, KvError, Scope.Scope> =>
   makeClients({
-    pd,
-    makeStores: () => Effect.succeed(stores),
-    ...(apiVersion === "V2" ? keyspaceForm(pd.clusterId) : plainForm(pd)),
+    pd: part.pd,
+    makeStores: () => Effect.succeed(part.stores),
+    ...formOf(part),
     options
   })
 

@@ -3,16 +3,17 @@ import { Effect, Layer, type Scope } from "effect"
 import { invalidArgument, type KvError } from "../KvError.ts"
 import { type ClientsAndRaw, contextOf, withRawMembers } from "../makeClients.ts"
 import type { RawClient } from "../raw/RawClient.ts"
-import type { ClientOptions } from "../routing/makeRouting.ts"
+import { type ClientOptions, settingsOf } from "../routing/makeRouting.ts"
 import type { TxnClient } from "../txn/TxnClient.ts"
 import type { EmbeddedEngine } from "./engines.ts"
-import { openHost } from "./Host.ts"
-import { clientsOf } from "./StorePart.ts"
+import { type HostOptions, openHost } from "./Host.ts"
+import { clientsOf, type StorePart } from "./StorePart.ts"
+import { ownedAlone, useDirectory } from "./sharing/directories.ts"
 
 export interface EmbeddedOptions extends Partial<ClientOptions> {
   /** Default: `sqlite` if a directory is given, otherwise `memory`. */
   readonly engine?: EmbeddedEngine
-  /** The directory of the store, created if absent. Only one process at a time can open it. */
+  /** The directory of the store, created if absent. Several processes of one machine can open it at the same time. */
   readonly directory?: string
   /** How long old versions of transactional data are kept for snapshots, in milliseconds. Default 10 minutes. */
   readonly historyMs?: number
@@ -24,22 +25,52 @@ export interface EmbeddedOptions extends Partial<ClientOptions> {
 
 const historyMsDefault = 600_000
 
+/** What only an embedded store has, beside its clients. */
+export interface EmbeddedStore {
+  /** The first one has the raw keys, the last one the transactions. */
+  readonly parts: ReadonlyArray<StorePart>
+  /** No old version is deleted until the scope closes. */
+  readonly holdHistory: Effect.Effect<void, never, Scope.Scope>
+  /** Moves the time of timestamps and TTLs ahead. False if another process or thread owns the directory. */
+  readonly advanceClock: (ms: number) => boolean
+}
+
 export const makeEmbeddedClient = Effect.fnUntraced(function* (
   options: EmbeddedOptions
-): Effect.fn.Return<ClientsAndRaw, KvError, Scope.Scope> {
+): Effect.fn.Return<ClientsAndRaw & { readonly embedded: EmbeddedStore }, KvError, Scope.Scope> {
   const { directory, historyMs = historyMsDefault } = options
   // The collection of garbage runs in the background, where its errors are ignored.
   if (!(Number.isSafeInteger(historyMs) && historyMs >= 0) && historyMs !== Number.POSITIVE_INFINITY) {
     return yield* invalidArgument(`historyMs must be a whole number from 0 on, this is ${historyMs}`)
   }
-  const parts = yield* openHost({
+  const { timeoutMs } = yield* settingsOf(options)
+  let holds = 0
+  const host: HostOptions = {
     engine: options.engine ?? (directory === undefined ? "memory" : "sqlite"),
     directory,
-    historyMs: () => historyMs,
+    historyMs: () => (holds > 0 ? Number.POSITIVE_INFINITY : historyMs),
     onDamage: options.onDamage ?? (() => {}),
-    onClockWarning: options.onClockWarning
-  })
-  return withRawMembers(yield* clientsOf(parts, options))
+    onClockWarning: options.onClockWarning ?? ((message) => process.emitWarning(`reefkv: ${message}`))
+  }
+  const { access, onHistory, parts } = yield* directory && host.engine === "sqlite"
+    ? useDirectory({ ...host, directory }, timeoutMs)
+    : Effect.map(openHost(host), ownedAlone)
+  const changeHolds = (by: number) =>
+    Effect.sync(() => {
+      holds += by
+      onHistory()
+    })
+  const embedded: EmbeddedStore = {
+    parts,
+    holdHistory: Effect.acquireRelease(changeHolds(1), () => changeHolds(-1)),
+    advanceClock: (ms) => {
+      const now = access()
+      if (now?.role !== "owner") return false
+      for (const part of now.parts) part.advanceClock(ms)
+      return true
+    }
+  }
+  return { ...withRawMembers(yield* clientsOf(parts, options)), embedded }
 })
 
 /** Provides the clients of an embedded store; it is closed with the layer. */

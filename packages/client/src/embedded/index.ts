@@ -1,2 +1,2 @@
-export { type EmbeddedOptions, layerEmbedded, makeEmbeddedClient } from "./embeddedClient.ts"
+export { type EmbeddedOptions, type EmbeddedStore, layerEmbedded, makeEmbeddedClient } from "./embeddedClient.ts"
 export type { EmbeddedEngine } from "./engines.ts"

@@ -13,10 +13,7 @@ const mayReadUptime = (): boolean => {
   return Deno === undefined || Deno.permissions.querySync({ name: "sys", kind: "osUptime" }).state === "granted"
 }
 
-export const machineTime = (
-  clock: Clock.Clock,
-  onWarning = (message: string) => process.emitWarning(`reefkv: ${message}`)
-): MachineTimeService => ({
+export const machineTime = (clock: Clock.Clock, onWarning: (message: string) => void): MachineTimeService => ({
   elapsedOf: elapsedOnMachine(clock, mayReadUptime() ? uptime : process.uptime),
   warn: (message) => Effect.sync(() => onWarning(message))
 })

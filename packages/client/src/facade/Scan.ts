@@ -5,7 +5,7 @@ import { toText } from "../Bytes.ts"
 import type { KvError } from "../KvError.ts"
 import type { Entry } from "../options.ts"
 import type { Scan } from "./ByteStore.ts"
-import { hold, run } from "./idle.ts"
+import { callContext, hold, run } from "./idle.ts"
 
 export const scanOf = (stream: Stream.Stream<Entry, KvError>): Scan => ({
   [Symbol.asyncIterator]: () => iterate(stream),
@@ -16,7 +16,7 @@ export const scanOf = (stream: Stream.Stream<Entry, KvError>): Scan => ({
 })
 
 export const iterate = <A>(stream: Stream.Stream<A, KvError>): AsyncIterator<A> => {
-  const iterator = Stream.toAsyncIterable(stream)[Symbol.asyncIterator]()
+  const iterator = Stream.toAsyncIterableWith(stream, callContext)[Symbol.asyncIterator]()
   const stop = iterator.return?.bind(iterator)
   // Effect's iterator gives the same item to calls that overlap, so each call waits for the one before it.
   let last: Promise<unknown> | undefined

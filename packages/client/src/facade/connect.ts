@@ -19,7 +19,7 @@ export const connect = async (endpoints: string | ReadonlyArray<string>, options
   checkOptions("connect", options, optionNames.connect)
   const { makeNetworkClient } = await import("../networkClient.ts")
   const scope = Scope.makeUnsafe()
-  const close = () => Effect.runPromise(Scope.close(scope, Exit.void))
+  const close = () => run(Scope.close(scope, Exit.void))
   try {
     const connecting = makeNetworkClient({ ...options, endpoints }, false)
     const clients = await run(

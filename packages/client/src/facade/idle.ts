@@ -2,7 +2,8 @@
  * An open store does not keep the process alive, only its open calls do. So a program that forgets `close` ends, and one that
  * waits for an answer gets it.
  */
-import { Clock, Duration, Effect } from "effect"
+import { Clock, Context, Duration, Effect, Scheduler } from "effect"
+import { realTimers } from "../realTimers.ts"
 
 /** A clock whose timers do not keep the process alive, for the background work of the store. */
 export const backgroundClock: Effect.Effect<Clock.Clock> = Effect.map(Clock.Clock, (clock) => ({
@@ -10,8 +11,8 @@ export const backgroundClock: Effect.Effect<Clock.Clock> = Effect.map(Clock.Cloc
   currentTimeMillis: clock.currentTimeMillis,
   currentTimeNanosUnsafe: () => clock.currentTimeNanosUnsafe(),
   currentTimeNanos: clock.currentTimeNanos,
-  monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe(),
-  monotonicTimeNanos: clock.monotonicTimeNanos,
+  monotonicTimeNanosUnsafe: realTimers.monotonicNanos,
+  monotonicTimeNanos: Effect.sync(realTimers.monotonicNanos),
   sleep: (duration) => sleepMillis(Duration.toMillis(duration))
 }))
 
@@ -22,8 +23,8 @@ const sleepMillis = (ms: number): Effect.Effect<void> => {
   if (ms <= 0) return Effect.yieldNow
   if (ms > timerMsMax) return Effect.andThen(sleepMillis(timerMsMax), sleepMillis(ms - timerMsMax))
   return Effect.callback((resume) => {
-    const timer = setTimeout(() => resume(Effect.void), ms).unref()
-    return Effect.sync(() => clearTimeout(timer))
+    const timer = realTimers.setTimeout(() => resume(Effect.void), ms).unref()
+    return Effect.sync(() => realTimers.clearTimeout(timer))
   })
 }
 
@@ -32,7 +33,7 @@ let timer: NodeJS.Timeout | undefined
 
 /** Keeps the process alive until the call ends. */
 export const hold = <A>(call: Promise<A>): Promise<A> => {
-  timer ??= setInterval(() => {}, timerMsMax).unref()
+  timer ??= realTimers.setInterval(() => {}, timerMsMax).unref()
   if (openCalls++ === 0) timer.ref()
   // If the caller forgets to handle an error, the runtime must see that, so the result is a new promise.
   return call.then(
@@ -50,5 +51,15 @@ const release = (): void => {
   if (--openCalls === 0) timer?.unref()
 }
 
+/** The context of all fibers behind promises. Effect's own scheduler uses the global `setImmediate`, which tests fake. */
+export const callContext: Context.Context<never> = Context.make(
+  Scheduler.Scheduler,
+  new Scheduler.MixedScheduler("async", (task) => {
+    const immediate = realTimers.setImmediate(task)
+    return () => realTimers.clearImmediate(immediate)
+  })
+)
+const runPromise = Effect.runPromiseWith(callContext)
+
 /** Runs an Effect as a call. */
-export const run = <A, E>(effect: Effect.Effect<A, E>): Promise<A> => hold(Effect.runPromise(effect))
+export const run = <A, E>(effect: Effect.Effect<A, E>): Promise<A> => hold(runPromise(effect))

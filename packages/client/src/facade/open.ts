@@ -4,17 +4,19 @@
  */
 import { resolve } from "node:path"
 import { Clock, Effect, Exit, Scope } from "effect"
-import type { EmbeddedOptions } from "../embedded/index.ts"
+import type { EmbeddedOptions, EmbeddedStore } from "../embedded/index.ts"
 import { invalidArgument } from "../KvError.ts"
 import { checkOptions, optionNames } from "./checkOptions.ts"
 import { backgroundClock, run } from "./idle.ts"
 import { type Kv, makeKv } from "./Kv.ts"
 
 /**
- * `open()` opens a store in memory, `open("some/directory")` one with SQLite files in that directory, for one process
- * at a time. Rejects with a KvError if the store cannot be opened.
+ * `open()` opens a store in memory, `open("some/directory")` one with SQLite files in that directory, which other
+ * processes can open too. Rejects with a KvError if the store cannot be opened.
  */
-export const open = async (directoryOrOptions: string | EmbeddedOptions = {}): Promise<Kv> => {
+export const open = async (
+  directoryOrOptions: string | EmbeddedOptions = {}
+): Promise<Kv & { readonly embedded: EmbeddedStore }> => {
   const options = typeof directoryOrOptions === "string" ? { directory: directoryOrOptions } : directoryOrOptions
   checkOptions("open", options, optionNames.open)
   if (options.directory !== undefined && typeof options.directory !== "string") {
@@ -24,11 +26,11 @@ export const open = async (directoryOrOptions: string | EmbeddedOptions = {}): P
   const absolute = options.directory ? { ...options, directory: resolve(options.directory) } : options
   const { makeEmbeddedClient } = await import("../embedded/index.ts")
   const scope = Scope.makeUnsafe()
-  const close = () => Effect.runPromise(Scope.close(scope, Exit.void))
+  const close = () => run(Scope.close(scope, Exit.void))
   try {
     const opening = Effect.provideServiceEffect(makeEmbeddedClient(absolute), Clock.Clock, backgroundClock)
     const clients = await run(Effect.provideService(opening, Scope.Scope, scope))
-    return makeKv(clients, close)
+    return { ...makeKv(clients, close), embedded: clients.embedded }
   } catch (error) {
     await close()
     throw error

@@ -7,6 +7,7 @@
  * dead cluster.
  */
 import { KvError } from "../KvError.ts"
+import { realTimers } from "../realTimers.ts"
 
 /** More transactions are refused. */
 const waitingMax = 1_048_576
@@ -36,7 +37,7 @@ const checkLater = (): void => {
     if (ended < limit * endedShareMin) limit *= 2
     checks = 0
   }
-  setTimeout(startSome, checkMs)
+  realTimers.setTimeout(startSome, checkMs)
 }
 
 const startSome = (): void => {
@@ -48,7 +49,7 @@ const startSome = (): void => {
   }
   if (waiting.length === 0) return
   if (starts < startsPerTurn) checkLater()
-  else setImmediate(startSome)
+  else realTimers.setImmediate(startSome)
 }
 
 export const paced = async <A>(transaction: () => Promise<A>): Promise<A> => {
@@ -58,7 +59,7 @@ export const paced = async <A>(transaction: () => Promise<A>): Promise<A> => {
   }
   if (open >= openMax || waiting.length > 0) {
     await new Promise<void>((resolve) => {
-      if (waiting.push(resolve) === 1) setImmediate(startSome)
+      if (waiting.push(resolve) === 1) realTimers.setImmediate(startSome)
     })
   } else {
     limit = firstLimit

@@ -74,11 +74,13 @@ const withDefaults = (given: Partial<ClientOptions>): ClientOptions => ({
   resendWrites: given.resendWrites ?? defaults.resendWrites
 })
 
-const validate = (options: ClientOptions): KvError | undefined => {
+/** The options with their defaults. Fails if one is out of its range. */
+export const settingsOf = (given: Partial<ClientOptions>): Effect.Effect<ClientOptions, KvError> => {
+  const options = withDefaults(given)
   for (const name of ["timeoutMs", "attemptTimeoutMs", "regionsMax", "openCallsMax", "watchBytesMax"] as const) {
-    if (!(options[name] > 0)) return invalidArgument(`${name} must be above 0, this is ${options[name]}`)
+    if (!(options[name] > 0)) return Effect.fail(invalidArgument(`${name} must be above 0, this is ${options[name]}`))
   }
-  return undefined
+  return Effect.succeed(options)
 }
 
 const closedError = (): KvError => new KvError({ reason: "closed", message: "the client is closed" })
@@ -99,6 +101,8 @@ export interface Routing {
   /** Ends when `codec` is final. Commands need not wait for it, because they encode their keys when they have a region. */
   readonly formKnown: (deadlineMs: number) => Effect.Effect<void, KvError>
   readonly renewToken: TokenSource["renew"]
+  /** For the fibers of calls that return promises, so that they take their turns as all others do. */
+  readonly runOptions: Effect.RunOptions
   /** Of all routings over these connections. */
   readonly stats: () => ClientStats
 }
@@ -108,13 +112,12 @@ export const makeRouting = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Routing, KvError, Scope.Scope> {
   const { context, pd, renewToken, search } = parts
   const formKnown = search?.finish ?? (() => Effect.void)
-  const settings = withDefaults(parts.options)
-  const problem = validate(settings)
-  if (problem !== undefined) return yield* problem
+  const settings = yield* settingsOf(parts.options)
   const { attemptTimeoutMs, openCallsMax, regionsMax } = settings
   const clock = yield* Clock.Clock
   const random = yield* Random.Random
-  const turns = (yield* Scheduler.Scheduler).makeDispatcher()
+  const scheduler = yield* Scheduler.Scheduler
+  const turns = scheduler.makeDispatcher()
   const defer = (task: () => void): void => turns.scheduleTask(task, 0)
   const fibers = yield* FiberSet.make<void, never>()
   const fork = yield* FiberSet.runtime(fibers)()
@@ -143,7 +146,21 @@ export const makeRouting = Effect.fnUntraced(function* (
     const dispatcher = new Dispatcher({ cache, locator, stores, clock, random, fork, retries, traces, ...limits })
     all.push({ cache, locator, dispatcher })
     const runner = new Runner(dispatcher, clock, () => (closed ? closedError() : refusal?.()))
-    return { pd, codec, settings, cache, locator, stores, runner, fork, forKeys, formKnown, stats, renewToken }
+    return {
+      pd,
+      codec,
+      settings,
+      cache,
+      locator,
+      stores,
+      runner,
+      fork,
+      forKeys,
+      formKnown,
+      stats,
+      renewToken,
+      runOptions: { scheduler }
+    }
   }
   // Finalizers run in reverse order: fail all open calls before their fibers are interrupted.
   yield* Effect.addFinalizer(() =>

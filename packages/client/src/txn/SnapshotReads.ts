@@ -93,7 +93,7 @@ export class SnapshotReads {
       return new Promise((resolve) =>
         this.ts.takeAtOnce(
           () => resolve(this.getAsync(key)),
-          () => resolve(Effect.runPromise(this.get(key)))
+          () => resolve(Effect.runPromise(this.get(key), this.parts.routing.runOptions))
         )
       )
     }
@@ -104,7 +104,7 @@ export class SnapshotReads {
         timeoutMs: Math.max(1, this.deadlineMs() - runner.nowMs())
       }),
       ({ value: { error, notFound, value } }) => {
-        if (error !== undefined) return Effect.runPromise(this.get(key))
+        if (error !== undefined) return Effect.runPromise(this.get(key), this.parts.routing.runOptions)
         return notFound ? undefined : own(value)
       }
     )

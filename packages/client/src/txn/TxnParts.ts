@@ -1,5 +1,5 @@
 /** What all parts of the transactional client use: requests to the stores, timestamps, and waits. */
-import { hex, isOverLimit, type kvrpcpb, printable } from "@reefkv/wire"
+import { hex, isBytes, isOverLimit, type kvrpcpb, printable } from "@reefkv/wire"
 import { Duration, Effect, type Random } from "effect"
 
 import { explained, KvError, reasonOfText } from "../KvError.ts"
@@ -77,9 +77,7 @@ export const refusalOf = (error: kvrpcpb.KeyError): KvError =>
   })
 
 const shownError = (error: kvrpcpb.KeyError): string =>
-  JSON.stringify(error, (_, part) =>
-    typeof part === "bigint" ? String(part) : part instanceof Uint8Array ? printable(part) : part
-  )
+  JSON.stringify(error, (_, part) => (typeof part === "bigint" ? String(part) : isBytes(part) ? printable(part) : part))
 
 export const conflictAt = (key: Uint8Array | undefined, why: string): KvError => {
   const where = key === undefined ? "" : ` ${printable(key)}`

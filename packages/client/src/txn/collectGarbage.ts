@@ -24,14 +24,26 @@ export const collectGarbage = Effect.fnUntraced(function* (
   historyMs: number,
   deadlineMs: number
 ): Effect.fn.Return<bigint, KvError> {
-  const { codec, pd, runner } = parts.routing
-  const clearLocks = makeClearLocks(parts)
+  const { pd } = parts.routing
   const now = yield* parts.timestamp(deadlineMs)
   const wanted = composeTimestamp(Math.max(0, physicalMsOf(now) - historyMs), 0)
   const safePoint = yield* pd.advanceTxnSafePoint(wanted, deadlineMs)
+  yield* endTransactionsBefore(parts, safePoint, deadlineMs)
+  yield* pd.advanceGcSafePoint(safePoint, deadlineMs)
+  return safePoint
+})
+
+/** Removes all locks of transactions that began up to `ts`, also of running ones. */
+export const endTransactionsBefore = Effect.fnUntraced(function* (
+  parts: TxnParts,
+  ts: bigint,
+  deadlineMs: number
+): Effect.fn.Return<void, KvError> {
+  const { codec, runner } = parts.routing
+  const clearLocks = makeClearLocks(parts)
   const backoff = new Backoff()
   for (let rest: Range | undefined = { start: EMPTY, end: EMPTY }; rest !== undefined; ) {
-    const command = scanLockCommand(codec, rest, safePoint, locksAtOnce)
+    const command = scanLockCommand(codec, rest, ts, locksAtOnce)
     const { region, reply } = yield* runner.runUntil(command, deadlineMs)
     const { error, locks } = reply.value
     if (error !== undefined) return yield* refusalOf(error)
@@ -44,6 +56,4 @@ export const collectGarbage = Effect.fnUntraced(function* (
     // The locks that were found are gone, so a full page is followed by the same range again.
     if (locks.length < locksAtOnce) rest = region.end.length === 0 ? undefined : nonEmpty(region.end, rest.end)
   }
-  yield* pd.advanceGcSafePoint(safePoint, deadlineMs)
-  return safePoint
 })

@@ -155,7 +155,8 @@ export const makeTxnClient = Effect.fnUntraced(function* (
     }
     const inFiber = (txn: Transaction) => Effect.flatten(Effect.promise(() => exitOf(() => body(txn))))
     const rest = await Effect.runPromiseExit(
-      Effect.uninterruptibleMask((restore) => attempts(restore, inFiber, limits, { open, exit, begun }))
+      Effect.uninterruptibleMask((restore) => attempts(restore, inFiber, limits, { open, exit, begun })),
+      routing.runOptions
     )
     if (Exit.isSuccess(rest)) return rest.value
     const error = Cause.squash(rest.cause)

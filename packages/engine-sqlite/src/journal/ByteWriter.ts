@@ -1,5 +1,8 @@
 const firstBytes = 16 * 1024
+
 /** A buffer that one large record has made larger than this is not used again. */
+import { isBytes } from "@reefkv/engine"
+
 const keptBytesMax = 2 * 1024 * 1024
 
 /** Builds a record of little-endian numbers and bytes, in a buffer that grows and is used again after `reset`. */
@@ -69,5 +72,5 @@ export class ByteWriter {
 
 /** `set` of an array of bytes would take a string or an array of numbers too, and write something else. */
 export const assertBytes = (bytes: Uint8Array): void => {
-  if (!(bytes instanceof Uint8Array)) throw new TypeError("keys, values and entries are bytes")
+  if (!isBytes(bytes)) throw new TypeError("keys, values and entries are bytes")
 }

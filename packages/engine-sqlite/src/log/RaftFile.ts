@@ -16,6 +16,7 @@ import {
   entrySum,
   type GroupAppend,
   groupSum,
+  isBytes,
   isSumOfEntryHead,
   type LogEntry
 } from "@reefkv/engine"
@@ -213,7 +214,7 @@ export class RaftFile {
     }
     for (const [seq, term, entryKind, sum, data] of rows) {
       const entry = { index, term, kind: entryKind, data }
-      if (!(data instanceof Uint8Array)) throw damagedGroup(groupId, `entry ${index}`, this.path)
+      if (!isBytes(data)) throw damagedGroup(groupId, `entry ${index}`, this.path)
       if (entrySum(seq, groupId, entry) !== sum || term !== group.term(index)) {
         // The row belongs to another entry, so the position of this one is unknown.
         if (!isSumOfEntryHead(sum, seq, groupId, index, term, entryKind, data.length)) {

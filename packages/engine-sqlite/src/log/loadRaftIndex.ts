@@ -8,6 +8,7 @@ import {
   damagedGroup,
   EngineError,
   groupSum,
+  isBytes,
   isSumOfEntryHead,
   isSumOfGroupHead,
   type LogEntry,
@@ -46,7 +47,7 @@ export const loadGroups = (db: Database, path: string): Map<number, GroupIndex> 
     const truncated = { index, term }
     if (!isSumOfGroupHead(sum, groupId, truncated, firstSeq)) throw damagedFile("a group's record", path)
     // If the header of the row is corrupt, the state can have any type.
-    const group = new GroupIndex(truncated, firstSeq, state instanceof Uint8Array ? state : undefined)
+    const group = new GroupIndex(truncated, firstSeq, isBytes(state) ? state : undefined)
     if (groupSum(groupId, truncated, firstSeq, group.state) !== sum)
       group.damage = damagedGroup(groupId, "the state", path)
     groups.set(groupId, group)

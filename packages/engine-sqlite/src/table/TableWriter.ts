@@ -2,7 +2,9 @@
  * Writes a table to the SQLite file, in transactions of several calls: first the deleted ranges of a column family, then its
  * entries in key order. Runs on the worker thread, so it must not import Effect: that takes 16 MB for each thread.
  */
+
 import type { ColumnFamily, WriteOp } from "@reefkv/engine"
+import { isBytes } from "@reefkv/engine"
 import { isSumOfKey, rowSum } from "@reefkv/engine/checksum"
 import type { Database, Statement } from "better-sqlite3"
 import { defaults } from "../options.ts"
@@ -46,7 +48,7 @@ const prepareFamily = (db: Database, texts: WriterStatements["families"][ColumnF
 
 /** A corrupt key could end the deletion of a range early, so that rows of the range would remain. */
 const assertRight = (row: KeyRow | undefined): void => {
-  if (row === undefined || (row.key instanceof Uint8Array && isSumOfKey(row.sum, row.key))) return
+  if (row === undefined || (isBytes(row.key) && isSumOfKey(row.sum, row.key))) return
   throw Object.assign(new Error("a key is corrupt: its checksum does not match"), { code: "SQLITE_CORRUPT" })
 }
 

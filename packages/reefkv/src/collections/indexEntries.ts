@@ -1,4 +1,5 @@
 /** The index entries of rows. */
+import { isBytes } from "@reefkv/wire"
 import { CollectionError } from "../common/errors.ts"
 import { kindOf } from "../format/Copier.ts"
 import { type KeyPart, packKey, problemOf } from "../format/key.ts"
@@ -30,7 +31,7 @@ const disorderOf = (value: unknown): string | undefined => {
   if (value === undefined || value === null) return undefined
   const part = orderedAs(value)
   if (typeof value === "object" && Number.isNaN(part)) return "an invalid date has no order"
-  if (typeof part !== "object" || part instanceof Uint8Array) return problemOf(part)
+  if (typeof part !== "object" || isBytes(part)) return problemOf(part)
   return `this ${kindOf(value)} has no order; an index takes numbers, strings, bigints, booleans, dates and bytes`
 }
 

@@ -48,7 +48,20 @@ export interface CollectionErrorDetails {
   readonly issues?: ReadonlyArray<StandardSchemaV1.Issue>
 }
 
+const brand = Symbol.for("reefkv/CollectionError")
+
 export class CollectionError extends Error {
+  static {
+    Object.defineProperty(CollectionError.prototype, brand, { value: true })
+    // A database that stays open through a hot reload throws the errors of the module that was loaded before.
+    Object.defineProperty(CollectionError, Symbol.hasInstance, {
+      value(this: unknown, value: unknown): boolean {
+        if (this !== CollectionError) return Function.prototype[Symbol.hasInstance].call(this, value)
+        return typeof value === "object" && value !== null && brand in value
+      }
+    })
+  }
+
   override readonly name = "CollectionError"
   readonly reason: CollectionErrorReason
   readonly collection: string

@@ -1,4 +1,5 @@
 /** Users' values in messages. Neither function throws, whatever it gets. */
+import { isBytes } from "@reefkv/wire"
 
 /** Longer values are cut: a message must not take megabytes. */
 const lengthMax = 200
@@ -12,7 +13,7 @@ export const shown = (value: unknown): string => {
 const written = (value: unknown): string => {
   if (typeof value === "string") return JSON.stringify(value.slice(0, lengthMax))
   if (typeof value === "bigint") return `${value}n`
-  if (value instanceof Uint8Array) return `0x${Buffer.from(value.subarray(0, lengthMax)).toString("hex")}`
+  if (isBytes(value)) return `0x${Buffer.from(value.subarray(0, lengthMax)).toString("hex")}`
   // `String` would descend into all arrays in it.
   return Array.isArray(value) ? "an array" : textOf(value)
 }

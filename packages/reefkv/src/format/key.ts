@@ -5,6 +5,7 @@
  * A JavaScript number is always stored as a double. The library would store whole numbers as integers, and these sort
  * before all fractions.
  */
+import { isBytes } from "@reefkv/wire"
 import { pack, type TupleItem, unpack } from "fdb-tuple"
 import { packShort } from "./packShort.ts"
 
@@ -53,7 +54,7 @@ const names = new Map<unknown, string>([
 /** `"number"`, `"string"`, `"bigint"`, `"boolean"` or `"bytes"`; undefined for anything that is no type of a key part. */
 export const typeName = (type: unknown): string | undefined => names.get(type)
 
-const typeOf = (part: unknown): string => (part instanceof Uint8Array ? "bytes" : typeof part)
+const typeOf = (part: unknown): string => (isBytes(part) ? "bytes" : typeof part)
 
 /** What is wrong with a part, or undefined. */
 export const problemOf = (part: unknown, expected: string | undefined = typeOf(part)): string | undefined => {
@@ -69,7 +70,7 @@ export const problemOf = (part: unknown, expected: string | undefined = typeOf(p
     case "boolean":
       return undefined
     default:
-      return part instanceof Uint8Array ? undefined : `${typeOf(part)} cannot be a part of a key`
+      return isBytes(part) ? undefined : `${typeOf(part)} cannot be a part of a key`
   }
 }
 const BIGINT_BOUND = 2n ** 2040n
@@ -77,7 +78,7 @@ const BIGINT_BOUND = 2n ** 2040n
 const itemOf = (part: KeyPart): TupleItem => {
   // Adding 0 makes 0 of -0: they are equal, so they must be one key.
   if (typeof part === "number") return { type: "double", value: part + 0 }
-  if (part instanceof Uint8Array) return Buffer.from(part.buffer, part.byteOffset, part.byteLength)
+  if (isBytes(part)) return Buffer.from(part.buffer, part.byteOffset, part.byteLength)
   return part
 }
 
@@ -90,7 +91,7 @@ export const packAny = (parts: ReadonlyArray<KeyPart>): Uint8Array => new Uint8A
 /** The inverse of `packKey`, for parts of the given types. */
 export const unpackKey = (bytes: Uint8Array, types: ReadonlyArray<string>): Array<KeyPart> =>
   unpack(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)).map((item, index): KeyPart => {
-    if (item instanceof Uint8Array) return new Uint8Array(item)
+    if (isBytes(item)) return new Uint8Array(item)
     // The library returns small integers as numbers.
     if (typeof item === "number") return types[index] === "bigint" ? BigInt(item) : item
     if (typeof item === "string" || typeof item === "bigint" || typeof item === "boolean") return item

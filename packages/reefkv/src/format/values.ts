@@ -6,6 +6,7 @@
  *    ArrayBuffer   tag 55799 (which has no meaning of its own) on a byte string
  *    Error         tag 27 on [name, message, { stack, cause, … }, its enumerable properties]
  */
+import { isBytes } from "@reefkv/wire"
 import * as cbor from "cbor-x/decode"
 import { Encoder } from "cbor-x/encode"
 import { KvError } from "../common/errors.ts"
@@ -77,5 +78,5 @@ addDecoder({
   tag: tags.buffer,
   decode: (bytes: Uint8Array) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 })
-addDecoder({ tag: tags.arrayBuffer, decode: (item: unknown) => (item instanceof Uint8Array ? item.buffer : item) })
+addDecoder({ tag: tags.arrayBuffer, decode: (item: unknown) => (isBytes(item) ? item.buffer : item) })
 addDecoder({ tag: tags.object, decode: errorOrRegExp })

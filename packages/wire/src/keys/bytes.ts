@@ -164,3 +164,7 @@ export function parsePrintable(text: string): Uint8Array {
 /** The bytes of a text from `hex`. */
 export const fromHex = (hex: string): Uint8Array =>
   Uint8Array.from(hex.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16))
+
+/** Also true for the bytes of another realm: under a test runner, a Buffer need not be an instance of the global Uint8Array. */
+export const isBytes = (value: unknown): value is Uint8Array =>
+  value instanceof Uint8Array || (ArrayBuffer.isView(value) && Reflect.get(value, Symbol.toStringTag) === "Uint8Array")

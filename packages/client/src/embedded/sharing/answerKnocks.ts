@@ -1,0 +1,42 @@
+/** The owner's side of door.ts: it looks for knocks, and lets guests in. */
+import { writeFileSync } from "node:fs"
+import { Effect, Scope } from "effect"
+import type { HostedPart } from "../Host.ts"
+import { isKnocking, knockPath, removeSocket } from "./door.ts"
+import type { Guests } from "./Guests.ts"
+
+/** A guest waits this long at most until the owner notices it. */
+const lookEveryMs = 100
+
+/**
+ * The caller has the lock of the directory. `expectsGuests`: listen at once. Returns the longest time that a guest wants old versions
+ * to be kept; 0 without guests.
+ */
+export const answerKnocks = Effect.fnUntraced(function* (
+  directory: string,
+  parts: ReadonlyArray<HostedPart>,
+  expectsGuests: boolean
+): Effect.fn.Return<() => number, never, Scope.Scope> {
+  // Closed after the fiber below has ended.
+  const guestsScope = yield* Scope.fork(yield* Effect.scope)
+  let guests: Guests | undefined
+  // That of an owner that was killed. If it cannot be removed, listening fails and says so.
+  yield* Effect.ignore(Effect.try(() => removeSocket(directory)))
+
+  const letIn = Effect.gen(function* () {
+    const { makeGuests } = yield* Effect.tryPromise(() => import("./Guests.ts"))
+    guests ??= yield* Scope.provide(makeGuests(directory, parts), guestsScope)
+    yield* guests.letIn
+  })
+  const tellWhyNot = (error: Error) =>
+    Effect.try(() => writeFileSync(knockPath(directory), String(error.cause ?? error), { flag: "r+" }))
+  const answer = Effect.catch(letIn, tellWhyNot)
+  const look = Effect.flatMap(
+    Effect.try(() => isKnocking(directory)),
+    (isAsked) => (isAsked ? answer : Effect.void)
+  )
+  // If the directory cannot be read or written, its store reports that, and a guest ends with its own timeout.
+  const looks = Effect.forever(Effect.andThen(Effect.sleep(lookEveryMs), Effect.ignore(look)))
+  yield* Effect.forkScoped(expectsGuests ? Effect.andThen(Effect.ignore(answer), looks) : looks)
+  return () => guests?.historyMs() ?? 0
+})

@@ -1,0 +1,131 @@
+/**
+ * The directories that this thread has open. All `open` calls for one of them use one store, or one connection to its owner, which
+ * closes with the last of them.
+ */
+import { realpathSync, statSync } from "node:fs"
+import { basename, dirname, join, resolve } from "node:path"
+import { Effect, Exit, Fiber, Scope } from "effect"
+import type { KvError } from "../../KvError.ts"
+import type { HostedPart, HostOptions } from "../Host.ts"
+import type { Followed } from "./followOwner.ts"
+import { reach } from "./reach.ts"
+
+export type User = Pick<HostOptions, "historyMs" | "onDamage" | "onClockWarning">
+
+export interface SharedDirectory extends Followed {
+  /** Call it when the `historyMs` of a user has changed. */
+  readonly onHistory: () => void
+}
+
+interface Entry {
+  readonly users: Set<User>
+  readonly opened: Effect.Effect<SharedDirectory, KvError>
+  readonly close: Effect.Effect<void>
+  /** False if the files were deleted or replaced since. */
+  readonly isCurrent: () => boolean
+}
+
+/** On the global object, because hot reload evaluates this module again. Change the number with `Entry` or anything in it. */
+const key = Symbol.for("reefkv/directories/1")
+const entries = (): Map<string, Entry> => {
+  const holder: typeof globalThis & { [key]?: Map<string, Entry> } = globalThis
+  holder[key] ??= new Map()
+  return holder[key]
+}
+
+/** Also of a path that does not exist yet. */
+const realPath = (path: string): string => {
+  try {
+    return realpathSync(path)
+  } catch {
+    return dirname(path) === path ? path : join(realPath(dirname(path)), basename(path))
+  }
+}
+
+/** The owner keeps this file open, so no other file gets its number. */
+const dataInode = (directory: string): bigint | undefined => {
+  try {
+    return statSync(join(directory, "store", "data.db"), { bigint: true }).ino
+  } catch {
+    return undefined
+  }
+}
+
+type Options = HostOptions & { readonly directory: string }
+
+/** An owner stays the owner, so its calls take no detour. */
+export const ownedAlone = (parts: ReadonlyArray<HostedPart>): SharedDirectory => ({
+  parts,
+  access: () => ({ role: "owner", parts }),
+  onHistory: () => {}
+})
+
+const openShared = Effect.fnUntraced(function* (
+  options: Options,
+  waitMs: number
+): Effect.fn.Return<SharedDirectory, KvError, Scope.Scope> {
+  const own = yield* Scope.fork(yield* Effect.scope)
+  const first = yield* Scope.provide(reach(options, waitMs, false), own)
+  if (first.role === "owner") return ownedAlone(first.parts)
+  const { followOwner } = yield* Effect.promise(() => import("./followOwner.ts"))
+  const followed = yield* followOwner(options, first, own)
+  const onHistory = (): void => {
+    const access = followed.access()
+    if (access?.role === "guest") access.owner.keepHistory(options.historyMs())
+  }
+  return { ...followed, onHistory }
+})
+
+const makeEntry = Effect.fnUntraced(function* (first: Options, waitMs: number): Effect.fn.Return<Entry> {
+  const users = new Set<User>([first])
+  const scope = Scope.makeUnsafe()
+  const options: Options = {
+    ...first,
+    historyMs: () => Math.max(0, ...Array.from(users, (user) => user.historyMs())),
+    onDamage: (message) => {
+      for (const user of users) user.onDamage(message)
+    },
+    onClockWarning: (message) => {
+      for (const user of users) user.onClockWarning(message)
+    }
+  }
+  let isOpen = false
+  let inode: bigint | undefined
+  const opening = Effect.onExit(Scope.provide(openShared(options, waitMs), scope), () =>
+    Effect.sync(() => {
+      isOpen = true
+      inode = dataInode(first.directory)
+    })
+  )
+  // It belongs to none of the users: the first one may give up while others wait.
+  const fiber = yield* Effect.forkDetach(opening)
+  return {
+    users,
+    opened: Fiber.join(fiber),
+    close: Effect.andThen(Fiber.interrupt(fiber), Scope.close(scope, Exit.void)),
+    isCurrent: () => !isOpen || inode === dataInode(first.directory)
+  }
+})
+
+/** `waitMs`: how long to wait for another process that has the directory and does not answer. */
+export const useDirectory = (options: Options, waitMs: number): Effect.Effect<SharedDirectory, KvError, Scope.Scope> =>
+  Effect.gen(function* () {
+    const path = realPath(resolve(options.directory))
+    const enter = Effect.gen(function* () {
+      const found = entries().get(path)
+      const entry = found?.isCurrent() === true ? found : yield* makeEntry(options, waitMs)
+      entries().set(path, entry)
+      entry.users.add(options)
+      return entry
+    })
+    const leave = (entry: Entry) =>
+      Effect.suspend(() => {
+        entry.users.delete(options)
+        if (entry.users.size > 0) return Effect.void
+        if (entries().get(path) === entry) entries().delete(path)
+        return entry.close
+      })
+    const shared = yield* (yield* Effect.acquireRelease(enter, leave)).opened
+    shared.onHistory()
+    return shared
+  })

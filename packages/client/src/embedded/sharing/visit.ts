@@ -1,0 +1,61 @@
+/** Connects to the owner of a directory. It is imported when the directory is found to be locked. */
+import { Deferred, Effect, type Scope } from "effect"
+import { KvError } from "../../KvError.ts"
+import type { StorePart } from "../StorePart.ts"
+import { socketAddress } from "./door.ts"
+import { protocol } from "./Link.ts"
+import type { Welcome } from "./messages.ts"
+import { Owner } from "./Owner.ts"
+import { ownersParts } from "./ownersPart.ts"
+
+export interface Visit {
+  readonly owner: Owner
+  readonly pid: number
+  readonly parts: ReadonlyArray<StorePart>
+  /** Ends with the connection. */
+  readonly ended: Effect.Effect<void>
+}
+
+/** No process listens, or it has just stopped, or has too many connections to accept. */
+const passingCodes: ReadonlyArray<unknown> = ["ENOENT", "ECONNREFUSED", "ECONNRESET", "EPIPE", "EAGAIN", "ENOTSOCK"]
+
+/** Undefined if no owner listens. It waits for the greeting of an owner that is busy, so the caller needs a timeout. */
+export const visit = Effect.fnUntraced(function* (
+  directory: string
+): Effect.fn.Return<Visit | undefined, KvError, Scope.Scope> {
+  const refuse = (why: string, cause?: unknown) =>
+    new KvError({ reason: "refused", message: `cannot open the store in ${directory}: ${why}`, cause })
+  const noSocket = (error: unknown) =>
+    refuse(
+      `another process has this directory open, and its socket cannot be used: ${error}. Run both as the same user, on a local file system`,
+      error
+    )
+  const path = yield* Effect.mapError(socketAddress(directory), ({ cause }) => noSocket(cause))
+  const greeting = Deferred.makeUnsafe<Welcome | undefined, KvError>()
+  const ended = Deferred.makeUnsafe<void>()
+  const socket = yield* Effect.try({
+    try: () => process.getBuiltinModule("node:net").connect({ path }).unref(),
+    catch: noSocket
+  })
+  socket.on("error", (error: NodeJS.ErrnoException) => {
+    if (!passingCodes.includes(error.code)) Deferred.doneUnsafe(greeting, Effect.fail(noSocket(error)))
+  })
+  const owner = new Owner(
+    socket,
+    (welcome) => Deferred.doneUnsafe(greeting, Effect.succeed(welcome)),
+    () => {
+      Deferred.doneUnsafe(greeting, Effect.undefined)
+      Deferred.doneUnsafe(ended, Effect.void)
+    }
+  )
+  yield* Effect.addFinalizer(() => Effect.sync(() => owner.close()))
+  const welcome = yield* Deferred.await(greeting)
+  if (welcome === undefined) return undefined
+  const { pid } = welcome
+  if (welcome.protocol !== protocol) {
+    return yield* refuse(
+      `process ${pid} has this directory open with another version of reefkv (protocol ${welcome.protocol}, this one has ${protocol}); stop it, or use the same version in both`
+    )
+  }
+  return { owner, pid, parts: ownersParts(owner, welcome), ended: Deferred.await(ended) }
+})
