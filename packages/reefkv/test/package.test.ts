@@ -109,7 +109,7 @@ const connects = (runtime: Runtime, program: string): Promise<void> =>
 const keepsLock = async (runtime: Runtime): Promise<void> => {
   const directory = mkdtempSync(join(root, "store-"))
   expect(await outputOf(runtime, "lock.mjs", directory, ...runtime, "lock.mjs")).toBe(
-    "thread refused\nprocess refused\ncopy opened\ncopy after its thread opened\n"
+    "thread shared\nprocess shared\ncopy opened\ncopy after its thread opened\nusers 2n\n"
   )
 }
 
