@@ -1,5 +1,5 @@
 /** The configuration keys of a node: those of a store and [schedule]. [node] takes the place of their addresses and directories. */
-import { integer, type Key, list, text } from "./key.ts"
+import { choice, durationMs, integer, type Key, list, text } from "./key.ts"
 import { schedulerKeys } from "./schedulerKeys.ts"
 import { storeKeys } from "./storeKeys.ts"
 
@@ -21,7 +21,12 @@ export const nodeKeys = {
     ),
     peers: list(
       [],
-      "The hosts of the nodes that run schedulers; empty means this one alone. Other nodes run only a store. Short: --peers."
+      "The nodes that found the cluster, the same list on each; empty means this one alone. For a later node: any that run. Short: --peers."
+    ),
+    schedulers: choice(["3", "5"], "3", "How many nodes hold the group of schedulers. The others are standbys."),
+    replaceAfterMs: durationMs(
+      30_000,
+      "A scheduler that has been silent for this long, and at least 3s, loses its seat to a standby; 0s means never."
     ),
     storePort: port("storePort", 20_160, "The port of the store."),
     statusPort: port("statusPort", 20_180, "The store's port for /status, /metrics and /config.")

@@ -1,4 +1,4 @@
-/** A node is a store and, on the hosts of `node.peers`, a member of the group of schedulers. This derives the settings of both. */
+/** A node is a store, and a member or a standby of the group of schedulers. This derives the settings of both. */
 import { join } from "node:path"
 import { ConfigProblems, type nodeKeys, type Values } from "@reefkv/config"
 import { Effect } from "effect"
@@ -38,7 +38,7 @@ export const nodeParts = Effect.fnUntraced(function* (
   values: NodeValues,
   entries: ReadonlyArray<string>
 ): Effect.fn.Return<
-  { readonly address: string; readonly store: StoreValues; readonly member: SchedulerValues | undefined },
+  { readonly address: string; readonly store: StoreValues; readonly member: SchedulerValues },
   ConfigProblems
 > {
   const { log, node, raftstore, schedule, security, storage, tracing } = values
@@ -57,12 +57,6 @@ export const nodeParts = Effect.fnUntraced(function* (
       `node.data-dir: ${directory} has "${other}", which no node wrote: give the node its own directory`
     )
   }
-  const isMember = peers.includes(address)
-  if (!isMember && entries.includes("scheduler")) {
-    return yield* problem(
-      `node.peers: this node has run a scheduler, so list ${address} too. If it was removed, delete ${join(directory, "scheduler")}`
-    )
-  }
   const store: StoreValues = {
     server: {
       ...values.server,
@@ -71,7 +65,8 @@ export const nodeParts = Effect.fnUntraced(function* (
       advertiseAddr: "",
       statusAddr: addressOf(host, node.statusPort)
     },
-    pd: { endpoints: peers },
+    // The node knows the present members, and answers at once.
+    pd: { endpoints: [...new Set([address, ...peers])] },
     storage: { ...storage, dataDir: join(directory, "store") },
     log,
     tracing,
@@ -86,5 +81,5 @@ export const nodeParts = Effect.fnUntraced(function* (
     recovery: { clusterId: "" },
     schedule
   }
-  return { address, store, member: isMember ? member : undefined }
+  return { address, store, member }
 })

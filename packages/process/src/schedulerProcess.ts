@@ -2,7 +2,12 @@
 import { ConfigProblems, type schedulerKeys, type Values } from "@reefkv/config"
 import { Security } from "@reefkv/grpc"
 import { validateSchedulerConfig } from "@reefkv/scheduler"
-import { memberServerLayerInDirectory, SchedulerServer, schedulerServerLayerInDirectory } from "@reefkv/server"
+import {
+  type MemberServerOptions,
+  memberServerLayerInDirectory,
+  SchedulerServer,
+  schedulerServerLayerInDirectory
+} from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { Effect, Layer } from "effect"
 import { parseAddress } from "./address.ts"
@@ -54,12 +59,20 @@ export const schedulerProcess = (values: SchedulerValues, dashboardFiles?: Dashb
     })
   )
 
-/** As `schedulerProcess`, for a member of a group: `server.initial-cluster` is set. */
-export const memberProcess = (values: SchedulerValues, dashboardFiles?: DashboardOptions["files"]) =>
+/** As `schedulerProcess`, for a member of a group: `server.initial-cluster` is set. Those of a node are addresses that it has checked. */
+export const memberProcess = (
+  values: SchedulerValues,
+  dashboardFiles?: DashboardOptions["files"],
+  node?: MemberServerOptions["node"]
+) =>
   Layer.unwrap(
     Effect.gen(function* () {
       const { host, port } = yield* parseAddress("server.addr", values.server.addr)
-      const seats = yield* parseInitialCluster(values.server)
+      const seatAt = (address: string) => ({ name: address, address })
+      const seats =
+        node === undefined
+          ? yield* parseInitialCluster(values.server)
+          : { seat: seatAt(values.server.addr), initialMembers: values.server.initialCluster.map(seatAt), node }
       yield* obeyRules("schedule", values.schedule, validateSchedulerConfig)
       if (values.recovery.clusterId !== "") {
         const problem =

@@ -5,14 +5,14 @@
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { ConfigProblems, decodeConfig, nodeKeys } from "@reefkv/config"
 import { validateStoreConfig } from "@reefkv/core"
-import { MemberServer } from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import type { ClusterId } from "@reefkv/wire"
 import { Context, Effect, FileSystem, Layer, type Scope } from "effect"
 import { expandHome } from "./expandHome.ts"
 import { fileProblem } from "./fileProblem.ts"
+import { startNodeMember } from "./nodeMember.ts"
 import { type NodeValues, nodeParts } from "./nodeParts.ts"
-import { memberProcess } from "./schedulerProcess.ts"
+import type { memberProcess } from "./schedulerProcess.ts"
 import { obeyRules } from "./sectionRules.ts"
 import { StoreServer, storeProcess } from "./storeProcess.ts"
 
@@ -83,16 +83,17 @@ export const startNodeWith = Effect.fnUntraced(function* (
   const parts = yield* nodeParts(values, yield* entriesOf(expandHome(values.node.dataDir)))
   // Before the scheduler writes anything.
   yield* obeyRules("raftstore", parts.store.raftstore, validateStoreConfig)
-  const memberFailed =
-    parts.member === undefined
-      ? Effect.never
-      : Context.get(yield* Layer.build(memberProcess(parts.member, dashboardFiles)), MemberServer).failed
-  const store = Context.get(yield* Effect.raceFirst(Layer.build(storeProcess(parts.store)), memberFailed), StoreServer)
+  const member = yield* startNodeMember(values, parts, dashboardFiles)
+  // A store that has run serves its regions without a scheduler. A new one must not register where the node is refused.
+  const starting = Effect.andThen(member.mayStartStore, Layer.build(storeProcess(parts.store, parts.address)))
+  const store = Context.get(yield* Effect.raceFirst(starting, member.failed), StoreServer)
+  // This runs first. The regions' new leaders need the scheduler, so it must have moved before them.
+  yield* Effect.addFinalizer(() => member.retire)
   return {
     clusterId: store.clusterId,
     address: parts.address,
     endpoints: parts.store.pd.endpoints,
     store,
-    failed: Effect.raceFirst(Effect.andThen(store.stopped, Effect.never), memberFailed)
+    failed: Effect.raceFirst(Effect.andThen(store.stopped, Effect.never), member.failed)
   }
 })

@@ -38,7 +38,8 @@ const makeTracer = Effect.fnUntraced(function* (endpoint: string) {
   return yield* makeOtlpTracer({ url: endpoint, serviceName: "reefkv-store" })
 })
 
-export const storeProcess = (values: StoreValues) =>
+/** `nodeAddress`: of the node that the store is part of. */
+export const storeProcess = (values: StoreValues, nodeAddress?: string) =>
   Layer.unwrap(
     Effect.gen(function* () {
       const { server, storage } = values
@@ -61,6 +62,7 @@ export const storeProcess = (values: StoreValues) =>
           advertiseAddress: server.advertiseAddr === "" ? undefined : server.advertiseAddr,
           status,
           labels,
+          nodeAddress,
           tracer,
           release: version,
           gracefulShutdownMs: server.gracefulShutdownTimeoutMs,

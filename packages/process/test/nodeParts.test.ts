@@ -27,17 +27,20 @@ test("a listed host runs a scheduler and a store", () => {
   })
 })
 
-test("another host runs only a store, and one without peers is a group of one", () => {
-  expect(Effect.runSync(partsOf("h4", "h1")).member).toBeUndefined()
-  expect(Effect.runSync(partsOf("h4", "")).member?.server.initialCluster).toEqual(["h4:2379"])
+test("the store of a later node also asks its own node, and a node without peers is listed alone", () => {
+  expect(Effect.runSync(partsOf("h4", "h1")).store.pd.endpoints).toEqual(["h4:2379", "h1:2379"])
+  expect(Effect.runSync(partsOf("h4", "")).member.server.initialCluster).toEqual(["h4:2379"])
+})
+
+test("nodes that differ in their port let the system choose the other ports", () => {
+  expect(Effect.runSync(partsOf("h1:7001", "")).store.server).toMatchObject({ addr: "h1:0", statusAddr: "h1:0" })
 })
 
 test.each([
   ["0.0.0.0", "h1", [], "other nodes cannot connect"],
   ["h 1", "h1", [], 'expected a host or host:port, found "h 1"'],
   ["h1", "h1,h1:2379", [], "h1:2379 is listed twice"],
-  ["h1", "h1", ["data.sqlite"], "which no node wrote"],
-  ["h2", "h1", ["scheduler"], "this node has run a scheduler"]
+  ["h1", "h1", ["data.sqlite"], "which no node wrote"]
 ])("host %s with peers %s and the files %p is refused", (host, peers, entries, text) =>
   expect(Effect.runSync(Effect.flip(partsOf(host, peers, entries))).message).toContain(text)
 )

@@ -8,10 +8,32 @@ export type Member = Readonly<grouppb.Member>
 export type Seat = Pick<Member, "name" | "address">
 
 /** The member must not run. */
-export class GroupError extends Data.TaggedError("GroupError")<{ readonly message: string }> {}
-
-interface NoAnswer {
+export class GroupError extends Data.TaggedError("GroupError")<{
   readonly message: string
+  /** No group needs its directory any more. */
+  readonly isRemoved?: boolean
+  /** The message advises an empty directory. */
+  readonly needsEmptyDirectory?: boolean
+}> {}
+
+export const removedError = ({ name }: Seat): GroupError =>
+  new GroupError({
+    message: `scheduler ${name} was removed from its group: to join again, start it with an empty data directory`,
+    isRemoved: true
+  })
+
+export interface NoAnswer {
+  readonly message: string
+  /** The receiver does not accept the sender's certificate. */
+  readonly isDenial?: boolean
+}
+
+/** How nodes keep their group complete without an operator. */
+export interface Seating {
+  /** The size of the group. Further nodes are standbys. */
+  readonly seats: number
+  /** A member that has been silent for this long gives its seat to a standby. 0: never. */
+  readonly replaceAfterMs: number
 }
 
 /** Each call ends by itself, at the latest after `timeoutMs`. */

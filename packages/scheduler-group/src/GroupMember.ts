@@ -8,7 +8,6 @@
 import type { RouterService, StoreConfig, StoreStartError, WriteCommand } from "@reefkv/core"
 import { Engine, type EngineError, type Peek, RaftLog } from "@reefkv/engine"
 import {
-  admitScheduler,
   batchOf,
   type CommandLog,
   makeCommandLog,
@@ -22,8 +21,18 @@ import {
 } from "@reefkv/scheduler"
 import { type ClusterId, grouppb } from "@reefkv/wire"
 import { Cause, Clock, Context, Deferred, Effect, Random, type Scope } from "effect"
-import { discover, listOf } from "./discover.ts"
-import { GroupError, type GroupLinks, helloIntervalMs, type Member, type Seat, seatText } from "./GroupLinks.ts"
+import { checkSeat } from "./admit.ts"
+import { listOf } from "./askPeers.ts"
+import { discover } from "./discover.ts"
+import {
+  GroupError,
+  type GroupLinks,
+  helloIntervalMs,
+  type Member,
+  type Seat,
+  type Seating,
+  seatText
+} from "./GroupLinks.ts"
 import { GroupView } from "./GroupView.ts"
 import { greetOthers } from "./greet.ts"
 import { keepAlone } from "./keepAlone.ts"
@@ -31,6 +40,7 @@ import { type Leadership, makeLeadership, type Term, type Write } from "./Leader
 import { type Membership, makeMembership } from "./Membership.ts"
 import { emptyRoster, enterGroup, readIdentity, readRoster, regionId, writeIdentity } from "./records.ts"
 import { type MakeTransport, replicaConfig, startReplica } from "./replica.ts"
+import { makeStandby } from "./Standby.ts"
 
 /** A new leader waits until the window of its predecessor has passed. This one passes during the election. */
 const defaultTsoWindowMsMax = 1_000
@@ -40,9 +50,11 @@ const quietWaitMs = 3_000
 const idBits = 48
 
 export interface GroupMemberOptions<A> {
-  /** One of `initialMembers`. */
+  /** One of `initialMembers`, unless it is a node's. */
   readonly seat: Seat
   readonly initialMembers: ReadonlyArray<Seat>
+  /** Of a node. `storeClusterId`: the cluster of its store, if that has run. */
+  readonly node?: (Seating & { readonly storeClusterId?: ClusterId | undefined }) | undefined
   readonly config?: SchedulerOptions["config"]
   readonly replica?: Partial<StoreConfig>
   readonly tsoWindowMsMax?: number
@@ -56,12 +68,14 @@ export type MemberError = GroupError | SchedulerError | StoreStartError
 
 export interface GroupMember<A> extends Pick<Leadership<A>, "now" | "confirmed"> {
   readonly view: GroupView
-  /** 0 until the member is in a group. */
+  /** 0 until the member is in a group, or a standby of one. */
   clusterId(): ClusterId
   /** Undefined until the replica runs. */
   router(): RouterService | undefined
   /** False until a member that has joined has received the records. */
   hasRecords(): boolean
+  /** True for a node that knows its group and has no seat in it. */
+  isStandby(): boolean
   /** Why the member is in no group yet. */
   waitsFor(): string | undefined
   hello(request: grouppb.HelloRequest): grouppb.HelloResponse
@@ -70,29 +84,15 @@ export interface GroupMember<A> extends Pick<Leadership<A>, "now" | "confirmed">
   remove(id: number): Effect.Effect<void, SchedulerError>
   /** On the leader. Without an id: to the voter that is furthest ahead. */
   transferLeader(id?: number): Effect.Effect<void, SchedulerError>
+  /** Hands the leadership over, if it has it, and opens no term any more. The member goes on as a follower. */
+  readonly retire: Effect.Effect<void>
   /** Unsafe: see keepAlone.ts. */
   readonly keepAlone: Effect.Effect<void, SchedulerError>
-  /** Returns when the member is in a group, which may have no leader yet. */
+  /** Returns when the member is in a group, which may have no leader yet. A standby waits here for a seat. */
   readonly start: Effect.Effect<void, MemberError, Scope.Scope>
   /** Fails when the member cannot go on: it was removed, or its disk has failed. */
   readonly failed: Effect.Effect<never, MemberError>
 }
-
-/** The refusals of a member's start that need no other member. So they come before the files are opened. */
-export const admitMember = Effect.fnUntraced(function* (peek: Peek, seat: Seat, config?: SchedulerOptions["config"]) {
-  const identity = yield* readIdentity(peek)
-  if (identity === undefined) yield* admitScheduler(peek, config === undefined ? {} : { config })
-  else if (identity.group !== undefined) yield* checkSeat(identity.self, seat)
-})
-
-const checkSeat = (own: Seat, seat: Seat): Effect.Effect<void, GroupError> =>
-  seatText(own) === seatText(seat)
-    ? Effect.void
-    : Effect.fail(
-        new GroupError({
-          message: `the data directory is that of the member ${seatText(own)}, not of ${seatText(seat)}. To move a member, remove it and start it with an empty directory`
-        })
-      )
 
 const commandsOf = (commands: Parameters<CommandLog["write"]>[0]): ReadonlyArray<WriteCommand> =>
   batchOf(commands)
@@ -109,7 +109,7 @@ const notLeader = () => schedulerError("unavailable", "not leader")
 export const makeGroupMember = Effect.fnUntraced(function* <A>(
   options: GroupMemberOptions<A>
 ): Effect.fn.Return<GroupMember<A>, GroupError | SchedulerError, Engine | RaftLog> {
-  const { initialMembers, links, seat, tsoWindowMsMax = defaultTsoWindowMsMax } = options
+  const { initialMembers, links, node, seat, tsoWindowMsMax = defaultTsoWindowMsMax } = options
   const engine = yield* Engine
   const engines = yield* Effect.context<Engine | RaftLog>().pipe(Effect.map(Context.pick(Engine, RaftLog)))
   const clock = yield* Clock.Clock
@@ -124,7 +124,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
   const self: Member = { id, name: seat.name, address: seat.address }
   const view = new GroupView(self, nowMs)
   const failure = Deferred.makeUnsafe<never, MemberError>()
-  const clusterId = (): ClusterId => BigInt(identity?.group?.clusterId ?? 0)
+  const clusterId = (): ClusterId => BigInt(identity?.group?.clusterId ?? standby.clusterId() ?? 0)
   let greeter: string | undefined
   let wait: { readonly reason: string; readonly sinceMs: number; isLogged: boolean } | undefined
   let leadership: Leadership<A> | undefined
@@ -135,6 +135,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     Effect.map(writeIdentity(engine, next), () => {
       identity = next
     })
+  const standby = makeStandby(view, node && found?.standby, (next) => save({ self, standby: next }))
   const saveMayLackWrites = (mayLackWrites: boolean) =>
     Effect.suspend(() => save({ ...identity, self, mayLackWrites })).pipe(
       Effect.mapError(({ message }) => schedulerError("unavailable", message))
@@ -166,7 +167,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       }
       const roster = readRoster(engine) ?? emptyRoster
       view.onRoster(roster)
-      const own = makeMembership({ router, view, links, write, roster })
+      const own = makeMembership({ router, view, links, write, roster, seating: node })
       membership = own
       const scheduler = yield* makeScheduler({ config: options.config ?? {}, log, tsoWindowMsMax })
       yield* own.tend.pipe(
@@ -198,8 +199,8 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     Effect.suspend(() => {
       const damage = router.region(regionId)?.damage
       if (damage !== undefined) {
-        const message = `the scheduler's replica is damaged: ${damage}. Start it with an empty data directory, and the other members fill it`
-        return Effect.fail(new GroupError({ message }))
+        const message = `the scheduler's replica is damaged: ${damage}. The other members fill it again if you start it with an empty data directory`
+        return Effect.fail(new GroupError({ message, needsEmptyDirectory: true }))
       }
       const roster = readRoster(engine)
       if (roster !== undefined) view.onRoster(roster)
@@ -209,8 +210,13 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
   const start = Effect.gen(function* () {
     if (identity?.group === undefined) {
       const becomeReady = Effect.suspend(() => (identity === undefined ? save({ self }) : Effect.void))
-      const discovery = { self, initialMembers, ownClusterId, links, greeter: () => greeter, becomeReady, onWait }
-      identity = yield* enterGroup(engine, self, yield* discover(discovery))
+      const entrance = yield* discover({
+        ...{ self, initialMembers, ownClusterId, links, standby, becomeReady, onWait },
+        seats: node?.seats ?? 0,
+        storeClusterId: node?.storeClusterId,
+        greeter: () => greeter
+      })
+      identity = yield* enterGroup(engine, self, entrance)
       wait = undefined
     }
     const first = identity.group?.members ?? []
@@ -254,6 +260,8 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     clusterId,
     router: () => view.router,
     hasRecords: () => (view.router?.region(regionId)?.appliedIndex ?? 0) > 0,
+    isStandby: () => identity?.group === undefined && standby.clusterId() !== undefined,
+    retire: Effect.suspend(() => leadership?.retire(successor) ?? Effect.void),
     waitsFor: () => (view.router === undefined ? (wait?.reason ?? "the scheduler is starting") : undefined),
     now: () => leadership?.now(),
     confirmed,
@@ -277,14 +285,14 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
         leaderAddress: view.leader()?.address ?? ""
       })
     },
-    join: ({ clusterId: theirs, member }) =>
+    join: ({ clusterId: theirs, member, seats }) =>
       asLeader((members) =>
         theirs !== clusterId() || member === undefined || member.id === 0
           ? Effect.fail(schedulerError("refused", `the request does not name a member for cluster ${clusterId()}`))
-          : members.add(member)
+          : members.add(member, seats)
       ).pipe(
         Effect.match({
-          onSuccess: () => grouppb.JoinResponse.create({ members: [...view.members()] }),
+          onSuccess: (isMember) => grouppb.JoinResponse.create({ members: [...view.members()], hasNoSeat: !isMember }),
           onFailure: ({ message, reason }) =>
             grouppb.JoinResponse.create({ refusal: message, isTemporary: reason === "unavailable" })
         })

@@ -22,7 +22,9 @@ export class GroupView {
   router: RouterService | undefined
   /** The last one that was read. */
   roster: Roster = emptyRoster
-  private readonly known = new Map<number, { readonly member: Member; heardMs: number }>()
+  /** Of a standby: the leader that answered it last, or 0. */
+  followedId = 0
+  private readonly known = new Map<number, { readonly member: Member; readonly learntMs: number; heardMs: number }>()
   private readonly nowMs: () => number
 
   constructor(self: Member, nowMs: () => number) {
@@ -36,7 +38,7 @@ export class GroupView {
     for (const { address, id, name } of members) {
       if (this.known.has(id)) continue
       if (this.known.size >= addressesMax) this.forgetOthers()
-      this.known.set(id, { member: { id, name, address }, heardMs: Number.NEGATIVE_INFINITY })
+      this.known.set(id, { member: { id, name, address }, learntMs: this.nowMs(), heardMs: Number.NEGATIVE_INFINITY })
     }
   }
   private forgetOthers(): void {
@@ -56,6 +58,12 @@ export class GroupView {
     return this.known.get(id)?.member
   }
 
+  /** Since the member's last answer, or since this process has known it. */
+  silentMs(id: number): number {
+    const known = this.known.get(id)
+    return known === undefined || id === this.self.id ? 0 : this.nowMs() - Math.max(known.heardMs, known.learntMs)
+  }
+
   /** By name. Before the replica has its first snapshot: those of the roster. */
   members(): ReadonlyArray<MemberStatus> {
     const peers = this.router?.region(regionId)?.region.peers ?? []
@@ -72,7 +80,7 @@ export class GroupView {
 
   /** As Raft on this member knows it. It may have been deposed. */
   leader(): Member | undefined {
-    return this.member(this.router?.region(regionId)?.leaderPeerId ?? 0)
+    return this.member(this.router?.region(regionId)?.leaderPeerId ?? this.followedId)
   }
 
   problems(): ReadonlyArray<Problem> {

@@ -1,13 +1,17 @@
 /**
  * Changes of the members, on the leader and one at a time. A member joins as a learner. Learners that have caught up become
  * voters so that the number of voters is odd: two voters stop when either dies (docs/decisions/0010-voters-grow-by-two.md).
+ *
+ * Among nodes a member that is gone is replaced. Each step follows from the region's peers, so a new leader goes on with it:
+ *
+ *   a standby joins as a learner ─▶ it catches up ─▶ it and the gone voter swap roles in one joint change ─▶ that one is removed
  */
 import type { AdminRequest, RouterService } from "@reefkv/core"
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import { eraftpb, metapb, raft_cmdpb } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
-import { type GroupLinks, helloTimeoutMs, type Member, seatText } from "./GroupLinks.ts"
-import type { GroupView } from "./GroupView.ts"
+import { type GroupLinks, helloTimeoutMs, type Member, type Seating, seatText } from "./GroupLinks.ts"
+import type { GroupView, MemberStatus } from "./GroupView.ts"
 import type { Write } from "./Leadership.ts"
 import { encodeRecord, peerOf, type Roster, regionId, rosterKey } from "./records.ts"
 import { errorText, headerIn } from "./replica.ts"
@@ -23,10 +27,13 @@ const { AddLearnerNode, AddNode, RemoveNode } = eraftpb.ConfChangeType
 const { Learner, Voter } = metapb.PeerRole
 
 export interface Membership {
-  /** Replaces a member with the same name and address: its directory was wiped. */
-  add(member: Member): Effect.Effect<void, SchedulerError>
+  /**
+   * Replaces a member with the same name and address: its directory was wiped. With `seats` above 0 it returns false, and adds
+   * no member, if that many are not gone.
+   */
+  add(member: Member, seats: number): Effect.Effect<boolean, SchedulerError>
   remove(id: number): Effect.Effect<void, SchedulerError>
-  /** One step towards an odd number of voters, and a roster that agrees with the region. */
+  /** One step towards an odd number of voters, none of them gone, and a roster that agrees with the region. */
   readonly tend: Effect.Effect<void, SchedulerError>
 }
 
@@ -37,13 +44,16 @@ export const makeMembership = (parts: {
   readonly write: Write
   /** As the term has loaded it. */
   readonly roster: Roster
+  readonly seating: Seating | undefined
 }): Membership => {
-  const { links, router, view, write } = parts
+  const { links, router, seating, view, write } = parts
   let { roster } = parts
   const oneAtATime = Semaphore.makeUnsafe(1)
   const peers = () => router.region(regionId)?.region.peers ?? []
   const isPeer = ({ id }: Member) => peers().some((peer) => peer.id === id)
   const refuse = (message: string) => schedulerError("refused", message)
+  const replaceAfterMs = seating?.replaceAfterMs || Number.POSITIVE_INFINITY
+  const isGone = ({ id, isHealthy }: MemberStatus) => !isHealthy && view.silentMs(id) >= replaceAfterMs
 
   const admin = (command: AdminRequest["command"]) =>
     Effect.flatMap(
@@ -53,11 +63,9 @@ export const makeMembership = (parts: {
           ? Effect.void
           : Effect.fail(schedulerError("unavailable", `the members cannot be changed now: ${errorText(done)}`))
     )
-  const change = (changeType: eraftpb.ConfChangeType, changed: ReadonlyArray<metapb.Peer>) =>
-    admin({
-      type: "changePeers",
-      changes: changed.map((peer) => raft_cmdpb.ChangePeerRequest.create({ changeType, peer }))
-    })
+  const changeTo = (changeType: eraftpb.ConfChangeType, peer: metapb.Peer) =>
+    raft_cmdpb.ChangePeerRequest.create({ changeType, peer })
+  const change = (...changes: ReadonlyArray<raft_cmdpb.ChangePeerRequest>) => admin({ type: "changePeers", changes })
   const save = (next: Roster) =>
     Effect.map(write([{ type: "put", cf: "default", key: rosterKey, value: encodeRecord(next) }]), () => {
       roster = next
@@ -81,19 +89,25 @@ export const makeMembership = (parts: {
   const remove = Effect.fnUntraced(function* (id: number) {
     const peer = peers().find((one) => one.id === id)
     if (peer === undefined) return yield* schedulerError("notFound", `no member has the id ${id}`)
-    yield* change(RemoveNode, [peer])
+    yield* change(changeTo(RemoveNode, peer))
     yield* settle
     yield* Effect.logInfo(`scheduler ${view.member(id)?.name ?? id} is removed from the group`)
   })
 
-  const add = Effect.fnUntraced(function* (member: Member) {
-    if (isPeer(member)) return
-    if (roster.removed.some(({ id }) => id === member.id)) return yield* refuse("it was removed from the group")
+  const add = Effect.fnUntraced(function* (member: Member, seats: number) {
+    if (isPeer(member)) return true
+    // The member reads that in the answer to its next greeting.
+    if (roster.removed.some(({ id }) => id === member.id)) {
+      return yield* schedulerError("unavailable", "it was removed from the group")
+    }
     const rivals = roster.members.filter(({ address, name }) => name === member.name || address === member.address)
     const other = rivals.find((rival) => seatText(rival) !== seatText(member))
     if (other !== undefined) {
       return yield* refuse(`the member ${seatText(other)} has its name or its address: remove that one first`)
     }
+    const staying = view.members().filter((one) => !isGone(one) && one.address !== member.address)
+    const isFull = staying.length >= Math.max(seats, seating?.seats ?? 0) || roster.members.length >= membersMax
+    if (seats > 0 && rivals.length === 0 && isFull) return false
     if (roster.members.length - rivals.length >= membersMax) {
       return yield* refuse(`the group has ${membersMax} members already: remove one first`)
     }
@@ -106,30 +120,50 @@ export const makeMembership = (parts: {
     for (const { id } of rivals) yield* remove(id)
     const joining = [...roster.joining.filter(({ id }) => id !== member.id), member].slice(-membersMax)
     yield* save({ ...roster, joining })
-    yield* change(AddLearnerNode, [peerOf(member.id, Learner)])
+    yield* change(changeTo(AddLearnerNode, peerOf(member.id, Learner)))
     yield* settle
     yield* Effect.logInfo(`scheduler ${member.name} has joined the group`)
+    return true
   })
 
-  const promote = Effect.gen(function* () {
-    const members = view.members()
-    const voters = members.filter(({ isVoter }) => isVoter).length
-    const wanted = voters % 2 === 0 ? 1 : 2
+  /** The learners that could vote. */
+  const readyLearners = (): ReadonlyArray<MemberStatus> => {
     const commit = router.region(regionId)?.commitIndex ?? 0
     const hasCaughtUp = (id: number) =>
       router
         .progress(regionId)
         .some(({ matchIndex, peerId, state }) => peerId === id && state === "replicate" && matchIndex > commit - lagMax)
-    const ready = members.filter(({ id, isHealthy, isVoter }) => !isVoter && isHealthy && hasCaughtUp(id))
+    return view.members().filter(({ id, isHealthy, isVoter }) => !isVoter && isHealthy && hasCaughtUp(id))
+  }
+
+  const replace = Effect.gen(function* () {
+    const gone = view.members().filter(isGone)
+    const learner = gone.find(({ isVoter }) => !isVoter)
+    if (learner !== undefined) return yield* remove(learner.id)
+    const [old] = gone
+    const [next] = readyLearners()
+    if (old === undefined || next === undefined) return
+    yield* change(changeTo(AddNode, peerOf(next.id)), changeTo(AddLearnerNode, peerOf(old.id, Learner)))
+    const seconds = Math.round(view.silentMs(old.id) / 1_000)
+    yield* Effect.logWarning(`scheduler ${old.name} has not answered for ${seconds} s: ${next.name} takes its seat`)
+    yield* settle
+    yield* remove(old.id)
+  })
+
+  const promote = Effect.gen(function* () {
+    const voters = view.members().filter(({ isVoter }) => isVoter).length
+    const wanted = voters % 2 === 0 ? 1 : 2
+    const ready = readyLearners()
     if (ready.length < wanted || voters + wanted > votersMax) return
-    yield* change(
-      AddNode,
-      ready.slice(0, wanted).map(({ id }) => peerOf(id))
-    )
+    yield* change(...ready.slice(0, wanted).map(({ id }) => changeTo(AddNode, peerOf(id))))
     yield* settle
     yield* Effect.logInfo(`the group of schedulers has ${voters + wanted} voters`)
   })
 
-  const settled = (effect: Effect.Effect<void, SchedulerError>) => oneAtATime.withPermit(Effect.andThen(settle, effect))
-  return { add: (member) => settled(add(member)), remove: (id) => settled(remove(id)), tend: settled(promote) }
+  const settled = <A>(effect: Effect.Effect<A, SchedulerError>) => oneAtATime.withPermit(Effect.andThen(settle, effect))
+  return {
+    add: (member, seats) => settled(add(member, seats)),
+    remove: (id) => settled(remove(id)),
+    tend: settled(Effect.andThen(replace, promote))
+  }
 }

@@ -2,37 +2,33 @@
  * How a directory that belongs to no group enters one. It asks all initial members, in rounds:
  *
  *   one of them knows a group ─┬─ this directory is among its founders ─▶ it starts as one of them
- *                              └─ otherwise ────────────────────────────▶ it asks the leader to join
+ *                              └─ otherwise it asks the leader to join ─▶ a node that gets no seat is a standby, and asks on
  *   all answer, none knows one ─┬─ one has the records of a scheduler ──▶ that one founds a group of one
- *                               └─ all are empty ─▶ each saves its id ──▶ the first by name founds a group of all
+ *                               └─ all are empty ─▶ each saves its id ──▶ the first by name founds the group
  *
  * A wiped directory has a new id, so it never votes as the member that it was. It cannot found a second cluster either: a
  * group serves only when a majority has its founding on disk, and these members then answer that they know a group.
  */
 import { randomClusterId } from "@reefkv/scheduler"
-import type { ClusterId, grouppb } from "@reefkv/wire"
+import type { ClusterId } from "@reefkv/wire"
 import { Clock, Effect, Result } from "effect"
-import {
-  GroupError,
-  type GroupLinks,
-  helloIntervalMs,
-  helloTimeoutMs,
-  type Member,
-  type Seat,
-  seatText
-} from "./GroupLinks.ts"
+import { type Answer, type Applicant, askPeers, checkRound, isListed, type Round, silenceText } from "./askPeers.ts"
+import { GroupError, type GroupLinks, helloIntervalMs, type Member, removedError } from "./GroupLinks.ts"
 import type { Entrance } from "./records.ts"
+import type { Standby } from "./Standby.ts"
 
 const roundPauseMs = 100
-const joinTimeoutMs = 10_000
+const joinTimeoutMs = 3_000
 /** An empty directory that is listed alone waits this long: a group that has its address greets it meanwhile. */
 const aloneWaitMs = 4 * helloIntervalMs
 
-export interface Discovery<E> {
+export interface Discovery<E> extends Pick<Applicant, "initialMembers" | "ownClusterId"> {
   readonly self: Member
-  readonly initialMembers: ReadonlyArray<Seat>
-  /** The cluster of the scheduler that ran alone in this directory. */
-  readonly ownClusterId: ClusterId | undefined
+  /** Of a node: the size of the group. 0: every initial member is a founder, and a later one always joins. */
+  readonly seats: number
+  /** Of a node's store. */
+  readonly storeClusterId: ClusterId | undefined
+  readonly standby: Standby<E>
   readonly links: GroupLinks
   /** The address of a member of a group that has greeted this process. */
   readonly greeter: () => string | undefined
@@ -41,71 +37,83 @@ export interface Discovery<E> {
   readonly onWait: (reason: string) => Effect.Effect<void>
 }
 
-export const listOf = (seats: ReadonlyArray<Seat>): Array<string> => seats.map(seatText).sort()
-
-interface Answer extends grouppb.HelloResponse {
-  readonly address: string
-}
 const refuse = (message: string) => new GroupError({ message })
+
+/** A string is the reason to wait. Undefined: the group needs no further member. */
+type Outcome = Entrance | string | undefined
 
 export const discover = Effect.fnUntraced(function* <E>(
   discovery: Discovery<E>
 ): Effect.fn.Return<Entrance, GroupError | E> {
-  const { greeter, initialMembers, links, self } = discovery
+  const { greeter, initialMembers, links, ownClusterId, self, standby } = discovery
   const startedNanos = yield* Clock.monotonicTimeNanos
   for (;;) {
-    const addresses = new Set([...initialMembers.map(({ address }) => address), greeter() ?? self.address])
-    const answers: Array<Answer> = []
-    const silent: Array<string> = []
-    const ask = Effect.fnUntraced(function* (address: string) {
-      const result = yield* Effect.result(links.hello(address, { clusterId: 0n, sender: self }, helloTimeoutMs))
-      if (address === self.address) {
-        // A machine may be unable to reach its own advertised address.
-        if (Result.isFailure(result) || result.success.receiver?.id === self.id) return
-        return yield* refuse(`another scheduler answers at ${address}: each member needs an address of its own`)
-      }
-      if (Result.isSuccess(result)) answers.push({ ...result.success, address })
-      else silent.push(`${address} (${result.failure.message})`)
-    })
-    yield* Effect.forEach(addresses, ask, { concurrency: "unbounded", discard: true })
-    const inGroup = answers.filter(({ clusterId }) => clusterId !== 0n)
+    const seats = [...initialMembers, ...standby.members(), self]
+    const addresses = new Set([...seats.map(({ address }) => address), greeter() ?? self.address])
+    const all = yield* askPeers(links, addresses, { clusterId: standby.clusterId() ?? 0n, sender: self })
+    // A machine may be unable to reach its own advertised address.
+    if (all.answers.some(({ address, receiver }) => address === self.address && receiver?.id !== self.id)) {
+      return yield* refuse(`another scheduler answers at ${self.address}: each member needs an address of its own`)
+    }
+    const isOther = ({ address }: { readonly address: string }) => address !== self.address
+    const round: Round = { answers: all.answers.filter(isOther), silent: all.silent.filter(isOther) }
+    const knownClusterId = standby.clusterId() ?? discovery.storeClusterId
+    const applicant = { seat: self, initialMembers, ownClusterId, knownClusterId }
+    // A standby serves its cluster, whatever has become of the addresses in its list.
+    if (standby.clusterId() === undefined) yield* checkRound(applicant, round)
+    const inGroup = round.answers.filter(({ clusterId }) => clusterId !== 0n)
+    const ofCluster = inGroup.filter(({ clusterId }) => clusterId === (knownClusterId ?? clusterId))
+    standby.onAnswers(ofCluster)
     const waitedMs = Number((yield* Clock.monotonicTimeNanos) - startedNanos) / 1e6
-    const outcome = yield* inGroup.length > 0 ? enter(discovery, inGroup) : found(discovery, answers, silent, waitedMs)
-    if (typeof outcome !== "string") return outcome
-    yield* discovery.onWait(outcome)
-    yield* Effect.sleep(roundPauseMs)
+    const mayFound = inGroup.length === 0 && isListed(applicant) && standby.clusterId() === undefined
+    const outcome: Outcome =
+      ofCluster.length > 0
+        ? yield* enter(discovery, ofCluster, round)
+        : mayFound
+          ? yield* found(discovery, round, waitedMs)
+          : noGroupText(knownClusterId, round)
+    if (typeof outcome === "object") return outcome
+    if (outcome !== undefined) {
+      standby.onNoLeader()
+      yield* discovery.onWait(outcome)
+    }
+    yield* Effect.sleep(outcome === undefined ? helloIntervalMs : roundPauseMs)
   }
 })
 
-/** A string is the reason to wait. */
+const noGroupText = (clusterId: ClusterId | undefined, round: Round): string =>
+  `no peer knows ${clusterId === undefined ? "a cluster, and only listed peers found one" : `cluster ${clusterId}`}${
+    round.silent.length === 0 ? "" : `; no answer from ${silenceText(round)}`
+  }`
+
 const enter = Effect.fnUntraced(function* <E>(
-  { links, ownClusterId, self }: Discovery<E>,
-  answers: ReadonlyArray<Answer>
-): Effect.fn.Return<Entrance | string, GroupError> {
-  const { address, clusterId } = answers[0]!
-  if (ownClusterId !== undefined) {
-    return yield* refuse(
-      `the data directory is that of a single scheduler of cluster ${ownClusterId}, but ${address} is already in a group of cluster ${clusterId}: only an empty directory can join it`
-    )
-  }
-  const other = answers.find((answer) => answer.clusterId !== clusterId)
-  if (other !== undefined) {
-    return yield* refuse(
-      `${address} belongs to cluster ${clusterId}, ${other.address} to cluster ${other.clusterId}: list the members of one cluster`
-    )
-  }
+  { becomeReady, links, seats, self, standby }: Discovery<E>,
+  answers: ReadonlyArray<Answer>,
+  { silent }: Round
+): Effect.fn.Return<Outcome, GroupError | E> {
+  const { clusterId } = answers[0]!
+  if (answers.some(({ removed }) => removed.some(({ id }) => id === self.id))) return yield* removedError(self)
   const founders = answers.find(({ founders }) => founders.some(({ id }) => id === self.id))?.founders
   if (founders !== undefined) return { clusterId, members: founders, isFounder: true }
   const leaders = new Set(answers.map(({ leaderAddress }) => leaderAddress))
-  let reason = "the group that this member must join has no leader"
+  let reason =
+    "the group has no leader: a majority of its members must run with their directories. If they are lost for good, see `ctl member keep-alone`"
   for (const leader of leaders) {
     if (leader === "" || leader === self.address) continue
-    const result = yield* Effect.result(links.join(leader, { clusterId, member: self }, joinTimeoutMs))
+    const known = silent.find(({ address }) => address === leader)
+    if (known === undefined && seats > 0) yield* becomeReady
+    const result = known
+      ? Result.fail(known.error)
+      : yield* Effect.result(links.join(leader, { clusterId, member: self, seats }, joinTimeoutMs))
     if (Result.isFailure(result)) {
       reason = `the leader ${leader} does not answer: ${result.failure.message}`
       continue
     }
-    const { isTemporary, members, refusal } = result.success
+    const { hasNoSeat, isTemporary, members, refusal } = result.success
+    if (hasNoSeat) {
+      const removed = answers.find(({ address }) => address === leader)?.removed ?? []
+      return yield* Effect.as(standby.follow({ clusterId, leader, members, removed }), undefined)
+    }
     if (refusal === "") return { clusterId, members, isFounder: false }
     reason = `${leader} does not accept this member: ${refusal}`
     if (!isTemporary) return yield* refuse(reason)
@@ -114,38 +122,27 @@ const enter = Effect.fnUntraced(function* <E>(
 })
 
 const found = Effect.fnUntraced(function* <E>(
-  { becomeReady, greeter, initialMembers, ownClusterId, self }: Discovery<E>,
-  answers: ReadonlyArray<Answer>,
-  silent: ReadonlyArray<string>,
+  { becomeReady, greeter, initialMembers, ownClusterId, seats, self, storeClusterId }: Discovery<E>,
+  round: Round,
   waitedMs: number
-): Effect.fn.Return<Entrance | string, GroupError | E> {
-  const own = listOf(initialMembers).join(",")
-  for (const { address, initialMembers: listed, receiver } of answers) {
-    if (listed.join(",") !== own) {
-      return yield* refuse(
-        `the initial members differ: ${own} here, but ${listed.join(",")} at ${address}. Give all the same list`
-      )
-    }
-    if (receiver?.address !== address) {
-      return yield* refuse(`the member of ${receiver?.address} answers at ${address}: each needs an address of its own`)
-    }
-  }
-  const withRecords = answers.find(({ hasRecords }) => hasRecords)
-  if (ownClusterId !== undefined && withRecords !== undefined) {
-    return yield* refuse(
-      `this directory and that of ${withRecords.address} both have the data of a scheduler: all but one must be empty`
-    )
-  }
-  if (silent.length > 0) return `all initial members must answer; no answer from ${silent.toSorted().join(", ")}`
+): Effect.fn.Return<Outcome, GroupError | E> {
+  const { answers, silent } = round
+  if (silent.length > 0) return `all initial members must answer; no answer from ${silenceText(round)}`
   if (ownClusterId !== undefined) return { clusterId: ownClusterId, members: [self], isFounder: true }
+  const withRecords = answers.find(({ hasRecords }) => hasRecords)
   if (withRecords !== undefined) return `${withRecords.address} founds the group with its data`
   if (initialMembers.length === 1 && (waitedMs < aloneWaitMs || greeter() !== undefined)) {
     return "a group may already have this address"
   }
+  if (storeClusterId !== undefined) {
+    return yield* refuse(
+      `this node's store belongs to cluster ${storeClusterId}, but no peer has the scheduler's data of that cluster. Put the data back, or rebuild it: run \`reefkv scheduler --recovery.cluster-id ${storeClusterId}\` in a node's folder for the scheduler, with all stores. For a new cluster, start with an empty directory`
+    )
+  }
   yield* becomeReady
-  const members = [self, ...answers.flatMap(({ receiver }) => receiver ?? [])].sort((a, b) =>
-    a.name < b.name ? -1 : 1
-  )
-  if (members[0] !== self || !answers.every(({ isReady }) => isReady)) return "the group is being founded"
-  return { clusterId: yield* randomClusterId, members, isFounder: true }
+  const all = [self, ...answers.flatMap(({ receiver }) => receiver ?? [])].sort((a, b) => (a.name < b.name ? -1 : 1))
+  const unready = answers.find(({ isReady }) => !isReady)
+  if (unready !== undefined) return `the group is being founded, and ${unready.address} is not ready`
+  if (all[0] !== self) return "the group is being founded"
+  return { clusterId: yield* randomClusterId, members: seats === 0 ? all : all.slice(0, seats), isFounder: true }
 })

@@ -4,7 +4,7 @@
  */
 import type { ClusterId } from "@reefkv/wire"
 import { Effect, Result } from "effect"
-import { GroupError, type GroupLinks, helloIntervalMs, helloTimeoutMs, type Seat } from "./GroupLinks.ts"
+import { GroupError, type GroupLinks, helloIntervalMs, helloTimeoutMs, removedError, type Seat } from "./GroupLinks.ts"
 import type { GroupView } from "./GroupView.ts"
 
 export const greetOthers = Effect.fnUntraced(function* (parts: {
@@ -27,11 +27,7 @@ export const greetOthers = Effect.fnUntraced(function* (parts: {
     const answer = result.success
     if (answer.clusterId !== clusterId) return void foreign.push({ address, clusterId: answer.clusterId })
     ownAnswers++
-    if (answer.removed.some(({ id }) => id === self.id)) {
-      return yield* new GroupError({
-        message: `scheduler ${self.name} was removed from its group: to join again, start it with an empty data directory`
-      })
-    }
+    if (answer.removed.some(({ id }) => id === self.id)) return yield* removedError(self)
     view.learn(answer.members)
     if (answer.receiver !== undefined) view.onHeard(answer.receiver)
   })

@@ -1,8 +1,8 @@
 /** The package's exports; see README.md. */
 
-export { GroupError, type GroupLinks, type Member, type Seat } from "./GroupLinks.ts"
+export { admitMember, admitNode } from "./admit.ts"
+export { GroupError, type GroupLinks, type Member, type Seat, type Seating } from "./GroupLinks.ts"
 export {
-  admitMember,
   type GroupMember,
   type GroupMemberOptions,
   type MemberError,

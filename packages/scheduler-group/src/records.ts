@@ -20,17 +20,21 @@ export const rosterKey: Uint8Array = Buffer.from("group/members")
 const MemberRecord = Schema.Struct({ id: Schema.Int, name: Schema.String, address: Schema.String })
 const Members = Schema.Array(MemberRecord)
 
+const ClusterIdText = Schema.String.check(Schema.isPattern(/^[1-9]\d*$/))
+
 const Identity = Schema.Struct({
   self: MemberRecord,
   /** Absent while the member only waits for the founding. */
   group: Schema.optionalKey(
     Schema.Struct({
-      clusterId: Schema.String.check(Schema.isPattern(/^[1-9]\d*$/)),
+      clusterId: ClusterIdText,
       /** The members when this one became one: their addresses are needed before the roster has arrived. */
       members: Members,
       isFounder: Schema.Boolean
     })
   ),
+  /** Of a node without a seat: the group as it last knew it. */
+  standby: Schema.optionalKey(Schema.Struct({ clusterId: ClusterIdText, members: Members })),
   /** The other members were given up, and with them perhaps the last limits of ids and timestamps. */
   mayLackWrites: Schema.optionalKey(Schema.Boolean)
 })

@@ -178,3 +178,44 @@ test("a probe is refused like a start, and changes nothing if it is not", () =>
       expect(yield* service.getStore(5)).toEqual(before)
     })
   ))
+
+test("a store whose old address refuses connections registers at a new one at once", () =>
+  run(
+    Effect.gen(function* () {
+      const { restart, service } = yield* cluster()
+      const waiting = yield* fork(restart(4, { endedAt: addressOf(9) }, addressOf(8)))
+      yield* restart(5, { endedAt: addressOf(5) }, addressOf(9))
+      expect((yield* service.getStore(5)).store.address).toBe(addressOf(9))
+      expect(waiting.pollUnsafe()).toBeUndefined()
+    })
+  ))
+
+/** Store `id` is that of the node `n<id>`. `wiped` registers the store of the same node with an empty directory. */
+const nodes = Effect.fnUntraced(function* () {
+  const { beat, service } = yield* cluster()
+  for (const id of ids) yield* service.putStore(makeStore(id, { run: runOf(), nodeAddress: `n${id}` }))
+  const wiped = (id) =>
+    service.putStore(makeStore(id + 10, { address: addressOf(id), nodeAddress: `n${id}`, run: runOf({ starts: 0 }) }))
+  const tombstones = Effect.map(service.stores, (all) =>
+    all.filter(({ store }) => store.state === metapb.StoreState.Tombstone).map(({ store }) => store.id)
+  )
+  return { beat, tombstones, wiped }
+})
+
+test("a wiped node gives up its old store, but not one that runs or that a quorum needs", () =>
+  run(
+    Effect.gen(function* () {
+      const { beat, tombstones, wiped } = yield* nodes()
+      const twin = yield* fork(refusalOf(wiped(5)))
+      yield* beat(2, ids)
+      expect((yield* Fiber.join(twin)).message).toContain("another node runs at n5")
+      yield* beat(4, [1])
+      expect(yield* refusalOf(wiped(5))).toMatchObject({ reason: "unavailable", message: expect.stringMatching(/silent stores 4$/) })
+      expect(yield* tombstones).toEqual([])
+      yield* beat(1, [1, 4])
+      yield* wiped(5)
+      yield* beat(4, [1])
+      expect((yield* refusalOf(wiped(4))).message).toContain("ctl unsafe remove-failed-stores 4")
+      expect(yield* tombstones).toEqual([5])
+    })
+  ))

@@ -1,4 +1,5 @@
 export * from "@reefkv/grpc"
+export { GroupError } from "@reefkv/scheduler-group"
 export { Client } from "./access/Client.ts"
 export { type AccessRules, Clients } from "./access/Clients.ts"
 export { CertificateGrant, decodeStrictly } from "./access/Grant.ts"
@@ -16,6 +17,7 @@ export {
   MemberServer,
   type MemberServerOptions
 } from "./memberServer.ts"
+export { listen } from "./port/OnePort.ts"
 export { readEventStream } from "./port/readEventStream.ts"
 export {
   layer as schedulerServerLayer,

@@ -6,13 +6,20 @@ import type { Socket } from "node:net"
 import { type Engine, type EngineFactory, emptyPeek, type RaftLog, type StoreFiles } from "@reefkv/engine"
 import { type ListenError, Security } from "@reefkv/grpc"
 import { SchedulerEvents, type SchedulerOptions, type SchedulerServiceShape } from "@reefkv/scheduler"
-import { admitMember, type MemberError, makeGroupMember, type Seat } from "@reefkv/scheduler-group"
-import { Clock, Context, Effect, Exit, Fiber, FiberSet, Layer, type Scope } from "effect"
+import {
+  admitMember,
+  admitNode,
+  type GroupMemberOptions,
+  type MemberError,
+  makeGroupMember,
+  type Seat
+} from "@reefkv/scheduler-group"
+import { Clock, Context, Effect, Exit, Fiber, FiberSet, Layer, Scope } from "effect"
 import type { Clients } from "./access/Clients.ts"
 import { isDashboardPath } from "./dashboard/Dashboard.ts"
 import { foreignRequest } from "./dashboard/guard.ts"
 import { makeProcessEvents, recordedBy } from "./events/ProcessEvent.ts"
-import type { MemberPort, Served } from "./group/Dispatch.ts"
+import { leaderOf, type MemberPort, type Served } from "./group/Dispatch.ts"
 import { memberBindings, toPdMember } from "./group/memberBindings.ts"
 import { memberHttp } from "./group/memberHttp.ts"
 import { makePeers } from "./group/Peers.ts"
@@ -31,9 +38,11 @@ import { listen, type OnePort } from "./port/OnePort.ts"
 import { GrpcTransport } from "./store/transport/index.ts"
 
 export interface MemberServerOptions extends Pick<PdServerOptions, "host" | "port" | "dashboard"> {
-  /** The name and the advertised address; one of `initialMembers`. */
+  /** The name and the advertised address; one of `initialMembers`, unless it is a node's. */
   readonly seat: Seat
   readonly initialMembers: ReadonlyArray<Seat>
+  /** With it the layer is built as soon as the port is open: a node may never get a seat, and its store need not wait for one. */
+  readonly node?: GroupMemberOptions<Served>["node"]
   readonly config?: SchedulerOptions["config"]
   /** Which clients are servers, where the port's own rules give every certificate all rights. */
   readonly peers?: Clients | undefined
@@ -42,6 +51,10 @@ export interface MemberServerOptions extends Pick<PdServerOptions, "host" | "por
 export interface MemberServerService extends PdServer {
   /** Fails when the member cannot go on: it was removed, or its disk has failed. */
   readonly failed: Effect.Effect<never, MemberError>
+  /** Waits until the member knows a leader. */
+  readonly isLed: Effect.Effect<void>
+  /** Hands the leadership over, ahead of the scope's end. */
+  readonly retire: Effect.Effect<void>
 }
 
 export class MemberServer extends Context.Service<MemberServer, MemberServerService>()("@reefkv/server/MemberServer") {}
@@ -50,7 +63,7 @@ export class MemberServer extends Context.Service<MemberServer, MemberServerServ
 const makeMemberServer = Effect.fnUntraced(function* (
   options: MemberServerOptions
 ): Effect.fn.Return<MemberServerService, ListenError | MemberError, Engine | RaftLog | Scope.Scope> {
-  const { config, initialMembers, seat } = options
+  const { config, initialMembers, node, seat } = options
   const pdOptions: PdServerOptions = { ...options, advertiseAddress: seat.address }
   const clock = yield* Clock.Clock
   const { tls } = yield* Security
@@ -85,7 +98,7 @@ const makeMemberServer = Effect.fnUntraced(function* (
 
   const peers = yield* makePeers
   const transport = GrpcTransport.make()
-  const member = yield* makeGroupMember({ seat, initialMembers, config, links: peers, transport, serve })
+  const member = yield* makeGroupMember({ seat, initialMembers, node, config, links: peers, transport, serve })
   const port: MemberPort = { member, run: yield* FiberSet.makeRuntime<never, unknown, unknown>() }
   const refusalOfPage = (request: HttpRequest) => {
     if (!isDashboardPath(request.path)) return foreignPageRefusal(request)
@@ -99,10 +112,25 @@ const makeMemberServer = Effect.fnUntraced(function* (
     },
     pdOptions
   )
-  yield* Effect.provideService(member.start, SchedulerEvents, recordedBy(events, yield* SchedulerEvents))
+  const start = member.start.pipe(
+    Effect.provideService(SchedulerEvents, recordedBy(events, yield* SchedulerEvents)),
+    // It closes after the fiber that starts the member is interrupted.
+    Scope.provide(yield* Scope.fork(yield* Effect.scope))
+  )
+  const starting = yield* Effect.forkScoped(start)
+  if (node === undefined) yield* Fiber.join(starting)
   const { address: advertiseAddress } = seat
-  const url = `${scheme}://${advertiseAddress}`
-  return { ...onePort, clusterId: member.clusterId(), advertiseAddress, url, failed: member.failed }
+  return {
+    ...onePort,
+    get clusterId() {
+      return member.clusterId()
+    },
+    advertiseAddress,
+    url: `${scheme}://${advertiseAddress}`,
+    failed: Effect.andThen(Fiber.join(starting), member.failed),
+    isLed: Effect.asVoid(leaderOf(member)),
+    retire: member.retire
+  }
 })
 
 export const layer = (
@@ -110,7 +138,7 @@ export const layer = (
 ): Layer.Layer<MemberServer, ListenError | MemberError, Engine | RaftLog> =>
   Layer.effect(MemberServer, makeMemberServer(options))
 
-/** As `layer`, but it opens the files itself, after the checks that need no other member. */
+/** As `layer`, but it opens the files itself, after the checks. */
 export const layerInDirectory = (
   options: MemberServerOptions,
   factory: EngineFactory,
@@ -122,6 +150,9 @@ export const layerInDirectory = (
       yield* admitMember(peek, options.seat, options.config)
       const turnAway = (socket: Socket) => void socket.destroy()
       yield* listen({ host: options.host, port: options.port, onGrpc: turnAway, onHttp: turnAway })
+      if (options.node !== undefined) {
+        yield* admitNode(peek, { ...options, storeClusterId: options.node.storeClusterId, links: yield* makePeers })
+      }
       return Layer.provide(layer(options), factory.layer(files))
     }).pipe(Effect.scoped)
   )

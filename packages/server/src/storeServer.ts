@@ -47,6 +47,7 @@ import type { HttpHandler } from "./port/HttpServer.ts"
 import { formatAddress, listen } from "./port/OnePort.ts"
 import { routesHandler } from "./port/Routes.ts"
 import { connectByAddress, deadlockBinding, makeDeadlockLink } from "./store/deadlock/index.ts"
+import { withMoves } from "./store/schedulerClient/withMoves.ts"
 import { makeStatusServer, statusRoutes } from "./store/status/statusServer.ts"
 import {
   debugBindings,
@@ -76,6 +77,8 @@ export interface StoreServerOptions {
   /** Without it there is no status port. */
   readonly status?: { readonly host: string; readonly port: number } | undefined
   readonly labels?: ReadonlyArray<metapb.StoreLabel>
+  /** Of the node that runs the store. An empty store takes the place of the store that this node had before. */
+  readonly nodeAddress?: string | undefined
   /** The version of the program, for operators. It has no effect. */
   readonly release?: string
   /** Fixed for the life of a data directory: it decides what is stored. */
@@ -167,7 +170,7 @@ const makeStoreServer = Effect.fnUntraced(function* (
 
   const nowMs = () => clock.currentTimeMillisUnsafe()
   const events = makeProcessEvents(nowMs)
-  const scheduler = yield* SchedulerClient
+  const scheduler = withMoves(yield* SchedulerClient)
   let rejection: string | undefined
   const storeHeartbeat: typeof scheduler.storeHeartbeat = (stats) =>
     scheduler.storeHeartbeat(stats).pipe(
@@ -186,6 +189,7 @@ const makeStoreServer = Effect.fnUntraced(function* (
   const meta = metapb.Store.create({
     address,
     statusAddress: statusAddress ?? "",
+    nodeAddress: options.nodeAddress ?? "",
     labels: [...(options.labels ?? [])],
     version: CLUSTER_VERSION,
     // TiKV sends the commit that it was built from. `version` is the TiKV version whose features the store has.

@@ -21,6 +21,53 @@ const duplicate = (message: string): SchedulerError =>
 const othersAt = (cluster: Cluster, { address, id }: metapb.Store): ReadonlyArray<StoreInfo> =>
   cluster.stores.filter((other) => other.meta.id !== id && !isTombstone(other) && other.meta.address === address)
 
+/** The store that the node of this new store had before its directory was wiped. */
+export const predecessorOf = (cluster: Cluster, { id, nodeAddress }: metapb.Store): StoreInfo | undefined =>
+  nodeAddress === "" || cluster.store(id) !== undefined
+    ? undefined
+    : cluster.stores.find((other) => !isTombstone(other) && other.meta.nodeAddress === nodeAddress)
+
+export const nodeRival = (old: StoreInfo): Rival => ({
+  store: old,
+  refusal: duplicate(
+    `another node runs at ${old.meta.nodeAddress}, with store ${old.meta.id}: each node needs an address of its own`
+  )
+})
+
+/**
+ * A predecessor is given up only if each of its regions has a quorum without it: its disk may only be unmounted. While the
+ * scheduler has not heard of the other stores, they do not count.
+ */
+export const whyNotGiveUp = (
+  cluster: Cluster,
+  old: StoreInfo,
+  isAlive: (store: StoreInfo) => boolean
+): SchedulerError | undefined => {
+  const { id, nodeAddress } = old.meta
+  const regions = [...cluster.regions.all()].filter(({ meta }) => meta.peers.some(({ storeId }) => storeId === id))
+  const withoutQuorum = (counts: (store: StoreInfo) => boolean) =>
+    findRegionProblems(regions, cluster.stores, (store) => (store !== old && counts(store) ? "alive" : "down"), {
+      replicas: 1,
+      voters: 1
+    }).noQuorum
+  const lost = withoutQuorum(() => true)
+  if (lost.total > 0) {
+    return schedulerError(
+      "refused",
+      `node ${nodeAddress} had store ${id}, and ${count(lost, "region has", "regions have")} no quorum without it. Start the node with its old directory. If that is lost, the newest writes may be lost too: see \`ctl unsafe remove-failed-stores ${id}\`, and start the node again`
+    )
+  }
+  const silent = withoutQuorum((store) => isAlive(store) && store.stats !== undefined).stores.filter(
+    (one) => one !== id
+  )
+  return silent.length === 0
+    ? undefined
+    : schedulerError(
+        "unavailable",
+        `node ${nodeAddress} had store ${id}, whose regions have a quorum only with the silent stores ${silent.join(", ")}`
+      )
+}
+
 /**
  * A new store at the address of another one is usually that store with its disk wiped or not mounted, so an operator must decide.
  * A store that has started before only moves: see `findRival`.
@@ -46,7 +93,7 @@ export const findRival = (
   const self = cluster.store(id)
   if (self?.run !== undefined && self.run.id !== run.id) {
     // A store counts as alive after the scheduler's start. Without a heartbeat since then, it has most likely restarted too.
-    const hasMoved = self.meta.address !== address && self.stats !== undefined
+    const hasMoved = self.meta.address !== address && self.meta.address !== run.endedAt && self.stats !== undefined
     if ((run.isOlderCopy && isAlive(self)) || (hasMoved && staysUp(self))) {
       const message = `store ${id} is running at ${self.meta.address}, so this data directory is a copy of its own. To move the store, stop it before you copy its directory. For one more store, start with an empty directory`
       return { store: self, refusal: duplicate(message) }

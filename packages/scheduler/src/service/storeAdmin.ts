@@ -20,7 +20,16 @@ import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
 import type { StoreStatus } from "../SchedulerService.ts"
 import type { HeardTimes } from "./HeardTimes.ts"
 import { type Parts, whyNotBootstrapped } from "./Parts.ts"
-import { findRival, type Rival, whyNotAtAddress, whyNotHeartbeat, whyNotRun } from "./registration.ts"
+import {
+  findRival,
+  nodeRival,
+  predecessorOf,
+  type Rival,
+  whyNotAtAddress,
+  whyNotGiveUp,
+  whyNotHeartbeat,
+  whyNotRun
+} from "./registration.ts"
 import { labelsAtStart } from "./storeLabels.ts"
 
 const { NodeState, StoreState } = metapb
@@ -113,9 +122,17 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
         pdpb.ErrorType.STORE_TOMBSTONE
       )
     }
+    const isAlive = (one: StoreInfo) => livenessOf(one, parts.nowMs(), parts.config()) === "alive"
+    const old = store.run?.isProbe === true ? undefined : predecessorOf(cluster, store)
+    if (old !== undefined) {
+      if (isAlive(old) && old.stats?.isStopping !== true) return nodeRival(old)
+      const needed = whyNotGiveUp(cluster, old, isAlive)
+      if (needed !== undefined) return yield* needed
+      yield* setState(old, StoreState.Tombstone)
+    }
     const taken = whyNotAtAddress(cluster, store)
     if (taken !== undefined) return yield* taken
-    const rival = findRival(cluster, store, (one) => livenessOf(one, parts.nowMs(), parts.config()) === "alive")
+    const rival = findRival(cluster, store, isAlive)
     if (rival !== undefined || store.run?.isProbe === true) return rival
     const outdated = present && store.run && whyNotRun(cluster, present, store.run)
     if (outdated !== undefined) return yield* outdated

@@ -1,7 +1,7 @@
 /** Decides where a request to a member is served: in its own term, by the leader, or nowhere. */
 
 import type { Binding } from "@reefkv/grpc"
-import type { GroupMember, Term } from "@reefkv/scheduler-group"
+import type { GroupMember, Member, Term } from "@reefkv/scheduler-group"
 import { Effect, type Fiber } from "effect"
 import type { HttpHandler } from "../port/HttpServer.ts"
 
@@ -10,6 +10,7 @@ export const FORWARDED_HEADER = "reefkv-forwarded"
 /** How long a request that can be forwarded waits for an election. */
 export const LEADER_WAIT_MS = 3_000
 export const LEADER_POLL_MS = 25
+const ELECTION_POLL_MS = 10
 
 /** The handlers of one term. */
 export interface Served {
@@ -37,6 +38,15 @@ export const destinationOf = (member: GroupMember<Served>, mayForward: boolean):
   })
   return Effect.timeoutOrElse(find, { duration: LEADER_WAIT_MS, orElse: () => Effect.undefined })
 }
+
+/** Waits until the member knows a leader. */
+export const leaderOf = (member: GroupMember<Served>): Effect.Effect<Member> =>
+  Effect.suspend(() => {
+    const leader = member.view.leader()
+    return leader === undefined
+      ? Effect.andThen(Effect.sleep(ELECTION_POLL_MS), leaderOf(member))
+      : Effect.succeed(leader)
+  })
 
 /** Waits until the member at `address` is not known as the leader any more. A silent leader does not end its calls. */
 export const untilReplaced = (member: GroupMember<Served>, address: string): Effect.Effect<void> =>

@@ -1,5 +1,5 @@
 /** The gRPC channels of a member to the other members. */
-import { type GrpcChannel, makeGrpcChannel } from "@reefkv/grpc"
+import { type GrpcChannel, GrpcCode, type GrpcError, isDenial, makeGrpcChannel } from "@reefkv/grpc"
 import type { GroupLinks } from "@reefkv/scheduler-group"
 import { services } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
@@ -14,6 +14,11 @@ const KEEPALIVE_TIMEOUT_MS = 3_000
 export interface Peers extends GroupLinks {
   channelTo(address: string): Effect.Effect<GrpcChannel>
 }
+
+const noAnswer = (error: GrpcError) => ({
+  message: error.code === GrpcCode.unimplemented ? "a scheduler that runs alone, or another program" : error.message,
+  isDenial: isDenial(error)
+})
 
 export const makePeers = Effect.gen(function* () {
   const all = yield* Scope.fork(yield* Effect.scope)
@@ -43,7 +48,9 @@ export const makePeers = Effect.gen(function* () {
   const peers: Peers = {
     channelTo,
     hello: (address, request, timeoutMs) =>
-      Effect.flatMap(channelTo(address), (channel) => channel.unary(Hello, request, { timeoutMs })),
+      Effect.flatMap(channelTo(address), (channel) => channel.unary(Hello, request, { timeoutMs })).pipe(
+        Effect.mapError(noAnswer)
+      ),
     join: (address, request, timeoutMs) =>
       Effect.flatMap(channelTo(address), (channel) => channel.unary(Join, request, { timeoutMs }))
   }

@@ -50,7 +50,9 @@ export const memberBindings = Effect.fnUntraced(function* (
     ...guardBindings(peerAccess, ofPeers),
     ...makeHealth(["pdpb.PD"]).bindings,
     unary(PD.methods.GetMembers, (_, reply) => {
-      if (member.router() === undefined) return reply.fail(GrpcCode.unavailable, noLeaderText(member))
+      // A store takes the address at which a list of one was answered for that of the member.
+      const knowsGroup = member.router() !== undefined || (member.isStandby() && view.members().length > 1)
+      if (!knowsGroup) return reply.fail(GrpcCode.unavailable, noLeaderText(member))
       // Clients trust a member that names itself, so it must have confirmed that it leads.
       run(
         Effect.map(member.confirmed, (term) => {

@@ -102,7 +102,8 @@ export const memberHttp = (
       const members = view.members()
       const isLed = members.some(({ id, isHealthy }) => id === view.leader()?.id && id !== view.self.id && isHealthy)
       if (!isLed) return Effect.succeed(readiness([noLeaderText(member)]))
-      return Effect.succeed(readiness(member.hasRecords() ? [] : ["the scheduler is receiving the group's records"]))
+      const isComplete = member.hasRecords() || member.isStandby()
+      return Effect.succeed(readiness(isComplete ? [] : ["the scheduler is receiving the group's records"]))
     })
 
   const metrics = Effect.fnUntraced(function* (request: HttpRequest): Effect.fn.Return<HttpResponse> {

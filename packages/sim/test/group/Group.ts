@@ -17,7 +17,7 @@ import { Trace } from "../../src/world/Trace.ts"
 import { World } from "../../src/world/World.ts"
 
 export type Member = GroupMember<SchedulerServiceShape>
-type Tuning = Pick<GroupMemberOptions<unknown>, "replica" | "tsoWindowMsMax">
+type Tuning = Pick<GroupMemberOptions<unknown>, "replica" | "tsoWindowMsMax" | "node">
 
 export interface Machine {
   readonly name: string

@@ -129,7 +129,7 @@ export const HelloRequest: Codec<HelloRequest> = {
 }
 
 export interface HelloResponse {
-  /** 0 while the receiver belongs to no group. */
+  /** 0 while the receiver belongs to no group, as a member or as a standby. */
   clusterId: bigint
   receiver: Member | undefined
   /** Before it belongs to a group: its setting, as sorted `name=address`. */
@@ -278,16 +278,23 @@ export const HelloResponse: Codec<HelloResponse> = {
 export interface JoinRequest {
   clusterId: bigint
   member: Member | undefined
+  /** From a node: it joins only a group with fewer members, or one in which a member is gone. 0: it joins in any case. */
+  seats: number
 }
 
 function makeJoinRequest(partial: Partial<JoinRequest> = {}): JoinRequest {
   return {
     clusterId: partial.clusterId ?? 0n,
-    member: partial.member
+    member: partial.member,
+    seats: partial.seats ?? 0
   }
 }
 
 export function writeJoinRequest(m: JoinRequest, w: Writer): void {
+  if (m.seats !== 0) {
+    w.uint32(m.seats)
+    w.tag(24)
+  }
   if (m.member !== undefined) {
     const start = w.mark()
     writeMember(m.member, w)
@@ -303,7 +310,8 @@ export function writeJoinRequest(m: JoinRequest, w: Writer): void {
 export function readJoinRequest(r: Reader, end: number): JoinRequest {
   const m: JoinRequest = {
     clusterId: 0n,
-    member: undefined
+    member: undefined,
+    seats: 0
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -317,8 +325,11 @@ export function readJoinRequest(r: Reader, end: number): JoinRequest {
         r.leave(to)
         break
       }
+      case 24:
+        m.seats = r.uint32()
+        break
       default:
-        r.unknown(tag, "grouppb.JoinRequest", [1, 2])
+        r.unknown(tag, "grouppb.JoinRequest", [1, 2, 3])
     }
   }
   return m
@@ -337,17 +348,24 @@ export interface JoinResponse {
   /** The same request can succeed a moment later. */
   isTemporary: boolean
   members: Member[]
+  /** The group needs no further member. */
+  hasNoSeat: boolean
 }
 
 function makeJoinResponse(partial: Partial<JoinResponse> = {}): JoinResponse {
   return {
     refusal: partial.refusal ?? "",
     isTemporary: partial.isTemporary ?? false,
-    members: partial.members ?? []
+    members: partial.members ?? [],
+    hasNoSeat: partial.hasNoSeat ?? false
   }
 }
 
 export function writeJoinResponse(m: JoinResponse, w: Writer): void {
+  if (m.hasNoSeat) {
+    w.bool(m.hasNoSeat)
+    w.tag(32)
+  }
   for (let i = m.members.length - 1; i >= 0; i--) {
     const start = w.mark()
     writeMember(m.members[i]!, w)
@@ -368,7 +386,8 @@ export function readJoinResponse(r: Reader, end: number): JoinResponse {
   const m: JoinResponse = {
     refusal: "",
     isTemporary: false,
-    members: []
+    members: [],
+    hasNoSeat: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -385,8 +404,11 @@ export function readJoinResponse(r: Reader, end: number): JoinResponse {
         r.leave(to)
         break
       }
+      case 32:
+        m.hasNoSeat = r.bool()
+        break
       default:
-        r.unknown(tag, "grouppb.JoinResponse", [1, 2, 3])
+        r.unknown(tag, "grouppb.JoinResponse", [1, 2, 3, 4])
     }
   }
   return m

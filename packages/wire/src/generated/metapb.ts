@@ -153,6 +153,8 @@ export interface Store {
   nodeState: NodeState
   /** ReefKV's own, in PutStore and in the response to GetStore. */
   run: StoreRun | undefined
+  /** ReefKV's own: `host:port` of the node that runs the store; empty for a store in a process of its own. */
+  nodeAddress: string
 }
 
 function makeStore(partial: Partial<Store> = {}): Store {
@@ -170,11 +172,16 @@ function makeStore(partial: Partial<Store> = {}): Store {
     lastHeartbeat: partial.lastHeartbeat ?? 0n,
     physicallyDestroyed: partial.physicallyDestroyed ?? false,
     nodeState: partial.nodeState ?? 0,
-    run: partial.run
+    run: partial.run,
+    nodeAddress: partial.nodeAddress ?? ""
   }
 }
 
 export function writeStore(m: Store, w: Writer): void {
+  if (m.nodeAddress !== "") {
+    w.string(m.nodeAddress)
+    w.tag(16010)
+  }
   if (m.run !== undefined) {
     const start = w.mark()
     writeStoreRun(m.run, w)
@@ -252,7 +259,8 @@ export function readStore(r: Reader, end: number): Store {
     lastHeartbeat: 0n,
     physicallyDestroyed: false,
     nodeState: 0,
-    run: undefined
+    run: undefined,
+    nodeAddress: ""
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -305,8 +313,11 @@ export function readStore(r: Reader, end: number): Store {
         r.leave(to)
         break
       }
+      case 16010:
+        m.nodeAddress = r.string()
+        break
       default:
-        r.unknown(tag, "metapb.Store", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 2000])
+        r.unknown(tag, "metapb.Store", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 2000, 2001])
     }
   }
   return m
@@ -335,6 +346,8 @@ export interface StoreRun {
   heartbeatIntervalMs: number
   /** PutStore only checks id and address, for a store that has not opened its files yet. */
   isProbe: boolean
+  /** The store's last address, if that refuses connections: its last process has ended. */
+  endedAt: string
 }
 
 function makeStoreRun(partial: Partial<StoreRun> = {}): StoreRun {
@@ -346,11 +359,16 @@ function makeStoreRun(partial: Partial<StoreRun> = {}): StoreRun {
     forgottenBelow: partial.forgottenBelow ?? 0,
     highestId: partial.highestId ?? 0,
     heartbeatIntervalMs: partial.heartbeatIntervalMs ?? 0,
-    isProbe: partial.isProbe ?? false
+    isProbe: partial.isProbe ?? false,
+    endedAt: partial.endedAt ?? ""
   }
 }
 
 export function writeStoreRun(m: StoreRun, w: Writer): void {
+  if (m.endedAt !== "") {
+    w.string(m.endedAt)
+    w.tag(162)
+  }
   if (m.isProbe) {
     w.bool(m.isProbe)
     w.tag(64)
@@ -394,7 +412,8 @@ export function readStoreRun(r: Reader, end: number): StoreRun {
     forgottenBelow: 0,
     highestId: 0,
     heartbeatIntervalMs: 0,
-    isProbe: false
+    isProbe: false,
+    endedAt: ""
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -423,8 +442,11 @@ export function readStoreRun(r: Reader, end: number): StoreRun {
       case 64:
         m.isProbe = r.bool()
         break
+      case 162:
+        m.endedAt = r.string()
+        break
       default:
-        r.unknown(tag, "metapb.StoreRun", [1, 2, 3, 4, 5, 6, 7, 8])
+        r.unknown(tag, "metapb.StoreRun", [1, 2, 3, 4, 5, 6, 7, 8, 20])
     }
   }
   return m

@@ -32,11 +32,11 @@ interface WithHeader {
 
 export interface SchedulerCalls {
   readonly leader: Effect.Effect<PdLeader, SchedulerError>
-  /** `repeatable` is false if a second run would have a different effect than the first. */
+  /** `repeatable` is false if a second run would have a different effect than the first. `mayWait`: see PutStore. */
   call<Request, Response extends WithHeader>(
     method: Method<Request, Response>,
     make: (header: pdpb.RequestHeader) => Request,
-    options?: { readonly repeatable?: boolean }
+    options?: { readonly repeatable?: boolean; readonly mayWait?: boolean }
   ): Effect.Effect<Response, SchedulerError>
 }
 
@@ -77,13 +77,16 @@ export const makeSchedulerCalls = (connection: PdConnection): SchedulerCalls => 
         : mismatch(foreign.address, `mismatch cluster id, need ${foreign.clusterId} but got ${connection.clusterId()}`)
     })
 
-  const call: SchedulerCalls["call"] = Effect.fnUntraced(function* (method, make, { repeatable = true } = {}) {
+  const call: SchedulerCalls["call"] = Effect.fnUntraced(function* (
+    method,
+    make,
+    { mayWait = false, repeatable = true } = {}
+  ) {
     let leader = yield* leaderFor(method.name)
     for (let tried = 1; ; tried++) {
       const { channel, header } = leader
-      const result = yield* Effect.result(
-        channel.unary(method, make(header), { timeoutMs: connection.times.attemptMs })
-      )
+      const timeoutMs = connection.times.attemptMs * (mayWait ? 2 : 1)
+      const result = yield* Effect.result(channel.unary(method, make(header), { timeoutMs }))
       if (Result.isSuccess(result)) {
         yield* answered(channel.address)
         const error = result.success.header?.error

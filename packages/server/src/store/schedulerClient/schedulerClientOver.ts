@@ -55,7 +55,8 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
       call(methods.GetGCSafePoint, (header) => ({ header })),
       ({ safePoint }) => safePoint
     ),
-    putStore: (store) => Effect.asVoid(call(methods.PutStore, (header) => ({ header, store }))),
+    // The scheduler may wait until another store counts as disconnected.
+    putStore: (store) => Effect.asVoid(call(methods.PutStore, (header) => ({ header, store }), { mayWait: true })),
     getStore: (storeId) =>
       Effect.flatMap(
         call(methods.GetStore, (header) => ({ header, storeId })),

@@ -1,0 +1,90 @@
+/**
+ * The scheduler of a node: a member of the group, or a standby. A member that learns of its removal deletes its folder and goes on
+ * as a standby, while the node's store keeps running.
+ */
+import { rename, rm } from "node:fs/promises"
+import type { Socket } from "node:net"
+import { dirname, join } from "node:path"
+import { peekIdent } from "@reefkv/core"
+import { emptyPeek } from "@reefkv/engine"
+import { GroupError, listen, MemberServer } from "@reefkv/server"
+import type { DashboardOptions } from "@reefkv/server/dashboard"
+import { Context, Effect, Exit, Fiber, Layer, Scope } from "effect"
+import { parseAddress } from "./address.ts"
+import { StartError } from "./command.ts"
+import { loadEngine } from "./engines.ts"
+import type { NodeValues } from "./nodeParts.ts"
+import { memberProcess, type SchedulerValues } from "./schedulerProcess.ts"
+import type { StoreValues } from "./storeProcess.ts"
+
+/** The folder is renamed first: a crash must not leave a part of it. */
+const deleteFolder = (folder: string) =>
+  Effect.tryPromise({
+    try: async () => {
+      const aside = join(dirname(folder), ".removed")
+      await rm(aside, { recursive: true, force: true })
+      // The memory engine has no folder.
+      await rename(folder, aside).catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== "ENOENT") throw error
+      })
+      await rm(aside, { recursive: true, force: true })
+    },
+    catch: (cause) =>
+      new StartError({ message: `${folder} of a removed scheduler cannot be deleted: ${String(cause)}` })
+  })
+
+/** Tries all ports of the node, so that it does not join a group and fail afterwards. Returns the cluster of its store. */
+const inspect = Effect.fnUntraced(function* (member: SchedulerValues, { server, storage }: StoreValues) {
+  const turnAway = (socket: Socket) => void socket.destroy()
+  for (const address of [member.server.addr, server.addr, server.statusAddr]) {
+    yield* listen({ ...(yield* parseAddress("node.host", address)), onGrpc: turnAway, onHttp: turnAway })
+  }
+  const engine = yield* loadEngine(storage.engine)
+  return (yield* peekIdent(yield* engine.peek?.(storage.dataDir) ?? Effect.succeed(emptyPeek)))?.clusterId
+}, Effect.scoped)
+
+export const startNodeMember = Effect.fnUntraced(function* (
+  { node }: NodeValues,
+  parts: { readonly member: SchedulerValues; readonly store: StoreValues },
+  dashboardFiles: DashboardOptions["files"] | undefined
+) {
+  const folder = parts.member.storage.dataDir
+  const all = yield* Scope.fork(yield* Effect.scope)
+  const foundClusterId = yield* inspect(parts.member, parts.store)
+  const seating = { seats: Number(node.schedulers), replaceAfterMs: node.replaceAfterMs }
+  const open = Effect.fnUntraced(function* (storeClusterId: typeof foundClusterId) {
+    const scope = yield* Scope.fork(all)
+    const layer = memberProcess(parts.member, dashboardFiles, { ...seating, storeClusterId })
+    const context = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, scope)
+    return { scope, server: Context.get(context, MemberServer) }
+  })
+  const withFolder = <E>(error: E) =>
+    error instanceof GroupError && error.needsEmptyDirectory === true
+      ? new GroupError({ message: `${error.message}. For a node that is only its folder ${folder}` })
+      : error
+  let current = yield* Effect.mapError(open(foundClusterId), withFolder)
+
+  const untilRemoved = Effect.gen(function* () {
+    const error = yield* Effect.flip(current.server.failed)
+    if (error._tag !== "GroupError" || error.isRemoved !== true) return yield* Effect.fail(withFolder(error))
+    const clusterId = current.server.clusterId || foundClusterId
+    yield* Effect.logWarning("this node's scheduler was removed from the group: the node goes on as a standby")
+    yield* Effect.uninterruptible(Effect.andThen(Scope.close(current.scope, Exit.void), deleteFolder(folder)))
+    current = yield* open(clusterId)
+  })
+  const running = yield* Effect.forkScoped(Effect.forever(untilRemoved))
+  return {
+    failed: Fiber.join(running),
+    mayStartStore: foundClusterId === undefined ? untilLed(() => current.server) : Effect.void,
+    retire: Effect.suspend(() => current.server.retire)
+  }
+})
+
+const lookAgainMs = 1_000
+
+/** The server is replaced after a removal. */
+const untilLed = (server: () => MemberServer["Service"]): Effect.Effect<void> =>
+  Effect.timeoutOrElse(
+    Effect.suspend(() => server().isLed),
+    { duration: lookAgainMs, orElse: () => untilLed(server) }
+  )

@@ -1,0 +1,140 @@
+/** Nodes in this process, on real ports and disks: how they join, replace each other and come back, and which starts they refuse. */
+import { describe, expect, test } from "bun:test"
+import { cpSync, rmSync } from "node:fs"
+import { join } from "node:path"
+import { connect } from "@reefkv/client"
+import { filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
+import { startNode } from "@reefkv/process"
+import { awaitCondition, directoryBytes, fetchJson, makeWorkplace } from "@reefkv/process/testing"
+import { Effect, Exit, Fiber, Logger, Scope } from "effect"
+
+// Each machine is a loopback address, and each run of the tests has its own.
+const network = `127.${200 + (process.pid % 50)}.${(process.pid >> 6) % 250}.`
+const hostOf = (machine) => `${network}${machine}`
+const addressOf = (machine) => `${hostOf(machine)}:2379`
+const settings = {
+  "storage.api-version": "v2",
+  "node.replace-after": "1s",
+  "raftstore.store-heartbeat-interval": "200ms"
+}
+
+const makeMachines = () => {
+  const workplace = makeWorkplace()
+  const scopes = new Map()
+  const directoryOf = (machine) => join(workplace.directory, `${machine}`)
+  const close = (scope) => Effect.runPromise(Scope.close(scope, Exit.void))
+  const start = async (machine, peers, extra = {}) => {
+    const scope = Scope.makeUnsafe()
+    const before = scopes.get(machine)
+    scopes.set(machine, scope)
+    const options = { directory: directoryOf(machine), host: hostOf(machine), peers: peers.map(hostOf), settings }
+    const starting = startNode({ ...options, ...extra }).pipe(Scope.provide(scope), Effect.provide(Logger.layer([])))
+    const exit = await Effect.runPromise(Effect.exit(Effect.flatMap(Effect.forkIn(starting, scope), Fiber.join)))
+    if (Exit.isSuccess(exit)) return exit.value
+    await close(scope)
+    if (before !== undefined) scopes.set(machine, before)
+    return Effect.runPromise(exit)
+  }
+  const stop = (machine) => close(scopes.get(machine))
+  /** The start fails with this text, and changes no byte. */
+  const refuses = async (text, machine, peers, extra = {}) => {
+    const directory = extra.directory ?? directoryOf(machine)
+    const before = directoryBytes(directory)
+    expect(await start(machine, peers, extra).then(() => "started", String)).toContain(text)
+    expect(directoryBytes(directory)).toEqual(before)
+  }
+  const dispose = async () => {
+    await Promise.all([...scopes.values()].map(close))
+    await workplace[Symbol.asyncDispose]()
+  }
+  return { directoryOf, refuses, start, stop, [Symbol.asyncDispose]: dispose }
+}
+
+const api = (machine, path) => fetchJson(addressOf(machine), `/pd/api/v1/${path}`)
+const awaitVoters = (at, machines) =>
+  awaitCondition(`the schedulers are ${machines}`, async () => {
+    const metrics = await (await fetch(`http://${addressOf(machines[0])}/metrics`)).text()
+    const names = (await api(at, "members")).members.map(({ name }) => name)
+    return (metrics.includes('members{state="voter"} 3') && `${names}` === `${machines.map(addressOf)}`) || undefined
+  })
+const awaitReplicasOn = (at, nodes) =>
+  awaitCondition("each of the nodes has a voter of each region", async () => {
+    const wanted = `${nodes.map(({ store }) => store.storeId).sort()}`
+    const { regions } = await api(at, "regions")
+    const isWhole = ({ peers, pending_peers = [] }) =>
+      pending_peers.length === 0 && `${peers.map(({ role, store_id }) => !role && store_id).sort()}` === wanted
+    return (regions.length > 0 && regions.every(isWhole)) || undefined
+  })
+
+describe.skipIf(process.platform !== "linux")("nodes", () => {
+  test.concurrent("a wiped node comes back by itself, and a later node takes the seat of one that is gone", async () => {
+    await using machines = makeMachines()
+    const { directoryOf, start, stop } = machines
+    const peers = [1, 2, 3]
+    const nodes = await Promise.all(peers.map((machine) => start(machine, peers)))
+    await awaitReplicasOn(1, nodes)
+    await using kv = await connect(addressOf(1), { apiVersion: "V2" })
+    await kv.transaction((tx) => tx.put("key", "value"))
+
+    await stop(1)
+    rmSync(directoryOf(1), { recursive: true })
+    const wiped = await start(1, peers)
+    expect(wiped.clusterId).toBe(nodes[0].clusterId)
+    await awaitReplicasOn(1, [wiped, nodes[1], nodes[2]])
+    await awaitVoters(1, peers)
+
+    await start(4, [1])
+    await awaitVoters(4, peers)
+    await stop(1)
+    await awaitVoters(4, [2, 3, 4])
+    // Its only peer is gone.
+    await stop(4)
+    await start(4, [1])
+    const back = await start(1, peers)
+    expect(back.store.storeId).toBe(wiped.store.storeId)
+    await awaitVoters(1, [2, 3, 4])
+    await awaitCondition("the old member is a standby", async () => {
+      const metrics = await (await fetch(`http://${addressOf(1)}/metrics`)).text()
+      return (metrics.includes('members{state="voter"} 0') && (await fetch(`http://${addressOf(1)}/ready`)).ok) || undefined
+    })
+    await using later = await connect(addressOf(1), { apiVersion: "V2" })
+    for (const client of [kv, later]) {
+      expect(`${Buffer.from(await client.transaction((tx) => tx.get("key")))}`).toBe("value")
+    }
+  }, 120_000)
+
+  test.concurrent("a start with a wrong list, host, port or directory is refused, and changes nothing", async () => {
+    await using machines = makeMachines()
+    const { directoryOf, refuses, start, stop } = machines
+    await refuses("192.0.2.1 is not an address of this machine", 10, [], { host: "192.0.2.1" })
+
+    const first = start(11, [11, 12])
+    await awaitCondition("the first node answers", async () =>
+      (await (await fetch(`http://${addressOf(11)}/ready`)).text()).includes("must answer") ? true : undefined
+    )
+    await refuses("the initial members differ", 12, [11, 12, 13])
+    const [{ clusterId }, , other] = await Promise.all([first, start(12, [11, 12]), start(21, [21, 22]), start(22, [21, 22])])
+
+    await refuses("the port is in use", 13, [11], { host: hostOf(11) })
+    await refuses("the port is in use", 13, [11], { host: `${hostOf(11)}:2380`, storePort: 20_160 })
+    await refuses(`belongs to cluster`, 13, [11, 21])
+    await stop(21)
+    await refuses(`belongs to cluster ${other.clusterId}, but ${addressOf(11)} to cluster ${clusterId}`, 21, [11, 12])
+    await refuses("is that of the member", 13, [11, 12], { directory: directoryOf(21) })
+    cpSync(join(directoryOf(21), "store"), join(directoryOf(13), "store"), { recursive: true })
+    await refuses(`the data directory belongs to cluster ${other.clusterId}`, 13, [11])
+    expect((await api(11, "members")).members).toHaveLength(2)
+    expect((await api(11, "stores")).count).toBe(2)
+  }, 120_000)
+
+  test.concurrent("with TLS only a server's certificate joins", async () => {
+    await using machines = makeMachines()
+    const { directoryOf, refuses, start } = machines
+    const folder = directoryOf("certificates")
+    await makeCertificateSet(folder, { hosts: [31, 32, 33].map(hostOf), clients: ["client"], days: 1 })
+    const tls = filesIn(folder, "server")
+    const [{ clusterId }] = await Promise.all([31, 32].map((machine) => start(machine, [31, 32], { tls })))
+    await refuses("does not accept this certificate as a server's", 33, [31], { tls: filesIn(folder, "client") })
+    expect((await start(33, [31], { tls })).clusterId).toBe(clusterId)
+  }, 120_000)
+})

@@ -1,0 +1,61 @@
+/**
+ * What a node without a seat knows of the group. It holds no records. It names the members to clients and to its own store, and
+ * saves them: the peers of its command line may be gone at its next start.
+ */
+import type { ClusterId } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { Answer } from "./askPeers.ts"
+import type { Member } from "./GroupLinks.ts"
+import type { GroupView } from "./GroupView.ts"
+import { emptyRoster, type Identity } from "./records.ts"
+
+type Saved = NonNullable<Identity["standby"]>
+
+export interface Standby<E> {
+  /** Undefined until a leader has answered that the group is complete. */
+  clusterId(): ClusterId | undefined
+  /** Those of the leader's last list, and those that the last answers have named. */
+  members(): ReadonlyArray<Member>
+  /** From members and standbys of the cluster. */
+  onAnswers(answers: ReadonlyArray<Answer>): void
+  onNoLeader(): void
+  follow(group: {
+    readonly clusterId: ClusterId
+    readonly leader: string
+    readonly members: ReadonlyArray<Member>
+    readonly removed: ReadonlyArray<Member>
+  }): Effect.Effect<void, E>
+}
+
+const plain = ({ address, id, name }: Member): Member => ({ id, name, address })
+
+export const makeStandby = <E>(
+  view: GroupView,
+  found: Saved | undefined,
+  save: (standby: Saved) => Effect.Effect<void, E>
+): Standby<E> => {
+  let saved = found
+  let named: ReadonlyArray<Member> = []
+  if (saved !== undefined) view.onRoster({ ...emptyRoster, members: saved.members })
+  return {
+    clusterId: () => saved && BigInt(saved.clusterId),
+    members: () => [...(saved?.members ?? []), ...named],
+    onAnswers: (answers) => {
+      named = answers.flatMap(({ members }) => members)
+      for (const { receiver } of answers) if (receiver !== undefined) view.onHeard(receiver)
+    },
+    onNoLeader: () => {
+      view.followedId = 0
+    },
+    follow: Effect.fnUntraced(function* ({ clusterId, leader, members, removed }) {
+      const next = { clusterId: String(clusterId), members: members.map(plain) }
+      if (JSON.stringify(next) !== JSON.stringify(saved)) {
+        yield* save(next)
+        if (saved === undefined) yield* Effect.logInfo("the group of schedulers is complete: this node is a standby")
+        saved = next
+      }
+      view.onRoster({ members: next.members, joining: [], removed })
+      view.followedId = members.find(({ address }) => address === leader)?.id ?? 0
+    })
+  }
+}

@@ -1,0 +1,52 @@
+/** The refusals of a member's start, before its files are opened. So a refused start changes no byte. */
+import type { Peek } from "@reefkv/engine"
+import { admitScheduler, peekRecords, type SchedulerOptions } from "@reefkv/scheduler"
+import type { ClusterId } from "@reefkv/wire"
+import { Effect } from "effect"
+import { askPeers, checkRound } from "./askPeers.ts"
+import { GroupError, type GroupLinks, type Seat, seatText } from "./GroupLinks.ts"
+import { readIdentity } from "./records.ts"
+
+/** Those that need no other member. */
+export const admitMember = Effect.fnUntraced(function* (peek: Peek, seat: Seat, config?: SchedulerOptions["config"]) {
+  const identity = yield* readIdentity(peek)
+  if (identity === undefined) yield* admitScheduler(peek, config === undefined ? {} : { config })
+  else if (identity.group !== undefined) yield* checkSeat(identity.self, seat)
+})
+
+export const checkSeat = (own: Seat, seat: Seat): Effect.Effect<void, GroupError> =>
+  seatText(own) === seatText(seat)
+    ? Effect.void
+    : Effect.fail(
+        new GroupError({
+          message: `the data directory is that of the member ${seatText(own)}, not of ${seatText(seat)}. Start it as before. To move a member while a majority of the others runs, remove it and start it with an empty directory`,
+          needsEmptyDirectory: true
+        })
+      )
+
+/** Those that follow from the answers of a node's peers. Peers that start later are checked by discover.ts and greet.ts. */
+export const admitNode = Effect.fnUntraced(function* (
+  peek: Peek,
+  node: {
+    readonly seat: Seat
+    readonly initialMembers: ReadonlyArray<Seat>
+    readonly storeClusterId: ClusterId | undefined
+    readonly links: GroupLinks
+  }
+) {
+  const { initialMembers, links, seat, storeClusterId } = node
+  const identity = yield* readIdentity(peek)
+  const ownClusterId = identity === undefined ? (yield* peekRecords(peek)).clusterId : undefined
+  const saved = (identity?.group ?? identity?.standby)?.clusterId
+  const ofScheduler = saved === undefined ? ownClusterId : BigInt(saved)
+  if (ofScheduler !== undefined && storeClusterId !== undefined && ofScheduler !== storeClusterId) {
+    return yield* new GroupError({
+      message: `this node's store belongs to cluster ${storeClusterId}, but its scheduler to cluster ${ofScheduler}`
+    })
+  }
+  const knownClusterId = ofScheduler ?? storeClusterId
+  const others = initialMembers.map(({ address }) => address).filter((address) => address !== seat.address)
+  const request = { clusterId: 0n, sender: undefined }
+  const round = yield* askPeers(links, others, request, ({ clusterId }) => clusterId === knownClusterId)
+  yield* checkRound({ seat, initialMembers, ownClusterId, knownClusterId }, round)
+})
