@@ -51,9 +51,10 @@ const makeMachines = () => {
 }
 
 const api = (machine, path) => fetchJson(addressOf(machine), `/pd/api/v1/${path}`)
+const textAt = async (machine, path) => (await fetch(`http://${addressOf(machine)}${path}`, { proxy: false })).text()
 const awaitVoters = (at, machines) =>
   awaitCondition(`the schedulers are ${machines}`, async () => {
-    const metrics = await (await fetch(`http://${addressOf(machines[0])}/metrics`)).text()
+    const metrics = await textAt(machines[0], "/metrics")
     const names = (await api(at, "members")).members.map(({ name }) => name)
     return (metrics.includes('members{state="voter"} 3') && `${names}` === `${machines.map(addressOf)}`) || undefined
   })
@@ -94,8 +95,12 @@ describe.skipIf(process.platform !== "linux")("nodes", () => {
     expect(back.store.storeId).toBe(wiped.store.storeId)
     await awaitVoters(1, [2, 3, 4])
     await awaitCondition("the old member is a standby", async () => {
-      const metrics = await (await fetch(`http://${addressOf(1)}/metrics`)).text()
-      return (metrics.includes('members{state="voter"} 0') && (await fetch(`http://${addressOf(1)}/ready`)).ok) || undefined
+      const metrics = await textAt(1, "/metrics")
+      return (
+        (!metrics.includes('members{state="voter"}') &&
+          (await fetch(`http://${addressOf(1)}/ready`, { proxy: false })).ok) ||
+        undefined
+      )
     })
     await using later = await connect(addressOf(1), { apiVersion: "V2" })
     for (const client of [kv, later]) {
@@ -110,10 +115,15 @@ describe.skipIf(process.platform !== "linux")("nodes", () => {
 
     const first = start(11, [11, 12])
     await awaitCondition("the first node answers", async () =>
-      (await (await fetch(`http://${addressOf(11)}/ready`)).text()).includes("must answer") ? true : undefined
+      (await textAt(11, "/ready")).includes("must answer") ? true : undefined
     )
     await refuses("the initial members differ", 12, [11, 12, 13])
-    const [{ clusterId }, , other] = await Promise.all([first, start(12, [11, 12]), start(21, [21, 22]), start(22, [21, 22])])
+    const [{ clusterId }, , other] = await Promise.all([
+      first,
+      start(12, [11, 12]),
+      start(21, [21, 22]),
+      start(22, [21, 22])
+    ])
 
     await refuses("the port is in use", 13, [11], { host: hostOf(11) })
     await refuses("the port is in use", 13, [11], { host: `${hostOf(11)}:2380`, storePort: 20_160 })

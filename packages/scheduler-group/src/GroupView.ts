@@ -16,6 +16,13 @@ export interface MemberStatus extends Member {
   readonly isHealthy: boolean
 }
 
+interface Known {
+  readonly member: Member
+  heardMs: number
+  /** The ends of the first and the last round of greetings that it has missed since `heardMs`. */
+  missed?: { readonly firstMs: number; readonly lastMs: number } | undefined
+}
+
 export class GroupView {
   readonly self: Member
   /** Undefined until the replica runs. */
@@ -24,7 +31,7 @@ export class GroupView {
   roster: Roster = emptyRoster
   /** Of a standby: the leader that answered it last, or 0. */
   followedId = 0
-  private readonly known = new Map<number, { readonly member: Member; readonly learntMs: number; heardMs: number }>()
+  private readonly known = new Map<number, Known>()
   private readonly nowMs: () => number
 
   constructor(self: Member, nowMs: () => number) {
@@ -38,7 +45,7 @@ export class GroupView {
     for (const { address, id, name } of members) {
       if (this.known.has(id)) continue
       if (this.known.size >= addressesMax) this.forgetOthers()
-      this.known.set(id, { member: { id, name, address }, learntMs: this.nowMs(), heardMs: Number.NEGATIVE_INFINITY })
+      this.known.set(id, { member: { id, name, address }, heardMs: Number.NEGATIVE_INFINITY })
     }
   }
   private forgetOthers(): void {
@@ -51,17 +58,28 @@ export class GroupView {
   }
   onHeard(member: Member): void {
     this.learn([member])
-    this.known.get(member.id)!.heardMs = this.nowMs()
+    Object.assign(this.known.get(member.id)!, { heardMs: this.nowMs(), missed: undefined })
+  }
+  /** A round of greetings begins. Call the result at its end. */
+  beginRound(): () => void {
+    const beganMs = this.nowMs()
+    const greeted = this.members().flatMap(({ id }) => this.known.get(id) ?? [])
+    return () => {
+      const lastMs = this.nowMs()
+      for (const known of greeted) {
+        if (known.heardMs < beganMs) known.missed = { firstMs: known.missed?.firstMs ?? lastMs, lastMs }
+      }
+    }
   }
 
   member(id: number): Member | undefined {
     return this.known.get(id)?.member
   }
 
-  /** Since the member's last answer, or since this process has known it. */
+  /** For how long the member has missed all greetings. A pause of this process is no silence of the others. */
   silentMs(id: number): number {
-    const known = this.known.get(id)
-    return known === undefined || id === this.self.id ? 0 : this.nowMs() - Math.max(known.heardMs, known.learntMs)
+    const missed = id === this.self.id ? undefined : this.known.get(id)?.missed
+    return missed === undefined ? 0 : missed.lastMs - missed.firstMs
   }
 
   /** By name. Before the replica has its first snapshot: those of the roster. */

@@ -31,7 +31,9 @@ export const greetOthers = Effect.fnUntraced(function* (parts: {
     view.learn(answer.members)
     if (answer.receiver !== undefined) view.onHeard(answer.receiver)
   })
+  const endRound = view.beginRound()
   yield* Effect.forEach(addresses, greet, { concurrency: "unbounded", discard: true })
+  endRound()
   // One member with a wrong directory must not end the others, so only a majority counts.
   const [first] = foreign
   const agreeing = foreign.filter((one) => one.clusterId === first?.clusterId).length

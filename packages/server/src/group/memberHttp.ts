@@ -116,7 +116,7 @@ export const memberHttp = (
             ...processMetrics(options.startSeconds),
             ...leadershipMetrics({ isLeader: term !== undefined, hasLeader: view.leader() !== undefined })
           ])
-    const body = others + prometheusText(groupMetrics(member))
+    const body = others + (member.isStandby() ? "" : prometheusText(groupMetrics(member)))
     return { status: 200, contentType: PROMETHEUS_TYPE, body }
   })
 

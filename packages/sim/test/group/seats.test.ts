@@ -79,6 +79,15 @@ test.each([
   group.awaitMembers(abc)
 })
 
+test("a pause of all machines is no silence of a member", () => {
+  const group = withStandbys(8, ["d", "e"])
+  for (const { host } of group.machines.values()) host.pause()
+  group.wait(2 * replaceAfterMs)
+  for (const { host } of group.machines.values()) host.resume()
+  group.wait(replaceAfterMs)
+  expect(names(group)).toEqual(abc)
+})
+
 test("without a majority no seat is given away", () => {
   const group = withStandbys(6, ["d", "e"])
   group.kill("a")
