@@ -210,7 +210,10 @@ test("a wiped node gives up its old store, but not one that runs or that a quoru
       yield* beat(2, ids)
       expect((yield* Fiber.join(twin)).message).toContain("another node runs at n5")
       yield* beat(4, [1])
-      expect(yield* refusalOf(wiped(5))).toMatchObject({ reason: "unavailable", message: expect.stringMatching(/silent stores 4$/) })
+      expect(yield* refusalOf(wiped(5))).toMatchObject({
+        reason: "unavailable",
+        message: expect.stringMatching(/silent stores 4$/)
+      })
       expect(yield* tombstones).toEqual([])
       yield* beat(1, [1, 4])
       yield* wiped(5)
