@@ -19,13 +19,14 @@ const addressesOf = (member: pdpb.Member | undefined): ReadonlyArray<string> =>
 export class Members {
   /** Undefined until a member has answered. From then on members of other clusters are ignored. */
   clusterId: ClusterId | undefined
-  /** True if the leader's last list has other members, which can take its place. */
+  /** True if the last list has other members, which can take the leader's place. */
   hasSeveral = false
   /** They are kept for good: the members' own addresses may not be reachable from this machine. */
   private readonly given: ReadonlyArray<string>
   private readonly staysWithSoleMember: boolean
   private learnt: ReadonlyArray<string> = []
   private suspect: string | undefined
+  private scheme = "http"
 
   constructor(given: ReadonlyArray<string>, staysWithSoleMember: boolean) {
     this.given = given
@@ -36,6 +37,11 @@ export class Members {
   get addresses(): ReadonlyArray<string> {
     const all = [...new Set([...this.learnt, ...this.given])]
     return [...all.filter((one) => one !== this.suspect), ...all.filter((one) => one === this.suspect)]
+  }
+
+  /** As member lists have it. */
+  urlOf(address: string): string {
+    return `${this.scheme}://${address}`
   }
 
   onFailure(address: string): void {
@@ -58,7 +64,8 @@ export class Members {
     this.clusterId ??= clusterId
     if (clusterId !== this.clusterId) return { type: "foreign", address, clusterId }
     const ofLeader = addressesOf(leader)
-    if (ofLeader.includes(address)) this.hasSeveral = members.length > 1
+    if (leader?.clientUrls[0]?.startsWith("https:") === true) this.scheme = "https"
+    if (ofLeader.includes(address) || members.length > 1) this.hasSeveral = members.length > 1
     if (this.staysWithSoleMember && members.length === 1 && members[0]?.memberId === leader?.memberId) {
       this.learnt = [address]
       return { type: "leader", address, clusterId }

@@ -1,23 +1,22 @@
 /**
- * The connection to the leader of the schedulers (PD), for clients, stores and the simulator. It knows no method but
- * GetMembers, and repeats no call: its users decide which calls may be sent again, and until when.
+ * The connection to the leader of the schedulers (PD), for clients, stores and the simulator. It repeats
+ * no call: its users decide which calls may be sent again, and until when.
  *
  *   no leader ──`leader` searches (searchLeader.ts)──▶ leader ──`lose`, after a call has failed──▶ no leader
  *
  * Concurrent callers share one search. After the first leader is found, it is asked for the member list at intervals.
  * Otherwise a quiet connection would miss the members that join, and could not go on without those that it knows.
  * The leader of several members is asked more often: if its machine dies, no call fails, and another member leads soon.
+ * If a search finds only followers that name a leader which does not answer, calls go through one that can reach it.
  */
-import { type GrpcChannel, GrpcCode, GrpcError, isDenial } from "@reefkv/grpc"
+import { GrpcCode, GrpcError, isDenial } from "@reefkv/grpc"
 import { type ClusterId, pdpb, services } from "@reefkv/wire"
 import { Clock, Deferred, Effect, Exit, FiberSet, Scope } from "effect"
 import { addressOf, isAddress } from "./address.ts"
+import { endingWith, type PdChannel, throughFollower } from "./leaderChannel.ts"
 import { Members, type MembersAnswer } from "./Members.ts"
 import { type NoLeader, noLeader } from "./NoLeader.ts"
 import { searchLeader } from "./searchLeader.ts"
-
-/** The way to one member: a GrpcChannel, or a link of the simulator. */
-export type PdChannel = Pick<GrpcChannel, "address" | "unary" | "bidi">
 
 /** In milliseconds. */
 export interface PdTimes {
@@ -29,8 +28,10 @@ export interface PdTimes {
   readonly refreshMs: number
 }
 
-/** The leader of several members is asked this many times per `refreshMs`, and has the same time to answer. */
+/** The leader of several members is asked this many times per `refreshMs`. */
 const probesPerRefresh = 10
+/** It has this many times `patienceMs` to answer. A search finds a leader again that is only slow. */
+const patiencesPerProbe = 3
 
 export const defaultPdTimes: PdTimes = { attemptMs: 3_000, patienceMs: 100, refreshMs: 10_000 }
 
@@ -66,8 +67,17 @@ export interface PdConnection {
   clusterId(): ClusterId | undefined
   /** Accepts only members of this cluster. Without it, the first member that answers decides. */
   belongTo(clusterId: ClusterId): void
+  /** True if the group has several members: they elect another leader within seconds. */
+  hasSeveral(): boolean
   /** The given and the learnt ones. */
   addresses(): ReadonlyArray<string>
+}
+
+interface Found {
+  readonly channel: PdChannel
+  readonly clusterId: ClusterId
+  /** The leader's address, if `channel` is that of a follower which forwards the calls. */
+  readonly beyond?: string
 }
 
 interface Search {
@@ -91,7 +101,7 @@ export const makePdConnection = Effect.fnUntraced(function* (
   const members = new Members(given, options.staysWithSoleMember ?? false)
   const channels = new Map<string, { readonly channel: PdChannel; readonly scope: Scope.Closeable }>()
   let current: PdLeader | undefined
-  let last: { readonly leader: PdLeader; readonly replaced: Deferred.Deferred<void> } | undefined
+  let last: { readonly found: Found; readonly leader: PdLeader; readonly replaced: Deferred.Deferred<void> } | undefined
   let search: Search | undefined
   let isProbing = false
 
@@ -115,27 +125,51 @@ export const makePdConnection = Effect.fnUntraced(function* (
     return Effect.result(channel.unary(services.PD.methods.GetMembers, pdpb.GetMembersRequest.create(), { timeoutMs }))
   }
 
-  const adopt = (channel: PdChannel, clusterId: ClusterId): PdLeader => {
+  const answerMsMax = patiencesPerProbe * times.patienceMs
+
+  const adopt = (found: Found): PdLeader => {
     probeIfSeveral()
+    const { beyond, channel, clusterId } = found
     const before = last
-    if (before?.leader.channel === channel && before.leader.clusterId === clusterId) {
+    if (before?.found.channel === channel && before.found.clusterId === clusterId && before.found.beyond === beyond) {
       current = before.leader
       return current
     }
     const replaced = Deferred.makeUnsafe<void>()
-    const header = pdpb.RequestHeader.create({ clusterId })
-    const found: PdLeader = { channel, clusterId, header, replaced: Deferred.await(replaced) }
-    current = found
-    last = { leader: found, replaced }
+    const way = beyond === undefined ? channel : throughFollower(channel, members.urlOf(beyond))
+    const leader: PdLeader = {
+      channel: endingWith(way, Deferred.await(replaced), () => members.hasSeveral),
+      clusterId,
+      header: pdpb.RequestHeader.create({ clusterId }),
+      replaced: Deferred.await(replaced)
+    }
+    current = leader
+    last = { found, leader, replaced }
     if (before === undefined) fork(Effect.forever(Effect.andThen(Effect.sleep(times.refreshMs), refresh)))
     else Deferred.doneUnsafe(before.replaced, Effect.void)
-    return found
+    return leader
   }
   const lose = (lost: PdLeader): void => {
     if (current !== lost) return
     current = undefined
     members.onFailure(lost.channel.address)
   }
+
+  /** Only a leader answers the call, so its answer shows that the follower forwards. */
+  const detour = Effect.fnUntraced(function* (error: NoLeader, deadlineMs: number): Effect.fn.Return<Found, NoLeader> {
+    const [hidden] = error.reports.flatMap((one) =>
+      one.type === "failed" && one.namedBy !== undefined && !isDenial(one.error) ? { ...one, via: one.namedBy } : []
+    )
+    const { clusterId } = members
+    const timeoutMs = Math.min(answerMsMax, deadlineMs - nowMs())
+    if (hidden === undefined || clusterId === undefined || timeoutMs < 1) return yield* error
+    const channel = yield* channelTo(hidden.via)
+    const request = { header: pdpb.RequestHeader.create({ clusterId }) }
+    yield* throughFollower(channel, members.urlOf(hidden.address))
+      .unary(services.PD.methods.IsBootstrapped, request, { timeoutMs })
+      .pipe(Effect.mapError(() => error))
+    return { channel, clusterId, beyond: hidden.address }
+  })
 
   /** The search runs in the connection's scope, so that a caller that leaves does not end it for the others. */
   const startSearch = (deadlineMs: number): Search => {
@@ -147,9 +181,9 @@ export const makePdConnection = Effect.fnUntraced(function* (
       hasTime: () => nowMs() < deadlineMs,
       patienceMs: times.patienceMs
     }).pipe(
-      Effect.flatMap(({ address, clusterId }) =>
-        Effect.map(channelTo(address), (channel) => adopt(channel, clusterId))
-      ),
+      Effect.flatMap(({ address, clusterId }) => Effect.map(channelTo(address), (channel) => ({ channel, clusterId }))),
+      Effect.catch((error) => detour(error, deadlineMs)),
+      Effect.map(adopt),
       Effect.ensuring(closeUnknown)
     )
     fork(found).addObserver((exit) => {
@@ -181,18 +215,29 @@ export const makePdConnection = Effect.fnUntraced(function* (
   const askLeaderWithin = (timeoutMs: number) =>
     Effect.gen(function* () {
       const asked = current
-      if (asked !== undefined) {
-        const verdict = members.onAnswer(asked.channel.address, yield* askMembers(asked.channel, nowMs() + timeoutMs))
+      if (asked !== undefined && last !== undefined) {
+        const { beyond, channel } = last.found
+        const verdict = members.onAnswer(channel.address, yield* askMembers(channel, nowMs() + timeoutMs))
+        const isSame =
+          beyond === undefined ? verdict.type === "leader" : verdict.type === "follower" && verdict.leader === beyond
         // An expired token is renewed by the next call, and says nothing about the leader.
-        if (verdict.type !== "leader" && !(verdict.type === "failed" && isDenial(verdict.error))) lose(asked)
+        if (!isSame && !(verdict.type === "failed" && isDenial(verdict.error))) lose(asked)
         probeIfSeveral()
       }
       // Callers report a search that fails; here the next interval tries again.
       yield* Effect.ignore(leader())
     })
-  const refresh = askLeaderWithin(Number.POSITIVE_INFINITY)
+  const endDetour = Effect.gen(function* () {
+    const asked = current
+    const beyond = last?.found.beyond
+    if (asked === undefined || beyond === undefined) return
+    const channel = yield* channelTo(beyond)
+    const verdict = members.onAnswer(beyond, yield* askMembers(channel, Number.POSITIVE_INFINITY))
+    if (verdict.type === "leader" && current === asked) adopt({ channel, clusterId: verdict.clusterId })
+  })
+  const refresh = Effect.andThen(askLeaderWithin(Number.POSITIVE_INFINITY), endDetour)
   const probeMs = times.refreshMs / probesPerRefresh
-  const probe = askLeaderWithin(probeMs)
+  const probe = askLeaderWithin(answerMsMax)
   const probeIfSeveral = (): void => {
     if (isProbing || !members.hasSeveral) return
     isProbing = true
@@ -210,6 +255,7 @@ export const makePdConnection = Effect.fnUntraced(function* (
       members.belongTo(clusterId)
       if (current?.clusterId !== clusterId) current = undefined
     },
+    hasSeveral: () => members.hasSeveral,
     addresses: () => members.addresses
   }
 })

@@ -21,10 +21,20 @@ class Group {
     Effect.acquireRelease(
       Effect.sync(() => {
         this.open.add(address)
-        return { address, unary: (_method, _request, { timeoutMs }) => this.answer(address, timeoutMs) }
+        const unary = ({ name }, _request, { headers, timeoutMs }) =>
+          name === "GetMembers" || headers === undefined ? this.answer(address, timeoutMs) : this.forward(headers)
+        return { address, unary }
       }),
       () => Effect.sync(() => this.open.delete(address))
     )
+
+  /** True if followers can reach the leader. */
+  forwards = false
+  forward(headers) {
+    return this.forwards && headers["pd-forwarded-host"] === `http://${this.leader}`
+      ? Effect.succeed("forwarded")
+      : Effect.fail(new GrpcError({ code: GrpcCode.unavailable, message: "not leader" }))
+  }
 
   answer(address, timeoutMs) {
     this.asked.push(address)
@@ -163,6 +173,22 @@ withGroup(
   }
 )
 
+withGroup(
+  "a leader that only its followers can reach is called through one, until it answers itself",
+  [b],
+  function* ({ find, group, pd }) {
+    group.forwards = true
+    group.own[a] = silent
+    const { at, leader } = yield* find
+    expect([at, yield* leader.channel.unary({ name: "GetRegion" }, {}, {})]).toEqual([c, "forwarded"])
+    yield* TestClock.adjust(2 * refreshMs)
+    expect(pd.current()).toBe(leader)
+    group.own = {}
+    yield* TestClock.adjust(2 * refreshMs)
+    expect(pd.current().channel.address).toBe(a)
+  }
+)
+
 withGroup("each caller waits only until its own deadline", [a], function* ({ group, pd }) {
   group.own[a] = silent
   const first = yield* Effect.forkChild(timed(Effect.flip(pd.leader(1_000))), { startImmediately: true })
@@ -191,13 +217,21 @@ withGroup(
   }
 )
 
-withGroup("a silent leader of several members is replaced within two seconds", [a], function* ({ find, group, pd }) {
-  const { leader } = yield* find
-  group.own[a] = silent
-  group.leader = b
-  expect((yield* timed(leader.replaced)).ms).toBeLessThan(2_000 + patienceMs)
-  expect(pd.current().channel.address).toBe(b)
-})
+withGroup(
+  "a call to a silent leader ends when another member leads, long before its timeout",
+  [a],
+  function* ({ find, group, pd }) {
+    const { leader } = yield* find
+    group.own[a] = silent
+    group.leader = b
+    const { ms, value } = yield* timed(
+      Effect.flip(leader.channel.unary({ name: "GetRegion" }, {}, { timeoutMs: attemptMs }))
+    )
+    expect(value.message).toBe("another scheduler is the leader")
+    expect(ms).toBeLessThan(1_500)
+    expect(pd.current().channel.address).toBe(b)
+  }
+)
 
 withGroup("the only member is asked once per interval", [a], function* ({ find, group }) {
   group.members = [a]

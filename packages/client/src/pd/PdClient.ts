@@ -172,7 +172,10 @@ export const pdClientOver = Effect.fnUntraced(function* (
           if (timestamps?.leader === current) timestamps.stream.reset(failure.message)
         }
       }
-      const wait = backoff.next(backoffs.scheduler, random.nextDoubleUnsafe())
+      const wait = backoff.next(
+        connection.hasSeveral() ? backoffs.schedulerElection : backoffs.scheduler,
+        random.nextDoubleUnsafe()
+      )
       yield* Effect.sleep(Math.max(0, Math.min(wait, endMs - monotonicMs(clock))))
     }
     return yield* new KvError({

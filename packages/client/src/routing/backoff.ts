@@ -37,7 +37,9 @@ export const backoffs = {
   /** The store cannot be reached, or the connection was lost. The others elect a leader meanwhile: see `noLeader`. */
   storeUnreachable: schedule("storeUnreachable", 20, 200),
   /** The scheduler cannot be reached, has no leader, or does not have the requested object yet. */
-  scheduler: schedule("scheduler", 50, 2_000)
+  scheduler: schedule("scheduler", 50, 2_000),
+  /** The same in a group of schedulers, whose leadership moves within milliseconds, or after an election: see `noLeader`. */
+  schedulerElection: schedule("schedulerElection", 4, 200)
 } as const
 
 /** The waits of one call. */

@@ -7,7 +7,10 @@ import { guardBindings } from "../access/guardBindings.ts"
 import type { PortAccess } from "../access/PortAccess.ts"
 import { raftBindings } from "../store/tikv/raftStreams.ts"
 import { defaultTikvLimits } from "../store/tikv/TikvCalls.ts"
-import { type MemberPort, noLeaderText } from "./Dispatch.ts"
+import { leaderOf, type MemberPort, noLeaderText } from "./Dispatch.ts"
+
+/** Below the 200 ms after which the Java client gives a call up. */
+const TRANSFER_WAIT_MS = 100
 
 export const toPdMember = ({ address, id, name }: Member, scheme: string): pdpb.Member => {
   const urls = [`${scheme}://${address}`]
@@ -39,6 +42,12 @@ export const memberBindings = Effect.fnUntraced(function* (
       }
     }
   })
+  // During a transfer no member knows a leader. Clients that hear "no leader" pause for up to a second.
+  const afterTransfer = Effect.suspend(() =>
+    member.now() === undefined
+      ? Effect.andThen(member.confirmed, Effect.timeoutOption(leaderOf(member), TRANSFER_WAIT_MS))
+      : Effect.void
+  )
   const ofPeers = [
     ...raft,
     unary(Group.methods.Hello, (request, reply) => reply.send(member.hello(request))),
@@ -55,7 +64,7 @@ export const memberBindings = Effect.fnUntraced(function* (
       if (!knowsGroup) return reply.fail(GrpcCode.unavailable, noLeaderText(member))
       // Clients trust a member that names itself, so it must have confirmed that it leads.
       run(
-        Effect.map(member.confirmed, (term) => {
+        Effect.map(Effect.andThen(afterTransfer, member.confirmed), (term) => {
           const known = view.leader()
           const named = term !== undefined ? view.self : known?.id === view.self.id ? undefined : known
           const leader = named && toPdMember(named, scheme)

@@ -2,14 +2,16 @@
  * The methods of the scheduler on a member's port, which outlives the terms. Each request, also each one of a stream, reaches
  * the scheduler only after the lease or a read index has shown that this member still leads. Streams end with their term.
  *
- * A follower refuses PD's calls at once, so that the client searches the leader, and forwards etcd's.
+ * A follower refuses PD's calls at once, so that the client searches the leader, and forwards etcd's. It forwards
+ * PD's too for a client that names the leader in a header, because it cannot reach it.
  * Source: pd `server/grpc_service.go` validateRequest; tikv/pd#2622.
  */
 import { type Binding, type Call, type Flow, GrpcCode, type Inbound, type Outbound, type Sink } from "@reefkv/grpc"
+import { addressOf, FORWARD_HEADER } from "@reefkv/pd-client"
 import type { Term } from "@reefkv/scheduler-group"
 import { type Method, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import { destinationOf, type MemberPort, type Served } from "./Dispatch.ts"
+import { type Destination, destinationOf, type MemberPort, type Served } from "./Dispatch.ts"
 import { forwardBinding, LEADER_CHANGED, mayForward } from "./forwardCall.ts"
 import type { Peers } from "./Peers.ts"
 
@@ -38,6 +40,20 @@ class MethodGate {
     this.isEtcd = isEtcd
   }
 
+  private destinationOfPd(call: Call): Effect.Effect<Destination> {
+    const { member } = this.port
+    const { requestStream, responseStream } = this.method
+    const named = call.metadata(FORWARD_HEADER)
+    const leader = named === undefined ? undefined : member.view.leader()
+    const isForwarded =
+      leader !== undefined &&
+      leader.id !== member.view.self.id &&
+      leader.address === addressOf(named ?? "") &&
+      requestStream === responseStream &&
+      mayForward(call)
+    return isForwarded ? Effect.succeed(leader.address) : member.confirmed
+  }
+
   /** Calls `use`, or fails the call. At once under a lease. */
   find(call: Call, to: CanFail, use: (target: Target) => void): void {
     const { member, run } = this.port
@@ -50,7 +66,7 @@ class MethodGate {
     const term = member.now()
     if (term !== undefined) return void inTerm(term)
     run(
-      Effect.flatMap(destinationOf(member, isEtcd && mayForward(call)), (destination) => {
+      Effect.flatMap(isEtcd ? destinationOf(member, mayForward(call)) : this.destinationOfPd(call), (destination) => {
         if (typeof destination === "string") {
           return Effect.map(this.peers.channelTo(destination), (channel) =>
             use({ binding: forwardBinding(this.port, method, channel), term: undefined })

@@ -98,6 +98,12 @@ const program = Effect.gen(function* () {
   const minTs = ({ app }: Member) => app.unary(PD.methods.GetMinTS, pdpb.GetMinTSRequest.create({ header }))
   expect(yield* Effect.flip(minTs(follower))).toMatchObject({ code: GrpcCode.unavailable, message: "not leader" })
   const before = (yield* eventually(minTs(leader))).timestamp!
+  const through = (address: string) =>
+    follower.app.unary(PD.methods.GetMinTS, pdpb.GetMinTSRequest.create({ header }), {
+      headers: { "pd-forwarded-host": `https://${address}` }
+    })
+  expect((yield* eventually(through(leader.address))).timestamp!.physical).toBeGreaterThanOrEqual(before.physical)
+  expect((yield* Effect.flip(through(third.address))).message).toBe("not leader")
 
   // Only a server may speak Raft, greet or join. Forwarding does not raise a client's rights.
   const put = etcdserverpb.PutRequest.create({ key, value: key })

@@ -11,7 +11,7 @@ export interface GrpcSchedulerClientOptions {
 }
 
 /** Connections with open calls are pinged, to detect a scheduler that is gone. */
-const channelOptions = { keepaliveMs: 10_000, keepaliveTimeoutMs: 3_000 }
+const channelOptions = { keepaliveMs: 10_000, keepaliveTimeoutMs: 3_000, reconnectBackoffMaxMs: 1_000 }
 
 export const make = ({
   endpoints

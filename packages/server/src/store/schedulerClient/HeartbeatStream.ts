@@ -11,7 +11,7 @@
 import type { GrpcError, RequestStream } from "@reefkv/grpc"
 import type { PdConnection } from "@reefkv/pd-client"
 import { type pdpb, type RegionId, services } from "@reefkv/wire"
-import { Clock, Deferred, Effect, Latch, Queue, Schedule, type Scope, Stream } from "effect"
+import { Clock, Deferred, Duration, Effect, Latch, Queue, Schedule, type Scope, Stream } from "effect"
 
 /** The most unread steps of one subscriber. Above it the oldest are dropped; the scheduler sends steps again. */
 export const STEPS_UNREAD_MAX = 1_024
@@ -38,7 +38,13 @@ export const makeHeartbeatStream = Effect.fnUntraced(function* (
   const { attemptMs } = connection.times
   const pauseMs = attemptMs * PAUSE_SHARE
   /** After streams that did not work the pause doubles, up to the timeout of a call, each ± 20 %. */
-  const reconnect = Schedule.min([Schedule.exponential(pauseMs, 2), Schedule.spaced(attemptMs)]).pipe(Schedule.jittered)
+  const reconnect = Schedule.min([Schedule.exponential(pauseMs, 2), Schedule.spaced(attemptMs)]).pipe(
+    // Clients learn the new leaders of regions from the scheduler that wins the election.
+    Schedule.modifyDelay(({ duration }) =>
+      Effect.succeed(connection.hasSeveral() ? Duration.millis(pauseMs) : duration)
+    ),
+    Schedule.jittered
+  )
   const nowMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
   const unsent = new Map<RegionId, pdpb.RegionHeartbeatRequest>()
   const subscribers = new Set<Queue.Queue<pdpb.RegionHeartbeatResponse>>()
