@@ -6,6 +6,7 @@ import { benchCluster, clusterDefaults } from "./cluster/cluster.ts"
 import { systemNames } from "./cluster/systems.ts"
 import type { OperationKind } from "./cluster/Target.ts"
 import { benchEmbedded, embeddedDefaults } from "./embedded/embedded.ts"
+import { benchFailover, failoverDefaults } from "./failover/failover.ts"
 import { benchFill, fillDefaults } from "./fill/fill.ts"
 import { benchGrowth, growthDefaults } from "./growth/growth.ts"
 import { benchIdle, idleDefaults } from "./idle/idle.ts"
@@ -21,7 +22,7 @@ import { benchSplits, splitDefaults } from "./split/split.ts"
 import { benchTxn, txnDefaults } from "./txn/txn.ts"
 import { benchWatch, watchDefaults } from "./watch/watch.ts"
 
-const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|embedded|idle|memory|restart|split|pressure|txn|watch|backup] [options]
+const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|embedded|idle|memory|restart|split|pressure|txn|watch|backup|failover] [options]
 
   --json FILE            also write the results to FILE; if several benchmarks run, to NAME-FILE for each
   --directory DIR        parent of the data directories (default: the system's temporary directory)
@@ -100,6 +101,14 @@ watch
   --engine NAME          ${engineKinds.join(" or ")} (default ${watchDefaults.engine})
   --concurrency N, --rounds N, --seconds N
 
+failover
+  --engine NAME          sqlite or rocksdb (default ${failoverDefaults.engine})
+  --kills N              times that a node gets SIGKILL (default ${failoverDefaults.kills})
+  --stops N              the same for SIGTERM (default ${failoverDefaults.stops})
+  --freezes N            the same for SIGSTOP (default ${failoverDefaults.freezes})
+  --starts N             new clusters, to measure their first write (default ${failoverDefaults.starts})
+  --concurrency N, --rounds N, --seconds N   for the rates beside one scheduler; 0 rounds skip them
+
 backup
   --engine NAME          ${engineKinds.join(" or ")} (default ${backupDefaults.engine})
   --megabytes N          size of the data (default ${backupDefaults.megabytes})
@@ -132,6 +141,9 @@ const { positionals, values } = parseArgs({
     svg: { type: "string" },
     workloads: { type: "string" },
     records: { type: "string" },
+    kills: { type: "string" },
+    stops: { type: "string" },
+    freezes: { type: "string" },
     megabytes: { type: "string" }
   }
 })
@@ -284,6 +296,19 @@ const benches = {
       directory: values.directory,
       json
     }),
+  failover: (json: string | undefined) =>
+    benchFailover({
+      engine: oneOf("engine", values.engine ?? failoverDefaults.engine, ["sqlite", "rocksdb"]),
+      kills: number("kills", values.kills, failoverDefaults.kills),
+      stops: number("stops", values.stops, failoverDefaults.stops),
+      freezes: number("freezes", values.freezes, failoverDefaults.freezes),
+      starts: number("starts", values.starts, failoverDefaults.starts),
+      concurrency: number("concurrency", values.concurrency, failoverDefaults.concurrency),
+      rounds: number("rounds", values.rounds, failoverDefaults.rounds),
+      seconds: number("seconds", values.seconds, failoverDefaults.seconds),
+      directory: values.directory,
+      json
+    }),
   backup: (json: string | undefined) =>
     benchBackup({
       engine: oneOf("engine", values.engine ?? backupDefaults.engine, engineKinds),
@@ -310,6 +335,7 @@ const names = [
   "pressure",
   "txn",
   "watch",
+  "failover",
   "backup"
 ] as const
 

@@ -26,12 +26,14 @@ export interface EtcdTarget extends Target {
   putIfExists(key: Uint8Array, value: Uint8Array, done: Done): void
 }
 
-export const startEtcd = async (directory: string): Promise<EtcdTarget> => {
+/** The members of one cluster. Each can be started again, with its data. */
+export const planEtcd = async (directory: string) => {
   const ports: Array<{ client: number; peer: number }> = []
   for (let i = 0; i < members; i++) ports.push({ client: await freePort(), peer: await freePort() })
   const cluster = ports.map(({ peer }, i) => `e${i}=http://127.0.0.1:${peer}`).join(",")
-  const children: Array<Child> = ports.map(({ client, peer }, i) =>
-    spawnChild(`etcd ${i}`, [
+  const spawn = (i: number): Child => {
+    const { client, peer } = ports[i]!
+    return spawnChild(`etcd ${i}`, [
       "etcd",
       ...["--name", `e${i}`, "--data-dir", join(directory, `etcd-${i}`)],
       ...[
@@ -49,11 +51,19 @@ export const startEtcd = async (directory: string): Promise<EtcdTarget> => {
       ...["--quota-backend-bytes", String(quotaBytes)],
       ...["--initial-cluster", cluster, "--initial-cluster-state", "new", "--logger", "zap", "--log-level", "error"]
     ])
-  )
-  const port = await until("etcd's leader", startTimeoutMs, async () => {
-    for (const { client } of ports) if (await isLeader(client)) return client
-    return undefined
-  })
+  }
+  const leader = () =>
+    until("etcd's leader", startTimeoutMs, async () => {
+      for (const [i, { client }] of ports.entries()) if (await isLeader(client)) return i
+      return undefined
+    })
+  return { clientPorts: ports.map(({ client }) => client), spawn, leader }
+}
+
+export const startEtcd = async (directory: string): Promise<EtcdTarget> => {
+  const { clientPorts, leader, spawn } = await planEtcd(directory)
+  const children = clientPorts.map((_, i) => spawn(i))
+  const port = clientPorts[await leader()]!
   const connection = await LightConnection.open("127.0.0.1", port)
   const authority = `127.0.0.1:${port}`
   const kv = (method: string) => headerBlock(`/etcdserverpb.KV/${method}`, authority)
