@@ -57,6 +57,10 @@ const fits = (before: metapb.Region | undefined, change: RegionChange): boolean 
       return before !== undefined && epochOf(before).version === epochOf(change.region).version
     case "shrunk":
       return before !== undefined && isInside(change.region, before)
+    case "grown":
+      return before !== undefined && isInside(before, change.region) && !isInside(change.region, before)
+    case "epoch":
+      return before !== undefined && isInside(before, change.region) && isInside(change.region, before)
     case "replaced":
       return before !== undefined
     case "removed":

@@ -6,7 +6,8 @@
  * 2. From its calculation until its write is applied, reads of the same keys wait, because the view does not have it yet.
  *    Reads by other replicas wait too: they ask this leader for a read index, with their timestamp.
  * 3. A new leader does not know which reads the leader before it has served. It asks the scheduler for a timestamp: theirs were
- *    lower. Until the answer arrives, transactions of the region commit in two phases.
+ *    lower. Until the answer arrives, transactions of the region commit in two phases. The same holds after a merge: another
+ *    store may have led the source.
  *
  * Source: tikv `components/concurrency_manager`, and `update_max_timestamp` in `src/storage/txn`.
  */
@@ -132,7 +133,14 @@ export class CommitTimestamps implements RegionObserver {
       case "members":
       case "shrunk":
       case "replaced":
+      case "epoch":
         return
+      case "grown": {
+        const { regionId } = change
+        const isLeader = this.ready.has(regionId) || this.unasked.has(regionId) || this.asked?.has(regionId) === true
+        this.onRole(regionId, { isLeader })
+        return
+      }
       case "removed":
         this.forget(change.regionId)
         return

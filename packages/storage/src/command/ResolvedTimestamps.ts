@@ -69,10 +69,10 @@ export class ResolvedTimestamps {
     return lowest ?? 0n
   }
 
-  /** The data of the region may be another one now. */
+  /** The data of the region may be another one now. A result that is under way is discarded too: a merge may have added locks. */
   forget(regionId: RegionId): void {
     const watched = this.watched.get(regionId)
-    if (watched !== undefined) watched.ts = 0n
+    if (watched !== undefined) this.watched.set(regionId, { ...watched, ts: 0n })
   }
 
   /** Runs as long as there are watched regions. */

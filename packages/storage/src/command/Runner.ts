@@ -136,7 +136,13 @@ export class Runner {
     const readRegion: ReadRegion = (regionId, ts, use) => this.reads.readRegion(regionId, ts, use)
     this.resolved = new ResolvedTimestamps(readRegion, scheduler.timestamp, monotonicMs, fork)
     router.observe({ onChange: onEveryChange((regionId) => this.resolved.forget(regionId)) })
-    router.observe({ onRole: (regionId, { isLeader }) => this.expiries.onRole(regionId, isLeader) })
+    router.observe({
+      onRole: (regionId, { isLeader }) => this.expiries.onRole(regionId, isLeader),
+      onChange: ({ regionId, type }) => {
+        if (type === "grown") this.expiries.onGrown(regionId)
+        else if (type === "removed") this.expiries.onRole(regionId, false)
+      }
+    })
     // The waiting requests run again, and the router refuses those of regions that this store does not lead any more.
     router.observe({
       onRole: (regionId) => this.lockWaits.releaseRegion(regionId),

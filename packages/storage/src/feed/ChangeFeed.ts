@@ -305,7 +305,9 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     switch (change.type) {
       case "created":
       case "members":
+      case "epoch":
         return
+      case "grown":
       case "shrunk":
       case "replaced":
         this.endOlderVersions(regionId, change.region)

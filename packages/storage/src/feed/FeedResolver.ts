@@ -69,8 +69,10 @@ export class FeedResolver {
   })
 
   private resolve(regionId: RegionId, ts: bigint): Effect.Effect<void> {
+    const watched = this.parts.regions.get(regionId)
     return Effect.map(this.parts.resolved.resolve(regionId, ts), (resolved) => {
-      if (resolved === undefined) this.later(regionId)
+      // A merge ends all registrations of the region. The result must not reach later ones, whose range may have more locks.
+      if (resolved === undefined || this.parts.regions.get(regionId) !== watched) this.later(regionId)
       else this.parts.whenSent(() => this.onResolved(regionId, resolved))
     })
   }

@@ -50,6 +50,14 @@ export class KnownExpiries {
     else this.regions.delete(regionId)
   }
 
+  /** A merge has added keys, whose writes went through another region. */
+  onGrown(regionId: RegionId): void {
+    const known = this.regions.get(regionId)
+    if (known === undefined) return
+    known.earliest = 0
+    known.fromRound = 0
+  }
+
   /** A value that expires was received, and will perhaps be written. */
   onWrite(regionId: RegionId, expirySeconds: number): void {
     this.regions.get(regionId)?.onWrite(expirySeconds)

@@ -3,7 +3,7 @@ import type { RegionId } from "@reefkv/wire"
 
 /**
  * The hook for state of a region that is dropped at each of its changes, and built again when a request needs it. That is right
- * as long as a change concerns one region, and brings no keys whose state is kept under another region's id.
+ * for a merge too: its source is `removed` in the same step.
  */
 export const onEveryChange =
   (drop: (regionId: RegionId) => void) =>
@@ -13,6 +13,8 @@ export const onEveryChange =
       case "members":
       case "shrunk":
       case "replaced":
+      case "grown":
+      case "epoch":
       case "removed":
         drop(change.regionId)
         return

@@ -42,7 +42,7 @@ export const ExtraMessageType = {
   MsgSnapGenPrecheckResponse: 16,
   MsgPreLoadRegionRequest: 17,
   MsgPreLoadRegionResponse: 18,
-  /** ReefKV's own, between the peers of a merge's source: core/src/raftstore/merge/mergeMessages.ts. */
+  /** ReefKV's own, between the peers of a merge's source: core/src/raftstore/command/merge/messages.ts. */
   MsgMergeProbe: 2000,
   MsgMergeProbeResponse: 2001,
   MsgMergeFrozenRequest: 2002,
@@ -1069,6 +1069,8 @@ export interface RaftSnapshotData {
   meta: SnapshotMeta | undefined
   removedRecords: metapb.Peer[]
   mergedRecords: MergedRecord[]
+  /** ReefKV's own: set if the region is frozen. */
+  mergeState: MergeState | undefined
 }
 
 function makeRaftSnapshotData(partial: Partial<RaftSnapshotData> = {}): RaftSnapshotData {
@@ -1079,11 +1081,18 @@ function makeRaftSnapshotData(partial: Partial<RaftSnapshotData> = {}): RaftSnap
     version: partial.version ?? 0,
     meta: partial.meta,
     removedRecords: partial.removedRecords ?? [],
-    mergedRecords: partial.mergedRecords ?? []
+    mergedRecords: partial.mergedRecords ?? [],
+    mergeState: partial.mergeState
   }
 }
 
 export function writeRaftSnapshotData(m: RaftSnapshotData, w: Writer): void {
+  if (m.mergeState !== undefined) {
+    const start = w.mark()
+    writeMergeState(m.mergeState, w)
+    w.lengthSince(start)
+    w.tag(16002)
+  }
   for (let i = m.mergedRecords.length - 1; i >= 0; i--) {
     const start = w.mark()
     writeMergedRecord(m.mergedRecords[i]!, w)
@@ -1132,7 +1141,8 @@ export function readRaftSnapshotData(r: Reader, end: number): RaftSnapshotData {
     version: 0,
     meta: undefined,
     removedRecords: [],
-    mergedRecords: []
+    mergedRecords: [],
+    mergeState: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -1173,8 +1183,14 @@ export function readRaftSnapshotData(r: Reader, end: number): RaftSnapshotData {
         r.leave(to)
         break
       }
+      case 16002: {
+        const to = r.enter()
+        m.mergeState = readMergeState(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "raft_serverpb.RaftSnapshotData", [1, 2, 3, 4, 5, 6, 7])
+        r.unknown(tag, "raft_serverpb.RaftSnapshotData", [1, 2, 3, 4, 5, 6, 7, 2000])
     }
   }
   return m

@@ -12,6 +12,9 @@
 import { encode, metapb, Reader, raft_cmdpb, WireError, Writer } from "@reefkv/wire"
 import { Data } from "effect"
 import type { WriteCommand } from "../contract/Router.ts"
+import { type AdminCommand, adminCommandOf, adminRequestOf } from "./adminCodec.ts"
+
+export type { AdminCommand, SplitPiece } from "./adminCodec.ts"
 
 /** The peer that proposed the entry, with its region epoch and term at that time. */
 export interface CommandHeader {
@@ -20,28 +23,6 @@ export interface CommandHeader {
   readonly epoch: metapb.RegionEpoch
   readonly term: number
 }
-
-/** One new region of a split: its start key, its id, and one peer id per peer of the parent, in the parent's order. */
-export interface SplitPiece {
-  readonly splitKey: Uint8Array
-  readonly newRegionId: number
-  readonly newPeerIds: ReadonlyArray<number>
-}
-
-export type AdminCommand =
-  /** With `rightDerive` the right-most region keeps the parent's id, otherwise the left-most. */
-  | { readonly type: "split"; readonly pieces: ReadonlyArray<SplitPiece>; readonly rightDerive: boolean }
-  /** No changes: leave the joint configuration. */
-  | { readonly type: "changePeers"; readonly changes: ReadonlyArray<raft_cmdpb.ChangePeerRequest> }
-  /** The log may be truncated up to and including `index`. */
-  | { readonly type: "compactLog"; readonly index: number; readonly term: number }
-  | { readonly type: "computeHash"; readonly context: Uint8Array }
-  | {
-      readonly type: "verifyHash"
-      readonly index: number
-      readonly hash: Uint8Array
-      readonly context: Uint8Array
-    }
 
 export type Command =
   | { readonly type: "write"; readonly header: CommandHeader; readonly commands: ReadonlyArray<WriteCommand> }
@@ -59,7 +40,7 @@ export class CommandError extends Data.TaggedError("CommandError")<{
 }> {}
 
 const emptyCommand: Command = { type: "empty" }
-const { CmdType, AdminCmdType } = raft_cmdpb
+const { CmdType } = raft_cmdpb
 
 // ---- writing
 
@@ -187,45 +168,6 @@ export const encodeAdmin = (header: CommandHeader, admin: AdminCommand): Uint8Ar
     })
   )
 
-const adminRequestOf = (admin: AdminCommand): raft_cmdpb.AdminRequest => {
-  switch (admin.type) {
-    case "split":
-      return raft_cmdpb.AdminRequest.create({
-        cmdType: AdminCmdType.BatchSplit,
-        splits: raft_cmdpb.BatchSplitRequest.create({
-          rightDerive: admin.rightDerive,
-          requests: admin.pieces.map((piece) =>
-            raft_cmdpb.SplitRequest.create({
-              splitKey: piece.splitKey,
-              newRegionId: piece.newRegionId,
-              newPeerIds: [...piece.newPeerIds]
-            })
-          )
-        })
-      })
-    case "changePeers":
-      return raft_cmdpb.AdminRequest.create({
-        cmdType: AdminCmdType.ChangePeerV2,
-        changePeerV2: { changes: [...admin.changes] }
-      })
-    case "compactLog":
-      return raft_cmdpb.AdminRequest.create({
-        cmdType: AdminCmdType.CompactLog,
-        compactLog: { compactIndex: admin.index, compactTerm: admin.term, voterReplicatedIndex: 0 }
-      })
-    case "computeHash":
-      return raft_cmdpb.AdminRequest.create({
-        cmdType: AdminCmdType.ComputeHash,
-        computeHash: { context: admin.context }
-      })
-    case "verifyHash":
-      return raft_cmdpb.AdminRequest.create({
-        cmdType: AdminCmdType.VerifyHash,
-        verifyHash: { index: admin.index, hash: admin.hash, context: admin.context }
-      })
-  }
-}
-
 // ---- reading
 
 /** The command in a normal entry's data, or in a conf change's context. Throws CommandError. */
@@ -246,7 +188,9 @@ export const decodeCommand = (data: Uint8Array): Command => {
   }
   if (cmd.admin !== undefined) {
     if (cmd.commands.length > 0) throw unknown("data and admin commands in one entry")
-    return { type: "admin", header, admin: adminCommandOf(cmd.admin) }
+    const admin = adminCommandOf(cmd.admin)
+    if (admin === undefined) throw unknown(`unknown admin command ${cmd.admin.cmdType}, or one without a body`)
+    return { type: "admin", header, admin }
   }
   return { type: "write", header, commands: cmd.commands }
 }
@@ -385,38 +329,6 @@ const readFamilyName = (r: Reader): string => {
 const dataFamily = (name: string): "default" | "lock" | "write" => {
   if (name === "default" || name === "lock" || name === "write") return name
   throw new WireError("malformed-key", `"${name}" is not a data column family`, -1)
-}
-
-const adminCommandOf = (request: raft_cmdpb.AdminRequest): AdminCommand => {
-  switch (request.cmdType) {
-    case AdminCmdType.BatchSplit:
-      if (request.splits === undefined) break
-      return {
-        type: "split",
-        rightDerive: request.splits.rightDerive,
-        pieces: request.splits.requests.map(({ splitKey, newRegionId, newPeerIds }) => ({
-          splitKey,
-          newRegionId,
-          newPeerIds
-        }))
-      }
-    case AdminCmdType.ChangePeerV2:
-      return { type: "changePeers", changes: request.changePeerV2?.changes ?? [] }
-    case AdminCmdType.CompactLog:
-      if (request.compactLog === undefined) break
-      return { type: "compactLog", index: request.compactLog.compactIndex, term: request.compactLog.compactTerm }
-    case AdminCmdType.ComputeHash:
-      return { type: "computeHash", context: request.computeHash?.context ?? empty }
-    case AdminCmdType.VerifyHash:
-      if (request.verifyHash === undefined) break
-      return {
-        type: "verifyHash",
-        index: request.verifyHash.index,
-        hash: request.verifyHash.hash,
-        context: request.verifyHash.context
-      }
-  }
-  throw unknown(`unknown admin command ${request.cmdType}, or one without a body`)
 }
 
 const unknown = (message: string): CommandError => new CommandError({ message })

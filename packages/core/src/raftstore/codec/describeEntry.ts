@@ -90,6 +90,14 @@ const adminText = (admin: AdminCommand): string => {
   switch (admin.type) {
     case "split":
       return `split at ${admin.pieces.map(({ newRegionId, splitKey }) => `${fullBoundText(splitKey)} (new region ${newRegionId})`).join(", ")}`
+    case "prepareMerge":
+      return `freeze for the merge into region ${admin.target.id}`
+    case "commitMerge":
+      return `take over region ${admin.source.id}`
+    case "abortMerge":
+      return `abort the merge of region ${admin.sourceId}`
+    case "rollbackMerge":
+      return `roll back the freeze of index ${admin.freezeIndex}`
     case "changePeers":
       return `members: ${describeChanges(admin.changes)}`
     case "compactLog":

@@ -13,13 +13,7 @@
 
 import { compareBytes, compareEnds, epochOf } from "@reefkv/wire"
 import { type Entry, EntryKind } from "../../raft/index.ts"
-import {
-  type AdminCommand,
-  type Command,
-  CommandError,
-  type CommandHeader,
-  decodeCommand
-} from "../codec/commandCodec.ts"
+import { type AdminCommand, CommandError, type CommandHeader, decodeCommand } from "../codec/commandCodec.ts"
 import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone, WriteCommand } from "../contract/Router.ts"
 import { putApplyState } from "../disk/records.ts"
@@ -33,6 +27,8 @@ import type { StoreState } from "../state/StoreState.ts"
 import { applyCompactLog } from "./compactLog.ts"
 import { applyConfChange, publishConfChange } from "./confChange.ts"
 import { applyComputeHash, applyVerifyHash, publishComputeHash } from "./consistency.ts"
+import { applyAbortMerge, applyCommitMerge, publishAbortMerge, publishCommitMerge } from "./merge/commit.ts"
+import { applyPrepareMerge, applyRollbackMerge, publishFreeze } from "./merge/prepare.ts"
 import { applySplit, publishSplit } from "./split.ts"
 
 export const applyPeer = (store: StoreState, pass: ApplyPass, peer: Peer, entries: ReadonlyArray<Entry>): void => {
@@ -86,7 +82,10 @@ const applyEntry = (store: StoreState, pass: ApplyPass, apply: PeerApply, entry:
     apply.finished.push({ proposal, result })
     return false
   }
-  const command = decodeProposed(apply, entry, proposal)
+  const command =
+    proposal === undefined
+      ? decodeCommand(entry.data)
+      : orUndetermined(apply, proposal, () => decodeCommand(entry.data))
   switch (command.type) {
     case "empty":
       return false
@@ -95,7 +94,9 @@ const applyEntry = (store: StoreState, pass: ApplyPass, apply: PeerApply, entry:
       return false
     }
     case "admin": {
-      const outcome = applyAdmin(store, pass, apply, entry, command.header, command.admin)
+      const outcome = orUndetermined(apply, proposal, () =>
+        applyAdmin(store, pass, apply, entry, command.header, command.admin)
+      )
       if (proposal !== undefined) apply.finished.push({ proposal, result: outcome.result })
       return outcome.stop === true
     }
@@ -103,9 +104,9 @@ const applyEntry = (store: StoreState, pass: ApplyPass, apply: PeerApply, entry:
 }
 
 /** After a failure the outcome is undetermined for the caller: other replicas may decode and apply the entry. */
-const decodeProposed = (apply: PeerApply, entry: Entry, proposal: Proposal | undefined): Command => {
+const orUndetermined = <A>(apply: PeerApply, proposal: Proposal | undefined, run: () => A): A => {
   try {
-    return decodeCommand(entry.data)
+    return run()
   } catch (error) {
     if (proposal !== undefined) apply.finished.push({ proposal, result: undetermined("the entry cannot be read here") })
     throw error
@@ -123,6 +124,14 @@ const applyAdmin = (
   switch (admin.type) {
     case "split":
       return applySplit(store, pass, apply, header, admin)
+    case "prepareMerge":
+      return applyPrepareMerge(store, pass, apply, header, admin)
+    case "commitMerge":
+      return applyCommitMerge(store, pass, apply, header, admin)
+    case "abortMerge":
+      return applyAbortMerge(store, pass, apply, header, admin)
+    case "rollbackMerge":
+      return applyRollbackMerge(pass, apply, admin)
     case "compactLog":
       return applyCompactLog(apply, admin)
     case "computeHash":
@@ -214,6 +223,15 @@ const publishPeer = (store: StoreState, apply: PeerApply, writtenMs: number): vo
     switch (after.type) {
       case "split":
         publishSplit(store, peer, after.outcome)
+        break
+      case "freeze":
+        publishFreeze(store, peer, after)
+        break
+      case "commitMerge":
+        publishCommitMerge(store, peer, after)
+        break
+      case "abortMerge":
+        publishAbortMerge(store, peer, after)
         break
       case "confChange":
         publishConfChange(store, peer, after)

@@ -15,6 +15,7 @@ import { admit, deadlineOf } from "./admit.ts"
 import { proposeCompactLog } from "./compactLog.ts"
 import { proposeConfChange } from "./confChange.ts"
 import { computeHashCommand } from "./consistency.ts"
+import { startMerge } from "./merge/prepare.ts"
 import { proposeAdmin } from "./propose.ts"
 import { askSplit } from "./split.ts"
 import { transferLeader } from "./transferLeader.ts"
@@ -22,6 +23,7 @@ import { transferLeader } from "./transferLeader.ts"
 const needsOf = (command: AdminRequest["command"]): Needs => {
   switch (command.type) {
     case "split":
+    case "merge":
       return needsOfSplit
     case "changePeers":
     case "leaveJoint":
@@ -44,6 +46,9 @@ export const onAdmin = (store: StoreState, message: Extract<StoreMessage, { read
   switch (command.type) {
     case "split":
       askSplit(store, peer, command.splitKeys, deadlineMs, answer)
+      break
+    case "merge":
+      startMerge(store, peer, command.target, answer)
       break
     case "changePeers":
       proposeConfChange(store, peer, command.changes, deadlineMs, answer)

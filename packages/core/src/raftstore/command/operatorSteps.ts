@@ -40,6 +40,7 @@ const commandOf = (step: pdpb.RegionHeartbeatResponse): AdminRequest["command"] 
     const target = step.transferLeader.peer ?? step.transferLeader.peers[0]
     return target === undefined ? undefined : { type: "transferLeader", peer: target }
   }
+  if (step.merge?.target !== undefined) return { type: "merge", target: step.merge.target }
   if (step.splitRegion?.policy === pdpb.CheckPolicy.USEKEY && step.splitRegion.keys.length > 0) {
     return { type: "split", splitKeys: step.splitRegion.keys }
   }

@@ -7,6 +7,8 @@
  *   2. Once they are applied, the region gets this peer as its only member, and a higher epoch and term. The peer
  *      starts again with this state, as after a restart of the store, and elects itself.
  *
+ * The frozen source of a merge is thawed in step 2, but only after its target has decided. That may need the target's recovery.
+ *
  * The caller repeats the request until step 2 is done. A crash between the writes leaves the state of step 1, or a
  * higher term. The higher epoch makes other remains of the region stale: their stores destroy them (peer/stalePeer.ts).
  */
@@ -20,6 +22,7 @@ import type { RecoveryAnswer, RecoveryDue, RecoveryRequest } from "../contract/R
 import { deleteOwnedData, ownedRange } from "../disk/ownedData.ts"
 import { initialApplyState, putApplyState, putRegionState, readRegionState } from "../disk/records.ts"
 import { refuseAll } from "../peer/destroy.ts"
+import { mergeOutcome } from "../peer/mergeSource.ts"
 import type { Peer } from "../state/Peer.ts"
 import { encodeHardState, PeerStorage } from "../state/PeerStorage.ts"
 import type { StoreState } from "../state/StoreState.ts"
@@ -52,8 +55,13 @@ const keepAlone = Effect.fnUntraced(function* (store: StoreState, request: KeepA
   const commit = committableIndex(peer)
   if (peer.appliedIndex < commit) {
     yield* saveHardState(store, peer, { term: raft.term, vote: raft.vote, commit })
-    restartPeer(store, peer, region)
+    restartPeer(store, peer, region).freeze = peer.freeze
     return later("the rest of the log is being applied")
+  }
+  const { freeze } = peer
+  const outcome = freeze && mergeOutcome(store, freeze.target)
+  if (outcome === "open" || outcome === "unknown") {
+    return later(`it is merging into region ${freeze?.target.id}, which must be recovered first`)
   }
   const { confVer, version } = epochOf(region)
   const next: metapb.Region = {
@@ -61,7 +69,7 @@ const keepAlone = Effect.fnUntraced(function* (store: StoreState, request: KeepA
     peers: [{ ...peer.meta, role: metapb.PeerRole.Voter }],
     regionEpoch: {
       confVer: Math.max(confVer + 1, request.next.confVer),
-      version: Math.max(version, request.next.version)
+      version: Math.max(freeze === undefined ? version : version + 1, request.next.version)
     }
   }
   const term = Math.max(raft.term, request.term)

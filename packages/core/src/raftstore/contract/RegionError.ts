@@ -24,6 +24,8 @@ export type RegionError =
       readonly maxBytes: number
     }
   | { readonly _tag: "RegionNotInitialized"; readonly regionId: RegionId }
+  /** The region is the frozen source of a merge. Soon it is gone, or serves again. */
+  | { readonly _tag: "Merging"; readonly regionId: RegionId }
   | { readonly _tag: "ReadIndexNotReady"; readonly regionId: RegionId; readonly reason: string }
   | { readonly _tag: "DiskFull"; readonly storeId: StoreId; readonly message: string }
   /** The deadline passed before the request was proposed or read, so nothing was written. */

@@ -26,6 +26,8 @@ export const toErrorpb = (error: RegionError): errorpb.Error => {
       return regionError.raftEntryTooLarge(error.regionId, error.entryBytes, error.maxBytes)
     case "RegionNotInitialized":
       return regionError.regionNotInitialized(error.regionId)
+    case "Merging":
+      return regionError.proposalInMergingMode(error.regionId)
     case "ReadIndexNotReady":
       return regionError.readIndexNotReady(error.regionId, error.reason)
     case "DiskFull":

@@ -7,7 +7,7 @@ import type { metapb, RegionId } from "@reefkv/wire"
 
 /**
  * What has happened to a region on this store; `region` is its state afterwards. Handle every type by name, and end the switch
- * with `change satisfies never`: a new type, such as that of a region that grows, must break the build and not the data.
+ * with `change satisfies never`: a new type must break the build and not the data.
  */
 export type RegionChange =
   /** The store has the region from now on: by a start, a split of its parent, or its first snapshot. */
@@ -16,6 +16,13 @@ export type RegionChange =
   | { readonly type: "members"; readonly regionId: RegionId; readonly region: metapb.Region }
   /** A split gave a part of the range to new regions. */
   | { readonly type: "shrunk"; readonly regionId: RegionId; readonly region: metapb.Region }
+  /**
+   * A merge added the range and the data of another region, whose `removed` came just before. That region may have had another
+   * leader, so nothing that this store knows as a leader holds for the new keys.
+   */
+  | { readonly type: "grown"; readonly regionId: RegionId; readonly region: metapb.Region }
+  /** Only the epoch has risen: a merge was prepared, aborted or rolled back. Range, members and data are the same. */
+  | { readonly type: "epoch"; readonly regionId: RegionId; readonly region: metapb.Region }
   /** A snapshot or a recovery replaced the peer's state. Range, members and data may all differ. The peer does not lead. */
   | { readonly type: "replaced"; readonly regionId: RegionId; readonly region: metapb.Region }
   /** The peer was destroyed. It may never have had a range. */

@@ -115,6 +115,8 @@ export interface AdminRequest {
     | { readonly type: "split"; readonly splitKeys: ReadonlyArray<Uint8Array> }
     | { readonly type: "changePeers"; readonly changes: ReadonlyArray<raft_cmdpb.ChangePeerRequest> }
     | { readonly type: "leaveJoint" }
+    /** To the source. Answered when the merge has begun; it can still fail. Events and the regions show its end. */
+    | { readonly type: "merge"; readonly target: metapb.Region }
     | { readonly type: "transferLeader"; readonly peer: metapb.Peer }
     | { readonly type: "compactLog"; readonly index: number }
     | { readonly type: "consistencyCheck" }
@@ -144,6 +146,8 @@ export interface RegionStatus {
   readonly lastDeleteRangeIndex: number
   /** Why the peer was halted; undefined for a healthy one. */
   readonly damage: string | undefined
+  /** The target, while the replica is the frozen source of a merge. */
+  readonly mergingInto?: RegionId | undefined
   /** The last consistency check: the hash of this replica's data at a log index, the same for all healthy replicas. */
   readonly checked: { readonly index: number; readonly hash: Uint8Array } | undefined
   readonly approximateBytes: number

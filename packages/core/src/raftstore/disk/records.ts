@@ -13,6 +13,7 @@
  * | `region/0000000000000042/state`      | raft_serverpb.RegionLocalState                                 |
  * | `region/0000000000000042/removal`    | eraftpb.Entry without data: see ConfChangePosition; only beside a tombstone |
  * | `region/0000000000000042/damaged`    | UTF-8: why the peer was halted; only while it is halted         |
+ * | `region/0000000000000042/merged`     | raft_serverpb.MergedRecord: the last region that merged into this one |
  * | `snapshot/0000000000000042/manifest` | raft_serverpb.RaftMessage: the staged snapshot's head          |
  * | `snapshot/0000000000000042/00000007` | one staged chunk, see snapshot/format.ts                       |
  *
@@ -24,6 +25,7 @@ import {
   type ApiVersion,
   type ClusterId,
   type Codec,
+  cloneRegion,
   decode,
   encode,
   eraftpb,
@@ -130,7 +132,28 @@ export interface RegionState {
   readonly region: metapb.Region
   /** Of a tombstone: id of the destroyed peer. No peer of the region with this id or a lower one is created again. Else 0. */
   readonly removedPeerId: number
+  /** Of a `Normal` region: it is the frozen source of a merge. Stored as `PeerState.Merging`. */
+  readonly freeze?: Freeze | undefined
+  /** Of a tombstone: not only the peer but the whole region is gone, because it merged into this one. */
+  readonly mergedInto?: metapb.Region | undefined
 }
+
+/** What PrepareMerge leaves in its source. */
+export interface Freeze {
+  /** The target as it must be when it applies CommitMerge. */
+  readonly target: metapb.Region
+  /** Of the PrepareMerge entry. It tells one attempt from the next. */
+  readonly index: number
+}
+
+export const mergeStateOf = ({ index, target }: Freeze): raft_serverpb.MergeState => ({
+  minIndex: 0,
+  target,
+  commit: index
+})
+/** Undefined if the target or its epoch is missing. The result does not share memory with `state`. */
+export const freezeOf = (state: raft_serverpb.MergeState | undefined): Freeze | undefined =>
+  state?.target?.regionEpoch === undefined ? undefined : { target: cloneRegion(state.target), index: state.commit }
 
 const stateNumbers: Record<RegionStateKind, raft_serverpb.PeerState> = {
   Normal: raft_serverpb.PeerState.Normal,
@@ -142,8 +165,12 @@ export const encodeRegionState = (state: RegionState): Uint8Array =>
   encode(
     raft_serverpb.RegionLocalState,
     raft_serverpb.RegionLocalState.create({
-      state: stateNumbers[state.kind],
+      state: state.freeze === undefined ? stateNumbers[state.kind] : raft_serverpb.PeerState.Merging,
       region: state.region,
+      mergeState:
+        state.freeze === undefined
+          ? state.mergedInto && mergeStateOf({ target: state.mergedInto, index: 0 })
+          : mergeStateOf(state.freeze),
       removedRecords: state.removedPeerId === 0 ? [] : [metapb.Peer.create({ id: state.removedPeerId })]
     })
   )
@@ -157,12 +184,17 @@ export const decodeRegionState = (regionId: RegionId, bytes: Uint8Array): Region
     throw broken(key, "the region or its epoch is missing")
   }
   if (record.region.id !== regionId) throw broken(key, `holds region ${record.region.id}`)
-  return { kind, region: record.region, removedPeerId: record.removedRecords[0]?.id ?? 0 }
+  const state = { kind, region: record.region, removedPeerId: record.removedRecords[0]?.id ?? 0 }
+  const freeze = freezeOf(record.mergeState)
+  if (record.state !== raft_serverpb.PeerState.Merging) return freeze ? { ...state, mergedInto: freeze.target } : state
+  if (freeze === undefined) throw broken(key, "the region is merging, but its target is missing")
+  return { ...state, freeze }
 }
 
 const kindOf = (state: number): RegionStateKind | undefined => {
   switch (state) {
     case raft_serverpb.PeerState.Normal:
+    case raft_serverpb.PeerState.Merging:
       return "Normal"
     case raft_serverpb.PeerState.Applying:
       return "Applying"
@@ -218,6 +250,24 @@ export const putRemoval = (batch: WriteBatch, regionId: RegionId, { index, term 
 export const deleteRemoval = (batch: WriteBatch, regionId: RegionId): void => {
   batch.delete("raft", removalKey(regionId))
 }
+
+// ---- the last merge
+
+const mergedKey = (regionId: RegionId): Uint8Array => regionKey("region", regionId, "merged")
+
+/**
+ * The id of the last region that merged into this one, for the region's snapshots. Earlier ones are not needed: each merge
+ * waits until all replicas have applied the one before. Throws RecordError, EngineError.
+ */
+export const readLastSource = (view: ReadView, regionId: RegionId): RegionId | undefined =>
+  read(view, mergedKey(regionId), raft_serverpb.MergedRecord)?.sourceRegionId
+/** Undefined deletes the record. */
+export const putLastSource = (batch: WriteBatch, regionId: RegionId, sourceId: RegionId | undefined): void => {
+  if (sourceId === undefined) batch.delete("raft", mergedKey(regionId))
+  else batch.put("raft", mergedKey(regionId), encode(raft_serverpb.MergedRecord, mergedRecordOf(regionId, sourceId)))
+}
+export const mergedRecordOf = (targetRegionId: RegionId, sourceRegionId: RegionId): raft_serverpb.MergedRecord =>
+  raft_serverpb.MergedRecord.create({ sourceRegionId, targetRegionId })
 
 // ---- damage
 

@@ -37,7 +37,8 @@ import {
   type RegionState,
   readAllRegionStates,
   readApplyState,
-  readDamage
+  readDamage,
+  readRegionState
 } from "../disk/records.ts"
 import { register } from "../disk/register.ts"
 import { registerLate, startAlone } from "../disk/startAlone.ts"
@@ -245,6 +246,7 @@ const load = Effect.fnUntraced(function* (store: StoreState): Effect.fn.Return<v
       isSingleVoter(region, meta) && !(yield* readEngine(() => mayChangeMembers(storage, apply.appliedIndex)))
     // No other peer has a lease that relies on this one, so it need not ignore vote requests. It wins its election alone.
     const peer = store.makePeer({ region, meta, storage, voteQuietTicks: isAlone ? 0 : undefined })
+    peer.freeze = yield* readEngine(() => readRegionState(engine.latest, region.id)?.freeze)
     store.regions.add(peer, "restart")
     if (isAlone) peer.raft.campaign()
     store.touch(peer)

@@ -15,6 +15,7 @@ export const pendingOf = (store: StoreState): ReadonlyMap<string, number> => {
     readIndexQuestions: 0,
     readsInRaft: 0,
     splits: 0,
+    merges: 0,
     entriesToApply: 0,
     peersToDestroy: store.logDestroys.length,
     damageToRecord: store.damageDue.length,
@@ -38,6 +39,7 @@ export const pendingOf = (store: StoreState): ReadonlyMap<string, number> => {
     counts.readsInRaft += peer.raft.pendingReads
     counts.entriesToApply += peer.applyBacklog.length
     if (peer.pendingSplit !== undefined) counts.splits++
+    if (peer.freeze !== undefined || peer.mergeRound !== undefined) counts.merges++
   }
   const pending = new Map(Object.entries(counts))
   if (store.phase !== "running") return pending

@@ -206,6 +206,7 @@ const statusOf = (store: StoreState, peer: Peer | undefined): Array<RegionStatus
       lastWriteIndex: peer.lastWriteIndex,
       lastDeleteRangeIndex: peer.lastDeleteRangeIndex,
       damage: peer.damaged,
+      mergingInto: peer.freeze?.target.id,
       checked: store.checks.last(peer.regionId),
       approximateBytes: peer.size.bytes,
       approximateKeys: peer.size.keys,

@@ -7,7 +7,7 @@
  *   4. Write entries, hard states and log resets of all regions with ONE `RaftLog.append`, the only log sync of the pass.
  *   5. Send the messages that must follow the sync: votes and append responses. Inform Raft that its entries are durable.
  *   6. Apply the committed entries of all regions, and the removal of peers, to ONE engine batch.
- *   7. Write the batch. It needs no sync, because the log can repeat it. Only tombstones, splits and damage records need one.
+ *   7. Write the batch. It needs no sync, because the log can repeat it. Only tombstones, splits, merges and damage records need one.
  *   8. Publish new positions, regions and peers. Then answer reads and proposals.
  *   9. Destroy the logs of removed peers, close unused views, start region hashes, recover regions without a quorum.
  *
@@ -26,6 +26,7 @@ import { applyPeer, failPass, publish } from "../command/apply.ts"
 import { startHash } from "../command/consistency.ts"
 import { continueStop, startStop } from "../command/gracefulStop.ts"
 import { releaseHeld } from "../command/heldRequests.ts"
+import { isMergeMessage, onMergeMessage } from "../command/merge/messages.ts"
 import { onAdmin } from "../command/onAdmin.ts"
 import { onOperatorStep } from "../command/operatorSteps.ts"
 import { onWrite, proposePending } from "../command/propose.ts"
@@ -38,6 +39,7 @@ import { containDamage, noticeLogDamage, writeDamage } from "../peer/damage.ts"
 import { refuseAll, writeTombstone } from "../peer/destroy.ts"
 import { wake } from "../peer/hibernate.ts"
 import { onLeadership } from "../peer/leadership.ts"
+import { isSourceBeingReplaced } from "../peer/mergeSource.ts"
 import { onRaftMessage } from "../peer/receive.ts"
 import { sendAll } from "../peer/send.ts"
 import {
@@ -150,11 +152,10 @@ const endPass = (
   store.applying = undefined
   for (const peer of touched) {
     // `collect` never takes the Ready of a damaged peer. If the peer were touched again for it, the loop would never wait.
-    if (peer.destroyed || peer.damaged !== undefined) continue
+    if (peer.destroyed || peer.damaged !== undefined || peer.destroyOrder?.isByTarget) continue
     answerReads(store, peer)
-    // The backlog cannot be applied while a snapshot is applied, and is discarded afterwards. Do not touch the peer for it, or
-    // the loop would never wait.
-    if (peer.raft.hasReady() || (peer.applyBacklog.length > 0 && !isApplyingSnapshot(store, peer))) store.touch(peer)
+    // Do not touch the peer for a backlog that it cannot apply, or the loop would never wait.
+    if (peer.raft.hasReady() || mayApply(store, peer)) store.touch(peer)
   }
   store.flushOutbox()
   store.answers.flush()
@@ -164,6 +165,10 @@ const endPass = (
 
 const isApplyingSnapshot = (store: StoreState, peer: Peer): boolean =>
   store.incoming.stateOf(peer.regionId) === "applying"
+
+/** The worker's answer touches the peer again, after its own snapshot and after that of its source. */
+const mayApply = (store: StoreState, peer: Peer): boolean =>
+  peer.applyBacklog.length > 0 && !isApplyingSnapshot(store, peer) && !isSourceBeingReplaced(store, peer)
 
 /** If a message finds corrupt data of a region, the peer of this region halts, and the store continues. */
 const dispatchSafely = (store: StoreState, message: StoreMessage): void => {
@@ -179,6 +184,10 @@ const dispatch = (store: StoreState, message: StoreMessage): void => {
   switch (message.type) {
     case "raft":
       for (const one of message.messages) {
+        if (isMergeMessage(one)) {
+          onMergeMessage(store, one)
+          continue
+        }
         const peer = onRaftMessage(store, one)
         if (peer?.wantedTransfer !== undefined) startTransferIfReady(store, peer, one.fromPeer!.id)
       }
@@ -317,8 +326,7 @@ const applyAll = (
       destroyNow(store, pass, peer)
       continue
     }
-    if (peer.damaged !== undefined) continue
-    if (peer.applyBacklog.length === 0 || isApplyingSnapshot(store, peer)) continue
+    if (peer.damaged !== undefined || !mayApply(store, peer)) continue
     const entries = peer.applyBacklog
     peer.applyBacklog = []
     applyPeer(store, pass, peer, entries)
@@ -328,7 +336,8 @@ const applyAll = (
 const destroyNow = (store: StoreState, pass: ApplyPass, peer: Peer): void => {
   // A worker is applying a snapshot and would overwrite the tombstone. Its answer touches the peer again.
   if (isApplyingSnapshot(store, peer)) return
-  const { epoch, removal } = peer.destroyOrder!
+  const { epoch, isByTarget, removal } = peer.destroyOrder!
+  if (isByTarget) return
   // A worker has applied a snapshot, or a part of it, that is not published yet. Delete the data of its range too.
   const { incoming } = store
   const inPlace = incoming.replacesData(peer.regionId) ? incoming.get(peer.regionId)?.region : undefined

@@ -4,6 +4,7 @@ import { proposeCompactLog } from "../command/compactLog.ts"
 import { startConsistencyCheck } from "../command/consistency.ts"
 import { announceStop } from "../command/gracefulStop.ts"
 import { onHeldTime } from "../command/heldRequests.ts"
+import { driveMerge } from "../command/merge/rounds.ts"
 import { reaskTicks } from "../command/readFlow.ts"
 import { startSplitCheck } from "../command/split.ts"
 import { noticeLogDamage } from "../peer/damage.ts"
@@ -36,6 +37,7 @@ export const onTick = (store: StoreState): void => {
   store.tick++
   store.counters.ticks++
   const slow = store.tick % slowTicks === 0
+  const mergeRounds = store.tick % config.heartbeatTicks === 0
   const splitChecks = isDue(store.nextSplitCheckMs, nowMs)
   const logGc = isDue(store.nextLogGcMs, nowMs)
   if (splitChecks) store.nextSplitCheckMs = nowMs + config.splitCheckIntervalMs
@@ -68,6 +70,7 @@ export const onTick = (store: StoreState): void => {
       }
       if (peer.held !== undefined) onHeldTime(store, peer)
       if (peer.pendingSplit !== undefined) expireSplitCaller(store, peer)
+      if (mergeRounds && (peer.freeze !== undefined || peer.mergeRound !== undefined)) driveMerge(store, peer)
       askSchedulerIfStale(store, peer)
       if (slow) peer.storage.releaseIdleCache()
     }

@@ -58,7 +58,7 @@ export const writeDamage = (store: StoreState, batch: WriteBatch): boolean => {
     // applied, the state on disk is newer than the peer's.
     const snapshot = store.incoming.stateOf(peer.regionId)
     if (snapshot !== "applying" && snapshot !== "inPlace") {
-      putRegionState(batch, { kind: "Normal", region: peer.region, removedPeerId: 0 })
+      putRegionState(batch, { kind: "Normal", region: peer.region, removedPeerId: 0, freeze: peer.freeze })
     }
     written = true
   }

@@ -10,6 +10,8 @@
  *     ─▶ a worker deletes the data of a large region in slices. Until it has finished, snapshots that overlap the range are
  *        rejected. After a crash the next start finds data that no region owns, and continues
  *
+ * The source of a merge is destroyed by its target, which keeps the data (`DestroyOrder.isByTarget`).
+ *
  * If the store crashes before the batch is written, the peer is unchanged. If it crashes later, its next start finds the
  * tombstone and deletes the log. The tombstone contains the peer id, so that a late message cannot create the peer again, and
  * the position of the conf change that removed it (docs/decisions/0009-tombstones-reject-vote-requests.md).
@@ -20,15 +22,8 @@ import { metapb } from "@reefkv/wire"
 import { Cause } from "effect"
 import type { RegionError } from "../contract/RegionError.ts"
 import { deleteOwnedData, ownedRange } from "../disk/ownedData.ts"
-import {
-  type ConfChangePosition,
-  deleteApplyState,
-  deleteDamage,
-  deleteRemoval,
-  putRegionState,
-  putRemoval,
-  stagedRange
-} from "../disk/records.ts"
+import type { ConfChangePosition } from "../disk/records.ts"
+import { putTombstone } from "../disk/tombstone.ts"
 import type { ApplyPass } from "../state/ApplyPass.ts"
 import type { DestroyCause, DestroyOrder, Peer } from "../state/Peer.ts"
 import { undetermined } from "../state/proposals.ts"
@@ -40,10 +35,10 @@ export const destroyLater = (
   store: StoreState,
   peer: Peer,
   cause: DestroyCause,
-  { epoch, removal }: Pick<DestroyOrder, "epoch" | "removal">
+  order: Pick<DestroyOrder, "epoch" | "removal" | "mergedInto">
 ): void => {
   if (peer.destroyed || peer.destroyOrder !== undefined) return
-  peer.destroyOrder = { cause, epoch, removal }
+  peer.destroyOrder = { cause, ...order }
   store.touch(peer)
 }
 
@@ -74,13 +69,12 @@ export const writeTombstone = (
   }
   const remembered =
     known.peers.length > 0 ? known : metapb.Region.create({ id: peer.regionId, regionEpoch: { ...epoch } })
-  deleteApplyState(batch, peer.regionId)
-  deleteDamage(batch, peer.regionId)
-  const staged = stagedRange(peer.regionId)
-  batch.deleteRange("raft", staged.start, staged.end)
-  putRegionState(batch, { kind: "Tombstone", region: remembered, removedPeerId: peer.id })
-  if (removal === undefined) deleteRemoval(batch, peer.regionId)
-  else putRemoval(batch, peer.regionId, removal)
+  putTombstone(batch, {
+    region: remembered,
+    removedPeerId: peer.id,
+    removal,
+    mergedInto: peer.destroyOrder?.mergedInto
+  })
   pass.sync = true
 }
 

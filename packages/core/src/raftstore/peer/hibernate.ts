@@ -96,7 +96,7 @@ const isQuiet = (store: StoreState, peer: Peer): boolean => {
   const { raft } = peer
   if (!isSettled(store, peer) || !raft.committedInOwnTerm || raft.hasPendingConf || raft.leadTransferee !== 0)
     return false
-  if (peer.pendingSplit !== undefined || isJoint(peer.region)) return false
+  if (peer.pendingSplit !== undefined || peer.mergeRound !== undefined || isJoint(peer.region)) return false
   const heardSinceMs = store.nowMs - store.config.electionTicks * store.config.raftTickMs
   const { progress } = raft.status()
   return peer.region.peers.every(({ id }) => {
@@ -113,8 +113,9 @@ const isQuiet = (store: StoreState, peer: Peer): boolean => {
 
 const isSettled = (
   { incoming }: StoreState,
-  { raft, proposals, reads, pendingWrites, held, appliedIndex, regionId }: Peer
+  { raft, proposals, reads, pendingWrites, held, appliedIndex, regionId, freeze }: Peer
 ): boolean =>
+  freeze === undefined &&
   raft.commit === raft.lastIndex &&
   appliedIndex === raft.lastIndex &&
   proposals.isEmpty &&

@@ -6,6 +6,7 @@
  *     ├─ with a lower id ───▶ that peer is destroyed; the next message can create the addressed one
  *     └─ with a higher id ──▶ dropped
  *   it has none
+ *     ├─ the region has merged into another one ─▶ dropped; a vote request gets a tombstone message
  *     ├─ a tombstone has the same id or a higher one ─▶ dropped; a vote request is answered
  *     ├─ the directory is an older copy than the peer ─▶ dropped; if only its leader knows that, the peer is created halted
  *     ├─ another region covers the range ─────────────▶ dropped; a vote request is kept until that region has split
@@ -15,6 +16,7 @@
  */
 import { EngineError } from "@reefkv/engine"
 import {
+  cloneRegion,
   epochOf,
   eraftpb,
   findPeer,
@@ -32,6 +34,7 @@ import { type LogReads, PeerStorage } from "../state/PeerStorage.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { haltDamaged, lostEntries, noLog } from "./damage.ts"
 import { destroyLater } from "./destroy.ts"
+import { answerIfMerged, onMergedElsewhere } from "./mergeSource.ts"
 import { confChangePositionOf, sendTombstone, sendTombstoneOf } from "./send.ts"
 
 /** A Raft message with both peers and the sender's region epoch. Messages without one of them are dropped before. */
@@ -120,9 +123,9 @@ const answerFromTombstone = (
   // Each region in another state has a peer in the map, so this cannot happen. If it does, never create a second peer.
   if (state.kind !== "Tombstone") return true
   const removed = removedPeerId(store, state)
-  if (to.id > removed) return false
+  if (to.id > removed && state.mergedInto === undefined) return false
   const raft = message.message
-  if (raft === undefined || !isVote(raft)) return true
+  if (raft === undefined || !isVote(raft) || answerIfMerged(store, state, message)) return true
   if (isStaleSender(state.region, from, epoch)) {
     const change = readRemoval(store.engine.latest, message.regionId)
     sendTombstone(store, { id: message.regionId, epoch: epochOf(state.region), change }, to, from)
@@ -183,6 +186,10 @@ export const createUninitialized = (
 export const onTombstoneMessage = (store: StoreState, { message, to, epoch }: Addressed): void => {
   const peer = store.peers.get(message.regionId)
   if (peer === undefined || peer.id !== to.id) return
+  if (message.mergeTarget?.regionEpoch !== undefined) {
+    onMergedElsewhere(store, peer, cloneRegion(message.mergeTarget))
+    return
+  }
   const own = peer.region.regionEpoch
   if (own !== undefined && !isEpochStale(own, epoch)) return
   destroyLater(store, peer, "stale", { epoch, removal: confChangePositionOf(message) })

@@ -2,12 +2,14 @@
 import { raft_serverpb } from "@reefkv/wire"
 import { MessageType } from "../../raft/index.ts"
 import { fromEraft } from "../codec/messageCodec.ts"
+import { readRegionState } from "../disk/records.ts"
 import type { Peer } from "../state/Peer.ts"
 import { readTsOf } from "../state/reads.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { lostEntries, markDamaged } from "./damage.ts"
 import { onAppendConfirmed } from "./heartbeats.ts"
 import { onExtraMessage, wakeByMessage } from "./hibernate.ts"
+import { answerIfMerged } from "./mergeSource.ts"
 import { onTombstoneMessage, peerFor } from "./peerCreation.ts"
 import { answerStalePeer } from "./stalePeer.ts"
 
@@ -38,6 +40,7 @@ export const onRaftMessage = (store: StoreState, message: raft_serverpb.RaftMess
   if (message.extraMsg?.type === raft_serverpb.ExtraMessageType.MsgCheckStalePeer) {
     const member = store.peers.get(message.regionId)
     if (member !== undefined) answerStalePeer(store, member, from, message.extraMsg.index)
+    else answerIfMerged(store, readRegionState(store.engine.latest, message.regionId), message)
     return undefined
   }
   const peer = peerFor(store, { message, from, to, epoch })

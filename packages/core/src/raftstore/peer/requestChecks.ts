@@ -21,6 +21,7 @@ export interface CheckedPeer {
   readonly isInitialized: boolean
   readonly destroyed: boolean
   readonly damaged: string | undefined
+  readonly freeze?: object | undefined
   readonly isLeader: boolean
   readonly raft: { readonly term: number }
   notLeader(): RegionError
@@ -34,12 +35,14 @@ export interface Needs {
   readonly leader: boolean
   readonly version: boolean
   readonly confVer: boolean
+  /** The frozen source of a merge accepts it. */
+  readonly whileFrozen?: boolean
 }
 export const needsOfWrite: Needs = { leader: true, version: true, confVer: false }
 export const needsOfReplicaRead: Needs = { leader: false, version: true, confVer: false }
 export const needsOfSplit: Needs = { leader: true, version: true, confVer: true }
 export const needsOfConfChange: Needs = { leader: true, version: false, confVer: true }
-export const needsOfTransfer: Needs = { leader: true, version: true, confVer: true }
+export const needsOfTransfer: Needs = { leader: true, version: true, confVer: true, whileFrozen: true }
 export const needsOfCompact: Needs = { leader: true, version: false, confVer: false }
 
 /**
@@ -75,6 +78,8 @@ export const checkRequest = (
       message: `the request has term ${header.term}, but the region is in term ${peer.raft.term}`
     }
   }
+  // Before the epoch: the caller has no use for that of the frozen region.
+  if (peer.freeze !== undefined && needs.whileFrozen !== true) return { _tag: "Merging", regionId: header.regionId }
   const epoch = epochOf(peer.region)
   if (
     (needs.version && header.epoch.version !== epoch.version) ||

@@ -27,6 +27,7 @@ import { type StoreMessage, weightOf } from "../state/storeMessage.ts"
 import { refuseOverlap } from "../workers/snapshot/overlap.ts"
 import { dropStaged, readHead, receiveSnapshot, type StagedSnapshot } from "../workers/snapshot/stage.ts"
 import { containDamage, markDamaged } from "./damage.ts"
+import { endReplacedSource, takeSource, whyNotReplaceSource } from "./mergeSource.ts"
 
 // ---- sending
 
@@ -149,7 +150,7 @@ export const onSnapshotOpened = (
     "_tag" in known
       ? known.reason
       : (refuseReceiver(store, head, known.snapshot.metadata.index) ??
-        refuseRange(store, known.region) ??
+        refuseRange(store, known) ??
         store.incoming.open(known))
   if (typeof opened === "string") refuse(store, head, opened, answer)
   else store.answers.call(() => answer(opened))
@@ -166,7 +167,7 @@ export const onSnapshotStaged = (
   const refusal =
     incoming.stateOf(regionId) !== "receiving"
       ? peerIsGone
-      : (refuseReceiver(store, head, index) ?? refuseRange(store, staged.region) ?? offer(store, head, index))
+      : (refuseReceiver(store, head, index) ?? refuseRange(store, staged) ?? offer(store, head, index))
   if (refusal === undefined) {
     incoming.move(regionId, { state: "staged", staged })
     store.answers.call(() => answer(undefined))
@@ -203,9 +204,17 @@ const refuseReceiver = (store: StoreState, head: raft_serverpb.RaftMessage, inde
   return index <= peer.appliedIndex ? `index ${peer.appliedIndex} is applied already` : undefined
 }
 
-const refuseRange = (store: StoreState, region: metapb.Region): string | undefined =>
-  store.garbage.refusal(region) ??
-  refuseOverlap(region, store.regions.overlapping(region.startKey, region.endKey), store.incoming.reservations())
+const refuseRange = (
+  store: StoreState,
+  { lastSourceId, region }: Pick<StagedSnapshot, "region" | "lastSourceId">
+): string | undefined => {
+  const present = store.regions.overlapping(region.startKey, region.endKey).filter(({ id }) => id !== lastSourceId)
+  return (
+    store.garbage.refusal(region) ??
+    whyNotReplaceSource(store, lastSourceId) ??
+    refuseOverlap(region, present, store.incoming.reservations())
+  )
+}
 
 /**
  * Steps a rejected snapshot into Raft if this peer has already applied its index, because a response to the leader was lost.
@@ -248,10 +257,18 @@ export const beginSnapshotApply = (store: StoreState, peer: Peer, ready: Ready):
   }
   const { staged } = progress
   incoming.move(regionId, { state: "applying" })
-  const alsoClear = peer.isInitialized ? [{ start: peer.region.startKey, end: peer.region.endKey }] : []
-  store.offLoop(store.services.workers.applySnapshot, { staged, alsoClear }, (answer) => {
+  const source = staged.lastSourceId === undefined ? undefined : store.peers.get(staged.lastSourceId)
+  const alsoClear = [peer, source].flatMap((one) =>
+    one?.isInitialized ? [{ start: one.region.startKey, end: one.region.endKey }] : []
+  )
+  const task = { staged, alsoClear, source: source && takeSource(source, staged.region) }
+  store.offLoop(store.services.workers.applySnapshot, task, (answer) => {
     // Also needed if the peer must be destroyed: that has waited for this answer.
     store.touch(peer)
+    // So has the target of a frozen peer.
+    const target = peer.freeze && store.peers.get(peer.freeze.target.id)
+    if (target !== undefined) store.touch(target)
+    if (source !== undefined) endReplacedSource(store, source, answer._tag === "Done")
     if (answer._tag === "Done") {
       incoming.move(regionId, { state: "inPlace", ready, applyState: answer.value, bytes: staged.bytes })
       return
@@ -274,10 +291,11 @@ export const beginSnapshotApply = (store: StoreState, peer: Peer, ready: Ready):
 /** The snapshot's data and the reset of the log are durable. Publishes the region, before the acknowledgement is sent. */
 export const finishSnapshot = (store: StoreState, peer: Peer, { applyState, bytes }: SnapshotInPlace): void => {
   const { regionId } = peer
-  const { region } = store.incoming.get(regionId)!
+  const { freeze, region } = store.incoming.get(regionId)!
   store.incoming.close(regionId)
   store.checks.forget(regionId)
   peer.storage.onReset(region, applyState)
+  peer.freeze = freeze
   store.regions.change(peer, region, "replaced")
   peer.peerCache = undefined
   peer.lastConfChange = undefined

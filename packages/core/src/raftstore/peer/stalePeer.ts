@@ -5,13 +5,18 @@
  *
  * The scheduler's word is not enough: the members may not know yet that the removal is committed, and need this peer's vote
  * (docs/decisions/0009-tombstones-reject-vote-requests.md). Source: tikv `on_check_peer_stale_state`, tikv/tikv#1003.
+ *
+ * If the scheduler does not know the region, it may have merged into another one. The peer then asks all stores, because it may
+ * not know the last members. Only the tombstone of a merged peer answers (mergeSource.ts).
  */
-import { epochOf, findPeerById, type metapb, type RegionId, raft_serverpb } from "@reefkv/wire"
+import { epochOf, findPeerById, metapb, type RegionId, raft_serverpb } from "@reefkv/wire"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { sendExtra, sendTombstoneOf } from "./send.ts"
 
-/** A halted peer asks sooner, because it keeps snapshots of its range away from the store. */
+const { MsgCheckStalePeer } = raft_serverpb.ExtraMessageType
+
+/** A halted or frozen peer asks sooner, because it keeps snapshots of its range away from the store. */
 const haltedElectionTimeouts = 5
 
 /** Called at each tick for awake and for damaged peers. */
@@ -22,7 +27,8 @@ export const askSchedulerIfStale = (store: StoreState, peer: Peer): void => {
   }
   const { electionTicks, raftTickMs, stalePeerCheckMs } = store.config
   const haltedMs = haltedElectionTimeouts * electionTicks * raftTickMs
-  const waitMs = peer.damaged === undefined ? stalePeerCheckMs : Math.min(stalePeerCheckMs, haltedMs)
+  const isServing = peer.damaged === undefined && peer.freeze === undefined
+  const waitMs = isServing ? stalePeerCheckMs : Math.min(stalePeerCheckMs, haltedMs)
   if (peer.staleCheckPending || store.nowMs - peer.leaderHeardMs < waitMs) return
   peer.staleCheckPending = true
   // The peer asks again after the same time, whatever the answer is.
@@ -30,29 +36,33 @@ export const askSchedulerIfStale = (store: StoreState, peer: Peer): void => {
   peer.leaderHeardMs = askedMs
   store.offLoop(store.services.workers.lookUpRegion, peer.regionId, (answer) => {
     peer.staleCheckPending = false
-    if (answer._tag === "Done" && peer.leaderHeardMs === askedMs) {
-      askMembersIfRemoved(store, peer.regionId, peer, answer.value?.region)
-    }
+    if (answer._tag !== "Done" || peer.leaderHeardMs !== askedMs) return
+    if (answer.value === undefined) askStoresIfMerged(store, peer)
+    else askMembersIfRemoved(store, peer.regionId, peer, answer.value.region)
   })
 }
 
+const askStoresIfMerged = (store: StoreState, peer: Peer): void =>
+  store.offLoop(store.services.workers.listStores, undefined, (answer) => {
+    if (answer._tag !== "Done" || peer.destroyed) return
+    for (const { id: storeId, state } of answer.value) {
+      if (storeId === store.storeId || state === metapb.StoreState.Tombstone) continue
+      // No member has a higher confVer, so none takes the question for a report of this peer's removal.
+      sendExtra(store, peer, metapb.Peer.create({ storeId }), MsgCheckStalePeer, Number.MAX_SAFE_INTEGER)
+    }
+  })
+
 /**
- * Only a newer membership without this peer proves that it was removed. The scheduler may not know the region, or may know only
- * an older membership, to which a new peer did not belong yet.
+ * Only a newer membership without this peer proves that it was removed. The scheduler may know only an older
+ * membership, to which a new peer did not belong yet.
  */
-const askMembersIfRemoved = (
-  store: StoreState,
-  regionId: RegionId,
-  asked: Peer,
-  region: metapb.Region | undefined
-): void => {
+const askMembersIfRemoved = (store: StoreState, regionId: RegionId, asked: Peer, region: metapb.Region): void => {
   const peer = store.peers.get(regionId)
-  if (peer === undefined || peer !== asked || region === undefined) return
+  if (peer === undefined || peer !== asked) return
   if (findPeerById(region, peer.id) !== undefined) return
   const own = Math.max(peer.region.regionEpoch?.confVer ?? 0, peer.memberAtConfVer)
   if (epochOf(region).confVer <= own) return
-  const type = raft_serverpb.ExtraMessageType.MsgCheckStalePeer
-  for (const to of region.peers) sendExtra(store, peer, to, type, own)
+  for (const to of region.peers) sendExtra(store, peer, to, MsgCheckStalePeer, own)
 }
 
 /** Peer `from` was a member at `confVer`, and the scheduler has said that it was removed. Confirms it if this peer has applied that. */

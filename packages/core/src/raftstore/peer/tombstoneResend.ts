@@ -21,13 +21,13 @@ const resendElectionTimeouts = 10
 export const startTombstoneResend = (store: StoreState, peer: Peer, before: metapb.Region): void => {
   const untilTick = store.tick + resendElectionTimeouts * store.config.electionTicks
   const removed = before.peers.filter(({ id }) => findPeerById(peer.region, id) === undefined)
-  peer.tombstoneResends = [...peer.tombstoneResends, ...removed.map((to) => ({ to, untilTick }))]
+  peer.tombstoneResends = [...peer.tombstoneResends, ...removed.map((to) => ({ from: peer, to, untilTick }))]
   for (const to of removed) sendTombstoneOf(store, peer, to)
 }
 
-/** Called every few ticks, also if the peer does not lead any more. */
+/** Called every few ticks, also if the peer does not lead any more. The target of a merge goes on for its source. */
 export const resendTombstones = (store: StoreState, peer: Peer): void => {
   if (peer.tombstoneResends.length === 0) return
   peer.tombstoneResends = peer.tombstoneResends.filter(({ untilTick }) => store.tick <= untilTick)
-  for (const { to } of peer.tombstoneResends) sendTombstoneOf(store, peer, to)
+  for (const { from, to } of peer.tombstoneResends) sendTombstoneOf(store, from, to)
 }

@@ -1,15 +1,16 @@
 /** What one pass of the loop applies: committed entries of many regions in one engine batch, and what follows its write. */
 import { type KeyRange, WriteBatch } from "@reefkv/engine"
-import type { metapb } from "@reefkv/wire"
+import type { metapb, RegionId } from "@reefkv/wire"
 import type { ConfChangeV2, Entry } from "../../raft/index.ts"
 import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone } from "../contract/Router.ts"
+import type { Freeze } from "../disk/records.ts"
 import type { Peer } from "./Peer.ts"
 import type { Proposal } from "./proposals.ts"
 
 export class ApplyPass {
   readonly batch: WriteBatch = new WriteBatch()
-  /** True if the batch contains a tombstone, a split or a damage record, and so must be synced. */
+  /** True if the batch contains a tombstone, a split, a merge or a damage record, and so must be synced. */
   sync = false
   /** Keys plus values of all puts. */
   bytes = 0
@@ -24,6 +25,15 @@ export class ApplyPass {
 /** What an applied entry changes outside the engine, once the batch is written. */
 export type AfterApply =
   | { readonly type: "split"; readonly outcome: SplitOutcome }
+  /** PrepareMerge with a `freeze`, RollbackMerge without. */
+  | {
+      readonly type: "freeze"
+      readonly region: metapb.Region
+      readonly targetId: RegionId
+      readonly freeze: Freeze | undefined
+    }
+  | { readonly type: "commitMerge"; readonly region: metapb.Region; readonly source: Peer }
+  | { readonly type: "abortMerge"; readonly region: metapb.Region; readonly sourceId: RegionId }
   /** `change` is undefined if the members stay the same: the change was rejected, or had been made before. */
   | {
       readonly type: "confChange"
@@ -40,6 +50,7 @@ export type AfterApply =
 export class PeerApply {
   readonly peer: Peer
   region: metapb.Region
+  freeze: Freeze | undefined
   appliedIndex: number
   appliedTerm: number
   truncatedIndex: number
@@ -57,6 +68,7 @@ export class PeerApply {
     const { appliedIndex, appliedTerm, truncatedIndex, truncatedTerm } = peer.storage.applyState
     this.peer = peer
     this.region = peer.region
+    this.freeze = peer.freeze
     this.appliedIndex = appliedIndex
     this.appliedTerm = appliedTerm
     this.truncatedIndex = truncatedIndex

@@ -17,6 +17,10 @@ export class Counters {
   readsByReplica = 0
   readIndexQuestions = 0
   splitsApplied = 0
+  mergesPrepared = 0
+  mergesCommitted = 0
+  mergesAborted = 0
+  mergesRolledBack = 0
   confChangesApplied = 0
   snapshotsSent = 0
   snapshotsApplied = 0

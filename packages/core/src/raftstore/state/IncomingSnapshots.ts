@@ -22,7 +22,8 @@ import type { KeyRange } from "@reefkv/engine"
 import type { metapb, RegionId } from "@reefkv/wire"
 import type { Ready, Snapshot } from "../../raft/index.ts"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
-import type { ApplyState } from "../disk/records.ts"
+import type { ApplyState, Freeze } from "../disk/records.ts"
+import type { MergeRecords } from "../workers/snapshot/format.ts"
 import type { ReservedRange } from "../workers/snapshot/overlap.ts"
 import type { SnapshotHead, StagedSnapshot } from "../workers/snapshot/stage.ts"
 
@@ -43,7 +44,7 @@ export type IncomingProgress =
 
 export type IncomingState = IncomingProgress["state"]
 
-export interface IncomingSnapshot {
+export interface IncomingSnapshot extends MergeRecords {
   readonly regionId: RegionId
   /** The region at the snapshot's index. */
   readonly region: metapb.Region
@@ -65,9 +66,13 @@ class Incoming implements IncomingSnapshot {
   readonly regionId: RegionId
   readonly region: metapb.Region
   readonly snapshot: Snapshot
+  readonly freeze: Freeze | undefined
+  readonly lastSourceId: RegionId | undefined
   progress: IncomingProgress = { state: "receiving" }
 
-  constructor({ region, snapshot }: SnapshotHead) {
+  constructor({ freeze, lastSourceId, region, snapshot }: SnapshotHead) {
+    this.freeze = freeze
+    this.lastSourceId = lastSourceId
     this.regionId = region.id
     this.region = region
     this.snapshot = snapshot

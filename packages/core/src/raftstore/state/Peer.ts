@@ -4,6 +4,7 @@
  *
  * - Uninitialised: created by a Raft message. It votes, but has no range until it receives a snapshot or its parent splits.
  * - Initialised: it has a range. While a snapshot replaces its data, it applies no entries and answers no reads.
+ * - Frozen: it is the source of a merge. It takes part in Raft, but rejects reads, writes, splits and conf changes.
  * - Damaged: it rejects requests, ignores Raft messages and applies no entries, but stays in the peer map (damage.ts).
  * - Destroyed: removed from the peer map. Code that kept a reference must check `destroyed` before it uses the peer.
  */
@@ -14,7 +15,7 @@ import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone, Answer } from "../contract/Router.ts"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import type { StoreEvent } from "../contract/StoreEvent.ts"
-import type { ConfChangePosition } from "../disk/records.ts"
+import type { ConfChangePosition, Freeze } from "../disk/records.ts"
 import type { PeerStorage } from "./PeerStorage.ts"
 import { type PendingWrite, ProposalQueue } from "./proposals.ts"
 import { ReadQueue } from "./reads.ts"
@@ -36,6 +37,25 @@ export interface DestroyOrder {
   readonly epoch: metapb.RegionEpoch
   /** Log position of the conf change that removed this peer, or of a later one, from a peer that applied it. */
   readonly removal?: ConfChangePosition | undefined
+  /** Set if the whole region is gone. */
+  readonly mergedInto?: metapb.Region | undefined
+  /** The target of the merge writes the tombstone and keeps or replaces the data. The loop must not destroy the peer. */
+  readonly isByTarget?: boolean
+}
+
+/** What the leader of a merge's source has asked its peers, and their answers; see command/merge/rounds.ts. */
+export interface MergeRound {
+  readonly phase: "probe" | "frozen"
+  /** At the start of the round. */
+  readonly source: metapb.Region
+  readonly target: metapb.Region
+  /** In questions and answers. Of a probe: the leader's commit index. Otherwise `Freeze.index`. */
+  readonly index: number
+  readonly term: number
+  readonly sinceTick: number
+  readonly ready: Set<PeerId>
+  /** Peers whose store has lost its peer of the target. */
+  readonly withoutTarget: Set<PeerId>
 }
 
 /** A leader transfer that waits for a response of its target; see command/transferLeader.ts. */
@@ -134,16 +154,18 @@ export class Peer {
   destroyed = false
   /** Why the peer was halted; see damage.ts. */
   damaged: string | undefined
-  /** Index of the last split that this leader proposed; `hasLease` is false while it is committed but not applied. */
+  /** Index of the last split or merge step that this leader proposed; `hasLease` is false while it is committed but not applied. */
   rangeChangeIndex = 0
   pendingSplit: PendingSplit | undefined
   splitCheckPending = false
+  freeze: Freeze | undefined
+  mergeRound: MergeRound | undefined
   /** Senders that `region` does not list. An uninitialised peer needs their store ids to answer. At most `peerCacheMax`. */
   peerCache: Map<PeerId, metapb.Peer> | undefined
   /** When each other peer last sent a message to this leader. Undefined while this peer does not lead, or hibernates. */
   lastHeardMs: Map<PeerId, number> | undefined
   /** Peers that this leader removed and still sends tombstone messages to: see tombstoneResend.ts. */
-  tombstoneResends: ReadonlyArray<{ readonly to: metapb.Peer; readonly untilTick: number }> = none
+  tombstoneResends: ReadonlyArray<{ readonly from: Peer; readonly to: metapb.Peer; readonly untilTick: number }> = none
   /** Log position of the last conf change applied here. Undefined if there was none since the last start or snapshot. */
   lastConfChange: ConfChangePosition | undefined
   /**
@@ -272,11 +294,13 @@ export class Peer {
    * - The lease of its last answered heartbeat round is valid.
    * - It has applied an entry of its own term, and so everything that earlier leaders acknowledged.
    * - No split of the region is committed but not applied here. Leaders of the new regions may accept writes already.
+   * - The region is not frozen. The target of its merge may accept writes already.
    */
   hasLease(nowMs: number, leaseMs: number): boolean {
     const raft = this.raft
     if (!raft.isLeader || this.damaged !== undefined || this.appliedTerm !== raft.term) return false
     if (this.rangeChangeIndex > this.appliedIndex && raft.commit >= this.rangeChangeIndex) return false
+    if (this.freeze !== undefined) return false
     const basis = raft.leaseBasis()
     return basis !== undefined && nowMs < basis + leaseMs
   }

@@ -77,8 +77,8 @@ export class Regions {
     this.notify({ type: "replaced", regionId: peer.regionId, region: peer.region })
   }
 
-  /** Gives the peer a new version of its region: from a conf change (`members`) or from a snapshot (`replaced`). */
-  change(peer: Peer, region: metapb.Region, type: "members" | "replaced"): void {
+  /** Gives the peer a new version of its region: from a conf change, a snapshot, or a merge whose source is removed already. */
+  change(peer: Peer, region: metapb.Region, type: "members" | "replaced" | "epoch" | "grown"): void {
     this.assertInLoop()
     this.replaceRange(peer.regionId, [region])
     this.setRegion(peer, region, peer.isInitialized ? type : "created")

@@ -48,6 +48,13 @@ export class RegionSize {
     return new RegionSize(estimate.bytes, estimate.keys, true)
   }
 
+  /** After a merge. A scan that is under way must not change the result, so it is a new object. */
+  static sum(a: RegionSize, b: RegionSize): RegionSize {
+    const size = new RegionSize(a.bytes + b.bytes, a.keys + b.keys, true)
+    size.deletedKeys = a.deletedKeys + b.deletedKeys
+    return size
+  }
+
   onWrite(command: WriteCommand): void {
     if (command.type !== "put") {
       // A range may have contained all keys.

@@ -47,7 +47,10 @@ export const readStoredStore = (engine: EngineService, raftLog: RaftLogService):
   return {
     ident,
     regions: states
-      .map(({ kind, region }) => statusOf(engine, raftLog, ident.storeId, region, kind === "Applying"))
+      .map(({ freeze, kind, region }) => ({
+        ...statusOf(engine, raftLog, ident.storeId, region, kind === "Applying"),
+        mergingInto: freeze?.target.id
+      }))
       .sort((a, b) => a.region.id - b.region.id)
   }
 }

@@ -15,7 +15,7 @@ import { registerAgain } from "../disk/register.ts"
 import { hashRegion } from "./hashRegion.ts"
 import { compactLogs, type LogGcTask } from "./logGc.ts"
 import { type ScrubTask, scrub } from "./scrub.ts"
-import { applySnapshot, clearRange } from "./snapshot/applySnapshot.ts"
+import { type ApplySnapshotOptions, applySnapshot, clearRange } from "./snapshot/applySnapshot.ts"
 import type { SnapshotFormatError } from "./snapshot/format.ts"
 import { generateSnapshot, type SnapshotGenerateError } from "./snapshot/generate.ts"
 import type { StagedSnapshot } from "./snapshot/stage.ts"
@@ -28,9 +28,8 @@ export interface SendSnapshotTask {
   /** Builds the first message of the stream, after the snapshot was made. */
   readonly head: (snapshot: Snapshot) => raft_serverpb.RaftMessage
 }
-export interface ApplySnapshotTask {
+export interface ApplySnapshotTask extends ApplySnapshotOptions {
   readonly staged: StagedSnapshot
-  readonly alsoClear: ReadonlyArray<KeyRange>
 }
 export interface HashTask {
   readonly region: metapb.Region
@@ -52,6 +51,7 @@ export interface StoreWorkers {
   readonly storeHeartbeat: Worker<pdpb.StoreStats, void, SchedulerError>
   readonly registerAgain: Worker<metapb.StoreRun, void, EngineError | SchedulerError>
   readonly lookUpRegion: Worker<RegionId, RegionWithLeader | undefined, SchedulerError>
+  readonly listStores: Worker<void, ReadonlyArray<metapb.Store>, SchedulerError>
   /** Returns the number of bytes sent. */
   readonly sendSnapshot: Worker<
     SendSnapshotTask,
@@ -98,6 +98,7 @@ export const makeStoreWorkers = Effect.fnUntraced(function* (
       overflow: "dropOldest"
     }),
     lookUpRegion: yield* Worker.make((regionId: RegionId) => scheduler.getRegionById(regionId), waits),
+    listStores: yield* Worker.make(() => scheduler.getAllStores, waits),
     sendSnapshot: yield* Worker.make(
       (task: SendSnapshotTask) =>
         Effect.scoped(
@@ -109,10 +110,7 @@ export const makeStoreWorkers = Effect.fnUntraced(function* (
         ).pipe(Effect.timeout(config.snapshotTimeoutMs)),
       { ...waits, concurrency: config.snapshotSendsMax }
     ),
-    applySnapshot: yield* Worker.make(
-      ({ staged, alsoClear }: ApplySnapshotTask) => applySnapshot(engine, staged, { alsoClear }),
-      waits
-    ),
+    applySnapshot: yield* Worker.make((task: ApplySnapshotTask) => applySnapshot(engine, task.staged, task), waits),
     clearGarbage: yield* Worker.make((range: KeyRange) => clearRange(engine, range), waits),
     hash: yield* Worker.make(
       ({ view, region, scope }: HashTask) =>

@@ -13,7 +13,11 @@ const namedEvents = new Set([
   "readsByIndex",
   "mailboxRefusals",
   "raftMessagesReceived",
-  "splitsApplied"
+  "splitsApplied",
+  "mergesPrepared",
+  "mergesCommitted",
+  "mergesAborted",
+  "mergesRolledBack"
 ])
 /** Work of the workers; the rest is in `reefkv_store_pending`. */
 const tasks = /Tasks$/
@@ -100,7 +104,11 @@ const raftMetrics = ({ health, router }: StatusSource): ReadonlyArray<Family> =>
       { labels: { type: "read_index" }, value: event("readsByIndex") }
     ]),
     counter("tikv_raftstore_admin_cmd_total", "Admin commands that were applied.", [
-      { labels: { type: "batch-split", status: "success" }, value: event("splitsApplied") }
+      { labels: { type: "batch-split", status: "success" }, value: event("splitsApplied") },
+      { labels: { type: "prepare_merge", status: "success" }, value: event("mergesPrepared") },
+      { labels: { type: "commit_merge", status: "success" }, value: event("mergesCommitted") },
+      { labels: { type: "abort_merge", status: "success" }, value: event("mergesAborted") },
+      { labels: { type: "rollback_merge", status: "success" }, value: event("mergesRolledBack") }
     ]),
     counter("tikv_server_raft_message_recv_total", "Received Raft messages.", event("raftMessagesReceived")),
     counter("tikv_channel_full_total", "Requests and messages that were refused because too many waited.", [

@@ -23,10 +23,12 @@ import {
   type ApplyState,
   deleteRemoval,
   putApplyState,
+  putLastSource,
   putRegionState,
   stagedChunkKey,
   stagedRange
 } from "../../disk/records.ts"
+import { putTombstone, type Tombstone } from "../../disk/tombstone.ts"
 import { dataFamilies, decodeChunk, putEntries, SnapshotFormatError } from "./format.ts"
 import type { StagedSnapshot } from "./stage.ts"
 
@@ -36,6 +38,11 @@ export interface ApplySnapshotOptions {
    * this store owns a part of them.
    */
   readonly alsoClear: ReadonlyArray<KeyRange>
+  /**
+   * Of a peer whose region the snapshot has taken over in a merge. It is written with step 1. Earlier, a crash would leave a target
+   * that may still apply CommitMerge, and no source. Later, it would leave two peers with the same keys.
+   */
+  readonly source?: Tombstone | undefined
 }
 
 /** Returns the new apply state. After a SnapshotFormatError, a staged chunk is corrupt or missing, and the peer must halt. */
@@ -47,6 +54,7 @@ export const applySnapshot = Effect.fnUntraced(function* (
   const { region, regionId, snapshot } = staged
   const applying = new WriteBatch()
   putRegionState(applying, { kind: "Applying", region, removedPeerId: 0 })
+  if (options.source !== undefined) putTombstone(applying, options.source)
   yield* engine.write(applying, { sync: false })
 
   for (const range of options.alsoClear) yield* clearRange(engine, range)
@@ -61,7 +69,8 @@ export const applySnapshot = Effect.fnUntraced(function* (
   const { index, term } = snapshot.metadata
   const applyState: ApplyState = { appliedIndex: index, appliedTerm: term, truncatedIndex: index, truncatedTerm: term }
   const done = new WriteBatch()
-  putRegionState(done, { kind: "Normal", region, removedPeerId: 0 })
+  putRegionState(done, { kind: "Normal", region, removedPeerId: 0, freeze: staged.freeze })
+  putLastSource(done, regionId, staged.lastSourceId)
   putApplyState(done, regionId, applyState)
   // The removal record belongs to the tombstone of an earlier peer, which this region state has replaced.
   deleteRemoval(done, regionId)

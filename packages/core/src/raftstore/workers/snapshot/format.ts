@@ -3,7 +3,8 @@
  * It does not depend on the engine.
  *
  * Manifest: `raft_serverpb.RaftSnapshotData` with the region as of the snapshot, `version` = `formatVersion`, and
- * `file_size`, the estimated size of the data. Index, term and membership are in the Raft snapshot's metadata.
+ * `file_size`, the estimated size of the data. Index, term and membership are in the Raft snapshot's metadata. If it has a
+ * record of a merge, its `version` is `mergeManifestVersion`: a store that would skip the record must reject the snapshot.
  *
  * Chunk, all numbers big-endian:
  *
@@ -23,10 +24,12 @@
  */
 import { crc32 } from "@reefkv/checksum"
 import type { WriteBatch } from "@reefkv/engine"
-import { compareBytes, decode, encode, epochOf, type metapb, raft_serverpb } from "@reefkv/wire"
+import { compareBytes, decode, encode, epochOf, type metapb, type RegionId, raft_serverpb } from "@reefkv/wire"
 import { Data } from "effect"
+import { type Freeze, freezeOf, mergedRecordOf, mergeStateOf } from "../../disk/records.ts"
 
 export const formatVersion = 1
+const mergeManifestVersion = 2
 const magic = 0x524b5343 // "RKSC"
 const headerBytes = 14
 const checksumBytes = 4
@@ -50,18 +53,27 @@ const refuse = (message: string, cause?: unknown): never => {
 
 // ---- manifest
 
-export interface Manifest {
+/** What a region's snapshot says about merges. */
+export interface MergeRecords {
+  readonly freeze?: Freeze | undefined
+  /** See `readLastSource`. */
+  readonly lastSourceId?: RegionId | undefined
+}
+
+export interface Manifest extends MergeRecords {
   readonly region: metapb.Region
   readonly estimatedBytes: number
 }
 
-export const encodeManifest = (manifest: Manifest): Uint8Array =>
+export const encodeManifest = ({ estimatedBytes, freeze, lastSourceId, region }: Manifest): Uint8Array =>
   encode(
     raft_serverpb.RaftSnapshotData,
     raft_serverpb.RaftSnapshotData.create({
-      region: manifest.region,
-      fileSize: manifest.estimatedBytes,
-      version: formatVersion
+      region,
+      fileSize: estimatedBytes,
+      version: freeze === undefined && lastSourceId === undefined ? formatVersion : mergeManifestVersion,
+      mergeState: freeze && mergeStateOf(freeze),
+      mergedRecords: lastSourceId === undefined ? [] : [mergedRecordOf(region.id, lastSourceId)]
     })
   )
 
@@ -73,8 +85,10 @@ export const decodeManifest = (bytes: Uint8Array): Manifest => {
   } catch (cause) {
     return refuse("the manifest is not a raft_serverpb.RaftSnapshotData", cause)
   }
-  if (data.version !== formatVersion) {
-    return refuse(`unknown snapshot format ${data.version}; this store reads ${formatVersion}`)
+  if (data.version !== formatVersion && data.version !== mergeManifestVersion) {
+    return refuse(
+      `unknown snapshot format ${data.version}; this store reads ${formatVersion} and ${mergeManifestVersion}`
+    )
   }
   const region = data.region
   if (region === undefined || region.id === 0 || region.regionEpoch === undefined || region.peers.length === 0) {
@@ -83,7 +97,11 @@ export const decodeManifest = (bytes: Uint8Array): Manifest => {
   if (region.endKey.length > 0 && compareBytes(region.startKey, region.endKey) >= 0) {
     return refuse(`region ${region.id} version ${epochOf(region).version} has an empty range`)
   }
-  return { region, estimatedBytes: data.fileSize }
+  const freeze = freezeOf(data.mergeState)
+  if (freeze === undefined && data.mergeState !== undefined) return refuse("the manifest's merge has no target")
+  const lastSourceId = data.mergedRecords[0]?.sourceRegionId
+  if (lastSourceId === region.id) return refuse(`region ${region.id} cannot have merged into itself`)
+  return { region, estimatedBytes: data.fileSize, freeze, lastSourceId }
 }
 
 // ---- totals

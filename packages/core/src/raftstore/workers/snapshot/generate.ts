@@ -12,7 +12,7 @@ import type { Snapshot } from "../../../raft/index.ts"
 import { confStateOf } from "../../codec/confState.ts"
 import type { StoreConfig } from "../../contract/StoreConfig.ts"
 import { readEngine } from "../../disk/readEngine.ts"
-import { readApplyState, readRegionState } from "../../disk/records.ts"
+import { readApplyState, readLastSource, readRegionState } from "../../disk/records.ts"
 import { ChunkBuilder, dataFamilies, emptyTotals, encodeEndChunk, encodeManifest, type Totals } from "./format.ts"
 
 /** The region has no complete data here: its peer was destroyed, or is itself waiting for a snapshot. */
@@ -47,14 +47,15 @@ export const generateSnapshot = Effect.fnUntraced(function* (
       message: `region ${regionId} is ${state?.kind ?? "unknown"} here and has no data to send`
     })
   }
-  const { region } = state
+  const { freeze, region } = state
+  const lastSourceId = yield* readEngine(() => readLastSource(view, regionId))
   const scan = new ChunkScan(view, region, limits)
   const estimatedBytes = engine.approximateSize({ start: region.startKey, end: region.endKey }).bytes
   return {
     region,
     snapshot: {
       metadata: { index: apply.appliedIndex, term: apply.appliedTerm, confState: confStateOf(region) },
-      data: encodeManifest({ region, estimatedBytes })
+      data: encodeManifest({ region, estimatedBytes, freeze, lastSourceId })
     },
     chunks: Stream.unfold(scan, (self) =>
       Effect.map(self.next, (chunk) => (chunk === undefined ? undefined : ([chunk, self] as const)))

@@ -3,7 +3,8 @@
  * its leader sends a snapshot again later.
  *
  * Usually the other region is the parent, which has not applied its split here yet, and the overlap ends when it does. It can
- * also be a peer that was removed while this store was cut off: the stale-peer check destroys it.
+ * also be a peer that was removed while this store was cut off: the stale-peer check destroys it. The source of a merge
+ * may overlap the snapshot of its target, which replaces it (peer/mergeSource.ts).
  */
 import type { KeyRange } from "@reefkv/engine"
 import { formatRegion, type metapb, type RegionId, rangesOverlap } from "@reefkv/wire"

@@ -34,13 +34,14 @@ import {
   decodeChunk,
   decodeManifest,
   emptyTotals,
+  type MergeRecords,
   SnapshotFormatError,
   totalBytes,
   visitEntries
 } from "./format.ts"
 
 /** A complete, checked snapshot under the region's staging keys. */
-export interface StagedSnapshot {
+export interface StagedSnapshot extends MergeRecords {
   readonly regionId: RegionId
   readonly region: metapb.Region
   /** As in the Raft message: metadata and manifest. */
@@ -53,7 +54,7 @@ export interface StagedSnapshot {
 const refused = (reason: string): SnapshotRefused => ({ _tag: "SnapshotRefused", reason })
 
 /** The decoded head of a snapshot's stream. */
-export interface SnapshotHead {
+export interface SnapshotHead extends MergeRecords {
   readonly region: metapb.Region
   readonly snapshot: Snapshot
   readonly estimatedBytes: number
@@ -67,7 +68,7 @@ export const readHead = (head: raft_serverpb.RaftMessage): SnapshotHead | Snapsh
   const snapshot = fromEraftSnapshot(head.message?.snapshot)
   if (snapshot === undefined || snapshot.metadata.index === 0) return refused("the head contains no Raft snapshot")
   try {
-    const { region, estimatedBytes } = decodeManifest(snapshot.data)
+    const { region, ...rest } = decodeManifest(snapshot.data)
     if (region.id !== head.regionId) {
       return refused(`the manifest is of region ${region.id}, the head of region ${head.regionId}`)
     }
@@ -75,7 +76,7 @@ export const readHead = (head: raft_serverpb.RaftMessage): SnapshotHead | Snapsh
       return refused(`peer ${head.toPeer?.id ?? 0} is not in ${formatRegion(region)}`)
     }
     // A copy, because the decoded keys are views into the received frame, which the region outlives.
-    return { region: cloneRegion(region), snapshot, estimatedBytes }
+    return { region: cloneRegion(region), snapshot, ...rest }
   } catch (error) {
     if (error instanceof SnapshotFormatError) return refused(error.message)
     throw error
@@ -89,7 +90,7 @@ export const readHead = (head: raft_serverpb.RaftMessage): SnapshotHead | Snapsh
 export const receiveSnapshot = (
   engine: EngineService,
   head: raft_serverpb.RaftMessage,
-  { region, snapshot }: Pick<SnapshotHead, "region" | "snapshot">,
+  { freeze, lastSourceId, region, snapshot }: Omit<SnapshotHead, "estimatedBytes">,
   chunks: Stream.Stream<Uint8Array, unknown>
 ): Effect.Effect<StagedSnapshot, EngineError | SnapshotRefused> =>
   Effect.gen(function* () {
@@ -109,7 +110,7 @@ export const receiveSnapshot = (
     if (!checker.ended) return yield* Effect.fail(refused("the stream ended before its end chunk"))
     const manifest = encode(raft_serverpb.RaftMessage, head)
     yield* engine.write(new WriteBatch().put("raft", stagedManifestKey(region.id), manifest), { sync: false })
-    return { regionId: region.id, region, snapshot, chunks: checker.chunks, bytes: checker.bytes }
+    return { regionId: region.id, region, snapshot, freeze, lastSourceId, chunks: checker.chunks, bytes: checker.bytes }
   }).pipe(
     Effect.onExit((exit) =>
       // Report the first failure. If this deletion fails too, the next receiver or the next start deletes the chunks.
@@ -212,6 +213,8 @@ export const readStaged = (view: ReadView, regionId: RegionId): StagedSnapshot |
     regionId,
     region: known.region,
     snapshot: known.snapshot,
+    freeze: known.freeze,
+    lastSourceId: known.lastSourceId,
     chunks: chunks - 1,
     bytes: known.estimatedBytes
   }

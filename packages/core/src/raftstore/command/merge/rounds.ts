@@ -1,0 +1,162 @@
+/**
+ * The questions of a source's leader to all its peers, itself included, and their answers. Each is repeated until the merge has
+ * ended. A new leader of a frozen region begins its own round.
+ *
+ *   probe   "can you merge?"    all answer ─▶ PrepareMerge
+ *                               timeout ────▶ refused; nothing has changed
+ *   frozen  "are you frozen?"   all confirm ─▶ every store is asked for CommitMerge; the one that leads the target proposes it
+ *                               timeout ─────▶ the same for AbortMerge
+ *                               one reports that the merge has failed, or all that they have no target ─▶ RollbackMerge
+ *
+ * The probe keeps a region from freezing while a replica is down or far behind. And a store of an older version does not answer it:
+ * that store would halt its replica at PrepareMerge.
+ */
+import { type metapb, raft_serverpb } from "@reefkv/wire"
+import { wake } from "../../peer/hibernate.ts"
+import { mergeOutcome } from "../../peer/mergeSource.ts"
+import { epochOfPeer } from "../../peer/send.ts"
+import type { MergeRound, Peer } from "../../state/Peer.ts"
+import type { StoreState } from "../../state/StoreState.ts"
+import { proposeMergeStep } from "./commit.ts"
+
+const Type = raft_serverpb.ExtraMessageType
+
+/** In election timeouts: how long the leader waits for the answers to a probe, and for the confirmations. */
+const probeElectionTimeouts = 2
+const freezeElectionTimeouts = 3
+
+export const emitRefused = (store: StoreState, peer: Peer, target: metapb.Region, reason: string): void =>
+  store.emit({ type: "MergeRefused", storeId: store.storeId, regionId: peer.regionId, targetId: target.id, reason })
+
+const newRound = (
+  store: StoreState,
+  peer: Peer,
+  subject: Pick<MergeRound, "phase" | "target" | "index">
+): MergeRound => ({
+  ...subject,
+  source: peer.region,
+  term: peer.raft.term,
+  sinceTick: store.tick,
+  ready: new Set(),
+  withoutTarget: new Set()
+})
+
+export const startProbe = (store: StoreState, peer: Peer, target: metapb.Region): void => {
+  peer.mergeRound = newRound(store, peer, { phase: "probe", target, index: peer.raft.commit })
+  wake(store, peer)
+  driveMerge(store, peer)
+}
+
+/** Called at intervals for a peer that is frozen or has a round. */
+export const driveMerge = (store: StoreState, peer: Peer): void => {
+  const { freeze, mergeRound: last } = peer
+  if (last !== undefined && (!peer.isLeader || last.term !== peer.raft.term)) {
+    peer.mergeRound = undefined
+    if (last.phase === "probe") emitRefused(store, peer, last.target, `region ${peer.regionId} has a new leader`)
+  }
+  if (!peer.isLeader) return
+  if (freeze !== undefined) peer.mergeRound ??= newRound(store, peer, { phase: "frozen", ...freeze })
+  const round = peer.mergeRound
+  if (round === undefined) return
+  const electionTimeouts = (store.tick - round.sinceTick) / store.config.electionTicks
+  if (round.phase === "frozen") {
+    askAll(store, peer, round, Type.MsgMergeFrozenRequest)
+    if (areAllIn(peer, round.ready)) askAll(store, peer, round, Type.MsgCommitMerge)
+    else if (electionTimeouts > freezeElectionTimeouts) askAll(store, peer, round, Type.MsgAbortMerge)
+  } else if (electionTimeouts <= probeElectionTimeouts) askAll(store, peer, round, Type.MsgMergeProbe)
+  else {
+    peer.mergeRound = undefined
+    const storeIds = peer.region.peers.flatMap(({ id, storeId }) => (round.ready.has(id) ? [] : [storeId]))
+    const reason = `stores ${storeIds.join(", ")} are down, behind, or of a version that cannot merge`
+    emitRefused(store, peer, round.target, reason)
+  }
+}
+
+const areAllIn = (peer: Peer, ids: ReadonlySet<number>): boolean => peer.region.peers.every(({ id }) => ids.has(id))
+
+// ---- answering
+
+/** `index`: the leader's commit index when it began the probe. */
+export const answerProbe = (
+  store: StoreState,
+  peer: Peer,
+  leader: metapb.Peer,
+  subject: Pick<MergeRound, "target" | "index">
+): void => {
+  if (peer.raft.lastIndex < subject.index || mergeOutcome(store, subject.target) !== "open") return
+  send(store, peer, leader, subject, Type.MsgMergeProbeResponse)
+}
+
+const answers = {
+  open: Type.MsgMergeFrozenResponse,
+  failed: Type.MsgWantRollbackMerge,
+  targetGone: Type.MsgMergeTargetGone
+} as const
+
+/**
+ * A replica confirms only while the local target has the recorded epoch. So a target is never more than one merge behind, and its
+ * snapshots need to name only the last source.
+ */
+export const answerIfFrozen = (store: StoreState, peer: Peer, leader: metapb.Peer): void => {
+  const { freeze } = peer
+  if (freeze === undefined) return
+  const outcome = mergeOutcome(store, freeze.target)
+  if (outcome !== "unknown") send(store, peer, leader, freeze, answers[outcome])
+}
+
+// ---- answers at the leader
+
+export const onMergeAnswer = (
+  store: StoreState,
+  peer: Peer,
+  from: metapb.Peer,
+  { index, type }: raft_serverpb.ExtraMessage
+): void => {
+  const round = peer.mergeRound
+  if (round?.index !== index || round.term !== peer.raft.term || !peer.isLeader) return
+  if ((round.phase === "probe") !== (type === Type.MsgMergeProbeResponse)) return
+  if (type === Type.MsgMergeProbeResponse || type === Type.MsgMergeFrozenResponse) {
+    if (round.ready.has(from.id) || !areAllIn(peer, round.ready.add(from.id))) return
+    if (round.phase === "frozen") askAll(store, peer, round, Type.MsgCommitMerge)
+    else proposePrepare(store, peer, round)
+    return
+  }
+  // Some store was the first to apply the entry that changed the target's epoch. After CommitMerge it would have no source.
+  const hasFailed = type === Type.MsgWantRollbackMerge || areAllIn(peer, round.withoutTarget.add(from.id))
+  if (hasFailed) proposeMergeStep(store, peer, { type: "rollbackMerge", freezeIndex: index })
+}
+
+/** The source may have split or changed its members during the probe. */
+const proposePrepare = (store: StoreState, peer: Peer, { source, target }: MergeRound): void => {
+  peer.mergeRound = undefined
+  const index = peer.region === source ? proposeMergeStep(store, peer, { type: "prepareMerge", target }) : undefined
+  if (index === undefined) emitRefused(store, peer, target, `region ${peer.regionId} is changing`)
+  else
+    store.emit({ type: "MergePrepared", storeId: store.storeId, regionId: peer.regionId, targetId: target.id, index })
+}
+
+// ---- sending
+
+const askAll = (store: StoreState, peer: Peer, round: MergeRound, type: raft_serverpb.ExtraMessageType): void => {
+  for (const to of peer.region.peers) send(store, peer, to, round, type)
+}
+
+/** A message to the peer itself goes through the mailbox, so that it is never handled in the middle of a pass. */
+const send = (
+  store: StoreState,
+  peer: Peer,
+  to: metapb.Peer,
+  { index, target }: Pick<MergeRound, "target" | "index">,
+  type: raft_serverpb.ExtraMessageType
+): void => {
+  const message = raft_serverpb.RaftMessage.create({
+    regionId: peer.regionId,
+    fromPeer: peer.meta,
+    toPeer: to,
+    regionEpoch: epochOfPeer(peer),
+    mergeTarget: target,
+    extraMsg: raft_serverpb.ExtraMessage.create({ type, index })
+  })
+  if (to.storeId === store.storeId) store.mailbox.put({ type: "raft", messages: [message] })
+  else store.send(to.storeId, message)
+}

@@ -1,0 +1,30 @@
+import type { WriteBatch } from "@reefkv/engine"
+import {
+  type ConfChangePosition,
+  deleteApplyState,
+  deleteDamage,
+  deleteRemoval,
+  putLastSource,
+  putRegionState,
+  putRemoval,
+  type RegionState,
+  stagedRange
+} from "./records.ts"
+
+export interface Tombstone extends Pick<RegionState, "region" | "removedPeerId" | "mergedInto"> {
+  /** Log position of the conf change that removed the peer, if this peer or the peer that reported it has applied it. */
+  readonly removal?: ConfChangePosition | undefined
+}
+
+/** Replaces all records of a peer by its tombstone. The region's data stays. The batch must be synced before the log is destroyed. */
+export const putTombstone = (batch: WriteBatch, { removal, ...state }: Tombstone): void => {
+  const regionId = state.region.id
+  deleteApplyState(batch, regionId)
+  deleteDamage(batch, regionId)
+  putLastSource(batch, regionId, undefined)
+  const staged = stagedRange(regionId)
+  batch.deleteRange("raft", staged.start, staged.end)
+  putRegionState(batch, { kind: "Tombstone", ...state })
+  if (removal === undefined) deleteRemoval(batch, regionId)
+  else putRemoval(batch, regionId, removal)
+}
