@@ -18,7 +18,8 @@ export const inRepair: MutantsByName = {
     what: "entries that wait for a snapshot keep the store's loop busy",
     workload: "scenario/found/entries-that-wait-for-a-snapshot",
     in: "endPass",
-    from: "&& !isApplyingSnapshot(store, peer)"
+    from: "mayApply(store, peer)",
+    to: "peer.applyBacklog.length > 0"
   },
   "unreadable-votes-untold": {
     what: "an uninitialised peer with unreadable votes is halted, but the scheduler is not notified",
@@ -117,7 +118,7 @@ export const inRepair: MutantsByName = {
     what: "a region that goes on from one replica does not replace the regions into which the others had split it",
     workload: "scenario/lost-quorum/two-of-three",
     in: "keepAlone",
-    from: "Math.max(version, request.next.version)",
+    from: "Math.max(freeze === undefined ? version : version + 1, request.next.version)",
     to: "version"
   },
   "recovered-beside-its-quorum": {
@@ -145,7 +146,7 @@ export const inRepair: MutantsByName = {
     what: "a removed voter is destroyed when the scheduler says so, although the others may need its vote",
     workload: "scenario/removed-voter-waits-for-members",
     in: "askMembersIfRemoved",
-    from: "for (const to of region.peers) sendExtra(store, peer, to, type, own)",
+    from: "for (const to of region.peers) sendExtra(store, peer, to, MsgCheckStalePeer, own)",
     to: 'peer.destroyOrder = { cause: "stale", epoch: epochOf(region) }\n  store.touch(peer)'
   },
   "transfer-to-the-silent": {

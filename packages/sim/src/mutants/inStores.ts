@@ -186,8 +186,8 @@ export const inStores: MutantsByName = {
   "tombstone-without-conf-change": {
     what: "a tombstone does not contain the conf change that removed the peer, so vote requests to it are not answered",
     workload: "scenario/found/leader-commits-its-own-removal",
-    in: "writeTombstone",
-    from: "else putRemoval(batch, peer.regionId, removal)"
+    in: "putTombstone",
+    from: "else putRemoval(batch, regionId, removal)"
   },
   "removal-message-without-conf-change": {
     what: "the message that tells a peer of its removal does not contain the conf change that removed it",
@@ -240,8 +240,8 @@ export const inStores: MutantsByName = {
     what: "a snapshot is applied to a range that another region uses",
     workload: "snapshots",
     in: "refuseRange",
-    from: "store.garbage.refusal(region) ??\n  refuseOverlap(",
-    to: "store.garbage.refusal(region) && refuseOverlap("
+    from: "refuseOverlap(region, present, store.incoming.reservations())",
+    to: "undefined"
   },
   "applied-snapshot-unanswered": {
     what: "a snapshot whose index is already applied is rejected without an answer to the leader, which sends it again for ever",

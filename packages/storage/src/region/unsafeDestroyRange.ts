@@ -78,20 +78,23 @@ export const unsafeDestroyRange: Command<kvrpcpb.UnsafeDestroyRangeRequest, kvrp
 const destroyRange = Effect.fnUntraced(function* (store: StoreAccess, range: KeyRange): Effect.fn.Return<string> {
   const limitMs = store.monotonicMs() + destroyRangeMsMax
   const deadlineMs = store.deadlineMs === 0 ? limitMs : Math.min(limitMs, store.deadlineMs)
-  const done = new Set<RegionId>()
+  /** By region id, the version that was emptied. A later one may have got keys of the range by a merge. */
+  const done = new Map<RegionId, number>()
   for (;;) {
-    // Read anew each time: regions split, and come to this store or leave it.
+    // Read anew each time: regions split, merge, and come to this store or leave it.
     const regions = store.router
       .regions()
       .filter(
-        ({ region }) => !done.has(region.id) && rangesOverlap(region.startKey, region.endKey, range.start, range.end)
+        ({ region }) =>
+          done.get(region.id) !== epochOf(region).version &&
+          rangesOverlap(region.startKey, region.endKey, range.start, range.end)
       )
     let left: string | undefined
     yield* Effect.forEach(
       regions,
       ({ region }) =>
         Effect.map(emptyRegion(store, region, range, deadlineMs), (reason) => {
-          if (reason === undefined) done.add(region.id)
+          if (reason === undefined) done.set(region.id, epochOf(region).version)
           else left ??= `region ${region.id} still holds keys of the range: ${reason}`
         }),
       { concurrency: regionsAtOnceMax, discard: true }

@@ -91,10 +91,19 @@ describe("manifest", () => {
   test("reads back", () => {
     expect(decodeManifest(encodeManifest({ region, estimatedBytes: 12 }))).toEqual({ region, estimatedBytes: 12 })
   })
+  test("records of a merge have a version that releases without merges reject", () => {
+    for (const records of [{ lastSourceId: 9 }, { freeze: { target: { ...region, id: 9 }, index: 12 } }]) {
+      const encoded = encodeManifest({ region, estimatedBytes: 0, ...records })
+      expect(decodeManifest(encoded)).toEqual({ region, estimatedBytes: 0, ...records })
+      expect(decode(raft_serverpb.RaftSnapshotData, encoded).version).toBe(2)
+    }
+    expect(decode(raft_serverpb.RaftSnapshotData, encodeManifest({ region, estimatedBytes: 0 })).version).toBe(1)
+  })
   test("another version, no region, no epoch, an empty range, garbage: refused", () => {
     const good = decode(raft_serverpb.RaftSnapshotData, encodeManifest({ region, estimatedBytes: 0 }))
     const bad: ReadonlyArray<Partial<raft_serverpb.RaftSnapshotData>> = [
-      { version: 2 },
+      { version: 99 },
+      { mergeState: { minIndex: 0, target: undefined, commit: 7 } },
       { region: undefined },
       { region: { ...region, regionEpoch: undefined } },
       { region: { ...region, id: 0 } },
