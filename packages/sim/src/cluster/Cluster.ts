@@ -6,6 +6,7 @@ import { formatRegion, hex, type metapb, type StoreId } from "@reefkv/wire"
 import type { Checker } from "../checkers/Checker.ts"
 import { Elections } from "../checkers/Elections.ts"
 import { History } from "../checkers/History.ts"
+import { Ids } from "../checkers/Ids.ts"
 import { Memberships } from "../checkers/Memberships.ts"
 import { Operators } from "../checkers/Operators.ts"
 import { Regions } from "../checkers/Regions.ts"
@@ -44,6 +45,7 @@ export class Cluster {
   readonly clients: Host
   readonly history = new History()
   readonly timestamps = new Timestamps()
+  readonly ids = new Ids()
   readonly elections: Elections
   readonly regions: Regions
   readonly replicas: Replicas

@@ -18,8 +18,8 @@ interface Group {
 export class GroupOperator {
   /** Number of changes so far. */
   changes = 0
-  /** Set by a workload that wipes a member during the founding: another one may be left with an id that never served. */
-  expectsOrphan = false
+  /** After a wipe during the founding, another member may be left with the id of a cluster that never served. */
+  private expectsOrphan = false
   private leaving: { readonly member: SimMember; readonly id: number } | undefined
   private gone: SimMember | undefined
   private readonly world: World
@@ -53,7 +53,13 @@ export class GroupOperator {
     member.kill(true)
     this.startEmpty(spare, `replaces ${member.host.name}, which is gone for good`, 0)
   }
-  startEmpty(member: SimMember, why: string, downMs: number): void {
+  /** Without the checks of `wipe`, for a group of several that has not changed yet. */
+  wipeAtFounding(member: SimMember, downMs: number): void {
+    if (this.changes > 0) return
+    this.expectsOrphan = true
+    this.startEmpty(member, "is wiped", downMs)
+  }
+  private startEmpty(member: SimMember, why: string, downMs: number): void {
     this.world.log(`${member.host.name} ${why}`)
     this.changes++
     member.kill(true)

@@ -15,8 +15,6 @@ export class Admin {
   private readonly cluster: Cluster
   private readonly permits: Permits
   private readonly rng: Rng
-  /** All ids that `allocIds` has received. */
-  private readonly ids = new Set<number>()
   private readonly timestamps: Rng
 
   constructor(cluster: Cluster, permits: Permits = () => true) {
@@ -118,14 +116,7 @@ export class Admin {
   private allocIds(): void {
     const { cluster } = this
     const count = 1 + this.rng.below(20)
-    cluster.scheduler.ask((s) =>
-      Effect.map(s.allocId(count), (last) => {
-        for (let id = last - count + 1; id <= last; id++) {
-          if (this.ids.has(id)) cluster.world.fail(`id ${id} was allocated twice`)
-          this.ids.add(id)
-        }
-      })
-    )
+    cluster.scheduler.ask((s) => Effect.map(s.allocId(count), (last) => cluster.ids.onAnswer(cluster.world, last, count)))
   }
 
   /** Sends the command to the leader's store. The result is only logged; AnswerCount checks that there is one. */

@@ -3,6 +3,7 @@ import type { Workload } from "../Workload.ts"
 import { append } from "./append.ts"
 import { bank } from "./bank.ts"
 import { genericWorkloads } from "./generic/index.ts"
+import { group } from "./group/index.ts"
 import { lifecycle } from "./lifecycle.ts"
 import { mix, small } from "./mix.ts"
 import { raw } from "./raw.ts"
@@ -33,6 +34,7 @@ export const workloads: ReadonlyArray<Workload> = [
   membership,
   swaps,
   rot,
+  group,
   ...scenarios,
   ...genericWorkloads
 ]

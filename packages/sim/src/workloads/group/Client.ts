@@ -1,0 +1,27 @@
+import type { Run } from "../../Run.ts"
+
+/** A client of the workload `group`. It does not wait for answers: a paused member must not hold its other requests up. */
+export interface Client {
+  /** Average interval of its requests. */
+  readonly everyMs: number
+  act(): void
+  /** After the faults: waits for what must still happen, and checks it. */
+  finish?(): void
+}
+
+export const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text)
+export const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
+
+/** Repeats the request until `done` is called. */
+export const untilAnswered = (run: Run, what: string, ask: (done: () => void) => void): void => {
+  let isDone = false
+  const done = () => {
+    isDone = true
+  }
+  const why = () => {
+    if (isDone) return undefined
+    run.world.after(0, run.cluster.clients, () => ask(done))
+    return "no answer"
+  }
+  run.until(`the last read of ${what}`, why, 10_000, 50)
+}
