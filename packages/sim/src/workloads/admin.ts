@@ -116,7 +116,9 @@ export class Admin {
   private allocIds(): void {
     const { cluster } = this
     const count = 1 + this.rng.below(20)
-    cluster.scheduler.ask((s) => Effect.map(s.allocId(count), (last) => cluster.ids.onAnswer(cluster.world, last, count)))
+    cluster.scheduler.ask((s) =>
+      Effect.map(s.allocId(count), (last) => cluster.ids.onAnswer(cluster.world, last, count))
+    )
   }
 
   /** Sends the command to the leader's store. The result is only logged; AnswerCount checks that there is one. */

@@ -112,7 +112,8 @@ export class EtcdKeys {
       for (const { kv } of events) {
         const revision = kv!.modRevision
         if (revision === next) watched.set(next++, changeText(kv!))
-        else if (revision !== next - 1 || revision < first) world.fail(`the watch has revision ${revision}, not ${next}`)
+        else if (revision !== next - 1 || revision < first)
+          world.fail(`the watch has revision ${revision}, not ${next}`)
       }
     }
     const ended = (): void => {
@@ -153,7 +154,7 @@ const swapOf = (key: Uint8Array, expected: string | undefined, value: Uint8Array
   const { Compare, Compare_CompareTarget: Target, PutRequest, RangeRequest } = etcdserverpb
   const compare =
     expected === undefined
-      ? Compare.create({ key, target: Target.VERSION, targetUnion: { case: "version", value: 0 } })
+      ? Compare.create({ key, target: Target.VERSION, targetUnion: { case: "version", value: 0n } })
       : Compare.create({ key, target: Target.VALUE, targetUnion: { case: "value", value: bytesOf(expected) } })
   return {
     compare: [compare],

@@ -88,7 +88,8 @@ const found = (run: Run): void => {
   cluster.start()
   if (rng.chance(0.5)) {
     const someTime = () => rng.between(0, 400)
-    for (let i = 0; i < 3; i++) world.after(someTime(), undefined, () => nemesis.actOnGroup(options.groupTrouble!.faults))
+    for (let i = 0; i < 3; i++)
+      world.after(someTime(), undefined, () => nemesis.actOnGroup(options.groupTrouble!.faults))
     if (members.length > 1 && rng.chance(0.5)) {
       world.after(someTime(), undefined, () => operator.wipeAtFounding(rng.pick(members), someTime()))
     }

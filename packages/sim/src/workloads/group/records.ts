@@ -61,7 +61,7 @@ export const resourceGroups = (run: Run): Client => {
   const caller = new Caller(run, "resource groups")
   let fillRate = 0
   const add = (): void => {
-    const settings = TokenLimitSettings.create({ fillRate: BigInt(++fillRate) })
+    const settings = TokenLimitSettings.create({ fillRate: ++fillRate })
     const rUSettings = { rU: { settings, tokens: 0 } }
     const group = ResourceGroup.create({ name: "shop", mode: GroupMode.RUMode, rUSettings })
     const put = { type: "put", value: String(fillRate) } as const
