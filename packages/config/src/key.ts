@@ -113,6 +113,19 @@ export const sizeBytes = (defaultBytes: number, doc: string): Key<number> =>
         : Option.getOrUndefined(Option.map(ByteSize.fromString(written), (size) => safe(Number(size))))
   )
 
+/** As `sizeBytes`, but a number without a unit means MiB, as in PD's file. */
+export const sizeMib = (defaultBytes: number, doc: string): Key<number> =>
+  readBy(
+    'a size such as "20MiB", "512KiB" or a number of MiB',
+    formatSize(defaultBytes),
+    doc,
+    Schema.Number,
+    (written) =>
+      Option.getOrUndefined(
+        Option.map(ByteSize.fromString(/^\d+$/.test(written) ? `${written}MiB` : written), (size) => safe(Number(size)))
+      )
+  )
+
 const items = (written: string): Array<string> =>
   written
     .split(",")

@@ -6,7 +6,7 @@ import {
   schedulerNames,
   withinReserveLimits
 } from "@reefkv/scheduler"
-import { choice, durationMs, flag, following, integer, list, ratio, storeIds, text } from "./key.ts"
+import { choice, durationMs, flag, following, integer, list, ratio, sizeMib, storeIds, text } from "./key.ts"
 import { securityKeys } from "./securityKeys.ts"
 import { engineKinds } from "./storeKeys.ts"
 
@@ -58,6 +58,30 @@ export const schedulerKeys = {
     replicaScheduleLimit: integer(
       d.replicaScheduleLimit,
       "The most operators that add or replace missing replicas at the same time."
+    ),
+    mergeScheduleLimit: integer(
+      d.mergeScheduleLimit,
+      "The most merges at the same time; each 8 of it let five begin per second. 0 means that regions merge only on request."
+    ),
+    maxMergeRegionBytes: sizeMib(
+      d.maxMergeRegionBytes,
+      "A larger region is not merged into a neighbour. The two together must also be within raftstore.region-split-size."
+    ),
+    maxMergeRegionKeys: integer(
+      d.maxMergeRegionKeys,
+      "A region with more keys is not merged into a neighbour. The two together must also be within raftstore.region-split-keys."
+    ),
+    splitMergeIntervalMs: durationMs(
+      d.splitMergeIntervalMs,
+      "A region is not merged for this time after its split, and none after the scheduler's start."
+    ),
+    hotRegionScheduleLimit: integer(
+      d.hotRegionScheduleLimit,
+      "The most operators that move or split hot regions at the same time; 0 means none."
+    ),
+    hotRegionKeyRate: integer(
+      d.hotRegionKeyRate,
+      "A region in which this many keys are read and written per second is hot, and may move to a quieter store. From twice as many it may be split. Two regions merge only with less than half as many together."
     ),
     useJointConsensus: flag(
       d.useJointConsensus,

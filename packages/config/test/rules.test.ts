@@ -10,9 +10,11 @@ import {
 import { Effect } from "effect"
 import { decodeAndAdjust, keyName, schedulerKeys, storeKeys, type Table } from "../src/index.ts"
 
+/** Without a unit, max-merge-region-size is in MiB. */
+const unitOf = (key: string) => (key.endsWith("Ms") ? "ms" : key === "maxMergeRegionBytes" ? "B" : "")
 const decode = (table: Table, section: string, values: object) => {
   const flags = Object.fromEntries(
-    Object.entries(values).map(([key, value]) => [keyName(section, key), `${value}${key.endsWith("Ms") ? "ms" : ""}`])
+    Object.entries(values).map(([key, value]) => [keyName(section, key), `${value}${unitOf(key)}`])
   )
   return Effect.runSync(decodeAndAdjust({ [section]: table[section]! }, { flags }))
 }

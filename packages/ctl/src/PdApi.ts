@@ -19,6 +19,7 @@ const STATUS_ANSWER_MS = 1_000
 export type OperatorRequest =
   | { readonly name: "transfer-leader"; readonly region_id: number; readonly to_store_id: number }
   | { readonly name: "add-peer" | "remove-peer"; readonly region_id: number; readonly store_id: number }
+  | { readonly name: "merge-region"; readonly source_region_id: number; readonly target_region_id: number }
   | { readonly name: "scatter-region"; readonly region_id: number }
 
 const schedulerHint = "is a scheduler running there? (--pd host:port, or REEFKV_PD)"
@@ -136,6 +137,8 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
       const region = yield* get(`${v1}/region/id/${id}`, Schema.NullOr(formats.PdRegion))
       return region ?? (yield* new CtlError({ message: `there is no region ${id}` }))
     }),
+    hasRegion: (id: number) =>
+      Effect.map(get(`${v1}/region/id/${id}`, Schema.NullOr(formats.PdRegion)), (region) => region !== null),
     /** Null in a gap between known regions. `key`: in the form of region bounds. */
     regionOf: (key: Uint8Array) =>
       get(`${v1}/region/key/${Buffer.from(key).toString("hex")}?format=hex`, Schema.NullOr(formats.PdRegion)),
@@ -161,6 +164,12 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     operators: Effect.map(get(`${v1}/operators`, formats.Operators), (operators) => operators ?? []),
     /** Returns the server's message, once the scheduler has accepted the operator. */
     addOperator: (request: OperatorRequest) => change("POST", "/operators", request),
+    /** The region's running operator or its last one. Undefined if there is none, or if the scheduler is TiKV's PD. */
+    operatorOf: (regionId: number) =>
+      Effect.map(
+        answer((base) => HttpClientRequest.get(`${base}${v1}/operators/${regionId}?object`)),
+        ({ body }) => (Schema.is(formats.Operator)(body) ? body : undefined)
+      ),
     cancelOperator: (regionId: number) => change("DELETE", `/operators/${regionId}`),
     schedulers: get(`${v1}/schedulers?object`, formats.Schedulers),
     enableScheduler: (name: string) => change("POST", "/schedulers", { name }),

@@ -10,6 +10,7 @@ import { gc } from "./commands/gc.ts"
 import { importLines } from "./commands/import.ts"
 import { get, put, remove, scan } from "./commands/keyValue.ts"
 import { member } from "./commands/member.ts"
+import { merge } from "./commands/merge.ts"
 import { addPeer, cancel, operators, removePeer, scatter, transferLeader } from "./commands/operators.ts"
 import { makePrompt } from "./commands/prompt.ts"
 import { raft } from "./commands/raft.ts"
@@ -39,6 +40,7 @@ const groups = [
       label,
       member,
       split,
+      merge,
       transferLeader,
       addPeer,
       removePeer,

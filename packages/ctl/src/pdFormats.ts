@@ -63,6 +63,8 @@ const PdMember = Schema.Struct({
 export const Members = Schema.Struct({ members: Schema.Array(PdMember), leader: Schema.optional(PdMember) })
 export const MemberHealth = Schema.Array(Schema.Struct({ name: Schema.String, health: Schema.Boolean }))
 export const Operators = Schema.NullOr(Schema.Array(Schema.String))
+/** `GET /operators/:region?object` of a scheduler of ReefKV. */
+export const Operator = Schema.Struct({ status: Schema.String, reason: Schema.String })
 export const Schedulers = Schema.Array(
   Schema.Struct({ name: Schema.String, enabled: Schema.Boolean, diagnostic: Schema.String })
 )

@@ -26,6 +26,7 @@ import { makeIdAllocator } from "./service/IdAllocator.ts"
 import { checkIdentity, identify, takeOver } from "./service/identity.ts"
 import { loadConfig, parseOverrides } from "./service/loadConfig.ts"
 import { batchScan, query, scan, toRegionStatus, toWireRegion } from "./service/lookups.ts"
+import { loadMergeGate } from "./service/MergeGate.ts"
 import { makeOldestStart } from "./service/oldestStart.ts"
 import { type Parts, whyNotBootstrapped } from "./service/Parts.ts"
 import { makeRecords } from "./service/Records.ts"
@@ -90,6 +91,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   const nowMs = (): number => Number(clock.monotonicTimeNanosUnsafe() / 1_000_000n)
   const cluster = new Cluster()
   cluster.bootstrapped = persisted.bootstrapped
+  cluster.hasMerged = yield* loadMergeGate(log)
   for (const meta of persisted.stores) {
     const heardUnixMs = persisted.heard.get(meta.id)
     cluster.putStore({

@@ -31,6 +31,24 @@ export interface SchedulerConfig {
    * request have no limit.
    */
   readonly replicaScheduleLimit: number
+  /** Most running merges that the merge checker has started; 0 turns it off. PD `merge-schedule-limit`. */
+  readonly mergeScheduleLimit: number
+  /**
+   * A region is merged into a neighbour only if it has at most so many bytes and keys; 0 turns the merge checker off. The two
+   * must also fit into one region of their stores, so these need no change for small regions. PD `max-merge-region-size` and
+   * `max-merge-region-keys`.
+   */
+  readonly maxMergeRegionBytes: number
+  readonly maxMergeRegionKeys: number
+  /**
+   * A region is not merged for this time after its split, and none after the scheduler's start. PD's default is an hour; here
+   * the space of deleted data comes back within minutes. PD `split-merge-interval`.
+   */
+  readonly splitMergeIntervalMs: number
+  /** Most running operators that move or split hot regions. PD `hot-region-schedule-limit`. */
+  readonly hotRegionScheduleLimit: number
+  /** A region is hot from this number of keys read and written per second on. */
+  readonly hotRegionKeyRate: number
   /**
    * Changes several voters in one joint change. Without it a region that grows from one voter to three has two voters
    * during one conf change, and stops if a store fails in this moment.
@@ -107,7 +125,7 @@ export interface SchedulerConfig {
 const second = 1_000
 const minute = 60 * second
 
-export const schedulerNames = ["balance-leader", "balance-region"] as const
+export const schedulerNames = ["balance-leader", "balance-region", "balance-hot-region"] as const
 
 export const defaultSchedulerConfig: SchedulerConfig = {
   maxReplicas: 3,
@@ -116,6 +134,12 @@ export const defaultSchedulerConfig: SchedulerConfig = {
   leaderScheduleLimit: 4,
   regionScheduleLimit: 16,
   replicaScheduleLimit: 64,
+  mergeScheduleLimit: 8,
+  maxMergeRegionBytes: 20 * 1024 * 1024,
+  maxMergeRegionKeys: 200_000,
+  splitMergeIntervalMs: 2 * minute,
+  hotRegionScheduleLimit: 4,
+  hotRegionKeyRate: 200,
   useJointConsensus: true,
   storeDisconnectedMs: 20 * second,
   storeUnhealthyMs: 10 * minute,
@@ -148,6 +172,7 @@ export const defaultSchedulerConfig: SchedulerConfig = {
 
 const positive = [
   "maxReplicas",
+  "hotRegionKeyRate",
   "storeDisconnectedMs",
   "storeUnhealthyMs",
   "maxStoreDownMs",
@@ -169,7 +194,16 @@ const positive = [
   "tsoSaveIntervalMs",
   "idReserveStep"
 ] as const satisfies ReadonlyArray<keyof SchedulerConfig>
-const notNegative = ["leaderScheduleLimit", "regionScheduleLimit", "replicaScheduleLimit"] as const
+const notNegative = [
+  "leaderScheduleLimit",
+  "regionScheduleLimit",
+  "replicaScheduleLimit",
+  "mergeScheduleLimit",
+  "maxMergeRegionBytes",
+  "maxMergeRegionKeys",
+  "splitMergeIntervalMs",
+  "hotRegionScheduleLimit"
+] as const
 const ratios = ["prepareRegionsRatio", "lowSpaceRatio", "leaderToleranceRatio", "regionToleranceRatio"] as const
 
 /**

@@ -60,6 +60,9 @@ export interface RegionStatus extends pdpb.Region {
   /** Keys per second in the last interval of at least a second. */
   readonly writeKeysRate: number
   readonly readKeysRate: number
+  /** Keys per second, averaged over the last heartbeats; 0 until that is known. A region is hot by their sum. */
+  readonly readLoad?: number
+  readonly writeLoad?: number
   /** False for a region loaded from disk, until its leader sends a heartbeat. */
   readonly reported: boolean
 }
@@ -83,6 +86,8 @@ export type OperatorRequest =
       readonly policy: "scan" | "approximate" | "usekey"
       readonly keys: ReadonlyArray<Uint8Array>
     }
+  /** `regionId` is the source, which ends. */
+  | { readonly kind: "merge-region"; readonly regionId: RegionId; readonly targetRegionId: RegionId }
   | { readonly kind: "scatter-region"; readonly regionId: RegionId; readonly group: string }
 
 export type OperatorState = "running" | "success" | "timeout" | "cancelled" | "replaced"
@@ -278,7 +283,7 @@ export interface SchedulerServiceShape extends Records {
   addOperator(request: OperatorRequest): Effect.Effect<OperatorStatus, SchedulerError>
   cancelOperator(regionId: RegionId): Effect.Effect<void, SchedulerError>
   readonly schedulers: Effect.Effect<ReadonlyArray<SchedulerStatus>>
-  /** `name`: `balance-leader`, `balance-region`, or `evict-leader` with a store. Persisted. */
+  /** `name`: `balance-leader`, `balance-region`, `balance-hot-region`, or `evict-leader` with a store. Persisted. */
   enableScheduler(name: string, storeId?: StoreId): Effect.Effect<void, SchedulerError>
   disableScheduler(name: string, storeId?: StoreId): Effect.Effect<void, SchedulerError>
 

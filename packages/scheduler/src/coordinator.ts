@@ -2,6 +2,7 @@
  * The scheduler's timers:
  *
  * - patrol: runs the checkers on all regions in key order, one batch at a time
+ * - merges: runs the merge checker in the same way (mergePatrol.ts)
  * - schedulers: each scheduler has its own pause, which doubles after a run without a plan, and is short again after a plan
  *   or a change of the stores
  * - operators: ends operators that time out or whose region is missing, sends steps again that had no effect
@@ -15,10 +16,12 @@
 import { metapb, type StoreId } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { checkRegion } from "./checkers/index.ts"
+import { isMergeEnabled } from "./checkers/merge.ts"
 import type { Cluster } from "./cluster/Cluster.ts"
 import type { ClusterView } from "./cluster/ClusterView.ts"
 import { regionCountOf } from "./cluster/Regions.ts"
 import { isOffline, isTombstone, type Liveness, livenessOf, type StoreInfo } from "./cluster/StoreInfo.ts"
+import { makeMergePatrol, mergeTurnMs } from "./mergePatrol.ts"
 import type { Decision } from "./operators/Operator.ts"
 import type { OperatorController } from "./operators/OperatorController.ts"
 import type { CommandLog } from "./persist.ts"
@@ -30,6 +33,7 @@ import { storesToEvict } from "./schedulers/evictLeader.ts"
 import { schedulers } from "./schedulers/index.ts"
 import { heardTickMs } from "./service/HeardTimes.ts"
 import type { IdAllocator } from "./service/IdAllocator.ts"
+import type { Parts } from "./service/Parts.ts"
 
 const operatorTickMs = 200
 const storeTickMs = 500
@@ -49,6 +53,7 @@ export interface CoordinatorOptions {
   readonly config: () => SchedulerConfig
   readonly nowMs: () => number
   readonly view: () => ClusterView
+  readonly changing: Parts["changing"]
   /** Persists the state, then changes it in memory. */
   readonly setStoreState: (store: StoreInfo, state: metapb.StoreState) => Effect.Effect<void, SchedulerError>
   /** Retries the regions that could not be scattered when a client asked for it. */
@@ -77,6 +82,8 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
     schedulers.map(({ name }) => [name, { intervalMs: 0, dueMs: 0, diagnostic: "has not run yet", isBusy: false }])
   )
   const liveness = new Map<StoreId, Liveness>()
+
+  const merges = makeMergePatrol(options)
 
   const mayStart = (): boolean => {
     if (started) return true
@@ -126,7 +133,7 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
     if (!mayStart() || config().haltScheduling) return
     yield* ids.ensure(peerIdsReady)
     const { scheduleIntervalMaxMs, scheduleIntervalMinMs } = config()
-    for (const { name, schedule: run } of schedulers) {
+    for (const { name, pauseMsMax = scheduleIntervalMaxMs, schedule: run } of schedulers) {
       const timer = timing.get(name)!
       if (!isEnabled(name) || nowMs() < timer.dueMs) continue
       const refusal = begin(run(options.view()))
@@ -135,7 +142,7 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
       timer.intervalMs =
         refusal === undefined
           ? scheduleIntervalMinMs
-          : Math.min(scheduleIntervalMaxMs, Math.max(scheduleIntervalMinMs, timer.intervalMs * 2))
+          : Math.min(scheduleIntervalMaxMs, pauseMsMax, Math.max(scheduleIntervalMinMs, timer.intervalMs * 2))
       timer.dueMs = nowMs() + timer.intervalMs
     }
   })
@@ -204,6 +211,11 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
         flush(true).pipe(Effect.catch((error) => Effect.logWarning(`scheduler flush on close: ${error.message}`)))
       )
       yield* every("patrol", () => config().patrolIntervalMs, patrol)
+      yield* every(
+        "merges",
+        () => mergeTurnMs,
+        Effect.suspend(() => (started && !config().haltScheduling ? merges.turn : Effect.void))
+      )
       yield* every("schedulers", () => config().scheduleIntervalMinMs, schedule)
       yield* every(
         "operators",
@@ -224,7 +236,8 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
         enabled: isEnabled(name) && !config().haltScheduling,
         diagnostic: timing.get(name)!.diagnostic,
         isBusy: timing.get(name)!.isBusy
-      }))
+      })),
+      { name: "merge-checker", enabled: isMergeEnabled(config()) && !config().haltScheduling, ...merges.status() }
     ]
   }
 }

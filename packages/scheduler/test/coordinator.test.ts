@@ -467,7 +467,7 @@ describe("requests", () => {
         yield* first.stop
         const { service } = yield* startScheduler(disk)
         const enabled = (yield* service.schedulers).filter((scheduler) => scheduler.enabled).map(({ name }) => name)
-        expect(enabled).toEqual(["patrol", "evict-leader", "balance-leader"])
+        expect(enabled).toEqual(["patrol", "evict-leader", "balance-leader", "balance-hot-region", "merge-checker"])
       })
     ))
 

@@ -28,6 +28,7 @@ export interface RegionWords {
   readonly bytes?: number
   readonly roles?: Readonly<Record<number, metapb.PeerRole>>
   readonly leader?: number
+  readonly more?: Partial<RegionInfo>
 }
 
 const key = (at: number): Uint8Array => (at === 0 ? new Uint8Array(0) : Buffer.from([at >> 8, at & 0xff]))
@@ -102,7 +103,8 @@ export class DecisionWorld {
       downPeers: Object.entries(words.down ?? {}).map(([storeId, downSeconds]) => ({
         peer: on(Number(storeId)),
         downSeconds
-      }))
+      })),
+      ...words.more
     }
     this.cluster.putRegion(region)
     return region

@@ -129,15 +129,16 @@ export const regions = Command.make(
   Command.withExamples([{ command: "ctl regions --top written --limit 10", description: "Where most is written" }])
 )
 
+export const printRegion = Effect.fnUntraced(function* (id: number) {
+  const found = yield* (yield* pdApi).region(id)
+  const silent = yield* silentStores
+  yield* print(found, () => show([shownOf(found, silent)]))
+})
+
 export const region = Command.make(
   "region",
   { id: Argument.Int("id").pipe(Argument.withDescription("Region id")) },
-  Effect.fnUntraced(function* ({ id }) {
-    const api = yield* pdApi
-    const found = yield* api.region(id)
-    const silent = yield* silentStores
-    yield* print(found, () => show([shownOf(found, silent)]))
-  })
+  ({ id }) => printRegion(id)
 ).pipe(Command.withDescription("Show one region"))
 
 /** The keys that `split` and `region-for-key` mean: with API version V2 raw ones. */

@@ -14,6 +14,9 @@ const checkName = Effect.fnUntraced(function* (name: string) {
       message: "the patrol stops only with all scheduling: `ctl config halt-scheduling true`"
     })
   }
+  if (name === "merge-checker") {
+    return yield* new CtlError({ message: "merges stop with `ctl config merge-schedule-limit 0`, and go on with 8" })
+  }
   const known = (yield* (yield* pdApi).schedulers).map((one) => one.name)
   if (!known.includes(name)) {
     return yield* new CtlError({

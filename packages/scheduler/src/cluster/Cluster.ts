@@ -4,7 +4,7 @@
  */
 import type { metapb, RegionId, StoreId } from "@reefkv/wire"
 import { metaChanged } from "./heartbeat.ts"
-import { type RegionInfo, unreportedRegion } from "./RegionInfo.ts"
+import { type RegionInfo, unreportedRegion, versionOf } from "./RegionInfo.ts"
 import { Regions } from "./Regions.ts"
 import type { StoreInfo } from "./StoreInfo.ts"
 
@@ -19,6 +19,8 @@ export type RegionObserver = (region: RegionInfo, evicted: ReadonlyArray<RegionI
 
 export class Cluster {
   bootstrapped = false
+  /** See service/MergeGate.ts. */
+  hasMerged = false
   readonly regions = new Regions()
   private readonly byId = new Map<StoreId, StoreInfo>()
   private sorted: ReadonlyArray<StoreInfo> = []
@@ -47,10 +49,17 @@ export class Cluster {
     return evicted
   }
 
-  /** Adds a region that is already on disk. */
+  /** Adds a region that is already on disk. Of records that overlap, after a crash in a long write, the older ones are deleted. */
   loadRegion(meta: metapb.Region): void {
+    if (
+      this.regions.tree.overlaps(meta.startKey, meta.endKey).some((other) => versionOf(other.meta) > versionOf(meta))
+    ) {
+      this.changed.add(meta.id)
+      return
+    }
     const region = unreportedRegion(meta)
     const evicted = this.regions.put(region)
+    for (const loser of evicted) this.changed.add(loser.meta.id)
     for (const observer of this.observers) observer(region, evicted)
   }
 

@@ -5,7 +5,9 @@
 import type { RegionId, StoreId } from "@reefkv/wire"
 import type { Influence, OperatorKind } from "../operators/Operator.ts"
 import type { SchedulerConfig } from "../SchedulerConfig.ts"
+import type { OperatorState } from "../SchedulerService.ts"
 import type { Cluster } from "./Cluster.ts"
+import { isHot, loadOf } from "./load.ts"
 import type { RegionInfo } from "./RegionInfo.ts"
 import { regionCountOf, type StoreRegions } from "./Regions.ts"
 import { type Liveness, livenessOf, type StoreInfo } from "./StoreInfo.ts"
@@ -13,6 +15,9 @@ import { type Liveness, livenessOf, type StoreInfo } from "./StoreInfo.ts"
 /** The part of OperatorController that a view needs. */
 export interface RunningOperators {
   has(regionId: RegionId): boolean
+  descOf(regionId: RegionId): string | undefined
+  /** Monotonic milliseconds when the region's last operator of this kind ended, in this state if one is given. */
+  endedMs(regionId: RegionId, kind: OperatorKind, state?: OperatorState): number | undefined
   count(kind: OperatorKind): number
   /** The changes that unfinished steps will still make, by store. */
   influences(): ReadonlyMap<StoreId, Influence>
@@ -35,13 +40,27 @@ export interface ClusterView {
   regionScore(storeId: StoreId): number
   /** Replicas of the store that are pending, or that running operators will add. */
   pendingCount(storeId: StoreId): number
+  /** The load of the store's leaders, and the writes of all its replicas, after all running operators are done. */
+  leaderLoad(storeId: StoreId): number
+  writeLoad(storeId: StoreId): number
+  /** The hottest first. */
+  hotRegions(): ReadonlyArray<RegionInfo>
+  /** The regions that end at its start, or start at its end. */
+  neighboursOf(region: RegionInfo): ReadonlyArray<RegionInfo>
+  /** True if a merge was ever ordered, so that all stores can merge. */
+  readonly hasMerged: boolean
+  /** Also true for the target of a merge. */
   hasOperator(regionId: RegionId): boolean
+  /** The purpose of that operator. */
+  operatorOf(regionId: RegionId): string | undefined
+  /** Infinite if the history has no such operator. */
+  sinceOperatorMs(regionId: RegionId, kind: OperatorKind, state?: OperatorState): number
   runningCount(kind: OperatorKind): number
   /** A whole number in `[0, bound)`. */
   random(bound: number): number
 }
 
-const noInfluence: Influence = { leaders: 0, regions: 0, regionScore: 0, arriving: 0 }
+const noInfluence: Influence = { leaders: 0, regions: 0, regionScore: 0, arriving: 0, leaderLoad: 0, writeLoad: 0 }
 
 export const makeView = (options: {
   readonly cluster: Cluster
@@ -67,7 +86,20 @@ export const makeView = (options: {
     regionCount: (storeId) => regionCountOf(cluster.regions.onStore(storeId)) + influence(storeId).regions,
     regionScore: (storeId) => cluster.regions.onStore(storeId).regionScore + influence(storeId).regionScore,
     pendingCount: (storeId) => cluster.regions.onStore(storeId).pending.size + influence(storeId).arriving,
+    leaderLoad: (storeId) => cluster.regions.onStore(storeId).leaderLoad + influence(storeId).leaderLoad,
+    writeLoad: (storeId) => cluster.regions.onStore(storeId).writeLoad + influence(storeId).writeLoad,
+    hotRegions: () =>
+      [...cluster.regions.busy].filter((region) => isHot(region, config)).sort((a, b) => loadOf(b) - loadOf(a)),
+    neighboursOf: ({ meta }) => {
+      const { tree } = cluster.regions
+      const next = meta.endKey.length === 0 ? undefined : tree.find(meta.endKey)
+      return [next, tree.findPrevious(meta.startKey)].filter((region) => region !== undefined)
+    },
+    hasMerged: cluster.hasMerged,
     hasOperator: (regionId) => operators.has(regionId),
+    operatorOf: (regionId) => operators.descOf(regionId),
+    sinceOperatorMs: (regionId, kind, state) =>
+      nowMs - (operators.endedMs(regionId, kind, state) ?? Number.NEGATIVE_INFINITY),
     runningCount: (kind) => operators.count(kind),
     random: (bound) => Math.floor(options.nextDouble() * bound)
   }

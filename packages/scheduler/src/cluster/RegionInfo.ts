@@ -2,9 +2,10 @@
  * One region as its leader last reported it. Immutable: each heartbeat makes a new value, and all fields are of one
  * heartbeat.
  */
-import { metapb, type pdpb, type StoreId } from "@reefkv/wire"
+import { compareEnds, metapb, type pdpb, type StoreId } from "@reefkv/wire"
+import { type RegionLoad, unknownLoad } from "./load.ts"
 
-export interface RegionInfo {
+export interface RegionInfo extends RegionLoad {
   readonly meta: metapb.Region
   /** Undefined until the first heartbeat after a restart. */
   readonly leader: metapb.Peer | undefined
@@ -23,6 +24,10 @@ export interface RegionInfo {
   /** Keys per second in the last interval of at least a second. */
   readonly writeKeysRate: number
   readonly readKeysRate: number
+  /** The key at which its traffic divides, if it is busy and has one. */
+  readonly loadSplitKey: Uint8Array | undefined
+  /** Monotonic milliseconds of its first heartbeat, or of the first after its last split or failed merge. */
+  readonly splitMs: number
   /** True if a heartbeat was accepted since the scheduler started. */
   readonly reported: boolean
 }
@@ -43,6 +48,9 @@ export const unreportedRegion = (meta: metapb.Region): RegionInfo => ({
   intervalSeconds: 0,
   writeKeysRate: 0,
   readKeysRate: 0,
+  ...unknownLoad,
+  loadSplitKey: undefined,
+  splitMs: 0,
   reported: false
 })
 
@@ -68,3 +76,7 @@ export const downSecondsOf = (region: RegionInfo, peerId: number): number | unde
 /** Balance counts smaller regions as this size. Otherwise it would never spread few and small regions. */
 export const regionScoreFloorBytes = 1024 * 1024
 export const regionScoreOf = (region: RegionInfo): number => Math.max(region.approximateBytes, regionScoreFloorBytes)
+
+/** True if `outer` has all keys of `inner`. */
+export const covers = (outer: metapb.Region, inner: metapb.Region): boolean =>
+  Buffer.compare(outer.startKey, inner.startKey) <= 0 && compareEnds(outer.endKey, inner.endKey) >= 0

@@ -3,7 +3,8 @@
  * indexes: a lookup by its id then returns undefined, not the region that has its range now.
  */
 import type { metapb, RegionId, StoreId } from "@reefkv/wire"
-import { isLearner, type RegionInfo, regionScoreOf } from "./RegionInfo.ts"
+import { loadOf } from "./load.ts"
+import { covers, isLearner, type RegionInfo, regionScoreOf } from "./RegionInfo.ts"
 import { RegionTree } from "./RegionTree.ts"
 
 /** A set of ids that can also return the id at a position, in constant time. The order is arbitrary. */
@@ -47,6 +48,9 @@ export interface StoreRegions {
   regionBytes: number
   /** Sum of `regionScoreOf`. */
   regionScore: number
+  /** The load of the regions that it leads, and the writes of all its replicas: see load.ts. */
+  leaderLoad: number
+  writeLoad: number
 }
 
 const emptyStoreRegions = (): StoreRegions => ({
@@ -56,17 +60,25 @@ const emptyStoreRegions = (): StoreRegions => ({
   pending: new IdSet(),
   leaderBytes: 0,
   regionBytes: 0,
-  regionScore: 0
+  regionScore: 0,
+  leaderLoad: 0,
+  writeLoad: 0
 })
 const noRegions = emptyStoreRegions()
 
 export const regionCountOf = (regions: StoreRegions): number =>
   regions.leaders.size + regions.followers.size + regions.learners.size
 
+/** A heartbeat is late by seconds, in which there are far fewer merges. */
+const heirsMax = 1_024
+
 export class Regions {
   readonly tree = new RegionTree()
   private readonly byId = new Map<RegionId, RegionInfo>()
   private readonly byStore = new Map<StoreId, StoreRegions>()
+  /** The regions with any load. */
+  readonly busy = new Set<RegionInfo>()
+  private readonly heirs = new Map<RegionId, metapb.Region>()
   private reported = 0
 
   get size(): number {
@@ -81,6 +93,10 @@ export class Regions {
   }
   all(): IterableIterator<RegionInfo> {
     return this.byId.values()
+  }
+  /** For a region that was lately merged: its target, as it was directly afterwards. */
+  heirOf(id: RegionId): metapb.Region | undefined {
+    return this.heirs.get(id)
   }
   onStore(storeId: StoreId): Readonly<StoreRegions> {
     return this.byStore.get(storeId) ?? noRegions
@@ -98,7 +114,11 @@ export class Regions {
       this.forget(old)
     }
     const evicted = replaced.filter((loser) => loser !== old)
-    for (const loser of evicted) this.forget(loser)
+    for (const loser of evicted) {
+      this.forget(loser)
+      if (old !== undefined && covers(region.meta, loser.meta)) this.heirs.set(loser.meta.id, region.meta)
+    }
+    while (this.heirs.size > heirsMax) this.heirs.delete(this.heirs.keys().next().value!)
     this.byId.set(region.meta.id, region)
     this.index(region, 1)
     return evicted
@@ -112,6 +132,8 @@ export class Regions {
   private index(region: RegionInfo, sign: 1 | -1): void {
     const id = region.meta.id
     if (region.reported) this.reported += sign
+    if (sign === -1) this.busy.delete(region)
+    else if (loadOf(region) > 0) this.busy.add(region)
     for (const peer of region.meta.peers) {
       const at = this.storeRegions(peer.storeId)
       const set = setOf(at, region, peer)
@@ -119,7 +141,10 @@ export class Regions {
       else set.delete(id)
       at.regionBytes += sign * region.approximateBytes
       at.regionScore += sign * regionScoreOf(region)
-      if (set === at.leaders) at.leaderBytes += sign * region.approximateBytes
+      at.writeLoad += sign * region.writeLoad
+      if (set !== at.leaders) continue
+      at.leaderBytes += sign * region.approximateBytes
+      at.leaderLoad += sign * loadOf(region)
     }
     for (const peer of region.pendingPeers) {
       const pending = this.storeRegions(peer.storeId).pending

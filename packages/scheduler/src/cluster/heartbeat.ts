@@ -8,8 +8,10 @@
  * Source: PD `processRegionHeartbeat`, here with the term.
  */
 import type { metapb, pdpb } from "@reefkv/wire"
-import { confVerOf, type RegionInfo, versionOf } from "./RegionInfo.ts"
+import { loadAfter, unknownLoad } from "./load.ts"
+import { confVerOf, covers, type RegionInfo, versionOf } from "./RegionInfo.ts"
 import type { Regions } from "./Regions.ts"
+import { rangesOverlap } from "./RegionTree.ts"
 
 export type HeartbeatVerdict =
   | { readonly _tag: "Accepted"; readonly region: RegionInfo; readonly previous: RegionInfo | undefined }
@@ -52,10 +54,23 @@ export const checkNotBehind = (regions: Regions, meta: metapb.Region, term: numb
       return `region ${meta.id} at ${epochText(meta)} overlaps region ${other.meta.id} at ${epochText(other.meta)}`
     }
   }
+  // The region that took its keys can be missing for a moment, after a split.
+  const heir = regions.heirOf(meta.id)
+  if (
+    heir !== undefined &&
+    versionOf(meta) < versionOf(heir) &&
+    rangesOverlap(meta.startKey, meta.endKey, heir.startKey, heir.endKey)
+  ) {
+    return `region ${meta.id} at ${epochText(meta)} was merged into region ${heir.id} at ${epochText(heir)}`
+  }
   return undefined
 }
 
-export const judgeHeartbeat = (regions: Regions, heartbeat: pdpb.RegionHeartbeatRequest): HeartbeatVerdict => {
+export const judgeHeartbeat = (
+  regions: Regions,
+  heartbeat: pdpb.RegionHeartbeatRequest,
+  nowMs = 0
+): HeartbeatVerdict => {
   const { region: meta, leader } = heartbeat
   const malformed = checkRegionShape(meta)
   if (malformed !== undefined || meta === undefined) return { _tag: "Malformed", reason: malformed ?? "no region" }
@@ -81,17 +96,38 @@ export const judgeHeartbeat = (regions: Regions, heartbeat: pdpb.RegionHeartbeat
       keysWritten: heartbeat.keysWritten,
       keysRead: heartbeat.keysRead,
       ...ratesOf(heartbeat, previous),
+      ...historyOf(heartbeat, meta, previous, nowMs),
+      loadSplitKey: heartbeat.loadSplitKey.length === 0 ? undefined : heartbeat.loadSplitKey,
       reported: true
     }
   }
 }
 
-/** A heartbeat that follows the last one within the same second has too few keys for a rate. */
-const ratesOf = (
-  { interval, keysRead, keysWritten }: pdpb.RegionHeartbeatRequest,
-  previous: RegionInfo | undefined
+const secondsOf = ({ interval }: pdpb.RegionHeartbeatRequest): number =>
+  Math.max(0, (interval?.endTimestamp ?? 0) - (interval?.startTimestamp ?? 0))
+
+/** What depends on earlier heartbeats. */
+const historyOf = (
+  heartbeat: pdpb.RegionHeartbeatRequest,
+  meta: metapb.Region,
+  previous: RegionInfo | undefined,
+  nowMs: number
 ) => {
-  const intervalSeconds = Math.max(0, (interval?.endTimestamp ?? 0) - (interval?.startTimestamp ?? 0))
+  if (previous?.reported !== true || !covers(meta, previous.meta)) return { ...unknownLoad, splitMs: nowMs }
+  const { loadSeconds, readLoad, writeLoad } = previous
+  const hasFailedMerge = versionOf(meta) > versionOf(previous.meta) && covers(previous.meta, meta)
+  // The first heartbeat of a leader has the keys of its time as a follower.
+  const isSameLeader = heartbeat.leader?.id === previous.leader?.id && heartbeat.term === previous.term
+  return {
+    ...(isSameLeader ? loadAfter(previous, heartbeat, secondsOf(heartbeat)) : { loadSeconds, readLoad, writeLoad }),
+    splitMs: hasFailedMerge ? nowMs : previous.splitMs
+  }
+}
+
+/** A heartbeat that follows the last one within the same second has too few keys for a rate. */
+const ratesOf = (heartbeat: pdpb.RegionHeartbeatRequest, previous: RegionInfo | undefined) => {
+  const { keysRead, keysWritten } = heartbeat
+  const intervalSeconds = secondsOf(heartbeat)
   return intervalSeconds >= 1
     ? { intervalSeconds, writeKeysRate: keysWritten / intervalSeconds, readKeysRate: keysRead / intervalSeconds }
     : { intervalSeconds, writeKeysRate: previous?.writeKeysRate ?? 0, readKeysRate: previous?.readKeysRate ?? 0 }

@@ -2,13 +2,14 @@
  * A plan is a list of steps for one region. An operator is a plan that was started. Its states: running → success (all
  * steps done) | timeout | cancelled (the region changed, a store failed) | replaced (by an urgent plan).
  */
-import type { PeerId, RegionId, StoreId } from "@reefkv/wire"
+import type { metapb, PeerId, RegionId, StoreId } from "@reefkv/wire"
+import { loadOf } from "../cluster/load.ts"
 import { confVerOf, type RegionInfo, regionScoreOf, versionOf } from "../cluster/RegionInfo.ts"
 import type { OperatorState } from "../SchedulerService.ts"
-import { isStepDone, type OperatorStep, type ReplicaId } from "./OperatorStep.ts"
+import { confVerDelta, isStepDone, type OperatorStep, type ReplicaId } from "./OperatorStep.ts"
 
-/** The limit that the operator counts for: leader balance, region balance, repair. Requests (`admin`) have no limit. */
-export type OperatorKind = "leader" | "region" | "replica" | "admin"
+/** The limit that the operator counts for: leader balance, region balance, repair, merge, load. Requests (`admin`) have no limit. */
+export type OperatorKind = "leader" | "region" | "replica" | "merge" | "hot" | "admin"
 /** A plan replaces the region's running operator if its priority is higher. */
 export const Priority = { low: 0, normal: 1, high: 2, urgent: 3 } as const
 export type Priority = (typeof Priority)[keyof typeof Priority]
@@ -23,6 +24,14 @@ export interface OperatorPlan {
   readonly priority: Priority
   /** Peer id 0 means a new peer, which gets its id from `withPeerIds` when the operator starts. */
   readonly steps: ReadonlyArray<OperatorStep>
+  /** For a last step that is done within seconds or never. */
+  readonly lastStepTimeoutMs?: number
+}
+
+/** The region that a merge reserves beside its own. */
+export const mergeTargetOf = ({ steps }: OperatorPlan): metapb.Region | undefined => {
+  const last = steps.at(-1)
+  return last?.type === "merge" ? last.target : undefined
 }
 
 /** The result of a checker or scheduler: a plan, or the reason why there is none. */
@@ -34,7 +43,7 @@ export const nothing = (reason: string): Decision => ({ _tag: "Nothing", reason 
 
 export const planFor = (
   region: RegionInfo,
-  what: Pick<OperatorPlan, "desc" | "kind" | "priority" | "steps">
+  what: Pick<OperatorPlan, "desc" | "kind" | "priority" | "steps" | "lastStepTimeoutMs">
 ): Decision => ({
   _tag: "Plan",
   plan: { regionId: region.meta.id, version: versionOf(region.meta), confVer: confVerOf(region.meta), ...what }
@@ -85,7 +94,9 @@ export const kindText = (operator: Operator): string => {
   const words: Array<string> = []
   if (operator.steps.some((step) => step.type === "transferLeader")) words.push("leader")
   if (operator.steps.some((step) => step.type === "split")) words.push("split")
-  if (operator.steps.some((step) => step.type !== "transferLeader" && step.type !== "split")) words.push("region")
+  if (operator.steps.some((step) => confVerDelta(step) > 0 && step.type !== "merge")) words.push("region")
+  if (mergeTargetOf(operator.plan) !== undefined) words.push("merge")
+  if (operator.plan.kind === "hot") words.push("hot-region")
   if (operator.plan.kind === "replica" || operator.plan.kind === "admin") words.push(operator.plan.kind)
   return words.join(",")
 }
@@ -124,6 +135,8 @@ export interface Influence {
   regionScore: number
   /** Replicas that will be added on the store. */
   arriving: number
+  leaderLoad: number
+  writeLoad: number
 }
 
 /** Adds the effects of the operator's unfinished steps to `into`. */
@@ -131,7 +144,7 @@ export const addInfluence = (operator: Operator, region: RegionInfo, into: Map<S
   const of = (storeId: StoreId): Influence => {
     let found = into.get(storeId)
     if (found === undefined) {
-      found = { leaders: 0, regions: 0, regionScore: 0, arriving: 0 }
+      found = { leaders: 0, regions: 0, regionScore: 0, arriving: 0, leaderLoad: 0, writeLoad: 0 }
       into.set(storeId, found)
     }
     return found
@@ -144,6 +157,8 @@ export const addInfluence = (operator: Operator, region: RegionInfo, into: Map<S
       case "transferLeader":
         of(step.fromStoreId).leaders -= 1
         of(step.toStoreId).leaders += 1
+        of(step.fromStoreId).leaderLoad -= loadOf(region)
+        of(step.toStoreId).leaderLoad += loadOf(region)
         break
       case "addLearner": {
         const target = of(step.storeId)
@@ -152,12 +167,14 @@ export const addInfluence = (operator: Operator, region: RegionInfo, into: Map<S
         target.regions += 1
         target.regionScore += score
         target.arriving += 1
+        target.writeLoad += region.writeLoad
         break
       }
       case "removePeer": {
         const source = of(step.storeId)
         source.regions -= 1
         source.regionScore -= score
+        source.writeLoad -= region.writeLoad
         break
       }
       default:

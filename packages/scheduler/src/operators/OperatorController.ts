@@ -2,10 +2,12 @@
  * The running operators, at most one per region. `add` starts an operator. Each accepted heartbeat of the region checks
  * whether the current step is done, and sends the next one. The timer ends operators that time out or whose region is
  * missing, and repeats steps that had no effect. Ended operators stay in a bounded history.
+ *
+ * A merge is the operator of its source, and reserves its target too.
  */
-import type { pdpb, RegionId, StoreId } from "@reefkv/wire"
+import type { metapb, pdpb, RegionId, StoreId } from "@reefkv/wire"
 import type { RunningOperators } from "../cluster/ClusterView.ts"
-import { confVerOf, type RegionInfo, versionOf } from "../cluster/RegionInfo.ts"
+import { confVerOf, covers, type RegionInfo, versionOf } from "../cluster/RegionInfo.ts"
 import type { SchedulerConfig } from "../SchedulerConfig.ts"
 import type { SchedulerEventSink } from "../SchedulerEvent.ts"
 import type { OperatorState, OperatorStatus } from "../SchedulerService.ts"
@@ -13,6 +15,7 @@ import {
   addInfluence,
   type Influence,
   kindText,
+  mergeTargetOf,
   type Operator,
   type OperatorKind,
   type OperatorPlan,
@@ -55,6 +58,8 @@ export interface OperatorControllerOptions {
 
 export class OperatorController implements RunningOperators {
   private readonly running = new Map<RegionId, Operator>()
+  /** Merges, by their targets. */
+  private readonly reserved = new Map<RegionId, Operator>()
   private ended: Array<Operator> = []
   private nextId = 1
 
@@ -68,7 +73,18 @@ export class OperatorController implements RunningOperators {
     return this.running.size
   }
   has(regionId: RegionId): boolean {
-    return this.running.has(regionId)
+    return this.of(regionId) !== undefined
+  }
+  descOf(regionId: RegionId): string | undefined {
+    return this.of(regionId)?.plan.desc
+  }
+  private of(regionId: RegionId): Operator | undefined {
+    return this.running.get(regionId) ?? this.reserved.get(regionId)
+  }
+  endedMs(regionId: RegionId, kind: OperatorKind, state?: OperatorState): number | undefined {
+    const fits = (operator: Operator): boolean =>
+      operator.plan.regionId === regionId && operator.plan.kind === kind && operator.state === (state ?? operator.state)
+    return this.ended.findLast(fits)?.endedMs
   }
   count(kind: OperatorKind): number {
     let count = 0
@@ -94,10 +110,15 @@ export class OperatorController implements RunningOperators {
       )
     }
     if (plan.steps.length === 0) return refused("the plan has no steps")
-    const present = this.running.get(plan.regionId)
+    const present = this.of(plan.regionId)
     if (present !== undefined && present.plan.priority >= plan.priority) {
       return refused(`region ${plan.regionId} is busy with ${present.plan.desc}`)
     }
+    const target = mergeTargetOf(plan)
+    const unfit =
+      target &&
+      (this.has(target.id) ? `region ${target.id} is busy with ${this.descOf(target.id)}` : this.whyNotTarget(target))
+    if (unfit !== undefined) return refused(unfit)
     const limit = this.limitOf(plan.kind)
     if (limit !== undefined && this.count(plan.kind) >= limit) {
       return refused(`${limit} operators of kind ${plan.kind} are running, which is the limit`)
@@ -129,6 +150,7 @@ export class OperatorController implements RunningOperators {
       goneSinceMs: undefined
     }
     this.running.set(plan.regionId, operator)
+    if (target !== undefined) this.reserved.set(target.id, operator)
     this.emit(operator, (of) => ({ type: "OperatorStarted", ...of, steps: operator.steps.map(describeStep) }))
     this.advance(operator, region)
     return { _tag: "Started", operator }
@@ -143,6 +165,10 @@ export class OperatorController implements RunningOperators {
         return config.regionScheduleLimit
       case "replica":
         return config.replicaScheduleLimit
+      case "merge":
+        return config.mergeScheduleLimit
+      case "hot":
+        return config.hotRegionScheduleLimit
       case "admin":
         return undefined
     }
@@ -152,6 +178,26 @@ export class OperatorController implements RunningOperators {
   onRegion(region: RegionInfo): void {
     const operator = this.running.get(region.meta.id)
     if (operator !== undefined) this.advance(operator, region)
+    const merge = this.reserved.get(region.meta.id)
+    const step = merge?.steps.at(-1)
+    if (merge === undefined || step?.type !== "merge") return
+    if (merge.currentStep === merge.steps.length - 1 && covers(region.meta, step.source)) {
+      const elapsedMs = this.options.nowMs() - merge.stepStartedMs
+      merge.currentStep += 1
+      this.emit(merge, (of) => ({ type: "OperatorStepDone", ...of, step: describeStep(step), elapsedMs }))
+      this.end(merge, "success", "")
+      return
+    }
+    const changed = this.whyNotTarget(step.target)
+    if (changed !== undefined) this.end(merge, "cancelled", changed)
+  }
+
+  /** The stores merge only into the target's epoch of the plan. */
+  private whyNotTarget(planned: metapb.Region): string | undefined {
+    const now = this.options.region(planned.id)?.meta
+    if (now === undefined) return `region ${planned.id} is not known`
+    const isSame = versionOf(now) === versionOf(planned) && confVerOf(now) === confVerOf(planned)
+    return isSame ? undefined : `region ${planned.id} has changed meanwhile, or has refused the merge`
   }
 
   /** Skips the steps that are done. Then ends the operator, or sends the next step. */
@@ -195,7 +241,7 @@ export class OperatorController implements RunningOperators {
       this.end(operator, "cancelled", refusal)
       return
     }
-    // The learner is added and waits for its snapshot: there is nothing to send.
+    // The learner waits for its snapshot, or the frozen source for its target: there is nothing to send.
     if (hasTakenEffect(step, region)) return
     const { sent } = operator
     const same =
@@ -233,8 +279,12 @@ export class OperatorController implements RunningOperators {
         continue
       }
       operator.goneSinceMs = undefined
+      const { lastStepTimeoutMs = Number.POSITIVE_INFINITY } = operator.plan
+      const isAtLast = operator.currentStep === operator.steps.length - 1
       if (nowMs - operator.createdMs >= timeoutMsOf(operator, config)) {
         this.end(operator, "timeout", `at step ${operator.currentStep + 1} of ${operator.steps.length}`)
+      } else if (isAtLast && nowMs - operator.stepStartedMs >= lastStepTimeoutMs) {
+        this.end(operator, "timeout", "the leader has not carried out the last step")
       } else this.sendStep(operator, region, nowMs)
     }
     this.ended = this.ended.filter((operator) => nowMs - (operator.endedMs ?? nowMs) < config.operatorHistoryMs)
@@ -252,7 +302,7 @@ export class OperatorController implements RunningOperators {
   }
 
   cancel(regionId: RegionId, reason: string): boolean {
-    const operator = this.running.get(regionId)
+    const operator = this.of(regionId)
     if (operator === undefined) return false
     this.end(operator, "cancelled", reason)
     return true
@@ -260,8 +310,7 @@ export class OperatorController implements RunningOperators {
 
   /** The region's running operator, or else its last one in the history. */
   status(regionId: RegionId): OperatorStatus | undefined {
-    const operator =
-      this.running.get(regionId) ?? this.ended.findLast((candidate) => candidate.plan.regionId === regionId)
+    const operator = this.of(regionId) ?? this.ended.findLast((candidate) => candidate.plan.regionId === regionId)
     return operator === undefined ? undefined : this.describe(operator)
   }
   list(): ReadonlyArray<OperatorStatus> {
@@ -297,6 +346,8 @@ export class OperatorController implements RunningOperators {
     operator.reason = reason
     operator.endedMs = this.options.nowMs()
     this.running.delete(operator.plan.regionId)
+    const target = mergeTargetOf(operator.plan)
+    if (target !== undefined) this.reserved.delete(target.id)
     this.ended.push(operator)
     const excess = this.ended.length - this.options.config().operatorHistoryMax
     if (excess > 0) this.ended.splice(0, excess)

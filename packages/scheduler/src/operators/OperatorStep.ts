@@ -3,7 +3,16 @@
  * done, whether it may be sent, by how much it raises conf_ver, and its pdpb message. They use the region as last reported.
  */
 import { eraftpb, metapb, type PeerId, pdpb, type StoreId } from "@reefkv/wire"
-import { isInJoint, isLearner, isPending, isVoter, peerOnStore, type RegionInfo } from "../cluster/RegionInfo.ts"
+import {
+  covers,
+  isInJoint,
+  isLearner,
+  isPending,
+  isVoter,
+  peerOnStore,
+  type RegionInfo,
+  versionOf
+} from "../cluster/RegionInfo.ts"
 
 /** Store and peer id of a replica. Peer ids are never reused, and a store has at most one peer of a region. */
 export interface ReplicaId {
@@ -34,6 +43,8 @@ export type OperatorStep =
       readonly startKey: Uint8Array
       readonly endKey: Uint8Array
     }
+  /** Both regions as they were when the plan was made. The step is done when a heartbeat of the target covers the source. */
+  | { readonly type: "merge"; readonly source: metapb.Region; readonly target: metapb.Region }
 
 const list = (replicas: ReadonlyArray<ReplicaId>): string =>
   replicas.map((replica) => `${replica.peerId} on store ${replica.storeId}`).join(", ")
@@ -54,6 +65,8 @@ export const describeStep = (step: OperatorStep): string => {
       return "leave joint state"
     case "split":
       return step.keys.length > 0 ? `split at ${step.keys.length} keys` : "split"
+    case "merge":
+      return `merge into region ${step.target.id}`
   }
 }
 
@@ -99,12 +112,20 @@ export const isStepDone = (step: OperatorStep, region: RegionInfo): boolean => {
         Buffer.compare(region.meta.startKey, step.startKey) !== 0 ||
         Buffer.compare(region.meta.endKey, step.endKey) !== 0
       )
+    case "merge":
+      // A merged region reports nothing: see `OperatorController.onRegion`.
+      return false
   }
 }
 
-/** True if the leader has made the change. A new learner may still wait for its snapshot, so the step may not be done. */
-export const hasTakenEffect = (step: OperatorStep, region: RegionInfo): boolean =>
-  step.type === "addLearner" ? samePeer(region, step) !== undefined : isStepDone(step, region)
+/**
+ * True if the leader has made the change. The step may not be done: a new learner waits for its snapshot, and the source of a
+ * merge is frozen, with its version raised by one, until the target has decided.
+ */
+export const hasTakenEffect = (step: OperatorStep, region: RegionInfo): boolean => {
+  if (step.type === "merge") return versionOf(region.meta) > versionOf(step.source)
+  return step.type === "addLearner" ? samePeer(region, step) !== undefined : isStepDone(step, region)
+}
 
 /** Why the step must not be sent for the region as it is now; undefined if it may. Only for steps that are not done. */
 export const checkStep = (step: OperatorStep, region: RegionInfo): string | undefined => {
@@ -136,6 +157,9 @@ export const checkStep = (step: OperatorStep, region: RegionInfo): string | unde
     }
     case "split":
       return undefined
+    case "merge":
+      if (!covers(region.meta, step.source)) return `region ${region.meta.id} was split`
+      return versionOf(region.meta) > versionOf(step.source) + 1 ? "the merge was rolled back" : undefined
   }
 }
 
@@ -149,6 +173,8 @@ export const storesNeeded = (step: OperatorStep): ReadonlyArray<StoreId> => {
       return [step.storeId]
     case "enterJoint":
       return step.promote.map(({ storeId }) => storeId)
+    case "merge":
+      return step.target.peers.map(({ storeId }) => storeId)
     default:
       return []
   }
@@ -160,6 +186,7 @@ export const confVerDelta = (step: OperatorStep): number => {
     case "addLearner":
     case "promoteLearner":
     case "removePeer":
+    case "merge":
       return 1
     case "enterJoint":
     case "leaveJoint":
@@ -212,5 +239,7 @@ export const stepResponse = (step: OperatorStep, region: RegionInfo): pdpb.Regio
       return make({ changePeerV2: pdpb.ChangePeerV2.create({ changes: [] }) })
     case "split":
       return make({ splitRegion: pdpb.SplitRegion.create({ policy: step.policy, keys: [...step.keys] }) })
+    case "merge":
+      return make({ merge: pdpb.Merge.create({ target: step.target }) })
   }
 }

@@ -3,10 +3,12 @@
  * leaders as the new one afterwards. Otherwise the next run would transfer it back.
  */
 import type { ClusterView } from "../cluster/ClusterView.ts"
+import { isHot } from "../cluster/load.ts"
 import { isOffline, isUp, type StoreInfo } from "../cluster/StoreInfo.ts"
 import { isHealthy, whyNotLeaderOf, whyNotLeaderTarget } from "../filters.ts"
 import { type Decision, nothing, Priority } from "../operators/Operator.ts"
 import { planTransfer } from "../operators/plans.ts"
+import { keepsLoadEven } from "./hotRegion.ts"
 
 /** Most regions of one source store that a run considers. */
 const triesMax = 32
@@ -44,10 +46,11 @@ export const balanceLeader = (view: ClusterView): Decision => {
         (candidate) =>
           candidate.meta.id !== sourceId &&
           view.leaderCount(sourceId) - view.leaderCount(candidate.meta.id) >= threshold &&
-          whyNotLeaderOf(view, region, candidate.meta.id) === undefined
+          whyNotLeaderOf(view, region, candidate.meta.id) === undefined &&
+          keepsLoadEven(view, region, "leader", sourceId, candidate.meta.id)
       )
       if (target === undefined) {
-        reason = `no store that leads fewer regions than store ${sourceId} holds a voter of region ${region.meta.id}`
+        reason = `no store that leads fewer regions than store ${sourceId} holds a voter of region ${region.meta.id}${isHot(region, view.config) ? " and has less load" : ""}`
         continue
       }
       return planTransfer(region, target.meta.id, { desc: "balance-leader", kind: "leader", priority: Priority.low })

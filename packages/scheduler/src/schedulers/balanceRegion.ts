@@ -11,6 +11,7 @@ import { moveTargets } from "../filters.ts"
 import { type Decision, nothing, Priority } from "../operators/Operator.ts"
 import { planReplace } from "../operators/plans.ts"
 import { votersAmong } from "../replicaCounts.ts"
+import { keepsLoadEven } from "./hotRegion.ts"
 
 /** Most regions per set of a source store that a run considers. */
 const triesMax = 16
@@ -63,7 +64,9 @@ const pick = (
     }
     const need = Math.max(2 * regionScoreOf(region), tolerance)
     const target = moveTargets(view, region, source.meta.id).find(
-      (candidate) => view.regionScore(source.meta.id) - view.regionScore(candidate.meta.id) >= need
+      (candidate) =>
+        view.regionScore(source.meta.id) - view.regionScore(candidate.meta.id) >= need &&
+        keepsLoadEven(view, region, "replica", source.meta.id, candidate.meta.id)
     )
     if (target === undefined) {
       reason = `no store is emptier than store ${source.meta.id} by twice the size of region ${region.meta.id}`

@@ -1,5 +1,7 @@
 /** Region lookups in memory. A gap between known regions is temporary, after a split or a restart, and not an error. */
+
 import { pdpb, type RegionId } from "@reefkv/wire"
+import { isLoadKnown } from "../cluster/load.ts"
 import type { RegionInfo } from "../cluster/RegionInfo.ts"
 import type { Regions } from "../cluster/Regions.ts"
 import type { RegionStatus } from "../SchedulerService.ts"
@@ -24,6 +26,8 @@ export const toRegionStatus = (region: RegionInfo): RegionStatus => ({
   intervalSeconds: region.intervalSeconds,
   writeKeysRate: region.writeKeysRate,
   readKeysRate: region.readKeysRate,
+  readLoad: isLoadKnown(region) ? region.readLoad : 0,
+  writeLoad: isLoadKnown(region) ? region.writeLoad : 0,
   reported: region.reported
 })
 

@@ -110,7 +110,7 @@ export const makeRegionReports = (parts: Parts) => {
           if (events.listening()) events.emit({ type: "RegionHeartbeatRefused", regionId, reason: text })
           return Effect.fail(schedulerError(reason, text))
         }
-        const verdict = judgeHeartbeat(cluster.regions, heartbeat)
+        const verdict = judgeHeartbeat(cluster.regions, heartbeat, parts.nowMs())
         const id = heartbeat.region?.id ?? 0
         if (verdict._tag === "Malformed") return refuse("refused", id, verdict.reason)
         if (verdict._tag === "Stale") return refuse("stale", id, verdict.reason)
@@ -133,8 +133,8 @@ export const makeRegionReports = (parts: Parts) => {
           events.emit({ type: "RegionChanged", regionId: id, region: region.meta, leaderStoreId, evictedRegionIds })
         }
         operators.onRegion(region)
-        // A new region changes the balance of its stores.
-        if (previous === undefined) parts.wake()
+        // A new or a merged region changes the balance of its stores.
+        if (previous === undefined || evicted.length > 0) parts.wake()
         return Effect.void
       }),
     askBatchSplit,

@@ -7,11 +7,13 @@ import { Effect } from "effect"
 import { isVoter, peerOnStore, type RegionInfo } from "../cluster/RegionInfo.ts"
 import { whyNotAlive, whyNotLeaderOf } from "../filters.ts"
 import { type Decision, nothing, Priority, planFor } from "../operators/Operator.ts"
+import { planMerge } from "../operators/planMerge.ts"
 import { type PlanWords, planAdd, planRemove, planReplace, planTransfer } from "../operators/plans.ts"
 import { findRegionProblems } from "../problems/regionProblems.ts"
 import { schedulerError } from "../SchedulerError.ts"
 import type { OperatorRequest, OperatorStatus } from "../SchedulerService.ts"
 import { Scatterer } from "../scatter.ts"
+import { openMergeGate } from "./MergeGate.ts"
 import { type Parts, whyNotBootstrapped } from "./Parts.ts"
 import { makeScatterRequests } from "./scatterRequests.ts"
 
@@ -106,15 +108,29 @@ export const makeRequests = (parts: Parts) => {
           () => splitPlan(region, pdpb.CheckPolicy.USEKEY, request.keys)
         )
       }
+      case "merge-region": {
+        const target = cluster.regions.get(request.targetRegionId)
+        return target === undefined
+          ? nothing(`region ${request.targetRegionId} is not known`)
+          : planMerge(view, region, target, words)
+      }
       case "scatter-region":
         return scatterer.scatter(view, region, request.group)
     }
   }
 
+  /** A request that will be refused changes nothing, so the gate opens only for a merge that has a plan. */
+  const prepareMerge = Effect.fnUntraced(function* (request: OperatorRequest & { readonly kind: "merge-region" }) {
+    const source = cluster.regions.get(request.regionId)
+    if (source === undefined || decide(source, request)._tag === "Nothing") return
+    yield* openMergeGate(parts)
+    yield* ids.ensure(cluster.regions.get(request.targetRegionId)?.meta.peers.length ?? 0)
+  })
+
   const addOperator = Effect.fnUntraced(function* (request: OperatorRequest) {
     const refusal = whyNotBootstrapped(parts)
     if (refusal !== undefined) return yield* refusal
-    yield* ids.ensure(1)
+    yield* request.kind === "merge-region" ? prepareMerge(request) : ids.ensure(1)
     const region = cluster.regions.get(request.regionId)
     if (region === undefined) {
       return yield* schedulerError(
@@ -125,6 +141,9 @@ export const makeRequests = (parts: Parts) => {
     }
     const decision = decide(region, request)
     if (decision._tag === "Nothing") return yield* schedulerError("refused", decision.reason)
+    if (request.kind === "merge-region" && !cluster.hasMerged) {
+      return yield* schedulerError("unavailable", "the cluster has changed during the request: try again")
+    }
     const added = operators.add(decision.plan)
     if (added._tag === "Refused") return yield* schedulerError("refused", added.reason)
     return operators.describe(added.operator)

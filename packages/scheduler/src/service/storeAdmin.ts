@@ -19,6 +19,7 @@ import {
 import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
 import type { StoreStatus } from "../SchedulerService.ts"
 import type { HeardTimes } from "./HeardTimes.ts"
+import { whyTooOld } from "./MergeGate.ts"
 import { type Parts, whyNotBootstrapped } from "./Parts.ts"
 import {
   findRival,
@@ -122,6 +123,8 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
         pdpb.ErrorType.STORE_TOMBSTONE
       )
     }
+    const tooOld = whyTooOld(cluster, store)
+    if (tooOld !== undefined) return yield* tooOld
     const isAlive = (one: StoreInfo) => livenessOf(one, parts.nowMs(), parts.config()) === "alive"
     const old = store.run?.isProbe === true ? undefined : predecessorOf(cluster, store)
     if (old !== undefined) {

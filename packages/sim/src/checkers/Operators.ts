@@ -21,7 +21,7 @@ interface Replica {
 type Step =
   | { readonly type: "add" | "promote" | "remove"; readonly replica: Replica }
   | { readonly type: "enter"; readonly promote: ReadonlyArray<Replica>; readonly demote: ReadonlyArray<Replica> }
-  | { readonly type: "leave" | "split" }
+  | { readonly type: "leave" | "split" | "merge" }
   | { readonly type: "transfer"; readonly toStoreId: StoreId }
 
 interface Running {
@@ -273,6 +273,9 @@ const isDone = (step: Step, region: metapb.Region, leaderStoreId: StoreId): bool
       return leaderStoreId === step.toStoreId
     case "split":
       return true
+    case "merge":
+      // A merged region is no longer known.
+      return false
   }
 }
 
@@ -289,6 +292,7 @@ const parse = (world: World, text: string): Step => {
   const transfer = /^transfer leader from store \d+ to store (\d+)$/.exec(text)
   if (transfer !== null) return { type: "transfer", toStoreId: Number(transfer[1]) }
   if (text === "leave joint state") return { type: "leave" }
+  if (text.startsWith("merge into")) return { type: "merge" }
   if (!text.startsWith("split")) world.fail(`unknown step: ${text}`)
   return { type: "split" }
 }

@@ -107,7 +107,12 @@ export class Reads {
       const { isBackground } = plan
       // With 0 entries it only skips walks that have nothing to read.
       const read = walk.step(view, isBackground ? 0 : sliceEntries)
-      if (!isBackground) router.onKeysRead(region.id, read)
+      if (!isBackground)
+        router.onKeysRead(
+          region.id,
+          read,
+          ranges.map(({ end, start }) => (plan.reverse ? end : start))
+        )
       if (walk.over) {
         settle(walk)
         return

@@ -200,7 +200,7 @@ export class Runner {
         const at = readTs === undefined ? undefined : { ts: readTs, keys, ranges: [] }
         const isLocal = isStale && readTs !== undefined && this.resolved.has(header.regionId, readTs)
         this.reads.readAt({ header, keys, replicaRead, readTs, isLocal }, at, refuse, ({ region, view }) => {
-          this.router.onKeysRead(region.id, keys.length)
+          this.router.onKeysRead(region.id, keys.length, keys)
           done(plan.reply(view))
         })
         return

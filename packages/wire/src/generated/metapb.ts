@@ -348,6 +348,7 @@ export interface StoreRun {
   isProbe: boolean
   /** The store's last address, if that refuses connections: its last process has ended. */
   endedAt: string
+  abilities: StoreAbilities | undefined
 }
 
 function makeStoreRun(partial: Partial<StoreRun> = {}): StoreRun {
@@ -360,7 +361,8 @@ function makeStoreRun(partial: Partial<StoreRun> = {}): StoreRun {
     highestId: partial.highestId ?? 0,
     heartbeatIntervalMs: partial.heartbeatIntervalMs ?? 0,
     isProbe: partial.isProbe ?? false,
-    endedAt: partial.endedAt ?? ""
+    endedAt: partial.endedAt ?? "",
+    abilities: partial.abilities
   }
 }
 
@@ -368,6 +370,12 @@ export function writeStoreRun(m: StoreRun, w: Writer): void {
   if (m.endedAt !== "") {
     w.string(m.endedAt)
     w.tag(162)
+  }
+  if (m.abilities !== undefined) {
+    const start = w.mark()
+    writeStoreAbilities(m.abilities, w)
+    w.lengthSince(start)
+    w.tag(74)
   }
   if (m.isProbe) {
     w.bool(m.isProbe)
@@ -413,7 +421,8 @@ export function readStoreRun(r: Reader, end: number): StoreRun {
     highestId: 0,
     heartbeatIntervalMs: 0,
     isProbe: false,
-    endedAt: ""
+    endedAt: "",
+    abilities: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -445,8 +454,14 @@ export function readStoreRun(r: Reader, end: number): StoreRun {
       case 162:
         m.endedAt = r.string()
         break
+      case 74: {
+        const to = r.enter()
+        m.abilities = readStoreAbilities(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "metapb.StoreRun", [1, 2, 3, 4, 5, 6, 7, 8, 20])
+        r.unknown(tag, "metapb.StoreRun", [1, 2, 3, 4, 5, 6, 7, 8, 9, 20])
     }
   }
   return m
@@ -457,6 +472,80 @@ export const StoreRun: Codec<StoreRun> = {
   create: makeStoreRun,
   encode: writeStoreRun,
   decode: readStoreRun
+}
+
+/** ReefKV's own: what a store can do, and what the scheduler must know to merge its regions. */
+export interface StoreAbilities {
+  canMerge: boolean
+  /** Its API version is V2. */
+  hasKeyspaces: boolean
+  /** The size of the regions that a split by size makes. */
+  regionSplitBytes: number
+  regionSplitKeys: number
+}
+
+function makeStoreAbilities(partial: Partial<StoreAbilities> = {}): StoreAbilities {
+  return {
+    canMerge: partial.canMerge ?? false,
+    hasKeyspaces: partial.hasKeyspaces ?? false,
+    regionSplitBytes: partial.regionSplitBytes ?? 0,
+    regionSplitKeys: partial.regionSplitKeys ?? 0
+  }
+}
+
+export function writeStoreAbilities(m: StoreAbilities, w: Writer): void {
+  if (m.regionSplitKeys !== 0) {
+    w.uint53(m.regionSplitKeys)
+    w.tag(32)
+  }
+  if (m.regionSplitBytes !== 0) {
+    w.uint53(m.regionSplitBytes)
+    w.tag(24)
+  }
+  if (m.hasKeyspaces) {
+    w.bool(m.hasKeyspaces)
+    w.tag(16)
+  }
+  if (m.canMerge) {
+    w.bool(m.canMerge)
+    w.tag(8)
+  }
+}
+
+export function readStoreAbilities(r: Reader, end: number): StoreAbilities {
+  const m: StoreAbilities = {
+    canMerge: false,
+    hasKeyspaces: false,
+    regionSplitBytes: 0,
+    regionSplitKeys: 0
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.canMerge = r.bool()
+        break
+      case 16:
+        m.hasKeyspaces = r.bool()
+        break
+      case 24:
+        m.regionSplitBytes = r.uint53()
+        break
+      case 32:
+        m.regionSplitKeys = r.uint53()
+        break
+      default:
+        r.unknown(tag, "metapb.StoreAbilities", [1, 2, 3, 4])
+    }
+  }
+  return m
+}
+
+export const StoreAbilities: Codec<StoreAbilities> = {
+  name: "metapb.StoreAbilities",
+  create: makeStoreAbilities,
+  encode: writeStoreAbilities,
+  decode: readStoreAbilities
 }
 
 export interface RegionEpoch {

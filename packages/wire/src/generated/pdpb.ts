@@ -3278,6 +3278,8 @@ export interface RegionHeartbeatRequest {
   approximateKvSize: number
   approximateColumnarKvSize: number
   bucketMeta: metapb.BucketMeta | undefined
+  /** ReefKV's own: the key at which the traffic of a busy region divides. */
+  loadSplitKey: Uint8Array
 }
 
 function makeRegionHeartbeatRequest(partial: Partial<RegionHeartbeatRequest> = {}): RegionHeartbeatRequest {
@@ -3301,11 +3303,16 @@ function makeRegionHeartbeatRequest(partial: Partial<RegionHeartbeatRequest> = {
     cpuStats: partial.cpuStats,
     approximateKvSize: partial.approximateKvSize ?? 0,
     approximateColumnarKvSize: partial.approximateColumnarKvSize ?? 0,
-    bucketMeta: partial.bucketMeta
+    bucketMeta: partial.bucketMeta,
+    loadSplitKey: partial.loadSplitKey ?? EMPTY
   }
 }
 
 export function writeRegionHeartbeatRequest(m: RegionHeartbeatRequest, w: Writer): void {
+  if (m.loadSplitKey.length > 0) {
+    w.bytes(m.loadSplitKey)
+    w.tag(16002)
+  }
   if (m.cpuStats !== undefined) {
     const start = w.mark()
     writeCPUStats(m.cpuStats, w)
@@ -3429,7 +3436,8 @@ export function readRegionHeartbeatRequest(r: Reader, end: number): RegionHeartb
     cpuStats: undefined,
     approximateKvSize: 0,
     approximateColumnarKvSize: 0,
-    bucketMeta: undefined
+    bucketMeta: undefined,
+    loadSplitKey: EMPTY
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -3524,8 +3532,11 @@ export function readRegionHeartbeatRequest(r: Reader, end: number): RegionHeartb
         r.leave(to)
         break
       }
+      case 16002:
+        m.loadSplitKey = r.bytes()
+        break
       default:
-        r.unknown(tag, "pdpb.RegionHeartbeatRequest", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21])
+        r.unknown(tag, "pdpb.RegionHeartbeatRequest", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 2000])
     }
   }
   return m

@@ -335,6 +335,7 @@ export const codecs: readonly Codec<object>[] = [
   metapb.StoreLabel,
   metapb.Store,
   metapb.StoreRun,
+  metapb.StoreAbilities,
   metapb.RegionEpoch,
   metapb.BucketStats,
   metapb.Buckets,

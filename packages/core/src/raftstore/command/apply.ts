@@ -186,6 +186,8 @@ const applyCommand = (pass: ApplyPass, { peer, region }: PeerApply, command: Wri
       batch.put(command.cf, command.key, command.value)
       pass.bytes += command.key.length + command.value.length
       peer.report.bytesWritten += command.key.length + command.value.length
+      // Deletes are not sampled: most are those of garbage collection.
+      if (peer.report.sampler?.count(1)) peer.report.sampler.sample([command.key])
       break
     case "delete":
       batch.delete(command.cf, command.key)
@@ -201,6 +203,7 @@ const applyCommand = (pass: ApplyPass, { peer, region }: PeerApply, command: Wri
   }
   pass.keys++
   peer.report.keysWritten++
+  peer.report.keysInWindow++
   peer.size.onWrite(command)
 }
 

@@ -103,7 +103,10 @@ export const startSplitCheck = (store: StoreState, peer: Peer, policy: SplitChec
       })
       // After a split or a snapshot during the scan, the region has another range, and the result is useless.
       if (peer.size === size && epochOf(peer.region).version === epochOf(region).version) {
+        const estimatedBytes = size.bytes
         size.onMeasured({ bytes, keys }, since)
+        // A merge may wait for this size.
+        if (splitKeys.length === 0 && size.bytes < estimatedBytes / 2) heartbeatNow(store, peer)
         if (splitKeys.length === 0 || !peer.isLeader) return
         size.expectSplit(store.nowMs + splitRetryChecks * store.config.splitCheckIntervalMs)
         askSplit(store, peer, splitKeys, 0, undefined)

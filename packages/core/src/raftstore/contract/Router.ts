@@ -222,8 +222,8 @@ export interface RouterService {
   ): ReadonlyArray<LogEntryText> | undefined
   /** Unsafe: for a region that has lost its quorum for good. See Recovery.ts. */
   recover(request: RecoveryRequest): Effect.Effect<RecoveryAnswer>
-  /** A client's request has read this many keys of the region; its next heartbeat reports them. */
-  onKeysRead(regionId: RegionId, keys: number): void
+  /** A client's request has read this many keys of the region; its next heartbeat reports them. `at`: where, in stored form. */
+  onKeysRead(regionId: RegionId, keys: number, at?: ReadonlyArray<Uint8Array>): void
   /** The store's loop calls `observer` from now on; see there. At once for the regions that this store leads already. */
   observe(observer: RegionObserver): void
   /** A store has at most one such observer. Undefined removes it, and then the loop does no work for it. */

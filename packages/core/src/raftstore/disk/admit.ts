@@ -23,7 +23,7 @@ export const admitStore = Effect.fnUntraced(function* (
   yield* checkIdent(known, peek.isEmpty, scheduler, apiVersion)
   // The scheduler refuses a store that was removed, a second process of a store, and the address of a running store.
   if (known !== undefined && (yield* retryUnavailable(scheduler.isBootstrapped))) {
-    const run = metapb.StoreRun.create({ isProbe: true })
+    const run = metapb.StoreRun.create({ isProbe: true, abilities: metapb.StoreAbilities.create({ canMerge: true }) })
     yield* retryUnavailable(scheduler.putStore(metapb.Store.create({ ...store, id: known.storeId, run })))
   }
 })

@@ -48,7 +48,7 @@ export const register = Effect.fnUntraced(
     raftLog: RaftLogService,
     scheduler: SchedulerClientService,
     self: metapb.Store,
-    process: Pick<metapb.StoreRun, "id" | "heartbeatIntervalMs">
+    process: Pick<metapb.StoreRun, "id" | "heartbeatIntervalMs" | "abilities">
   ): Effect.fn.Return<Registration, EngineError | SchedulerError> {
     const own = yield* readEngine(() => readMark(raftLog))
     const states = yield* readEngine(() => readAllRegionStates(engine.latest))

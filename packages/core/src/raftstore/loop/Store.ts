@@ -120,7 +120,9 @@ export const startStore = Effect.fnUntraced(function* (
   const self = metapb.Store.create({ ...options.store, id: storeId })
   const bootstrapped = alone ? undefined : yield* bootstrap(engine, raftLog, scheduler, self)
   const incarnation = Math.floor(random.nextDoubleUnsafe() * 2 ** 32)
-  const process = { id: incarnation, heartbeatIntervalMs: store.config.storeHeartbeatIntervalMs }
+  const { regionSplitBytes, regionSplitKeys, storeHeartbeatIntervalMs } = store.config
+  const abilities = { canMerge: true, hasKeyspaces: apiVersion === "V2", regionSplitBytes, regionSplitKeys }
+  const process = { id: incarnation, heartbeatIntervalMs: storeHeartbeatIntervalMs, abilities }
   const run = new Run(
     alone
       ? { run: { ...alone.run, ...process }, isWitnessed: false }

@@ -164,7 +164,7 @@ export const makeRouter = (store: StoreState): RouterService => {
           answer({ _tag: "RecoveryRefused", reason: "the store is stopped or too busy", isTemporary: true })
         }
       }),
-    onKeysRead: (regionId, keys) => onKeysRead(store, regionId, keys),
+    onKeysRead: (regionId, keys, at) => onKeysRead(store, regionId, keys, at),
     observe: (observer) => store.regions.observe(observer),
     observeWrites: (observer) => {
       store.writeObserver = observer

@@ -4,6 +4,7 @@ import { proposeCompactLog } from "../command/compactLog.ts"
 import { startConsistencyCheck } from "../command/consistency.ts"
 import { announceStop } from "../command/gracefulStop.ts"
 import { onHeldTime } from "../command/heldRequests.ts"
+import { measureIfWorth, measureOneQuiet, slowMeasureMs } from "../command/measure.ts"
 import { driveMerge } from "../command/merge/rounds.ts"
 import { reaskTicks } from "../command/readFlow.ts"
 import { startSplitCheck } from "../command/split.ts"
@@ -14,6 +15,7 @@ import { scrubNext } from "../peer/scrubNext.ts"
 import { askSchedulerIfStale } from "../peer/stalePeer.ts"
 import { onStoreHeartbeatDue } from "../peer/storeHeartbeats.ts"
 import { resendTombstones } from "../peer/tombstoneResend.ts"
+import { endTrafficWindow, trafficWindowMs } from "../peer/traffic.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { chooseCompactIndex, isOverQuietSize, type LogGcTask, quietLogBytes } from "../workers/logGc.ts"
@@ -42,6 +44,7 @@ export const onTick = (store: StoreState): void => {
   const logGc = isDue(store.nextLogGcMs, nowMs)
   if (splitChecks) store.nextSplitCheckMs = nowMs + config.splitCheckIntervalMs
   if (logGc) store.nextLogGcMs = nowMs + config.logGcIntervalMs
+  const endsWindow = store.tick % Math.ceil(trafficWindowMs / config.raftTickMs) === 0
   const reaskTick = store.tick - reaskTicks(store)
   for (const peer of store.peers.values()) {
     if (peer.destroyOrder !== undefined) continue
@@ -74,15 +77,16 @@ export const onTick = (store: StoreState): void => {
       askSchedulerIfStale(store, peer)
       if (slow) peer.storage.releaseIdleCache()
     }
+    if (endsWindow) endTrafficWindow(store, peer)
     if (!peer.isLeader) continue
     if (nowMs >= peer.report.nextMs) {
       heartbeatNow(store, peer)
-      // Measure the region for the next heartbeat. So a region is scanned at most once per interval.
-      if (peer.size.isOutdated) startSplitCheck(store, peer, "size")
+      measureIfWorth(store, peer)
     }
     if (splitChecks && peer.size.needsSplitCheck(config, nowMs)) startSplitCheck(store, peer, "size")
     if (logGc && !peer.hibernating) compactIfWorth(store, peer)
   }
+  if (store.tick % Math.ceil(slowMeasureMs / config.raftTickMs) === 0) measureOneQuiet(store)
   exchangeKeepAlives(store)
   announceStop(store)
   if (logGc && store.logGcDue.size > 0) store.logGcRounds++

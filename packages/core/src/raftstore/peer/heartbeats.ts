@@ -3,17 +3,24 @@
  * the range have changed, or when a pending peer has received its data. The scheduler client keeps only the newest unsent
  * heartbeat per region: the loop never waits for the scheduler.
  */
-import { type metapb, type PeerId, pdpb, type RegionId } from "@reefkv/wire"
+import { epochOf, type metapb, type PeerId, pdpb, type RegionId } from "@reefkv/wire"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 
 /** Reads are counted for the next heartbeats. Their bytes are estimated from the average size of the region's entries. */
-export const onKeysRead = (store: StoreState, regionId: RegionId, keys: number): void => {
+export const onKeysRead = (
+  store: StoreState,
+  regionId: RegionId,
+  keys: number,
+  at?: ReadonlyArray<Uint8Array>
+): void => {
   const peer = store.peers.get(regionId)
   if (peer === undefined) return
   const bytes = (keys * peer.size.bytes) / Math.max(1, peer.size.keys)
   peer.report.keysRead += keys
   peer.report.bytesRead += bytes
+  peer.report.keysInWindow += keys
+  if (at !== undefined && peer.report.sampler?.count(keys)) peer.report.sampler.sample(at)
   store.counters.keysRead += keys
   store.counters.bytesRead += bytes
 }
@@ -42,6 +49,8 @@ export const intervalSince = (store: StoreState, startSeconds: number): pdpb.Tim
 
 const regionHeartbeat = (store: StoreState, peer: Peer, interval: pdpb.TimeInterval): pdpb.RegionHeartbeatRequest => {
   const { region } = peer
+  const { sampler } = peer.report
+  const loadSplitKey = sampler?.version === epochOf(region).version ? sampler.splitKey : undefined
   const pendingPeers = pendingPeersOf(peer)
   // Most peers keep the empty list that they share.
   if (pendingPeers.length + peer.report.pendingPeerIds.length > 0)
@@ -59,7 +68,8 @@ const regionHeartbeat = (store: StoreState, peer: Peer, interval: pdpb.TimeInter
     interval,
     // PD reads 0 as "unknown" and keeps the size from the previous heartbeat.
     approximateSize: Math.max(1, peer.size.bytes),
-    approximateKeys: peer.size.keys
+    approximateKeys: peer.size.keys,
+    ...(loadSplitKey && { loadSplitKey })
   })
 }
 

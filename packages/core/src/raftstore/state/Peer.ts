@@ -16,6 +16,7 @@ import type { AdminDone, Answer } from "../contract/Router.ts"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import type { StoreEvent } from "../contract/StoreEvent.ts"
 import type { ConfChangePosition, Freeze } from "../disk/records.ts"
+import type { KeySampler } from "./KeySampler.ts"
 import type { PeerStorage } from "./PeerStorage.ts"
 import { type PendingWrite, ProposalQueue } from "./proposals.ts"
 import { ReadQueue } from "./reads.ts"
@@ -110,6 +111,9 @@ export interface RegionReport {
   keysWritten: number
   bytesRead: number
   keysRead: number
+  /** Keys read and written in the present window, and the samples of a busy region: see traffic.ts. */
+  keysInWindow: number
+  sampler: KeySampler | undefined
   /** When the next heartbeat is due. */
   nextMs: number
   /** Unix seconds of the last heartbeat sent by this peer; 0 before the first. */
@@ -211,6 +215,8 @@ export class Peer {
       keysWritten: 0,
       bytesRead: 0,
       keysRead: 0,
+      keysInWindow: 0,
+      sampler: undefined,
       nextMs: options.nowMs,
       sentAtSeconds: 0,
       pendingPeerIds: none

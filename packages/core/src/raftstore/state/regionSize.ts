@@ -95,6 +95,13 @@ export class RegionSize {
   mark(): SizeMark {
     return { grownBytes: this.grownBytes, grownKeys: this.grownKeys, deletedKeys: this.deletedKeys }
   }
+  get isMeasured(): boolean {
+    return this.measured
+  }
+  /** True if no scan has seen most of the keys. They may be overwrites of a few. */
+  get isMostlyEstimated(): boolean {
+    return !this.measured || this.grownKeys > this.keys / 2
+  }
   /** True if so many keys were deleted that the region should be scanned again. */
   get isOutdated(): boolean {
     return this.deletedKeys > 0 && this.deletedKeys >= this.keys / deletedDivisor

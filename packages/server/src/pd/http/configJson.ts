@@ -16,6 +16,11 @@ const pdNames: { readonly [name: string]: { readonly key: Key; readonly section:
   "leader-schedule-limit": { key: "leaderScheduleLimit", section: "schedule" },
   "region-schedule-limit": { key: "regionScheduleLimit", section: "schedule" },
   "replica-schedule-limit": { key: "replicaScheduleLimit", section: "schedule" },
+  "merge-schedule-limit": { key: "mergeScheduleLimit", section: "schedule" },
+  "max-merge-region-size": { key: "maxMergeRegionBytes", section: "schedule" },
+  "max-merge-region-keys": { key: "maxMergeRegionKeys", section: "schedule" },
+  "split-merge-interval": { key: "splitMergeIntervalMs", section: "schedule" },
+  "hot-region-schedule-limit": { key: "hotRegionScheduleLimit", section: "schedule" },
   "enable-joint-consensus": { key: "useJointConsensus", section: "schedule" },
   "max-store-down-time": { key: "maxStoreDownMs", section: "schedule" },
   "patrol-region-interval": { key: "patrolIntervalMs", section: "schedule" },
@@ -40,13 +45,18 @@ const namesOfKeys = new Map<string, string>([
 export const withApiNames = (message: string): string =>
   message.replace(/\b[a-z]+[A-Z]\w*/g, (word) => namesOfKeys.get(word) ?? word)
 
+/** PD's unit of sizes. */
+const MIB = 1024 * 1024
+
 const inPdForm = (key: Key, value: SchedulerConfig[Key]) => {
   if (key.endsWith("Ms")) return durationText(Number(value))
+  if (key.endsWith("Bytes")) return Number(value) / MIB
   // PD has one text with commas.
   return key === "locationLabels" ? String(value) : value
 }
 
 const fromPdForm = (key: Key, value: unknown): unknown => {
+  if (key.endsWith("Bytes") && typeof value === "number") return Math.ceil(value * MIB)
   if (typeof value !== "string") return value
   if (key.endsWith("Ms")) return parseDuration(value)
   return key === "locationLabels" ? value.split(",").flatMap((item) => item.trim() || []) : value
@@ -96,7 +106,9 @@ export const configChangeOf = (body: unknown): Result.Result<Partial<SchedulerCo
     const converted = fromPdForm(key, value)
     const fits = Array.isArray(expected) ? Array.isArray(converted) : typeof converted === typeof expected
     if (!fits) {
-      const wanted = key.endsWith("Ms") ? "a duration such as 30m or a number of milliseconds" : `a ${typeof expected}`
+      const wanted = key.endsWith("Ms")
+        ? "a duration such as 30m or a number of milliseconds"
+        : `a ${typeof expected}${key.endsWith("Bytes") ? " of MiB" : ""}`
       return Result.fail(
         `${given} must be ${Array.isArray(expected) ? "a list" : wanted}, found ${JSON.stringify(value)}`
       )

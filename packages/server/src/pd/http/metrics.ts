@@ -46,6 +46,8 @@ export const pdMetrics = (input: MetricsInput): ReadonlyArray<Family> => [
   ),
   ...storeMetrics(input),
   regionMetrics(input),
+  hotspotMetrics(input),
+  settingMetrics(input),
   ...callMetrics(input.counts),
   ...operatorMetrics(input),
   gauge("pd_cluster_metadata", "Cluster metadata.", [
@@ -149,6 +151,48 @@ const regionMetrics = ({ config, regions, stores }: MetricsInput): Family => {
     ])
   )
 }
+
+/** Regions whose reads alone, or writes alone, make them hot. */
+const hotspotMetrics = ({ config, regions, stores }: MetricsInput): Family => {
+  const readHot = regions.filter(({ readLoad = 0 }) => readLoad >= config.hotRegionKeyRate)
+  const writeHot = regions.filter(({ writeLoad = 0 }) => writeLoad >= config.hotRegionKeyRate)
+  const samples: Array<Sample> = []
+  for (const { store } of stores) {
+    if (store.state === metapb.StoreState.Tombstone) continue
+    const leads = ({ leader }: RegionStatus) => leader?.storeId === store.id
+    const holds = ({ region }: RegionStatus) => region?.peers.some(({ storeId }) => storeId === store.id)
+    const sum = (some: ReadonlyArray<RegionStatus>, load: "readLoad" | "writeLoad") =>
+      some.reduce((total, region) => total + (region[load] ?? 0), 0)
+    const values = {
+      hot_read_region_as_leader: readHot.filter(leads).length,
+      hot_write_region_as_leader: writeHot.filter(leads).length,
+      hot_write_region_as_peer: writeHot.filter(holds).length,
+      total_read_keys_as_leader: sum(readHot.filter(leads), "readLoad"),
+      total_write_keys_as_leader: sum(writeHot.filter(leads), "writeLoad"),
+      total_write_keys_as_peer: sum(writeHot.filter(holds), "writeLoad")
+    }
+    for (const [type, value] of Object.entries(values)) {
+      samples.push({ labels: { address: store.address, store: store.id, type }, value })
+    }
+  }
+  return gauge("pd_hotspot_status", "Hot regions of each store, and their keys per second.", samples)
+}
+
+const settingMetrics = ({ config }: MetricsInput): Family =>
+  gauge(
+    "pd_config_status",
+    "Settings of the scheduler.",
+    byLabel("type", [
+      ["max-replicas", config.maxReplicas],
+      ["leader-schedule-limit", config.leaderScheduleLimit],
+      ["region-schedule-limit", config.regionScheduleLimit],
+      ["replica-schedule-limit", config.replicaScheduleLimit],
+      ["merge-schedule-limit", config.mergeScheduleLimit],
+      ["hot-region-schedule-limit", config.hotRegionScheduleLimit],
+      ["max-merge-region-size", config.maxMergeRegionBytes / MIB],
+      ["max-merge-region-keys", config.maxMergeRegionKeys]
+    ])
+  )
 
 const callMetrics = ({ calls, heartbeats, tso }: PdCounts): ReadonlyArray<Family> => [
   histogram("pd_server_handle_tso_duration_seconds", "Requests for timestamps.", tso),

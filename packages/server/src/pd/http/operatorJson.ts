@@ -17,6 +17,7 @@ const OperatorBody = Schema.Union([
     policy: Schema.optional(Schema.Literals(["scan", "approximate", "usekey", "SCAN", "APPROXIMATE", "USEKEY"])),
     keys: Schema.optional(Schema.Array(Schema.String))
   }),
+  Schema.Struct({ name: Schema.Literal("merge-region"), source_region_id: Id, target_region_id: Id }),
   Schema.Struct({ name: Schema.Literal("scatter-region"), region_id: Id, group: Schema.optional(Schema.String) })
 ])
 type OperatorBody = typeof OperatorBody.Type
@@ -40,6 +41,9 @@ export const operatorRequestOf = (body: unknown): Result.Result<OperatorRequest,
 }
 
 const requestOf = (body: OperatorBody): Result.Result<OperatorRequest, string> => {
+  if (body.name === "merge-region") {
+    return Result.succeed({ kind: body.name, regionId: body.source_region_id, targetRegionId: body.target_region_id })
+  }
   const regionId = body.region_id
   switch (body.name) {
     case "transfer-leader":

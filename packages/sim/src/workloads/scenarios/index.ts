@@ -23,6 +23,7 @@ import { balance } from "./scheduling/balance.ts"
 import { heartbeats } from "./scheduling/heartbeats.ts"
 import { lateHeartbeats } from "./scheduling/lateHeartbeats.ts"
 import { operators } from "./scheduling/operators.ts"
+import { placement } from "./scheduling/placement.ts"
 import { repair } from "./scheduling/repair.ts"
 import { clients } from "./serving/clients.ts"
 import { proposals } from "./serving/proposals.ts"
@@ -65,6 +66,7 @@ const files = [
   damage,
   olderCopies,
   balance,
+  placement,
   clients,
   transactions,
   cachedVersions,

@@ -1,0 +1,30 @@
+/**
+ * Scans that correct the size of a region which is below its limits. The scheduler balances and merges by sizes, and the
+ * engine's estimate can be wrong by a multiple: two full regions would be merged and split again, or an empty one would stay.
+ */
+import type { Peer } from "../state/Peer.ts"
+import type { StoreState } from "../state/StoreState.ts"
+import { startSplitCheck } from "./split.ts"
+
+/** A store scans at most one large region in this time only for its size. */
+export const slowMeasureMs = 60_000
+
+const hasNeighbour = ({ region }: Peer): boolean => region.startKey.length + region.endKey.length > 0
+
+/** Called with a leader's regular heartbeat, so that a region is scanned at most once per interval. */
+export const measureIfWorth = (store: StoreState, peer: Peer): void => {
+  const { size } = peer
+  const { regionSplitBytes, regionSplitKeys } = store.config
+  const seemsSmall = size.bytes <= regionSplitBytes / 2 && size.keys <= regionSplitKeys / 2
+  if (size.isOutdated || (!size.isMeasured && seemsSmall && hasNeighbour(peer))) startSplitCheck(store, peer, "size")
+}
+
+/** Measures one region without recent writes whose size is mostly an estimate. */
+export const measureOneQuiet = (store: StoreState): void => {
+  for (const peer of store.peers.values()) {
+    if (!peer.isLeader || !peer.size.isMostlyEstimated || peer.report.keysWritten > 0 || !hasNeighbour(peer)) continue
+    if (peer.damaged !== undefined || peer.destroyOrder !== undefined) continue
+    startSplitCheck(store, peer, "size")
+    return
+  }
+}

@@ -1,0 +1,33 @@
+/**
+ * The leader of a busy region samples its keys (state/KeySampler.ts), and sends heartbeats more often. With them the scheduler
+ * finds hot regions within seconds, and decides whether to move or to split them. A quiet region costs one counter.
+ */
+import { epochOf } from "@reefkv/wire"
+import { KeySampler } from "../state/KeySampler.ts"
+import type { Peer } from "../state/Peer.ts"
+import type { StoreState } from "../state/StoreState.ts"
+import { heartbeatNow } from "./heartbeats.ts"
+
+export const trafficWindowMs = 1_000
+/** Keys read and written in one window. */
+const busyKeysMin = 100
+const windowsPerHeartbeat = 2
+
+export const endTrafficWindow = (store: StoreState, peer: Peer): void => {
+  const { report } = peer
+  const keys = report.keysInWindow
+  report.keysInWindow = 0
+  if (keys < busyKeysMin || !peer.isLeader) {
+    report.sampler = undefined
+    return
+  }
+  const { version } = epochOf(peer.region)
+  if (report.sampler?.version !== version) report.sampler = new KeySampler(version)
+  report.sampler.endWindow(keys)
+  const isReportedOften = store.config.regionHeartbeatIntervalMs <= windowsPerHeartbeat * trafficWindowMs
+  if (isReportedOften || report.sampler.windows % windowsPerHeartbeat === 0) return
+  // The regular heartbeat stays due, because the region is measured with it.
+  const { nextMs } = report
+  heartbeatNow(store, peer)
+  report.nextMs = nextMs
+}

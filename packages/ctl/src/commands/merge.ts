@@ -1,0 +1,44 @@
+/** `merge <source> <target>`. */
+import { Effect } from "effect"
+import { Argument, Command } from "effect/cli"
+import { CtlError } from "../CtlError.ts"
+import { pdApi } from "../root.ts"
+import { printRegion } from "./regions.ts"
+
+const lookMs = 100
+/** Without an operator the stores still finish a merge that has begun, or roll it back, within this many looks. */
+const looksWithoutOperator = 100
+
+/** The operator has a timeout, so this ends. */
+const awaitMerged = Effect.fnUntraced(function* (source: number) {
+  const api = yield* pdApi
+  for (let looks = 0; looks < looksWithoutOperator; ) {
+    const operator = yield* api.operatorOf(source)
+    if (operator?.status === "SUCCESS" || (operator === undefined && !(yield* api.hasRegion(source)))) return
+    if (operator === undefined) looks++
+    else if (operator.status !== "RUNNING") {
+      return yield* new CtlError({
+        message: `the merge of region ${source} has ended without success: ${operator.reason}`
+      })
+    }
+    yield* Effect.sleep(lookMs)
+  }
+  return yield* new CtlError({ message: `region ${source} is not merged, and the scheduler has no operator for it` })
+})
+
+export const merge = Command.make(
+  "merge",
+  {
+    source: Argument.Int("source").pipe(Argument.withDescription("Id of the region that ends")),
+    target: Argument.Int("target").pipe(Argument.withDescription("Id of its neighbour, which takes over its keys"))
+  },
+  Effect.fnUntraced(function* ({ source, target }) {
+    const api = yield* pdApi
+    yield* api.addOperator({ name: "merge-region", source_region_id: source, target_region_id: target })
+    yield* awaitMerged(source)
+    yield* printRegion(target)
+  })
+).pipe(
+  Command.withDescription("Merge a region into its neighbour, and wait for it"),
+  Command.withExamples([{ command: "ctl merge 8 2", description: "Region 2 takes over the keys of region 8" }])
+)

@@ -1,0 +1,84 @@
+/**
+ * Merges a small, quiet region into a neighbour. Three rules keep merges and splits from following each other:
+ *
+ * - Together the two are no larger than the regions that a split by size makes, on any of their stores.
+ * - Together they have less than half the load of a hot region. A split by load needs twice that of a hot region.
+ * - Neither was split within `splitMergeIntervalMs`. After its start the scheduler does not know when, and waits as long.
+ *
+ * Source: PD `MergeChecker`.
+ */
+import { abilitiesOf } from "../cluster/abilities.ts"
+import type { ClusterView } from "../cluster/ClusterView.ts"
+import { loadOf } from "../cluster/load.ts"
+import { peerOnStore, type RegionInfo } from "../cluster/RegionInfo.ts"
+import { whyNotReplicaTarget } from "../filters.ts"
+import { type Decision, nothing, Priority } from "../operators/Operator.ts"
+import { planMerge, whyNoMerges } from "../operators/planMerge.ts"
+import type { SchedulerConfig } from "../SchedulerConfig.ts"
+import { checkRegion } from "./index.ts"
+
+export const isMergeEnabled = (config: SchedulerConfig): boolean =>
+  config.mergeScheduleLimit > 0 && config.maxMergeRegionBytes > 0 && config.maxMergeRegionKeys > 0
+
+/** Why no region is merged now. */
+export const whyNotMerging = (view: ClusterView): string | undefined => {
+  if (!isMergeEnabled(view.config)) return "merges are turned off"
+  if (view.runningCount("merge") >= view.config.mergeScheduleLimit) return "merge-schedule-limit is reached"
+  return whyNoMerges(view)
+}
+
+/** The reason for a region that is too large, which most regions are. */
+export const notSmall = "no region is small enough"
+
+export const checkMerge = (view: ClusterView, source: RegionInfo): Decision => {
+  const { maxMergeRegionBytes, maxMergeRegionKeys } = view.config
+  if (source.approximateBytes > maxMergeRegionBytes || source.approximateKeys > maxMergeRegionKeys)
+    return nothing(notSmall)
+  const refusal = whyNotMerging(view) ?? whyNotSettled(view, source)
+  if (refusal !== undefined) return nothing(refusal)
+  const targets = view
+    .neighboursOf(source)
+    .toSorted(
+      (a, b) => newStores(source, a).length - newStores(source, b).length || a.approximateBytes - b.approximateBytes
+    )
+  let decision = nothing(`region ${source.meta.id} has no neighbour`)
+  for (const target of targets) {
+    const unfit = whyNotSettled(view, target) ?? whyNotTogether(view, source, target)
+    if (unfit !== undefined) decision = nothing(unfit)
+    else decision = planMerge(view, source, target, { desc: "merge-region", kind: "merge", priority: Priority.low })
+    if (decision._tag === "Plan") break
+  }
+  return decision
+}
+
+const whyNotSettled = (view: ClusterView, region: RegionInfo): string | undefined => {
+  const { id } = region.meta
+  if (view.nowMs - region.splitMs < view.config.splitMergeIntervalMs) {
+    return `region ${id} waits for split-merge-interval, after a split or the scheduler's start`
+  }
+  if (region.loadSeconds === 0) return `region ${id} has not reported its load`
+  return checkRegion(view, region)._tag === "Plan" ? `the replicas of region ${id} must be changed first` : undefined
+}
+
+/** The stores that would receive a replica of the source. */
+const newStores = (source: RegionInfo, target: RegionInfo): ReadonlyArray<number> =>
+  target.meta.peers.map(({ storeId }) => storeId).filter((storeId) => peerOnStore(source.meta, storeId) === undefined)
+
+const whyNotTogether = (view: ClusterView, source: RegionInfo, target: RegionInfo): string | undefined => {
+  const both = `regions ${source.meta.id} and ${target.meta.id}`
+  if (loadOf(source) + loadOf(target) >= view.config.hotRegionKeyRate / 2) return `${both} have too much traffic`
+  for (const { storeId } of target.meta.peers) {
+    const store = view.store(storeId)
+    const limits = store && abilitiesOf(store)
+    if (store === undefined || limits === undefined) return `store ${storeId} has not reported the size of its regions`
+    if (
+      source.approximateBytes + target.approximateBytes > limits.regionSplitBytes ||
+      source.approximateKeys + target.approximateKeys > limits.regionSplitKeys
+    ) {
+      return `${both} are too large for one region`
+    }
+    const unable = peerOnStore(source.meta, storeId) === undefined ? whyNotReplicaTarget(view, store) : undefined
+    if (unable !== undefined) return `store ${storeId} ${unable}`
+  }
+  return undefined
+}

@@ -1,0 +1,36 @@
+/**
+ * The load of a region: keys read and written per second, averaged over its last heartbeats. The leader's store bears all of it,
+ * and the other replicas bear the writes.
+ */
+import type { pdpb } from "@reefkv/wire"
+import type { SchedulerConfig } from "../SchedulerConfig.ts"
+
+export interface RegionLoad {
+  /** Whole numbers, so that the sums per store stay exact. */
+  readonly readLoad: number
+  readonly writeLoad: number
+  /** The time over which they are averaged; 0 if they are not known. */
+  readonly loadSeconds: number
+}
+
+export const unknownLoad: RegionLoad = { readLoad: 0, writeLoad: 0, loadSeconds: 0 }
+
+/** The weight of all earlier heartbeats against a new one. */
+const loadSecondsMax = 6
+/** Intervals are whole seconds, so a shorter time gives no usable rate. A short burst must not move a region either. */
+const loadSecondsMin = 3
+
+export const loadAfter = (before: RegionLoad, heartbeat: pdpb.RegionHeartbeatRequest, seconds: number): RegionLoad => {
+  const total = before.loadSeconds + seconds
+  if (total === 0) return unknownLoad
+  return {
+    readLoad: Math.floor((before.readLoad * before.loadSeconds + heartbeat.keysRead) / total),
+    writeLoad: Math.floor((before.writeLoad * before.loadSeconds + heartbeat.keysWritten) / total),
+    loadSeconds: Math.min(total, loadSecondsMax)
+  }
+}
+
+export const loadOf = (region: RegionLoad): number => region.readLoad + region.writeLoad
+export const isLoadKnown = (region: RegionLoad): boolean => region.loadSeconds >= loadSecondsMin
+export const isHot = (region: RegionLoad, config: SchedulerConfig): boolean =>
+  isLoadKnown(region) && loadOf(region) >= config.hotRegionKeyRate
