@@ -1,7 +1,7 @@
 /**
  * The raw and the transactional client, over the same connections.
  *
- * With API version V2 each has keys of its own. With V1 both would write into the same regions in different forms: a raw scan
+ * With API versions dual and V2 each has keys of its own. With V1 both would write into the same regions in different forms: a raw scan
  * would return the records of transactions, and a raw range delete would destroy them. So the first use decides which of the two
  * can be used.
  */
@@ -36,7 +36,8 @@ export const makeClients = Effect.fnUntraced(function* (
   /** A transaction began after a raw call, when the version was not known yet. */
   let mixedEarly = false
   const { search } = parts
-  const sharesRegions = (): boolean => (search === undefined ? parts.sharesRegions : (search.found() ?? "V2") !== "V2")
+  const sharesRegions = (): boolean =>
+    search === undefined ? parts.sharesRegions : search.found() === "V1" || search.found() === "V1TTL"
   const routing = yield* makeRouting({
     ...parts,
     codec: parts.rawCodec,

@@ -4,7 +4,7 @@ import type { ApiVersion } from "@reefkv/wire"
 import { Clock, Effect, Layer, type Scope } from "effect"
 import { invalidArgument, KvError } from "./KvError.ts"
 import { askApiVersion } from "./keyForm/askApiVersion.ts"
-import { type KeyForm, keyspaceForm, plainForm } from "./keyForm/KeyForm.ts"
+import { type KeyForm, keyspaceForm } from "./keyForm/KeyForm.ts"
 import { searchedForm } from "./keyForm/searchedForm.ts"
 import { type ClientsAndRaw, contextOf, makeClients, withRawMembers } from "./makeClients.ts"
 import { monotonicMs } from "./monotonicMs.ts"
@@ -38,7 +38,7 @@ export interface NetworkClientOptions extends Partial<ClientOptions> {
    */
   readonly connectTimeoutMs?: number
   /**
-   * `V1` (also for V1 with TTL) or `V2`. Default: what the stores say at the first call; `V1` for stores of TiKV, which do not
+   * `V1` (also for V1 with TTL, and for dual) or `V2`. Default: what the stores say at the first call; `V1` for stores of TiKV, which do not
    * say it. With V2 the client uses one keyspace, `DEFAULT` unless `keyspace` names another one.
    */
   readonly apiVersion?: "V1" | "V2"
@@ -151,7 +151,7 @@ const keyForm = Effect.fnUntraced(function* (
   if (apiVersion === "V2" || keyspace !== undefined) {
     return yield* keyspaceForm(pd, monotonicMs(yield* Clock.Clock) + timeoutMs, keyspace)
   }
-  return apiVersion === undefined ? yield* searchedForm(pd, keepsProcess) : plainForm(pd)
+  return yield* searchedForm(pd, keepsProcess, apiVersion === "V1")
 })
 
 /**

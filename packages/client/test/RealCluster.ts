@@ -45,12 +45,18 @@ export const makeRealScheduler = Effect.fnUntraced(function* (clusterId?: Cluste
 
 export const startRealStore = Effect.fnUntraced(function* (
   address: string,
-  { apiVersion = "V1TTL" }: { readonly apiVersion?: ApiVersion }
+  { apiVersion, store: config }: { readonly apiVersion?: ApiVersion; readonly store?: Partial<StoreConfig> }
 ) {
   const scope = yield* Scope.fork(yield* Effect.scope)
   const disk = new MemoryDisk()
   const store = yield* Layer.buildWithScope(
-    storeServerLayer({ host: "127.0.0.1", port: 0, store: quick, gracefulShutdownMs: 0, apiVersion }).pipe(
+    storeServerLayer({
+      host: "127.0.0.1",
+      port: 0,
+      store: { ...quick, ...config },
+      gracefulShutdownMs: 0,
+      apiVersion
+    }).pipe(
       Layer.provide(GrpcSchedulerClient.layer({ endpoints: [address] })),
       Layer.provide(Layer.merge(MemoryEngine.layer({ disk }), MemoryRaftLog.layer({ disk })))
     ),
@@ -62,7 +68,11 @@ export const startRealStore = Effect.fnUntraced(function* (
 /** Returns when the first region has a replica on each store (at most three). */
 export const makeRealCluster = Effect.fnUntraced(function* (
   storeCount: number,
-  options: { readonly apiVersion?: ApiVersion; readonly clusterId?: ClusterId } = {}
+  options: {
+    readonly apiVersion?: ApiVersion
+    readonly store?: Partial<StoreConfig>
+    readonly clusterId?: ClusterId
+  } = {}
 ) {
   const { address, scheduler } = yield* makeRealScheduler(options.clusterId)
   const stores: Array<RealCluster["stores"][number]> = []

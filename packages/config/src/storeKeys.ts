@@ -32,9 +32,9 @@ export const storeKeys = {
       "Memory for the caches and tables of the storage engine. The process needs about 120 MB besides, and more while it is busy."
     ),
     apiVersion: choice(
-      ["v1", "v1ttl", "v2"],
-      "v1ttl",
-      "The TiKV API version: v1ttl has TTLs, v1 has transactions, v2 has both."
+      ["auto", "dual", "v1", "v1ttl", "v2"],
+      "auto",
+      "What the store serves, fixed at its first start. dual: raw keys with TTLs, and transactions. As in TiKV, v1ttl has only the former, v1 one kind without TTLs, v2 both in keyspaces. auto: that of the directory, else of the cluster, else dual."
     ),
     ttlCheckPollIntervalMs: durationMs(
       600_000,

@@ -41,7 +41,7 @@ export { StoreDurations } from "./raftstore/contract/StoreDurations.ts"
 export { type StoreEvent, type StoreEventSink, StoreEvents } from "./raftstore/contract/StoreEvent.ts"
 export { Transport, TransportError, type TransportService } from "./raftstore/contract/Transport.ts"
 export { admitStore, peekIdent } from "./raftstore/disk/admit.ts"
-export { BootstrapError, putPreparedStore } from "./raftstore/disk/bootstrap.ts"
+export { BootstrapError, putPreparedStore, retryUnavailable } from "./raftstore/disk/bootstrap.ts"
 export { answersWithin } from "./raftstore/disk/startAlone.ts"
 export { layerRouter, StoreHandle } from "./raftstore/loop/routerLive.ts"
 export {

@@ -151,6 +151,7 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
         const settings = yield* Effect.option(askStore(store, "/config", formats.StoreSettings, STATUS_ANSWER_MS))
         if (Option.isNone(settings)) continue
         const { "api-version": version, "enable-ttl": hasTtl } = settings.value.storage
+        if (settings.value.storage.dual === true) return "DUAL" satisfies ApiVersion
         return (version === 2 ? "V2" : hasTtl === true ? "V1TTL" : "V1") satisfies ApiVersion
       }
       return undefined

@@ -71,7 +71,11 @@ export const Schedulers = Schema.Array(
 export const Settings = Schema.Record(Schema.String, Schema.Unknown)
 /** The part of a store's `GET /config` that is used. */
 export const StoreSettings = Schema.Struct({
-  storage: Schema.Struct({ "api-version": Schema.Number, "enable-ttl": Schema.optional(Schema.Boolean) })
+  storage: Schema.Struct({
+    "api-version": Schema.Number,
+    "enable-ttl": Schema.optional(Schema.Boolean),
+    dual: Schema.optional(Schema.Boolean)
+  })
 })
 export const Keyspace = Schema.Struct({ id: Schema.Number, name: Schema.String })
 export const Keyspaces = Schema.Struct({ keyspaces: Schema.Array(Keyspace) })

@@ -21,6 +21,8 @@ export interface Call {
   readonly path: string
   /** The address of the client, for log messages. */
   readonly peer: string
+  /** The same object for all calls of one connection. */
+  readonly connection?: object
   /** The common name in the client's certificate, if it has one that the CA has signed. */
   readonly certificateName: string | undefined
   /** The first text value of a request header, by its lower-case name. */

@@ -163,11 +163,13 @@ const isGrpc = (headers: HeaderList): boolean => {
   return type === "application/grpc" || type.startsWith("application/grpc+") || type.startsWith("application/grpc;")
 }
 
-const callOf = (path: string, headers: HeaderList, { address, certificateName }: Peer): Call => {
+const callOf = (path: string, headers: HeaderList, peer: Peer): Call => {
+  const { address, certificateName } = peer
   const timeoutMs = timeoutOf(valueOf(headers, "grpc-timeout"))
   return {
     path,
     peer: address,
+    connection: peer,
     certificateName,
     metadata: (name) => valueOf(headers, name),
     deadlineEpochMs: timeoutMs === undefined ? undefined : Date.now() + timeoutMs

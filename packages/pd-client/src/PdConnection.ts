@@ -10,7 +10,7 @@
  * If a search finds only followers that name a leader which does not answer, calls go through one that can reach it.
  */
 import { GrpcCode, GrpcError, isDenial } from "@reefkv/grpc"
-import { type ClusterId, pdpb, services } from "@reefkv/wire"
+import { type ClusterId, OWN_CALLER_ID, pdpb, services } from "@reefkv/wire"
 import { Clock, Deferred, Effect, Exit, FiberSet, Scope } from "effect"
 import { addressOf, isAddress } from "./address.ts"
 import { endingWith, type PdChannel, throughFollower } from "./leaderChannel.ts"
@@ -140,7 +140,7 @@ export const makePdConnection = Effect.fnUntraced(function* (
     const leader: PdLeader = {
       channel: endingWith(way, Deferred.await(replaced), () => members.hasSeveral),
       clusterId,
-      header: pdpb.RequestHeader.create({ clusterId }),
+      header: pdpb.RequestHeader.create({ clusterId, callerId: OWN_CALLER_ID }),
       replaced: Deferred.await(replaced)
     }
     current = leader

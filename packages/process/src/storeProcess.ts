@@ -13,7 +13,9 @@ import { version } from "./version.ts"
 
 export type StoreValues = Values<typeof storeKeys>
 
-const apiVersions: Readonly<Record<StoreValues["storage"]["apiVersion"], ApiVersion>> = {
+const apiVersions: Readonly<Record<StoreValues["storage"]["apiVersion"], ApiVersion | undefined>> = {
+  auto: undefined,
+  dual: "DUAL",
   v1: "V1",
   v1ttl: "V1TTL",
   v2: "V2"

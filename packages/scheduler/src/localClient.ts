@@ -16,6 +16,7 @@ export interface LocalRegionWithLeader {
 export interface LocalSchedulerClient {
   readonly clusterId: Effect.Effect<ClusterId, SchedulerError>
   readonly isBootstrapped: Effect.Effect<boolean, SchedulerError>
+  readonly servesDual?: Effect.Effect<boolean>
   bootstrap(store: metapb.Store, region: metapb.Region): Effect.Effect<void, SchedulerError>
   readonly allocId: Effect.Effect<number, SchedulerError>
   readonly timestamp: Effect.Effect<bigint, SchedulerError>
@@ -63,6 +64,7 @@ export const makeLocalClient = (
     return {
       clusterId: Effect.succeed(service.clusterId),
       isBootstrapped: service.isBootstrapped,
+      servesDual: Effect.succeed(true),
       bootstrap: (store, region) => service.bootstrap(store, region),
       allocId: service.allocId(1),
       timestamp: Effect.map(service.tso(1), ({ logical, physical }) => composeTimestamp(physical, logical)),

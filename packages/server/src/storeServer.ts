@@ -46,6 +46,7 @@ import { readiness } from "./monitoring/readiness.ts"
 import type { HttpHandler } from "./port/HttpServer.ts"
 import { formatAddress, listen } from "./port/OnePort.ts"
 import { routesHandler } from "./port/Routes.ts"
+import { apiVersionOf } from "./store/chooseApiVersion.ts"
 import { connectByAddress, deadlockBinding, makeDeadlockLink } from "./store/deadlock/index.ts"
 import { withMoves } from "./store/schedulerClient/withMoves.ts"
 import { makeStatusServer, statusRoutes } from "./store/status/statusServer.ts"
@@ -81,8 +82,11 @@ export interface StoreServerOptions {
   readonly nodeAddress?: string | undefined
   /** The version of the program, for operators. It has no effect. */
   readonly release?: string
-  /** Fixed for the life of a data directory: it decides what is stored. */
-  readonly apiVersion?: ApiVersion
+  /**
+   * Fixed for the life of a data directory: it decides what is stored. Default: that of the directory, else that of the cluster,
+   * else DUAL (V1TTL on an engine without raw families).
+   */
+  readonly apiVersion?: ApiVersion | undefined
   readonly store?: StoreConfig
   readonly storage?: StorageSettings
   /** Gets the spans of requests that clients trace. */
@@ -149,7 +153,6 @@ const makeStoreServer = Effect.fnUntraced(function* (
   openEngines: OpenEngines
 ): Effect.fn.Return<Context.Context<StoreServer | Router | Store>, StoreServerError, SchedulerClient | Scope.Scope> {
   const config = options.store ?? defaultStoreConfig
-  const apiVersion = options.apiVersion ?? "V1TTL"
   const clock = yield* Clock.Clock
   const startSeconds = Math.floor(clock.currentTimeMillisUnsafe() / 1000)
 
@@ -199,12 +202,15 @@ const makeStoreServer = Effect.fnUntraced(function* (
   let aloneAfterMs = ALONE_AFTER_MS
   const engines = yield* openEngines(
     Effect.fnUntraced(function* (peek) {
-      const mayStartAlone = (yield* peekIdent(peek))?.apiVersion === apiVersion
-      if (mayStartAlone && !(yield* answersWithin(scheduler, ALONE_AFTER_MS))) aloneAfterMs = 0
-      else yield* admitStore(peek, scheduler, meta, apiVersion)
+      const stored = (yield* peekIdent(peek))?.apiVersion
+      const wanted = options.apiVersion ?? stored
+      if (stored !== undefined && stored === wanted && !(yield* answersWithin(scheduler, ALONE_AFTER_MS)))
+        aloneAfterMs = 0
+      else yield* admitStore(peek, scheduler, meta, wanted ?? "DUAL")
     })
   )
   const engine = Context.get(engines, Engine)
+  const apiVersion = yield* apiVersionOf(engine, scheduler, options.apiVersion)
   const addresses = yield* makeAddressBook(scheduler, yield* loadAddresses(engine))
   const { clocks, router, storage, store, transport } = yield* assembleStore({
     config,

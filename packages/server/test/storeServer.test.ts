@@ -372,7 +372,7 @@ describe("three stores", () => {
     () =>
       run(
         Effect.gen(function* () {
-          const { at, clusterId, leader, region } = yield* startThree()
+          const { at, clusterId, leader, region } = yield* startThree({ apiVersion: "V1TTL" })
           const context = contextOf(region, leader, clusterId)
           const pairs = ["gone1", "gone2", "kept"].map((key) => kvrpcpb.KvPair.create({ key: bytes(key) }))
           for (const cf of ["default", "lock", "write"]) {

@@ -6,6 +6,7 @@ export interface StorageConfig {
    * - `V1`: plain keys and values.
    * - `V1TTL`: the same for clients, but an expiry is stored behind each value, so TTLs are supported.
    * - `V2`: keys contain a mode byte and a keyspace, values contain flags.
+   * - `DUAL`: the raw keys of `V1TTL` and the transactions of `V1`, in different column families.
    *
    * It decides the format of stored data, so it can never change for a data directory.
    */

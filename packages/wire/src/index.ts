@@ -14,6 +14,7 @@ export { isOverLimit, keyTooLarge, requestTooLarge, valueTooLarge } from "./erro
 export { PERMISSION_DENIED } from "./errors/permissionDenied.ts"
 export * as regionError from "./errors/regionError.ts"
 export { REPLY_TOO_LARGE } from "./errors/replyTooLarge.ts"
+export { versionInRefusal, versionQuestion } from "./errors/versionQuestion.ts"
 export { fingerprint64 } from "./fingerprint64.ts"
 export * as apipb from "./generated/apipb.ts"
 export * as backuppb from "./generated/backuppb.ts"
@@ -66,6 +67,7 @@ export {
 } from "./keys/bytes.ts"
 export {
   type ApiVersion,
+  apiVersions,
   fromRegionBound,
   KEYSPACE_ID_DEFAULT,
   KEYSPACE_ID_MAX,
@@ -131,6 +133,14 @@ export {
 } from "./region.ts"
 export { lockBytes, pairBytes, replyBytes } from "./replyBytes.ts"
 export { requestBytes } from "./requestBytes.ts"
+export {
+  exactRegionId,
+  hasRoundBounds,
+  isRoundedId,
+  OWN_CALLER_ID,
+  roundedBound,
+  roundedRegion
+} from "./roundedRegion.ts"
 export { isMarkBehind, type StoreMark } from "./storeMark.ts"
 export { linesOfFile, TextError, type TextOptions, TextReader, textOfFile } from "./text/TextReader.ts"
 export { terminalJson, terminalLine, terminalText } from "./text/terminalText.ts"

@@ -29,8 +29,10 @@ export const admit = Effect.fnUntraced(function* (
       `its folder "store" belongs to cluster ${ident.clusterId}, "scheduler" to ${clusterId}; ${putBack}`
     )
   }
-  if (ident.apiVersion !== "V1") return ident.apiVersion
-  return yield* refuse("it was written with API version V1, by a store of a cluster; start it with `reefkv store`")
+  if (ident.apiVersion === "V2" || ident.apiVersion === "V1TTL") return ident.apiVersion
+  return yield* refuse(
+    `it was written with API version ${ident.apiVersion}, by a store of a cluster; start it with \`reefkv store\``
+  )
 }, Effect.scoped)
 
 const putBack = "put back the folder that was here, or restore the whole directory from a backup"

@@ -8,7 +8,7 @@
  * transactions of V1 on TiDB's keys too, and a program that relies on it would see other data.
  */
 import { Security } from "@reefkv/grpc"
-import type { ApiVersion } from "@reefkv/wire"
+import { type ApiVersion, makeKeyCodec } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
 import type { KvError } from "../KvError.ts"
 import type { PdClient } from "../pd/PdClient.ts"
@@ -17,7 +17,8 @@ import { type KeyForm, keyspaceForm, plainForm, type VersionSearch } from "./Key
 
 export const searchedForm = Effect.fnUntraced(function* (
   pd: PdClient,
-  keepsProcess: boolean
+  keepsProcess: boolean,
+  isV1: boolean
 ): Effect.fn.Return<KeyForm> {
   // Calls may run in fibers that lack this client's certificates and token.
   const security = yield* Security
@@ -30,7 +31,7 @@ export const searchedForm = Effect.fnUntraced(function* (
   }
   const find = Effect.fnUntraced(function* (deadlineMs: number): Effect.fn.Return<void, KvError> {
     if (found !== undefined) return
-    const version = (yield* askApiVersion({ pd, keepsProcess, deadlineMs, onWait })) ?? "V1"
+    const version = (yield* askApiVersion({ pd, keepsProcess, deadlineMs, isV1, onWait })) ?? "V1"
     waitsFor = undefined
     if (version === "V2") {
       const { context, rawCodec, txnCodec } = yield* keyspaceForm(pd, deadlineMs)
@@ -39,6 +40,7 @@ export const searchedForm = Effect.fnUntraced(function* (
       Object.assign(form.txnCodec, txnCodec)
       Object.assign(form.context, context)
     }
+    if (version === "DUAL") Object.assign(form.txnCodec, makeKeyCodec("DUAL", "txn"))
     found = version
   })
   let failure: KvError | undefined

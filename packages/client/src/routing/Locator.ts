@@ -7,7 +7,15 @@
  *
  * If the scheduler does not answer soon, lookups get the regions that the cache has dropped after an error.
  */
-import { compareBytes, EMPTY, isMemcomparable, type KeyCodec, nextKey, type RegionId } from "@reefkv/wire"
+import {
+  compareBytes,
+  EMPTY,
+  isMemcomparable,
+  type KeyCodec,
+  nextKey,
+  type RegionId,
+  roundedRegion
+} from "@reefkv/wire"
 import { type Clock, Effect, type Fiber, Result } from "effect"
 import { KvError } from "../KvError.ts"
 import type { VersionSearch } from "../keyForm/KeyForm.ts"
@@ -219,8 +227,13 @@ export class Locator {
         if (high.length > 0 || info.region.endKey.length === 0) break
         key = info.region.endKey
       }
-      const startsThere = self.options.cache.locateBefore(bound) === undefined
-      if (startsThere && high.length > 0) yield* self.take([yield* pd.previousRegion(high, deadlineMs)])
+      for (key = high; key.length > 0 && self.options.cache.locateBefore(bound) === undefined; ) {
+        const info = yield* pd.previousRegion(key, deadlineMs)
+        yield* self.take([info])
+        // With API version dual, regions in which no transactional key can be may lie in between.
+        if (info === undefined || codec.api !== "DUAL" || roundedRegion(info.region) !== undefined) return
+        key = info.region.startKey
+      }
     })
   }
 
@@ -231,7 +244,7 @@ export class Locator {
     let refusal: KvError | undefined
     for (const info of found) {
       if (info === undefined || cache.insert(info.region, info.leader) !== undefined) continue
-      if (!isV2 && codec.mode === "raw") continue
+      if (codec.api === "DUAL" || (!isV2 && codec.mode === "raw")) continue
       const { endKey, id, startKey } = info.region
       const plain = [startKey, endKey].find((bound) => bound.length > 0 && !isMemcomparable(bound))
       if (plain !== undefined) refusal ??= cutAtRawKey(id, plain, isV2)

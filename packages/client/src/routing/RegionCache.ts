@@ -10,8 +10,10 @@
 import {
   compareBytes,
   epochOf,
+  exactRegionId,
   findPeer,
   isLearner,
+  isRoundedId,
   type KeyCodec,
   keyInRange,
   kvrpcpb,
@@ -92,7 +94,9 @@ export class RegionCache {
    * Adds a region and returns the cached entry. Returns undefined if a newer region overlaps it, if it has no usable
    * peer, or if it is outside the client's keyspace.
    */
-  insert(region: metapb.Region, leader: metapb.Peer | undefined): CachedRegion | undefined {
+  insert(named: metapb.Region, leader: metapb.Peer | undefined): CachedRegion | undefined {
+    // A dual store answers transactional requests with rounded regions. The codec gives the exact ones the same range.
+    const region = isRoundedId(named.id) ? { ...named, id: exactRegionId(named.id) } : named
     const peer = leaderOf(region, leader)
     if (peer === undefined || region.regionEpoch === undefined) return undefined
     const range = this.rangeOf(region)

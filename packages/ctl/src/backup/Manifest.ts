@@ -6,7 +6,7 @@ import { createHash } from "node:crypto"
 import { readFile } from "node:fs/promises"
 import { join, resolve } from "node:path"
 import { writeWholeFile } from "@reefkv/disk"
-import { textOfFile } from "@reefkv/wire"
+import { apiVersions, textOfFile } from "@reefkv/wire"
 import { Effect, Schema } from "effect"
 import { CtlError } from "../CtlError.ts"
 import { isIntact, onFile, syncFolder } from "./dataFile.ts"
@@ -50,7 +50,7 @@ export type Since = typeof Since.Type
 export const Manifest = Schema.Struct({
   format: Schema.Literal(2),
   cluster: Schema.String,
-  apiVersion: Schema.Literals(["V1", "V1TTL", "V2"]),
+  apiVersion: Schema.Literals(apiVersions),
   keyspace: Schema.optionalKey(Schema.String),
   /** All transactional data is as of this timestamp. */
   timestamp: Schema.String,

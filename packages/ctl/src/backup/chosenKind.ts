@@ -1,21 +1,52 @@
 /** Whether `export` and `import` use raw keys or those of transactions. */
+
 import { EMPTY } from "@reefkv/wire"
-import { Effect } from "effect"
+import { Console, Effect } from "effect"
 import { Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
+import { usualKind } from "../usualKind.ts"
 import type { ClusterData, KindData } from "./clusterData.ts"
+import type { Kind } from "./Manifest.ts"
 
-export const rawFlag = Flag.Boolean("raw").pipe(
-  Flag.withDescription("Raw keys, in a cluster that has both kinds or is empty; default are those of transactions"),
-  Flag.withDefault(false)
-)
+export const kindFlags = {
+  raw: Flag.Boolean("raw").pipe(
+    Flag.withDescription("Raw keys. Default: the kind that the cluster has; with API version v2 those of transactions"),
+    Flag.withDefault(false)
+  ),
+  txn: Flag.Boolean("txn").pipe(Flag.withDescription("Keys of transactions and collections"), Flag.withDefault(false))
+}
+
+export interface KindFlags {
+  readonly raw: boolean
+  readonly txn: boolean
+}
+
+/** Undefined if no flag is given. */
+export const flaggedKind = ({ raw, txn }: KindFlags): Effect.Effect<Kind | undefined, CtlError> =>
+  raw && txn
+    ? Effect.fail(new CtlError({ message: "give --raw or --txn, not both", exitCode: 2 }))
+    : Effect.succeed(raw ? "raw" : txn ? "txn" : undefined)
+
+const guesses = {
+  raw: "raw keys; --txn means those of transactions",
+  txn: "keys of transactions; --raw means raw keys"
+}
+
+const kindInDual = Effect.gen(function* () {
+  const { isGuess, kind } = yield* usualKind
+  if (isGuess) yield* Console.error(`note: these are ${guesses[kind]}`)
+  return kind
+})
 
 export const chosenKind = Effect.fnUntraced(function* (
   { form, kinds, kindsFor, timestamp }: ClusterData,
-  isRaw: boolean
+  flags: KindFlags
 ) {
-  const wanted = kinds.find(({ kind }) => kind === (isRaw ? "raw" : "txn"))
+  const kind = (yield* flaggedKind(flags)) ?? (form.apiVersion === "DUAL" ? yield* kindInDual : "txn")
+  const isRaw = kind === "raw"
+  const wanted = kinds.find((data) => data.kind === kind)
   if (wanted !== undefined) return wanted
+  if (flags.txn) return yield* new CtlError({ message: "--txn: the cluster has raw keys only" })
   const [only] = kinds as readonly [KindData]
   // With API version V1 an empty cluster takes either kind.
   const isEmpty =

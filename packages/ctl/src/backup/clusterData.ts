@@ -197,7 +197,7 @@ export const openCluster = Effect.gen(function* () {
   const cluster: ClusterData = {
     form,
     nowSeconds,
-    kinds: form.apiVersion === "V2" ? [ofTxn, ofRaw] : [isRaw ? ofRaw : ofTxn],
+    kinds: form.apiVersion === "V2" || form.apiVersion === "DUAL" ? [ofTxn, ofRaw] : [isRaw ? ofRaw : ofTxn],
     kindsFor: (wanted) => [ofTxn, ofRaw].filter(({ kind }) => wanted.includes(kind)),
     timestamp: Effect.suspend(() => txn.snapshot().timestamp)
   }

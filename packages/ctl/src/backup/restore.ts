@@ -45,19 +45,19 @@ const targetsOf = Effect.fnUntraced(function* (layers: ReadonlyArray<Layer>, clu
   const { apiVersion } = cluster.form
   if (apiVersion === "V1" && kinds.size > 1) {
     return yield* new CtlError({
-      message: "the backup has raw and transactional keys, which only a cluster with API version V2 keeps apart"
+      message: "the backup has raw and transactional keys, which only a cluster with API version dual or V2 keeps apart"
     })
   }
   if (apiVersion === "V1TTL" && kinds.has("txn")) {
     return yield* new CtlError({
       message:
-        'the backup has transactional keys, and the cluster has only raw ones: start its stores with storage.api-version = "v1" or "v2"'
+        'the backup has transactional keys, and the cluster has only raw ones: start its stores with storage.api-version = "dual", "v1" or "v2"'
     })
   }
   if (apiVersion === "V1" && kinds.has("raw") && layers.some(({ manifest }) => manifest.apiVersion !== "V1")) {
     return yield* new CtlError({
       message:
-        'the backup has raw keys that can expire: start the stores of the cluster with storage.api-version = "v1ttl" or "v2"'
+        'the backup has raw keys that can expire: start the stores of the cluster with storage.api-version = "dual", "v1ttl" or "v2"'
     })
   }
   return cluster.kindsFor([...kinds])

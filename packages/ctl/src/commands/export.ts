@@ -3,7 +3,7 @@ import { syncStandardOutput } from "@reefkv/disk"
 import { EMPTY, prefixEnd, textOf } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
-import { chosenKind, rawFlag } from "../backup/chosenKind.ts"
+import { chosenKind, kindFlags } from "../backup/chosenKind.ts"
 import { openCluster } from "../backup/clusterData.ts"
 import { onFile } from "../backup/dataFile.ts"
 import { CtlError } from "../CtlError.ts"
@@ -25,14 +25,14 @@ export const exportLines = Command.make(
       Flag.withDescription("Only keys with this prefix; not with start or end"),
       Flag.optional
     ),
-    raw: rawFlag
+    ...kindFlags
   },
-  Effect.fnUntraced(function* ({ end, prefix, raw, start }) {
+  Effect.fnUntraced(function* ({ end, prefix, start, ...flags }) {
     if (Option.isSome(prefix) && (Option.isSome(start) || Option.isSome(end))) {
       return yield* new CtlError({ message: "a range is given by prefix or by start and end", exitCode: 2 })
     }
     const cluster = yield* openCluster
-    const data = yield* chosenKind(cluster, raw)
+    const data = yield* chosenKind(cluster, flags)
     const range = Option.isSome(prefix)
       ? { start: prefix.value, end: prefixEnd(prefix.value) }
       : { start: Option.getOrElse(start, () => EMPTY), end: Option.getOrElse(end, () => EMPTY) }
@@ -51,7 +51,13 @@ export const exportLines = Command.make(
     }
     yield* onFile("standard output", async () => syncStandardOutput())
     const rawData = cluster.kinds.find(({ kind }) => kind === "raw")
-    if (isEmpty && data.kind === "txn" && rawData !== undefined && (yield* rawData.pages(range, 0n))?.length) {
+    if (
+      isEmpty &&
+      !flags.txn &&
+      data.kind === "txn" &&
+      rawData !== undefined &&
+      (yield* rawData.pages(range, 0n))?.length
+    ) {
       return yield* new CtlError({ message: "there are only raw keys to export, and none of transactions: add --raw" })
     }
   }, Effect.scoped)

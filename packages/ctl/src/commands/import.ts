@@ -5,7 +5,7 @@ import { hex, type Item, TextError, TextReader } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { Batch } from "../backup/Batch.ts"
-import { chosenKind, rawFlag } from "../backup/chosenKind.ts"
+import { chosenKind, kindFlags } from "../backup/chosenKind.ts"
 import { openCluster } from "../backup/clusterData.ts"
 import { CtlError } from "../CtlError.ts"
 import { parseImportLine } from "../importLine.ts"
@@ -27,15 +27,15 @@ export const importLines = Command.make(
   "import",
   {
     file: Argument.String("file").pipe(Argument.withDescription("/dev/stdin for standard input")),
-    raw: rawFlag,
+    ...kindFlags,
     ignoreUnknown: Flag.Boolean("ignore-unknown").pipe(
       Flag.withDescription("Skip fields other than key, key_hex, value, value_hex and expires_at (seconds since 1970)"),
       Flag.withDefault(false)
     )
   },
-  Effect.fnUntraced(function* ({ file, ignoreUnknown, raw }) {
+  Effect.fnUntraced(function* ({ file, ignoreUnknown, ...flags }) {
     const cluster = yield* openCluster
-    const data = yield* chosenKind(cluster, raw)
+    const data = yield* chosenKind(cluster, flags)
     const canExpire = data.kind === "raw" && cluster.form.apiVersion !== "V1"
     const reader = new TextReader()
     const batch = new Batch()

@@ -1,7 +1,9 @@
 /** `regions`, `region <id>`, `region-for-key <key>`, `split <key…>`. */
+
 import type { RawClientService } from "@reefkv/client"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { flaggedKind, type KindFlags } from "../backup/chosenKind.ts"
 import { findKind } from "../backup/clusterData.ts"
 import { CtlError } from "../CtlError.ts"
 import { client } from "../client.ts"
@@ -12,6 +14,7 @@ import { pdApi, print } from "../root.ts"
 import { table } from "../table.ts"
 import { codecOf, type KeyForm, keyForm } from "../txnKeys.ts"
 import { plural } from "../units.ts"
+import { usualKind } from "../usualKind.ts"
 
 const HEAD = ["ID", "START", "END", "EPOCH", "LEADER", "STORES", "~MIB", "~KEYS"]
 const NUMBERS = new Set(["ID", "~MIB", "~KEYS"])
@@ -141,16 +144,32 @@ export const region = Command.make(
   ({ id }) => printRegion(id)
 ).pipe(Command.withDescription("Show one region"))
 
-/** The keys that `split` and `region-for-key` mean: with API version V2 raw ones. */
-const kindOf = ({ apiVersion }: KeyForm, raw: RawClientService) =>
-  apiVersion === "V1" ? findKind(raw) : Effect.succeed("raw" as const)
+/** The keys that `split` and `region-for-key` mean. */
+const kindOf = Effect.fnUntraced(function* ({ apiVersion }: KeyForm, raw: RawClientService, flags: KindFlags) {
+  const flagged = yield* flaggedKind(flags)
+  if (apiVersion === "DUAL") return flagged ?? (yield* usualKind).kind
+  const kind = apiVersion === "V1" ? yield* findKind(raw) : "raw"
+  if ((flagged ?? kind) === kind) return kind
+  return yield* new CtlError({ message: `--${flagged} needs a cluster with API version dual` })
+})
+
+const kindFlags = {
+  raw: Flag.Boolean("raw").pipe(
+    Flag.withDescription("Raw keys, in a dual cluster; default is the kind that it has"),
+    Flag.withDefault(false)
+  ),
+  txn: Flag.Boolean("txn").pipe(
+    Flag.withDescription("Keys of transactions, in a dual cluster"),
+    Flag.withDefault(false)
+  )
+}
 
 export const regionForKey = Command.make(
   "region-for-key",
-  { key: bytesArgument("key").pipe(Argument.withDescription("Text, escaped text, or hex as 0x…")) },
-  Effect.fnUntraced(function* ({ key }) {
+  { key: bytesArgument("key").pipe(Argument.withDescription("Text, escaped text, or hex as 0x…")), ...kindFlags },
+  Effect.fnUntraced(function* ({ key, ...flags }) {
     const form = yield* keyForm
-    const inBounds = codecOf(form, yield* kindOf(form, yield* client)).encodeRegionKey(key)
+    const inBounds = codecOf(form, yield* kindOf(form, yield* client, flags)).encodeRegionKey(key)
     const found = yield* (yield* pdApi).regionOf(inBounds)
     if (found === null) return yield* new CtlError({ message: `there is no region for ${showBytes(key)}` })
     const silent = yield* silentStores
@@ -161,13 +180,14 @@ export const regionForKey = Command.make(
 export const split = Command.make(
   "split",
   {
-    keys: bytesArgument("key").pipe(Argument.withDescription("The start keys of the new regions"), Argument.atLeast(1))
+    keys: bytesArgument("key").pipe(Argument.withDescription("The start keys of the new regions"), Argument.atLeast(1)),
+    ...kindFlags
   },
-  Effect.fnUntraced(function* ({ keys }) {
+  Effect.fnUntraced(function* ({ keys, ...flags }) {
     const raw = yield* client
     const form = yield* keyForm
     // With API version V1 the raw client splits at any bytes, and transactions find no region whose bounds have another form.
-    const isTxn = (yield* kindOf(form, raw)) === "txn"
+    const isTxn = (yield* kindOf(form, raw, flags)) === "txn"
     const made = yield* raw.splitRegions(isTxn ? keys.map(codecOf(form, "txn").encodeRegionKey) : keys)
     const shown = made.map(
       ({ end, epoch, id, leader, peers, start }): Shown => ({

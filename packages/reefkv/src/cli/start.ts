@@ -2,9 +2,11 @@
  * `reefkv start`: a scheduler and stores in one process, for development and CI. `reefkv start -- go test ./...` starts them
  * for one command and ends with its exit code.
  */
+
 import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { txnFirstLabel } from "@reefkv/ctl"
 import {
   addressOf,
   type EventLine,
@@ -58,9 +60,11 @@ const flags = {
     Flag.withDescription("Default: sqlite with --data, otherwise memory"),
     Flag.optional
   ),
-  apiVersion: Flag.Literals("api-version", ["v1", "v1ttl", "v2"]).pipe(
-    Flag.withDescription("As for TiKV: v1 and v2 have transactions, v1ttl and v2 raw keys that expire"),
-    Flag.withDefault("v1")
+  apiVersion: Flag.Literals("api-version", ["auto", "dual", "v1", "v1ttl", "v2"]).pipe(
+    Flag.withDescription(
+      "dual has transactions and raw keys that expire; the others are TiKV's. auto: that of --data, else dual"
+    ),
+    Flag.withDefault("auto")
   ),
   verbose: Flag.Boolean("verbose").pipe(Flag.withDescription("Print what happens"), Flag.withDefault(false))
 }
@@ -121,7 +125,10 @@ export const start = Command.make("start", flags, (input) =>
         engine,
         // The engine in memory uses no directory.
         directory: Option.isSome(data) ? data.value : engine === "memory" ? "memory" : yield* temporaryDirectory,
-        storeFlags: { "storage.api-version": apiVersion },
+        storeFlags: {
+          "storage.api-version": apiVersion,
+          "server.labels": `${txnFirstLabel.key}=${txnFirstLabel.value}`
+        },
         dashboardFiles: files,
         onStoreEvent: (event) => print(storeEventLine(event)),
         onSchedulerEvent: (event) => print(schedulerEventLine(event))

@@ -82,6 +82,18 @@ export const whyNotAtAddress = (cluster: Cluster, store: metapb.Store): Schedule
   )
 }
 
+/** Stores of older releases name no version, and would misread the data of a dual cluster. */
+export const whyNotVersion = (cluster: Cluster, store: metapb.Store): SchedulerError | undefined => {
+  if (cluster.stores.length === 0) return undefined
+  const served = cluster.stores.find(({ meta }) => meta.apiVersion !== "")?.meta.apiVersion ?? ""
+  if ((served === "DUAL") === (store.apiVersion === "DUAL")) return undefined
+  const own = store.apiVersion === "" ? "is of a release that does not know it" : `has ${store.apiVersion}`
+  return schedulerError(
+    "refused",
+    `the cluster has ${served === "" ? "another API version" : `API version ${served}`}, and store ${store.id} ${own}: start the newest program with an empty directory and without --storage.api-version`
+  )
+}
+
 export const findRival = (
   cluster: Cluster,
   store: metapb.Store,

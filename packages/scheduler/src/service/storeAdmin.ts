@@ -29,7 +29,8 @@ import {
   whyNotAtAddress,
   whyNotGiveUp,
   whyNotHeartbeat,
-  whyNotRun
+  whyNotRun,
+  whyNotVersion
 } from "./registration.ts"
 import { labelsAtStart } from "./storeLabels.ts"
 
@@ -123,8 +124,8 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
         pdpb.ErrorType.STORE_TOMBSTONE
       )
     }
-    const tooOld = whyTooOld(cluster, store)
-    if (tooOld !== undefined) return yield* tooOld
+    const unfit = whyNotVersion(cluster, store) ?? whyTooOld(cluster, store)
+    if (unfit !== undefined) return yield* unfit
     const isAlive = (one: StoreInfo) => livenessOf(one, parts.nowMs(), parts.config()) === "alive"
     const old = store.run?.isProbe === true ? undefined : predecessorOf(cluster, store)
     if (old !== undefined) {

@@ -38,7 +38,11 @@ export type ConnectKeys = (cluster: {
 const valueCharsMax = 4_096
 
 const Config = Schema.Struct({
-  storage: Schema.Struct({ "api-version": Schema.Number, "enable-ttl": Schema.Boolean })
+  storage: Schema.Struct({
+    "api-version": Schema.Number,
+    "enable-ttl": Schema.Boolean,
+    dual: Schema.optionalKey(Schema.Boolean)
+  })
 })
 
 /** All stores of a cluster have the same one; the first that answers is asked. */
@@ -48,6 +52,7 @@ const apiVersionOf = Effect.fnUntraced(function* (scheduler: SchedulerServiceSha
     const config = yield* storeJson(store.statusAddress, "/config", Config)
     if (config === undefined) continue
     const { "api-version": version, "enable-ttl": hasTtl } = config.storage
+    if (config.storage.dual === true) return "DUAL"
     return version === 2 ? "V2" : hasTtl ? "V1TTL" : "V1"
   }
   return yield* refuse(503, "no store answers on its status address: start one, or wait until it is ready")

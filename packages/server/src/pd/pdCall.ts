@@ -7,7 +7,7 @@
  * failure, and also an error of type OK.
  */
 
-import { type Binding, GrpcCode, type Outbound, unary } from "@reefkv/grpc"
+import { type Binding, type Call, GrpcCode, type Outbound, unary } from "@reefkv/grpc"
 import { SchedulerError, type SchedulerServiceShape, schedulerError } from "@reefkv/scheduler"
 import { type MemberId, type Method, pdpb } from "@reefkv/wire"
 import { Cause, Effect, Exit, type Fiber, FiberSet, type Scope } from "effect"
@@ -126,15 +126,15 @@ export const answerWith = <Response extends WithResponseHeader>(
 export const pdUnary = <Request extends WithRequestHeader, Response extends WithResponseHeader>(
   pd: PdContext,
   method: UnaryMethod<Request, Response>,
-  handler: (request: Request) => Effect.Effect<Body<Response>, SchedulerError>
+  handler: (request: Request, call: Call) => Effect.Effect<Body<Response>, SchedulerError>
 ): Binding =>
-  unary(method, (request, reply) => {
+  unary(method, (request, reply, call) => {
     const mismatch = clusterMismatch(pd, request.header)
     if (mismatch !== undefined) {
       reply.fail(GrpcCode.failedPrecondition, mismatch)
       return
     }
-    return answerWith(pd, method.response.create, reply, handler(request))
+    return answerWith(pd, method.response.create, reply, handler(request, call))
   })
 
 /** A unary PD method without the check, for calls that a client makes before it knows the cluster id. */

@@ -5,11 +5,12 @@
  * client closes the stream.
  */
 
-import { type Binding, bidi } from "@reefkv/grpc"
+import { type Binding, bidi, type Call } from "@reefkv/grpc"
 import { pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { checkPdRequest, orderedStream } from "./OrderedStream.ts"
 import { errorHeader, okHeader, type PdContext } from "./pdCall.ts"
+import { lookupsFor } from "./regionLookups.ts"
 
 /** The most requests that are answered in one batch. */
 const QUERY_BATCH_MAX = 16
@@ -17,19 +18,21 @@ const QUERY_BATCH_MAX = 16
 export const QUERY_ITEMS_MAX = 65_536
 
 export const queryRegionBinding = (pd: PdContext): Binding => {
-  const answerOne = (request: pdpb.QueryRegionRequest) =>
-    pd.scheduler.queryRegion(request).pipe(
-      Effect.map((found) => {
-        assertLength("keys", found.keyIdMap.length, request.keys.length)
-        assertLength("prev_keys", found.prevKeyIdMap.length, request.prevKeys.length)
-        return pdpb.QueryRegionResponse.create({ header: okHeader(pd), ...found })
-      }),
-      Effect.catchIf(
-        (error) => error.reason !== "unavailable",
-        (error) => Effect.succeed(pdpb.QueryRegionResponse.create({ header: errorHeader(pd, error) }))
+  const answerOne = (request: pdpb.QueryRegionRequest, call: Call) =>
+    lookupsFor(pd.scheduler, call, request.header, [...request.keys, ...request.prevKeys], request.ids)
+      .queryRegion(request)
+      .pipe(
+        Effect.map((found) => {
+          assertLength("keys", found.keyIdMap.length, request.keys.length)
+          assertLength("prev_keys", found.prevKeyIdMap.length, request.prevKeys.length)
+          return pdpb.QueryRegionResponse.create({ header: okHeader(pd), ...found })
+        }),
+        Effect.catchIf(
+          (error) => error.reason !== "unavailable",
+          (error) => Effect.succeed(pdpb.QueryRegionResponse.create({ header: errorHeader(pd, error) }))
+        )
       )
-    )
-  return bidi(services.PD.methods.QueryRegion, (sink, flow) =>
+  return bidi(services.PD.methods.QueryRegion, (sink, flow, call) =>
     orderedStream<pdpb.QueryRegionRequest, pdpb.QueryRegionResponse>(
       pd,
       {
@@ -40,7 +43,7 @@ export const queryRegionBinding = (pd: PdContext): Binding => {
             : `a query of ${items} regions exceeds the limit of ${QUERY_ITEMS_MAX}`
         }),
         batchSize: (waiting) => Math.min(waiting.length, QUERY_BATCH_MAX),
-        answer: (batch) => Effect.forEach(batch, answerOne)
+        answer: (batch) => Effect.forEach(batch, (request) => answerOne(request, call))
       },
       sink,
       flow

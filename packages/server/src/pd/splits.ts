@@ -2,7 +2,7 @@
 
 import type { Binding } from "@reefkv/grpc"
 import { type OperatorState, schedulerError } from "@reefkv/scheduler"
-import { pdpb, type RegionId, services } from "@reefkv/wire"
+import { exactRegionId, pdpb, type RegionId, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type PdContext, pdUnary, required } from "./pdCall.ts"
 
@@ -18,7 +18,7 @@ const utf8 = new TextEncoder()
 
 /** New clients send a list of regions, old ones a single region. */
 const regionsToScatter = (request: pdpb.ScatterRegionRequest): ReadonlyArray<RegionId> =>
-  request.regionsId.length > 0 ? request.regionsId : [request.regionId]
+  (request.regionsId.length > 0 ? request.regionsId : [request.regionId]).map(exactRegionId)
 
 export const splitBindings = (pd: PdContext): ReadonlyArray<Binding> => {
   const { scheduler } = pd
@@ -72,7 +72,7 @@ export const splitBindings = (pd: PdContext): ReadonlyArray<Binding> => {
       })
     ),
     pdUnary(pd, methods.GetOperator, (request) =>
-      Effect.map(scheduler.getOperator(request.regionId), (operator) => ({
+      Effect.map(scheduler.getOperator(exactRegionId(request.regionId)), (operator) => ({
         regionId: operator.regionId,
         desc: utf8.encode(operator.desc),
         status: statusOf[operator.state],

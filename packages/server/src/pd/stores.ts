@@ -26,7 +26,7 @@ export const storeBindings = (pd: PdContext): ReadonlyArray<Binding> => {
       })
     ),
     pdUnary(pd, methods.IsBootstrapped, () =>
-      Effect.map(scheduler.isBootstrapped, (bootstrapped) => ({ bootstrapped }))
+      Effect.map(scheduler.isBootstrapped, (bootstrapped) => ({ bootstrapped, servesDual: true }))
     ),
     pdUnary(pd, methods.AllocID, (request) => {
       // Old stores do not set the field and need one id.

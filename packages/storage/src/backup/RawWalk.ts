@@ -1,6 +1,8 @@
 /** Reads the raw keys of a range into a block of a backup. Expired ones are left out. */
+
 import type { ReadView } from "@reefkv/engine"
 import { decodeRawValue, EMPTY, ItemsWriter, isExpired, type KeyRange, nextKey } from "@reefkv/wire"
+import { usualFamily } from "../raw/checks.ts"
 import { fromStoredKey } from "../raw/entries.ts"
 import type { Walk } from "../region/Walk.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
@@ -31,7 +33,7 @@ export class RawWalk implements Walk {
     const { apiVersion, items, nowSeconds, options } = this
     let seen = 0
     let last: Uint8Array | undefined
-    view.scan("default", { start: this.start, end: this.end, limit: entries }, (key, stored) => {
+    view.scan(usualFamily(apiVersion), { start: this.start, end: this.end, limit: entries }, (key, stored) => {
       seen++
       if (items.bytes >= options.bytes) {
         this.next = fromStoredKey(apiVersion, key)

@@ -32,12 +32,13 @@ import {
   type WriteTrace
 } from "@reefkv/core"
 import type { EngineService } from "@reefkv/engine"
-import type { errorpb } from "@reefkv/wire"
+import { type errorpb, isRoundedId } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
 import { ChangeFeed } from "../feed/ChangeFeed.ts"
 import { KnownExpiries } from "../gc/KnownExpiries.ts"
 import { TxnMemory } from "../mvcc/TxnMemory.ts"
 import { onEveryChange } from "../region/onEveryChange.ts"
+import { exactBoundsError, isRawRequest, needsExactBounds, roundedError, withExactId } from "../region/roundedBounds.ts"
 import { type Fork, fiberFailure, SlicedReads } from "../region/SlicedReads.ts"
 import type { StorageClocks, StorageConfig } from "../StorageConfig.ts"
 import { type NewestNow, newestNow } from "../txn/newestNow.ts"
@@ -173,12 +174,14 @@ export class Runner {
   /** `deadlineMs` as in RequestHeader: monotonic, 0 for the store's own limit. `done` must not throw. */
   run<Request extends CommandRequest, Response>(
     command: Command<Request, Response>,
-    request: Request,
+    asked: Request,
     deadlineMs: number,
     answer: (response: Response) => void,
     /** For the writes of a request that is traced. */
     trace?: WriteTrace
   ): void {
+    const isRounded = isRoundedId(asked.context?.regionId ?? 0) && this.config.apiVersion === "DUAL"
+    const request = isRounded ? withExactId(asked) : asked
     const done =
       command.shape !== undefined && this.steps.listening ? this.watched(command.shape, request, answer) : answer
     const plan = command.plan(request, this.env)
@@ -191,9 +194,18 @@ export class Runner {
     const header = trace === undefined ? plain : { ...plain, trace }
     const isStale = request.context?.staleRead ?? false
     const replicaRead = isStale || (request.context?.replicaRead ?? false)
-    const refuse = (error: errorpb.Error): void => done(command.regionError(error))
     // As in TiKV, a client can ask for the reserve of the disk, for writes that lead to more space.
     const isAllowedOnFullDisk = (request.context?.diskFullOpt ?? 0) !== 0
+    const refuse = (error: errorpb.Error): void => {
+      if (this.config.apiVersion !== "DUAL") done(command.regionError(error))
+      else if (!isRawRequest(command, request)) done(command.regionError(roundedError(error)))
+      else if (!isRounded || error.keyNotInRegion === undefined) done(command.regionError(error))
+      else done(command.regionError(exactBoundsError(this.env, header.regionId)))
+    }
+    if (isRounded && isRawRequest(command, request) && needsExactBounds(plan)) {
+      refuse(exactBoundsError(this.env, header.regionId))
+      return
+    }
     switch (plan.type) {
       case "read": {
         const { keys, readTs } = plan

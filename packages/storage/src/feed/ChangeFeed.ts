@@ -199,7 +199,8 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
 
   private refusalOf({ kvApi }: cdcpb.ChangeDataRequest): cdcpb.Error | undefined {
     const refuse = (requiredVersion: string) => cdcpb.Error.create({ compatibility: { requiredVersion } })
-    if (this.parts.config.apiVersion === "V1TTL") return refuse("storage.api-version v1 or v2, which have transactions")
+    if (this.parts.config.apiVersion === "V1TTL")
+      return refuse("storage.api-version dual, v1 or v2, which have transactions")
     if (kvApi === cdcpb.ChangeDataRequest_KvAPI.RawKV) return refuse("a store with a change feed of raw keys")
     if (this.stats().registrations < registrationsMax) return undefined
     const reason = `${registrationsMax} regions are watched`

@@ -45,7 +45,7 @@ export const changesIn = (
 ): Array<Change> => {
   const changes: Array<Change> = []
   for (const write of writes) {
-    if (write.type !== "put" || write.cf === "default") continue
+    if (write.type !== "put" || (write.cf !== "lock" && write.cf !== "write")) continue
     const change =
       write.cf === "lock" ? prewriteIn(write.key, write.value) : endIn(view, write.key, write.value, earlier)
     if (change !== undefined) changes.push(change)

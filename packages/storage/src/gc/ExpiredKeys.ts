@@ -12,7 +12,7 @@
  * slower by more than the margin.
  */
 import type { RouterService, WriteCommand } from "@reefkv/core"
-import type { ReadView } from "@reefkv/engine"
+import { type ReadView, rawFamilies } from "@reefkv/engine"
 import {
   type ApiVersion,
   compareBytes,
@@ -46,6 +46,7 @@ const places: Readonly<Record<ApiVersion, { readonly families: ReadonlyArray<Dat
   {
     V1: { families: [], range: { start: EMPTY, end: EMPTY } },
     V1TTL: { families: ["default", "lock", "write"], range: { start: EMPTY, end: EMPTY } },
+    DUAL: { families: rawFamilies, range: { start: EMPTY, end: EMPTY } },
     V2: { families: ["default"], range: { start: Uint8Array.of(0x72), end: Uint8Array.of(0x73) } }
   }
 

@@ -17,19 +17,30 @@ const requestApis: ReadonlyMap<number, ApiVersion> = new Map([
   [kvrpcpb.APIVersion.V2, "V2"]
 ])
 
-/** A V1TTL store answers V1 clients: they do not know of it. Clients find out the version from "this store serves …". */
+/**
+ * V1TTL and DUAL stores answer V1 clients, which do not know of them. Clients find out the version from "this store serves …";
+ * those of older releases use transactions only if that is V1.
+ */
 export const checkApi = (config: StorageConfig, context: kvrpcpb.Context | undefined): string | undefined => {
   const sent = context?.apiVersion ?? kvrpcpb.APIVersion.V1
   const asked = requestApis.get(sent)
-  if (asked === config.apiVersion || (asked === "V1" && config.apiVersion === "V1TTL")) return undefined
-  return `Api version in request does not match with TiKV storage: this store serves ${config.apiVersion}, the request is ${asked ?? `unknown version ${sent}`}. ${otherVersionAdvice(config.apiVersion)}`
+  const { apiVersion } = config
+  if (asked === apiVersion || (asked === "V1" && apiVersion !== "V2")) return undefined
+  if (asked === "V1TTL" && apiVersion === "DUAL") return undefined
+  return `Api version in request does not match with TiKV storage: this store serves ${apiVersion === "DUAL" ? "V1 (dual)" : apiVersion}, the request is ${asked ?? `unknown version ${sent}`}. ${otherVersionAdvice(config.apiVersion)}`
 }
 
-/** The column family a request names, or undefined for a name this API does not have. */
+/** The column family of raw requests that name none. */
+export const usualFamily = (api: ApiVersion): DataFamily => (api === "DUAL" ? "raw" : "default")
+
+/** The column family a request names, or undefined for a name this API does not have. With DUAL none is one of transactions. */
 export const familyOf = (config: StorageConfig, cf: string): DataFamily | undefined => {
-  if (cf === "") return "default"
-  if (config.apiVersion === "V2") return undefined
-  return cf === "default" || cf === "lock" || cf === "write" ? cf : undefined
+  const { apiVersion } = config
+  if (cf === "") return usualFamily(apiVersion)
+  if (apiVersion === "V2") return undefined
+  if (cf === "default") return usualFamily(apiVersion)
+  if (cf !== "lock" && cf !== "write") return undefined
+  return apiVersion === "DUAL" ? `raw_${cf}` : cf
 }
 
 export const unknownFamily = (config: StorageConfig, cf: string): string =>

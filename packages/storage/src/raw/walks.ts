@@ -4,7 +4,7 @@ import { decodeRawValue, EMPTY, isExpired, type KeyRange, type kvrpcpb, nextKey,
 import type { ReplyBudget } from "../region/ReplyBudget.ts"
 import type { Refused, Walk } from "../region/Walk.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
-import type { DataFamily } from "./checks.ts"
+import { type DataFamily, usualFamily } from "./checks.ts"
 import { fromStoredKey } from "./entries.ts"
 
 interface Live {
@@ -126,7 +126,7 @@ export class ChecksumWalk extends RangeWalk {
   private readonly sum: RawChecksum
 
   constructor(config: StorageConfig, nowSeconds: number, range: KeyRange, sum: RawChecksum) {
-    super(config, nowSeconds, "default", range, { reverse: false, keyOnly: false })
+    super(config, nowSeconds, usualFamily(config.apiVersion), range, { reverse: false, keyOnly: false })
     this.sum = sum
   }
 

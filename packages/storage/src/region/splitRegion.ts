@@ -2,8 +2,10 @@
  * SplitRegion as clients ask for it: plain keys in, the resulting regions out. `isRawKv` decides in which form the keys
  * become region bounds. Source: wire contract 4.4; tikv `future_split_region`.
  */
+
 import { compareBytes, equalBytes, kvrpcpb, regionError, services, toRegionKey } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
+import { roundedRegions } from "./roundedBounds.ts"
 import { checkBoundSizes } from "./sizeLimits.ts"
 
 /** Split keys in one request; a client with more asks again. */
@@ -43,7 +45,8 @@ export const splitRegion: Command<kvrpcpb.SplitRegionRequest, kvrpcpb.SplitRegio
     return {
       type: "admin",
       command: { type: "split", splitKeys },
-      reply: ({ regions }) => {
+      reply: ({ regions: exact }) => {
+        const regions = config.apiVersion === "DUAL" && mode === "txn" ? roundedRegions(exact) : exact
         const [left, right] = regions
         const both = regions.length === 2 ? { left, right } : {}
         return kvrpcpb.SplitRegionResponse.create({ regions: [...regions], ...both })

@@ -22,9 +22,9 @@ export const refusalOf = (
     )
   }
   const asked = context?.apiVersion ?? kvrpcpb.APIVersion.V1
-  if (asked !== kvrpcpb.APIVersion[apiVersion]) {
+  if (asked !== (apiVersion === "V2" ? kvrpcpb.APIVersion.V2 : kvrpcpb.APIVersion.V1)) {
     return refuse(
-      `this store serves API version ${apiVersion}, the request has API version ${asked}. ${otherVersionAdvice(apiVersion)}`
+      `this store serves API version ${apiVersion === "DUAL" ? "V1 (dual)" : apiVersion}, the request has API version ${asked}. ${otherVersionAdvice(apiVersion)}`
     )
   }
   for (const key of keys) {

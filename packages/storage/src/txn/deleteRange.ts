@@ -1,7 +1,9 @@
 /** KvDeleteRange: deletes keys with all their versions and locks. Transactions that use the range notice nothing. */
+
 import { compareBytes, kvrpcpb, services, toRegionBound } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
+import { storedEnd } from "../region/roundedBounds.ts"
 import { checkBoundSizes } from "../region/sizeLimits.ts"
 import { refusalOf } from "./checks.ts"
 
@@ -13,7 +15,8 @@ export const kvDeleteRange: Command<kvrpcpb.DeleteRangeRequest, kvrpcpb.DeleteRa
   needs: (request) => ({ right: "write", ranges: [askedRange(request)] }),
   regionError: (regionError) => DeleteRangeResponse.create({ regionError }),
   refused: (error) => DeleteRangeResponse.create({ error }),
-  plan: ({ context, endKey, notifyOnly, startKey }, { config }) => {
+  plan: ({ context, endKey, notifyOnly, startKey }, env) => {
+    const { config } = env
     const answer = (error: string) => ({ type: "answer", reply: DeleteRangeResponse.create({ error }) }) as const
     const refusal = refusalOf(config, context, [])
     if (refusal !== undefined) return answer(refusal.abort)
@@ -23,7 +26,7 @@ export const kvDeleteRange: Command<kvrpcpb.DeleteRangeRequest, kvrpcpb.DeleteRa
     if (order > 0) return answer("invalid range: the start key is after the end key")
     if (order === 0 || notifyOnly) return answer("")
     const start = toRegionBound(config.apiVersion, "txn", startKey)
-    const end = toRegionBound(config.apiVersion, "txn", endKey)
+    const end = storedEnd(env, context, endKey)
     return {
       type: "write",
       writes: families.map((cf) => ({ type: "deleteRange", cf, start, end })),

@@ -2,6 +2,7 @@
  * KvScan: `[startKey, endKey)`; with `reverse`, startKey is the upper bound (exclusive), endKey the lower one (inclusive), and
  * pairs come in descending order. Fewer pairs than `limit` mean that the region has no more.
  */
+
 import { kvrpcpb, services, toRegionBound } from "@reefkv/wire"
 import type { Command, Plan } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
@@ -9,6 +10,7 @@ import { orKeyError } from "../mvcc/KeyFailure.ts"
 import { readOf } from "../mvcc/read.ts"
 import { ScanWalk } from "../mvcc/ScanWalk.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
+import { storedEnd } from "../region/roundedBounds.ts"
 import { failedPairs, refusalOfRead } from "./checks.ts"
 
 const { ScanResponse } = kvrpcpb
@@ -38,7 +40,10 @@ export const kvScan: Command<kvrpcpb.ScanRequest, kvrpcpb.ScanResponse> = {
         type: "walk",
         readTs: version,
         ranges: [
-          { start: toRegionBound(config.apiVersion, "txn", start), end: toRegionBound(config.apiVersion, "txn", end) }
+          {
+            start: toRegionBound(config.apiVersion, "txn", start),
+            end: reverse ? storedEnd(env, context, end) : toRegionBound(config.apiVersion, "txn", end)
+          }
         ],
         reverse,
         walk: (range) => new ScanWalk(read, range, { keyOnly, limit, reverse }, budget, pairs),

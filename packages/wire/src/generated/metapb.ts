@@ -155,6 +155,8 @@ export interface Store {
   run: StoreRun | undefined
   /** ReefKV's own: `host:port` of the node that runs the store; empty for a store in a process of its own. */
   nodeAddress: string
+  /** ReefKV's own: V1, V1TTL, V2 or DUAL. Empty for the stores of older releases. */
+  apiVersion: string
 }
 
 function makeStore(partial: Partial<Store> = {}): Store {
@@ -173,11 +175,16 @@ function makeStore(partial: Partial<Store> = {}): Store {
     physicallyDestroyed: partial.physicallyDestroyed ?? false,
     nodeState: partial.nodeState ?? 0,
     run: partial.run,
-    nodeAddress: partial.nodeAddress ?? ""
+    nodeAddress: partial.nodeAddress ?? "",
+    apiVersion: partial.apiVersion ?? ""
   }
 }
 
 export function writeStore(m: Store, w: Writer): void {
+  if (m.apiVersion !== "") {
+    w.string(m.apiVersion)
+    w.tag(16082)
+  }
   if (m.nodeAddress !== "") {
     w.string(m.nodeAddress)
     w.tag(16010)
@@ -260,7 +267,8 @@ export function readStore(r: Reader, end: number): Store {
     physicallyDestroyed: false,
     nodeState: 0,
     run: undefined,
-    nodeAddress: ""
+    nodeAddress: "",
+    apiVersion: ""
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -316,8 +324,11 @@ export function readStore(r: Reader, end: number): Store {
       case 16010:
         m.nodeAddress = r.string()
         break
+      case 16082:
+        m.apiVersion = r.string()
+        break
       default:
-        r.unknown(tag, "metapb.Store", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 2000, 2001])
+        r.unknown(tag, "metapb.Store", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 2000, 2001, 2010])
     }
   }
   return m

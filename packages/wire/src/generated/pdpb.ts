@@ -971,16 +971,23 @@ export const IsBootstrappedRequest: Codec<IsBootstrappedRequest> = {
 export interface IsBootstrappedResponse {
   header: ResponseHeader | undefined
   bootstrapped: boolean
+  /** ReefKV's own: the scheduler can serve a cluster of API version dual. */
+  servesDual: boolean
 }
 
 function makeIsBootstrappedResponse(partial: Partial<IsBootstrappedResponse> = {}): IsBootstrappedResponse {
   return {
     header: partial.header,
-    bootstrapped: partial.bootstrapped ?? false
+    bootstrapped: partial.bootstrapped ?? false,
+    servesDual: partial.servesDual ?? false
   }
 }
 
 export function writeIsBootstrappedResponse(m: IsBootstrappedResponse, w: Writer): void {
+  if (m.servesDual) {
+    w.bool(m.servesDual)
+    w.tag(16000)
+  }
   if (m.bootstrapped) {
     w.bool(m.bootstrapped)
     w.tag(16)
@@ -996,7 +1003,8 @@ export function writeIsBootstrappedResponse(m: IsBootstrappedResponse, w: Writer
 export function readIsBootstrappedResponse(r: Reader, end: number): IsBootstrappedResponse {
   const m: IsBootstrappedResponse = {
     header: undefined,
-    bootstrapped: false
+    bootstrapped: false,
+    servesDual: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -1010,8 +1018,11 @@ export function readIsBootstrappedResponse(r: Reader, end: number): IsBootstrapp
       case 16:
         m.bootstrapped = r.bool()
         break
+      case 16000:
+        m.servesDual = r.bool()
+        break
       default:
-        r.unknown(tag, "pdpb.IsBootstrappedResponse", [1, 2])
+        r.unknown(tag, "pdpb.IsBootstrappedResponse", [1, 2, 2000])
     }
   }
   return m

@@ -7,6 +7,8 @@
  *   | ------------ | ---------------------- | --------------------------------- |
  *   | V1 raw       | key                    | key                               |
  *   | V1TTL raw    | key                    | key                               |
+ *   | DUAL raw     | key                    | key                               |
+ *   | DUAL txn     | key                    | memcomparable(key)                |
  *   | V1 txn       | key                    | memcomparable(key)                |
  *   | V2 raw       | `r` + keyspace + key   | memcomparable(`r` + keyspace + key) |
  *   | V2 txn       | `x` + keyspace + key   | memcomparable(`x` + keyspace + key) |
@@ -18,10 +20,14 @@
 import { EMPTY } from "../codec/Reader.ts"
 import { WireError } from "../codec/WireError.ts"
 import { compareBytes, concatBytes, startsWith } from "./bytes.ts"
-import { decodeMemcomparable, encodeMemcomparable } from "./memcomparable.ts"
+import { decodeMemcomparable, encodeMemcomparable, firstKeyFrom } from "./memcomparable.ts"
 
-/** V1TTL is V1 with an expiry in raw values. For clients both are the same. */
-export type ApiVersion = "V1" | "V1TTL" | "V2"
+/**
+ * V1TTL is V1 with an expiry in raw values. DUAL has the raw keys of V1TTL and the transactions of V1, and stores them apart.
+ * Clients of all three send V1.
+ */
+export const apiVersions = ["V1", "V1TTL", "V2", "DUAL"] as const
+export type ApiVersion = (typeof apiVersions)[number]
 export type KeyMode = "raw" | "txn"
 
 /** The keyspace of V2 clients that do not set one. */
@@ -52,10 +58,11 @@ export function toRegionBound(api: ApiVersion, mode: KeyMode, requestBound: Uint
 
 /**
  * Converts a region bound to the form of request keys. An empty bound stays empty. Throws WireError if it is not
- * memcomparable.
+ * memcomparable; with DUAL such a bound stands for the first key after it.
  */
 export function fromRegionBound(api: ApiVersion, mode: KeyMode, bound: Uint8Array): Uint8Array {
-  return bound.length === 0 || isPlainInRegions(api, mode) ? bound : decodeMemcomparable(bound)
+  if (bound.length === 0 || isPlainInRegions(api, mode)) return bound
+  return api === "DUAL" ? firstKeyFrom(bound) : decodeMemcomparable(bound)
 }
 
 function isPlainInRegions(api: ApiVersion, mode: KeyMode): boolean {
@@ -142,10 +149,13 @@ function plainKeyCodec(api: ApiVersion, mode: KeyMode): KeyCodec {
       start: toRegionBound(api, mode, start),
       end: toRegionBound(api, mode, end)
     }),
-    decodeRegionRange: ({ start, end }) => ({
-      start: fromRegionBound(api, mode, start),
-      end: fromRegionBound(api, mode, end)
-    })
+    decodeRegionRange: ({ start, end }) => {
+      const range = { start: fromRegionBound(api, mode, start), end: fromRegionBound(api, mode, end) }
+      if (api === "DUAL" && end.length > 0 && compareBytes(range.start, range.end) >= 0) {
+        throw new WireError("malformed-key", "the region has room for raw keys only", 0, SUBJECT)
+      }
+      return range
+    }
   }
 }
 

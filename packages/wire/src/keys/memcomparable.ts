@@ -70,6 +70,20 @@ export function isMemcomparable(bytes: Uint8Array): boolean {
   }
 }
 
+/** The first key whose memcomparable form is not below `bound`, which may be any bytes. For a memcomparable key: that key. */
+export function firstKeyFrom(bound: Uint8Array): Uint8Array {
+  let at = 0
+  while (bound[at + GROUP_BYTES] === FULL_GROUP) at += ENCODED_GROUP_BYTES
+  // The keys that end with this group differ in their number of trailing zeros, and their markers rise with it.
+  let used = GROUP_BYTES
+  while (used > 0 && (bound[at + used - 1] ?? 0) === 0) used--
+  const marked = GROUP_BYTES - (FULL_GROUP - (bound[at + GROUP_BYTES] ?? 0))
+  const rest = Math.max(used, bound.length > at + ENCODED_GROUP_BYTES ? marked + 1 : marked)
+  const key = new Uint8Array((at / ENCODED_GROUP_BYTES) * GROUP_BYTES + rest)
+  for (let i = 0; i < key.length; i++) key[i] = bound[i + Math.floor(i / GROUP_BYTES)] ?? 0
+  return key
+}
+
 /** Checks the groups of the first key in `encoded` and returns the offset after it. */
 function encodedLength(encoded: Uint8Array): number {
   for (let at = 0; ; at += ENCODED_GROUP_BYTES) {

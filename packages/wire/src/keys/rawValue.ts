@@ -3,6 +3,7 @@
  *
  *   V1       value
  *   V1TTL    value, expiry in seconds since the epoch as eight big-endian bytes (0: never)
+ *   DUAL     as V1TTL
  *   V2       value, expiry as in V1TTL if flag bit 0 is set, one byte of flags
  *
  * Source: TiKV's `api_version` component.
@@ -30,7 +31,7 @@ export function encodeRawValue(api: ApiVersion, value: Uint8Array, expirySeconds
     if (expirySeconds !== 0) throw new WireError("out-of-range", "V1 values do not expire", -1, SUBJECT)
     return value
   }
-  const expiryBytes = api === "V1TTL" || expirySeconds !== 0 ? EXPIRY_BYTES : 0
+  const expiryBytes = api !== "V2" || expirySeconds !== 0 ? EXPIRY_BYTES : 0
   const out = new Uint8Array(value.length + expiryBytes + (api === "V2" ? 1 : 0))
   out.set(value)
   // Byte by byte: a DataView needs the array's `buffer`, which JavaScriptCore creates only when it is asked for, at a high cost.

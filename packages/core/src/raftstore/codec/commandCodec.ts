@@ -9,9 +9,11 @@
  * `encodeWrite` is the store's hottest encoder. It writes field by field, last field first, and builds no message object. A
  * test compares its bytes with those of the generated codec. Decoded keys and values are views into the entry.
  */
+
 import { encode, metapb, Reader, raft_cmdpb, WireError, Writer } from "@reefkv/wire"
 import { Data } from "effect"
 import type { WriteCommand } from "../contract/Router.ts"
+import { type DataFamily, dualFamilies } from "../disk/dataFamilies.ts"
 import { type AdminCommand, adminCommandOf, adminRequestOf } from "./adminCodec.ts"
 
 export type { AdminCommand, SplitPiece } from "./adminCodec.ts"
@@ -308,7 +310,7 @@ const readParts = (r: Reader, end: number): void => {
   }
 }
 
-const familyNames = (["default", "lock", "write"] as const).map((name) => ({
+const familyNames = dualFamilies.map((name) => ({
   name,
   bytes: new TextEncoder().encode(name)
 }))
@@ -326,8 +328,8 @@ const readFamilyName = (r: Reader): string => {
   }
   return r.string()
 }
-const dataFamily = (name: string): "default" | "lock" | "write" => {
-  if (name === "default" || name === "lock" || name === "write") return name
+const dataFamily = (name: string): DataFamily => {
+  for (const family of dualFamilies) if (family === name) return family
   throw new WireError("malformed-key", `"${name}" is not a data column family`, -1)
 }
 

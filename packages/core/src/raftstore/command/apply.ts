@@ -57,7 +57,7 @@ export const applyPeer = (store: StoreState, pass: ApplyPass, peer: Peer, entrie
   if (apply.removed) {
     // The tombstone deletes the apply state. Do not write a new one after it.
     const removal = { index: apply.appliedIndex, term: apply.appliedTerm }
-    writeTombstone(pass, peer, [apply.region], apply.region, epochOf(apply.region), removal)
+    writeTombstone(store, pass, peer, [apply.region], apply.region, epochOf(apply.region), removal)
   } else if (apply.appliedIndex > peer.appliedIndex) {
     putApplyState(pass.batch, peer.regionId, apply)
   }

@@ -190,7 +190,7 @@ const createEmpty = Effect.fnUntraced(function* (store: StoreState, region: meta
   if (garbage !== undefined) return later(garbage)
   const batch = new WriteBatch()
   const range = ownedRange(region)
-  if (range !== undefined) deleteOwnedData(batch, range)
+  if (range !== undefined) deleteOwnedData(store.engine, batch, range)
   putRegionState(batch, { kind: "Normal", region, removedPeerId: 0 })
   putApplyState(batch, region.id, initialApplyState)
   yield* store.engine.write(batch, { sync: true })

@@ -34,6 +34,7 @@ import {
 import type { AdminCommand, CommandHeader, SplitPiece } from "../codec/commandCodec.ts"
 import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone, Answer } from "../contract/Router.ts"
+import { isDualStore } from "../disk/dataFamilies.ts"
 import { deleteOwnedData, ownedRange } from "../disk/ownedData.ts"
 import { initialApplyState, putApplyState, putRegionState, readRegionState } from "../disk/records.ts"
 import { markDamaged, noLog } from "../peer/damage.ts"
@@ -87,7 +88,8 @@ export const startSplitCheck = (store: StoreState, peer: Peer, policy: SplitChec
       regionId,
       range: { start: region.startKey, end: region.endKey },
       epoch: epochOf(region),
-      policy
+      policy,
+      isDual: isDualStore(store.engine)
     },
     (answer) => {
       peer.splitCheckPending = false
@@ -132,7 +134,11 @@ export const askSplit = (
 ): void => {
   const { answers, storeId } = store
   // A client may send the key of a version. All versions of a user key must stay in one region, so split at the user key.
-  const wanted = keys.map(userKeyOf)
+  const isDual = isDualStore(store.engine)
+  const wanted = keys
+    .map((key) => userKeyOf(key, isDual))
+    // Different raw keys can give the same bound.
+    .filter((key, i, all) => !isDual || i === 0 || !equalBytes(key, all[i - 1]!))
   const { region, regionId } = peer
   const refusal =
     (wanted.length > splitKeysMax
@@ -270,7 +276,8 @@ export const applySplit = (
     } else {
       // The parent does not cover this range any more, and no child takes it over. Delete its data.
       const orphaned = ownedRange(child)
-      if (orphaned !== undefined && !isCoveredByOther(store, region.id, child)) deleteOwnedData(pass.batch, orphaned)
+      if (orphaned !== undefined && !isCoveredByOther(store, region.id, child))
+        deleteOwnedData(store.engine, pass.batch, orphaned)
     }
     return { region: child, meta, skip }
   })

@@ -5,10 +5,12 @@
  * Every request is answered exactly once, by a call of its `answer`. The store's loop makes this call; a rejection, and a read
  * under a valid lease, can be answered before the router's method returns. `answer` must not throw and must not wait.
  */
+
 import type { EngineError, ReadView } from "@reefkv/engine"
 import type { ClusterId, kvrpcpb, metapb, PeerId, RegionId, raft_cmdpb, raft_serverpb, StoreId } from "@reefkv/wire"
 import type { Effect, Stream } from "effect"
 import { Context } from "effect"
+import type { DataFamily } from "../disk/dataFamilies.ts"
 import type { RecoveryAnswer, RecoveryRequest } from "./Recovery.ts"
 import type { RegionError } from "./RegionError.ts"
 import type { RegionObserver } from "./RegionObserver.ts"
@@ -43,15 +45,15 @@ export interface WriteTrace {
 export type WriteCommand =
   | {
       readonly type: "put"
-      readonly cf: "default" | "lock" | "write"
+      readonly cf: DataFamily
       readonly key: Uint8Array
       readonly value: Uint8Array
     }
-  | { readonly type: "delete"; readonly cf: "default" | "lock" | "write"; readonly key: Uint8Array }
+  | { readonly type: "delete"; readonly cf: DataFamily; readonly key: Uint8Array }
   /** Both keys must lie in the region when it is proposed. An empty `end` means the region's end when it is applied. */
   | {
       readonly type: "deleteRange"
-      readonly cf: "default" | "lock" | "write"
+      readonly cf: DataFamily
       readonly start: Uint8Array
       readonly end: Uint8Array
     }

@@ -40,6 +40,8 @@ export interface SchedulerClientService {
   /** Called by a store that starts without an answer: schedulers of other clusters are `clusterMismatch` from then on. */
   readonly belongTo?: (clusterId: ClusterId) => void
   readonly isBootstrapped: Effect.Effect<boolean, SchedulerError>
+  /** False or absent: the scheduler cannot serve a cluster of API version dual. */
+  readonly servesDual?: Effect.Effect<boolean, SchedulerError>
   /** Registers the cluster's first store and region. Only one call succeeds; all others fail with `alreadyBootstrapped`. */
   bootstrap(store: metapb.Store, region: metapb.Region): Effect.Effect<void, SchedulerError>
   /** An id that is unique in the cluster, also after a restart of the scheduler. */

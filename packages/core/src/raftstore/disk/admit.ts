@@ -8,7 +8,7 @@ import { readEngine } from "./readEngine.ts"
 import { readStoreIdent, type StoreIdent } from "./records.ts"
 
 /** Undefined if no store has started in the directory. */
-export const peekIdent = (peek: Peek): Effect.Effect<StoreIdent | undefined, EngineError> =>
+export const peekIdent = (peek: Pick<Peek, "getConstant">): Effect.Effect<StoreIdent | undefined, EngineError> =>
   readEngine(() => readStoreIdent({ get: peek.getConstant }))
 
 /** `store` is without its id. */
@@ -24,6 +24,6 @@ export const admitStore = Effect.fnUntraced(function* (
   // The scheduler refuses a store that was removed, a second process of a store, and the address of a running store.
   if (known !== undefined && (yield* retryUnavailable(scheduler.isBootstrapped))) {
     const run = metapb.StoreRun.create({ isProbe: true, abilities: metapb.StoreAbilities.create({ canMerge: true }) })
-    yield* retryUnavailable(scheduler.putStore(metapb.Store.create({ ...store, id: known.storeId, run })))
+    yield* retryUnavailable(scheduler.putStore(metapb.Store.create({ ...store, id: known.storeId, apiVersion, run })))
   }
 })

@@ -1,5 +1,6 @@
-import type { KeyRange, ReadView, WriteBatch } from "@reefkv/engine"
+import type { EngineService, KeyRange, WriteBatch } from "@reefkv/engine"
 import { compareBytes, type metapb, type RegionId } from "@reefkv/wire"
+import { dataFamiliesOf } from "./dataFamilies.ts"
 
 /**
  * The range whose data an initialised peer may delete, because no other peer of this store owns a part of it. An uninitialised
@@ -13,10 +14,8 @@ export interface OwnedRange {
 export const ownedRange = (region: metapb.Region): OwnedRange | undefined =>
   region.peers.length === 0 ? undefined : { _owner: region.id, start: region.startKey, end: region.endKey }
 
-const dataFamilies = ["default", "lock", "write"] as const
-
-export const deleteOwnedData = (batch: WriteBatch, range: OwnedRange): void => {
-  for (const cf of dataFamilies) {
+export const deleteOwnedData = (engine: EngineService, batch: WriteBatch, range: OwnedRange): void => {
+  for (const cf of dataFamiliesOf(engine)) {
     if (range.end.length === 0) batch.deleteFrom(cf, range.start)
     else batch.deleteRange(cf, range.start, range.end)
   }
@@ -26,7 +25,7 @@ export const deleteOwnedData = (batch: WriteBatch, range: OwnedRange): void => {
  * The ranges that contain data but belong to none of `regions`, which must be all initialised regions of this store, ascending by
  * start key. Throws EngineError.
  */
-export const unownedRanges = (view: ReadView, regions: ReadonlyArray<metapb.Region>): Array<KeyRange> => {
+export const unownedRanges = (engine: EngineService, regions: ReadonlyArray<metapb.Region>): Array<KeyRange> => {
   const gaps: Array<KeyRange> = []
   let start: Uint8Array = new Uint8Array(0)
   for (const region of regions) {
@@ -35,13 +34,13 @@ export const unownedRanges = (view: ReadView, regions: ReadonlyArray<metapb.Regi
   }
   // The last region may end at +∞.
   if (regions.length === 0 || start.length > 0) gaps.push({ start, end: new Uint8Array(0) })
-  return gaps.filter((gap) => hasData(view, gap))
+  return gaps.filter((gap) => hasData(engine, gap))
 }
 
-const hasData = (view: ReadView, range: KeyRange): boolean => {
+const hasData = (engine: EngineService, range: KeyRange): boolean => {
   let found = false
-  for (const cf of dataFamilies) {
-    view.scan(cf, { ...range, limit: 1, keyOnly: true }, () => {
+  for (const cf of dataFamiliesOf(engine)) {
+    engine.latest.scan(cf, { ...range, limit: 1, keyOnly: true }, () => {
       found = true
     })
   }

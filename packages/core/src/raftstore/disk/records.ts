@@ -87,7 +87,9 @@ export interface StoreIdent {
 const apiVersions: ReadonlyArray<readonly [ApiVersion, kvrpcpb.APIVersion]> = [
   ["V1", kvrpcpb.APIVersion.V1],
   ["V1TTL", kvrpcpb.APIVersion.V1TTL],
-  ["V2", kvrpcpb.APIVersion.V2]
+  ["V2", kvrpcpb.APIVersion.V2],
+  // Not in kvproto. Older releases refuse a number that they do not know.
+  ["DUAL", 2000 as kvrpcpb.APIVersion]
 ]
 
 export const readStoreIdent = (view: Pick<ReadView, "get">): StoreIdent | undefined => {

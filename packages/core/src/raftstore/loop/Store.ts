@@ -11,6 +11,7 @@
  *
  * If the engine or the log fails, the loop ends, all open requests are answered, and `stopped` fails.
  */
+
 import { Engine, EngineError, type EngineService, type GroupAppend, RaftLog } from "@reefkv/engine"
 import {
   type ApiVersion,
@@ -28,6 +29,7 @@ import { SchedulerClient, type SchedulerError } from "../contract/SchedulerClien
 import { validateStoreConfig } from "../contract/StoreConfig.ts"
 import { Transport } from "../contract/Transport.ts"
 import { type BootstrapError, bootstrap, checkFilesBelongTogether, identify } from "../disk/bootstrap.ts"
+import { isDualStore } from "../disk/dataFamilies.ts"
 import { unownedRanges } from "../disk/ownedData.ts"
 import { readEngine } from "../disk/readEngine.ts"
 import {
@@ -117,7 +119,9 @@ export const startStore = Effect.fnUntraced(function* (
   const alone =
     afterMs === undefined ? undefined : yield* startAlone(engine, raftLog, scheduler, { afterMs, apiVersion })
   const { storeId, clusterId } = alone?.ident ?? (yield* identify(engine, scheduler, apiVersion))
-  const self = metapb.Store.create({ ...options.store, id: storeId })
+  const self = metapb.Store.create({ ...options.store, id: storeId, apiVersion })
+  // The first call reads the ident, and may fail.
+  yield* readEngine(() => isDualStore(engine))
   const bootstrapped = alone ? undefined : yield* bootstrap(engine, raftLog, scheduler, self)
   const incarnation = Math.floor(random.nextDoubleUnsafe() * 2 ** 32)
   const { regionSplitBytes, regionSplitKeys, storeHeartbeatIntervalMs } = store.config
@@ -256,7 +260,7 @@ const load = Effect.fnUntraced(function* (store: StoreState): Effect.fn.Return<v
   for (const one of damaged) store.damageDue.push(addHalted(store, one))
   // A crash can interrupt the deletion of data: of a removed peer, or of the old range when a snapshot is applied. Source: tikv
   // `clear_stale_data`.
-  const unowned = yield* readEngine(() => unownedRanges(engine.latest, store.regions.all()))
+  const unowned = yield* readEngine(() => unownedRanges(engine, store.regions.all()))
   for (const range of unowned) startClearing(store, range)
 })
 

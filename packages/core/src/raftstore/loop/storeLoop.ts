@@ -342,6 +342,7 @@ const destroyNow = (store: StoreState, pass: ApplyPass, peer: Peer): void => {
   const { incoming } = store
   const inPlace = incoming.replacesData(peer.regionId) ? incoming.get(peer.regionId)?.region : undefined
   writeTombstone(
+    store,
     pass,
     peer,
     inPlace === undefined ? [peer.region] : [peer.region, inPlace],

@@ -53,6 +53,7 @@ export const inlineDeleteBytesMax = 1024 * 1024
  * - `removal`: log position of the conf change that removed the peer, if this peer or the peer that reported it has applied it.
  */
 export const writeTombstone = (
+  store: StoreState,
   pass: ApplyPass,
   peer: Peer,
   owned: ReadonlyArray<metapb.Region>,
@@ -64,7 +65,7 @@ export const writeTombstone = (
   for (const region of owned) {
     const range = ownedRange(region)
     if (range === undefined) continue
-    if (peer.size.bytes <= inlineDeleteBytesMax) deleteOwnedData(batch, range)
+    if (peer.size.bytes <= inlineDeleteBytesMax) deleteOwnedData(store.engine, batch, range)
     else pass.garbage.push(range)
   }
   const remembered =

@@ -5,11 +5,11 @@
  * With `skip` it reads only samples of a large family. The entries between two samples count as one, which has the last of their
  * keys, and for each of them the mean size of the sample before.
  */
+
 import type { ColumnFamily, KeyRange, ReadView, Skip } from "@reefkv/engine"
 import { compareBytes, nextKey } from "@reefkv/wire"
+import { commonFamilies } from "../disk/dataFamilies.ts"
 import { shortScanEntries } from "./scanPause.ts"
-
-const dataFamilies = ["default", "lock", "write"] as const satisfies ReadonlyArray<ColumnFamily>
 
 const sampleEntries = 64
 /** What is skipped after a sample. The bytes limit how far a split key can be from the exact one. */
@@ -23,7 +23,7 @@ interface Entry {
 }
 
 interface FamilyCursor {
-  readonly cf: (typeof dataFamilies)[number]
+  readonly cf: ColumnFamily
   /** Start of the next read; undefined after the last entry. */
   from: Uint8Array | undefined
   entries: Array<Entry>
@@ -41,7 +41,7 @@ export class MergedScan {
   /** False: all sizes are exact. */
   hasSkipped = false
 
-  constructor(view: ReadView, range: KeyRange, sliceEntries: number, skip?: Skip) {
+  constructor(view: ReadView, range: KeyRange, sliceEntries: number, skip?: Skip, dataFamilies = commonFamilies) {
     this.view = view
     this.end = range.end
     this.sliceEntries = sliceEntries

@@ -1,15 +1,16 @@
 /**
  * The hash by which the replicas of a region are compared at the same applied index; see command/consistency.ts.
  *
- * It covers the region's data in the three data column families, and the region itself (range, epoch, peers). It does not cover
+ * It covers the region's data in the data column families, and the region itself (range, epoch, peers). It does not cover
  * the `raft` family, whose records differ between replicas. Source: tikv `consistency_check`.
  */
+
 import { crc32 } from "@reefkv/checksum"
 import type { EngineError, KeyRange, ReadView } from "@reefkv/engine"
 import { encode, metapb, nextKey } from "@reefkv/wire"
 import { Effect } from "effect"
+import { commonFamilies } from "../disk/dataFamilies.ts"
 import { readEngine } from "../disk/readEngine.ts"
-import { dataFamilies } from "./snapshot/format.ts"
 
 const hashBytes = 20
 
@@ -20,7 +21,8 @@ const hashBytes = 20
 export const hashRegion = Effect.fnUntraced(function* (
   view: ReadView,
   region: metapb.Region,
-  sliceEntries: number
+  sliceEntries: number,
+  dataFamilies = commonFamilies
 ): Effect.fn.Return<Uint8Array, EngineError> {
   const hash = new RegionHash()
   const range: KeyRange = { start: region.startKey, end: region.endKey }

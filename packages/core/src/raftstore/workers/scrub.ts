@@ -3,12 +3,13 @@
  * intact, also where no client reads. Each task reads one replica: its data, log and records. Once per round over all
  * replicas, a task reads all records of the store.
  */
-import { EngineError, type EngineService, type KeyRange, type RaftLogService } from "@reefkv/engine"
+
+import { type ColumnFamily, EngineError, type EngineService, type KeyRange, type RaftLogService } from "@reefkv/engine"
 import { type metapb, nextKey, type RegionId } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
+import { dataFamiliesOf } from "../disk/dataFamilies.ts"
 import { readEngine } from "../disk/readEngine.ts"
 import { recordsRange } from "../disk/records.ts"
-import { dataFamilies } from "../workers/snapshot/format.ts"
 import { scanPause } from "./scanPause.ts"
 
 export interface ScrubTask {
@@ -39,7 +40,7 @@ export const scrub = Effect.fnUntraced(function* (
   const found: Array<EngineError> = []
   const clock = yield* Clock.Clock
   let entries = 0
-  const walk = Effect.fnUntraced(function* (family: "raft" | (typeof dataFamilies)[number], range: KeyRange) {
+  const walk = Effect.fnUntraced(function* (family: ColumnFamily, range: KeyRange) {
     let from: Uint8Array | undefined = range.start
     while (from !== undefined) {
       const start: Uint8Array = from
@@ -65,7 +66,7 @@ export const scrub = Effect.fnUntraced(function* (
     }
   })
   if (region !== undefined) {
-    for (const family of dataFamilies) yield* walk(family, { start: region.startKey, end: region.endKey })
+    for (const family of dataFamiliesOf(engine)) yield* walk(family, { start: region.startKey, end: region.endKey })
     const { id } = region
     yield* Effect.catch(readLog(raftLog, id), (error) => {
       if (error.groupId !== id) return Effect.fail(error)

@@ -3,16 +3,18 @@
  * (regionSize.ts), or when the scheduler asks for a split in the middle. With the result the leader checks the epoch and asks
  * the scheduler for ids (split.ts).
  *
- * The scan reads in slices. It merges the three data column families in key order, because the limits apply to their sum. Of a large
+ * The scan reads in slices. It merges the data column families in key order, because the limits apply to their sum. Of a large
  * region it first reads only samples, if the engine can skip entries (MergedScan.ts).
  *
  * A check by size reads the newest state in each slice. It takes seconds, and a snapshot would make the engine keep everything that
  * is written meanwhile. So it may count writes that arrive during the scan, and must end although they extend the region.
  */
+
 import type { EngineError, EngineService, KeyRange, ReadView, Skip } from "@reefkv/engine"
 import { compareBytes, type metapb, type RegionId } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
+import { commonFamilies, dualFamilies } from "../disk/dataFamilies.ts"
 import { readEngine } from "../disk/readEngine.ts"
 import { MergedScan } from "./MergedScan.ts"
 import { scanPause, shortScanEntries } from "./scanPause.ts"
@@ -24,7 +26,11 @@ export interface SplitCheckTask {
   readonly epoch: metapb.RegionEpoch
   /** `size`: if over a limit, regions of about `regionSplitBytes`. `half`: one key in the middle, whatever the size. */
   readonly policy: "size" | "half"
+  /** The store has API version dual. */
+  readonly isDual?: boolean
 }
+
+const familiesOf = ({ isDual }: SplitCheckTask) => (isDual === true ? dualFamilies : commonFamilies)
 
 export type SplitCheckLimits = Pick<
   StoreConfig,
@@ -58,7 +64,8 @@ const sampledShare = 7 / 8
 
 /** A sample can miss a few large values. So only a scan of all entries may find that a region is below its limits. */
 const checkSize = Effect.fnUntraced(function* (engine: EngineService, task: SplitCheckTask, limits: SplitCheckLimits) {
-  const scanWith = (skip?: Skip) => new MergedScan(engine.latest, task.range, limits.scanSliceEntries, skip)
+  const scanWith = (skip?: Skip) =>
+    new MergedScan(engine.latest, task.range, limits.scanSliceEntries, skip, familiesOf(task))
   const scan = scanWith(engine.skip)
   const finder = yield* measure(scan, task, limits)
   if (!scan.hasSkipped) return finder.result()
@@ -83,7 +90,7 @@ const findMiddle = (engine: EngineService, task: SplitCheckTask, limits: SplitCh
       const view = yield* engine.snapshot
       // Two scans of the same snapshot: the first measures the region, the second finds the key at half that size.
       const whole = new SplitKeyFinder(task, unbounded)
-      yield* scanInSlices(view, task.range, limits.scanSliceEntries, whole)
+      yield* scanInSlices(view, task, limits.scanSliceEntries, whole)
       const total = whole.result()
       const half = new SplitKeyFinder(task, {
         regionMaxBytes: 0,
@@ -92,7 +99,7 @@ const findMiddle = (engine: EngineService, task: SplitCheckTask, limits: SplitCh
         regionSplitKeys: Number.MAX_SAFE_INTEGER,
         batchSplitLimit: 1
       })
-      yield* scanInSlices(view, task.range, limits.scanSliceEntries, half)
+      yield* scanInSlices(view, task, limits.scanSliceEntries, half)
       return half.result()
     })
   )
@@ -108,11 +115,11 @@ const unbounded: FinderLimits = {
 
 const scanInSlices = Effect.fnUntraced(function* (
   view: ReadView,
-  range: KeyRange,
+  task: SplitCheckTask,
   sliceEntries: number,
   finder: SplitKeyFinder
 ) {
-  const scan = new MergedScan(view, range, sliceEntries)
+  const scan = new MergedScan(view, task.range, sliceEntries, undefined, familiesOf(task))
   const visit = (key: Uint8Array, bytes: number): void => finder.onEntry(key, bytes)
   while (yield* readEngine(() => scan.slice(visit))) yield* Effect.yieldNow
 })
@@ -151,10 +158,11 @@ export class SplitKeyFinder {
   }
 
   private maybeCut(key: Uint8Array): void {
-    const boundary = userKeyOf(key)
+    const { isDual } = this.task
+    const boundary = userKeyOf(key, isDual)
     const { start, end } = this.task.range
     // No split inside a user key, nor at the region's start, which would make an empty region. The next key may do.
-    if (this.previous !== undefined && compareBytes(userKeyOf(this.previous), boundary) === 0) return
+    if (this.previous !== undefined && compareBytes(userKeyOf(this.previous, isDual), boundary) === 0) return
     if (compareBytes(boundary, start) <= 0 || (end.length > 0 && compareBytes(boundary, end) >= 0)) return
     this.splitKeys.push(boundary)
     this.lastPieceBytes = this.pieceBytes
@@ -192,13 +200,16 @@ export class SplitKeyFinder {
  * version is a memcomparable user key and a timestamp of eight bytes; this removes the timestamp. Any other key, of a lock or
  * of a raw value, is returned unchanged. A raw key that looks like a version is cut too, which does no harm: the split key is
  * then just below it. Source: tikv `split_observer.rs` `strip_timestamp_if_exists`.
+ *
+ * With API version dual a raw key can sort between the lock and the versions of a transactional key. So whatever follows a
+ * memcomparable key is removed.
  */
-export const userKeyOf = (key: Uint8Array): Uint8Array => {
-  for (let end = groupBytes; end <= key.length - timestampBytes; end += groupBytes) {
+export const userKeyOf = (key: Uint8Array, isDual = false): Uint8Array => {
+  for (let end = groupBytes; end < key.length; end += groupBytes) {
     const padding = moreMarker - key[end - 1]!
     if (padding === 0) continue
     const isLastGroup = padding < groupBytes && key.subarray(end - 1 - padding, end - 1).every((byte) => byte === 0)
-    return isLastGroup && end === key.length - timestampBytes ? key.slice(0, end) : key
+    return isLastGroup && (isDual || end === key.length - timestampBytes) ? key.slice(0, end) : key
   }
   return key
 }

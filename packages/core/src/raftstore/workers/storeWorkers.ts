@@ -10,6 +10,7 @@ import type { Snapshot } from "../../raft/index.ts"
 import type { RegionWithLeader, SchedulerClientService, SchedulerError } from "../contract/SchedulerClient.ts"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import type { TransportError, TransportService } from "../contract/Transport.ts"
+import { dataFamiliesOf } from "../disk/dataFamilies.ts"
 import type { ApplyState } from "../disk/records.ts"
 import { registerAgain } from "../disk/register.ts"
 import { hashRegion } from "./hashRegion.ts"
@@ -114,7 +115,9 @@ export const makeStoreWorkers = Effect.fnUntraced(function* (
     clearGarbage: yield* Worker.make((range: KeyRange) => clearRange(engine, range), waits),
     hash: yield* Worker.make(
       ({ view, region, scope }: HashTask) =>
-        hashRegion(view, region, config.scanSliceEntries).pipe(Effect.onExit(() => Scope.close(scope, Exit.void))),
+        hashRegion(view, region, config.scanSliceEntries, dataFamiliesOf(engine)).pipe(
+          Effect.onExit(() => Scope.close(scope, Exit.void))
+        ),
       waits
     ),
     scrub: yield* Worker.make((task: ScrubTask) => scrub(engine, raftLog, task, config.scanSliceEntries), waits)

@@ -60,8 +60,8 @@ describe("chunks", () => {
       expect(() => visitEntries(whole.body.slice(0, length), () => {})).toThrow(SnapshotFormatError)
     }
     const badFamily = whole.body.slice()
-    badFamily[0] = 3
-    expect(() => visitEntries(badFamily, () => {})).toThrow("column family 3")
+    badFamily[0] = 6
+    expect(() => visitEntries(badFamily, () => {})).toThrow("column family 6")
   })
 
   test("the end chunk carries the totals", () => {

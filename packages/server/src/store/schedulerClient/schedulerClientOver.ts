@@ -37,6 +37,10 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
       call(methods.IsBootstrapped, (header) => ({ header })),
       (reply) => reply.bootstrapped
     ),
+    servesDual: Effect.map(
+      call(methods.IsBootstrapped, (header) => ({ header })),
+      (reply) => reply.servesDual
+    ),
     bootstrap: (store, region) =>
       Effect.asVoid(call(methods.Bootstrap, (header) => ({ header, store, region }), { repeatable: false })),
     allocId: Effect.map(

@@ -10,6 +10,7 @@ import {
   kvrpcpb,
   mapKey,
   requestKeyText,
+  roundedRegion,
   services
 } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -33,7 +34,10 @@ export const regionLocks = (options: {
 }): Effect.Effect<RegionDetail["locks"]> => {
   const { apiVersion, nowMs, status, storage } = options
   const { region } = status
-  const isCut = region.startKey.length > 0 && !isMemcomparable(region.startKey)
+  const isCut =
+    apiVersion === "DUAL"
+      ? roundedRegion(region) === undefined
+      : region.startKey.length > 0 && !isMemcomparable(region.startKey)
   if (scanLock === undefined || lockWaitInfo === undefined || apiVersion === "V1TTL" || isCut) return Effect.succeed([])
   const context = kvrpcpb.Context.create({
     regionId: region.id,

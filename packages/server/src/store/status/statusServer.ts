@@ -137,7 +137,8 @@ const configJson = (source: StatusSource) => ({
   storage: {
     engine: source.engine.kind,
     "api-version": source.apiVersion === "V2" ? 2 : 1,
-    "enable-ttl": source.apiVersion !== "V1"
+    "enable-ttl": source.apiVersion !== "V1",
+    ...(source.apiVersion === "DUAL" && { dual: true })
   },
   raftstore: Object.fromEntries(Object.entries(source.config).map(([name, value]) => [kebab(name), value]))
 })

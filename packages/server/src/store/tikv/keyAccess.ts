@@ -6,6 +6,7 @@ import type { Command, CommandRequest, ReplyInstead } from "@reefkv/storage"
 import {
   type ApiVersion,
   EMPTY,
+  exactRegionId,
   fromRegionBound,
   isMemcomparable,
   type KeyRange,
@@ -38,7 +39,7 @@ export const denialOf = <Request extends CommandRequest, Response>(
   }
   if (right === "any" || right === "admin") return denied(client.refusal(right, method.name))
   if (!isWholeRegion) return denied(client.refusalOfKeys(apiVersion, right, keys, ranges))
-  const regionId = request.context?.regionId ?? 0
+  const regionId = exactRegionId(request.context?.regionId ?? 0)
   const region = router.region(regionId)?.region
   // It may arrive before the request runs, so the request must not run.
   if (region === undefined) return { reply: withRegionError(regionError.regionNotFound(regionId)) }
@@ -65,4 +66,4 @@ const rangeOf = (api: ApiVersion, { endKey, startKey }: metapb.Region): KeyRange
  * form; the range counts as open then.
  */
 export const requestBound = (api: ApiVersion, bound: Uint8Array): Uint8Array =>
-  isMemcomparable(bound) ? fromRegionBound(api, "txn", bound) : EMPTY
+  api === "DUAL" || isMemcomparable(bound) ? fromRegionBound(api, "txn", bound) : EMPTY

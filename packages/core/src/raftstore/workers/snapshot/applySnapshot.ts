@@ -15,9 +15,11 @@
  * - Dropping the log loses no committed entry. Those up to the snapshot's index are in the snapshot. A later one cannot be
  *   committed: the log would then also contain the snapshot's last entry, and Raft accepts no snapshot whose last entry it has.
  */
+
 import { type ColumnFamily, type EngineError, type EngineService, type KeyRange, WriteBatch } from "@reefkv/engine"
 import { nextKey } from "@reefkv/wire"
 import { Effect } from "effect"
+import { dataFamiliesOf } from "../../disk/dataFamilies.ts"
 import { readEngine } from "../../disk/readEngine.ts"
 import {
   type ApplyState,
@@ -29,7 +31,7 @@ import {
   stagedRange
 } from "../../disk/records.ts"
 import { putTombstone, type Tombstone } from "../../disk/tombstone.ts"
-import { dataFamilies, decodeChunk, putEntries, SnapshotFormatError } from "./format.ts"
+import { decodeChunk, putEntries, SnapshotFormatError } from "./format.ts"
 import type { StagedSnapshot } from "./stage.ts"
 
 export interface ApplySnapshotOptions {
@@ -120,7 +122,7 @@ export const clearRange = Effect.fnUntraced(function* (
   engine: EngineService,
   range: KeyRange
 ): Effect.fn.Return<void, EngineError> {
-  for (const cf of dataFamilies) {
+  for (const cf of dataFamiliesOf(engine)) {
     let from: Uint8Array | undefined = range.start
     while (from !== undefined) {
       const last: Uint8Array | undefined = yield* nthKey(engine, cf, { start: from, end: range.end }, clearSliceKeys)

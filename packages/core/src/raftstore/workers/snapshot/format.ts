@@ -22,10 +22,12 @@
  * Entries are ordered by family, then by key. End body: per family `u64 entries`, `u64 bytes` (keys plus values), so that the
  * receiver notices an incomplete stream.
  */
+
 import { crc32 } from "@reefkv/checksum"
 import type { WriteBatch } from "@reefkv/engine"
 import { compareBytes, decode, encode, epochOf, type metapb, type RegionId, raft_serverpb } from "@reefkv/wire"
 import { Data } from "effect"
+import { commonFamilies, type DataFamily, dualFamilies } from "../../disk/dataFamilies.ts"
 import { type Freeze, freezeOf, mergedRecordOf, mergeStateOf } from "../../disk/records.ts"
 
 export const formatVersion = 1
@@ -37,9 +39,6 @@ const entryHeaderBytes = 9
 
 /** Larger chunks are rejected. A chunk can exceed `snapshotChunkBytes` only by its last entry. */
 export const chunkBytesMax = 32 * 1024 * 1024
-
-export const dataFamilies = ["default", "lock", "write"] as const
-export type DataFamily = (typeof dataFamilies)[number]
 
 /** A manifest or chunk is invalid. The receiver deletes what it has of the snapshot. */
 export class SnapshotFormatError extends Data.TaggedError("SnapshotFormatError")<{
@@ -110,9 +109,9 @@ export interface FamilyTotals {
   entries: number
   bytes: number
 }
-/** In the order of `dataFamilies`. */
+/** In the order of the store's data families. */
 export type Totals = ReadonlyArray<FamilyTotals>
-export const emptyTotals = (): Totals => dataFamilies.map(() => ({ entries: 0, bytes: 0 }))
+export const emptyTotals = (families = commonFamilies): Totals => families.map(() => ({ entries: 0, bytes: 0 }))
 export const totalBytes = (totals: Totals): number => totals.reduce((sum, family) => sum + family.bytes, 0)
 
 // ---- writing
@@ -163,7 +162,7 @@ export class ChunkBuilder {
 }
 
 export const encodeEndChunk = (seq: number, totals: Totals): Uint8Array => {
-  const body = dataFamilies.length * 16
+  const body = totals.length * 16
   const buffer = new Uint8Array(headerBytes + body + checksumBytes)
   const view = new DataView(buffer.buffer)
   totals.forEach((family, i) => {
@@ -209,9 +208,9 @@ export const decodeChunk = (bytes: Uint8Array): Chunk => {
   const end = headerBytes + bodyBytes
   if (view.getUint32(end) !== crc32(bytes.subarray(0, end))) return refuse(`chunk ${seq}: wrong checksum`)
   if (bytes[5] === kindData) return { kind: "data", seq, body: bytes.subarray(headerBytes, end) }
-  if (bytes[5] !== kindEnd || bodyBytes !== dataFamilies.length * 16)
-    return refuse(`chunk ${seq} is neither data nor end`)
-  const totals = dataFamilies.map((_, i) => ({
+  const families = [commonFamilies, dualFamilies].find(({ length }) => bodyBytes === length * 16)
+  if (bytes[5] !== kindEnd || families === undefined) return refuse(`chunk ${seq} is neither data nor end`)
+  const totals = families.map((_, i) => ({
     entries: Number(view.getBigUint64(headerBytes + i * 16)),
     bytes: Number(view.getBigUint64(headerBytes + i * 16 + 8))
   }))
@@ -228,7 +227,7 @@ export const visitEntries = (
   while (at < body.length) {
     if (at + 5 > body.length) refuse("an entry is cut off")
     const family = body[at] as number
-    if (family >= dataFamilies.length) refuse(`column family ${family} does not exist`)
+    if (family >= dualFamilies.length) refuse(`column family ${family} does not exist`)
     const keyEnd = at + 5 + view.getUint32(at + 1)
     if (keyEnd + 4 > body.length) refuse("an entry is cut off")
     const valueEnd = keyEnd + 4 + view.getUint32(keyEnd)
@@ -241,5 +240,5 @@ export const visitEntries = (
 /** Puts all entries of a data chunk's body into a batch. Throws SnapshotFormatError. */
 export const putEntries = (body: Uint8Array, batch: WriteBatch): void =>
   visitEntries(body, (family, key, value) => {
-    batch.put(dataFamilies[family] as DataFamily, key, value)
+    batch.put(dualFamilies[family] as DataFamily, key, value)
   })

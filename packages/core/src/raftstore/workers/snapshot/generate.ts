@@ -5,15 +5,17 @@
  * Region, applied index, applied term and data are read from one engine snapshot. They fit together, because the store's loop
  * writes them in one atomic batch.
  */
+
 import type { EngineError, EngineService, ReadView } from "@reefkv/engine"
 import { epochOf, formatRegion, type metapb, nextKey, type RegionId } from "@reefkv/wire"
 import { Data, Effect, type Scope, Stream } from "effect"
 import type { Snapshot } from "../../../raft/index.ts"
 import { confStateOf } from "../../codec/confState.ts"
 import type { StoreConfig } from "../../contract/StoreConfig.ts"
+import { type DataFamily, dataFamiliesOf } from "../../disk/dataFamilies.ts"
 import { readEngine } from "../../disk/readEngine.ts"
 import { readApplyState, readLastSource, readRegionState } from "../../disk/records.ts"
-import { ChunkBuilder, dataFamilies, emptyTotals, encodeEndChunk, encodeManifest, type Totals } from "./format.ts"
+import { ChunkBuilder, emptyTotals, encodeEndChunk, encodeManifest, type Totals } from "./format.ts"
 
 /** The region has no complete data here: its peer was destroyed, or is itself waiting for a snapshot. */
 export class SnapshotGenerateError extends Data.TaggedError("SnapshotGenerateError")<{
@@ -49,7 +51,7 @@ export const generateSnapshot = Effect.fnUntraced(function* (
   }
   const { freeze, region } = state
   const lastSourceId = yield* readEngine(() => readLastSource(view, regionId))
-  const scan = new ChunkScan(view, region, limits)
+  const scan = new ChunkScan(view, region, limits, dataFamiliesOf(engine))
   const estimatedBytes = engine.approximateSize({ start: region.startKey, end: region.endKey }).bytes
   return {
     region,
@@ -64,9 +66,10 @@ export const generateSnapshot = Effect.fnUntraced(function* (
   }
 })
 
-/** Scans the three data families of a region into chunks, and yields between slices. */
+/** Scans the data families of a region into chunks, and yields between slices. */
 class ChunkScan {
-  readonly totals = emptyTotals()
+  readonly totals: Totals
+  private readonly families: ReadonlyArray<DataFamily>
   private readonly view: ReadView
   private readonly region: metapb.Region
   private readonly limits: GenerateLimits
@@ -75,9 +78,11 @@ class ChunkScan {
   private seq = 0
   private ended = false
 
-  constructor(view: ReadView, region: metapb.Region, limits: GenerateLimits) {
+  constructor(view: ReadView, region: metapb.Region, limits: GenerateLimits, families: ReadonlyArray<DataFamily>) {
     // Throws if the region has no epoch: the receiver would reject the snapshot.
     epochOf(region)
+    this.families = families
+    this.totals = emptyTotals(families)
     this.view = view
     this.region = region
     this.limits = limits
@@ -88,12 +93,12 @@ class ChunkScan {
   readonly next: Effect.Effect<Uint8Array | undefined, EngineError> = Effect.gen({ self: this }, function* () {
     if (this.ended) return undefined
     const builder = new ChunkBuilder(this.limits.snapshotChunkBytes)
-    while (this.family < dataFamilies.length && builder.bodyBytes < this.limits.snapshotChunkBytes) {
+    while (this.family < this.families.length && builder.bodyBytes < this.limits.snapshotChunkBytes) {
       yield* readEngine(() => this.slice(builder))
       yield* Effect.yieldNow
     }
     if (builder.bodyBytes > 0) return builder.finish(this.seq++)
-    if (this.family < dataFamilies.length)
+    if (this.family < this.families.length)
       throw new Error(`${formatRegion(this.region)}: an empty chunk before the end`)
     this.ended = true
     return encodeEndChunk(this.seq, this.totals)
@@ -101,7 +106,7 @@ class ChunkScan {
 
   /** Reads one slice of the current family, or less if the chunk is full before. */
   private slice(builder: ChunkBuilder): void {
-    const family = dataFamilies[this.family]!
+    const family = this.families[this.family]!
     const totals = this.totals[this.family]!
     const range = { start: this.from, end: this.region.endKey, limit: this.limits.scanSliceEntries }
     let visited = 0

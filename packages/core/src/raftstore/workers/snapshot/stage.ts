@@ -8,6 +8,7 @@
  * written after the chunks, is there after a crash, all chunks are there too, and the snapshot can be applied again. The cost
  * is that the data is written twice.
  */
+
 import { type EngineError, type EngineService, type ReadView, WriteBatch } from "@reefkv/engine"
 import {
   cloneRegion,
@@ -27,15 +28,16 @@ import { Effect, Exit, Stream } from "effect"
 import type { Snapshot } from "../../../raft/index.ts"
 import { fromEraftSnapshot } from "../../codec/messageCodec.ts"
 import type { SnapshotRefused } from "../../contract/Router.ts"
+import { type DataFamily, dataFamiliesOf } from "../../disk/dataFamilies.ts"
 import { readEngine } from "../../disk/readEngine.ts"
 import { allStagedRange, parseRegionKey, stagedChunkKey, stagedManifestKey, stagedRange } from "../../disk/records.ts"
 import {
-  dataFamilies,
   decodeChunk,
   decodeManifest,
   emptyTotals,
   type MergeRecords,
   SnapshotFormatError,
+  type Totals,
   totalBytes,
   visitEntries
 } from "./format.ts"
@@ -95,7 +97,7 @@ export const receiveSnapshot = (
 ): Effect.Effect<StagedSnapshot, EngineError | SnapshotRefused> =>
   Effect.gen(function* () {
     yield* dropStaged(engine, region.id)
-    const checker = new ChunkChecker(region)
+    const checker = new ChunkChecker(region, dataFamiliesOf(engine))
     yield* chunks.pipe(
       Stream.mapError((cause) => refused(`the stream broke: ${String(cause)}`)),
       Stream.runForEach((bytes) =>
@@ -118,16 +120,21 @@ export const receiveSnapshot = (
     )
   )
 
+const otherVersion = "the snapshot is from a store of another API version"
+
 /** Checks the chunks of one stream: their positions, the order and range of their keys, the totals. */
 class ChunkChecker {
   ended = false
   chunks = 0
   private readonly region: metapb.Region
-  private readonly totals = emptyTotals()
+  private readonly families: ReadonlyArray<DataFamily>
+  private readonly totals: Totals
   private family = 0
   private last: Uint8Array | undefined
 
-  constructor(region: metapb.Region) {
+  constructor(region: metapb.Region, families: ReadonlyArray<DataFamily>) {
+    this.families = families
+    this.totals = emptyTotals(families)
     this.region = region
   }
 
@@ -148,12 +155,13 @@ class ChunkChecker {
         this.last &&= copyBytes(this.last)
         return chunk.seq
       }
-      for (let i = 0; i < dataFamilies.length; i++) {
+      if (chunk.totals.length !== this.families.length) return refused(otherVersion)
+      for (let i = 0; i < this.families.length; i++) {
         const received = this.totals[i]!
         const sent = chunk.totals[i]!
         if (received.entries !== sent.entries || received.bytes !== sent.bytes) {
           return refused(
-            `${dataFamilies[i]}: received ${received.entries} entries (${received.bytes} bytes), but ${sent.entries} (${sent.bytes} bytes) were sent`
+            `${this.families[i]}: received ${received.entries} entries (${received.bytes} bytes), but ${sent.entries} (${sent.bytes} bytes) were sent`
           )
         }
       }
@@ -174,7 +182,8 @@ class ChunkChecker {
     if (!ordered) throw new SnapshotFormatError({ message: "keys do not ascend" })
     this.family = family
     this.last = key
-    const totals = this.totals[family]!
+    const totals = this.totals[family]
+    if (totals === undefined) throw new SnapshotFormatError({ message: otherVersion })
     totals.entries += 1
     totals.bytes += key.length + value.length
   }

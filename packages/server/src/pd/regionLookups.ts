@@ -1,0 +1,109 @@
+/**
+ * Chooses the bounds that a client gets in a cluster of API version dual: exact ones for raw clients, rounded ones for
+ * transactional clients (docs/decisions/0030-one-default.md).
+ *
+ * No request says which kind its client is. But a transactional client asks only for memcomparable keys. So a connection counts as
+ * transactional until it asks for any other key, and as raw from then on.
+ */
+import type { Call } from "@reefkv/grpc"
+import type { SchedulerError, SchedulerServiceShape } from "@reefkv/scheduler"
+import {
+  exactRegionId,
+  hasRoundBounds,
+  isMemcomparable,
+  isRoundedId,
+  OWN_CALLER_ID,
+  type pdpb,
+  type RegionId,
+  roundedRegion
+} from "@reefkv/wire"
+import { Effect } from "effect"
+
+export type RegionLookups = Pick<
+  SchedulerServiceShape,
+  "getRegion" | "getPrevRegion" | "getRegionById" | "scanRegions" | "batchScanRegions" | "queryRegion"
+>
+
+const isRawConnection = new WeakMap<object, boolean>()
+
+/** `keys` are all that the request names, without the open bounds of ranges. */
+export const lookupsFor = (
+  scheduler: SchedulerServiceShape,
+  { connection }: Call,
+  header: pdpb.RequestHeader | undefined,
+  keys: ReadonlyArray<Uint8Array>,
+  ids: ReadonlyArray<RegionId> = []
+): RegionLookups => {
+  if (header?.callerId === OWN_CALLER_ID) return scheduler
+  let isRaw = connection && isRawConnection.get(connection)
+  if (isRaw !== true && keys.length > 0) isRaw = !keys.every(isMemcomparable)
+  if (connection !== undefined && isRaw !== undefined) isRawConnection.set(connection, isRaw)
+  return isRaw === false || ids.some(isRoundedId) ? roundedLookups(scheduler) : scheduler
+}
+
+const isRound = ({ region }: pdpb.Region | pdpb.RegionResponse): boolean =>
+  region === undefined || hasRoundBounds(region)
+
+const rounded = <Found extends pdpb.RegionResponse>(found: Found | undefined): Found | undefined => {
+  const region = found?.region && roundedRegion(found.region)
+  return found && region && { ...found, region }
+}
+
+const roundedLookups = (scheduler: SchedulerServiceShape): RegionLookups => {
+  /** With other versions a store does not know rounded regions. */
+  const mustRound = (found: ReadonlyArray<pdpb.RegionResponse | undefined>) =>
+    found.every((one) => one === undefined || isRound(one))
+      ? Effect.succeed(false)
+      : Effect.map(scheduler.getAllStores({ excludeTombstone: false }), (stores) =>
+          stores.some(({ apiVersion }) => apiVersion === "DUAL")
+        )
+  const one = (lookup: ReturnType<RegionLookups["getRegion"]>) =>
+    Effect.flatMap(lookup, (found) => Effect.map(mustRound([found]), (must) => (must ? rounded(found) : found)))
+
+  /** Clients take fewer regions than their limit as the end of the range, so those that are left out must not count. */
+  const many = Effect.fnUntraced(function* (
+    limit: number,
+    scan: (limit: number) => Effect.Effect<ReadonlyArray<pdpb.Region>, SchedulerError>
+  ) {
+    for (let asked = limit; ; asked *= 2) {
+      const found = yield* scan(asked)
+      if (asked === limit && !(yield* mustRound(found))) return found
+      const kept = found.flatMap((region) => rounded(region) ?? [])
+      if (limit <= 0) return kept
+      if (kept.length >= limit || found.length < asked) return kept.slice(0, limit)
+    }
+  })
+
+  const getPrevRegion = Effect.fnUntraced(function* (key: Uint8Array) {
+    let found = yield* scheduler.getPrevRegion(key)
+    if (!(yield* mustRound([found]))) return found
+    while (found?.region !== undefined && rounded(found) === undefined) {
+      found = yield* scheduler.getPrevRegion(found.region.startKey)
+    }
+    return rounded(found)
+  })
+
+  const queryRegion: RegionLookups["queryRegion"] = Effect.fnUntraced(function* (request) {
+    const exact = yield* scheduler.queryRegion({ ...request, ids: request.ids.map(exactRegionId) })
+    if (!request.ids.some(isRoundedId) && !(yield* mustRound([...exact.regionsById.values()]))) return exact
+    const regionsById = new Map<RegionId, pdpb.RegionResponse>()
+    const note = (found: pdpb.RegionResponse | undefined, id = found?.region?.id ?? 0): RegionId => {
+      if (found !== undefined) regionsById.set(id, found)
+      return id
+    }
+    for (const id of request.ids) note(rounded(exact.regionsById.get(exactRegionId(id))), id)
+    const keyIdMap = exact.keyIdMap.map((id) => note(rounded(exact.regionsById.get(id))))
+    const prevKeyIdMap = (yield* Effect.forEach(request.prevKeys, getPrevRegion)).map((found) => note(found))
+    return { keyIdMap, prevKeyIdMap, regionsById }
+  })
+
+  return {
+    getRegion: (key) => one(scheduler.getRegion(key)),
+    getRegionById: (id) => one(scheduler.getRegionById(exactRegionId(id))),
+    getPrevRegion,
+    scanRegions: (start, end, limit) => many(limit, (asked) => scheduler.scanRegions(start, end, asked)),
+    batchScanRegions: (ranges, limit, options) =>
+      many(limit, (asked) => scheduler.batchScanRegions(ranges, asked, options)),
+    queryRegion
+  }
+}
