@@ -9,6 +9,7 @@ import workspaceManifest from "../../../package.json" with { type: "json" }
 import diskManifest from "../../disk/package.json" with { type: "json" }
 import manifest from "../package.json" with { type: "json" }
 import { bundle } from "./bundle.ts"
+import { writeCommonJs } from "./commonJs.ts"
 
 const home = resolve(import.meta.dir, "..")
 const workspace = resolve(home, "../..")
@@ -80,7 +81,10 @@ const writeManifest = (): void => {
     exports: Object.fromEntries(
       entries.map(([name, source]) => {
         const types = `./types/reefkv/src/${moduleOf(source)}.d.ts`
-        return [name, { types, default: `./${moduleOf(source)}.js` }]
+        const module = `./${moduleOf(source)}.js`
+        // All that can `require` a module get it, so that a program has each class once.
+        const modules = { bun: module, deno: module, "module-sync": module, module }
+        return [name, { types, ...modules, require: `./${moduleOf(source)}.cjs`, default: module }]
       })
     ),
     types: "./types/reefkv/src/index.d.ts",
@@ -110,8 +114,12 @@ await bundle({
   ],
   target,
   version,
-  external: ["better-sqlite3", rocksdb]
+  external: [rocksdb]
 })
+await writeCommonJs(
+  target,
+  entries.map(([, source]) => moduleOf(source))
+)
 buildDeclarations()
 buildDashboard()
 writeManifest()

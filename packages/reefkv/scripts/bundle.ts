@@ -5,10 +5,11 @@
  *    sources ─▶ Bun: chunks, and what no entry needs is left out ─▶ parentheses around functions that run first (runAtStart.ts)
  *            ─▶ esbuild: short lines, without comments and indentation
  */
-import { readFileSync, writeFileSync } from "node:fs"
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
 import { join, resolve } from "node:path"
 import type { BunPlugin } from "bun"
 import { transform } from "esbuild"
+import { byLines } from "./byLines.ts"
 import { markFunctionsAtStart } from "./runAtStart.ts"
 
 const workspace = resolve(import.meta.dir, "../../..")
@@ -70,6 +71,24 @@ const withoutAssert: BunPlugin = {
   }
 }
 
+const packed = join(import.meta.dir, "packed")
+
+/** See `packed/sqlite.js`. */
+const withSqliteLoader: BunPlugin = {
+  name: "loader of SQLite",
+  setup: (build) => {
+    build.onResolve({ filter: /^better-sqlite3$/ }, () => ({ path: join(packed, "sqlite.js") }))
+    build.onResolve({ filter: /^\.\/sqlite\.cjs$/ }, ({ path }) => ({ path, external: true }))
+  }
+}
+
+/** In a program's bundle as CommonJS, `import.meta` is empty. The statement stays on its line. */
+const withUrlInCommonJs = (code: string): string =>
+  code.replaceAll(
+    "import.meta.url",
+    '(import.meta.url ?? process.getBuiltinModule("node:url").pathToFileURL(__filename).href)'
+  )
+
 /** An import of `node:fs` loads its streams and promises too, this does not. The statement stays on its line. */
 const withFastFs = (code: string): string =>
   code.replace(
@@ -81,7 +100,7 @@ const withFastFs = (code: string): string =>
 const lineLengthMax = 160
 
 const shorten = async (path: string): Promise<void> => {
-  const code = withFastFs(readFileSync(path, "utf8")).replace(/^\/\/# \w+=.*$/gm, "")
+  const code = withUrlInCommonJs(withFastFs(readFileSync(path, "utf8"))).replace(/^\/\/# \w+=.*$/gm, "")
   const mapFromSources = readFileSync(`${path}.map`).toString("base64")
   const short = await transform(`${code}\n//# sourceMappingURL=data:application/json;base64,${mapFromSources}`, {
     format: "esm",
@@ -89,12 +108,12 @@ const shorten = async (path: string): Promise<void> => {
     minifyWhitespace: true,
     minifySyntax: true,
     lineLimit: lineLengthMax,
-    // The maps give names and lines to stack traces. With the sources they would be four times the size of the code.
+    // The maps give files and lines to stack traces. With the sources they would be four times the size of the code.
     sourcemap: "external",
     sourcesContent: false
   })
   writeFileSync(path, `${short.code}//# sourceMappingURL=${path.slice(path.lastIndexOf("/") + 1)}.map\n`)
-  writeFileSync(`${path}.map`, short.map)
+  writeFileSync(`${path}.map`, byLines(short.map))
 }
 
 export interface BundleOptions {
@@ -115,8 +134,9 @@ export const bundle = async ({ entries, external, target, version }: BundleOptio
     splitting: true,
     sourcemap: "linked",
     external: [...external],
-    plugins: [withVersion(version), withoutNamespaceObjects, withoutAssert]
+    plugins: [withVersion(version), withoutNamespaceObjects, withoutAssert, withSqliteLoader]
   })
+  copyFileSync(join(packed, "sqlite.cjs"), join(target, "sqlite.cjs"))
   const names = [...new Bun.Glob("*.js").scanSync(target)]
   markFunctionsAtStart(target, names)
   for (const name of names) await shorten(join(target, name))

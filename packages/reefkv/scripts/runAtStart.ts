@@ -6,7 +6,7 @@
  *
  * Only arrow functions and function expressions can have them. For a stack trace, columns are one too high on these lines.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join, resolve } from "node:path"
 import { type Node, parse } from "acorn"
@@ -85,6 +85,7 @@ export const markFunctionsAtStart = (directory: string, names: ReadonlyArray<str
       })
       writeFileSync(join(copy, name), insert(code, notes))
     }
+    copyFileSync(join(directory, "sqlite.cjs"), join(copy, "sqlite.cjs"))
     writeFileSync(join(copy, "start.js"), program)
     mkdirSync(join(copy, "node_modules"))
     const sqlite = Bun.resolveSync("better-sqlite3/package.json", resolve(import.meta.dir, "../../engine-sqlite"))

@@ -7,7 +7,18 @@
  * write. So the store must restore its data from the raft log.
  */
 import { afterAll, beforeAll, expect, test } from "bun:test"
-import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs"
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync
+} from "node:fs"
 import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
 import { Effect } from "effect"
@@ -137,6 +148,17 @@ if (nodes.length === 0) test.skip("there is no Node: none on PATH, TEST_NODES an
 for (const { path, version } of denos) {
   test(version, () => works([path, "run", "--allow-all"]), installTimeoutMs)
   test(
+    `${version}: with the permissions that the guide names, a store closes after large writes`,
+    async () => {
+      const deno: Runtime = [path, "run", "--no-prompt", "--allow-read", "--allow-write", "--allow-ffi", "--allow-sys"]
+      const { exitCode, stderr, stdout } = Bun.spawnSync([...deno, "large.mjs", mkdtempSync(join(root, "store-"))], {
+        cwd: user
+      })
+      expect(`${exitCode} ${stdout}${stderr}`).toBe("0 closed\n")
+    },
+    installTimeoutMs
+  )
+  test(
     `${version}: Deno.openKv with the server of the command line`,
     async () => {
       const server = start([process.execPath], "node_modules/.bin/reefkv", "kv-connect", "--port", "0")
@@ -201,24 +223,50 @@ test("CommonJS", async () => {
   expect(await outputOf([process.execPath], "required.cjs")).toBe("function\n")
 })
 
-test.skipIf(!hasTools)(
-  `a bundle of esbuild (${whyNoTools})`,
-  async () => {
-    const options = ["--bundle", "--platform=node", "--format=esm", "--external:better-sqlite3", "--log-level=error"]
-    run([tool(".bin/esbuild"), "program.mjs", ...options, "--outfile=bundle/program.mjs"], user)
-    await works([tool("node22/bin/node")], "bundle/program.mjs")
-  },
-  installTimeoutMs
+const withTools = (name: string, body: () => unknown) =>
+  test.skipIf(!hasTools)(`${name} (${whyNoTools})`, async () => void (await body()), installTimeoutMs)
+const node22 = tool("node22/bin/node")
+const esbuild = (...args: ReadonlyArray<string>) =>
+  run([tool(".bin/esbuild"), ...args, "--bundle", "--platform=node", "--log-level=error"], user)
+
+withTools("a bundle of esbuild without the SQLite library", () => {
+  esbuild("program.mjs", "--format=esm", "--external:better-sqlite3", "--outfile=bundle/program.mjs")
+  return works([node22], "bundle/program.mjs")
+})
+
+withTools("bundles of esbuild with its defaults, as a module and as CommonJS", async () => {
+  esbuild("counter.mjs", "--format=esm", "--outfile=bundle/counter.mjs")
+  esbuild("counter.mjs", "--format=cjs", "--outfile=bundle/counter.cjs")
+  rmSync(join(user, "counter.db"), { recursive: true, force: true })
+  expect(await outputOf([node22], "bundle/counter.mjs")).toBe("start 1\n")
+  expect(await outputOf([node22], "bundle/counter.cjs")).toBe("start 2\n")
+})
+
+withTools("Vite: the development server loads the application again, and its build runs", () => {
+  expect(run([node22, "viteSsr.mjs"], tools)).toBe("start 1\nstart 2\nstart 3\nstart 4\nstart 5\n")
+})
+
+withTools("vitest: fake timers, jsdom, and the test suite of keyv", () =>
+  run([node22, tool("vitest/vitest.mjs"), "run", "--config", "vitest.config.mjs", "--reporter", "verbose"], tools)
 )
 
-test.skipIf(!hasTools)(
-  `vitest, with the test suite of keyv (${whyNoTools})`,
-  () => {
-    const vitest = [tool("node22/bin/node"), tool("vitest/vitest.mjs"), "run", "--config", "vitest.config.mjs"]
-    run([...vitest, "--reporter", "verbose"], tools)
-  },
-  installTimeoutMs
+withTools("jest: fake timers and jsdom", () =>
+  run([node22, tool("jest/bin/jest.js"), "--runInBand", "--no-cache"], tools)
 )
+
+test("bun --hot: the saved module opens its directory again", async () => {
+  const source = `${readFileSync(join(user, "counter.mjs"), "utf8")}globalThis.alive ??= setInterval(() => {}, 1000)\n`
+  rmSync(join(user, "counter.db"), { recursive: true, force: true })
+  writeFileSync(join(user, "hot.mjs"), source)
+  const child = start([process.execPath, "--hot", "--no-clear-screen"], "hot.mjs")
+  const reader = child.stdout.getReader()
+  const nextLine = async () => new TextDecoder().decode((await reader.read()).value).split("\n")[0]
+  expect(await nextLine()).toBe("start 1")
+  appendFileSync(join(user, "hot.mjs"), "// saved\n")
+  expect(await nextLine()).toBe("start 2")
+  child.kill("SIGKILL")
+  await child.exited
+})
 
 test(
   "the declarations need no package that users do not have",

@@ -1,0 +1,6 @@
+import * as reefkv from "reefkv"
+import * as testing from "reefkv/testing"
+import { afterEach, beforeEach, expect, test, vi } from "vitest"
+import addTests from "./runners.cjs"
+
+addTests({ reefkv, testing, timers: vi, test, expect, beforeEach, afterEach })
