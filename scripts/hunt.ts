@@ -47,5 +47,6 @@ finish([
   await runTests(["--parallel", "--only-failures", ...exactly(files)], { env: { REEFKV_SEED: seed } }),
   await run("sim", "mutants", ...jobs),
   await run("sim", "--workload", "all", "--seeds", `${seed}..`, "--minutes", minutes, "--keep-going", ...jobs),
-  await run("chaos", "--minutes", minutes, "--seed", seed)
+  await run("chaos", "--minutes", minutes, "--seed", seed),
+  await run("chaos", "--nodes", "--minutes", minutes, "--seed", seed)
 ])

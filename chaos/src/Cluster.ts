@@ -2,6 +2,8 @@
  * A scheduler and three stores as real processes. A proxy in front of each process has the only address that the others
  * know, so that faults can be added to the connections between any two of them. The clients run in the test process,
  * and their connections go through the proxies too.
+ *
+ * Or three nodes, each a store and a scheduler. A node listens on the address that the others know, so it has no proxy.
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -10,7 +12,7 @@ import { fileURLToPath } from "node:url"
 import { flagArgs, type StoreRegion, storeRegions } from "@reefkv/process/testing"
 import { Rng } from "@reefkv/sim/rng"
 import { Link } from "./Link.ts"
-import { Member } from "./Member.ts"
+import { freePort, Member } from "./Member.ts"
 import { Proxy } from "./Proxy.ts"
 
 export const storeCount = 3
@@ -58,6 +60,28 @@ const schedulerFlags: Readonly<Record<string, string>> = {
 
 const mainOf = (app: string): string => fileURLToPath(new URL(`../../apps/${app}/src/main.ts`, import.meta.url))
 
+const nodeMain = fileURLToPath(new URL("../../packages/reefkv/src/cli/reefkv.ts", import.meta.url))
+
+/** `apart`: a scheduler and stores. */
+export type Layout = "apart" | "nodes"
+
+interface NodePorts {
+  readonly port: number
+  readonly storePort: number
+  readonly statusPort: number
+}
+
+const freeNodePorts = async (): Promise<ReadonlyArray<NodePorts>> => {
+  const found = new Set<number>()
+  while (found.size < storeCount * 3) found.add(await freePort())
+  const ports = [...found]
+  return Array.from({ length: storeCount }, () => ({
+    port: ports.pop()!,
+    storePort: ports.pop()!,
+    statusPort: ports.pop()!
+  }))
+}
+
 /** REEFKV_ variables of this process must not change the configuration of the stores and the scheduler. */
 const environment = (): Record<string, string> => {
   const kept: Record<string, string> = {}
@@ -70,15 +94,28 @@ const environment = (): Record<string, string> => {
 export class Cluster {
   readonly directory: string
   private readonly engines: ReadonlyArray<ChaosEngine>
-  readonly scheduler: Member
+  /** Undefined among nodes. */
+  private readonly scheduler: Member | undefined
+  /** The processes with a store. */
   readonly stores: ReadonlyArray<Member>
   readonly links: ReadonlyArray<Link>
   private readonly proxies = new Map<string, Proxy>()
+  private readonly nodeAddresses = new Map<string, string>()
 
-  /** `engines` are those of the stores, the first one also that of the scheduler. */
-  private constructor(seed: string, engines: ReadonlyArray<ChaosEngine>, onDeath: (sentence: string) => void) {
+  /** `engines` are those of the stores, the first one also that of the scheduler. `nodePorts` is empty without nodes. */
+  private constructor(
+    seed: string,
+    engines: ReadonlyArray<ChaosEngine>,
+    onDeath: (sentence: string) => void,
+    nodePorts: ReadonlyArray<NodePorts>
+  ) {
     this.engines = engines
     this.directory = mkdtempSync(join(tmpdir(), "reefkv-chaos-"))
+    if (nodePorts.length > 0) {
+      this.stores = nodePorts.map((ports, i) => this.makeNode(i, ports, onDeath))
+      this.links = []
+      return
+    }
     const member = (
       app: string,
       name: string,
@@ -120,6 +157,34 @@ export class Cluster {
     )
   }
 
+  private makeNode(
+    index: number,
+    { port, statusPort, storePort }: NodePorts,
+    onDeath: (sentence: string) => void
+  ): Member {
+    const name = `node-${index + 1}`
+    this.nodeAddresses.set(name, `127.0.0.1:${port}`)
+    const flags = () => ({
+      ...storeFlags,
+      ...schedulerFlags,
+      "storage.engine": this.engineOf(index),
+      "node.data-dir": join(this.directory, name),
+      "node.host": this.addressOf(name),
+      "node.peers": this.endpoints.join(),
+      "node.store-port": String(storePort),
+      "node.status-port": String(statusPort)
+    })
+    return new Member({
+      name,
+      main: nodeMain,
+      logPath: join(this.directory, `${name}.log`),
+      env: environment(),
+      ports: [port, statusPort],
+      args: () => ["node", ...flagArgs(flags())],
+      onDeath
+    })
+  }
+
   /** The engine of a store, counted from 0. */
   engineOf(store: number): ChaosEngine {
     return this.engines[store % this.engines.length]!
@@ -130,10 +195,11 @@ export class Cluster {
     seed: string,
     engines: ReadonlyArray<ChaosEngine>,
     onDeath: (sentence: string) => void,
-    timeoutMs: number
+    timeoutMs: number,
+    layout: Layout = "apart"
   ): Promise<Cluster> {
-    const cluster = new Cluster(seed, engines, onDeath)
-    for (const member of cluster.members) {
+    const cluster = new Cluster(seed, engines, onDeath, layout === "nodes" ? await freeNodePorts() : [])
+    for (const member of layout === "nodes" ? [] : cluster.members) {
       const proxy = await Proxy.start({
         targetPort: () => member.port,
         callers: () => cluster.callersOf(member.name),
@@ -142,8 +208,9 @@ export class Cluster {
       cluster.proxies.set(member.name, proxy)
     }
     try {
-      // The first store bootstraps the cluster, the others join it.
-      for (const member of [cluster.scheduler, ...cluster.stores]) {
+      // Nodes wait for each other. Otherwise the first store bootstraps the cluster, and the others join it.
+      if (layout === "nodes") await cluster.heal()
+      for (const member of [cluster.scheduler ?? [], cluster.stores].flat()) {
         await member.start()
         await within(timeoutMs, `${member.name} to listen`, () => member.isListening)
       }
@@ -155,11 +222,26 @@ export class Cluster {
   }
 
   get members(): ReadonlyArray<Member> {
-    return [...this.stores, this.scheduler]
+    return [this.stores, this.scheduler ?? []].flat()
+  }
+
+  /** The addresses of the schedulers, for clients. */
+  get endpoints(): ReadonlyArray<string> {
+    return this.scheduler === undefined ? [...this.nodeAddresses.values()] : [this.addressOf(schedulerName)]
+  }
+
+  /** Of a scheduler that runs, if there is one; not through its proxy. */
+  get schedulerUrl(): string {
+    const member = this.scheduler ?? this.stores.find(({ isDown, paused }) => !isDown && !paused)
+    return `http://127.0.0.1:${member?.port ?? 0}`
+  }
+
+  storeDirectory(name: string): string {
+    return join(this.directory, name, this.scheduler === undefined ? "store" : "data")
   }
 
   addressOf(name: string): string {
-    return this.proxies.get(name)!.address
+    return this.nodeAddresses.get(name) ?? this.proxies.get(name)!.address
   }
 
   link(from: string, to: string): Link {

@@ -1,6 +1,6 @@
 /**
  * One process of the cluster, over all its restarts. Its output is written directly to a file, so that it is complete
- * even after a crash. Each start uses new ports; the other processes use the address of the proxy, which does not
+ * even after a crash. Each start of a process behind a proxy uses new ports; the other processes use the address of the proxy, which does not
  * change.
  *
  *    down ─▶ running ─▶ (paused ─▶ running)* ─▶ down, by our signal; any other end is reported to `onDeath`
@@ -28,6 +28,8 @@ export interface MemberOptions {
   readonly main: string
   readonly logPath: string
   readonly env: Readonly<Record<string, string>>
+  /** Default: new ones for each start. */
+  readonly ports?: readonly [port: number, statusPort: number]
   /** The arguments for a start with these ports. */
   readonly args: (port: number, statusPort: number) => ReadonlyArray<string>
   /** Called when the process ends without a signal from this class. */
@@ -74,7 +76,7 @@ export class Member {
   async start(): Promise<void> {
     if (this.child !== undefined) return
     const { name, args, env, main, logPath } = this.options
-    this.ports = [await freePort(), await freePort()]
+    this.ports = this.options.ports ?? [await freePort(), await freePort()]
     this.ending = false
     this.paused = false
     this.startOfLife = textOf(logPath).length
@@ -94,7 +96,7 @@ export class Member {
       this.child = undefined
       if (this.ending) return
       if (
-        /EADDRINUSE|address already in use|Is port .* in use/i.test(this.lifeText()) &&
+        /EADDRINUSE|address already in use|Is port .* in use|the port is in use/i.test(this.lifeText()) &&
         this.portTries < portTriesMax
       ) {
         this.portTries++
@@ -167,7 +169,7 @@ const textOf = (path: string): string => {
 }
 
 /** A port that is free at the moment. */
-const freePort = (): Promise<number> => {
+export const freePort = (): Promise<number> => {
   const { promise, resolve, reject } = Promise.withResolvers<number>()
   const server = createServer()
   server.on("error", reject)

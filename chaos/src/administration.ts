@@ -53,7 +53,7 @@ const ask = async (cluster: Cluster, name: Work, pickedRegion: number, pickedSto
   if (operator !== undefined) await post(cluster, operator)
 }
 
-const apiOf = ({ scheduler }: Cluster): string => `http://127.0.0.1:${scheduler.port ?? 0}/pd/api/v1`
+const apiOf = ({ schedulerUrl }: Cluster): string => `${schedulerUrl}/pd/api/v1`
 
 const regionsOf = async (cluster: Cluster): Promise<ReadonlyArray<PdRegion>> => {
   const answer = await fetch(`${apiOf(cluster)}/regions`, {

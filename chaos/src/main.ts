@@ -9,6 +9,7 @@ const usage = `bun run chaos [options]
   --seed S        any text; the same seed draws the same faults (default: a new one, printed)
   --clients N     how many clients read and write at the same time (default 8)
   --engines LIST  of sqlite, rocksdb: the stores take them in turn (default sqlite)
+  --nodes         three nodes, which are killed, paused and stopped whole; no faults of links
 
 Exit code: 0 no errors, 1 errors found (logs and data of the processes are kept, the output says where), 2 invalid options.`
 
@@ -16,6 +17,7 @@ const { values } = parseArgs({
   args: process.argv.slice(2),
   options: {
     help: { type: "boolean", default: false },
+    nodes: { type: "boolean", default: false },
     minutes: { type: "string", default: "2" },
     seed: { type: "string" },
     clients: { type: "string", default: "8" },
@@ -62,6 +64,7 @@ try {
     seconds,
     clients: Math.ceil(positive("clients", values.clients)),
     engines: values.engines.split(",").map(engineNamed),
+    layout: values.nodes ? "nodes" : "apart",
     print: console.log
   })
   for (const line of totals) console.log(line)

@@ -105,6 +105,31 @@ export const strand = (
   }
 }
 
+export const drawTimes = (rng: Rng) => ({
+  durationMs: rng.between(shortMs, longMs),
+  calmMs: rng.between(calmMinMs, calmMaxMs)
+})
+
+/** Each ends when the process runs again. */
+export const processFaultsOf = (durationMs: number, onUnclean: (what: string) => void) => {
+  const away = async (members: ReadonlyArray<Member>): Promise<void> => {
+    await Promise.all(members.map((member) => member.kill()))
+    await Bun.sleep(durationMs)
+    await Promise.all(members.map((member) => member.start()))
+  }
+  const frozen = async (member: Member): Promise<void> => {
+    member.pause()
+    await Bun.sleep(durationMs)
+    member.resume()
+  }
+  const stopped = async (member: Member): Promise<void> => {
+    if (!(await member.stop())) onUnclean(`${member.name} did not stop cleanly:\n${member.lastLines()}`)
+    await Bun.sleep(durationMs)
+    await member.start()
+  }
+  return { away, frozen, stopped }
+}
+
 export const processStrand = (
   cluster: Cluster,
   rng: Rng,
@@ -114,23 +139,9 @@ export const processStrand = (
   strand(() => {
     const name = rng.weighted(processFaults)
     const [first, second] = rng.shuffle(cluster.stores)
-    const durationMs = rng.between(shortMs, longMs)
-    const calmMs = rng.between(calmMinMs, calmMaxMs)
-    const away = async (members: ReadonlyArray<Member>): Promise<void> => {
-      await Promise.all(members.map((member) => member.kill()))
-      await Bun.sleep(durationMs)
-      await Promise.all(members.map((member) => member.start()))
-    }
-    const frozen = async (member: Member): Promise<void> => {
-      member.pause()
-      await Bun.sleep(durationMs)
-      member.resume()
-    }
-    const stopped = async (member: Member): Promise<void> => {
-      if (!(await member.stop())) onUnclean(`${member.name} did not stop cleanly:\n${member.lastLines()}`)
-      await Bun.sleep(durationMs)
-      await member.start()
-    }
+    const { calmMs, durationMs } = drawTimes(rng)
+    const { away, frozen, stopped } = processFaultsOf(durationMs, onUnclean)
+    const scheduler = cluster.members.find((member) => member.name === schedulerName)!
     const run = (): Promise<void> => {
       switch (name) {
         case "kill a store":
@@ -144,11 +155,11 @@ export const processStrand = (
         case "kill all":
           return away(cluster.members)
         case "kill the scheduler":
-          return away([cluster.scheduler])
+          return away([scheduler])
         case "pause the scheduler":
-          return frozen(cluster.scheduler)
+          return frozen(scheduler)
         case "stop the scheduler":
-          return stopped(cluster.scheduler)
+          return stopped(scheduler)
       }
     }
     return { name, calmMs, run }
@@ -161,8 +172,7 @@ export const linkStrand = (cluster: Cluster, rng: Rng, counts: FaultCounts): Str
     const [first, second] = rng.shuffle(cluster.stores).map((store) => store.name)
     const betweenStores = cluster.links.filter((link) => isStore(link.from) && isStore(link.to))
     const between = cluster.link(first!, second!)
-    const durationMs = rng.between(shortMs, longMs)
-    const calmMs = rng.between(calmMinMs, calmMaxMs)
+    const { calmMs, durationMs } = drawTimes(rng)
     const delayMs = rng.between(5, 150)
     const jitterMs = rng.between(0, 100)
     const bytesPerSecond = rng.pick([20_000, 60_000, 300_000])

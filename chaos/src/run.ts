@@ -10,10 +10,11 @@ import { Rng } from "@reefkv/sim/rng"
 import { Effect } from "effect"
 import { administrationStrand, splitTransactional } from "./administration.ts"
 import { Bank } from "./Bank.ts"
-import { type ChaosEngine, Cluster, schedulerName } from "./Cluster.ts"
+import { type ChaosEngine, Cluster, type Layout } from "./Cluster.ts"
 import { type Counts, runClient } from "./clients.ts"
 import { firstSplits, Keys } from "./Keys.ts"
 import { type FaultCounts, linkStrand, processStrand } from "./nemesis.ts"
+import { awaitGroup, nodeStrand } from "./nodeFaults.ts"
 import { Once } from "./once.ts"
 import { runTimestampClient } from "./timestamps.ts"
 import { awaitNothingPending, awaitWhole, checkTiles, compareFiles, readAll } from "./verdict.ts"
@@ -25,6 +26,8 @@ export interface ChaosOptions {
   readonly clients: number
   /** The engines of the stores, in turn. */
   readonly engines: ReadonlyArray<ChaosEngine>
+  /** Default: `apart`. */
+  readonly layout?: Layout
   readonly print: (line: string) => void
 }
 
@@ -51,7 +54,14 @@ const onceWriters = 2
 const bankClients = 2
 const timestampClients = 2
 
-export const runChaos = async ({ seed, seconds, clients, engines, print }: ChaosOptions): Promise<ChaosResult> => {
+export const runChaos = async ({
+  seed,
+  seconds,
+  clients,
+  engines,
+  layout = "apart",
+  print
+}: ChaosOptions): Promise<ChaosResult> => {
   const broken: Array<string> = []
   const onBroken = (what: string): void => {
     if (broken.length >= brokenMax) return
@@ -68,16 +78,16 @@ export const runChaos = async ({ seed, seconds, clients, engines, print }: Chaos
   const startedMs = performance.now()
   const elapsed = (): string => `${((performance.now() - startedMs) / 1_000).toFixed(0).padStart(4)} s`
 
-  const cluster = await Cluster.start(seed, engines, onBroken, startTimeoutMs)
+  const cluster = await Cluster.start(seed, engines, onBroken, startTimeoutMs, layout)
   const kvs: Array<Kv> = []
   const keys = new Keys(new Rng(`${seed}/keys`))
   let regions = 0
   let entries = 0
   try {
-    const schedulerAddress = cluster.addressOf(schedulerName)
+    const { endpoints } = cluster
     while (kvs.length < connections) {
       kvs.push(
-        await connect(schedulerAddress, { connectTimeoutMs: startTimeoutMs, attemptTimeoutMs: 2_000, apiVersion: "V2" })
+        await connect(endpoints, { connectTimeoutMs: startTimeoutMs, attemptTimeoutMs: 2_000, apiVersion: "V2" })
       )
     }
     const kv = kvs[0]!
@@ -98,9 +108,10 @@ export const runChaos = async ({ seed, seconds, clients, engines, print }: Chaos
       ...Array.from({ length: bankClients }, (_, i) =>
         bank.run(kvs[i % connections]!, new Rng(`${seed}/bank/${i}`), isStopping)
       ),
-      ...Array.from({ length: timestampClients }, (_, i) =>
+      // Each stays with one scheduler, so a leader that was paused is asked after its term has ended.
+      ...Array.from({ length: timestampClients * endpoints.length }, (_, i) =>
         runTimestampClient({
-          address: schedulerAddress,
+          address: endpoints[i % endpoints.length]!,
           timestamps,
           rng: new Rng(`${seed}/timestamps/${i}`),
           stopping: isStopping,
@@ -109,8 +120,8 @@ export const runChaos = async ({ seed, seconds, clients, engines, print }: Chaos
       )
     ].map((client) => client.catch((error) => onBroken(`a client threw: ${describe(error)}`)))
     const strands = [
-      processStrand(cluster, new Rng(`${seed}/processes`), faults, onBroken),
-      linkStrand(cluster, new Rng(`${seed}/links`), faults),
+      (layout === "nodes" ? nodeStrand : processStrand)(cluster, new Rng(`${seed}/processes`), faults, onBroken),
+      ...(layout === "nodes" ? [] : [linkStrand(cluster, new Rng(`${seed}/links`), faults)]),
       administrationStrand(cluster, new Rng(`${seed}/administration`), work)
     ]
     const corrupted = (): number => cluster.links.reduce((sum, link) => sum + link.corrupted, 0)
@@ -133,6 +144,7 @@ export const runChaos = async ({ seed, seconds, clients, engines, print }: Chaos
     await attempt(onBroken, async () => {
       regions = await awaitWhole(cluster, wholeTimeoutMs)
     })
+    if (layout === "nodes") await attempt(onBroken, () => awaitGroup(cluster, wholeTimeoutMs))
     await attempt(onBroken, () => readAll(kv, keys.names, history, lastCallTimeoutMs, onBroken))
     await attempt(onBroken, () => once.verify(kv, lastCallTimeoutMs, onBroken))
     await attempt(onBroken, () => bank.audit(kv, lastCallTimeoutMs))

@@ -144,7 +144,7 @@ const rocksdbEntries = (directory: string): Promise<Entries> => {
 export const compareFiles = async (cluster: Cluster, onBroken: (what: string) => void): Promise<number> => {
   const contents: Array<{ readonly name: string; readonly entries: Entries }> = []
   for (const [i, { name }] of cluster.stores.entries()) {
-    const directory = join(cluster.directory, name, "data")
+    const directory = cluster.storeDirectory(name)
     const entries = cluster.engineOf(i) === "sqlite" ? sqliteEntries(directory) : await rocksdbEntries(directory)
     contents.push({ name, entries })
   }
