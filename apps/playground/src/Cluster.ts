@@ -13,6 +13,8 @@ export type ApiVersion = (typeof apiVersions)[number]
 
 export interface ClusterOptions {
   readonly stores: number
+  /** More than 1: a group, on `port` and the next ones. */
+  readonly schedulers: number
   readonly engine: EngineKind
   /** Holds one directory per store and one for the scheduler. */
   readonly directory: string

@@ -42,6 +42,11 @@ const portMax = 65_535
 
 const flags = {
   stores: Flag.Int("stores").pipe(Flag.withDescription("The number of stores"), Flag.withDefault(3)),
+  schedulers: Flag.Literals("schedulers", ["1", "3", "5"]).pipe(
+    Flag.withDescription("The number of schedulers. Several form a group, on --port and the next ones"),
+    Flag.withDefault("1"),
+    Flag.map(Number)
+  ),
   engine: Flag.Literals("engine", engineKinds).pipe(
     Flag.withDescription("The storage engine"),
     Flag.withDefault("sqlite")
@@ -108,6 +113,7 @@ const playground = Command.make("playground", flags, (input) =>
       const isFirstReport = makeFirstReport()
       const options: ClusterOptions = {
         stores: input.stores,
+        schedulers: input.schedulers,
         engine: input.engine,
         directory,
         regionBytes: input.regionSize,
@@ -128,7 +134,7 @@ const playground = Command.make("playground", flags, (input) =>
             schedulerFlags: playgroundSchedulerSettings(options),
             storeFlags: playgroundSettings(options)
           })
-      if (terminal.isLive) yield* Effect.forkScoped(watchCluster(cluster.schedulerAddress, terminal.show))
+      if (terminal.isLive) yield* Effect.forkScoped(watchCluster(cluster.endpoints, terminal.show))
       const scheme = Option.isSome(input.tls) ? "https" : "http"
       const url = `${scheme}://${cluster.schedulerAddress}`
       if (!input.exit) terminal.hints([`dashboard: ${url}/dashboard/`])
@@ -142,15 +148,15 @@ const playground = Command.make("playground", flags, (input) =>
         if (dataSet !== "none") yield* loadAndReport(ownData ?? (yield* loadDataSet(dataSet)), replicas, terminal)
         if (input.exit) return
         const isUp = yield* awaitReplicas(yield* RawClient, replicas)
-        if (terminal.isLive) terminal.hints(liveHints(cluster.schedulerAddress, url))
+        if (terminal.isLive) terminal.hints(liveHints(cluster.endpoints.join(), url))
         else {
-          for (const line of [...usageLines(cluster.schedulerAddress, url, isUp), ...tlsLines(input.tls)])
+          for (const line of [...usageLines(cluster.endpoints.join(), url, isUp), ...tlsLines(input.tls)])
             terminal.line(line)
         }
         if (input.apiVersion === "v2") yield* Effect.ignore(runTransfers(url))
       }).pipe(
         Effect.provide(
-          layerClient({ endpoints: cluster.schedulerAddress, apiVersion: input.apiVersion === "v2" ? "V2" : "V1" })
+          layerClient({ endpoints: cluster.endpoints, apiVersion: input.apiVersion === "v2" ? "V2" : "V1" })
         )
       )
       if (input.exit) return
@@ -173,10 +179,15 @@ const openTerminal = (input: { readonly events: boolean; readonly quiet: boolean
 }
 
 /** One message for each number that is out of range. */
-const problemsOf = (input: { readonly stores: number; readonly regionSize: number; readonly port: number }) => [
+const problemsOf = (input: {
+  readonly stores: number
+  readonly schedulers: number
+  readonly regionSize: number
+  readonly port: number
+}) => [
   ...outside("--stores", input.stores, 1, storesMax),
   ...outside("--region-size", input.regionSize, regionSizeMin, Number.MAX_SAFE_INTEGER),
-  ...outside("--port", input.port, 0, portMax)
+  ...outside("--port", input.port, 0, portMax + 1 - input.schedulers)
 ]
 const outside = (flag: string, value: number, from: number, to: number): ReadonlyArray<string> =>
   value >= from && value <= to
@@ -237,6 +248,7 @@ const usageLines = (schedulerAddress: string, url: string, isUp: boolean): Array
   "",
   `${isUp ? "The cluster is up." : "The cluster serves; replicas are still on their way."} Any TiKV client can connect to ${schedulerAddress}; try`,
   `  bun run ctl --pd ${schedulerAddress} regions`,
+  ...(schedulerAddress.includes(",") ? [`  bun run ctl --pd ${schedulerAddress} member list`] : []),
   `  bun run ctl --pd ${schedulerAddress} scan --prefix city/NZ/ --limit 5`,
   `  curl ${url}/pd/api/v1/stores`,
   `See it at ${url}/dashboard/`,

@@ -1,6 +1,6 @@
 /** Runs the scheduler and the stores as processes of their own; SIGTERM stops them. */
 import { fileURLToPath } from "node:url"
-import { StartError } from "@reefkv/process"
+import { localGroup, StartError } from "@reefkv/process"
 import { Deferred, Effect, Stream } from "effect"
 import { ChildProcess, type ChildProcessSpawner } from "effect/process"
 import { type ClusterOptions, playgroundSchedulerSettings, playgroundSettings } from "./Cluster.ts"
@@ -14,20 +14,32 @@ const linesKept = 20
 
 const mainOf = (app: string): string => fileURLToPath(new URL(`../../${app}/src/main.ts`, import.meta.url))
 
+/** Returns their addresses. */
+const startSchedulers = Effect.fnUntraced(function* (options: ClusterOptions) {
+  const alone = { "server.addr": `127.0.0.1:${options.port}`, "storage.data-dir": `${options.directory}/scheduler` }
+  const all: ReadonlyArray<{ readonly name: string; readonly flags: Readonly<Record<string, string>> }> =
+    options.schedulers === 1
+      ? [{ name: "scheduler", flags: alone }]
+      : yield* localGroup({ ...options, host: "127.0.0.1" })
+  const common = { ...playgroundSchedulerSettings(options), "storage.engine": options.engine }
+  return yield* Effect.forEach(
+    all,
+    ({ flags, name }) =>
+      Effect.flatMap(start(options, "scheduler", name, { ...common, ...flags }), ({ announcement }) =>
+        matchOf(announcement, /listening on (\S+)/)
+      ),
+    { concurrency: "unbounded" }
+  )
+})
+
 export const startProcesses = Effect.fnUntraced(function* (options: ClusterOptions) {
-  const scheduler = yield* start(options, "scheduler", "scheduler", {
-    ...playgroundSchedulerSettings(options),
-    "server.addr": `127.0.0.1:${options.port}`,
-    "storage.engine": options.engine,
-    "storage.data-dir": `${options.directory}/scheduler`
-  })
-  const schedulerAddress = yield* matchOf(scheduler.announcement, /listening on (\S+)/)
+  const endpoints = yield* startSchedulers(options)
   const startStore = (number: number) =>
     start(options, "store", `store-${number}`, {
       ...playgroundSettings(options),
       "server.addr": "127.0.0.1:0",
       "server.status-addr": "127.0.0.1:0",
-      "pd.endpoints": schedulerAddress,
+      "pd.endpoints": endpoints.join(),
       "storage.engine": options.engine,
       "storage.data-dir": `${options.directory}/store-${number}`
     })
@@ -37,7 +49,7 @@ export const startProcesses = Effect.fnUntraced(function* (options: ClusterOptio
     startStore,
     { concurrency: "unbounded", discard: true }
   )
-  return { schedulerAddress, startRest }
+  return { schedulerAddress: endpoints[0]!, endpoints, startRest }
 })
 
 const start = Effect.fnUntraced(function* (

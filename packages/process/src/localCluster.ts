@@ -2,16 +2,20 @@
 import { decodeConfig, schedulerKeys, storeKeys } from "@reefkv/config"
 import { type StoreEvent, StoreEvents } from "@reefkv/core"
 import { type SchedulerEvent, SchedulerEvents } from "@reefkv/scheduler"
+import { MemberServer } from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
-import { Context, Effect, Layer } from "effect"
+import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { addressOf } from "./address.ts"
 import type { EngineKind } from "./engines.ts"
+import { localGroup } from "./localGroup.ts"
 import { keepMemoryTarget } from "./memoryTarget.ts"
-import { SchedulerServer, schedulerProcess } from "./schedulerProcess.ts"
+import { memberProcess, SchedulerServer, schedulerProcess } from "./schedulerProcess.ts"
 import { storeProcess } from "./storeProcess.ts"
 
 export interface LocalClusterOptions {
   readonly stores: number
+  /** More than 1: a group, on `port` and the next ones. Default 1. */
+  readonly schedulers?: number
   readonly engine: EngineKind
   /** Holds one directory per store and one for the scheduler. */
   readonly directory: string
@@ -38,14 +42,15 @@ export interface LocalClusterOptions {
  */
 export const startLocalCluster = Effect.fnUntraced(function* (options: LocalClusterOptions) {
   yield* keepMemoryTarget(cacheBytes)
-  const scheduler = yield* startScheduler(options)
-  yield* startStore(options, scheduler.address, 1)
+  const { schedulers = 1 } = options
+  const endpoints = schedulers === 1 ? [yield* startScheduler(options)] : yield* startGroup(options, schedulers)
+  yield* startStore(options, endpoints.join(), 1)
   const startRest = Effect.forEach(
     Array.from({ length: options.stores - 1 }, (_, i) => i + 2),
-    (number) => startStore(options, scheduler.address, number),
+    (number) => startStore(options, endpoints.join(), number),
     { concurrency: "unbounded", discard: true }
   )
-  return { schedulerAddress: scheduler.address, startRest }
+  return { schedulerAddress: endpoints[0]!, endpoints, startRest }
 })
 
 /** `number` counts from 1. */
@@ -63,22 +68,48 @@ const addressFlags = ({ advertisedHost, host = loopback }: LocalClusterOptions, 
   ...(advertisedHost === undefined ? {} : { "server.advertise-addr": addressOf(advertisedHost, port) })
 })
 
-const startScheduler = Effect.fnUntraced(function* (options: LocalClusterOptions) {
-  const values = yield* decodeConfig(schedulerKeys, {
+const schedulerValues = (options: LocalClusterOptions, own: Readonly<Record<string, string>>) =>
+  decodeConfig(schedulerKeys, {
     flags: {
       // A cluster that is meant to have fewer stores lacks no replicas.
       ...(options.stores < usualReplicas ? { "schedule.max-replicas": `${options.stores}` } : {}),
       ...options.schedulerFlags,
-      ...addressFlags(options, options.port),
       "storage.engine": options.engine,
-      "storage.data-dir": `${options.directory}/scheduler`
+      ...own
     }
+  })
+
+const startScheduler = Effect.fnUntraced(function* (options: LocalClusterOptions) {
+  const values = yield* schedulerValues(options, {
+    ...addressFlags(options, options.port),
+    "storage.data-dir": `${options.directory}/scheduler`
   })
   const events = { listening: () => true, emit: options.onSchedulerEvent }
   const context = yield* Layer.build(schedulerProcess(values, options.dashboardFiles)).pipe(
     Effect.provideService(SchedulerEvents, events)
   )
-  return { address: Context.get(context, SchedulerServer).advertiseAddress }
+  return Context.get(context, SchedulerServer).advertiseAddress
+})
+
+/** A member that fails, or is removed, ends alone. The others stop together, as none remains to take the leadership. */
+const startGroup = Effect.fnUntraced(function* (options: LocalClusterOptions, schedulers: number) {
+  const members = yield* localGroup({ ...options, host: options.host ?? loopback, schedulers })
+  const all = yield* Scope.fork(yield* Effect.scope, "parallel")
+  const start = Effect.fnUntraced(function* ({ address, flags, name }: (typeof members)[number]) {
+    const scope = yield* Scope.fork(all)
+    const layer = memberProcess(yield* schedulerValues(options, flags), options.dashboardFiles)
+    const { failed, isLed } = Context.get(yield* Layer.buildWithScope(Layer.fresh(layer), scope), MemberServer)
+    const end = (message: string) =>
+      Effect.andThen(Effect.logWarning(`${name} ends: ${message}`), Scope.close(scope, Exit.void))
+    yield* Effect.forkScoped(
+      Effect.catch(failed, (error) => end("problems" in error ? error.problems.join("; ") : error.message))
+    )
+    yield* Effect.raceFirst(isLed, failed)
+    return address
+  })
+  return yield* Effect.forEach(members, start, { concurrency: "unbounded" }).pipe(
+    Effect.provideService(SchedulerEvents, { listening: () => true, emit: options.onSchedulerEvent })
+  )
 })
 
 const startStore = Effect.fnUntraced(function* (

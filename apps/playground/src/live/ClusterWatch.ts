@@ -27,6 +27,7 @@ const Region = Schema.Struct({
   bytes: Schema.Number
 })
 export type Region = typeof Region.Type
+const Member = Schema.Struct({ name: Schema.String, role: Schema.String, isSilent: Schema.Boolean })
 const Problem = Schema.Struct({ severity: Schema.String, text: Schema.String })
 const Event = Schema.Struct({
   id: Schema.Number,
@@ -40,6 +41,7 @@ export type Event = typeof Event.Type
 const Rows = {
   problems: Schema.optionalKey(Schema.Array(Problem)),
   stores: Schema.optionalKey(Schema.Array(Store)),
+  members: Schema.optionalKey(Schema.Array(Member)),
   regions: Schema.optionalKey(Schema.Array(Region)),
   removedRegionIds: Schema.optionalKey(Schema.Array(Schema.Number)),
   events: Schema.optionalKey(Schema.Array(Event))
@@ -62,6 +64,7 @@ const detailTypes: ReadonlySet<string> = new Set([
 export class Cluster {
   problems: ReadonlyArray<typeof Problem.Type> = []
   stores: ReadonlyArray<Store> = []
+  members: ReadonlyArray<typeof Member.Type> = []
   readonly regions = new Map<number, Region>()
   /** The latest changes of the cluster, oldest first; the same text of several replicas once. */
   events: ReadonlyArray<Event> = []
@@ -80,6 +83,7 @@ export class Cluster {
     this.turn++
     this.problems = rows.problems ?? this.problems
     this.stores = rows.stores ?? this.stores
+    this.members = rows.members ?? this.members
     for (const id of rows.removedRegionIds ?? []) this.regions.delete(id)
     for (const region of rows.regions ?? []) {
       if (shapeOf(this.regions.get(region.id)) !== shapeOf(region)) this.changedAt.set(region.id, this.turn)
@@ -98,11 +102,16 @@ const shapeOf = (region: Region | undefined): string =>
 
 const again = Schedule.spaced("500 millis")
 
-/** Follows the stream until it is interrupted. */
-export const watchCluster = (schedulerAddress: string, onChange: (cluster: Cluster) => void): Effect.Effect<void> => {
+/** Follows the stream until it is interrupted. When it ends, the next scheduler is asked. */
+export const watchCluster = (
+  endpoints: ReadonlyArray<string>,
+  onChange: (cluster: Cluster) => void
+): Effect.Effect<void> => {
   const cluster = new Cluster()
-  return readEventStream({ address: schedulerAddress, path: "/dashboard/api/live", after: "" }, (data) => {
-    cluster.receive(data)
-    onChange(cluster)
-  }).pipe(Effect.repeat(again), Effect.asVoid)
+  const follow = (address: string) =>
+    readEventStream({ address, path: "/dashboard/api/live", after: "" }, (data) => {
+      cluster.receive(data)
+      onChange(cluster)
+    })
+  return Effect.forEach(endpoints, follow).pipe(Effect.repeat(again), Effect.asVoid)
 }

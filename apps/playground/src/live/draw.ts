@@ -26,7 +26,13 @@ export const draw = (cluster: Cluster, frame: Frame): ReadonlyArray<string> => {
   const stores = cluster.stores.filter(({ state }) => state !== "tombstone")
   const regions = inKeyOrder(cluster.regions.values())
   const width = frame.columns - 1
-  const head = [headline(cluster, stores, regions, width), "", ...storeLines(stores, regions, width), ""]
+  const head = [
+    headline(cluster, stores, regions, width),
+    ...memberLines(cluster, width),
+    "",
+    ...storeLines(stores, regions, width),
+    ""
+  ]
   const foot = [styled("dim", cut(legend, width)), ...frame.footer]
   // The terminal would scroll if the last row were used.
   const room = Math.max(0, frame.rows - 1 - head.length - foot.length)
@@ -55,6 +61,11 @@ const headline = (
   const state = cut(first?.text ?? "all is well", Math.max(0, left))
   const style: Style = first === undefined ? "green" : first.severity === "critical" ? "red" : "yellow"
   return `${styled("bold", "ReefKV")}  ${title}${" ".repeat(columnGap)}${styled(style, state)}`
+}
+
+const memberLines = ({ members }: Cluster, width: number): ReadonlyArray<string> => {
+  const texts = members.map(({ isSilent, name, role }) => `${name} ${isSilent ? "silent" : role}`)
+  return members.length < 2 ? [] : [cut(texts.join(", "), width)]
 }
 
 const mark = (region: Region, peer: Peer | undefined, store: Store, style: Style): string => {

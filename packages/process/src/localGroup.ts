@@ -1,0 +1,33 @@
+/** The settings of a group of schedulers on one machine, for trying it out. */
+import { listen } from "@reefkv/server"
+import { Effect } from "effect"
+import { addressOf } from "./address.ts"
+
+/** Members must know each other's ports before they start, so the system cannot choose them at the start. */
+const freePorts = (host: string, count: number) => {
+  const turnAway = (socket: { destroy(): void }) => socket.destroy()
+  const bind = Effect.map(listen({ host, port: 0, onGrpc: turnAway, onHttp: turnAway }), ({ port }) => port)
+  return Effect.scoped(Effect.replicateEffect(bind, count))
+}
+
+/** The first has `port` and the folder of a scheduler that runs alone, the others the next ports. With 0 all have free ones. */
+export const localGroup = Effect.fnUntraced(function* (options: {
+  readonly schedulers: number
+  readonly host: string
+  readonly port: number
+  readonly directory: string
+}) {
+  const { directory, host, port, schedulers } = options
+  const ports = port === 0 ? yield* freePorts(host, schedulers) : Array.from({ length: schedulers }, (_, i) => port + i)
+  const seats = ports.map((own, i) => ({ name: `scheduler-${i + 1}`, address: addressOf(host, own) }))
+  return seats.map(({ address, name }, i) => ({
+    name,
+    address,
+    flags: {
+      "server.name": name,
+      "server.addr": address,
+      "server.initial-cluster": seats.map((seat) => `${seat.name}=${seat.address}`).join(),
+      "storage.data-dir": `${directory}/${i === 0 ? "scheduler" : name}`
+    }
+  }))
+})
