@@ -2,13 +2,16 @@
 import { join } from "node:path"
 
 /** Starts a web server on a free port. */
-export const startServer = async (name: string) => {
+export const startServer = async (name: string, args: ReadonlyArray<string> = [], env = {}) => {
   const path = join(import.meta.dir, "..", name)
-  const program = Bun.spawn([process.execPath, path], { stdout: "pipe", env: { ...process.env, PORT: "0" } })
+  const program = Bun.spawn([process.execPath, path, ...args], {
+    stdout: "pipe",
+    env: { ...process.env, ...env, PORT: "0" }
+  })
   const { value } = await program.stdout.getReader().read()
   const [, url = "no address"] = /(http:\/\/localhost:\d+)/.exec(new TextDecoder().decode(value)) ?? []
-  const stop = (): Promise<number> => {
-    program.kill("SIGINT")
+  const stop = (signal: NodeJS.Signals = "SIGINT"): Promise<number> => {
+    program.kill(signal)
     return program.exited
   }
   return { url, stop }

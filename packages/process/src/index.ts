@@ -6,14 +6,23 @@ export { type EngineKind, loadEngine } from "./engines.ts"
 export { expandHome } from "./expandHome.ts"
 export { fileProblem } from "./fileProblem.ts"
 export { type LocalClusterOptions, startLocalCluster, storeDirectory } from "./localCluster.ts"
+export { localGroup } from "./localGroup.ts"
 export type { NodeValues } from "./nodeParts.ts"
-export { layerProcessLog } from "./processLog.ts"
+export { makeNodeStatus } from "./nodeStatus.ts"
+export { layerLogTo, layerProcessLog } from "./processLog.ts"
 export { nodeCommand, schedulerCommand, storeCommand } from "./programs.ts"
 export { progressBar } from "./progressBar.ts"
 export { printFailure, runProcess } from "./runProcess.ts"
 export { OutputError, Shell } from "./Shell.ts"
 export { SchedulerServer, type SchedulerValues, schedulerProcess } from "./schedulerProcess.ts"
-export { type NodeError, type NodeOptions, type RunningNode, startNode, startNodeWith } from "./startNode.ts"
+export {
+  decodeNodeFlags,
+  type NodeError,
+  type NodeOptions,
+  type RunningNode,
+  startNode,
+  startNodeWith
+} from "./startNode.ts"
 export { layerStoppedStore } from "./stoppedStore.ts"
 export { StoreServer, type StoreValues, storeProcess } from "./storeProcess.ts"
 export { version } from "./version.ts"

@@ -50,9 +50,16 @@ const jsonLine = ({ date, event, level, message }: Line): string =>
 
 export const layerProcessLog = ({ format, level }: LogOptions): Layer.Layer<never> => {
   const formatted = format === "json" ? jsonLine : textLine
-  const write = (line: Line): void => {
-    process.stderr.write(`${formatted(line)}\n`)
-  }
+  return layerLines(level, (line) => void process.stderr.write(`${formatted(line)}\n`))
+}
+
+const eventLevels: Readonly<Record<string, EventLevel>> = { Debug: "debug", Info: "info", Warn: "warning" }
+
+/** The same lines for a program that has a log of its own. */
+export const layerLogTo = (lowest: EventLevel, write: (level: EventLevel, message: string) => void) =>
+  layerLines(lowest, ({ level, message }) => write(eventLevels[level] ?? "error", terminalLine(message)))
+
+const layerLines = (level: EventLevel, write: (line: Line) => void): Layer.Layer<never> => {
   /** Lines logged through Effect. A message of several parts becomes one line. */
   const logger = Logger.make<unknown, void>(({ date, logLevel, message }) => {
     const parts = Array.isArray(message) ? message : [message]

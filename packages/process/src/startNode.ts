@@ -3,11 +3,14 @@
  * other nodes. It logs through Effect's logger, `StoreEvents` and `SchedulerEvents`.
  */
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
+import type { KvError } from "@reefkv/client"
+import { markAsNode, nodeMark } from "@reefkv/client/embedded/toNode"
 import { ConfigProblems, decodeConfig, nodeKeys } from "@reefkv/config"
 import { validateStoreConfig } from "@reefkv/core"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import type { ClusterId } from "@reefkv/wire"
 import { Context, Effect, FileSystem, Layer, type Scope } from "effect"
+import { adoptEmbedded } from "./adoptEmbedded.ts"
 import { expandHome } from "./expandHome.ts"
 import { fileProblem } from "./fileProblem.ts"
 import { startNodeMember } from "./nodeMember.ts"
@@ -35,7 +38,7 @@ export interface NodeOptions {
 }
 
 /** Each has a `message` for the operator, except a StoreConfigError, which has `problems`. */
-export type NodeError = Layer.Error<ReturnType<typeof memberProcess> | ReturnType<typeof storeProcess>>
+export type NodeError = KvError | Layer.Error<ReturnType<typeof memberProcess> | ReturnType<typeof storeProcess>>
 
 export interface RunningNode {
   readonly clusterId: ClusterId
@@ -64,8 +67,10 @@ export const startNode = Effect.fnUntraced(function* (
   }
   const flags = { ...options.settings }
   for (const [name, value] of Object.entries(given)) if (value !== undefined) flags[name] = String(value)
-  return yield* startNodeWith(yield* decodeConfig(nodeKeys, { flags }), options.dashboardFiles)
+  return yield* startNodeWith(yield* decodeNodeFlags(flags), options.dashboardFiles)
 })
+
+export const decodeNodeFlags = (flags: Readonly<Record<string, string>>) => decodeConfig(nodeKeys, { flags })
 
 const entriesOf = Effect.fnUntraced(function* (directory: string) {
   const files = yield* FileSystem.FileSystem
@@ -80,15 +85,20 @@ export const startNodeWith = Effect.fnUntraced(function* (
   values: NodeValues,
   dashboardFiles?: DashboardOptions["files"]
 ): Effect.fn.Return<RunningNode, NodeError, Scope.Scope> {
-  const parts = yield* nodeParts(values, yield* entriesOf(expandHome(values.node.dataDir)))
+  const directory = expandHome(values.node.dataDir)
+  const entries = yield* entriesOf(directory)
   // Before the scheduler writes anything.
-  yield* obeyRules("raftstore", parts.store.raftstore, validateStoreConfig)
+  yield* obeyRules("raftstore", values.raftstore, validateStoreConfig)
+  // An application may keep files of its own beside its database.
+  const isOwn = (yield* adoptEmbedded(values)) || entries.includes(nodeMark)
+  const parts = yield* nodeParts(values, isOwn ? [] : entries)
   const member = yield* startNodeMember(values, parts, dashboardFiles)
   // A store that has run serves its regions without a scheduler. A new one must not register where the node is refused.
   const starting = Effect.andThen(member.mayStartStore, Layer.build(storeProcess(parts.store, parts.address)))
   const store = Context.get(yield* Effect.raceFirst(starting, member.failed), StoreServer)
   // This runs first. The regions' new leaders need the scheduler, so it must have moved before them.
   yield* Effect.addFinalizer(() => member.retire)
+  yield* markAsNode(directory)
   return {
     clusterId: store.clusterId,
     address: parts.address,

@@ -110,6 +110,7 @@ await bundle({
   entries: [
     ...entries.map(([, source]) => join(home, source)),
     join(home, command),
+    join(home, "src/cluster/nodeWorker.ts"),
     join(workspace, "packages/engine-sqlite/src/checkpointWorker.ts")
   ],
   target,

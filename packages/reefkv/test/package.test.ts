@@ -21,6 +21,7 @@ import {
 } from "node:fs"
 import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
+import { freeAddresses } from "@reefkv/process/testing"
 import { Effect } from "effect"
 import { makeRealCluster } from "../../client/test/RealCluster.ts"
 
@@ -124,9 +125,16 @@ const keepsLock = async (runtime: Runtime): Promise<void> => {
   )
 }
 
+/** The program ends by itself after `close`. */
+const runsNode = async (runtime: Runtime): Promise<void> => {
+  const output = await outputOf(runtime, "node.mjs", mkdtempSync(join(root, "store-")), ...freeAddresses(1))
+  expect(output).toBe("2 dashboard\n")
+}
+
 const works = async (runtime: Runtime, program = "program.mjs"): Promise<void> => {
   await reopens(runtime, program)
   await connects(runtime, program)
+  if (program === "program.mjs") await runsNode(runtime)
   if (program === "program.mjs") await keepsLock(runtime)
 }
 

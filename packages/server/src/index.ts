@@ -11,12 +11,14 @@ export {
   storeEventLine
 } from "./events/eventLine.ts"
 export { changeOf, makeFirstReport } from "./events/firstReport.ts"
+export { awaitEmptyPeers } from "./group/awaitEmptyPeers.ts"
 export {
   layer as memberServerLayer,
   layerInDirectory as memberServerLayerInDirectory,
   MemberServer,
   type MemberServerOptions
 } from "./memberServer.ts"
+export { getFrom } from "./port/getFrom.ts"
 export { listen } from "./port/OnePort.ts"
 export { readEventStream } from "./port/readEventStream.ts"
 export {

@@ -4,7 +4,7 @@ import type { EngineError } from "@reefkv/engine"
 import { admitScheduler, type SchedulerError } from "@reefkv/scheduler"
 import { Effect, type Scope } from "effect"
 import { KvError } from "../KvError.ts"
-import type { EngineLayers } from "./engines.ts"
+import { type EngineLayers, nodeRefusal } from "./engines.ts"
 
 /** New stores have V2. Those of the first release have V1TTL, which has no transactions. */
 export type EmbeddedVersion = "V2" | "V1TTL"
@@ -17,6 +17,11 @@ export const admit = Effect.fnUntraced(function* (
     new KvError({ reason: "refused", message: `cannot open the store in ${directory}: ${why}` })
   const peeks = yield* engines.peek
   const ident = yield* peekIdent(peeks.store)
+  // A node that was killed before it wrote its mark. The scheduler of a group has the ident of its replica.
+  const member = yield* peekIdent(peeks.scheduler)
+  if (member !== undefined && member.clusterId === ident?.clusterId && member.storeId !== ident.storeId) {
+    return yield* nodeRefusal(directory)
+  }
   const { bootstrapped, clusterId } = yield* admitScheduler(peeks.scheduler)
   if (ident === undefined) {
     if (bootstrapped) return yield* refuse(`the data of its folder "store" is missing; ${putBack}`)

@@ -20,6 +20,23 @@ const PARTS = ["store", "scheduler"]
 /** An engine creates a lock file first, so a part has one of these files also after a crash during its creation. */
 const PART_FILES = ["data.lock", "raft.lock", "data.db", "raft.db"]
 
+/** A file at the top of a node's directory. */
+export const nodeMark = ".node"
+/** It exists while a directory of the first release becomes a node's: see joinParts.ts. */
+export const replacedFolder = ".first-release"
+
+/** Alone, one replica would serve old data, and its writes would be lost. */
+export const nodeRefusal = (directory: string | undefined): KvError =>
+  new KvError({
+    reason: "refused",
+    message: `${directory} belongs to a node of a cluster: open it with the option cluster, or start \`reefkv node --data\` on it and use connect. For a database that is alone again, restore a backup of the cluster into a new directory`
+  })
+
+const isOfNode = (directory: string): boolean =>
+  [[nodeMark, "store"], [join(replacedFolder, "scheduler")]].some((paths) =>
+    paths.every((path) => existsSync(join(directory, path)))
+  )
+
 export interface EngineLayers {
   readonly store: Layer.Layer<Engine | RaftLog, EngineError>
   readonly scheduler: Layer.Layer<Engine, EngineError>
@@ -91,6 +108,7 @@ const checkDirectory = (directory: string): Effect.Effect<void, KvError> =>
     if (!statSync(directory).isDirectory()) {
       return Effect.fail(invalidArgument(`${directory} is a file; a store needs a directory`))
     }
+    if (isOfNode(directory)) return Effect.fail(nodeRefusal(directory))
     let problem: string | undefined
     try {
       problem = foreignContent(directory)

@@ -1,7 +1,72 @@
-/** `open` with the option `cluster`. */
-import type { ByteStore } from "@reefkv/client/facade"
+/** `open` with the option `cluster`: a node in a thread of its own, and in this thread a client of its cluster. */
+import { type ByteStore, connect } from "@reefkv/client"
 import { errorIn } from "../common/errors.ts"
+import type { OnEvent } from "../common/events.ts"
+import { shown } from "../common/shown.ts"
 import type { OpenOptions } from "../open.ts"
+import type { ClusterOptions } from "./ClusterOptions.ts"
+import type { NodeThread } from "./NodeThread.ts"
+import { nodeFlags } from "./nodeFlags.ts"
+import { useNode } from "./useNode.ts"
 
-export const openNode = (_: OpenOptions): Promise<ByteStore> =>
-  Promise.reject(errorIn("open", "this version cannot run a node: start `reefkv node`, and use `connect`", "refused"))
+const startTimeoutMsDefault = 120_000
+const timerMsMax = 2 ** 31 - 1
+/** A new cluster has its replicas within this time. A large database takes longer, and serves meanwhile. */
+const replicasWaitMs = 60_000
+const tellEveryMs = 5_000
+
+export const openNode = async (
+  options: OpenOptions & { readonly cluster: ClusterOptions; readonly onEvent: OnEvent }
+): Promise<ByteStore> => {
+  const { cluster, directory, historyMs, onEvent, timeoutMs } = options
+  const flags = nodeFlags(directory, cluster)
+  const { startTimeoutMs = startTimeoutMsDefault, tls } = cluster
+  if (typeof startTimeoutMs !== "number" || !(startTimeoutMs > 0)) {
+    throw errorIn("open: cluster", `startTimeoutMs must be a number above 0, this is ${shown(startTimeoutMs)}`)
+  }
+  if (historyMs !== undefined) throw errorIn("open", "historyMs is for a database that is embedded alone")
+  const { release, thread } = await useNode(flags, onEvent)
+  let store: ByteStore
+  try {
+    const endpoints = await awaitCluster(thread, startTimeoutMs, onEvent)
+    const given = { ...(tls === undefined ? {} : { tls }), ...(timeoutMs === undefined ? {} : { timeoutMs }) }
+    store = await connect(endpoints, given)
+  } catch (error) {
+    await release()
+    throw error
+  }
+  let closing: Promise<void> | undefined
+  void thread.ended.then((error) => {
+    if (error !== undefined && closing === undefined) onEvent({ type: "node-stopped", error })
+  })
+  const close = (): Promise<void> => {
+    closing ??= store.close().finally(async () => {
+      const failure = await release()
+      if (failure !== undefined) throw failure
+    })
+    return closing
+  }
+  return { ...store, close, [Symbol.asyncDispose]: close }
+}
+
+/** A write that is acknowledged before the replicas exist would depend on one machine, so a first start waits for them too. */
+const awaitCluster = async (thread: NodeThread, timeoutMs: number, onEvent: OnEvent) => {
+  const tell = (message: string) => onEvent({ type: "node-waits", message })
+  const timers = [setInterval(() => tell(`open waits for the cluster: ${thread.waitsFor}`), tellEveryMs)]
+  const after = (ms: number) =>
+    new Promise<"late">((resolve) => timers.push(setTimeout(resolve, Math.min(ms, timerMsMax), "late")))
+  const timeout = after(timeoutMs)
+  const failed = thread.ended.then((error) => Promise.reject(error ?? errorIn("open", "the node has ended", "closed")))
+  try {
+    const endpoints = await Promise.race([failed, thread.serves, timeout])
+    if (endpoints === "late") {
+      throw errorIn("open", `the cluster did not serve within ${timeoutMs} ms: ${thread.waitsFor}`, "unavailable")
+    }
+    if ((await Promise.race([failed, thread.replicated, timeout, after(replicasWaitMs)])) === "late") {
+      tell(`open goes on, although the cluster is not complete: ${thread.waitsFor}`)
+    }
+    return endpoints
+  } finally {
+    for (const timer of timers) clearTimeout(timer)
+  }
+}

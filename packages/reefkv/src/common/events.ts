@@ -1,6 +1,6 @@
 /** What happens without a call that could report it. */
 import { terminalLine } from "@reefkv/wire"
-import type { CollectionError } from "./errors.ts"
+import type { CollectionError, KvError } from "./errors.ts"
 import { textOf } from "./shown.ts"
 
 export type DatabaseEvent =
@@ -14,6 +14,12 @@ export type DatabaseEvent =
   | { readonly type: "clock-set"; readonly message: string }
   /** The data may not be where the program expects it: in memory for an undefined directory, or in a directory named `:memory:`. */
   | { readonly type: "location"; readonly message: string }
+  /** `open` with the option `cluster` still waits, and says for what. */
+  | { readonly type: "node-waits"; readonly message: string }
+  /** A line of the node's log, from the level `warning` on unless the setting `log.level` names another. */
+  | { readonly type: "node-log"; readonly level: "debug" | "info" | "warning" | "error"; readonly message: string }
+  /** The node of this process has failed, as after an error of its disk. Calls go on with the other nodes; a new `open` starts it again. */
+  | { readonly type: "node-stopped"; readonly error: KvError }
   /** Background work has failed and will be repeated. */
   | { readonly type: "failed"; readonly work: string; readonly error: unknown }
 
@@ -26,6 +32,8 @@ export const warn: OnEvent = (event) => {
     print(`an index is not used, because the rows do not fit it: ${event.error.message}`)
   }
   if (event.type === "damaged") print(`the data is damaged: ${event.message}`)
-  if (event.type === "clock-set" || event.type === "location") print(event.message)
+  if (event.type === "clock-set" || event.type === "location" || event.type === "node-waits") print(event.message)
+  if (event.type === "node-log" && event.level === "error") print(event.message)
+  if (event.type === "node-stopped") print(`${event.error.message}; calls go on if enough other nodes run`)
   if (event.type === "failed") print(`${event.work}: ${textOf(event.error)}; it will be repeated`)
 }

@@ -46,7 +46,8 @@ export const clusterStatusJson = ({ cluster, config, problems, regions, schedule
     // A string, because it can use all 64 bits.
     cluster_id: String(cluster.clusterId),
     is_well: problems.every(isRisk),
-    problems: problems.map(({ advice, regionIds, severity, storeIds, text }) => ({
+    problems: problems.map(({ advice, kind, regionIds, severity, storeIds, text }) => ({
+      kind,
       severity,
       text,
       advice,

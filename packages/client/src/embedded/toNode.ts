@@ -1,0 +1,32 @@
+/** What a node needs to take over an embedded directory. An embedded store never loads this. */
+import { existsSync } from "node:fs"
+import { join } from "node:path"
+import { writeWholeFile } from "@reefkv/disk"
+import { peekRecords } from "@reefkv/scheduler"
+import { Effect } from "effect"
+import { KvError } from "../KvError.ts"
+import { admit } from "./admit.ts"
+import { engineLayers, nodeMark } from "./engines.ts"
+
+export { finishJoining, joinParts } from "./joinParts.ts"
+export { nodeMark }
+
+/** Changes no byte. Undefined if the scheduler's folder has no records of a scheduler that ran alone. */
+export const inspectEmbedded = Effect.fnUntraced(function* (directory: string) {
+  if (existsSync(join(directory, nodeMark)) && existsSync(join(directory, "store"))) return undefined
+  const engines = yield* engineLayers("sqlite", directory)
+  const { clusterId } = yield* Effect.scoped(Effect.flatMap(engines.peek, ({ scheduler }) => peekRecords(scheduler)))
+  return clusterId === undefined ? undefined : { clusterId, apiVersion: yield* admit(engines, directory) }
+})
+
+/** The mark lets `open` refuse the directory at once, also while the node holds its locks. */
+export const markAsNode = (directory: string): Effect.Effect<void, KvError> =>
+  Effect.try({
+    try: () => {
+      const path = join(directory, nodeMark)
+      // The memory engine has no folder.
+      if (existsSync(path) || !existsSync(join(directory, "store"))) return
+      writeWholeFile(path, "This directory belongs to a node of a ReefKV cluster.\n")
+    },
+    catch: (cause) => new KvError({ reason: "refused", message: `${directory} cannot be written: ${cause}`, cause })
+  })

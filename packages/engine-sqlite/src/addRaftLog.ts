@@ -1,0 +1,22 @@
+/** Makes the directory of an engine alone that of a store, with an empty log. The caller must know that it never had a log. */
+import { existsSync } from "node:fs"
+import type { EngineError } from "@reefkv/engine"
+import { Effect } from "effect"
+import { toEngineError } from "./sqliteError.ts"
+import { checkFiles, lockOf } from "./storeDirectory.ts"
+import { createFile, dataRole, filePath, raftRole } from "./storeFile.ts"
+
+/** After a crash the log is whole or absent. */
+export const addRaftLog = (directory: string): Effect.Effect<void, EngineError> =>
+  Effect.try({
+    try: () => {
+      const lock = lockOf(filePath(directory, dataRole))
+      try {
+        const path = filePath(directory, raftRole)
+        if (!existsSync(path)) createFile(path, raftRole, checkFiles(directory, [dataRole]).data?.pairId)
+      } finally {
+        lock.release()
+      }
+    },
+    catch: (cause) => toEngineError(cause, "adding a Raft log", directory)
+  })

@@ -1,0 +1,88 @@
+/**
+ * The thread of a node, as the application's thread sees it. It keeps the process alive, as a server does.
+ *
+ *   starting ─▶ serves ─▶ replicated;   each of them ─▶ ended, by `stop` or by a failure
+ */
+import { existsSync } from "node:fs"
+import { Worker } from "node:worker_threads"
+import { errorIn, type KvError } from "../common/errors.ts"
+import type { OnEvent } from "../common/events.ts"
+import type { FromNode, NodeFlags, ToNode } from "./messages.ts"
+
+/** Beside this file: in the sources, and in the package. */
+const programs = ["./nodeWorker.ts", "./nodeWorker.js"]
+/** Far above the time that a store takes by default to hand over its leaders. Then the thread is ended as by a crash. */
+const stopTimeoutMs = 60_000
+
+const findProgram = (): URL => {
+  const base: unknown = import.meta.url
+  const found = programs.map((name) => URL.parse(name, String(base))).find((url) => url !== null && existsSync(url))
+  if (found) return found
+  const problem = `a node runs in a thread, whose program nodeWorker.js is not beside ${base}: keep the package reefkv out of the bundle, as an external`
+  throw errorIn("open", problem, "refused")
+}
+
+export class NodeThread {
+  readonly listeners = new Set<{ readonly onEvent: OnEvent }>()
+  /** Resolves with the addresses of the schedulers. */
+  readonly serves: Promise<ReadonlyArray<string>>
+  readonly replicated: Promise<void>
+  /** Resolves when the thread has exited, with its failure if it had one. */
+  readonly ended: Promise<KvError | undefined>
+  /** The last thing that the start has waited for. */
+  waitsFor = "the node is starting"
+  /** It has ended, or is about to. */
+  isEnding = false
+  private readonly worker: Worker
+
+  constructor(flags: NodeFlags) {
+    const where = `the node ${flags["node.host"]} in ${flags["node.data-dir"]}`
+    const serves = Promise.withResolvers<ReadonlyArray<string>>()
+    const replicated = Promise.withResolvers<void>()
+    const ended = Promise.withResolvers<KvError | undefined>()
+    this.serves = serves.promise
+    this.replicated = replicated.promise
+    this.ended = ended.promise
+    let failure: KvError | undefined
+    let hasReported = false
+    // The application's flags, such as --import or --input-type, are not meant for this program.
+    this.worker = new Worker(findProgram(), { workerData: flags, execArgv: [] })
+    const onExit = (): void => {
+      this.isEnding = true
+      ended.resolve(hasReported ? failure : (failure ?? errorIn(where, "its thread was ended", "unavailable")))
+    }
+    const end = (): void => {
+      this.isEnding = true
+      // Idle connections would keep the thread.
+      this.worker.terminate().then(onExit, onExit)
+    }
+    this.worker.on("message", (message: FromNode) => {
+      if (message.type === "waits") this.waitsFor = message.reason
+      else if (message.type === "serves") serves.resolve(message.endpoints)
+      else if (message.type === "replicated") replicated.resolve()
+      else if (message.type === "log") {
+        for (const { onEvent } of this.listeners) onEvent({ ...message, type: "node-log" })
+      } else {
+        hasReported = true
+        failure = message.failure && errorIn(where, message.failure.message, message.failure.reason)
+        end()
+      }
+    })
+    this.worker.on("error", (cause) => {
+      failure ??= Object.assign(errorIn(where, `its thread has failed: ${cause}`, "unavailable"), { cause })
+      end()
+    })
+    this.worker.on("exit", onExit)
+  }
+
+  /** The node hands over what it leads, and closes its files. */
+  stop(): Promise<KvError | undefined> {
+    if (!this.isEnding) {
+      this.isEnding = true
+      this.worker.postMessage("stop" satisfies ToNode)
+      const timer = setTimeout(() => void this.worker.terminate(), stopTimeoutMs)
+      void this.ended.then(() => clearTimeout(timer))
+    }
+    return this.ended
+  }
+}

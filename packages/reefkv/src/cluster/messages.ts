@@ -1,0 +1,18 @@
+/** What the application's thread and the node's thread send to each other. */
+import type { KvErrorReason } from "../common/errors.ts"
+
+/** The `workerData` of the node's thread: keys of `reefkv node`, as flags. */
+export type NodeFlags = Readonly<Record<string, string>>
+
+export type ToNode = "stop"
+
+export type FromNode =
+  | { readonly type: "log"; readonly level: "debug" | "info" | "warning" | "error"; readonly message: string }
+  /** What the start waits for has changed. */
+  | { readonly type: "waits"; readonly reason: string }
+  /** The node runs, and its cluster has a scheduler and a store. */
+  | { readonly type: "serves"; readonly endpoints: ReadonlyArray<string> }
+  /** All replicas that the peers allow exist, or the node has run before. */
+  | { readonly type: "replicated" }
+  /** The last message: files and ports are closed. */
+  | { readonly type: "ended"; readonly failure?: { readonly reason: KvErrorReason; readonly message: string } }

@@ -1,0 +1,74 @@
+/** Checks the options of a node inside an application, before anything is opened, and writes them as flags of `reefkv node`. */
+import { resolve } from "node:path"
+import { errorIn } from "../common/errors.ts"
+import { checkOptions } from "../common/options.ts"
+import { shown } from "../common/shown.ts"
+import type { ClusterOptions } from "./ClusterOptions.ts"
+import type { NodeFlags } from "./messages.ts"
+
+const where = "open: cluster"
+const invalid = (problem: string) => errorIn(where, problem)
+const isText = (value: unknown): value is string => typeof value === "string" && value.trim() !== ""
+
+/** Other names may resolve to any address. */
+const isLoopback = (host: string): boolean =>
+  /^((localhost|127(\.(25[0-5]|(2[0-4]|1\d|[1-9])?\d)){3}|\[::1\])(:\d+)?|::1)$/.test(host)
+
+const peersOf = ({ peers }: ClusterOptions): ReadonlyArray<string> => {
+  const given: ReadonlyArray<unknown> = Array.isArray(peers) ? peers : [peers]
+  const all = given.every(isText) ? given.flatMap((text) => text.split(",")).filter(isText) : []
+  // With a variable that is not set, each machine would found a cluster of its own.
+  if (all.length === 0)
+    throw invalid(`peers must name the first nodes, like "10.0.0.1,10.0.0.2,10.0.0.3", this is ${shown(peers)}`)
+  return all.map((peer) => peer.trim())
+}
+
+const tlsFlags = ({ insecure = false, tls }: ClusterOptions, hosts: ReadonlyArray<string>): NodeFlags => {
+  if (typeof insecure !== "boolean") throw invalid(`insecure must be true or false, this is ${shown(insecure)}`)
+  if (tls === undefined) {
+    const open = insecure ? undefined : hosts.find((host) => !isLoopback(host))
+    if (open === undefined) return {}
+    throw invalid(
+      `${open} is no loopback address, so other machines could read and change all data. Give the option tls (\`reefkv ctl certs\` makes its files), or insecure: true on a network that you trust`
+    )
+  }
+  const names = ["ca", "cert", "key"] as const
+  checkOptions(`${where}.tls`, tls, names)
+  const missing = names.find((name) => !isText(tls[name]))
+  if (missing !== undefined) throw invalid(`tls.${missing} must be the path of a PEM file, or its content`)
+  return Object.fromEntries(names.map((name) => [`security.${name}-path`, tls[name]]))
+}
+
+const ownKeys = /^(node\.(data-dir|host|peers)|security\.(ca|cert|key)-path)$/
+
+const settingFlags = ({ settings = {} }: ClusterOptions): NodeFlags => {
+  checkOptions(`${where}.settings`, settings, Object.keys(settings ?? {}))
+  for (const [name, value] of Object.entries(settings)) {
+    if (ownKeys.test(name)) throw invalid(`settings: ${name} comes from the directory, host, peers or tls`)
+    if (!["string", "number", "boolean"].includes(typeof value)) {
+      throw invalid(`settings: ${name} must be a string, a number or a boolean, this is ${shown(value)}`)
+    }
+  }
+  return Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, String(value)]))
+}
+
+/** Throws KvError. */
+export const nodeFlags = (directory: string | undefined, cluster: ClusterOptions): NodeFlags => {
+  checkOptions(where, cluster, ["host", "insecure", "peers", "settings", "startTimeoutMs", "tls"])
+  if (!isText(directory) || directory === ":memory:" || directory.includes("\0")) {
+    throw invalid(`a node needs a directory for its replicas, this is ${shown(directory)}`)
+  }
+  if (!isText(cluster.host)) {
+    throw invalid(`host must be the address of this machine, like "10.0.0.1", this is ${shown(cluster.host)}`)
+  }
+  const host = cluster.host.trim()
+  const peers = peersOf(cluster)
+  return {
+    "log.level": "warning",
+    ...settingFlags(cluster),
+    ...tlsFlags(cluster, [host, ...peers]),
+    "node.data-dir": resolve(directory),
+    "node.host": host,
+    "node.peers": peers.join(",")
+  }
+}

@@ -1,0 +1,83 @@
+/** The program of the node's thread. It is an entry of the package, and shares its chunks with the command `reefkv`. */
+import { parentPort, workerData } from "node:worker_threads"
+import { decodeNodeFlags, layerLogTo, makeNodeStatus, startNodeWith } from "@reefkv/process"
+import { Cause, Effect, Exit, Predicate } from "effect"
+import { dashboardFiles } from "../cli/dashboardFiles.ts"
+import type { KvErrorReason } from "../common/errors.ts"
+import type { FromNode, NodeFlags } from "./messages.ts"
+
+if (parentPort === null) throw new Error("nodeWorker runs as a thread of `open` only")
+const port = parentPort
+const send = (message: FromNode): void => port.postMessage(message)
+
+const askEveryMs = 50
+/** While the node starts, or if replicas take long, the answer only explains the wait. */
+const explainEveryMs = 500
+const quickAsks = 40
+/** Messages queue up while the application's thread is busy. Further lines of a second are counted. */
+const linesPerSecondMax = 100
+
+const makeLogSender = () => {
+  let second = 0
+  let lines = 0
+  return (level: Extract<FromNode, { type: "log" }>["level"], message: string): void => {
+    const now = Math.floor(performance.now() / 1_000)
+    if (now !== second) {
+      const lost = lines - linesPerSecondMax
+      if (lost > 0) send({ type: "log", level: "warning", message: `${lost} lines of the log were left out` })
+      second = now
+      lines = 0
+    }
+    if (++lines <= linesPerSecondMax) send({ type: "log", level, message })
+  }
+}
+
+const run = Effect.fnUntraced(function* (flags: NodeFlags) {
+  const values = yield* decodeNodeFlags(flags)
+  const serve = Effect.gen(function* () {
+    const status = yield* makeNodeStatus(values)
+    const explain = Effect.map(status, ({ waitsFor = "the node's store is starting" }) =>
+      send({ type: "waits", reason: waitsFor })
+    )
+    const node = yield* Effect.raceFirst(
+      startNodeWith(values, dashboardFiles()),
+      Effect.forever(Effect.delay(explain, explainEveryMs))
+    )
+    const report = Effect.gen(function* () {
+      for (let asks = 0, isServing = false; ; asks++) {
+        const { serves, waitsFor } = yield* status
+        if (serves && !isServing) send({ type: "serves", endpoints: node.endpoints })
+        isServing ||= serves
+        if (waitsFor === undefined) return send({ type: "replicated" })
+        send({ type: "waits", reason: waitsFor })
+        yield* Effect.sleep(asks < quickAsks ? askEveryMs : explainEveryMs)
+      }
+    })
+    yield* Effect.forkScoped(report)
+    return yield* node.failed
+  })
+  return yield* Effect.provide(Effect.scoped(serve), layerLogTo(values.log.level, makeLogSender()))
+})
+
+const reasonOf = (error: unknown): KvErrorReason => {
+  if (Predicate.isTagged(error, "ConfigProblems") || Predicate.isTagged(error, "StoreConfigError")) {
+    return "invalid-argument"
+  }
+  // Another process may release the port or the directory.
+  const reason = Predicate.hasProperty(error, "reason") ? error.reason : undefined
+  return reason === "in-use" || reason === "locked" || reason === "unavailable" ? "unavailable" : "refused"
+}
+
+const messageOf = (error: unknown): string => {
+  if (Predicate.hasProperty(error, "problems") && Array.isArray(error.problems)) return error.problems.join("; ")
+  return Predicate.hasProperty(error, "message") ? String(error.message) : String(error)
+}
+
+const fiber = Effect.runFork(run(workerData))
+port.on("message", () => fiber.interruptUnsafe())
+fiber.addObserver((exit) => {
+  if (Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)) return send({ type: "ended" })
+  const error = Cause.squash(exit.cause)
+  const message = Cause.hasFails(exit.cause) ? messageOf(error) : Cause.pretty(exit.cause)
+  send({ type: "ended", failure: { reason: reasonOf(error), message } })
+})

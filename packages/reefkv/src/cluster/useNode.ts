@@ -1,0 +1,42 @@
+/** One thread for each directory, which ends with its last user. So a module that is loaded again can open its node again. */
+import { errorIn, type KvError } from "../common/errors.ts"
+import type { OnEvent } from "../common/events.ts"
+import type { NodeFlags } from "./messages.ts"
+import { NodeThread } from "./NodeThread.ts"
+
+interface Running {
+  readonly thread: NodeThread
+  readonly flags: string
+}
+
+/** On `globalThis`, to outlive this module. */
+const key: unique symbol = Symbol.for("reefkv.nodes")
+const holder: typeof globalThis & { [key]?: Map<string, Running> } = globalThis
+holder[key] ??= new Map()
+const running = holder[key]
+
+export interface NodeUse {
+  readonly thread: NodeThread
+  /** Resolves with the failure of the node's stop, if this was the last user. */
+  readonly release: () => Promise<KvError | undefined>
+}
+
+export const useNode = async (given: NodeFlags, onEvent: OnEvent): Promise<NodeUse> => {
+  const directory = given["node.data-dir"] ?? ""
+  const flags = JSON.stringify(Object.entries(given).sort())
+  let found = running.get(directory)
+  for (; found?.thread.isEnding; found = running.get(directory)) await found.thread.ended
+  if (found !== undefined && found.flags !== flags) {
+    throw errorIn("open", `this process runs a node in ${directory} with other options: close it first`, "refused")
+  }
+  const thread = found?.thread ?? new NodeThread(given)
+  if (found === undefined) {
+    running.set(directory, { thread, flags })
+    void thread.ended.then(() => running.delete(directory))
+  }
+  const listener = { onEvent }
+  thread.listeners.add(listener)
+  const release = async () =>
+    thread.listeners.delete(listener) && thread.listeners.size === 0 && !thread.isEnding ? thread.stop() : undefined
+  return { thread, release }
+}

@@ -1,0 +1,77 @@
+/** The embedded directories of every release become the first node of a cluster, also after a crash at any step. */
+import { expect, spyOn, test } from "bun:test"
+import * as fs from "node:fs"
+import { join } from "node:path"
+import { connect, open } from "@reefkv/client"
+import { finishJoining, joinParts } from "@reefkv/client/embedded/toNode"
+import { startNode } from "@reefkv/process"
+import { directoryBytes, freeAddresses } from "@reefkv/process/testing"
+import { Effect } from "effect"
+import { archivesOf, hasTransactions, pairsIn, unpack } from "./archives.ts"
+import { centurySeconds, rawPairs, txnPairs } from "./sample.ts"
+
+const withNode = (directory: string, use, options = {}) =>
+  Effect.flatMap(startNode({ directory, host: freeAddresses(1)[0], ...options }), ({ endpoints }) =>
+    Effect.promise(async () => {
+      await using kv = await connect(endpoints)
+      await use(kv)
+    })
+  ).pipe(Effect.scoped, Effect.runPromise)
+
+test.concurrent.each(archivesOf("embedded").filter((name) => name.includes("killed")))("%s", async (archive) => {
+  using files = await unpack(archive)
+  const directory = join(files.directory, "store")
+  fs.writeFileSync(join(directory, "notes.txt"), "of the application")
+  await withNode(directory, async (kv) => {
+    expect(await pairsIn(kv)).toEqual(rawPairs)
+    expect(await pairsIn(kv.snapshot())).toEqual(hasTransactions(archive) ? txnPairs : [])
+    expect(await kv.getTtl("century")).toBeWithin(centurySeconds / 2, centurySeconds * 1.01)
+    expect(await kv.getTtl("raw/000")).toBe(Number.POSITIVE_INFINITY)
+    await kv.transaction((txn) => txn.put("txn/000", "new"))
+    expect(await kv.snapshot().getString("txn/000")).toBe("new")
+    const before = await Effect.runPromise(kv.client.regions())
+    const after = await Effect.runPromise(kv.client.splitRegions(["raw/010"]))
+    expect(Math.max(...after.map(({ id }) => id))).toBeGreaterThan(Math.max(...before.map(({ id }) => id)))
+  })
+})
+
+test.each([
+  [{ peers: freeAddresses(1) }, "cannot join a cluster that exists"],
+  [{ settings: { "storage.engine": "rocksdb" } }, "storage.engine"],
+  [{ settings: { "storage.api-version": "v1" } }, "storage.api-version"]
+])("%j is refused, and no byte changes", async (options, text) => {
+  using files = await unpack("306224a8/embedded-killed")
+  const directory = join(files.directory, "store")
+  const before = directoryBytes(directory)
+  await expect(withNode(directory, () => {}, options)).rejects.toThrow(text)
+  expect(directoryBytes(directory)).toEqual(before)
+})
+
+test.each([0, 1, 2, 3])("the two stores of the first release become one after a crash at move %d", async (moves) => {
+  using files = await unpack("306224a8/embedded-closed")
+  const directory = join(files.directory, "store")
+  {
+    await using kv = await open(directory)
+    await kv.transaction((txn) => txn.put("txn", "stays"))
+    await kv.put("deleted later", "x")
+  }
+  const { renameSync } = fs
+  let left = moves
+  const crash = spyOn(fs, "renameSync").mockImplementation((from, to) => {
+    if (/\/(store|scheduler)$/.test(from) && left-- === 0) throw new Error("crash")
+    renameSync(from, to)
+  })
+  await expect(Effect.runPromise(joinParts(directory)).finally(() => crash.mockRestore())).rejects.toThrow("crash")
+  if (moves === 0) {
+    await using kv = await open(directory)
+    await kv.delete("deleted later")
+  } else await expect(open(directory)).rejects.toThrow("belongs to a node")
+
+  await Effect.runPromise(Effect.andThen(finishJoining(directory), joinParts(directory)))
+  expect(fs.readdirSync(directory).filter((name) => /transactions|first-release/.test(name))).toEqual([])
+  await using kv = await open(directory)
+  expect(await kv.getString("deleted later")).toBe(moves === 0 ? undefined : "x")
+  await kv.delete("deleted later")
+  expect(await pairsIn(kv)).toEqual(rawPairs)
+  expect(await kv.snapshot().getString("txn")).toBe("stays")
+})
