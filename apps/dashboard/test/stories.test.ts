@@ -118,3 +118,31 @@ test("a story without news for a minute has ended without a word", () => {
   const later = event("StoreJoined", 100_000, 0)
   expect(storiesOf([event("SplitAsked", 1, 7), later]).at(-1)?.outcome).toBe("failed")
 })
+
+const pair = { regionIds: [7, 9] }
+const mergeBegins = [
+  event("OperatorStarted", 1, 7, {
+    text: "operator merge-region for region 7: add learner 5 on store 4, merge into region 9"
+  }),
+  event("ConfChangeApplied", 2, 7),
+  event("MergePrepared", 3, 7, pair),
+  event("MergeFrozen", 4, 7, pair),
+  event("MergeFrozen", 5, 7, pair)
+]
+const mergeEnds = (how: string) =>
+  event("OperatorEnded", 9, 7, { text: `operator merge-region for region 7 ended: ${how}` })
+
+test("the events of a merge are one story with its five steps", () => {
+  const [story, ...others] = storiesOf([...mergeBegins, event("MergeCommitted", 6, 9, pair), mergeEnds("success")])
+  expect(others).toEqual([])
+  expect(story).toMatchObject({ kind: "merge", outcome: "done", title: "region 7 merged into 9", ...pair })
+  expect(story.steps.map(({ details, name }) => `${name} ${details.length}`).join()).toBe(
+    "plan 2,prepare 1,freeze 2,commit 1,heartbeat 1"
+  )
+})
+
+test("an aborted merge has failed, and later changes of its region are other stories", () => {
+  const aborted = event("MergeAborted", 6, 9, { ...pair, text: "region 9 aborted the merge of region 7" })
+  const stories = storiesOf([...mergeBegins, aborted, mergeEnds("cancelled"), event("ConfChangeApplied", 20, 7)])
+  expect(stories).toMatchObject([{ kind: "other" }, { kind: "merge", outcome: "failed", title: aborted.text }])
+})

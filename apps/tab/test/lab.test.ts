@@ -129,6 +129,7 @@ const answersOf = (lines: ReadonlyArray<Line>): string =>
 test.each(tours)("what the tour says happens: $name", (tour) => {
   const said = take(tour).map(answersOf)
   for (const { code } of tour.steps) expect(code === undefined || existsSync(join(root, code))).toBe(true)
+  if (tour.name === "merge") expect(said[3]).toContain("the profile of user 3")
   if (tour.name === "lease") {
     expect(said[1]).toContain("Ada")
     expect(said[4]).toContain("written")

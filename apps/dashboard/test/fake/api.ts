@@ -106,6 +106,7 @@ export const act = (world: World, action: Action): string => {
     split(world, region)
     return `region ${region.id} splits`
   }
+  if (action.action === "merge") return "the played cluster does not merge"
   if (action.action === "transferLeader") {
     world.later(250, () => elect(world, region, action.storeId))
     return `store ${action.storeId} will lead region ${region.id}`

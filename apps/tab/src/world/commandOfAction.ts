@@ -5,6 +5,8 @@ export const commandOfAction = (action: Action): string => {
   switch (action.action) {
     case "split":
       return `split ${action.regionId}`
+    case "merge":
+      return `merge ${action.regionId} ${action.targetId}`
     case "transferLeader":
       return `lead ${action.regionId} ${action.storeId}`
     case "addPeer":

@@ -144,7 +144,7 @@ export interface EventRow {
   readonly change?: string
   /** Elections: the term of the new leader. */
   readonly term?: number
-  /** Splits: the regions that came out of it. */
+  /** Splits: the regions that came out of it. Merges: the source and the target. */
   readonly regionIds?: ReadonlyArray<number>
   /** Transactions: the start timestamp, which ties the steps of one transaction together, and what the step did. */
   readonly transaction?: {
@@ -224,6 +224,7 @@ export interface KeyReply {
 /** `POST /dashboard/api/actions`. The reply is a sentence that says what was started, as `{ "text": string }`. */
 export type Action =
   | { readonly action: "split"; readonly regionId: number }
+  | { readonly action: "merge"; readonly regionId: number; readonly targetId: number }
   | { readonly action: "transferLeader"; readonly regionId: number; readonly storeId: number }
   | { readonly action: "addPeer" | "removePeer"; readonly regionId: number; readonly storeId: number }
   | { readonly action: "drainStore" | "keepStore"; readonly storeId: number }

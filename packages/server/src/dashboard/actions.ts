@@ -7,6 +7,7 @@ const Id = Schema.Int.check(Schema.isGreaterThan(0))
 
 export const ActionBody = Schema.Union([
   Schema.Struct({ action: Schema.Literal("split"), regionId: Id }),
+  Schema.Struct({ action: Schema.Literal("merge"), regionId: Id, targetId: Id }),
   Schema.Struct({ action: Schema.Literal("transferLeader"), regionId: Id, storeId: Id }),
   Schema.Struct({ action: Schema.Literals(["addPeer", "removePeer"]), regionId: Id, storeId: Id }),
   Schema.Struct({ action: Schema.Literals(["drainStore", "keepStore"]), storeId: Id })
@@ -20,6 +21,11 @@ export const carryOut = (scheduler: SchedulerServiceShape, action: Action): Effe
       return as(
         scheduler.addOperator({ kind: "split-region", regionId: action.regionId, policy: "approximate", keys: [] }),
         `The leader of region ${action.regionId} looks for the middle of its keys and splits there.`
+      )
+    case "merge":
+      return as(
+        scheduler.addOperator({ kind: "merge-region", regionId: action.regionId, targetRegionId: action.targetId }),
+        `Region ${action.regionId} merges into region ${action.targetId}.`
       )
     case "transferLeader":
       return as(

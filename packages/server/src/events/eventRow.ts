@@ -33,8 +33,8 @@ const lineOf = (event: ProcessEvent): EventLine => {
   }
 }
 
-/** The regions that come out of a split, the new ones first known by their ids. */
-const splitRegionsOf = (event: ProcessEvent): ReadonlyArray<number> | undefined => {
+/** The regions that come out of a split, the new ones first known by their ids; or the source and the target of a merge. */
+const regionsOf = (event: ProcessEvent): ReadonlyArray<number> | undefined => {
   switch (event.type) {
     case "SplitApplied":
       return event.regions.map(({ id }) => id)
@@ -43,6 +43,15 @@ const splitRegionsOf = (event: ProcessEvent): ReadonlyArray<number> | undefined 
     case "SplitProposed":
     case "SplitIdsGiven":
       return [event.regionId, ...event.newRegionIds]
+    case "MergeRefused":
+    case "MergePrepared":
+    case "MergeFrozen":
+    case "MergeRolledBack":
+      return [event.regionId, event.targetId]
+    case "MergeCommitted":
+      return [event.source.id, event.regionId]
+    case "MergeAborted":
+      return [event.sourceId, event.regionId]
     default:
       return undefined
   }
@@ -59,7 +68,7 @@ const transactionOf = (event: TransactionStep): NonNullable<EventRow["transactio
 })
 
 export const eventRow = ({ atMs, event, id }: Recorded<ProcessEvent>): EventRow => {
-  const regionIds = splitRegionsOf(event)
+  const regionIds = regionsOf(event)
   const change = changeOf(event)
   return {
     id,

@@ -25,6 +25,14 @@ export const splitQuestion = ({ id }: RegionRow): Question => ({
   action: () => ({ action: "split", regionId: id })
 })
 
+export const mergeQuestion = ({ id }: RegionRow, target: RegionRow): Question => ({
+  title: `Merge region ${id} into region ${target.id}?`,
+  consequence: `Region ${target.id}, its smaller neighbour, takes over its keys, and region ${id} ends. Requests for these keys wait for a moment. If the two are too large together, they are split again.`,
+  confirm: "Merge",
+  storeIds: [],
+  action: () => ({ action: "merge", regionId: id, targetId: target.id })
+})
+
 export const transferQuestion = ({ id, peers, leaderStoreId }: RegionRow): Question => ({
   title: `Move the leadership of region ${id}?`,
   consequence:

@@ -1,6 +1,7 @@
 /** The words of multi-Raft stores, each in two sentences at most. Their full meaning is in docs/glossary.md. */
 export const terms = {
-  region: "A piece of the key space: all keys from its start up to its end. It is cut in two when it grows too large.",
+  region:
+    "A piece of the key space: all keys from its start up to its end. It is cut in two when it grows too large, and merges with a neighbour when both are small.",
   peer: "The copy of one region on one store.",
   store: "One process with its own disk. It holds peers of many regions.",
   leader:

@@ -12,7 +12,7 @@ export interface StoryStep {
 
 export interface Story {
   readonly key: string
-  readonly kind: "split" | "transaction" | "leader" | "operator" | "other"
+  readonly kind: "split" | "merge" | "transaction" | "leader" | "operator" | "other"
   readonly title: string
   /** Transactions: the primary key, which not every step names. */
   readonly subject?: string

@@ -38,7 +38,7 @@ export const addOperatorEvent = (
   const step = steps[event.type]
   if (step === undefined) return undefined
   // The split itself is a story of its own.
-  if (event.type === "OperatorStarted" && event.text.startsWith("operator split-region")) {
+  if (event.type === "OperatorStarted" && /^operator split-(hot-)?region/.test(event.text)) {
     open.delete(event.regionId)
     return undefined
   }

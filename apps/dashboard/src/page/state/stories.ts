@@ -1,9 +1,10 @@
 /**
- * Events that belong together, as one story with steps: a split, a transaction, an operator, an election. Pure: the page
+ * Events that belong together, as one story with steps: a split, a merge, a transaction, an operator, an election. Pure: the page
  * builds the stories again from the known events after each change.
  */
 import type { EventRow } from "@reefkv/server/dashboard"
 import { addLeader, type LeaderStory } from "./leaderStory.ts"
+import { addMergeEvent } from "./mergeStory.ts"
 import { addOperatorEvent } from "./operatorStory.ts"
 import type { Story } from "./Story.ts"
 import { addSplitEvent, isOnlyMeasured, isSplitEvent } from "./splitStory.ts"
@@ -27,7 +28,7 @@ export const storiesOf = (events: ReadonlyArray<EventRow>): ReadonlyArray<Story>
 
 const tellAll = (events: ReadonlyArray<EventRow>): ReadonlyArray<Story> => {
   const book = new Map<string, Story>()
-  const open: Open = { splits: new Map(), operators: new Map(), leader: undefined }
+  const open: Open = { splits: new Map(), merges: new Map(), operators: new Map(), leader: undefined }
   // Events of several processes may arrive out of order.
   const ordered = events.toSorted((a, b) => a.atMs - b.atMs)
   for (const event of ordered) {
@@ -51,6 +52,7 @@ const lastMs = (story: Story): number => Math.max(story.atMs, ...story.steps.map
 /** The key of the story that the next event of a region continues. */
 interface Open {
   readonly splits: Map<number, string>
+  readonly merges: Map<number, string>
   readonly operators: Map<number, string>
   leader: LeaderStory | undefined
 }
@@ -61,6 +63,8 @@ const tell = (event: EventRow, book: Map<string, Story>, open: Open): Story | un
     return addTransactionStep(book.get(key), event, event.transaction, key)
   }
   if (isSplitEvent(event)) return addSplitEvent(event, book, open.splits)
+  const merged = addMergeEvent(event, book, open.merges)
+  if (merged !== undefined) return merged
   const operated = addOperatorEvent(event, book, open.operators)
   if (operated !== undefined || event.type.startsWith("Operator")) return operated
   if (event.type === "LeaderElected") {

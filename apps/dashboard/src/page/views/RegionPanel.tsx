@@ -1,6 +1,14 @@
 /** One region: what it holds, who leads it, how far its peers are, and what can be done with it. */
 import type { RegionDetail, RegionRow } from "@reefkv/server/dashboard"
-import { addQuestion, type Question, removeQuestion, splitQuestion, transferQuestion, useAsk } from "../parts/ask.ts"
+import {
+  addQuestion,
+  mergeQuestion,
+  type Question,
+  removeQuestion,
+  splitQuestion,
+  transferQuestion,
+  useAsk
+} from "../parts/ask.ts"
 import { bytes, clock, rate, whole } from "../parts/format.ts"
 import { StoreName } from "../parts/StoreName.tsx"
 import { Term } from "../parts/Term.tsx"
@@ -70,12 +78,17 @@ const Facts = ({ region }: { readonly region: RegionRow }) => (
 )
 
 const Actions = ({ region }: { readonly region: RegionRow }) => {
-  const { stores } = useCluster()
+  const { regions, stores } = useCluster()
+  const at = positionOf(regions, region.id)
+  const [neighbour] = [regions[at + 1], regions[at - 1]]
+    .filter((one) => one !== undefined)
+    .sort((a, b) => a.bytes - b.bytes)
   const ask = useAsk()
   // Each of them goes through the region's log, so without a leader none is possible.
   const led = region.leaderStoreId !== 0
   const options: ReadonlyArray<readonly [string, Question, boolean]> = [
     ["Split", splitQuestion(region), led],
+    ["Merge", mergeQuestion(region, neighbour ?? region), led && neighbour !== undefined],
     ...(
       [
         ["Move leader", transferQuestion(region)],

@@ -1,4 +1,4 @@
-/** What happens in the cluster, newest first: each split, transaction, election and move as one line that opens into its steps. */
+/** What happens in the cluster, newest first: each split, merge, transaction, election and move as one line that opens into its steps. */
 import { useState } from "react"
 import { Choice } from "../parts/Choice.tsx"
 import { clock } from "../parts/format.ts"
@@ -12,6 +12,7 @@ import { useCluster } from "../state/useLive.ts"
 const kinds = {
   all: "all",
   split: "splits",
+  merge: "merges",
   transaction: "transactions",
   leader: "elections",
   operator: "moves"
@@ -21,6 +22,7 @@ type Kind = keyof typeof kinds
 const empty: { readonly [kind in Kind]: string } = {
   all: "Nothing yet.",
   split: "No split yet. Regions split when they grow too large; you can also open one and split it.",
+  merge: "No merge yet. Small, quiet neighbours merge; you can also open a region and merge it.",
   transaction: "No transaction yet. They need stores with API V1 or V2, such as those of bun start --api-version v2.",
   leader: "No election yet.",
   operator: "The scheduler has moved nothing yet."
@@ -62,13 +64,13 @@ export const StoryLine = ({ story }: { readonly story: Story }) => {
   )
 }
 
-/** A few of each kind, so that a thousand transfers do not hide a split. Running splits always stay. */
+/** A few of each kind, so that a thousand transfers do not hide a split. Running splits and merges always stay. */
 const newest = (stories: ReadonlyArray<Story>): ReadonlyArray<Story> => {
   const told = new Map<Story["kind"], number>()
   return stories.filter((story) => {
     const count = (told.get(story.kind) ?? 0) + 1
     told.set(story.kind, count)
-    return count <= OF_EACH_KIND || (story.kind === "split" && story.outcome === "running")
+    return count <= OF_EACH_KIND || (["split", "merge"].includes(story.kind) && story.outcome === "running")
   })
 }
 

@@ -11,6 +11,8 @@ const nextEvents = [
   "LeaderLost",
   "SplitAsked",
   "SplitApplied",
+  "MergePrepared",
+  "MergeCommitted",
   "OperatorStarted",
   "StoreLivenessChanged",
   "PeerDamaged",
@@ -68,7 +70,7 @@ const PlayButtons = ({ isOwn }: { readonly isOwn: boolean }) => {
           <button
             type="button"
             disabled={isPlaying || isOver}
-            title="An election, a split, a transaction, a store that falls silent"
+            title="An election, a split, a merge, a transaction, a store that falls silent"
             onClick={() => player.play(Math.max(1, speed), { events: nextEvents, forMs: eventMaxMs })}
           >
             Next event

@@ -13,7 +13,7 @@ export interface Moment {
   readonly flights: ReadonlyArray<Flight>
 }
 
-/** Something worth a mark on the time line. */
+/** Something worth a mark on the time line. A merge has the mark of a split. */
 export interface Mark {
   readonly atMs: number
   readonly kind: "deed" | "leader" | "split" | "trouble"
@@ -25,6 +25,7 @@ const marksMax = 1_000
 const marksOfEvents: Readonly<Record<string, Mark["kind"]>> = {
   LeaderElected: "leader",
   SplitApplied: "split",
+  MergeCommitted: "split",
   PeerDamaged: "trouble"
 }
 

@@ -116,6 +116,45 @@ const split: Tour = {
   ]
 }
 
+const merge: Tour = {
+  name: "merge",
+  title: "A merge",
+  recipe: three({ atMs: 2_500, command: "load 20" }, { atMs: 3_000, command: "split first" }),
+  atMs: 5_000,
+  steps: [
+    {
+      title: "Two small neighbours",
+      text: "Each region costs heartbeats and a log, so the scheduler merges small, quiet neighbours some minutes after their split. Here you ask for it. The leader of the first region checks that all its peers answer, and writes the merge into its log.",
+      code: "packages/scheduler/src/checkers/merge.ts",
+      commands: ["merge first last"],
+      speed: 0.02,
+      until: { events: ["MergePrepared"], forMs: 2_000 }
+    },
+    {
+      title: "Freeze",
+      text: "Each store that applies this entry freezes its peer: it serves no reads and no writes. The leader waits until all have confirmed that. Then all peers have the same data.",
+      code: "packages/core/src/raftstore/command/merge/prepare.ts",
+      speed: 0.02,
+      until: { events: ["MergeFrozen"], forMs: 1_000 }
+    },
+    {
+      title: "The neighbour decides",
+      text: "An entry in the log of the neighbour commits the merge. Each store widens its peer of the neighbour, and drops the frozen one. No data moves. If the neighbour had changed meanwhile, the first region would roll back and serve again.",
+      code: "packages/core/src/raftstore/command/merge/commit.ts",
+      speed: 0.02,
+      until: { events: ["MergeCommitted"], forMs: 2_000 }
+    },
+    {
+      title: "One region",
+      text: "The heartbeat of the larger region has a higher version than both had, so the scheduler forgets the other one. A client that still asks for it is refused, and finds the key in its new region.",
+      code: "packages/scheduler/src/cluster/heartbeat.ts",
+      commands: ["get user/0003"],
+      speed: 0.1,
+      until: { answered: true, forMs: 3_000 }
+    }
+  ]
+}
+
 const transaction: Tour = {
   name: "transaction",
   title: "A client that dies in a transaction",
@@ -218,4 +257,4 @@ const lease: Tour = {
   ]
 }
 
-export const tours: ReadonlyArray<Tour> = [election, split, transaction, lease]
+export const tours: ReadonlyArray<Tour> = [election, split, merge, transaction, lease]

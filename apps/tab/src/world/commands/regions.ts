@@ -14,7 +14,14 @@ const operator = (lab: Lab, what: string, request: OperatorRequest): void => {
     })
   )
 }
-const regionId = (text: string | undefined): number => wholeOf(text, "the id of a region", Number.MAX_SAFE_INTEGER)
+/** `first` and `last` in key order are for tours and links. */
+const regionId = (lab: Lab, word: string | undefined): number => {
+  if (word !== "first" && word !== "last") return wholeOf(word, "the id of a region", Number.MAX_SAFE_INTEGER)
+  const found = lab.cluster
+    .knownRegions()
+    .find(({ endKey, startKey }) => (word === "first" ? startKey : endKey).length === 0)
+  return found?.id ?? refuse(`no region is the ${word} one now`)
+}
 const storeId = (lab: Lab, word: string | undefined): number => storeOf(lab, word).storeId
 
 /** Most operators of a quiet cluster have ended then. */
@@ -27,13 +34,25 @@ export const regionCommands: ReadonlyArray<Command> = [
     what: "cuts a region in its middle",
     until: operated,
     run: (lab, [id]) => {
-      operator(lab, `the leader of region ${id} looks for the middle of its keys`, {
+      operator(lab, `the leader of region ${regionId(lab, id)} looks for the middle of its keys`, {
         kind: "split-region",
-        regionId: regionId(id),
+        regionId: regionId(lab, id),
         policy: "approximate",
         keys: []
       })
     }
+  },
+  {
+    name: "merge",
+    usage: "merge REGION NEIGHBOUR",
+    what: "gives the keys of a region to its neighbour",
+    until: operated,
+    run: (lab, [id, into]) =>
+      operator(lab, `region ${regionId(lab, id)} merges into region ${regionId(lab, into)}`, {
+        kind: "merge-region",
+        regionId: regionId(lab, id),
+        targetRegionId: regionId(lab, into)
+      })
   },
   {
     name: "lead",
@@ -43,7 +62,7 @@ export const regionCommands: ReadonlyArray<Command> = [
     run: (lab, [id, to]) =>
       operator(lab, `region ${id} moves its leadership`, {
         kind: "transfer-leader",
-        regionId: regionId(id),
+        regionId: regionId(lab, id),
         toStoreId: storeId(lab, to)
       })
   },
@@ -55,7 +74,7 @@ export const regionCommands: ReadonlyArray<Command> = [
     run: (lab, [id, to]) =>
       operator(lab, `region ${id} gets a replica`, {
         kind: "add-peer",
-        regionId: regionId(id),
+        regionId: regionId(lab, id),
         storeId: storeId(lab, to)
       })
   },
@@ -67,7 +86,7 @@ export const regionCommands: ReadonlyArray<Command> = [
     run: (lab, [id, from]) =>
       operator(lab, `region ${id} loses a replica`, {
         kind: "remove-peer",
-        regionId: regionId(id),
+        regionId: regionId(lab, id),
         storeId: storeId(lab, from)
       })
   }
