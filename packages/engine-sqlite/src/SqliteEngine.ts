@@ -8,28 +8,31 @@
  * batches are there, each as a whole, and only the last ones may be missing. After a failed sync the disk may have lost
  * acknowledged data, so the engine refuses further writes with reason "io".
  */
-import { existsSync, mkdirSync, statfsSync, statSync } from "node:fs"
+import { mkdirSync, statfsSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { makeDirectory, syncDirectory, syncFile } from "@reefkv/disk"
 import {
   type EngineError,
   type EngineService,
+  type Reclaim,
   SizeEstimate,
+  type SizeSource,
   type WriteBatch,
   type WriteOp,
   writeDirectoryMarker
 } from "@reefkv/engine"
 import { CachedReads } from "@reefkv/engine/cache"
-import type { Database, Statement } from "better-sqlite3"
-import { Effect } from "effect"
-import { FileWorker } from "./FileWorker.ts"
+import type { Database } from "better-sqlite3"
+import { Effect, Semaphore } from "effect"
+import { DataFile } from "./DataFile.ts"
 import { removeJournal } from "./journal/JournalFiles.ts"
 import { kind } from "./kind.ts"
-import { OpenFile } from "./OpenFile.ts"
-import { defaults, pageBytes, type SqliteOptions } from "./options.ts"
-import { ReaderPool } from "./ReaderPool.ts"
-import { RowCounter } from "./RowCounter.ts"
-import { closedError, SqliteView } from "./SqliteView.ts"
+import { defaults, type SqliteOptions } from "./options.ts"
+import { closedError } from "./SqliteView.ts"
+import { DataReclaimer } from "./space/DataReclaimer.ts"
+import { draftPath } from "./space/Draft.ts"
+import { sizeOf, spaceOf } from "./space/fileSpace.ts"
+import { replaceByDraft } from "./space/replaceByDraft.ts"
 import { toEngineError } from "./sqliteError.ts"
 import { readInfo } from "./statements/info.ts"
 import { dataRole, filePath } from "./storeFile.ts"
@@ -42,6 +45,8 @@ import { failureOf } from "./workerProtocol.ts"
 export interface SqliteEngineHandle extends EngineService {
   /** Writes everything that was written until now to the file, where other programs can read it. */
   readonly flush: Effect.Effect<void, EngineError>
+  /** One step of giving disk space back. */
+  readonly reclaim: Reclaim
   /** Writes everything to the file and closes it. A second close does nothing. */
   readonly close: Effect.Effect<void>
 }
@@ -65,24 +70,17 @@ const recover = (db: Database, path: string, tables: ReadonlyArray<JournalTable>
 class SqliteEngineState {
   private readonly path: string
   private readonly directory: string
-  private readonly opened: OpenFile
-  private readonly db: Database
-  private readonly begin: Statement<[]>
-  private readonly commit: Statement<[]>
-  private readonly file: SqliteView
+  private readonly options: SqliteOptions
+  private file: DataFile
   private readonly view: LayeredView
   private readonly cached: CachedReads
-  private readonly readers: ReaderPool
-  private readonly worker: FileWorker
-  /** Has a thread of its own, because a copy takes long, and SQLite does not copy inside a transaction. */
-  private readonly copier: FileWorker
   private readonly tables: TableStack
   private readonly journal: Journal
-  private readonly counter: RowCounter
   private readonly sizes: SizeEstimate
   private readonly syncHere: boolean
-  /** True while the connection has an open read transaction. */
-  private isReading = false
+  private readonly reclaimer: DataReclaimer
+  /** Held by a step of the reclaimer, and by the close. */
+  private readonly turn = Semaphore.makeUnsafe(1)
   /** Why the file cannot be written any more. */
   private fileFailure: EngineError | undefined
   /** Copies that are requested. They get no journal, so the file must have whole tables meanwhile. */
@@ -92,33 +90,23 @@ class SqliteEngineState {
   constructor(path: string, options: SqliteOptions, recovered: ReadonlyArray<JournalTable>) {
     this.path = path
     this.directory = options.directory
-    this.opened = new OpenFile(path, dataRole, options.cacheBytes ?? defaults.cacheBytes)
-    const { db } = this.opened
-    this.db = db
+    this.options = options
+    this.file = this.openFile()
     let found: ReturnType<typeof recover>
     try {
-      found = recover(db, path, recovered)
+      found = recover(this.file.opened.db, path, recovered)
     } catch (cause) {
-      this.opened.close({ checkpoint: false })
+      this.file.close({ checkpoint: false })
       throw cause
     }
     this.journal = found.journal
     this.syncHere = !(options.syncThread ?? defaults.syncThread)
-    this.begin = db.prepare("BEGIN")
-    this.commit = db.prepare("COMMIT")
-    const makeWorker = () =>
-      new FileWorker(
-        path,
-        db,
-        options.checkpointWorker ?? defaults.checkpointWorker,
-        () => this.endRead(),
-        options.workerCacheBytes ?? defaults.workerCacheBytes
-      )
-    this.worker = makeWorker()
-    this.copier = makeWorker()
     this.tables = new TableStack(
       {
-        worker: this.worker,
+        worker: {
+          request: (work, done) => this.file.worker.request(work, done),
+          prepare: () => this.file.worker.prepare()
+        },
         tableBytes: options.tableBytes ?? defaults.tableBytes,
         firstShare: options.isStaggered ? shareOf(found.pairId) : 1,
         lastBatch: found.lastBatch,
@@ -126,34 +114,61 @@ class SqliteEngineState {
         onFlushed: () => this.onFlushed(),
         mayCommitPart: (table) => this.copies === 0 && this.journal.syncTable(table),
         // The log can only be used again from its beginning if no transaction reads from it.
-        onCheckpointed: () => this.endRead()
+        onCheckpointed: () => this.file.endRead()
       },
       recovered
     )
-    const tables = () => this.tables.states
-    this.file = new SqliteView(db, path, () => this.beginRead())
-    this.view = new LayeredView(tables, this.file, () => this.assertOpen())
+    this.view = new LayeredView(
+      () => this.tables.states,
+      this.file.view,
+      () => this.assertOpen()
+    )
     this.cached = new CachedReads(this.view, () => this.assertOpen(), {
       versionBytes: options.versionCacheBytes ?? defaults.versionCacheBytes,
       rowBytes: options.rowCacheBytes ?? defaults.rowCacheBytes
     })
-    this.readers = new ReaderPool({
+    const counter: SizeSource = {
+      measure: (...range) => this.file.counter.measure(...range),
+      firstKey: (cf, key) => this.file.counter.firstKey(cf, key)
+    }
+    this.sizes = new SizeEstimate(counter, this.usedBytes(), { hasRawFamilies: true })
+    this.reclaimer = new DataReclaimer({
       path,
-      cacheBytes: options.snapshotCacheBytes ?? defaults.snapshotCacheBytes,
-      max: options.snapshotConnectionsMax ?? defaults.snapshotConnectionsMax,
-      refusal: () => this.closedRefusal(),
-      viewOf: (file) => {
-        const { release, states } = this.tables.snapshot()
-        const view = new LayeredView(
-          () => states,
-          file,
-          () => undefined
-        )
-        return { view, release }
-      }
+      pairId: found.pairId,
+      file: () => this.file,
+      tables: this.tables,
+      journal: this.journal,
+      deletedBytes: () => this.sizes.deletedBytes,
+      isCopied: () => this.copies > 0,
+      replaceFile: () => this.replaceFile(),
+      toError: (cause) => this.onFlushFailed(cause)
     })
-    this.counter = new RowCounter(db, tables)
-    this.sizes = new SizeEstimate(this.counter, this.usedBytes(), { hasRawFamilies: true })
+  }
+
+  private openFile(): DataFile {
+    return new DataFile(this.path, this.options, { tables: () => this.tables, refusal: () => this.closedRefusal() })
+  }
+
+  private replaceFile(): void {
+    this.file.close({ checkpoint: true })
+    try {
+      try {
+        replaceByDraft(this.path)
+      } finally {
+        this.file = this.openFile()
+        this.view.file = this.file.view
+      }
+    } catch (cause) {
+      const error = toEngineError(cause, "replacing data.db by a smaller copy", this.path)
+      // After a failed sync it is not known which of the two files a power loss would leave.
+      if (isSyncFailure(cause) || !this.file.opened.db.open) this.fileFailure ??= error
+      throw error
+    }
+  }
+
+  /** One step, if the engine can write. */
+  private reclaim(): Reclaim {
+    return (this.journal.failed ?? this.fileFailure) === undefined ? this.reclaimer.step : Effect.succeed("idle")
   }
 
   service(): SqliteEngineHandle {
@@ -161,15 +176,19 @@ class SqliteEngineState {
       kind,
       hasRawFamilies: true,
       latest: this.cached,
-      snapshot: this.readers.snapshot,
+      snapshot: Effect.suspend(() => this.file.readers.snapshot),
       write: (batch, { sync }) => Effect.suspend(() => this.write(batch, sync)),
       sync: Effect.suspend(() => this.sync()),
-      skip: (cf, range, count) => this.estimate(() => this.counter.skip(cf, range, count)),
+      skip: (cf, range, count) => this.estimate(() => this.file.counter.skip(cf, range, count)),
       approximateSize: (range) => this.estimate(() => this.sizes.estimate(range)),
       splitKeys: (range, pieceBytes, maxKeys) => this.estimate(() => this.sizes.splitKeys(range, pieceBytes, maxKeys)),
       checkpoint: (target) => Effect.suspend(() => this.copyTo(target)),
       stats: () => this.stats(),
       flush: Effect.suspend(() => this.flush()),
+      setReserve: (bytes) => {
+        this.reclaimer.reserveBytes = bytes
+      },
+      reclaim: this.inTurn(() => (this.closed ? Effect.succeed("idle") : this.reclaim())),
       close: Effect.suspend(() => this.close())
     }
   }
@@ -184,21 +203,8 @@ class SqliteEngineState {
     if (this.closed) throw closedError("engine", this.path)
   }
 
-  /**
-   * Reads of `latest` share one read transaction until the file has a new table, because a transaction per read costs twice
-   * as much. Whether it sees the table that the worker is writing does not matter: that one is also in memory.
-   */
-  private beginRead(): void {
-    this.assertOpen()
-    if (this.isReading) return
-    this.begin.run()
-    this.isReading = true
-  }
-  private endRead(): void {
-    if (!this.isReading) return
-    this.isReading = false
-    this.file.onTransactionEnd()
-    this.commit.run()
+  private inTurn<A, E>(work: () => Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return Effect.uninterruptible(this.turn.withPermits(1)(Effect.suspend(work)))
   }
 
   private write(batch: WriteBatch, sync: boolean): Effect.Effect<void, EngineError> {
@@ -232,8 +238,8 @@ class SqliteEngineState {
   }
 
   private onFlushed(): void {
-    this.endRead()
-    this.readers.onNewState()
+    this.file.endRead()
+    this.file.readers.onNewState()
   }
 
   private onFlushFailed(cause: Error): EngineError {
@@ -244,14 +250,15 @@ class SqliteEngineState {
 
   private flush(): Effect.Effect<void, EngineError> {
     const refusal = this.writeRefusal()
-    if (refusal !== undefined) return Effect.fail(refusal)
-    return Effect.callback<void, EngineError>((resume) => {
-      this.tables.flush((failure) => resume(failure === undefined ? Effect.void : Effect.fail(failure)))
-    })
+    return refusal === undefined ? this.writeTables : Effect.fail(refusal)
   }
 
+  private readonly writeTables = Effect.callback<void, EngineError>((resume) => {
+    this.tables.flush((failure) => resume(failure === undefined ? Effect.void : Effect.fail(failure)))
+  })
+
   private estimate<A>(call: () => A): A {
-    this.beginRead()
+    this.file.beginRead()
     try {
       return call()
     } catch (cause) {
@@ -270,7 +277,7 @@ class SqliteEngineState {
       return Effect.fail(toEngineError(cause, "making the directory of the copy", target))
     }
     const copy = Effect.callback<void, EngineError>((resume) => {
-      this.copier.request({ type: "copy", to: file }, (answer) => {
+      this.file.copier.request({ type: "copy", to: file }, (answer) => {
         try {
           if (answer.type === "failed") throw failureOf(answer)
           syncFile(file)
@@ -292,20 +299,24 @@ class SqliteEngineState {
   }
 
   private usedBytes(): number {
-    const pragma = (name: string) => Number(this.db.pragma(name, { simple: true }))
     const inMemory = this.tables.tables.reduce((sum, { bytes }) => sum + bytes, 0)
-    return (pragma("page_count") - pragma("freelist_count")) * pageBytes + inMemory
+    return spaceOf(this.file.opened.db).usedBytes + inMemory
   }
 
   private stats() {
     this.assertOpen()
     const device = statfsSync(this.directory)
+    const { freeBytes } = this.estimate(() => spaceOf(this.file.opened.db))
+    const files = [this.path, draftPath(this.path)].flatMap((path) => [path, `${path}-wal`])
     return {
       kind,
-      sizeBytes: sizeOf(this.path) + sizeOf(`${this.path}-wal`) + this.journal.sizeBytes,
+      sizeBytes: files.reduce((sum, path) => sum + sizeOf(path), this.journal.sizeBytes),
+      reclaimableBytes: freeBytes,
+      reusableBytes: freeBytes,
+      reclaimedBytes: this.reclaimer.reclaimedBytes,
       capacityBytes: device.blocks * device.bsize,
       availableBytes: device.bavail * device.bsize,
-      openSnapshots: this.readers.openSnapshots
+      openSnapshots: this.file.readers.openSnapshots
     }
   }
 
@@ -313,26 +324,31 @@ class SqliteEngineState {
     if (this.closed) return Effect.void
     const refusal = this.writeRefusal()
     this.closed = true
-    return Effect.callback<void>((resume) => {
-      const closeFiles = (isWritten: boolean) => {
+    this.tables.close()
+    return this.inTurn(() =>
+      Effect.gen({ self: this }, function* () {
+        this.file.worker.startNoThread()
+        const isWritten = refusal === undefined && (yield* Effect.isSuccess(this.writeTables))
+        this.file.readers.close()
+        if (isWritten) yield* this.reclaimAtClose()
+        yield* Effect.callback<void>((resume) =>
+          this.file.endThreads(() => this.journal.close(() => resume(Effect.void)))
+        )
         const isSound = this.fileFailure === undefined
-        this.readers.close()
-        this.opened.close({ checkpoint: isSound })
+        this.file.close({ checkpoint: isSound })
         // If the tables could not be written, the journal has them.
         if (isWritten && isSound) removeJournal(this.path)
-        resume(Effect.void)
-      }
-      this.tables.close()
-      this.worker.startNoThread()
-      const closeAll = (isWritten: boolean) =>
-        this.copier.close(() => this.worker.close(() => this.journal.close(() => closeFiles(isWritten))))
-      if (refusal === undefined) this.tables.flush((failure) => closeAll(failure === undefined))
-      else closeAll(false)
-    })
+      })
+    )
+  }
+
+  private reclaimAtClose(): Effect.Effect<void> {
+    const untilMs = performance.now() + (this.options.reclaimAtCloseMs ?? 0)
+    return Effect.gen({ self: this }, function* () {
+      while (performance.now() < untilMs && (yield* this.reclaim()) === "worked");
+    }).pipe(Effect.catch(({ message }) => Effect.logWarning(`disk space could not be given back: ${message}`)))
   }
 }
 
 /** Between 0 and 1, by the random id of a store. */
 const shareOf = (pairId: string): number => ((Number.parseInt(pairId.slice(0, 2), 16) || 0) + 32) / (255 + 32)
-
-const sizeOf = (path: string): number => (existsSync(path) ? statSync(path).size : 0)

@@ -14,5 +14,6 @@ export {
   SqliteEngine,
   SqliteRaftLog,
   type SqliteStore,
-  sqliteStoreLayer
+  sqliteStoreLayer,
+  startSqliteRaftLog
 } from "./store.ts"

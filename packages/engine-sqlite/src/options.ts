@@ -45,6 +45,8 @@ export interface SqliteOptions {
    * which must wait for the result in the same turn. Default true.
    */
   readonly syncThread?: boolean
+  /** A close gives disk space back for about this long, if any is due. Default 0; the layers have `layerOptions`. */
+  readonly reclaimAtCloseMs?: number
   /** Memory for recent log entries, which are read again for replication and apply. Default 4.5 MiB. */
   readonly entryCacheBytes?: number
   /** Memory for locks and versions that transactional reads need (`CachedReads`). Default 18 MiB. */
@@ -84,6 +86,9 @@ export const defaults = {
   checkpointWorker: true,
   syncThread: true
 } as const
+
+/** Long enough for a program that only ever runs for a moment to get its space back in a few runs. */
+export const layerOptions = { reclaimAtCloseMs: 250 } as const
 
 /** A write waits this long for a write of another process, such as a SQLite tool, before it fails with "locked". */
 export const busyTimeoutMs = 1000

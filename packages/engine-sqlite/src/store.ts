@@ -2,11 +2,11 @@
  * The layers of a SQLite store: the engine, the raft log, or both in one directory. Each takes the lock of its file before
  * it opens the file, and releases the lock last.
  */
-import { Engine, type EngineError, type EngineFactory, RaftLog } from "@reefkv/engine"
+import { Engine, type EngineError, type EngineFactory, RaftLog, type Reclaim, reclaimSpace } from "@reefkv/engine"
 import { Context, Effect, Layer, type Scope } from "effect"
 import { kind } from "./kind.ts"
 import { openSqliteRaftLog, type SqliteRaftLogHandle } from "./log/SqliteRaftLog.ts"
-import { type SqliteOptions, sharesOf } from "./options.ts"
+import { layerOptions, type SqliteOptions, sharesOf } from "./options.ts"
 import { peekSqlite } from "./peek.ts"
 import { openSqliteEngine, type SqliteEngineHandle } from "./SqliteEngine.ts"
 import { toEngineError } from "./sqliteError.ts"
@@ -61,20 +61,35 @@ export const makeSqliteStore = (options: SqliteOptions): Effect.Effect<SqliteSto
     return { raftLog: yield* raftLog(options, opened), engine: yield* engine(options, opened) }
   })
 
+/** Opens a part that gives its disk space back by itself. Without this the caller decides when `reclaim` runs. */
+const reclaiming = <Part extends { readonly reclaim: Reclaim }>(
+  make: (options: SqliteOptions) => Effect.Effect<Part, EngineError, Scope.Scope>,
+  options: SqliteOptions
+) => Effect.tap(make({ ...layerOptions, ...options }), ({ reclaim }) => reclaimSpace(reclaim))
+
+/** As `makeSqliteRaftLog`, and it gives its disk space back in the background. */
+export const startSqliteRaftLog = (
+  options: SqliteOptions
+): Effect.Effect<SqliteRaftLogHandle, EngineError, Scope.Scope> => reclaiming(makeSqliteRaftLog, options)
+
 export const SqliteEngine = {
-  layer: (options: SqliteOptions): Layer.Layer<Engine, EngineError> => Layer.effect(Engine, makeSqliteEngine(options))
+  layer: (options: SqliteOptions): Layer.Layer<Engine, EngineError> =>
+    Layer.effect(Engine, reclaiming(makeSqliteEngine, options))
 }
 
 export const SqliteRaftLog = {
   layer: (options: SqliteOptions): Layer.Layer<RaftLog, EngineError> =>
-    Layer.effect(RaftLog, makeSqliteRaftLog(options))
+    Layer.effect(RaftLog, startSqliteRaftLog(options))
 }
 
 export const sqliteStoreLayer = (options: SqliteOptions): Layer.Layer<Engine | RaftLog, EngineError> =>
   Layer.effectContext(
-    Effect.map(makeSqliteStore(options), (store) =>
-      Context.make(Engine, store.engine).pipe(Context.add(RaftLog, store.raftLog))
-    )
+    Effect.gen(function* () {
+      const store = yield* makeSqliteStore({ ...layerOptions, ...options })
+      yield* reclaimSpace(store.engine.reclaim)
+      yield* reclaimSpace(store.raftLog.reclaim)
+      return Context.make(Engine, store.engine).pipe(Context.add(RaftLog, store.raftLog))
+    })
   )
 
 /** The SQLite engine for `[storage] engine = "sqlite"`. */

@@ -3,7 +3,7 @@
  * `storeDirectory.ts`, which has the lock.
  */
 import { closeSync, existsSync, openSync, rmSync, statSync } from "node:fs"
-import { basename, join } from "node:path"
+import { join } from "node:path"
 import { renameFile, syncFile } from "@reefkv/disk"
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
 import Database from "better-sqlite3"
@@ -125,11 +125,12 @@ export const createFile = (path: string, role: FileRole, pairId: string | undefi
       db.pragma("synchronous = OFF")
       db.pragma("journal_mode = MEMORY")
       db.pragma(`page_size = ${pageBytes}`)
+      db.pragma("auto_vacuum = INCREMENTAL")
       db.pragma(`application_id = ${role.applicationId}`)
       migrate(db, role)
       const id = pairId ?? String(db.prepare(randomId()).pluck().get())
       const set = db.prepare(setInfo())
-      for (const row of Object.entries({ engine: kind, part: basename(path), pair_id: id })) set.run(...row)
+      for (const row of Object.entries({ engine: kind, part: role.name, pair_id: id })) set.run(...row)
       // The journal mode is stored in the file, for all later connections.
       db.pragma("journal_mode = WAL")
       db.close()

@@ -1,6 +1,9 @@
 /** The messages between a store and its worker thread, and the `FileServant`, which does the work on either thread. */
 import { codeOf } from "@reefkv/disk"
+import type { WriteOp } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
+import { Draft, removeDraft } from "./space/Draft.ts"
+import { shrink, truncateLog, vacuum } from "./space/fileSpace.ts"
 import { readOps } from "./table/opsCodec.ts"
 import { TableWriter, type WriterStatements } from "./table/TableWriter.ts"
 import { isSyncFailure, WriteAheadLog } from "./WriteAheadLog.ts"
@@ -21,13 +24,18 @@ export type Work =
    * a part of the table (`TableWriter.commitPart`).
    */
   | { readonly type: "write"; readonly ops: Uint8Array; readonly isFirst: boolean; readonly partOf?: number }
+  /** Before the first `write` of a table: `TableWriter.clearSome` with its deleted ranges. Repeated while the answer `hasMore`. */
+  | { readonly type: "clear"; readonly ops: Uint8Array; readonly partOf: number }
+  /** See space/fileSpace.ts and space/Draft.ts. Not between the first `write` of a table and its `commit`. */
+  | { readonly type: "shrink"; readonly bytes: number }
+  | { readonly type: "vacuum" | "truncateLog" | "copyNext" | "dropDraft" }
   /** Commits the transaction and makes it durable. */
   | { readonly type: "commit"; readonly lastBatch: number }
 
 export type WorkerRequest = { readonly id: number } & (Work | { readonly type: "close" })
 
 export type WorkerAnswer =
-  | { readonly id: number; readonly type: "done" }
+  | { readonly id: number; readonly type: "done"; readonly hasMore?: boolean }
   /** An error, sent between threads as code and message. */
   | { readonly id: number; readonly type: "failed"; readonly code: string; readonly message: string }
 
@@ -39,12 +47,15 @@ export class FileServant {
   private readonly db: Database
   private readonly wal: WriteAheadLog
   private readonly statements: () => WriterStatements
+  private readonly path: string
+  private draft: Draft | undefined
   private tables: TableWriter | undefined
   /** Requests may have been sent before the store heard of a failed sync. They fail too. */
   private syncFailure: unknown
 
   constructor(db: Database, path: string, statements: () => WriterStatements) {
     this.db = db
+    this.path = path
     this.statements = statements
     this.wal = new WriteAheadLog(path)
   }
@@ -53,11 +64,16 @@ export class FileServant {
     const { id } = request
     try {
       if (this.syncFailure !== undefined && request.type !== "close") throw this.syncFailure
+      if (request.type === "clear") return { id, type: "done", hasMore: this.clearSome(request.ops, request.partOf) }
+      if (request.type === "copyNext") return { id, type: "done", hasMore: !this.copyNext() }
       this.perform(request)
       return { id, type: "done" }
     } catch (cause) {
       if (isSyncFailure(cause)) this.syncFailure = cause
-      if (request.type === "write" || request.type === "commit") this.tables?.rollback()
+      if (request.type === "write" || request.type === "commit" || request.type === "clear") {
+        this.tables?.rollback()
+        this.dropDraft()
+      }
       return {
         id,
         type: "failed",
@@ -70,6 +86,52 @@ export class FileServant {
   /** Closes its descriptors, but not the connection. */
   close(): void {
     this.wal.close()
+    this.draft?.close()
+    this.draft = undefined
+  }
+
+  private clearSome(bytes: Uint8Array, lastBatch: number): boolean {
+    const ops = readOps(bytes)
+    const hasMore = this.writer().clearSome(ops, lastBatch)
+    this.draft ??= Draft.open(this.db, this.path, this.statements(), false)
+    this.inDraft((writer) => writer.clearSome(ops, lastBatch))
+    return hasMore
+  }
+
+  private write(ops: ReadonlyArray<WriteOp>, isFirst: boolean, partOf: number | undefined): void {
+    if (isFirst) this.draft ??= Draft.open(this.db, this.path, this.statements(), false)
+    const write = (writer: TableWriter): void => {
+      writer.write(ops, isFirst)
+      if (partOf !== undefined) writer.commitPart(partOf)
+    }
+    write(this.writer())
+    this.inDraft(write)
+  }
+
+  /** A table must not fail because of the draft. The copy then begins again, and reports a cause that remains. */
+  private inDraft(write: (writer: TableWriter) => void): void {
+    try {
+      if (this.draft !== undefined) write(this.draft.writer)
+    } catch {
+      this.dropDraft()
+    }
+  }
+
+  private copyNext(): boolean {
+    try {
+      this.draft ??= Draft.open(this.db, this.path, this.statements(), true)
+      return this.draft?.copyNext() ?? false
+    } catch (cause) {
+      this.dropDraft()
+      // Under another code: a failed sync of the draft, or a corrupt key that it has met, must not stop the engine.
+      throw new Error(`copying the data to a smaller file: ${cause instanceof Error ? cause.message : String(cause)}`)
+    }
+  }
+
+  private dropDraft(): void {
+    this.draft?.close()
+    this.draft = undefined
+    removeDraft(this.path)
   }
 
   private writer(): TableWriter {
@@ -77,7 +139,7 @@ export class FileServant {
     return this.tables
   }
 
-  private perform(request: WorkerRequest): void {
+  private perform(request: Exclude<WorkerRequest, { readonly type: "clear" }>): void {
     switch (request.type) {
       case "checkpoint":
         if (request.syncsFirst === true) this.wal.sync()
@@ -87,11 +149,23 @@ export class FileServant {
         this.db.prepare(this.statements().copyFile).run(request.to)
         return
       case "write":
-        this.writer().write(readOps(request.ops), request.isFirst)
-        if (request.partOf !== undefined) this.writer().commitPart(request.partOf)
+        this.write(readOps(request.ops), request.isFirst, request.partOf)
         return
       case "commit":
         this.writer().commit(request.lastBatch)
+        this.inDraft((writer) => writer.commit(request.lastBatch))
+        return
+      case "shrink":
+        shrink(this.db, request.bytes)
+        return
+      case "vacuum":
+        vacuum(this.db)
+        return
+      case "truncateLog":
+        truncateLog(this.db)
+        return
+      case "dropDraft":
+        this.dropDraft()
         return
       case "close":
         this.close()

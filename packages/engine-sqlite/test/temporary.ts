@@ -2,7 +2,7 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { Effect, type Scope } from "effect"
+import { Effect, Exit, Scope } from "effect"
 
 const base = existsSync("/dev/shm") ? "/dev/shm" : tmpdir()
 
@@ -14,3 +14,10 @@ export const temporaryDirectory: Effect.Effect<string, never, Scope.Scope> = Eff
 export const newPath: Effect.Effect<string, never, Scope.Scope> = Effect.map(temporaryDirectory, (directory) =>
   join(directory, "store")
 )
+
+/** The same part, whose `close` also releases its directory. */
+export const closable = <A, E>(open: Effect.Effect<A, E, Scope.Scope>) =>
+  Effect.gen(function* () {
+    const scope = yield* Scope.fork(yield* Effect.scope)
+    return { ...(yield* Scope.provide(open, scope)), close: Scope.close(scope, Exit.void) }
+  })

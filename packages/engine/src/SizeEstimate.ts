@@ -80,6 +80,8 @@ const emptyKey = new Uint8Array(0)
 
 class FamilyBuckets {
   readonly buckets: Array<Bucket>
+  /** See `SizeEstimate.deletedBytes`. */
+  deletedBytes = 0
   private bucketBytes = firstBucketBytes
   private readonly source: SizeSource
   private readonly cf: DataFamily
@@ -121,6 +123,7 @@ class FamilyBuckets {
   delete(key: Uint8Array, weight: number): void {
     const bucket = this.buckets[this.at(key)]!
     const mean = bucket.keys > 0 ? bucket.bytes / bucket.keys : 0
+    this.deletedBytes += mean * weight
     bucket.drift += mean * weight
     bucket.changes += weight
     bucket.bytes = Math.max(0, bucket.bytes - mean * weight)
@@ -135,6 +138,8 @@ class FamilyBuckets {
       const bucket = this.buckets[i]!
       const startsInside = compare(bucket.start, start) >= 0
       const endsInside = end === undefined || i < to
+      // Of a bucket that the range cuts, all may be gone.
+      this.deletedBytes += bucket.bytes
       if (startsInside && endsInside) Object.assign(bucket, { bytes: 0, keys: 0, drift: 0, changes: 0 })
       else bucket.drift = Infinity
     }
@@ -255,6 +260,11 @@ export class SizeEstimate {
     }
     this.counted = hasRawFamilies ? [...dataFamilies, ...rawFamilies] : dataFamilies
     this.unprobed = hasRawFamilies && bytes > 0 ? rawFamilies : []
+  }
+
+  /** Roughly the bytes that all operations until now have deleted. Locks do not count: they hardly ever reach a file. */
+  get deletedBytes(): number {
+    return this.counted.reduce((sum, cf) => (cf === "lock" ? sum : sum + this.families[cf].deletedBytes), 0)
   }
 
   /** Counts written operations. */

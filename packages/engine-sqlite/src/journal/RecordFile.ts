@@ -85,6 +85,19 @@ export class RecordFile {
     this.log.written = number
   }
 
+  get diskBytes(): number {
+    return Math.max(this.length, this.allocated)
+  }
+
+  /** Frees the space from about `bytes` on. What the file has must be durable in the SQLite file. */
+  truncate(bytes: number): void {
+    const kept = Math.max(spaceBytesMin, Math.floor(bytes))
+    if (kept >= this.diskBytes) return
+    ftruncateSync(this.fd, kept)
+    this.allocated = kept
+    this.length = Math.min(this.length, kept)
+  }
+
   private allocate(end: number): void {
     const count = Math.min(spaceBytesMax, Math.max(spaceBytesMin, this.allocated))
     try {

@@ -141,6 +141,15 @@ export class GroupIndex {
     return undefined
   }
 
+  /** The size of the entries in the rows `[from, to)`. Each counts at least one byte. */
+  bytesIn(from: number, to: number): number {
+    const { rows } = this
+    let bytes = 0
+    for (let at = 0; at < rows.length && rows[at]! < to; at += rowLength)
+      if (rows[at]! >= from) bytes += rows[at + sizeAt]! + 1
+    return bytes
+  }
+
   seq(index: number): number {
     return this.rows[this.rowOf(index)]!
   }

@@ -11,7 +11,7 @@
  * may have the only copy on the disk, so it is never used again, and appends are refused.
  */
 import type { EngineError } from "@reefkv/engine"
-import type { Effect } from "effect"
+import { Effect } from "effect"
 import type { FileWorker } from "../FileWorker.ts"
 import { toEngineError } from "../sqliteError.ts"
 import { isSyncFailure } from "../WriteAheadLog.ts"
@@ -28,6 +28,8 @@ const bytesPerAppended = 4
 const pieceBytes = 4 * 1024 * 1024
 /** Rows that are deleted with each step. */
 const deadRowsPerStep = 1_024
+/** Looking at a group takes as long as reading so much of a file. */
+const skippedBytesPerGroup = 256
 /** The largest file, as a multiple of the size at which it is full. */
 const fileGrowthMax = 2
 
@@ -124,12 +126,46 @@ export class LogFlush {
   }
 
   private fail(cause: unknown, what: string): void {
-    this.failure = toEngineError(cause, what, this.file.path)
-    if (isSyncFailure(cause)) this.syncFailure ??= this.failure
+    this.failure = this.errorOf(cause, what)
   }
 
-  /** If it throws, the current file goes on. */
-  private startNext(): void {
+  /** Every failure of `raft.db` must pass through here. */
+  errorOf(cause: unknown, what: string): EngineError {
+    const error = toEngineError(cause, what, this.file.path)
+    if (isSyncFailure(cause)) this.syncFailure ??= error
+    return error
+  }
+
+  get changedGroups(): number {
+    return this.changed.size
+  }
+
+  /** The share of the older file that a move would write. Undefined if the file can be used again. */
+  neededOfOlder(): number | undefined {
+    const { file, log, older } = this
+    if (older === undefined) return undefined
+    if (older.at !== undefined) return 0
+    let bytes = 0
+    for (const group of log.groups.values()) bytes += group.bytesIn(file.nextSeq, older.nextSeq)
+    return bytes / older.part.length
+  }
+
+  /** Moves about `bytes` of the older file before the current one is full. Throws. */
+  moveOlder(bytes: number): void {
+    const { older } = this
+    if (older?.state === "moving") this.moveNext(older, bytes)
+    if (older?.state === "written") this.makeDurable(older)
+  }
+
+  /** Copies the write-ahead log of `raft.db` into the file, on the worker thread. */
+  readonly checkpoint = Effect.callback<void, EngineError>((resume) => {
+    this.worker.request({ type: "checkpoint" }, (answer) => {
+      resume(answer.type === "done" ? Effect.void : Effect.fail(this.errorOf(failureOf(answer), "syncing raft.db")))
+    })
+  })
+
+  /** The older file must be free. If it throws, the current file goes on. */
+  startNext(): void {
     const move = this.moveOfCurrent()
     this.journal.startNext()
     this.older = move
@@ -144,7 +180,12 @@ export class LogFlush {
   private moveNext(move: Move, bytes: number): void {
     const { changed, file, journal, log } = this
     const { lastMoved, nextSeq, part } = move
-    const { next, records } = part.read(move.at ?? this.firstNeeded(move), bytes)
+    // A record that is still needed may be followed by many that are not. The search for the next one passes all groups.
+    const maySkip = log.groups.size * skippedBytesPerGroup < bytes
+    const { next, records } = part.read(
+      move.at === undefined || maySkip ? Math.max(move.at ?? 0, this.firstNeeded(move)) : move.at,
+      bytes
+    )
     if (next < part.length) {
       file.write(records, log.groups)
       move.at = next

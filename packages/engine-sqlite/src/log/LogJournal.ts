@@ -79,6 +79,8 @@ export class LogJournal {
   private readonly writer = new ByteWriter()
   /** Number of the last record. */
   last: number
+  /** Since the start. */
+  appendedBytes = 0
 
   /** Replaces the files of before, whose records must be durable in `raft.db`. */
   constructor({ keepsSpace, last, pairId, path }: LogJournalOptions) {
@@ -104,6 +106,20 @@ export class LogJournal {
     return this.files.sizeBytes
   }
 
+  /** With the space behind their records. */
+  get diskBytesOfFiles(): { readonly current: number; readonly other: number } {
+    return { current: this.current.file.diskBytes, other: this.other?.file.diskBytes ?? 0 }
+  }
+  get diskBytes(): number {
+    const { current, other } = this.diskBytesOfFiles
+    return current + other
+  }
+
+  /** The records of the other file must be durable in `raft.db`. */
+  truncateOther(bytes: number): void {
+    this.other?.file.truncate(bytes)
+  }
+
   /** `seq`: the row for the first entry. If it throws, nothing is added. */
   append(change: LogChange, seq: number): void {
     const { current, writer } = this
@@ -112,6 +128,7 @@ export class LogJournal {
     current.file.append(writer, this.last + 1)
     if (change.appends.some(({ entries }) => entries.length > 0)) current.noteEntries(seq, place)
     this.last++
+    this.appendedBytes += current.length - place
   }
 
   /** Makes all records durable. `how` is a sync of `LogSync`. */

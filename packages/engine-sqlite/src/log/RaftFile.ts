@@ -183,6 +183,13 @@ export class RaftFile {
     for (const [from, to] of runs) if (from < this.nextSeq) list.push([from, Math.min(to, this.nextSeq - 1)])
   }
 
+  get hasCompactedRows(): boolean {
+    return this.compacted.length > 0
+  }
+  get hasDeadRows(): boolean {
+    return this.dead.length > 0
+  }
+
   /** Deletes up to this many rows, in a transaction of its own: of each run the last ones first (see `tailRuns`). */
   deleteDead(rows: number): void {
     if (this.dead.length === 0) return

@@ -10,7 +10,6 @@
  * no index. Compactions are written with the next append; a crash before that undoes them, which the RaftLog interface
  * allows. After a failed sync the log refuses further writes with reason "io".
  */
-import { existsSync, statSync } from "node:fs"
 import {
   assertAppend,
   assertCompactable,
@@ -20,6 +19,7 @@ import {
   type GroupAppend,
   type LogEntry,
   type RaftLogService,
+  type Reclaim,
   type TruncationMark
 } from "@reefkv/engine"
 import { Effect } from "effect"
@@ -28,6 +28,8 @@ import { removeJournal } from "../journal/JournalFiles.ts"
 import { kind } from "../kind.ts"
 import { defaults, type SqliteOptions } from "../options.ts"
 import { closedError } from "../SqliteView.ts"
+import { sizeOf } from "../space/fileSpace.ts"
+import { LogReclaimer } from "../space/LogReclaimer.ts"
 import { toEngineError } from "../sqliteError.ts"
 import { filePath, raftRole } from "../storeFile.ts"
 import { EntryCache } from "./EntryCache.ts"
@@ -39,6 +41,8 @@ import type { LogChange } from "./logChange.ts"
 import { RaftFile } from "./RaftFile.ts"
 
 export interface SqliteRaftLogHandle extends RaftLogService {
+  /** One step of giving disk space back. */
+  readonly reclaim: Reclaim
   /** Writes everything to `raft.db`, waits for the worker and closes the files. A second close does nothing. */
   readonly close: Effect.Effect<void>
 }
@@ -69,6 +73,8 @@ class SqliteRaftLogState {
   private readonly journal: LogJournal
   private readonly worker: FileWorker
   private readonly flush: LogFlush
+  private readonly reclaimer: LogReclaimer
+  private readonly reclaimAtCloseMs: number
   /** Compactions that are not in the journal yet. */
   private marks = new Map<number, TruncationMark>()
   private readonly cache: EntryCache
@@ -100,6 +106,8 @@ class SqliteRaftLogState {
     this.worker = new FileWorker(path, file.db, options.checkpointWorker ?? defaults.checkpointWorker)
     const journalBytes = options.logJournalBytes ?? defaults.logJournalBytes
     this.flush = new LogFlush(this, file, this.journal, this.worker, journalBytes)
+    this.reclaimer = new LogReclaimer({ file, journal: this.journal, flush: this.flush, worker: this.worker })
+    this.reclaimAtCloseMs = options.reclaimAtCloseMs ?? 0
   }
 
   service(): SqliteRaftLogHandle {
@@ -122,6 +130,7 @@ class SqliteRaftLogState {
         return this.groups.get(groupId)?.term(index)
       },
       stats: () => this.stats(),
+      reclaim: Effect.suspend(() => (this.writeRefusal() === undefined ? this.reclaimer.step : Effect.succeed("idle"))),
       close: Effect.suspend(() => this.close())
     }
   }
@@ -308,7 +317,8 @@ class SqliteRaftLogState {
     let entries = 0
     for (const group of this.groups.values()) entries += group.count
     const sizeBytes = sizeOf(this.path) + sizeOf(`${this.path}-wal`) + this.journal.sizeBytes
-    return { kind, sizeBytes, entries, groups: this.groups.size }
+    const { reclaimableBytes, reclaimedBytes } = this.reclaimer
+    return { kind, sizeBytes, entries, groups: this.groups.size, reclaimableBytes, reclaimedBytes }
   }
 
   private close(): Effect.Effect<void> {
@@ -316,8 +326,10 @@ class SqliteRaftLogState {
     this.closed = true
     return Effect.callback<void>((resume) => {
       this.flush.close()
+      this.reclaimer.close()
       this.worker.close(() => {
         const isMoved = this.journal.failed === undefined && this.moveAll()
+        if (isMoved) this.reclaimer.finish(this.reclaimAtCloseMs)
         this.journal.close(() => {
           this.file.close({ checkpoint: isMoved })
           if (isMoved) removeJournal(this.path)
@@ -337,5 +349,3 @@ class SqliteRaftLogState {
     }
   }
 }
-
-const sizeOf = (path: string): number => (existsSync(path) ? statSync(path).size : 0)

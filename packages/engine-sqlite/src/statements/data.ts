@@ -3,7 +3,7 @@ import { type ColumnFamily, columnFamilies, perFamily } from "@reefkv/engine"
 import { and, count, desc, eq, gte, lt, type SQL, sql } from "drizzle-orm"
 import { type FamilyTable, tableOf } from "../schema/data.ts"
 import { putsAtOnce, type WriterStatements } from "../table/TableWriter.ts"
-import { setInfo } from "./info.ts"
+import { allInfo, setInfo } from "./info.ts"
 import { build, countParam, param, statement } from "./text.ts"
 
 /** Longer values are read one by one when they are needed. So the memory of a scan's call is bounded. */
@@ -105,6 +105,12 @@ const deleteRange = statement((cf: ColumnFamily, hasEnd: boolean) =>
   build.delete(tableOf[cf]).where(inRange(tableOf[cf], hasEnd))
 )
 
+const rowsFrom = statement((cf: ColumnFamily) => {
+  const table = tableOf[cf]
+  const { key, sum, value } = table
+  return build.select({ key, sum, value }).from(table).where(inRange(table, false)).orderBy(key)
+})
+
 /** A worker thread gets these texts at its start, so that it does not load drizzle. */
 export const writerStatements = (): WriterStatements => ({
   families: perFamily((cf) => ({
@@ -114,8 +120,12 @@ export const writerStatements = (): WriterStatements => ({
     deleteRange: deleteRange(cf, true),
     deleteFrom: deleteRange(cf, false),
     below: neighbour(cf, "below"),
-    above: neighbour(cf, "above")
+    above: neighbour(cf, "above"),
+    sumsOfRange: rowSums(cf, true),
+    sumsFrom: rowSums(cf, false),
+    rowsFrom: rowsFrom(cf)
   })),
+  allInfo: allInfo(),
   setInfo: setInfo(),
   copyFile: copyFile()
 })

@@ -92,6 +92,16 @@ export class Journal {
     own.file.append(writer, table.lastBatch + 1)
     own.unsyncedBytes += writer.length
   }
+  /** Empties the files of tables that are durable in the SQLite file: all but `tables`. Returns the bytes that this frees. */
+  keepOnly(tables: ReadonlyArray<MemTable>): number {
+    const before = this.sizeBytes
+    for (const own of [this.even, this.odd]) {
+      if (own.firstBatch === undefined || tables.some(({ firstBatch }) => firstBatch === own.firstBatch)) continue
+      own.file.start(0)
+      own.firstBatch = undefined
+    }
+    return before - this.sizeBytes
+  }
   /** Starts a sync on a thread if much is not synced. */
   syncAhead(): void {
     syncAhead(this.even)

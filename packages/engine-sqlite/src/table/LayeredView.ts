@@ -53,7 +53,8 @@ export const mergeRows = <R extends readonly [key: Uint8Array, ...rest: Readonly
 
 export class LayeredView implements ReadView {
   private readonly tables: () => ReadonlyArray<TableState>
-  private readonly file: SqliteView
+  /** Replaced together with the file. */
+  file: SqliteView
   private readonly check: () => void
   /** Number of running scans. */
   scanning = 0

@@ -51,6 +51,7 @@ export class MemTable {
   /** Tables use two journal files in turn. */
   readonly isOdd: boolean
   batches = 0
+  operations = 0
   /** Memory of all written operations, also of those that others have replaced. A table is full by this measure. */
   bytes = 0
 
@@ -65,6 +66,9 @@ export class MemTable {
   get lastBatch(): number {
     return this.firstBatch + this.batches - 1
   }
+  get keys(): number {
+    return Object.values(this.families).reduce((sum, { sorted }) => sum + sorted.count, 0)
+  }
   get isEmpty(): boolean {
     return this.batches === 0
   }
@@ -72,6 +76,7 @@ export class MemTable {
   write(batch: ReadonlyArray<WriteOp>): void {
     for (let i = 0; i < batch.length; i++) this.apply(batch[i]!)
     this.batches++
+    this.operations += batch.length
   }
 
   /** The current state, which later writes do not change. */

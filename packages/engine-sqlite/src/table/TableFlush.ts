@@ -61,7 +61,43 @@ function* piecesOf({ families }: MemTable): Generator<Piece> {
   yield { ops: writer.written(), share: 1 }
 }
 
-export const flushTable = ({ mayCommitPart, onEnd, onProgress, table, worker }: TableFlushOptions): void => {
+/** First deletes large ranges, in parts of their own. */
+export const flushTable = (options: TableFlushOptions): void => {
+  const { mayCommitPart, onEnd, onProgress, table, worker } = options
+  const ranges = new OpsWriter()
+  for (const cf of allFamilies)
+    for (const { end, start } of table.families[cf].ranges.ranges) ranges.deleteRange(cf, start, end)
+  const ops = ranges.written().slice()
+  // Without a thread `request` answers before it returns, and each part would add to the stack.
+  let isAsking = false
+  let isDue = false
+  const clear = (): void => {
+    isDue = true
+    while (isDue && !isAsking) {
+      isDue = false
+      isAsking = true
+      if (ops.length > 0 && mayCommitPart()) worker.request({ type: "clear", ops, partOf: table.lastBatch }, onCleared)
+      else writePieces(options)
+      isAsking = false
+    }
+  }
+  const onCleared = (answer: WorkerAnswer): void => {
+    if (answer.type === "failed") onEnd(failureOf(answer))
+    else if (answer.hasMore !== true) writePieces(options)
+    else {
+      // Each `onProgress` ends a read transaction, so the write-ahead log is copied whole, and then used again from its beginning.
+      onProgress(0)
+      worker.request({ type: "checkpoint" }, (checkpoint) => {
+        if (checkpoint.type === "failed") return onEnd(failureOf(checkpoint))
+        onProgress(0)
+        clear()
+      })
+    }
+  }
+  clear()
+}
+
+const writePieces = ({ mayCommitPart, onEnd, onProgress, table, worker }: TableFlushOptions): void => {
   const pieces = piecesOf(table)
   let sent = 0
   let underWay = 0

@@ -72,6 +72,9 @@ export class TableStack {
   /** The size at which the newest table is full. */
   private fullBytes: number
   private isFlushing = false
+  private isPaused = false
+  /** The last batch of `flushEarly`. Such a table leaves the memory that it has not used to the next one. */
+  private earlyBatch = -1
   private isClosed = false
   /** Share of the frozen table that the worker has written. */
   private progress = 0
@@ -156,6 +159,26 @@ export class TableStack {
     this.advance()
   }
 
+  /** As `flush`, for a table that is small but can take long, because it deletes much. */
+  flushEarly(done: Done): void {
+    this.earlyBatch = this.active.lastBatch
+    this.flush(done)
+  }
+
+  get isWriting(): boolean {
+    return this.isFlushing
+  }
+
+  /** No table is written until `resume`. Call it while none is. */
+  pause(): void {
+    this.isPaused = true
+  }
+  resume(): void {
+    this.isPaused = false
+    if (this.failure === undefined || this.waiting.length > 0) this.advance()
+    this.gate.letIn()
+  }
+
   /** Runs the waiting writes, which fail because the engine is closed. */
   close(): void {
     this.isClosed = true
@@ -172,14 +195,17 @@ export class TableStack {
   }
 
   private isOpen(): boolean {
+    const { tableBytes } = this.options
+    if (this.isPaused && !this.isClosed) return this.active.bytes < tableBytes * (1 + sizeFirst)
     if (this.frozen === undefined || !this.isFlushing || this.isClosed) return true
     const size = this.progress < 1 ? sizeFirst + (sizeWritten - sizeFirst) * this.progress : sizeMax
-    return this.active.bytes < size * this.options.tableBytes
+    const unused = this.frozen.lastBatch === this.earlyBatch ? Math.max(0, tableBytes - this.frozen.bytes) : 0
+    return this.active.bytes < Math.min(tableBytes, size * tableBytes + unused)
   }
 
   /** Freezes the newest table if that is due, and starts to write the frozen one. */
   private advance(): void {
-    if (this.isFlushing) return
+    if (this.isFlushing || this.isPaused) return
     const isDue = this.isFull() || this.waiting.some(({ batch }) => batch >= this.active.firstBatch)
     if (this.frozen === undefined) {
       if (!isDue || this.active.isEmpty) return

@@ -29,9 +29,18 @@ interface KeyRow {
   readonly sum: number
 }
 
+/** Prepared when they are needed. */
+type RareStatement = "sumsOfRange" | "sumsFrom" | "rowsFrom"
+type Sums = readonly [rows: number, bytes: number | null, last: unknown]
+
+/** Deleted ranges with more than this go in steps, so that the write-ahead log stays small. Long values are not written to it. */
+const clearRowsMax = 8192
+const clearBytesMax = 64 * 1024 * 1024
+
 /** The SQL of statements/data.ts. */
 export interface WriterStatements {
-  readonly families: Readonly<Record<ColumnFamily, Readonly<Record<keyof FamilyStatements, string>>>>
+  readonly families: Readonly<Record<ColumnFamily, Readonly<Record<keyof FamilyStatements | RareStatement, string>>>>
+  readonly allInfo: string
   readonly setInfo: string
   readonly copyFile: string
 }
@@ -56,11 +65,13 @@ export class TableWriter {
   private readonly db: Database
   private readonly wal: WriteAheadLog
   private readonly statements: Record<ColumnFamily, FamilyStatements>
+  private readonly texts: WriterStatements["families"]
   private readonly setInfo: Statement<[string, string]>
 
   constructor(db: Database, wal: WriteAheadLog, { families, setInfo }: WriterStatements) {
     this.db = db
     this.wal = wal
+    this.texts = families
     // The log grows while an old snapshot is open. SQLite truncates it when it begins the log again.
     db.pragma(`journal_size_limit = ${defaults.walBytesMax}`)
     this.statements = {
@@ -84,6 +95,44 @@ export class TableWriter {
       const some = ops.slice(from, from + putsAtOnce)
       if (!this.putAll(some)) for (const op of some) this.apply(op)
     }
+  }
+
+  /**
+   * If the deleted ranges `ops` have many rows, commits the deletion of the first ones as a part of their table (`commitPart`), and
+   * returns true. Otherwise changes nothing.
+   */
+  clearSome(ops: ReadonlyArray<WriteOp>, lastBatch: number): boolean {
+    const step = this.firstOf(ops)
+    if (step === undefined) return false
+    this.write(step, true)
+    this.setInfo.run("needed_batch", String(lastBatch))
+    this.db.exec("COMMIT")
+    this.wal.sync()
+    return true
+  }
+
+  private firstOf(ops: ReadonlyArray<WriteOp>): ReadonlyArray<WriteOp> | undefined {
+    const left = { rows: clearRowsMax, bytes: clearBytesMax }
+    for (const [i, op] of ops.entries()) {
+      if (op.type !== "deleteRange" && op.type !== "deleteFrom") continue
+      const { cf, start } = op
+      const [text, ends] =
+        op.type === "deleteRange" ? (["sumsOfRange", [op.end]] as const) : (["sumsFrom", []] as const)
+      const sums = this.db.prepare<Array<Uint8Array | number>, Sums>(this.texts[cf][text]).raw()
+      let [rows, bytes, last] = sums.get(start, ...ends, left.rows)!
+      if (rows < left.rows && (bytes ?? 0) < left.bytes) {
+        left.rows -= rows
+        left.bytes -= bytes ?? 0
+        continue
+      }
+      if (bytes! > left.bytes) [, , last] = sums.get(start, ...ends, Math.ceil((rows * left.bytes) / bytes!))!
+      // A corrupt key is left to the deletion of the whole range. It could make steps that never end.
+      const isInside = (key: Uint8Array) =>
+        Buffer.compare(key, start) >= 0 && ends.every((end) => Buffer.compare(key, end) < 0)
+      if (!(last instanceof Uint8Array && isInside(last))) return undefined
+      return [...ops.slice(0, i), { type: "deleteRange", cf, start, end: Buffer.concat([last, Buffer.of(0)]) }]
+    }
+    return undefined
   }
 
   /** Does nothing and returns false, unless these are `putsAtOnce` puts of one column family. */

@@ -1,0 +1,101 @@
+/** All connections to `data.db`: for `latest`, for snapshots, and those of the worker threads. They end when the file is replaced. */
+import type { EngineError } from "@reefkv/engine"
+import type { Statement } from "better-sqlite3"
+import { FileWorker } from "./FileWorker.ts"
+import { OpenFile } from "./OpenFile.ts"
+import { defaults, type SqliteOptions } from "./options.ts"
+import { ReaderPool } from "./ReaderPool.ts"
+import { RowCounter } from "./RowCounter.ts"
+import { SqliteView } from "./SqliteView.ts"
+import { dataRole } from "./storeFile.ts"
+import { LayeredView } from "./table/LayeredView.ts"
+import type { TableStack } from "./table/TableStack.ts"
+
+export interface DataFileOwner {
+  readonly tables: () => Pick<TableStack, "states" | "snapshot">
+  /** The error for reads, or undefined. */
+  readonly refusal: () => EngineError | undefined
+}
+
+export class DataFile {
+  readonly opened: OpenFile
+  readonly view: SqliteView
+  readonly readers: ReaderPool
+  readonly counter: RowCounter
+  worker: FileWorker
+  /** Has a thread of its own, because a copy takes long, and SQLite does not copy inside a transaction. */
+  copier: FileWorker
+  private readonly owner: DataFileOwner
+  private readonly makeWorker: () => FileWorker
+  private readonly begin: Statement<[]>
+  private readonly commit: Statement<[]>
+  /** True while the connection has an open read transaction. */
+  private isReading = false
+
+  constructor(path: string, options: SqliteOptions, owner: DataFileOwner) {
+    this.owner = owner
+    this.opened = new OpenFile(path, dataRole, options.cacheBytes ?? defaults.cacheBytes)
+    const { db } = this.opened
+    this.begin = db.prepare("BEGIN")
+    this.commit = db.prepare("COMMIT")
+    this.makeWorker = () =>
+      new FileWorker(
+        path,
+        db,
+        options.checkpointWorker ?? defaults.checkpointWorker,
+        () => this.endRead(),
+        options.workerCacheBytes ?? defaults.workerCacheBytes
+      )
+    this.worker = this.makeWorker()
+    this.copier = this.makeWorker()
+    this.view = new SqliteView(db, path, () => this.beginRead())
+    this.readers = new ReaderPool({
+      path,
+      cacheBytes: options.snapshotCacheBytes ?? defaults.snapshotCacheBytes,
+      max: options.snapshotConnectionsMax ?? defaults.snapshotConnectionsMax,
+      refusal: owner.refusal,
+      viewOf: (file) => {
+        const { release, states } = owner.tables().snapshot()
+        const view = new LayeredView(
+          () => states,
+          file,
+          () => undefined
+        )
+        return { view, release }
+      }
+    })
+    this.counter = new RowCounter(db, () => owner.tables().states)
+  }
+
+  /**
+   * Reads of `latest` share one read transaction until the file has a new table, because a transaction per read costs twice
+   * as much. Whether it sees the table that the worker is writing does not matter: that one is also in memory.
+   */
+  beginRead(): void {
+    const refusal = this.owner.refusal()
+    if (refusal !== undefined) throw refusal
+    if (this.isReading) return
+    this.begin.run()
+    this.isReading = true
+  }
+  endRead(): void {
+    if (!this.isReading) return
+    this.isReading = false
+    this.view.onTransactionEnd()
+    this.commit.run()
+  }
+
+  /** Calls `done` when the threads have closed their connections. A later request starts a new thread. */
+  endThreads(done: () => void): void {
+    const { copier, worker } = this
+    this.worker = this.makeWorker()
+    this.copier = this.makeWorker()
+    copier.close(() => worker.close(done))
+  }
+
+  /** After `endThreads`. See `OpenFile.close`. */
+  close(options: { readonly checkpoint: boolean }): void {
+    this.readers.close()
+    this.opened.close(options)
+  }
+}

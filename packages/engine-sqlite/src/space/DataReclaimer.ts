@@ -1,0 +1,180 @@
+/**
+ * Decides the steps by which the engine gives disk space back (docs/sqlite-engine.md):
+ *
+ * 1. A table is written before it is full, if that frees pages of the file or much of the journal.
+ * 2. The file shrinks: at once if it has little data, otherwise by moving pages from its end, or by a copy (Draft.ts).
+ * 3. The write-ahead log and the journal are truncated.
+ */
+import { existsSync, statfsSync } from "node:fs"
+import { dirname } from "node:path"
+import type { EngineError, Reclaim } from "@reefkv/engine"
+import { Effect } from "effect"
+import type { DataFile } from "../DataFile.ts"
+import { toEngineError } from "../sqliteError.ts"
+import { createFile, dataRole } from "../storeFile.ts"
+import type { Journal } from "../table/Journal.ts"
+import type { TableStack } from "../table/TableStack.ts"
+import { failureOf, type Work } from "../workerProtocol.ts"
+import { draftPath, removeDraft } from "./Draft.ts"
+import { type FileSpace, isLogOversized, isWorthShrinking, sizeOf, spaceOf, worthBytes } from "./fileSpace.ts"
+
+const mib = 1024 * 1024
+/** A file with no more data is written anew in one step. */
+const vacuumBytesMax = 8 * mib
+const shrinkStepBytes = 4 * mib
+/** With more free pages, a copy takes less time than SQLite's searches among them. */
+const shrinkBytesMax = 1024 * mib
+/** A smaller store keeps its table in memory, and needs no thread. */
+const smallBytes = 4 * mib
+/** A table is written after so many idle steps at the latest: a small value may have replaced a large one. */
+const tableStepsMax = 60
+/** A table with so many writes for each of its keys is cheap to write. */
+const writesPerKeyMax = 4
+
+export interface DataReclaimerParts {
+  readonly path: string
+  readonly pairId: string
+  readonly file: () => DataFile
+  readonly tables: TableStack
+  readonly journal: Journal
+  /** Estimated bytes that all writes since the start have deleted. */
+  readonly deletedBytes: () => number
+  /** True while a checkpoint of the engine reads the file. */
+  readonly isCopied: () => boolean
+  /** Closes the file, puts the draft in its place, and opens it again. Throws. */
+  readonly replaceFile: () => void
+  readonly toError: (cause: Error) => EngineError
+}
+
+export class DataReclaimer {
+  private readonly parts: DataReclaimerParts
+  reserveBytes = 0
+  reclaimedBytes = 0
+  /** The newest table at the last step: its first batch, the steps since it has writes, and `deletedBytes` before them. */
+  private table: { readonly firstBatch: number; steps: number; readonly deletedBefore: number }
+  private deletedAtStep = 0
+  private isShrinking = false
+
+  constructor(parts: DataReclaimerParts) {
+    this.parts = parts
+    const { firstBatch, isEmpty } = parts.tables.newest
+    // It is not known what a table from the journal has deleted.
+    this.table = { firstBatch, steps: isEmpty ? 0 : tableStepsMax, deletedBefore: 0 }
+  }
+
+  /** Of the file as the worker has left it. */
+  space(): FileSpace {
+    const file = this.parts.file()
+    file.endRead()
+    return spaceOf(file.opened.db)
+  }
+
+  /** Must not be interrupted, nor run twice at a time. */
+  readonly step: Reclaim = Effect.suspend(() => {
+    const { isCopied, journal, path, tables } = this.parts
+    if (tables.isWriting || isCopied()) return Effect.succeed("idle" as const)
+    this.reclaimedBytes += journal.keepOnly(tables.tables)
+    const space = this.space()
+    const { bavail, bsize } = statfsSync(dirname(path))
+    const roomBytes = bavail * bsize - this.reserveBytes
+    const isShort = roomBytes < this.reserveBytes
+    if (this.isTableDue(space, isShort)) {
+      const written = Effect.callback<void, EngineError>((resume) =>
+        tables.flushEarly((failure) => resume(failure === undefined ? Effect.void : Effect.fail(failure)))
+      )
+      // Otherwise steady deletes would leave no step for the file.
+      return Effect.flatMap(written, () => Effect.as(this.shrinkFile(roomBytes, isShort), "worked" as const))
+    }
+    return this.shrinkFile(roomBytes, isShort)
+  }).pipe(Effect.catchDefect((cause) => Effect.fail(toEngineError(cause, "giving space back", this.parts.path))))
+
+  private isTableDue({ usedBytes }: FileSpace, isShort: boolean): boolean {
+    const { deletedBytes, journal, tables } = this.parts
+    const { newest } = tables
+    if (newest.firstBatch !== this.table.firstBatch)
+      this.table = { firstBatch: newest.firstBatch, steps: 0, deletedBefore: this.deletedAtStep }
+    this.deletedAtStep = deletedBytes()
+    if (tables.tables.length > 1) return true
+    // Steps that work follow each other closely, so the first look at a table only counts.
+    if (newest.isEmpty || this.table.steps++ === 0) return false
+    const deleted = this.deletedAtStep - this.table.deletedBefore
+    if (deleted > (isShort ? worthBytes : Math.max(worthBytes, usedBytes / 8))) return true
+    if (journal.sizeBytes > smallBytes && newest.operations > writesPerKeyMax * newest.keys) return true
+    return this.table.steps > tableStepsMax && usedBytes + journal.sizeBytes > smallBytes
+  }
+
+  private shrinkFile(roomBytes: number, isShort: boolean): Reclaim {
+    const { path, tables } = this.parts
+    // The worker has a transaction open.
+    if (tables.isWriting) return Effect.succeed("idle")
+    const space = this.space()
+    const work = this.workFor(space, roomBytes, isShort)
+    this.isShrinking = work?.type === "shrink"
+    if (work?.type === "copyNext") return this.copyNext()
+    if (work === undefined && !isLogOversized(path, space)) return Effect.succeed("idle")
+    return Effect.gen({ self: this }, function* () {
+      const before = this.bytesOfFile()
+      if (work !== undefined) yield* this.request(work)
+      yield* this.request({ type: "checkpoint" })
+      if (!tables.isWriting && (work?.type !== "shrink" || isShort)) yield* this.request({ type: "truncateLog" })
+      this.reclaimedBytes += Math.max(0, before - this.bytesOfFile())
+      return work === undefined ? ("idle" as const) : ("worked" as const)
+    })
+  }
+
+  private workFor(space: FileSpace, roomBytes: number, isShort: boolean): Work | undefined {
+    const { freeBytes, isIncremental, usedBytes } = space
+    const draftBytes = sizeOf(draftPath(this.parts.path))
+    // The copy may not take space that writes could use before the disk counts as full.
+    const hasRoom = roomBytes + draftBytes > usedBytes * 1.25
+    if (draftBytes > 0 && hasRoom) return { type: "copyNext" }
+    if (draftBytes > 0) return { type: "dropDraft" }
+    // Steps would be lost while a snapshot holds the checkpoint back, and fill the write-ahead log.
+    if (sizeOf(`${this.parts.path}-wal`) > 4 * shrinkStepBytes && this.parts.file().readers.openSnapshots > 0)
+      return undefined
+    const isDue = isWorthShrinking(space) || freeBytes > (this.isShrinking ? 0 : isShort ? worthBytes : Infinity)
+    if (!isDue) return undefined
+    if (usedBytes <= vacuumBytesMax && (!isIncremental || freeBytes > usedBytes)) return { type: "vacuum" }
+    if ((!isIncremental || freeBytes > shrinkBytesMax) && hasRoom && isWorthShrinking(space))
+      return { type: "copyNext" }
+    return isIncremental ? { type: "shrink", bytes: shrinkStepBytes } : undefined
+  }
+
+  /** No table is written meanwhile, so a draft that is whole at the start is whole at the end. */
+  private copyNext(): Reclaim {
+    const { file, isCopied, pairId, path, replaceFile, tables } = this.parts
+    const isInUse = () => file().readers.openSnapshots > 0 || isCopied()
+    return Effect.gen({ self: this }, function* () {
+      tables.pause()
+      if (!existsSync(draftPath(path))) {
+        removeDraft(path)
+        createFile(draftPath(path), dataRole, pairId)
+      }
+      if (!(yield* this.request({ type: "copyNext" }))) return "worked" as const
+      if (isInUse()) return "idle" as const
+      yield* Effect.callback<void>((resume) => file().endThreads(() => resume(Effect.void)))
+      const before = this.bytesOfFile()
+      if (isInUse()) return "idle" as const
+      replaceFile()
+      this.reclaimedBytes += Math.max(0, before - this.bytesOfFile())
+      return "worked" as const
+    }).pipe(Effect.ensuring(Effect.sync(() => tables.resume())))
+  }
+
+  private bytesOfFile(): number {
+    return sizeOf(this.parts.path) + sizeOf(`${this.parts.path}-wal`)
+  }
+
+  /** True if the work is complete. A read transaction from before it would hold its checkpoint back. */
+  private request(work: Work): Effect.Effect<boolean, EngineError> {
+    return Effect.callback<boolean, EngineError>((resume) => {
+      const file = this.parts.file()
+      file.endRead()
+      file.worker.request(work, (answer) => {
+        file.endRead()
+        if (answer.type === "done") resume(Effect.succeed(answer.hasMore !== true))
+        else resume(Effect.fail(this.parts.toError(failureOf(answer)!)))
+      })
+    })
+  }
+}

@@ -1,0 +1,120 @@
+/**
+ * `data.db.next`: a copy of the data without its free pages, which is made in steps while the store serves, and then takes the place
+ * of `data.db`. Runs on the worker thread, so it must not import Effect.
+ *
+ * Each step copies the next rows in key order. Each table is written to both files, so the copied rows stay current. The draft has
+ * the position of the copy and the number of its last batch, so a later process continues it. If that number is not the one of
+ * `data.db`, a table is missing, and the draft is deleted. Nothing depends on a draft, so any failure of it deletes it too.
+ */
+import { existsSync, rmSync } from "node:fs"
+import type { ColumnFamily } from "@reefkv/engine"
+import { isSumOfKey } from "@reefkv/engine/checksum"
+import type { Database } from "better-sqlite3"
+import { connect } from "../connection.ts"
+import { defaults } from "../options.ts"
+import { TableWriter, type WriterStatements } from "../table/TableWriter.ts"
+import { WriteAheadLog } from "../WriteAheadLog.ts"
+
+export const draftPath = (path: string): string => `${path}.next`
+
+export const removeDraft = (path: string): void => {
+  // The file first: without its log it would lack commits.
+  for (const suffix of ["", "-wal", "-shm"]) rmSync(draftPath(path) + suffix, { force: true })
+}
+
+const stepBytes = 2 * 1024 * 1024
+/** What a row costs besides its bytes. */
+const rowBytes = 256
+/** In `store_info` of the draft: the family and the key, in hex, at which the copy goes on. */
+const positionName = "copy_from"
+
+type Row = readonly [key: Uint8Array, sum: number, value: Uint8Array]
+
+const infoOf = (db: Database, { allInfo }: WriterStatements) =>
+  new Map(db.prepare<[], [string, string]>(allInfo).raw().all())
+
+export class Draft {
+  readonly writer: TableWriter
+  private readonly db: Database
+  private readonly wal: WriteAheadLog
+  private readonly source: Database
+  private readonly statements: WriterStatements
+
+  /** Undefined if there is no draft, or it did not fit `source`, the connection to `path`. A new one has no rows and no batch. */
+  static open(source: Database, path: string, statements: WriterStatements, mayBeNew: boolean): Draft | undefined {
+    if (!existsSync(draftPath(path))) return undefined
+    let db: Database | undefined
+    try {
+      db = connect(draftPath(path), { cacheBytes: defaults.workerCacheBytes, readonly: false })
+      if (fits(db, source, statements, mayBeNew)) return new Draft(db, source, path, statements)
+    } catch {
+      // As a draft that does not fit.
+    }
+    db?.close()
+    removeDraft(path)
+    return undefined
+  }
+
+  private constructor(db: Database, source: Database, path: string, statements: WriterStatements) {
+    this.db = db
+    this.source = source
+    this.statements = statements
+    this.wal = new WriteAheadLog(draftPath(path))
+    this.writer = new TableWriter(db, this.wal, statements)
+  }
+
+  /** Copies the next rows durably. True if the draft has all. */
+  copyNext(): boolean {
+    const { db, source, statements } = this
+    const families = Object.keys(statements.families) as Array<ColumnFamily>
+    const [first = families[0], hex = ""] = infoOf(db, statements).get(positionName)?.split(":") ?? []
+    const setInfo = db.prepare(statements.setInfo)
+    const copy = db.transaction((): boolean => {
+      for (const row of infoOf(source, statements)) setInfo.run(...row)
+      const left = { bytes: stepBytes }
+      for (const cf of families.slice(families.indexOf(first as ColumnFamily))) {
+        const next = this.copyRows(cf, Buffer.from(cf === first ? hex : "", "hex"), left)
+        if (next === undefined) continue
+        setInfo.run(positionName, `${cf}:${Buffer.from(next).toString("hex")}`)
+        return false
+      }
+      return true
+    })
+    this.wal.open()
+    const isWhole = copy()
+    this.wal.sync()
+    db.pragma("wal_checkpoint(PASSIVE)")
+    return isWhole
+  }
+
+  /** Returns the first key that was not copied. A corrupt value keeps its wrong sum. */
+  private copyRows(cf: ColumnFamily, start: Uint8Array, left: { bytes: number }): Uint8Array | undefined {
+    const texts = this.statements.families[cf]
+    const put = this.db.prepare(texts.put)
+    for (const [key, sum, value] of this.source.prepare<[Uint8Array], Row>(texts.rowsFrom).raw().iterate(start)) {
+      // In the copy a corrupt key would stand at another place, where reads of the true key do not notice it.
+      if (!(key instanceof Uint8Array && isSumOfKey(sum, key)))
+        throw Object.assign(new Error("a key is corrupt: its checksum does not match"), { code: "SQLITE_CORRUPT" })
+      if (left.bytes <= 0) return key
+      put.run(key, sum, value)
+      left.bytes -= rowBytes + key.length + value.length
+    }
+    return undefined
+  }
+
+  close(): void {
+    this.wal.close()
+    this.db.close()
+  }
+}
+
+const fits = (draft: Database, source: Database, statements: WriterStatements, mayBeNew: boolean): boolean => {
+  const [own, other] = [infoOf(draft, statements), infoOf(source, statements)]
+  const version = (db: Database) => db.pragma("user_version", { simple: true })
+  const isNew = mayBeNew && !own.has(positionName) && !own.has("last_batch")
+  return (
+    version(draft) === version(source) &&
+    own.get("pair_id") === other.get("pair_id") &&
+    (isNew || own.get("last_batch") === other.get("last_batch"))
+  )
+}

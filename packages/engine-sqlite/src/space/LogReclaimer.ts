@@ -1,0 +1,161 @@
+/**
+ * Decides the steps by which the raft log gives disk space back. Appends alone use a file of the journal again only when it is full,
+ * and nothing shrinks without them. With these steps the journal has the size of a few seconds of appends, and `raft.db` that of its
+ * entries.
+ */
+import type { EngineError, Reclaim } from "@reefkv/engine"
+import { Effect } from "effect"
+import type { FileWorker } from "../FileWorker.ts"
+import type { LogFlush } from "../log/LogFlush.ts"
+import type { LogJournal } from "../log/LogJournal.ts"
+import type { RaftFile } from "../log/RaftFile.ts"
+import {
+  isLogOversized,
+  isWorthShrinking,
+  shrink,
+  sizeOf,
+  spaceOf,
+  truncateLog,
+  vacuum,
+  worthBytes
+} from "./fileSpace.ts"
+
+const mib = 1024 * 1024
+/** The journal changes its file at this size, or later if many groups would have to be written. */
+const changeBytes = 4 * mib
+const changeBytesPerGroup = 4096
+/** A file of the journal may keep twice the space that the appends of so many idle steps have taken, and `spareBytes`. */
+const recentSteps = 10
+const spareBytes = mib
+/** The entries of the older file are moved when few are left, or after so many idle steps. Log GC can take a minute. */
+const moveStepsMin = 3
+const moveStepsMax = 90
+/** These steps run on the calling thread, and take some milliseconds each. */
+const stepBytes = mib
+const truncateStepBytes = 8 * mib
+const deadRowsPerStep = 1_024
+const vacuumBytesMax = 2 * mib
+
+export interface LogReclaimerParts {
+  readonly file: RaftFile
+  readonly journal: LogJournal
+  readonly flush: LogFlush
+  readonly worker: Pick<FileWorker, "busy">
+}
+
+export class LogReclaimer {
+  private readonly parts: LogReclaimerParts
+  reclaimedBytes = 0
+  /** `LogJournal.appendedBytes` at the last idle steps. */
+  private readonly appended = [0]
+  private stepsSinceChange = 0
+  private isShrinking = false
+  private isClosed = false
+
+  constructor(parts: LogReclaimerParts) {
+    this.parts = parts
+  }
+
+  get reclaimableBytes(): number {
+    const { file, flush, journal } = this.parts
+    return spaceOf(file.db).freeBytes + (flush.neededOfOlder() === undefined ? journal.diskBytesOfFiles.other : 0)
+  }
+
+  readonly step: Reclaim = Effect.suspend(() => {
+    const { flush, journal, worker } = this.parts
+    try {
+      const before = this.diskBytes()
+      const hasWorked = !worker.busy && (this.stepJournal() || this.stepFile())
+      if (!hasWorked) {
+        this.stepsSinceChange++
+        if (this.appended.push(journal.appendedBytes) > recentSteps) this.appended.shift()
+      }
+      const count = Effect.sync(() => {
+        this.reclaimedBytes += Math.max(0, before - this.diskBytes())
+      })
+      const checkpoint = hasWorked || (!worker.busy && this.isLogOversized()) ? this.checkpoint() : Effect.void
+      return checkpoint.pipe(Effect.andThen(count), Effect.as(hasWorked ? ("worked" as const) : ("idle" as const)))
+    } catch (cause) {
+      return Effect.fail(flush.errorOf(cause, "giving space back"))
+    }
+  })
+
+  /** A step that waits for the worker ends without touching the file. */
+  close(): void {
+    this.isClosed = true
+  }
+
+  /** When the log closes, after its journal was moved and synced. */
+  finish(ms: number): void {
+    try {
+      for (const untilMs = performance.now() + ms; performance.now() < untilMs && this.stepFile(); );
+    } catch {
+      // The transaction has changed nothing. The steps of the next process meet the cause again, and report it.
+    }
+  }
+
+  private stepJournal(): boolean {
+    const { file, flush, journal } = this.parts
+    const recentBytes = journal.appendedBytes - this.appended[0]!
+    const bytesMax = 2 * recentBytes + spareBytes
+    const needed = flush.neededOfOlder()
+    if (needed !== undefined) {
+      const steps = needed === 0 ? 0 : needed < 1 / 8 ? moveStepsMin : moveStepsMax
+      if (this.stepsSinceChange < steps) return false
+      flush.moveOlder(stepBytes)
+      return true
+    }
+    const { current, other } = journal.diskBytesOfFiles
+    if (other > bytesMax) {
+      journal.truncateOther(Math.max(recentBytes, other - truncateStepBytes))
+      return true
+    }
+    // Rows of `raft.db` can be deleted only after a move has written the marks of their groups.
+    const hasRowsToDelete =
+      file.hasCompactedRows && this.stepsSinceChange >= recentSteps && sizeOf(file.path) > worthBytes
+    const isFull = journal.length >= Math.max(changeBytes, flush.changedGroups * changeBytesPerGroup)
+    if (this.stepsSinceChange === 0 || !(isFull || current > bytesMax || hasRowsToDelete)) return false
+    flush.startNext()
+    this.stepsSinceChange = 0
+    return true
+  }
+
+  private stepFile(): boolean {
+    const { file } = this.parts
+    if (file.hasDeadRows) {
+      file.deleteDead(deadRowsPerStep)
+      return true
+    }
+    const space = spaceOf(file.db)
+    this.isShrinking = isWorthShrinking(space) || (this.isShrinking && space.freeBytes > 0)
+    if (!this.isShrinking) return false
+    if (space.usedBytes <= vacuumBytesMax) vacuum(file.db)
+    else if (space.isIncremental) shrink(file.db, stepBytes)
+    else return false
+    return true
+  }
+
+  private isLogOversized(): boolean {
+    const { db, path } = this.parts.file
+    return isLogOversized(path, spaceOf(db))
+  }
+
+  /** The worker has copied and synced the pages then, so little is left for this thread. */
+  private checkpoint(): Effect.Effect<void, EngineError> {
+    const { file, flush } = this.parts
+    return Effect.andThen(
+      flush.checkpoint,
+      Effect.try({
+        try: () => {
+          if (!this.isClosed && this.isLogOversized()) truncateLog(file.db)
+        },
+        catch: (cause) => flush.errorOf(cause, "giving space back")
+      })
+    )
+  }
+
+  private diskBytes(): number {
+    const { file, journal } = this.parts
+    return sizeOf(file.path) + sizeOf(`${file.path}-wal`) + journal.diskBytes
+  }
+}

@@ -1,0 +1,67 @@
+/** The free pages of a SQLite file, and the ways to give them back. Runs on the worker thread too, so it must not import Effect. */
+import { statSync } from "node:fs"
+import type { Database } from "better-sqlite3"
+import { busyTimeoutMs, pageBytes } from "../options.ts"
+
+const mib = 1024 * 1024
+
+export interface FileSpace {
+  readonly usedBytes: number
+  readonly freeBytes: number
+  /** True with `auto_vacuum = INCREMENTAL`: SQLite can move pages. A file without it must be written anew to get it. */
+  readonly isIncremental: boolean
+}
+
+export const spaceOf = (db: Database): FileSpace => {
+  const number = (name: string) => Number(db.pragma(name, { simple: true }))
+  const free = number("freelist_count")
+  return {
+    usedBytes: (number("page_count") - free) * pageBytes,
+    freeBytes: free * pageBytes,
+    isIncremental: number("auto_vacuum") === 2
+  }
+}
+
+export const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0
+
+/** Less is not worth a thread and some syncs. */
+export const worthBytes = mib
+
+/** A few free pages stay, because the next writes would make the file grow again. */
+export const isWorthShrinking = ({ freeBytes, usedBytes }: FileSpace): boolean =>
+  freeBytes > Math.max(worthBytes, usedBytes / 4)
+
+/** A write-ahead log keeps the size of its largest transaction. */
+export const isLogOversized = (path: string, { usedBytes }: FileSpace): boolean =>
+  sizeOf(`${path}-wal`) > Math.max(worthBytes, usedBytes / 8)
+
+/** SQLite searches its list of free pages for each page that it drops. So a step takes fewer from a long list. */
+const searchedPagesMax = 2 ** 27
+const stepPagesMin = 16
+
+/** Moves up to `bytes` from the end of the file into free pages. The file shrinks at the next checkpoint. */
+export const shrink = (db: Database, bytes: number): void => {
+  const affordable = searchedPagesMax / Math.max(1, spaceOf(db).freeBytes / pageBytes)
+  db.exec(`PRAGMA incremental_vacuum(${Math.floor(Math.max(stepPagesMin, Math.min(bytes / pageBytes, affordable)))})`)
+}
+
+/** Writes a file with little data anew, in one transaction, and makes it incremental. */
+export const vacuum = (db: Database): void => {
+  // Otherwise the data would pass through the system's directory for temporary files.
+  db.pragma("temp_store = MEMORY")
+  try {
+    db.exec("PRAGMA auto_vacuum = INCREMENTAL; VACUUM")
+  } finally {
+    db.pragma("temp_store = DEFAULT")
+  }
+}
+
+/** Empties the write-ahead log, unless a reader needs it. */
+export const truncateLog = (db: Database): void => {
+  db.pragma("busy_timeout = 0")
+  try {
+    db.pragma("wal_checkpoint(TRUNCATE)")
+  } finally {
+    db.pragma(`busy_timeout = ${busyTimeoutMs}`)
+  }
+}
