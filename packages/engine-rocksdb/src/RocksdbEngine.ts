@@ -18,13 +18,14 @@ import { makeDirectory, syncDirectory } from "@reefkv/disk"
 import {
   type EngineError,
   type EngineService,
+  type Reclaim,
   SizeEstimate,
   type WriteBatch,
   type WriteOp,
   writeDirectoryMarker
 } from "@reefkv/engine"
 import { CachedReads } from "@reefkv/engine/cache"
-import { Effect } from "effect"
+import { Effect, Semaphore } from "effect"
 import type { Binding } from "./binding.ts"
 import { Flusher } from "./Flusher.ts"
 import { notePut } from "./GoneRanges.ts"
@@ -34,15 +35,18 @@ import { Later } from "./Later.ts"
 import { sizeSource } from "./measure.ts"
 import { lowerMergePriority } from "./mergePriority.ts"
 import { defaults, type RocksdbOptions } from "./options.ts"
+import { Reclaimer } from "./Reclaimer.ts"
 import { RocksdbView } from "./RocksdbView.ts"
 import { Rows, type Stage } from "./Rows.ts"
 import { closedError, isDefect, toEngineError } from "./rocksdbError.ts"
 import { Snapshots } from "./Snapshots.ts"
-import { sweep } from "./Sweeper.ts"
+import { rangesOf, sweep } from "./Sweeper.ts"
 import { spaceOf } from "./spaces.ts"
 import { dataFolder } from "./storeDirectory.ts"
 
 export interface RocksdbEngineHandle extends EngineService {
+  /** One step of giving disk space back. */
+  readonly reclaim: Reclaim
   /** Waits for a running write and sync, and closes the files. A second close does nothing. */
   readonly close: Effect.Effect<void>
 }
@@ -54,6 +58,12 @@ const commitsMax = 5
  * files RocksDB merges them with up to 256 MiB of older ones, however small they are.
  */
 const syncShare = 7 / 8
+/** While the files are small, so are their merges. Then an earlier sync keeps the raft log small too. */
+const syncBytesMin = 4 * 1024 * 1024
+/** A step of its own sweeps as much as a write with so many operations: about 10 ms. */
+const sweepOps = 1024
+/** With more gone ranges writes help to sweep, because each write and read searches them. */
+const rangesMax = 2048
 /** What a row takes in that table besides its key and its value. */
 const rowBytes = 32
 
@@ -69,6 +79,9 @@ class RocksdbEngineState {
   private readonly snapshots: Snapshots
   private readonly sizes: SizeEstimate
   private readonly flusher: Flusher
+  private readonly reclaimer: Reclaimer
+  /** Held by a step of the reclaimer, and by the close. */
+  private readonly turn = Semaphore.makeUnsafe(1)
   private gone: Gone
   private unsynced = false
   /** What the writes since the last sync take in RocksDB's table in memory. */
@@ -110,6 +123,12 @@ class RocksdbEngineState {
       })
       lowerMergePriority()
       this.flusher = new Flusher(this.rows, this.threaded)
+      this.reclaimer = new Reclaimer({
+        rows: this.rows,
+        sweep: () =>
+          rangesOf(this.gone) === 0 ? undefined : Effect.suspend(() => this.inTurn(() => this.writeNow(noOps))),
+        sync: this.syncWrites
+      })
     } catch (cause) {
       this.rows.close()
       throw cause
@@ -124,7 +143,12 @@ class RocksdbEngineState {
       snapshot: this.snapshots.snapshot,
       write: (batch, { sync }) => Effect.suspend(() => this.write(batch, sync)),
       sync: Effect.suspend(() => this.sync()),
-      prefersLaterSync: () => this.unsynced && this.unsyncedBytes < this.syncBytes,
+      prefersLaterSync: () =>
+        this.unsynced && this.unsyncedBytes < Math.min(this.syncBytes, Math.max(syncBytesMin, this.rows.fileBytes())),
+      setReserve: (bytes) => {
+        this.reclaimer.reserveBytes = bytes
+      },
+      reclaim: this.alone(() => (this.closed ? Effect.succeed("idle") : this.reclaimer.step)),
       approximateSize: (range) => {
         this.checkRead()
         return this.sizes.estimate(range)
@@ -135,8 +159,12 @@ class RocksdbEngineState {
       },
       checkpoint: (target) => Effect.suspend(() => this.copyTo(target)),
       stats: () => this.stats(),
-      close: Effect.suspend(() => this.close())
+      close: this.alone(() => this.close())
     }
+  }
+
+  private alone<A, E>(work: () => Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return Effect.uninterruptible(this.turn.withPermits(1)(Effect.suspend(work)))
   }
 
   private closedRefusal(): EngineError | undefined {
@@ -227,7 +255,10 @@ class RocksdbEngineState {
     const stage = this.rows.stage()
     try {
       this.rows.setStamp(this.gone.number)
-      let gone = sweep(this.rows, stage, this.gone, ops.length)
+      const { keepsUp, since } = this.reclaimer
+      let { gone } = this
+      if (ops === noOps) gone = sweep(this.rows, stage, gone, sweepOps, since)
+      else if (!keepsUp || rangesOf(gone) > rangesMax) gone = sweep(this.rows, stage, gone, ops.length, since)
       for (let i = 0; i < ops.length; i++) gone = this.stageOp(stage, ops[i]!, gone)
       if (gone !== this.gone) stageGone(stage, this.gone, gone)
       return { stage, gone }
@@ -257,10 +288,19 @@ class RocksdbEngineState {
   }
 
   private onWritten(ops: ReadonlyArray<WriteOp>, gone: Gone): void {
+    const { since } = this.reclaimer
+    const deletedBefore = this.sizes.deletedBytes
+    this.sizes.note(ops)
+    // Ranges count when they are swept, with their true size.
+    if (gone.number === this.gone.number) since.deletedBytes += this.sizes.deletedBytes - deletedBefore
     this.gone = gone
     this.cached.onWrite(ops)
-    this.sizes.note(ops)
-    for (const op of ops) this.unsyncedBytes += rowBytes + (op.type === "put" ? op.key.length + op.value.length : 0)
+    for (const op of ops) {
+      this.unsyncedBytes += rowBytes + (op.type === "put" ? op.key.length + op.value.length : 0)
+      if (op.cf === "lock" || op.cf === "raft") continue
+      if (op.type === "put") since.puts++
+      else if (op.type === "delete") since.deletes++
+    }
     this.unsynced = true
   }
 
@@ -316,6 +356,8 @@ class RocksdbEngineState {
     return {
       kind,
       sizeBytes: this.rows.sizeBytes(),
+      reclaimableBytes: this.reclaimer.reclaimableBytes,
+      reclaimedBytes: this.reclaimer.reclaimedBytes,
       capacityBytes: device.blocks * device.bsize,
       availableBytes: device.bavail * device.bsize,
       openSnapshots: this.snapshots.openSnapshots
@@ -344,6 +386,8 @@ class RocksdbEngineState {
   }
 }
 
+/** The write of a step that only sweeps. */
+const noOps: ReadonlyArray<WriteOp> = []
 const noEnd = new Uint8Array(0)
 
 const isConflict = (cause: unknown): boolean =>

@@ -60,6 +60,12 @@ export interface Bounds {
   readonly values: boolean
 }
 
+export interface Merge {
+  readonly first: Uint8Array | undefined
+  readonly last: Uint8Array | undefined
+  readonly movesBlobs: boolean
+}
+
 export interface RowsOptions {
   readonly path: string
   readonly cacheBytes: number
@@ -247,6 +253,11 @@ export class Rows {
   flushLater(done: (cause: unknown) => void): void {
     this.native.flush(...afterCall(done), flushOptions)
   }
+  /** Merges the files that have keys from `first` to `last`, which include their space. Undefined: no bound. */
+  mergeLater({ first, last, movesBlobs }: Merge, done: (cause: unknown) => void): void {
+    // With `bottommost` the binding also moves the values of all blob files.
+    this.native.compact(...afterCall(done), first && Buffer.from(first), last && Buffer.from(last), movesBlobs)
+  }
   copyTo(path: string, done: (cause: unknown) => void): void {
     this.native.createCheckpoint(...afterCall(done), path)
   }
@@ -256,7 +267,10 @@ export class Rows {
   }
   /** Bytes of the files, and of the tables in memory. */
   sizeBytes(): number {
-    return this.property("rocksdb.total-sst-files-size") + this.property("rocksdb.total-blob-file-size") + this.memory()
+    return this.fileBytes() + this.memory()
+  }
+  fileBytes(): number {
+    return this.property("rocksdb.total-sst-files-size") + this.property("rocksdb.total-blob-file-size")
   }
   /** Approximate bytes of the rows, without those that were replaced. */
   liveBytes(): number {
@@ -267,7 +281,10 @@ export class Rows {
   private memory(): number {
     return this.property("rocksdb.cur-size-all-mem-tables")
   }
-  private property(name: string): number {
+  textProperty(name: string): string {
+    return this.db.getDBProperty(name) ?? ""
+  }
+  property(name: string): number {
     return this.db.getDBIntProperty(name) ?? 0
   }
 

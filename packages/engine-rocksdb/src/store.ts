@@ -4,7 +4,15 @@
  */
 
 import { join } from "node:path"
-import { Engine, type EngineError, type EngineFactory, RaftLog, type RaftLogService } from "@reefkv/engine"
+import {
+  Engine,
+  type EngineError,
+  type EngineFactory,
+  RaftLog,
+  type RaftLogService,
+  type Reclaim,
+  reclaimSpace
+} from "@reefkv/engine"
 import { makeSqliteRaftLog } from "@reefkv/engine-sqlite"
 import { Context, Effect, Layer, type Scope } from "effect"
 import { loadBinding } from "./binding.ts"
@@ -17,7 +25,7 @@ import { dataFolder, type Folder, openDirectory, raftFolder } from "./storeDirec
 
 export interface RocksdbStore {
   readonly engine: RocksdbEngineHandle
-  readonly raftLog: RaftLogService
+  readonly raftLog: RaftLogService & { readonly reclaim: Reclaim }
 }
 
 const attempt = <A>(options: RocksdbOptions, open: () => A): Effect.Effect<A, EngineError> =>
@@ -63,14 +71,21 @@ export const makeRocksdbStore = (options: RocksdbOptions): Effect.Effect<Rocksdb
   )
 
 export const RocksdbEngine = {
-  layer: (options: RocksdbOptions): Layer.Layer<Engine, EngineError> => Layer.effect(Engine, makeRocksdbEngine(options))
+  layer: (options: RocksdbOptions): Layer.Layer<Engine, EngineError> =>
+    Layer.effect(
+      Engine,
+      Effect.tap(makeRocksdbEngine(options), ({ reclaim }) => reclaimSpace(reclaim))
+    )
 }
 
 export const rocksdbStoreLayer = (options: RocksdbOptions): Layer.Layer<Engine | RaftLog, EngineError> =>
   Layer.effectContext(
-    Effect.map(makeRocksdbStore(options), ({ engine, raftLog }) =>
-      Context.make(Engine, engine).pipe(Context.add(RaftLog, raftLog))
-    )
+    Effect.gen(function* () {
+      const { engine, raftLog } = yield* makeRocksdbStore(options)
+      yield* reclaimSpace(engine.reclaim)
+      yield* reclaimSpace(raftLog.reclaim)
+      return Context.make(Engine, engine).pipe(Context.add(RaftLog, raftLog))
+    })
   )
 
 /** The engine for `[storage] engine = "rocksdb"`. */

@@ -14,6 +14,5 @@ export {
   SqliteEngine,
   SqliteRaftLog,
   type SqliteStore,
-  sqliteStoreLayer,
-  startSqliteRaftLog
+  sqliteStoreLayer
 } from "./store.ts"

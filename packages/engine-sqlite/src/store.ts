@@ -67,11 +67,6 @@ const reclaiming = <Part extends { readonly reclaim: Reclaim }>(
   options: SqliteOptions
 ) => Effect.tap(make({ ...layerOptions, ...options }), ({ reclaim }) => reclaimSpace(reclaim))
 
-/** As `makeSqliteRaftLog`, and it gives its disk space back in the background. */
-export const startSqliteRaftLog = (
-  options: SqliteOptions
-): Effect.Effect<SqliteRaftLogHandle, EngineError, Scope.Scope> => reclaiming(makeSqliteRaftLog, options)
-
 export const SqliteEngine = {
   layer: (options: SqliteOptions): Layer.Layer<Engine, EngineError> =>
     Layer.effect(Engine, reclaiming(makeSqliteEngine, options))
@@ -79,7 +74,7 @@ export const SqliteEngine = {
 
 export const SqliteRaftLog = {
   layer: (options: SqliteOptions): Layer.Layer<RaftLog, EngineError> =>
-    Layer.effect(RaftLog, startSqliteRaftLog(options))
+    Layer.effect(RaftLog, reclaiming(makeSqliteRaftLog, options))
 }
 
 export const sqliteStoreLayer = (options: SqliteOptions): Layer.Layer<Engine | RaftLog, EngineError> =>

@@ -272,6 +272,7 @@ const makeStoreServer = Effect.fnUntraced(function* (
       apiVersion,
       router,
       engine,
+      raftLog: Context.get(engines, RaftLog),
       storage,
       grpc: { stats: grpc.stats, streams: tikv.counters },
       times: tikv.times,

@@ -1,6 +1,6 @@
 /** The data source of a store's status port and metrics. */
 import type { RouterService, StoreConfig } from "@reefkv/core"
-import type { EngineService } from "@reefkv/engine"
+import type { EngineService, RaftLogService } from "@reefkv/engine"
 import type { GrpcServerStats } from "@reefkv/grpc"
 import type { Storage } from "@reefkv/storage"
 import type { ApiVersion, ClusterId } from "@reefkv/wire"
@@ -19,6 +19,7 @@ export interface StatusSource {
   readonly apiVersion: ApiVersion
   readonly router: RouterService
   readonly engine: EngineService
+  readonly raftLog: Pick<RaftLogService, "stats">
   readonly storage: Storage
   readonly grpc: { readonly stats: () => GrpcServerStats; readonly streams: () => ReadonlyMap<string, number> }
   readonly times: RequestTimes

@@ -28,6 +28,7 @@ export const storeMetrics = (source: StatusSource): ReadonlyArray<Family> => [
   ...requestMetrics(source),
   ...raftMetrics(source),
   ...regionMetrics(source),
+  ...spaceMetrics(source),
   ...connectionMetrics(source),
   ...processMetrics(source.startSeconds)
 ]
@@ -188,6 +189,25 @@ const regionMetrics = ({ engine, router, startSeconds, version }: StatusSource):
     gauge("tikv_server_info", "The version of this store; the value is the time of its start.", [
       { labels: { version }, value: startSeconds }
     ])
+  ]
+}
+
+const spaceMetrics = ({ engine, raftLog }: StatusSource): ReadonlyArray<Family> => {
+  const parts = Object.entries({ data: engine.stats(), log: raftLog.stats() })
+  const samples = (name: "sizeBytes" | "reclaimableBytes" | "reclaimedBytes") =>
+    parts.map(([part, stats]) => ({ labels: { part }, value: stats[name] ?? 0 }))
+  return [
+    gauge(
+      "reefkv_engine_size_bytes",
+      "Size of the data and of the Raft log, with their journals.",
+      samples("sizeBytes")
+    ),
+    gauge(
+      "reefkv_engine_reclaimable_bytes",
+      "Estimated space of deleted data that is not given back to the disk yet.",
+      samples("reclaimableBytes")
+    ),
+    counter("reefkv_engine_reclaimed_bytes_total", "Space that was given back to the disk.", samples("reclaimedBytes"))
   ]
 }
 

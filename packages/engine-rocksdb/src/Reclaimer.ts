@@ -1,0 +1,115 @@
+/**
+ * Decides the steps by which the engine gives disk space back. RocksDB merges files only when more are written, so deleted rows
+ * would keep their space in a store that writes little.
+ *
+ * 1. The rows of gone ranges are deleted (Sweeper.ts).
+ * 2. When a good part of the rows is deleted or replaced, a pass merges the files, one file of the lowest level at a time.
+ * 3. Long values are in blob files, which stay until none of their values is needed. When much of them is garbage, a pass moves the
+ *    rest, if the disk has room for that.
+ */
+import { statfsSync } from "node:fs"
+import type { EngineError, Reclaim } from "@reefkv/engine"
+import { successor } from "@reefkv/engine/tree"
+import { Effect } from "effect"
+import { blobsOf, fileEndsOf, rowsInFiles } from "./fileFacts.ts"
+import type { Rows } from "./Rows.ts"
+import { toEngineError } from "./rocksdbError.ts"
+
+/** Less is not worth a pass. */
+const worthBytes = 4 * 1024 * 1024
+/** In idle steps: how often the files are asked for their deletions, and how long a store must not write to count as quiet. */
+const lookSteps = 60
+const quietSteps = 30
+/** Sweeping gives way to a pass after so many steps. If it still goes on, it does not keep up, and writes must help. */
+const sweepStepsMax = 4096
+
+export interface ReclaimerParts {
+  readonly rows: Rows
+  /** Undefined without gone ranges. */
+  readonly sweep: () => Effect.Effect<void, EngineError> | undefined
+  readonly sync: Effect.Effect<void, EngineError>
+}
+
+export class Reclaimer {
+  private readonly parts: ReclaimerParts
+  reserveBytes = 0
+  reclaimedBytes = 0
+  /** Since the last pass. Locks do not count, and the bytes are estimated. */
+  readonly since = { puts: 0, deletes: 0, deletedBytes: 0 }
+  /** False while writes have to sweep. */
+  keepsUp = false
+  private sweepSteps = 0
+  private idleSteps = 0
+  private quiet = { writes: 0, steps: 0 }
+  private pass: { readonly movesBlobs: boolean; from: Uint8Array | undefined } | undefined
+
+  constructor(parts: ReclaimerParts) {
+    this.parts = parts
+  }
+
+  get reclaimableBytes(): number {
+    const { rows } = this.parts
+    return Math.min(rows.fileBytes(), Math.round(this.since.deletedBytes) + blobsOf(rows).garbageBytes)
+  }
+
+  /** Must not run twice at a time. */
+  readonly step: Reclaim = Effect.suspend(() => {
+    const work = this.pass === undefined ? (this.sweepStep() ?? this.startPass()) : this.mergeNext(this.pass)
+    return work === undefined ? Effect.succeed("idle" as const) : Effect.as(work, "worked" as const)
+  }).pipe(Effect.catchDefect((cause) => Effect.fail(toEngineError(cause, "giving space back", this.parts.rows.path))))
+
+  private sweepStep(): Effect.Effect<void, EngineError> | undefined {
+    const sweep = this.parts.sweep()
+    this.sweepSteps = sweep === undefined ? 0 : this.sweepSteps + 1
+    this.keepsUp = this.sweepSteps < sweepStepsMax
+    return sweep !== undefined && this.sweepSteps % sweepStepsMax === 0 ? (this.startPass() ?? sweep) : sweep
+  }
+
+  private startPass(): Effect.Effect<void, EngineError> | undefined {
+    const { rows, sync } = this.parts
+    const { bavail, bsize } = statfsSync(rows.path)
+    const availableBytes = bavail * bsize
+    // A pass rewrites much, so it waits for more garbage on a disk that has room.
+    const share = availableBytes < 2 * this.reserveBytes ? 1 / 32 : 1 / 4
+    const { garbageBytes, liveBytes } = blobsOf(rows)
+    const movesBlobs =
+      garbageBytes > Math.max(worthBytes, 2 * share * liveBytes) && availableBytes - this.reserveBytes / 2 > liveBytes
+    if (!(this.hasDeadRows(share) || movesBlobs)) return undefined
+    Object.assign(this.since, { puts: 0, deletes: 0, deletedBytes: 0 })
+    this.pass = { movesBlobs, from: undefined }
+    return sync
+  }
+
+  private hasDeadRows(share: number): boolean {
+    const { rows } = this.parts
+    const { deletedBytes, deletes, puts } = this.since
+    const writes = puts + deletes
+    this.quiet = { writes, steps: writes - this.quiet.writes < 100 ? this.quiet.steps + 1 : 0 }
+    const looks = this.idleSteps++ % lookSteps === 0
+    const fileBytes = rows.fileBytes()
+    if (fileBytes < worthBytes) return false
+    if (deletedBytes > Math.max(worthBytes, fileBytes * share)) return true
+    const replacing = this.quiet.steps > quietSteps ? writes : deletes
+    if (replacing > 0 && replacing > (rows.property("rocksdb.estimate-num-keys") + replacing) * share) return true
+    // Deletions of an earlier process, and those that a snapshot has kept during the last pass.
+    if (!looks) return false
+    const { deletions, entries } = rowsInFiles(rows)
+    return deletions > entries * share
+  }
+
+  private mergeNext(pass: NonNullable<Reclaimer["pass"]>): Effect.Effect<void, EngineError> {
+    const { rows } = this.parts
+    const { from, movesBlobs } = pass
+    const ends = fileEndsOf(rows).filter((end) => from === undefined || Buffer.compare(end, from) >= 0)
+    const last = ends.length > 1 ? ends[0] : undefined
+    const before = rows.fileBytes()
+    return Effect.callback<void, EngineError>((resume) => {
+      rows.mergeLater({ first: from, last, movesBlobs }, (cause) => {
+        this.reclaimedBytes += Math.max(0, before - rows.fileBytes())
+        pass.from = last && successor(last)
+        if (last === undefined || cause !== undefined) this.pass = undefined
+        resume(cause === undefined ? Effect.void : Effect.fail(toEngineError(cause, "merging files", rows.path)))
+      })
+    })
+  }
+}

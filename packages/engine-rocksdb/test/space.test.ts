@@ -1,0 +1,89 @@
+/** The engine gives the space of deleted rows back without further writes. */
+import { expect, test } from "bun:test"
+import { randomBytes } from "node:crypto"
+import { WriteBatch } from "@reefkv/engine"
+import { bytes, runScoped } from "@reefkv/engine/testing"
+import { Effect } from "effect"
+import { makeRocksdbEngine } from "../src/index.ts"
+import type { RocksdbEngineHandle } from "../src/RocksdbEngine.ts"
+import { newPath } from "./temporary.ts"
+
+const mb = 1_000_000
+const all = { start: bytes(), end: bytes() }
+const keyOf = (i: number) => bytes(i >> 8, i & 255)
+
+/** 12 MB in three files, each with keys of the whole range. */
+const fill = (engine: RocksdbEngineHandle, rows: number) =>
+  Effect.forEach([0, 1, 2], (file) => {
+    const batch = new WriteBatch()
+    for (let i = file; i < rows; i += 3) batch.put("default", keyOf(i), randomBytes((12 * mb) / rows))
+    return engine.write(batch, { sync: true })
+  })
+
+const settle = (engine: RocksdbEngineHandle, idleSteps = 2) =>
+  Effect.gen(function* () {
+    for (let idle = 0, steps = 0; idle < idleSteps; steps++) {
+      expect(steps).toBeLessThan(200)
+      idle = (yield* engine.reclaim) === "idle" ? idle + 1 : 0
+    }
+  })
+
+const deletes = {
+  range: (rows: number) => new WriteBatch().deleteFrom("default", keyOf(rows / 10)),
+  keys: (rows: number) => {
+    const batch = new WriteBatch()
+    for (let i = rows / 10; i < rows; i++) batch.delete("default", keyOf(i))
+    return batch
+  }
+}
+
+for (const [values, rows] of [
+  ["short values", 12_000],
+  ["long values, which are in blob files,", 600]
+] as const) {
+  for (const how of ["range", "keys"] as const) {
+    for (const restarts of [false, true]) {
+      test(`${values} give their space back after a delete by ${how}${restarts ? " and a restart" : ""}`, () =>
+        runScoped(
+          Effect.gen(function* () {
+            const directory = yield* newPath
+            const check = (engine: RocksdbEngineHandle) =>
+              Effect.gen(function* () {
+                yield* settle(engine)
+                expect(engine.stats().sizeBytes).toBeLessThan(2.4 * mb)
+                expect(engine.stats().reclaimedBytes).toBeGreaterThan(9 * mb)
+                expect(engine.approximateSize(all).keys).toBe(rows / 10)
+              })
+            yield* Effect.scoped(
+              Effect.gen(function* () {
+                const engine = yield* makeRocksdbEngine({ directory })
+                yield* fill(engine, rows)
+                yield* settle(engine)
+                yield* engine.write(deletes[how](rows), { sync: false })
+                if (!restarts) yield* check(engine)
+              })
+            )
+            if (restarts) yield* check(yield* makeRocksdbEngine({ directory }))
+          })
+        ))
+    }
+  }
+}
+
+test("rows that a snapshot has kept during a pass go after its end", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* makeRocksdbEngine({ directory: yield* newPath })
+      yield* fill(engine, 600)
+      yield* Effect.scoped(
+        Effect.gen(function* () {
+          const snapshot = yield* engine.snapshot
+          yield* engine.write(deletes.range(600), { sync: false })
+          yield* settle(engine)
+          expect(snapshot.get("default", keyOf(599))).toHaveLength(20_000)
+        })
+      )
+      yield* settle(engine, 61)
+      expect(engine.stats().sizeBytes).toBeLessThan(2.4 * mb)
+    })
+  ))
