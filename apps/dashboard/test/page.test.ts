@@ -43,6 +43,21 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     element.filter({ hasText: text }).first().waitFor()
   const heading = (name: string): Locator => page.getByRole("heading", { name, exact: true })
 
+  test("shows the rows of a collection as text, page by page", async () => {
+    const users = { name: "users", key: ["number"], unique: ["email"], index: [], rows: 2, hasMore: false }
+    await page.route("**/api/collections", (route) => route.fulfill({ json: [users] }), { times: 1 })
+    const pageOf = (url: string) =>
+      url.includes("after=02")
+        ? { columns: ["name"], rows: [{ key: "2", cells: ["'Bob'"] }] }
+        : { columns: ["name"], rows: [{ key: "1", cells: ["'<b>Ada</b>'"] }], next: "02" }
+    await page.route("**/api/rows?*", (route) => route.fulfill({ json: pageOf(route.request().url()) }), { times: 2 })
+    await start("small", "#collections")
+    await says(page.getByRole("cell"), "'<b>Ada</b>'")
+    await page.getByRole("button", { name: "Next" }).click()
+    await says(page.getByRole("cell"), "'Bob'")
+    expect(complaints).toEqual([])
+  })
+
   test("shows a split while it happens, without a reload", async () => {
     const world = await start("small")
     await says(heading("8 regions on 3 stores"), "8")

@@ -9,9 +9,10 @@ import { pdApi, root } from "./root.ts"
  * ports for clients, where those of TiKV name no version. If no store answers, this fails: a guess would read other keys.
  */
 export const findApiVersion = Effect.gen(function* () {
-  const { keyspace, pd: endpoints } = yield* root
-  const version: ApiVersion | undefined = Option.isSome(keyspace)
-    ? "V2"
-    : ((yield* (yield* pdApi).apiVersion) ?? (yield* readApiVersion({ endpoints })))
+  const { data, keyspace, pd: endpoints } = yield* root
+  const version: ApiVersion | undefined =
+    Option.isSome(keyspace) || Option.isSome(data)
+      ? "V2"
+      : ((yield* (yield* pdApi).apiVersion) ?? (yield* readApiVersion({ endpoints })))
   return version ?? "V1"
 })

@@ -1,12 +1,14 @@
-/** The clients for the cluster at `--pd`; closed when the command ends. */
+/** The clients for the cluster at `--pd`, or the directory `--data`; closed when the command ends. */
 import { makeNetworkClient } from "@reefkv/client"
 import type { ApiVersion } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { findApiVersion } from "./apiVersion.ts"
+import { openDirectory } from "./directory.ts"
 import { root } from "./root.ts"
 
 export const clientsOf = Effect.fnUntraced(function* (version: ApiVersion) {
-  const { keyspace, pd: endpoints } = yield* root
+  const { data, keyspace, pd: endpoints } = yield* root
+  if (Option.isSome(data)) return yield* openDirectory(data.value)
   return yield* makeNetworkClient({
     endpoints,
     apiVersion: version === "V2" ? "V2" : "V1",

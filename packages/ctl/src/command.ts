@@ -3,6 +3,7 @@ import { Shell, version } from "@reefkv/process"
 import { Command, Completions } from "effect/cli"
 import { backup, restore } from "./commands/backup.ts"
 import { certs } from "./commands/certs.ts"
+import { collections, rows } from "./commands/collections.ts"
 import { config } from "./commands/config.ts"
 import { consistencyCheck } from "./commands/consistencyCheck.ts"
 import { exportLines } from "./commands/export.ts"
@@ -53,7 +54,10 @@ const groups = [
     ]
   },
   { group: "Set up", commands: [certs, token] },
-  { group: "Data", commands: [backup, restore, exportLines, importLines, get, put, remove, scan, versions] }
+  {
+    group: "Data",
+    commands: [collections, rows, backup, restore, exportLines, importLines, get, put, remove, scan, versions]
+  }
 ] as const
 
 /** What a line of the prompt can be: every command but the prompt. */

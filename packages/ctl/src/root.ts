@@ -1,8 +1,9 @@
 /** The root command: what all commands share. */
-import { Shell } from "@reefkv/process"
+import { expandHome, Shell } from "@reefkv/process"
 import { terminalJson, terminalText } from "@reefkv/wire"
-import { Config, Effect } from "effect"
+import { Config, Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
+import { CtlError } from "./CtlError.ts"
 import { tlsFlags, tokenFlag } from "./connections.ts"
 import { makePdApi } from "./PdApi.ts"
 
@@ -16,6 +17,11 @@ export const root = Command.make("ctl").pipe(
       Flag.withFallbackConfig(Config.NonEmptyString("REEFKV_PD")),
       Flag.withDefault("127.0.0.1:2379")
     ),
+    data: Flag.String("data").pipe(
+      Flag.withDescription("The directory of an embedded database, instead of a cluster; for the commands under Data"),
+      Flag.map(expandHome),
+      Flag.optional
+    ),
     keyspace: Flag.String("keyspace").pipe(
       Flag.withDescription("Where keys are in a cluster of API V2; DEFAULT if left out"),
       Flag.optional
@@ -26,7 +32,15 @@ export const root = Command.make("ctl").pipe(
   })
 )
 
-export const pdApi = Effect.flatMap(root, ({ pd }) => makePdApi(pd))
+export const pdApi = Effect.gen(function* () {
+  const { data, pd } = yield* root
+  if (Option.isNone(data)) return yield* makePdApi(pd)
+  return yield* new CtlError({
+    message:
+      "this command is for a cluster; --data works with collections, rows, backup, restore, export, import, get, put, delete and scan",
+    exitCode: 2
+  })
+})
 
 /** By id; fails with the scheduler's message if it knows no such store. */
 export const storeOf = (id: number) => Effect.flatMap(pdApi, (api) => api.store(id))

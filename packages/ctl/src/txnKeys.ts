@@ -1,14 +1,9 @@
 /** How the cluster writes transactional keys in requests and in region bounds. */
-import { type ApiVersion, type KeyCodec, makeKeyCodec } from "@reefkv/wire"
+import { type KeyCodec, makeKeyCodec } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { findApiVersion } from "./apiVersion.ts"
+import type { KeyForm } from "./backup/clusterData.ts"
 import { pdApi, root } from "./root.ts"
-
-export interface KeyForm {
-  readonly apiVersion: ApiVersion
-  /** With V2; otherwise undefined. */
-  readonly keyspace: { readonly id: number; readonly name: string } | undefined
-}
 
 export const keyForm = Effect.gen(function* () {
   const { keyspace } = yield* root

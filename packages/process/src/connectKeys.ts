@@ -2,6 +2,7 @@
 import { makeNetworkClient } from "@reefkv/client"
 import type { ConnectKeys } from "@reefkv/server/dashboard"
 import { Effect, Stream } from "effect"
+import { collectionsOver } from "./collections.ts"
 
 const timeoutMs = 10_000
 
@@ -9,6 +10,7 @@ export const connectKeys: ConnectKeys = ({ apiVersion, endpoint }) =>
   Effect.map(
     makeNetworkClient({ endpoints: endpoint, apiVersion: apiVersion === "V2" ? "V2" : "V1", timeoutMs }),
     ({ raw, txn }) => ({
+      collections: collectionsOver(Effect.succeed(txn)),
       raw: {
         get: (key) => raw.get(key),
         put: (key, value) => raw.put(key, value),

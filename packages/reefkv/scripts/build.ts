@@ -36,7 +36,10 @@ const buildDeclarations = (): void => {
   const { exitCode, stdout } = Bun.spawnSync([process.execPath, "x", "tsc", ...options], { cwd: workspace })
   if (exitCode !== 0) throw new Error(`the declarations cannot be built:\n${stdout}`)
 
-  const packagePaths = new Map([["@reefkv/client/facade", "client/src/facade/index.ts"]])
+  const packagePaths = new Map([
+    ["@reefkv/client/facade", "client/src/facade/index.ts"],
+    ["@reefkv/format", "format/src/index.ts"]
+  ])
   const done = new Set<string>()
   const copy = (path: string): void => {
     if (done.has(path)) return

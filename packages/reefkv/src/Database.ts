@@ -1,6 +1,7 @@
 /** A database: collections and counters, in transactions or without, and the bytes below them. */
 import { hold } from "@reefkv/client"
 import type { ByteStore, KvTransaction, SnapshotOptions, TransactionOptions } from "@reefkv/client/facade"
+import { describeKey, type KeyPart } from "@reefkv/format"
 import type { Collection } from "./collections/Collection.ts"
 import { deleteAtIntervals } from "./collections/deleteExpired.ts"
 import { Indexer } from "./collections/Indexer.ts"
@@ -12,12 +13,11 @@ import type { LiveTable, Table, TableReader } from "./collections/Table.ts"
 import { watchRows } from "./collections/watchRows.ts"
 import { Background } from "./common/Background.ts"
 import { type Clock, realClock } from "./common/Clock.ts"
-import { describeKey, KvError } from "./common/errors.ts"
+import { KvError } from "./common/errors.ts"
 import type { OnEvent } from "./common/events.ts"
 import { withNamedKeys } from "./common/namedKeys.ts"
 import { storedKey } from "./common/storedKey.ts"
 import { Adder, add, total } from "./counters.ts"
-import type { KeyPart } from "./format/key.ts"
 import { type Lease, type LockOptions, withLock } from "./lock.ts"
 import { type ConsumeOptions, type Consumer, consume, type Job } from "./queues/consume.ts"
 import { type DeadLetters, isQueue, makeDeadLetters, makeSender, type Queue, type QueueSender } from "./queues/queue.ts"
@@ -55,7 +55,23 @@ export interface DatabaseSnapshot {
   timestamp(): Promise<bigint>
 }
 
-export interface Database extends Counters, AsyncDisposable {
+export interface Backups {
+  /**
+   * Writes all data to a new folder while the database is in use: collections as of one moment, raw keys as each is read. With `since`,
+   * the folder of an earlier backup, only what has changed. After an interruption, call it again. For a cluster use `ctl backup`.
+   */
+  backup(
+    folder: string,
+    options?: { readonly since?: string }
+  ): Promise<{ readonly keys: number; readonly bytes: number; readonly timestamp: bigint }>
+  /**
+   * Fills an empty database from a backup of a database or a cluster. It notes its progress in `progressDir`, by default the folder
+   * itself; after an interruption, call it again. For a cluster use `ctl restore`.
+   */
+  restore(folder: string, options?: { readonly progressDir?: string }): Promise<{ readonly keys: number }>
+}
+
+export interface Database extends Counters, Backups, AsyncDisposable {
   /** Each write is a transaction of its own, each read sees the newest data. */
   in<K extends Key, I, O, F extends IndexFields>(collection: Collection<K, I, O, F>): LiveTable<K, I, O, F>
   in<I, O>(queue: Queue<I, O>): QueueAccess<I, O>
@@ -86,11 +102,13 @@ export interface DatabaseOptions {
   readonly newestNow?: GetNow
   /** Must run at the speed of the timestamps of the store. Default: the real one. */
   readonly clock?: Clock
+  /** Only an embedded store has them. */
+  readonly backups?: () => Promise<Backups>
 }
 
 export const makeDatabase = (
   raw: ByteStore,
-  { clock = realClock, leaseMs, newestNow = () => undefined, onEvent }: DatabaseOptions
+  { backups = notOfCluster, clock = realClock, leaseMs, newestNow = () => undefined, onEvent }: DatabaseOptions
 ): Database => {
   const store = withNamedKeys(raw)
   const background = new Background(clock)
@@ -170,10 +188,17 @@ export const makeDatabase = (
       })
       return hold(locking)
     },
+    backup: async (folder, options) => (await hold(backups())).backup(folder, options),
+    restore: async (folder, options) => (await hold(backups())).restore(folder, options),
     raw,
     close,
     [Symbol.asyncDispose]: close
   }
+}
+
+const notOfCluster = (): Promise<Backups> => {
+  const message = "a cluster is backed up and restored with `reefkv ctl backup` and `reefkv ctl restore`"
+  return Promise.reject(new KvError({ reason: "refused", message }))
 }
 
 const once = (start: () => void): (() => void) => {

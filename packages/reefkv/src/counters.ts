@@ -1,9 +1,8 @@
 /** Counters: a bigint for each key. */
 import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import { decodeValue, encodeValue, type KeyPart } from "@reefkv/format"
 import { CollectionError, KvError } from "./common/errors.ts"
 import { storedKey } from "./common/storedKey.ts"
-import type { KeyPart } from "./format/key.ts"
-import { decodeValue, encodeValue } from "./format/values.ts"
 
 type Key = ReadonlyArray<KeyPart>
 

@@ -10,6 +10,7 @@ export type {
   TransactionOptions,
   Watch
 } from "@reefkv/client/facade"
+export type { KeyOf, KeyPart, KeyPartType, PrefixOf } from "@reefkv/format"
 export type { ClusterOptions } from "./cluster/ClusterOptions.ts"
 export {
   type Collection,
@@ -37,8 +38,7 @@ export type {
 export type { Duration } from "./common/duration.ts"
 export { CollectionError, type CollectionErrorReason, KvError, type KvErrorReason } from "./common/errors.ts"
 export type { DatabaseEvent } from "./common/events.ts"
-export type { Database, DatabaseSnapshot, DatabaseTransaction, QueueAccess } from "./Database.ts"
-export type { KeyOf, KeyPart, KeyPartType, PrefixOf } from "./format/key.ts"
+export type { Backups, Database, DatabaseSnapshot, DatabaseTransaction, QueueAccess } from "./Database.ts"
 export type { Lease, LockOptions } from "./lock.ts"
 export { type ConnectOptions, connect, type OpenOptions, open, type TlsOptions } from "./open.ts"
 export type { ConsumeOptions, Consumer, Job } from "./queues/consume.ts"

@@ -1,9 +1,10 @@
 /** `reefkv/keyv`: a database as the store of Keyv 5 and 6. */
+
+import { shown } from "@reefkv/format"
 import { collection, unchecked } from "./collections/Collection.ts"
 import type { PutOptions } from "./collections/Table.ts"
 import { msMax } from "./common/duration.ts"
 import { errorIn } from "./common/errors.ts"
-import { shown } from "./common/shown.ts"
 import type { Database } from "./Database.ts"
 import { deletePrefix, rowsWithPrefix } from "./stringKeys.ts"
 

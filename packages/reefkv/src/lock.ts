@@ -7,6 +7,7 @@
  * another process has it already. Only the receiver of its writes can notice that, by the token, which grows with each lease.
  */
 import type { ByteStore } from "@reefkv/client/facade"
+import { decodeValue, encodeValue, msOf } from "@reefkv/format"
 import type { Lifetime } from "./common/Background.ts"
 import type { Clock } from "./common/Clock.ts"
 import { changesUnder } from "./common/changes.ts"
@@ -14,8 +15,6 @@ import { type Duration, millisOf } from "./common/duration.ts"
 import { errorIn, KvError } from "./common/errors.ts"
 import { checkOptions } from "./common/options.ts"
 import { Renewals } from "./common/Renewals.ts"
-import { msOf } from "./format/timestamps.ts"
-import { decodeValue, encodeValue } from "./format/values.ts"
 
 export interface LockOptions {
   /** How long the lock stays held if this process stops. Renewed while the function runs. */

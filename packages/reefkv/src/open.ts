@@ -118,6 +118,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
     onClockWarning: (message) => onEvent({ type: "clock-set", message })
   })
   const { newestNow } = store.txnClient
+  const backups = async () => (await import("./backups.ts")).backupsOf(store)
   const clock = makeRealClock()
   embeddedOf.set(store, {
     advanceClock: (ms) => {
@@ -126,7 +127,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
       return true
     }
   })
-  return makeDatabase(store, { leaseMs: embeddedLeaseMs, onEvent, newestNow, clock })
+  return makeDatabase(store, { leaseMs: embeddedLeaseMs, onEvent, newestNow, clock, backups })
 }
 
 /** Connects to a cluster by the address of its scheduler, like `"127.0.0.1:2379"`. */

@@ -1,9 +1,10 @@
 /** Collections whose keys are one string, by the beginning of that string. */
+
+import { encodeValue } from "@reefkv/format"
 import type { Collection } from "./collections/Collection.ts"
 import type { TableReader } from "./collections/Table.ts"
 import { pageBytesMax } from "./common/PageSize.ts"
 import type { Database } from "./Database.ts"
-import { encodeValue } from "./format/values.ts"
 
 /** The most rows that one transaction deletes. */
 const deletedAtOnce = 256

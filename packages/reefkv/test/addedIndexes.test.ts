@@ -1,9 +1,8 @@
 /** Indexes that are added to a collection with rows, while programs that do not know them write. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
+import { indexOf, join, packKey, tuplesWith, unpackKey } from "@reefkv/format"
 import { changeShape, readShape } from "../src/collections/shapes.ts"
-import { packKey, unpackKey } from "../src/format/key.ts"
-import { indexOf, join, tuplesWith } from "../src/format/layout.ts"
 import { type Collection, CollectionError, collection, type Database, unchecked } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { encodeRow } from "../src/format/layout.ts"
+import { encodeRow } from "@reefkv/format"
 import { collection, open, unchecked } from "../src/index.ts"
 
 const spaced = (bytes: Uint8Array): string =>

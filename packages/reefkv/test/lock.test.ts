@@ -1,7 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
-import { lockKey } from "../src/format/layout.ts"
-import { decodeValue, encodeValue } from "../src/format/values.ts"
+import { decodeValue, encodeValue, lockKey } from "@reefkv/format"
 import { type Database, KvError, type Lease } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 

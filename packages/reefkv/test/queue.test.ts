@@ -1,9 +1,8 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
 import type { KvTransaction } from "@reefkv/client/facade"
+import { msOf, unpackKey } from "@reefkv/format"
 import { z } from "zod"
-import { unpackKey } from "../src/format/key.ts"
-import { msOf } from "../src/format/timestamps.ts"
 import { type Consumer, collection, type Database, type Job, queue, unchecked } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 

@@ -1,9 +1,9 @@
 /** Transforms run once, and rows from before a change of the schema have the type of today. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { indexOf, tuplesWith } from "@reefkv/format"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { z } from "zod"
 import { z as z3 } from "zod/v3"
-import { indexOf, tuplesWith } from "../src/format/layout.ts"
 import { collection, type Database, queue, unchecked } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 

@@ -1,10 +1,9 @@
 /** Rows with a time to live. A snapshot of a later timestamp shows what will be seen then. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
+import { expiriesBetween, later } from "@reefkv/format"
 import { deleteExpired } from "../src/collections/deleteExpired.ts"
 import { Shapes } from "../src/collections/shapes.ts"
-import { expiriesBetween } from "../src/format/layout.ts"
-import { later } from "../src/format/timestamps.ts"
 import { collection, type Database, type Duration, unchecked } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 

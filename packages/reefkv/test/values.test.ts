@@ -1,11 +1,11 @@
 /** Every kind of value is read back as it was, or refused with its path. */
 import { afterAll, expect, spyOn, test } from "bun:test"
 import { runInNewContext } from "node:vm"
+import { decodeValue, encodeExactly } from "@reefkv/format"
 import { Encoder } from "cbor-x/encode"
 import fc from "fast-check"
 import { z } from "zod"
 import { warn } from "../src/common/events.ts"
-import { decodeValue, encodeExactly } from "../src/format/values.ts"
 import { collection, open, queue, unchecked } from "../src/index.ts"
 
 const db = await open()

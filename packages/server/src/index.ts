@@ -4,6 +4,7 @@ export { Client } from "./access/Client.ts"
 export { type AccessRules, Clients } from "./access/Clients.ts"
 export { CertificateGrant, decodeStrictly } from "./access/Grant.ts"
 export { PortAccess } from "./access/PortAccess.ts"
+export { serveDirectoryDashboard } from "./dashboard/directoryDashboard.ts"
 export {
   type EventLevel,
   type EventLine,

@@ -1,4 +1,5 @@
 import { useCallback, useEffect, useMemo, useState, useSyncExternalStore } from "react"
+import { CollectionsView } from "./collections/CollectionsView.tsx"
 import { TrafficView } from "./heat/TrafficView.tsx"
 import { KeysView } from "./keys/KeysView.tsx"
 import { RegionMap } from "./map/RegionMap.tsx"
@@ -38,6 +39,8 @@ const View = ({ route }: { readonly route: Route }) => {
       return <SchedulingView />
     case "keys":
       return <KeysView />
+    case "collections":
+      return <CollectionsView />
     case "map":
       return (
         <>

@@ -1,4 +1,5 @@
 /** The parts of the client, for programs that connect it to schedulers and stores in their own way. */
+export { run as runCall } from "../facade/idle.ts"
 export { makeKv } from "../facade/Kv.ts"
 export { KvError } from "../KvError.ts"
 export type { Change, WatchOptions } from "../options.ts"

@@ -8,22 +8,19 @@
 import { readdir } from "node:fs/promises"
 import { join, relative, resolve } from "node:path"
 import { makeDirectory } from "@reefkv/disk"
-import { compareBytes, hex, type KeyRange, physicalMsOf } from "@reefkv/wire"
+import { compareBytes, hex, type KeyRange, makeKeyCodec, physicalMsOf } from "@reefkv/wire"
 import { Effect, Option, Schema } from "effect"
 import { CtlError } from "../CtlError.ts"
-import { Progress } from "../Progress.ts"
-import { pdApi } from "../root.ts"
-import { codecOf } from "../txnKeys.ts"
 import { bytesText, plural } from "../units.ts"
-import { type ClusterData, type KindData, openCluster } from "./clusterData.ts"
+import type { KindData } from "./clusterData.ts"
 import { type Chunks, decoded, encoded, isIntact, onFile, writeDataFile } from "./dataFile.ts"
-import { holdVersions } from "./holdVersions.ts"
 import { openJournal, readJournal } from "./Journal.ts"
 import { backedUp, filesIn, rangeOf } from "./layerPages.ts"
 import { lockFolder, lockName } from "./lockFolder.ts"
 import { checkFiles, FileEntry, Kind, Manifest, readLayers, writeManifest } from "./Manifest.ts"
 import { changes } from "./pages.ts"
 import { type Earlier, readRange } from "./readRange.ts"
+import type { ShownProgress, Site } from "./Site.ts"
 
 const journalName = "progress.jsonl"
 
@@ -34,16 +31,16 @@ const Plan = Schema.Struct({ ...head, parts: Schema.Array(Part) })
 type Plan = typeof Plan.Type
 
 /** A part for each region, which together cover all keys. `keys` is an estimate. */
-const partsOf = Effect.fnUntraced(function* ({ form, kinds }: ClusterData) {
-  const regions = yield* (yield* pdApi).regions
+const partsOf = Effect.fnUntraced(function* (site: Site) {
+  const { form, kinds } = site.data
+  const regions = yield* site.regions
   return kinds.flatMap(({ kind }): Array<Part> => {
-    const codec = codecOf(form, kind)
+    const codec = makeKeyCodec(form.apiVersion, kind, form.keyspace?.id)
     const found = regions
-      .flatMap(({ approximate_keys = 0, end_key, start_key }) => {
-        const bounds = { start: Buffer.from(start_key, "hex"), end: Buffer.from(end_key, "hex") }
+      .flatMap(({ bounds, keys }) => {
         // A region can be outside the keyspace, or begin at a key of the other kind.
         const range = Option.liftThrowable((): KeyRange => codec.decodeRegionRange(bounds))()
-        return Option.isNone(range) ? [] : [{ start: range.value.start, keys: approximate_keys }]
+        return Option.isNone(range) ? [] : [{ start: range.value.start, keys }]
       })
       .sort((a, b) => compareBytes(a.start, b.start))
       .filter(({ start }, i, all) => i === 0 || compareBytes(start, all[i - 1]!.start) !== 0)
@@ -71,9 +68,14 @@ export interface BackupOptions {
   readonly jobs: number
   /** How long the stores keep old versions afterwards, so that the next backup reads only what has changed since. */
   readonly keepHours: number
+  readonly progressOf: (label: string) => ShownProgress
 }
 
-export const backUp = Effect.fnUntraced(function* ({ folder, jobs, keepHours, since }: BackupOptions) {
+/** `openSite` runs after the folder has been checked. */
+export const backUp = Effect.fnUntraced(function* <E, R>(
+  openSite: Effect.Effect<Site, E, R>,
+  { folder, jobs, keepHours, progressOf, since }: BackupOptions
+) {
   const journalPath = join(folder, journalName)
   yield* onFile(folder, async () => makeDirectory(folder))
   const present = yield* onFile(folder, () => readdir(folder))
@@ -93,19 +95,20 @@ export const backUp = Effect.fnUntraced(function* ({ folder, jobs, keepHours, si
     })
   }
 
-  const cluster = yield* openCluster
+  const site = yield* openSite
+  const { clusterId, data: cluster } = site
   const timestamp = earlier === undefined ? yield* cluster.timestamp : BigInt(earlier.plan.timestamp)
   const sinceTimestamp = base[0] && BigInt(base[0].manifest.timestamp)
-  const { clusterId, hasAllSince, release } = yield* holdVersions(timestamp, sinceTimestamp)
+  const { hasAllSince, release } = yield* site.hold(timestamp, sinceTimestamp)
   const { apiVersion, keyspace } = cluster.form
   const previous = earlier?.plan ?? base[0]?.manifest
   if (previous !== undefined && (previous.cluster !== String(clusterId) || previous.keyspace !== keyspace?.name)) {
     return yield* new CtlError({
-      message: `the backup in ${earlier ? folder : since} is of another cluster or keyspace`
+      message: `the backup in ${earlier ? folder : since} is of another ${site.noun} or keyspace`
     })
   }
   if (base.length > 0) {
-    const checking = new Progress("check ")
+    const checking = progressOf("check ")
     yield* checkFiles(base, (done, total) => checking.show(done, total, `${done} of ${plural(total, "file")}`))
     checking.end()
   }
@@ -116,11 +119,11 @@ export const backUp = Effect.fnUntraced(function* ({ folder, jobs, keepHours, si
     ...(keyspace === undefined ? {} : { keyspace: keyspace.name }),
     timestamp: String(timestamp),
     ...(baseEntry === undefined ? {} : { since: baseEntry }),
-    parts: earlier === undefined ? yield* partsOf(cluster) : []
+    parts: earlier === undefined ? yield* partsOf(site) : []
   })
   const { parts, ...plan } = journal.plan
 
-  const progress = new Progress("backup")
+  const progress = progressOf("backup")
   const files = new Map((yield* intactFiles(folder, journal.done)).map((file) => [file.name, file]))
   const total = parts.reduce((sum, { keys }) => sum + keys + 1, 0)
   let read = 0

@@ -5,21 +5,18 @@
  * With API version V1 both kinds are in the same regions, and a store cannot tell them apart. `findKind` looks at the form of the
  * keys that the regions begin and end with, and refuses a mixture.
  */
+import type { Block, BlockSince, Clients, Entry, KvError, RawClientService, TxnClientService } from "@reefkv/client"
 import {
-  type Block,
-  type BlockSince,
-  type Entry,
-  type KvError,
-  makeNetworkClient,
-  type RawClientService,
-  type TxnClientService
-} from "@reefkv/client"
-import { type Item, isMemcomparable, type KeyRange, nextKey, physicalMsOf } from "@reefkv/wire"
-import { Effect, Stream } from "effect"
+  type ApiVersion,
+  type Item,
+  isMemcomparable,
+  type KeyRange,
+  keyText,
+  nextKey,
+  physicalMsOf
+} from "@reefkv/wire"
+import { Clock, Effect, Stream } from "effect"
 import { CtlError } from "../CtlError.ts"
-import { showBytes } from "../keys.ts"
-import { root } from "../root.ts"
-import { type KeyForm, keyForm } from "../txnKeys.ts"
 import { Batch } from "./Batch.ts"
 import type { Kind } from "./Manifest.ts"
 import type { Pages } from "./pages.ts"
@@ -33,6 +30,12 @@ const callsMax = 64
 const timestampBytes = 8
 /** `findKind` looks at so many keys from the starts of all regions together, and as many from their ends. */
 const sampleKeys = 256
+
+export interface KeyForm {
+  readonly apiVersion: ApiVersion
+  /** With V2; otherwise undefined. */
+  readonly keyspace: { readonly id: number; readonly name: string } | undefined
+}
 
 export interface KindData {
   readonly kind: Kind
@@ -161,38 +164,19 @@ export const findKind = Effect.fnUntraced(function* (raw: RawClientService) {
   const rawKey = keys.find((key) => !isOfTransaction(key))
   if (rawKey !== undefined) {
     return yield* new CtlError({
-      message: `the cluster has raw and transactional keys in the same regions. With API version V1 they cannot be told apart. One raw key is ${showBytes(rawKey)}`
+      message: `the cluster has raw and transactional keys in the same regions. With API version V1 they cannot be told apart. One raw key is ${keyText(rawKey)}`
     })
   }
   return "txn"
 })
 
-/** Stores of TiKV without a status port do not tell their version. Only V1TTL and V2 answer this request. */
-const answersTtl = (raw: RawClientService) =>
-  patiently(raw.getKeyTtl("x")).pipe(
-    Effect.as(true),
-    Effect.catchIf(
-      ({ reason }) => reason !== "unavailable" && reason !== "deadline",
-      () => Effect.succeed(false)
-    )
-  )
-
-export const openCluster = Effect.gen(function* () {
-  const { pd: endpoints } = yield* root
-  const told = yield* keyForm
-  const { keyspace } = told
-  // One client refuses to use both kinds with V1.
-  const connect = makeNetworkClient(
-    keyspace === undefined ? { endpoints, apiVersion: "V1" } : { endpoints, apiVersion: "V2", keyspace: keyspace.name }
-  )
-  const { raw } = yield* connect
-  const { txn } = yield* connect
-  const hasTtl = told.apiVersion !== "V1" || (yield* answersTtl(raw))
-  const form: KeyForm = { apiVersion: told.apiVersion === "V1" && hasTtl ? "V1TTL" : told.apiVersion, keyspace }
+export const dataOf = Effect.fnUntraced(function* (form: KeyForm, { raw, txn }: Clients) {
   const ofTxn = txnData(txn)
-  const origin = physicalMsOf(yield* patiently(Effect.suspend(() => txn.snapshot().timestamp))) - performance.now()
-  const nowSeconds = () => Math.floor((origin + performance.now()) / 1_000)
-  const ofRaw = rawData(raw, hasTtl, nowSeconds)
+  const clock = yield* Clock.Clock
+  const monotonicMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  const origin = physicalMsOf(yield* patiently(Effect.suspend(() => txn.snapshot().timestamp))) - monotonicMs()
+  const nowSeconds = () => Math.floor((origin + monotonicMs()) / 1_000)
+  const ofRaw = rawData(raw, form.apiVersion !== "V1", nowSeconds)
   const isRaw = form.apiVersion === "V1TTL" || (form.apiVersion === "V1" && (yield* findKind(raw)) === "raw")
   const cluster: ClusterData = {
     form,

@@ -7,18 +7,16 @@
  * ranges.
  */
 import { join, resolve } from "node:path"
-import { EMPTY } from "@reefkv/wire"
+import { EMPTY, keyText } from "@reefkv/wire"
 import { Effect, Schema } from "effect"
 import { CtlError } from "../CtlError.ts"
-import { showBytes } from "../keys.ts"
-import { Progress } from "../Progress.ts"
 import { plural } from "../units.ts"
-import { type ClusterData, type KindData, openCluster, writeAll } from "./clusterData.ts"
-import { findLeader } from "./holdVersions.ts"
+import { type ClusterData, type KindData, writeAll } from "./clusterData.ts"
 import { openJournal, readJournal } from "./Journal.ts"
 import { backedUp, filesIn, rangeOf } from "./layerPages.ts"
 import { checkFiles, type FileEntry, type Layer, readLayers } from "./Manifest.ts"
 import { join as joinPages, type Pages } from "./pages.ts"
+import type { ShownProgress, Site } from "./Site.ts"
 
 /** The checksum of the manifest, and where its keys are restored to. */
 const Plan = Schema.Struct({ backup: Schema.String, keyspace: Schema.String })
@@ -26,13 +24,13 @@ const Part = Schema.Struct({ name: Schema.String, items: Schema.Int })
 
 const everything = { start: EMPTY, end: EMPTY }
 
-const refuseUnlessEmpty = Effect.fnUntraced(function* ({ kinds, timestamp }: ClusterData) {
+const refuseUnlessEmpty = Effect.fnUntraced(function* ({ data: { kinds, timestamp }, noun }: Site) {
   for (const data of kinds) {
     const first = yield* data.pages(everything, yield* timestamp)
     const key = first?.[0]?.key
     if (key === undefined) continue
     return yield* new CtlError({
-      message: `the cluster is not empty: it has the key ${showBytes(key)}. A backup is restored into an empty cluster`
+      message: `the ${noun} is not empty: it has the key ${keyText(key)}. A backup is restored into an empty ${noun}`
     })
   }
 })
@@ -75,7 +73,7 @@ const compare = Effect.fnUntraced(function* <E>(expected: Pages<E>, found: Pages
     const [item] = page
     if (item === undefined) continue
     return yield* new CtlError({
-      message: `${showBytes(item.key)} is not as it was restored: does another program write to this cluster?`
+      message: `${keyText(item.key)} is not as it was restored: does another program write to this cluster?`
     })
   }
 })
@@ -85,23 +83,28 @@ export interface RestoreOptions {
   readonly jobs: number
   /** The folder for the journal. */
   readonly progressDir: string
+  readonly progressOf: (label: string) => ShownProgress
 }
 
-export const restore = Effect.fnUntraced(function* ({ folder, jobs, progressDir }: RestoreOptions) {
+/** `openSite` runs after the files have been checked. */
+export const restore = Effect.fnUntraced(function* <E, R>(
+  openSite: Effect.Effect<Site, E, R>,
+  { folder, jobs, progressDir, progressOf }: RestoreOptions
+) {
   const layers = yield* readLayers(resolve(folder))
   const newest = layers[0]!
-  const checking = new Progress("check  ")
+  const checking = progressOf("check  ")
   yield* checkFiles(layers, (done, total) => checking.show(done, total, `${done} of ${plural(total, "file")}`)).pipe(
     Effect.ensuring(Effect.sync(() => checking.end()))
   )
 
-  const cluster = yield* openCluster
-  const { clusterId } = yield* findLeader
+  const site = yield* openSite
+  const { clusterId, data: cluster } = site
   const journalPath = join(progressDir, `restore-${clusterId}.jsonl`)
   const found = yield* readJournal(journalPath, { plan: Plan, part: Part })
   const plan = { backup: newest.sha256, keyspace: cluster.form.keyspace?.name ?? "" }
   const earlier = found?.plan.backup === plan.backup && found.plan.keyspace === plan.keyspace ? found : undefined
-  if (earlier === undefined) yield* refuseUnlessEmpty(cluster)
+  if (earlier === undefined) yield* refuseUnlessEmpty(site)
   const targets = yield* targetsOf(layers, cluster)
   const journal = yield* openJournal<typeof Plan.Type, typeof Part.Type>(journalPath, earlier, plan).pipe(
     Effect.mapError(
@@ -120,7 +123,7 @@ export const restore = Effect.fnUntraced(function* ({ folder, jobs, progressDir 
     keys: layers.reduce((sum, layer) => filesIn(layer, file).reduce((so, one) => so + one.items, sum), 0)
   }))
   const total = parts.reduce((sum, { keys }) => sum + keys + 1, 0)
-  const progress = new Progress("restore")
+  const progress = progressOf("restore")
   let written = 0
   const show = () => progress.show(written, total, plural(items, "key"))
 

@@ -3,7 +3,10 @@ import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { backUp } from "../backup/backUp.ts"
 import { restore as restoreBackup } from "../backup/restore.ts"
-import { print } from "../root.ts"
+import { CtlError } from "../CtlError.ts"
+import { openSite } from "../openSite.ts"
+import { Progress } from "../Progress.ts"
+import { print, root } from "../root.ts"
 import { bytesText, plural } from "../units.ts"
 
 const jobs = Flag.Int("jobs").pipe(
@@ -14,6 +17,8 @@ const jobs = Flag.Int("jobs").pipe(
     (count) => `expected 1 to 64, found ${count}`
   )
 )
+
+const progressOf = (label: string): Progress => new Progress(label)
 
 /** Old versions take space until then. */
 const keepHoursMax = 24 * 31
@@ -39,7 +44,13 @@ export const backup = Command.make(
     jobs
   },
   Effect.fnUntraced(function* ({ folder, jobs, keepHours, since }) {
-    const done = yield* backUp({ folder, jobs, keepHours, since: Option.getOrUndefined(since) })
+    if (keepHours > 0 && Option.isSome((yield* root).data)) {
+      return yield* new CtlError({
+        message: "--keep-hours: an embedded database keeps versions by its option historyMs",
+        exitCode: 2
+      })
+    }
+    const done = yield* backUp(openSite(), { progressOf, folder, jobs, keepHours, since: Option.getOrUndefined(since) })
     yield* print(done, () => {
       const what =
         done.since === undefined ? plural(done.items, "key") : `${plural(done.items, "change")} since ${done.since}`
@@ -70,7 +81,16 @@ export const restore = Command.make(
     jobs
   },
   Effect.fnUntraced(function* ({ folder, jobs, progressDir }) {
-    const done = yield* restoreBackup({ folder, jobs, progressDir: Option.getOrElse(progressDir, () => folder) })
+    const done = yield* restoreBackup(openSite({ mayCreate: true }), {
+      progressOf,
+      folder,
+      jobs,
+      progressDir: Option.getOrElse(progressDir, () => folder)
+    })
     yield* print(done, () => `${plural(done.keys, "key")} restored, read again and found equal`)
   }, Effect.scoped)
-).pipe(Command.withDescription("Restore a backup into an empty cluster. Run it again to go on after an interruption"))
+).pipe(
+  Command.withDescription(
+    "Restore a backup into an empty cluster or directory. Run it again to go on after an interruption"
+  )
+)

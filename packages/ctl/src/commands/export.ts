@@ -3,11 +3,11 @@ import { syncStandardOutput } from "@reefkv/disk"
 import { EMPTY, prefixEnd, textOf } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
-import { chosenKind, kindFlags } from "../backup/chosenKind.ts"
-import { openCluster } from "../backup/clusterData.ts"
 import { onFile } from "../backup/dataFile.ts"
 import { CtlError } from "../CtlError.ts"
+import { chosenKind, kindFlags } from "../chosenKind.ts"
 import { bytesFlag } from "../keys.ts"
+import { openData } from "../openSite.ts"
 import { printJson } from "../root.ts"
 
 /** Text where it is text, otherwise hex. */
@@ -31,7 +31,7 @@ export const exportLines = Command.make(
     if (Option.isSome(prefix) && (Option.isSome(start) || Option.isSome(end))) {
       return yield* new CtlError({ message: "a range is given by prefix or by start and end", exitCode: 2 })
     }
-    const cluster = yield* openCluster
+    const cluster = yield* openData()
     const data = yield* chosenKind(cluster, flags)
     const range = Option.isSome(prefix)
       ? { start: prefix.value, end: prefixEnd(prefix.value) }

@@ -5,10 +5,10 @@ import { hex, type Item, TextError, TextReader } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { Batch } from "../backup/Batch.ts"
-import { chosenKind, kindFlags } from "../backup/chosenKind.ts"
-import { openCluster } from "../backup/clusterData.ts"
 import { CtlError } from "../CtlError.ts"
+import { chosenKind, kindFlags } from "../chosenKind.ts"
 import { parseImportLine } from "../importLine.ts"
+import { openData } from "../openSite.ts"
 import { print } from "../root.ts"
 import { plural } from "../units.ts"
 
@@ -34,7 +34,7 @@ export const importLines = Command.make(
     )
   },
   Effect.fnUntraced(function* ({ file, ignoreUnknown, ...flags }) {
-    const cluster = yield* openCluster
+    const cluster = yield* openData({ mayCreate: true })
     const data = yield* chosenKind(cluster, flags)
     const canExpire = data.kind === "raw" && cluster.form.apiVersion !== "V1"
     const reader = new TextReader()

@@ -15,10 +15,10 @@ import { root } from "../root.ts"
 const historySize = 200
 
 /** The flags of `ctl` hold for every line that does not have them itself. */
-const sharedFlags = Effect.map(root, ({ ca, cert, json, key, keyspace, pd, token }) =>
+const sharedFlags = Effect.map(root, ({ ca, cert, data, json, key, keyspace, pd, token }) =>
   [
     ["--pd", pd] as const,
-    ...Object.entries({ ca, cert, key, keyspace, token }).flatMap(([name, value]) =>
+    ...Object.entries({ ca, cert, data, key, keyspace, token }).flatMap(([name, value]) =>
       Option.isSome(value) ? [[`--${name}`, value.value] as const] : []
     ),
     ...(json ? [["--json"] as const] : [])

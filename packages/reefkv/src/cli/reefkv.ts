@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /** `npx reefkv …`: runs a cluster, one of its processes or a server for Deno's clients, and controls clusters. */
 import { ctl } from "@reefkv/ctl"
-import { nodeCommand, runProcess, schedulerCommand, storeCommand } from "@reefkv/process"
+import { dashboardCommand, nodeCommand, runProcess, schedulerCommand, storeCommand } from "@reefkv/process"
 import { Command } from "effect/cli"
 import { dashboardFiles } from "./dashboardFiles.ts"
 import { kvConnect } from "./kvConnect.ts"
@@ -16,6 +16,7 @@ runProcess(
       schedulerCommand(process.env, dashboardFiles()),
       storeCommand(process.env),
       ctl,
+      dashboardCommand(dashboardFiles()),
       kvConnect
     ])
   )

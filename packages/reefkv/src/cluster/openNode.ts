@@ -1,8 +1,8 @@
 /** `open` with the option `cluster`: a node in a thread of its own, and in this thread a client of its cluster. */
 import { type ByteStore, connect } from "@reefkv/client"
+import { shown } from "@reefkv/format"
 import { errorIn } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
-import { shown } from "../common/shown.ts"
 import type { OpenOptions } from "../open.ts"
 import type { ClusterOptions } from "./ClusterOptions.ts"
 import type { NodeThread } from "./NodeThread.ts"

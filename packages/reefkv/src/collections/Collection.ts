@@ -1,9 +1,8 @@
 /** The definition of a collection: its name, the types of its keys and values, and its indexes. */
+
+import { type KeyOf, type KeyPart, type KeyPartType, type Limits, shown, typeName } from "@reefkv/format"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { errorIn } from "../common/errors.ts"
-import { shown } from "../common/shown.ts"
-import type { Limits } from "../format/Copier.ts"
-import { type KeyOf, type KeyPart, type KeyPartType, typeName } from "../format/key.ts"
 import type { Migration } from "../schemas/upgraded.ts"
 import { type IndexFields, nameOf } from "./indexEntries.ts"
 

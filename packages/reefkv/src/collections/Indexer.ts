@@ -1,9 +1,9 @@
 /** Fills added indexes in the background: in one process of a cluster at a time, and once for each definition. */
 import type { ByteStore } from "@reefkv/client/facade"
+import { fillerKey } from "@reefkv/format"
 import type { Background } from "../common/Background.ts"
 import { CollectionError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
-import { fillerKey } from "../format/layout.ts"
 import { withLock } from "../lock.ts"
 import { fillIndexes } from "./fillIndexes.ts"
 import { refreshIndexes } from "./refreshIndexes.ts"

@@ -1,7 +1,7 @@
 /** What a program can do with the rows of a collection: in a transaction, in a snapshot, or directly. */
 import type { SignalOptions } from "@reefkv/client/facade"
+import type { KeyPart, PrefixOf } from "@reefkv/format"
 import type { Duration } from "../common/duration.ts"
-import type { KeyPart, PrefixOf } from "../format/key.ts"
 import type { IndexFields } from "./indexEntries.ts"
 
 export interface KeyRange<Key extends ReadonlyArray<KeyPart>> {

@@ -1,11 +1,9 @@
 /** Deletes rows that have expired. They are not returned any more, but still use space. */
 import type { ByteStore } from "@reefkv/client/facade"
+import { collectionIn, expiriesBetween, msOf, restOf, unpackKey } from "@reefkv/format"
 import type { Lifetime } from "../common/Background.ts"
 import type { OnEvent } from "../common/events.ts"
 import { pageBytesMax } from "../common/PageSize.ts"
-import { unpackKey } from "../format/key.ts"
-import { collectionIn, expiriesBetween, restOf } from "../format/layout.ts"
-import { msOf } from "../format/timestamps.ts"
 import type { Shapes } from "./shapes.ts"
 import { findRow, writeRow } from "./writeRow.ts"
 

@@ -6,12 +6,9 @@
  * conflict and runs again.
  */
 import type { ByteStore, KvSnapshot } from "@reefkv/client/facade"
+import { decodeValue, keyBytesMax, later, msOf, unpackKey } from "@reefkv/format"
 import type { Lifetime } from "../common/Background.ts"
 import { CollectionError, tooLong } from "../common/errors.ts"
-import { unpackKey } from "../format/key.ts"
-import { keyBytesMax } from "../format/layout.ts"
-import { later, msOf } from "../format/timestamps.ts"
-import { decodeValue } from "../format/values.ts"
 import { forEachRow } from "./forEachRow.ts"
 import { entryOf } from "./indexEntries.ts"
 import { type AddedIndex, changeShape, readShape, type StoredShape, targetOf } from "./shapes.ts"

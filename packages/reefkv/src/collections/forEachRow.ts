@@ -3,10 +3,10 @@
  * conflict, so rows that change all the time do not stop the work.
  */
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
+import { type Range, type Row, rowsOf, tuplesWith } from "@reefkv/format"
 import { KvError } from "../common/errors.ts"
 import { PageSize } from "../common/PageSize.ts"
-import { type Range, type Row, rowsOf, tuplesWith } from "../format/layout.ts"
-import { hasExpired, readPage } from "../format/rows.ts"
+import { hasExpired, readPage } from "../common/storedRows.ts"
 
 /** The most rows in one transaction. */
 const pageRowsMax = 128

@@ -1,9 +1,8 @@
 /** The index entries of rows. */
+
+import { indexOf, join, type KeyPart, keyBytesMax, kindOf, packKey, problemOf } from "@reefkv/format"
 import { isBytes } from "@reefkv/wire"
 import { CollectionError } from "../common/errors.ts"
-import { kindOf } from "../format/Copier.ts"
-import { type KeyPart, packKey, problemOf } from "../format/key.ts"
-import { indexOf, join, keyBytesMax } from "../format/layout.ts"
 
 /** A field, or several: rows are in the order of the first one, then of the second. */
 export type IndexFields = string | ReadonlyArray<string>

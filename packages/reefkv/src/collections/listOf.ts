@@ -1,8 +1,7 @@
 /** Lists with a limit and a cursor, made from a function that reads rows. */
+
+import { type Row, rowsOf, shown, unpackKey } from "@reefkv/format"
 import { errorIn } from "../common/errors.ts"
-import { shown } from "../common/shown.ts"
-import { unpackKey } from "../format/key.ts"
-import { type Row, rowsOf } from "../format/layout.ts"
 import { readValue } from "./readValue.ts"
 import type { AnyCollection } from "./shapes.ts"
 import type { FindOptions, List } from "./Table.ts"

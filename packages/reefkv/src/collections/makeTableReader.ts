@@ -1,9 +1,8 @@
 /** Reads the rows of a collection. */
 import type { FoundNow, KvSnapshot } from "@reefkv/client/facade"
+import { decodeRow, type KeyPart, rowsOf } from "@reefkv/format"
 import { checkOptions } from "../common/options.ts"
-import type { KeyPart } from "../format/key.ts"
-import { decodeRow, rowsOf } from "../format/layout.ts"
-import { hasExpired, rowIn, scanRows } from "../format/rows.ts"
+import { hasExpired, rowIn, scanRows } from "../common/storedRows.ts"
 import type { Collection } from "./Collection.ts"
 import type { IndexFields } from "./indexEntries.ts"
 import { listOf } from "./listOf.ts"

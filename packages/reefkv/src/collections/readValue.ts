@@ -1,7 +1,5 @@
 /** The value of a stored row, for every kind of read. */
-import { unpackKey } from "../format/key.ts"
-import type { Row } from "../format/layout.ts"
-import { decodeValue } from "../format/values.ts"
+import { decodeValue, type Row, unpackKey } from "@reefkv/format"
 import { isUnchecked } from "../schemas/parts.ts"
 import { upgraded } from "../schemas/upgraded.ts"
 import { withDefaults } from "../schemas/withDefaults.ts"

@@ -3,10 +3,8 @@
  * indexed field another value, by a migration or a default. Such rows are stored anew here; until then searches read all rows.
  */
 import type { ByteStore } from "@reefkv/client/facade"
+import { decodeValue, join, rowsOf, unpackKey } from "@reefkv/format"
 import type { Lifetime } from "../common/Background.ts"
-import { unpackKey } from "../format/key.ts"
-import { join, rowsOf } from "../format/layout.ts"
-import { decodeValue } from "../format/values.ts"
 import { encoded } from "../schemas/validated.ts"
 import { outlastLease } from "./fillIndexes.ts"
 import { forEachRow } from "./forEachRow.ts"

@@ -1,7 +1,18 @@
 /** The keys and ranges of keys that a program names, checked and as they are stored. */
+
+import {
+  join,
+  type KeyPart,
+  keyBytesMax,
+  packKey,
+  problemOf,
+  type Range,
+  restOf,
+  rowsOf,
+  tuplesWith,
+  unpackKey
+} from "@reefkv/format"
 import { CollectionError, errorIn, tooLong } from "../common/errors.ts"
-import { type KeyPart, packKey, problemOf, unpackKey } from "../format/key.ts"
-import { join, keyBytesMax, type Range, restOf, rowsOf, tuplesWith } from "../format/layout.ts"
 import type { Collection } from "./Collection.ts"
 import { bytesOfCursor } from "./listOf.ts"
 import type { FindOptions } from "./Table.ts"

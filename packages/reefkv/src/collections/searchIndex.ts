@@ -3,12 +3,10 @@
  * unique index, whose entries end before the key. Ranges and cursors are made of places.
  */
 import type { KvSnapshot } from "@reefkv/client/facade"
+import { indexOf, join, type Range, restOf, rowsOf, shown, tupleLength, tuplesWith } from "@reefkv/format"
 import { errorIn } from "../common/errors.ts"
 import { PageSize } from "../common/PageSize.ts"
-import { shown } from "../common/shown.ts"
-import { tupleLength } from "../format/key.ts"
-import { indexOf, join, type Range, restOf, rowsOf, tuplesWith } from "../format/layout.ts"
-import { rowIn, scanRows } from "../format/rows.ts"
+import { rowIn, scanRows } from "../common/storedRows.ts"
 import { entryOf, entryStart, fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
 import { bytesOfCursor, type Listed } from "./listOf.ts"
 import { readValue } from "./readValue.ts"

@@ -12,12 +12,9 @@
  * of a deleted row behind.
  */
 import type { ByteStore, CommitLimit, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import { decodeValue, encodeValue, type KeyPart, later, shapeKey } from "@reefkv/format"
 import type { Clock } from "../common/Clock.ts"
 import { CollectionError } from "../common/errors.ts"
-import type { KeyPart } from "../format/key.ts"
-import { shapeKey } from "../format/layout.ts"
-import { later } from "../format/timestamps.ts"
-import { decodeValue, encodeValue } from "../format/values.ts"
 import { newerVersion } from "../schemas/upgraded.ts"
 import { fieldsWithDefaults } from "../schemas/withDefaults.ts"
 import type { Collection } from "./Collection.ts"

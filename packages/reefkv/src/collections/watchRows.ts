@@ -1,9 +1,8 @@
 /** Changes of the rows of a collection. */
 import { checkSignal, endedBy } from "@reefkv/client"
 import type { ByteStore } from "@reefkv/client/facade"
+import { decodeRow, join, type KeyPart, packKey, rowsOf, tuplesWith, unpackKey } from "@reefkv/format"
 import { checkOptions } from "../common/options.ts"
-import { type KeyPart, packKey, unpackKey } from "../format/key.ts"
-import { decodeRow, join, rowsOf, tuplesWith } from "../format/layout.ts"
 import type { Collection } from "./Collection.ts"
 import type { IndexFields } from "./indexEntries.ts"
 import { readValue } from "./readValue.ts"

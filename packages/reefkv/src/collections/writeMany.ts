@@ -1,9 +1,8 @@
 /** Writes many rows in one transaction, with few requests. */
 import type { KvTransaction } from "@reefkv/client/facade"
+import { decodeValue, join, rowsOf } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
 import { PageSize } from "../common/PageSize.ts"
-import { join, rowsOf } from "../format/layout.ts"
-import { decodeValue } from "../format/values.ts"
 import { entryOf } from "./indexEntries.ts"
 import type { RowStore, Target } from "./writeRow.ts"
 

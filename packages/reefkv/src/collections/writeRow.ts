@@ -1,9 +1,19 @@
 /** Writes a row with everything that belongs to it: its index entries and its expiry. */
-import { CollectionError, describeKey, tooLong } from "../common/errors.ts"
-import { unpackKey } from "../format/key.ts"
-import { decodeRow, encodeRow, expiryKey, join, keyBytesMax, type Row, rowsOf } from "../format/layout.ts"
-import { hasExpired } from "../format/rows.ts"
-import { decodeValue } from "../format/values.ts"
+
+import {
+  decodeRow,
+  decodeValue,
+  describeKey,
+  encodeRow,
+  expiryKey,
+  join,
+  keyBytesMax,
+  type Row,
+  rowsOf,
+  unpackKey
+} from "@reefkv/format"
+import { CollectionError, tooLong } from "../common/errors.ts"
+import { hasExpired } from "../common/storedRows.ts"
 import { checkSize } from "../schemas/validated.ts"
 import { entryOf, fieldsOf, type Index } from "./indexEntries.ts"
 

@@ -1,4 +1,4 @@
-/** The time of this process, for leases and waiting. Times that are stored are those of the cluster (format/timestamps.ts). */
+/** The time of this process, for leases and waiting. Times that are stored are those of the cluster (`timestamps.ts` of @reefkv/format). */
 import { realTimers } from "@reefkv/client/parts"
 
 export interface Clock {

@@ -1,7 +1,8 @@
 /** Times in words: `"30s"`, `"5m"`. */
+
+import { shown } from "@reefkv/format"
 import { terminalLine } from "@reefkv/wire"
 import { KvError } from "./errors.ts"
-import { shown } from "./shown.ts"
 
 const unitMs = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 

@@ -3,10 +3,9 @@
  * arguments do not fit a collection.
  */
 import { KvError as ClientError } from "@reefkv/client"
+import { describeKey, type KeyPart } from "@reefkv/format"
 import { terminalLine } from "@reefkv/wire"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
-import type { KeyPart } from "../format/key.ts"
-import { shown } from "./shown.ts"
 
 /** Only after `undetermined` a write may have happened. */
 export type KvErrorReason =
@@ -90,12 +89,6 @@ export class CollectionError extends Error {
 /** `where` names the collection or the call. Both can have text of the program. */
 export const errorIn = (where: string, problem: string, reason: KvErrorReason = "invalid-argument"): KvError =>
   new KvError({ reason, message: terminalLine(`${where}: ${problem}`) })
-
-const partsShownMax = 32
-
-/** `[1, "EUR"]`, for messages. */
-export const describeKey = (key: ReadonlyArray<unknown>): string =>
-  `[${Array.from(key.slice(0, partsShownMax), shown).join(", ")}]`
 
 export const tooLong = (what: string, bytes: number, most: number): string =>
   `${what} takes ${bytes} bytes, and the limit is ${most}`

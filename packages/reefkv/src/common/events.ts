@@ -1,7 +1,8 @@
 /** What happens without a call that could report it. */
+
+import { textOf } from "@reefkv/format"
 import { terminalLine } from "@reefkv/wire"
 import type { CollectionError, KvError } from "./errors.ts"
-import { textOf } from "./shown.ts"
 
 export type DatabaseEvent =
   /** An index that was added to a collection is whole: searches use it from now on. */

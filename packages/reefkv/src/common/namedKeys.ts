@@ -1,8 +1,8 @@
 /** Errors about a stored key name it as the program does: `users[1]`, not its bytes. */
 import { KvError } from "@reefkv/client"
 import type { ByteStore } from "@reefkv/client/facade"
+import { describeStored } from "@reefkv/format"
 import { printable, terminalLine } from "@reefkv/wire"
-import { describeStored } from "../format/layout.ts"
 
 /** The store, whose transactions reject with such errors. */
 export const withNamedKeys = (store: ByteStore): ByteStore => ({

@@ -1,6 +1,7 @@
 /** Checks of options for programs without types, which get no error from the compiler for a misspelt one. */
+
+import { shown } from "@reefkv/format"
 import { errorIn } from "./errors.ts"
-import { shown } from "./shown.ts"
 
 /** `where` begins the message. */
 export const checkOptions = (where: string, options: unknown, known: ReadonlyArray<string>): void => {

@@ -1,7 +1,6 @@
 /** Keys that belong to no collection, so their parts can have any type. */
 
-import { type KeyPart, problemOf } from "../format/key.ts"
-import { counterKey, keyBytesMax, lockKey } from "../format/layout.ts"
+import { counterKey, type KeyPart, keyBytesMax, lockKey, problemOf } from "@reefkv/format"
 import { CollectionError, tooLong } from "./errors.ts"
 
 /** Checks the key and returns its stored form. `kind` says what it is the key of. */

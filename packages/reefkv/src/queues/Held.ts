@@ -4,10 +4,11 @@
  * A function that computes without a pause for longer than the lease may lose its message to another process. Its success counts
  * all the same, wherever the message is by then. Otherwise the processes would take it from each other until it is a dead letter.
  */
+
+import { msOf } from "@reefkv/format"
 import type { Clock } from "../common/Clock.ts"
 import { errorIn } from "../common/errors.ts"
 import { Renewals } from "../common/Renewals.ts"
-import { msOf } from "../format/timestamps.ts"
 import type { Message, MessageKey, Messages, MessageTable, QueueTransaction } from "./queue.ts"
 
 export const retryMsMax = 3_600_000

@@ -8,16 +8,14 @@
  *
  * `due` is a time in milliseconds, `sent` the timestamp of the transaction that has sent the message. consume.ts takes them.
  */
+
+import { copyOf, decodeValue, msOf, noLimits, shown, textOf, valueLimits } from "@reefkv/format"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { type Collection, collection, unchecked } from "../collections/Collection.ts"
 import type { Table } from "../collections/Table.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { CollectionError, errorIn, KvError } from "../common/errors.ts"
 import { checkOptions } from "../common/options.ts"
-import { shown, textOf } from "../common/shown.ts"
-import { noLimits, valueLimits } from "../format/Copier.ts"
-import { msOf } from "../format/timestamps.ts"
-import { copyOf, decodeValue } from "../format/values.ts"
 import { type Migration, upgraded } from "../schemas/upgraded.ts"
 import { encoded, validated } from "../schemas/validated.ts"
 

@@ -6,9 +6,9 @@
  * A schema can also compute one field from others, and such a field must follow them. It is distinguished from a transformed one by running
  * the schema on the stored value: a computed field stays as it is.
  */
+
+import { copyOf, encodeExactly, shownPath } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
-import { shownPath } from "../common/shown.ts"
-import { copyOf, encodeExactly } from "../format/values.ts"
 import { mayTransform, type Schema } from "./parts.ts"
 import { pathOf, validated } from "./validated.ts"
 import { type Fields, isFields, tried } from "./withDefaults.ts"

@@ -1,6 +1,7 @@
 /** Makes of a stored value what the definition of today promises: first its migrations, then the defaults of its schema. */
+
+import { textOf } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
-import { textOf } from "../common/shown.ts"
 import type { Schema } from "./parts.ts"
 import { withDefaults } from "./withDefaults.ts"
 

@@ -1,9 +1,8 @@
 /** Checks a value of a program with the schema of its collection or queue, and encodes it. */
+
+import { Copier, encodeExactly, type Limits, shownPath, textOf, Unstorable, valueLimits } from "@reefkv/format"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { CollectionError, type CollectionErrorDetails, tooLong } from "../common/errors.ts"
-import { shownPath, textOf } from "../common/shown.ts"
-import { Copier, type Limits, Unstorable, valueLimits } from "../format/Copier.ts"
-import { encodeExactly } from "../format/values.ts"
 
 /** The error has all of them in `issues`. */
 const issuesShownMax = 10

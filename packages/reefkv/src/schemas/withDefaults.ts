@@ -2,9 +2,9 @@
  * Gives a stored value the defaults that its schema has gained since. Only absent fields are taken from the schema: the others are
  * its output already, and a transform must not change them again.
  */
+
+import { copyOf, kindOf } from "@reefkv/format"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
-import { kindOf } from "../format/Copier.ts"
-import { copyOf } from "../format/values.ts"
 import { type Schema, structureOf } from "./parts.ts"
 
 export type Fields = Record<string, unknown>

@@ -5,11 +5,12 @@
  */
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { Clock, Effect, Result, Schema, type Scope } from "effect"
-import type { Refusal } from "../contract/dashboard.ts"
 import type { ProcessEvents } from "../events/ProcessEvent.ts"
-import type { HttpHandler, HttpResponse } from "../port/HttpServer.ts"
+import type { HttpHandler } from "../port/HttpServer.ts"
 import { HttpRefusal, idParam, jsonBody, type Route, refuse, routesHandler } from "../port/Routes.ts"
 import { ActionBody, carryOut } from "./actions.ts"
+import { collectionRoutes } from "./collectionRoutes.ts"
+import { compact, refusal } from "./compact.ts"
 import { type DashboardFiles, makeFileHandler } from "./DashboardFiles.ts"
 import { foreignRequest } from "./guard.ts"
 import { HeatMap } from "./Heat.ts"
@@ -49,15 +50,6 @@ const KeyBody = Schema.Union([
   })
 ])
 
-const refusal = (error: string, status: number): HttpResponse => compact({ error } satisfies Refusal, status)
-
-const compact = (value: unknown, status = 200): HttpResponse => ({
-  status,
-  contentType: "application/json; charset=utf-8",
-  body: JSON.stringify(value),
-  headers: { "cache-control": "no-store" }
-})
-
 export const isDashboardPath = (path: string): boolean => path === "/dashboard" || path.startsWith("/dashboard/")
 
 export const makeDashboard = Effect.fnUntraced(function* (options: {
@@ -78,6 +70,8 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
 
   const { connectKeys } = dashboard
   const keys = connectKeys && (yield* makeKeyAccess(scheduler, options.endpoint, connectKeys))
+
+  const noClient = refuse(501, "this scheduler was started without a client for keys")
 
   const body = <S extends Schema.ConstraintDecoder<unknown, never>>(schema: S, value: unknown) => {
     const decoded = Schema.decodeUnknownResult(schema)(value)
@@ -116,9 +110,9 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
       handler: (request) =>
         Effect.gen(function* () {
           const asked = yield* body(KeyBody, yield* jsonBody(request))
-          if (keys === undefined) return yield* refuse(501, "this scheduler was started without a client for keys")
+          if (keys === undefined) return yield* noClient
           return compact(
-            yield* Effect.mapError(keys(asked), (error) =>
+            yield* Effect.mapError(keys.run(asked), (error) =>
               error instanceof HttpRefusal ? error : new HttpRefusal(502, error.message)
             )
           )
@@ -135,7 +129,7 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
         })
     }
   ]
-  const api = routesHandler(routes, refusal)
+  const api = routesHandler([...routes, ...collectionRoutes(keys?.collections ?? noClient)], refusal)
   const files = makeFileHandler(dashboard.files)
   return (request) => {
     const foreign = foreignRequest(request, hostNames())

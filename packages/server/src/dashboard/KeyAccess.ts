@@ -8,6 +8,7 @@ import { type ApiVersion, keyText, makeKeyCodec, parseKeyText, textOf } from "@r
 import { Clock, Effect, Exit, Schema, Scope, Semaphore } from "effect"
 import type { KeyReply, KeyRequest } from "../contract/dashboard.ts"
 import { HttpRefusal, refuse } from "../port/Routes.ts"
+import type { Collections } from "./collectionRoutes.ts"
 import { storeJson } from "./storeJson.ts"
 
 interface Failed {
@@ -24,6 +25,7 @@ export interface KeyClient {
 }
 export interface ConnectedKeys {
   readonly raw: KeyClient
+  readonly collections?: Collections
   /** Commits what `use` has written. */
   readonly transaction: <A>(
     use: (keys: KeyClient) => Effect.Effect<A, Failed>
@@ -153,7 +155,12 @@ export const makeKeyAccess = Effect.fnUntraced(function* (
       ...(startTs === undefined ? {} : { startTs: String(startTs) })
     }
   })
-  return run
+  const collections = Effect.flatMap(oneAtATime.withPermit(connection), ({ keys }) =>
+    keys.collections === undefined
+      ? refuse(501, "this scheduler's client reads no collections")
+      : Effect.succeed(keys.collections)
+  )
+  return { run, collections }
 })
 
 const whatHappened = (op: KeyRequest["op"], storeId: number, entries: number, startTs: bigint | undefined): string => {

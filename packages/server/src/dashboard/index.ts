@@ -1,4 +1,6 @@
+export type * from "../contract/collections.ts"
 export * from "../contract/dashboard.ts"
+export type { Collections } from "./collectionRoutes.ts"
 export type { DashboardOptions } from "./Dashboard.ts"
 export type { DashboardFile, DashboardFiles } from "./DashboardFiles.ts"
 export type { ConnectedKeys, ConnectKeys, KeyClient } from "./KeyAccess.ts"

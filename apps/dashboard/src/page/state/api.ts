@@ -1,5 +1,15 @@
 /** Requests to the server that sent the page. A refusal becomes an Error with the server's sentence. */
-import type { Action, Heat, KeyReply, KeyRequest, Refusal, RegionDetail } from "@reefkv/server/dashboard"
+import type {
+  Action,
+  CollectionRow,
+  Heat,
+  KeyReply,
+  KeyRequest,
+  Refusal,
+  RegionDetail,
+  RowsPage,
+  RowsRequest
+} from "@reefkv/server/dashboard"
 
 const request = async <A>(path: string, body?: unknown): Promise<A> => {
   const init =
@@ -16,6 +26,13 @@ export const api = {
   region: (id: number) => request<RegionDetail>(`region/${id}`),
   heat: (of: "reads" | "writes", minutes: number) => request<Heat>(`heat?of=${of}&minutes=${minutes}`),
   keys: (body: KeyRequest) => request<KeyReply>("keys", body),
+  collections: () => request<ReadonlyArray<CollectionRow>>("collections"),
+  rows: ({ after, collection, prefix, reverse }: RowsRequest) => {
+    const query = new URLSearchParams([["collection", collection], ...prefix.map((part) => ["key", part])])
+    if (after !== undefined) query.set("after", after)
+    if (reverse) query.set("reverse", "")
+    return request<RowsPage>(`rows?${query}`)
+  },
   act: (body: Action) => request<{ readonly text: string }>("actions", body)
 }
 

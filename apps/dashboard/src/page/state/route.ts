@@ -1,7 +1,7 @@
 /** What is open, kept in the address, so that it can be sent to a colleague: `#map/region/12`, `#traffic`. */
 import { useSyncExternalStore } from "react"
 
-export const views = ["map", "traffic", "stores", "scheduling", "keys"] as const
+export const views = ["map", "traffic", "stores", "scheduling", "keys", "collections"] as const
 export type ViewName = (typeof views)[number]
 
 export interface Route {

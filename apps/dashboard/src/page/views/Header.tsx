@@ -5,7 +5,8 @@ const titles: { readonly [view in ViewName]: string } = {
   traffic: "Traffic",
   stores: "Stores",
   scheduling: "Scheduling",
-  keys: "Keys"
+  keys: "Keys",
+  collections: "Collections"
 }
 
 export const Header = (props: { readonly view: ViewName; readonly held: boolean; readonly onHold: () => void }) => (

@@ -1,8 +1,7 @@
 /** Reads rows, without those that have expired. */
 import type { KvSnapshot } from "@reefkv/client/facade"
-import type { PageSize } from "../common/PageSize.ts"
-import { decodeRow, type Range, type Row, restOf } from "./layout.ts"
-import { msOf } from "./timestamps.ts"
+import { decodeRow, msOf, type Range, type Row, restOf } from "@reefkv/format"
+import type { PageSize } from "./PageSize.ts"
 
 /** A row expires at the timestamp of its reader. So a snapshot does not change with the time, and no clock of a machine counts. */
 export const hasExpired = async ({ expiresMs }: Row, reader: Pick<KvSnapshot, "timestamp">): Promise<boolean> =>

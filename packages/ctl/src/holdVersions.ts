@@ -5,8 +5,9 @@
 import { makeGrpcChannel } from "@reefkv/grpc"
 import { type Method, pdpb, services } from "@reefkv/wire"
 import { Effect, Schedule } from "effect"
-import { CtlError } from "../CtlError.ts"
-import { root } from "../root.ts"
+import { cannotGoOn, type Hold } from "./backup/Site.ts"
+import { CtlError } from "./CtlError.ts"
+import { root } from "./root.ts"
 
 const ttlSeconds = 3_600n
 const renewEvery = "5 minutes"
@@ -37,21 +38,12 @@ export const findLeader = Effect.gen(function* () {
   return { address: plain(leader?.clientUrls[0] ?? first), clusterId: header?.clusterId ?? 0n }
 })
 
-export interface Hold {
-  /** Identifies the cluster. */
-  readonly clusterId: bigint
-  /** The stores still have all versions since `since`. */
-  readonly hasAllSince: boolean
-  /**
-   * Lets the stores delete the versions again; those after `timestamp` only after `keepSeconds`, or when the next backup with that
-   * one as its `since` is complete.
-   */
-  readonly release: (keepSeconds: number) => Effect.Effect<void>
-}
-
 /** `since`: the timestamp of the backup before, if there is one. */
-export const holdVersions = Effect.fnUntraced(function* (timestamp: bigint, since: bigint | undefined) {
-  const { address, clusterId } = yield* findLeader
+export const holdVersions = Effect.fnUntraced(function* (
+  { address, clusterId }: Effect.Success<typeof findLeader>,
+  timestamp: bigint,
+  since: bigint | undefined
+) {
   const update = Effect.fnUntraced(function* (ttl: bigint, safePoint = timestamp, of = timestamp) {
     const header = pdpb.RequestHeader.create({ clusterId })
     const serviceId = new TextEncoder().encode(`reefkv-backup-${of}`)
@@ -63,16 +55,13 @@ export const holdVersions = Effect.fnUntraced(function* (timestamp: bigint, sinc
   const hasAllSince = since !== undefined && (yield* update(ttlSeconds, since)) <= since
   const first = hasAllSince ? since : timestamp
   if (!hasAllSince && (yield* update(ttlSeconds)) > timestamp) {
-    return yield* new CtlError({
-      message:
-        "the stores have deleted old versions since this backup began, so it cannot go on. Begin a new one in an empty folder"
-    })
+    return yield* new CtlError({ message: cannotGoOn })
   }
   yield* Effect.forkScoped(Effect.repeat(Effect.ignore(update(ttlSeconds, first)), Schedule.spaced(renewEvery)))
   const release: Hold["release"] = Effect.fnUntraced(function* (keepSeconds) {
     yield* Effect.ignore(update(BigInt(keepSeconds)))
     if (since !== undefined) yield* Effect.ignore(update(0n, since, since))
   })
-  const hold: Hold = { clusterId, hasAllSince, release }
+  const hold: Hold = { hasAllSince, release }
   return hold
 })

@@ -3,10 +3,10 @@
 import { EMPTY } from "@reefkv/wire"
 import { Console, Effect } from "effect"
 import { Flag } from "effect/cli"
-import { CtlError } from "../CtlError.ts"
-import { usualKind } from "../usualKind.ts"
-import type { ClusterData, KindData } from "./clusterData.ts"
-import type { Kind } from "./Manifest.ts"
+import type { ClusterData, KindData } from "./backup/clusterData.ts"
+import type { Kind } from "./backup/Manifest.ts"
+import { CtlError } from "./CtlError.ts"
+import { usualKind } from "./usualKind.ts"
 
 export const kindFlags = {
   raw: Flag.Boolean("raw").pipe(

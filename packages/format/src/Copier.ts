@@ -3,7 +3,7 @@
  * overflow the stack at a cycle. So it gets a copy that has only kinds which it keeps, and everything else is refused with its path.
  */
 import * as cbor from "cbor-x/decode"
-import { shownPath } from "../common/shown.ts"
+import { shownPath } from "./shown.ts"
 
 export interface Limits {
   /** How many objects, arrays, maps, sets and errors can be inside each other. */

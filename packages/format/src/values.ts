@@ -6,10 +6,11 @@
  *    ArrayBuffer   tag 55799 (which has no meaning of its own) on a byte string
  *    Error         tag 27 on [name, message, { stack, cause, … }, its enumerable properties]
  */
+
+import { KvError } from "@reefkv/client"
 import { isBytes } from "@reefkv/wire"
 import * as cbor from "cbor-x/decode"
 import { Encoder } from "cbor-x/encode"
-import { KvError } from "../common/errors.ts"
 import { Copier, type Limits, noLimits, tags } from "./Copier.ts"
 
 // Records are an extension that only this library reads. A copy of bytes does not keep the whole received message alive.

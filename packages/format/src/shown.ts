@@ -36,3 +36,9 @@ export const shownPath = (path: ReadonlyArray<unknown>): string => {
   const parts = path.length > pathPartsMax ? [...path.slice(0, half), "…", ...path.slice(-half)] : path
   return parts.map((part) => (typeof part === "string" && part.length <= lengthMax ? part : shown(part))).join(".")
 }
+
+const partsShownMax = 32
+
+/** `[1, "EUR"]`, for messages. */
+export const describeKey = (key: ReadonlyArray<unknown>): string =>
+  `[${Array.from(key.slice(0, partsShownMax), shown).join(", ")}]`

@@ -11,8 +11,9 @@
  *    ("", 2, time, name, ...key)       → (...key)               the row may expire at this time
  *    ("", 3, name)                     → { token, until }       the lock of the process that fills indexes
  */
-import { describeKey } from "../common/errors.ts"
+
 import { type KeyPart, packKey, unpackKey } from "./key.ts"
+import { describeKey } from "./shown.ts"
 
 const rows = 0n
 const indexes = 1n
@@ -58,6 +59,9 @@ export const rowsOf = (collection: string): Uint8Array => packKey([collection, r
 export const indexOf = (collection: string, name: string): Uint8Array => packKey([collection, indexes, name])
 
 export const shapeKey = (collection: string): Uint8Array => packKey([collection, shape])
+
+/** What the keys of all counters begin with. */
+export const allCounters = (): Uint8Array => packKey([common, counters])
 
 export const counterKey = (key: ReadonlyArray<KeyPart>): Uint8Array => packKey([common, counters, ...key])
 export const lockKey = (key: ReadonlyArray<KeyPart>): Uint8Array => packKey([common, locks, ...key])

@@ -1,0 +1,37 @@
+/** What a backup is made of or restored into: a cluster, or an embedded store. */
+import type { KvError } from "@reefkv/client"
+import type { KeyRange } from "@reefkv/wire"
+import type { Effect, Scope } from "effect"
+import type { CtlError } from "../CtlError.ts"
+import type { ClusterData } from "./clusterData.ts"
+
+export interface Hold {
+  /** The stores still have all versions since `since`. */
+  readonly hasAllSince: boolean
+  /**
+   * Lets the stores delete the versions again; those after `timestamp` only after `keepSeconds`, or when the next backup with that
+   * one as its `since` is complete.
+   */
+  readonly release: (keepSeconds: number) => Effect.Effect<void>
+}
+
+export interface ShownProgress {
+  show(done: number, total: number, note: string): void
+  end(): void
+}
+
+export interface Site {
+  readonly noun: "cluster" | "database"
+  readonly data: ClusterData
+  readonly clusterId: bigint
+  /** In the form of region bounds, with an estimate of the keys. */
+  readonly regions: Effect.Effect<
+    ReadonlyArray<{ readonly bounds: KeyRange; readonly keys: number }>,
+    CtlError | KvError
+  >
+  /** Keeps the versions that a backup reads. `since`: the timestamp of the backup before, if there is one. */
+  readonly hold: (timestamp: bigint, since: bigint | undefined) => Effect.Effect<Hold, CtlError | KvError, Scope.Scope>
+}
+
+export const cannotGoOn =
+  "the stores have deleted old versions since this backup began, so it cannot go on. Begin a new one in an empty folder"

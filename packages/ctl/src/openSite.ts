@@ -1,0 +1,73 @@
+/** The data that the flags name: that of the cluster at `--pd`, or of the directory `--data`. */
+import { makeNetworkClient, type RawClientService } from "@reefkv/client"
+import { Effect, Option } from "effect"
+import { dataOf, type KeyForm } from "./backup/clusterData.ts"
+import { embeddedSite } from "./backup/embeddedSite.ts"
+import { patiently } from "./backup/patiently.ts"
+import type { Site } from "./backup/Site.ts"
+import { openDirectory } from "./directory.ts"
+import { findLeader, holdVersions } from "./holdVersions.ts"
+import { pdApi, root } from "./root.ts"
+import { keyForm } from "./txnKeys.ts"
+
+/** Stores of TiKV without a status port do not tell their version. Only V1TTL and V2 answer this request. */
+const answersTtl = (raw: RawClientService) =>
+  patiently(raw.getKeyTtl("x")).pipe(
+    Effect.as(true),
+    Effect.catchIf(
+      ({ reason }) => reason !== "unavailable" && reason !== "deadline",
+      () => Effect.succeed(false)
+    )
+  )
+
+const clusterData = Effect.gen(function* () {
+  const { pd: endpoints } = yield* root
+  const told = yield* keyForm
+  const { keyspace } = told
+  // One client refuses to use both kinds with V1.
+  const connect = makeNetworkClient(
+    keyspace === undefined ? { endpoints, apiVersion: "V1" } : { endpoints, apiVersion: "V2", keyspace: keyspace.name }
+  )
+  const { raw } = yield* connect
+  const { txn } = yield* connect
+  const isV1Ttl = told.apiVersion === "V1" && (yield* answersTtl(raw))
+  const form: KeyForm = { apiVersion: isV1Ttl ? "V1TTL" : told.apiVersion, keyspace }
+  return yield* dataOf(form, { raw, txn })
+})
+
+const clusterSite = Effect.gen(function* () {
+  const data = yield* clusterData
+  const api = yield* pdApi
+  const leader = yield* findLeader
+  const site: Site = {
+    noun: "cluster",
+    data,
+    clusterId: leader.clusterId,
+    regions: Effect.map(api.regions, (regions) =>
+      regions.map(({ approximate_keys = 0, end_key, start_key }) => ({
+        bounds: { start: Buffer.from(start_key, "hex"), end: Buffer.from(end_key, "hex") },
+        keys: approximate_keys
+      }))
+    ),
+    hold: (timestamp, since) => holdVersions(leader, timestamp, since)
+  }
+  return site
+})
+
+interface Options {
+  /** The command fills a directory, so it may be a new one. */
+  readonly mayCreate?: boolean
+}
+
+const directorySite = (path: string, options: Options) =>
+  Effect.flatMap(openDirectory(path, options), (clients) => embeddedSite(clients, clients.embedded))
+
+export const openSite = Effect.fnUntraced(function* (options: Options = {}) {
+  const { data } = yield* root
+  return Option.isSome(data) ? yield* directorySite(data.value, options) : yield* clusterSite
+})
+
+export const openData = Effect.fnUntraced(function* (options: Options = {}) {
+  const { data } = yield* root
+  return Option.isSome(data) ? (yield* directorySite(data.value, options)).data : yield* clusterData
+})

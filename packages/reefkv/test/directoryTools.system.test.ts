@@ -1,0 +1,91 @@
+/** `ctl` and `dashboard` on the directory of a program that is running. */
+import { afterAll, beforeAll, expect, test } from "bun:test"
+import { existsSync, mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { spawnProcess } from "@reefkv/process/testing"
+import { collection, connect, open, unchecked } from "../src/index.ts"
+
+const root = mkdtempSync(join(tmpdir(), "reefkv-tools-"))
+const directory = join(root, "app.db")
+const orders = collection("orders", { key: [String, Number], value: unchecked(), index: ["state"] })
+const db = await open(directory)
+beforeAll(async () => {
+  await db.in(orders).put(["ada", 1], { state: "paid\u001b[2J", at: new Date(0), cents: 5n })
+  await db.in(orders).putMany(Array.from({ length: 60 }, (_, i) => [["bob", i], { state: "new" }]))
+  await db.add(["visits"], 7n)
+  await db.raw.transaction((txn) => txn.put("\u0002of another program", "x"))
+})
+afterAll(async () => {
+  await db.close()
+  rmSync(root, { recursive: true })
+})
+
+const start = (...args) => spawnProcess({ name: "reefkv", main: join(import.meta.dir, "../src/cli/reefkv.ts"), args })
+const ctl = async (...args) => {
+  const { code, lines } = await start("ctl", ...args).awaitEnd()
+  return `${code} ${lines.join("\n")}`
+}
+const inDirectory = (...args) => ctl("--data", directory, ...args)
+
+test("ctl shows collections and rows", async () => {
+  expect((await inDirectory("collections")).split("\n").slice(1)).toEqual([
+    "orders        61  string, number  state",
+    "(counters)     1"
+  ])
+  expect(await inDirectory("rows", "orders", "ada")).toBe(
+    "0 ['ada', 1]\t{ state: 'paid\\x1B[2J', at: 1970-01-01T00:00:00.000Z, cents: 5n }"
+  )
+  expect(await inDirectory("--json", "rows", "(counters)")).toBe('0 {"key":["visits"],"value":"7"}')
+})
+
+test("ctl names what is wrong, and creates no directory", async () => {
+  expect(await inDirectory("rows", "order")).toBe(
+    '1 error: there is no collection "order"; there are orders, (counters)'
+  )
+  expect(await inDirectory("rows", "orders", "ada", "one")).toMatch(
+    /^\d error: .*\[string, number\].*part 2 cannot be "one"/
+  )
+  expect(await inDirectory("status")).toMatch(/^2 error: this command is for a cluster/)
+  expect(await ctl("--data", join(root, "typo"), "scan")).toMatch(
+    /^1 error: .*not the directory of an embedded database/
+  )
+  expect(existsSync(join(root, "typo"))).toBe(false)
+})
+
+test("a backup by ctl is restored into a directory and into a cluster, whose dashboard shows it", async () => {
+  const [folder, copy] = [join(root, "backup"), join(root, "copy.db")]
+  expect(await inDirectory("backup", folder)).toStartWith("0 ")
+  expect(await ctl("--data", copy, "restore", folder)).toContain("restored, read again and found equal")
+  await using restored = await open(copy)
+  expect((await restored.in(orders).by("state", "new").toArray()).length).toBe(60)
+
+  const cluster = start("start", "--port", "0", "--stores", "1")
+  const [, pd] = await cluster.waitForLine(/connect\("(.*?)"/)
+  expect(await ctl("--pd", pd, "restore", folder)).toContain("restored, read again and found equal")
+  await using client = await connect(pd)
+  expect(await client.total(["visits"])).toBe(7n)
+  await expect(client.backup(folder)).rejects.toThrow("reefkv ctl backup")
+  expect(await (await fetch(`http://${pd}/dashboard/api/collections`)).json()).toMatchObject([
+    { rows: 61 },
+    { rows: 1 }
+  ])
+  await cluster.stop()
+})
+
+test("the dashboard of a directory has the rows in pages, for its own origin only", async () => {
+  const dashboard = start("dashboard", directory)
+  const [url] = await dashboard.waitForLine(/http:\S+/)
+  const get = (path, headers = {}) => fetch(new URL(path, url), { headers })
+  const first = await (await get("api/rows?collection=orders")).json()
+  expect([first.columns, first.rows.length, first.rows[1]]).toEqual([
+    ["state", "at", "cents"],
+    50,
+    { key: "'bob', 0", cells: ["'new'", "", ""] }
+  ])
+  const second = await (await get(`api/rows?collection=orders&after=${first.next}`)).json()
+  expect([second.rows.length, second.next]).toEqual([11, undefined])
+  expect((await get("api/rows?collection=orders&after=00")).status).toBe(400)
+  expect((await get("api/collections", { origin: "http://other.test" })).status).toBe(403)
+  expect((await dashboard.stop()).code).toBe(0)
+})
