@@ -2,6 +2,7 @@
 import {
   completeSchedulerConfig,
   defaultSchedulerConfig as d,
+  gcModes,
   type SchedulerConfig,
   schedulerNames,
   withinReserveLimits
@@ -155,6 +156,19 @@ export const schedulerKeys = {
     idReserveStep: integer(d.idReserveStep, "The number of ids that are reserved with one write."),
     schedulers: list(d.schedulers, `The active schedulers, of: ${schedulerNames.join(", ")}.`),
     evictLeaderStores: storeIds(d.evictLeaderStores, "Stores from which all leaders are moved away."),
+    gcLifeTimeMs: durationMs(
+      d.gcLifeTimeMs,
+      "Old versions of transactional data are kept for this long, and for as long after each read of them."
+    ),
+    gcHoldMaxMs: durationMs(
+      d.gcHoldMaxMs,
+      "Transactions, snapshots and watches keep old versions at most this much longer. Then they fail."
+    ),
+    gcMode: choice(
+      gcModes,
+      d.gcMode,
+      "Whether the cluster deletes old versions by itself. default: unless an earlier release has founded it and gc-life-time is not set. A program that moves the safe point, such as TiDB, stays in charge."
+    ),
     haltScheduling: flag(
       d.haltScheduling,
       "Stops all checkers and schedulers; operators that are added by hand still run."

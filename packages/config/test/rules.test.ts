@@ -44,7 +44,8 @@ describe.each([
       for (const value of around(key, usual)) {
         const config = configOf({ [key]: value })
         expect([key, config[key as never] as unknown, validate(config as never)]).toEqual([key, value, []])
-        const plain = { ...defaults, [key]: value }
+        // A life time that is set applies also to a cluster of an earlier release.
+        const plain = { ...defaults, [key]: value, ...(key === "gcLifeTimeMs" && { gcMode: "on" }) }
         if (validate(plain as never).length === 0) expect(config).toEqual(plain)
       }
     }

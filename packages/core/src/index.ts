@@ -3,7 +3,12 @@ export { Histogram } from "./raftstore/contract/Histogram.ts"
 export type { RecoveryAnswer, RecoveryRequest } from "./raftstore/contract/Recovery.ts"
 export type { RegionError } from "./raftstore/contract/RegionError.ts"
 export { toErrorpb } from "./raftstore/contract/RegionErrorCodec.ts"
-export { notifyOfChange, type RegionChange, type RegionObserver } from "./raftstore/contract/RegionObserver.ts"
+export {
+  notifyOfChange,
+  type RegionChange,
+  type RegionObserver,
+  type SafePoint
+} from "./raftstore/contract/RegionObserver.ts"
 export {
   type AdminDone,
   type AdminRequest,

@@ -10,8 +10,8 @@ import { makeView } from "./cluster/ClusterView.ts"
 import { isOffline, isTombstone, livenessOf, noDamage } from "./cluster/StoreInfo.ts"
 import { completeSchedulerConfig } from "./completeSchedulerConfig.ts"
 import { type Coordinator, makeCoordinator } from "./coordinator.ts"
-import { type EtcdService, makeEtcd } from "./etcd/EtcdService.ts"
-import { makeKeyspaces } from "./keyspaces/Keyspaces.ts"
+import { makeEtcd } from "./etcd/EtcdService.ts"
+import { makeGcMethods } from "./gc/gcMethods.ts"
 import { makeResourceGroups } from "./keyspaces/ResourceGroups.ts"
 import { OperatorController } from "./operators/OperatorController.ts"
 import { type CommandLog, makeCommandLog, peekRecords } from "./persist.ts"
@@ -20,21 +20,17 @@ import { type SchedulerConfig, schedulerNames, validateSchedulerConfig } from ".
 import { type SchedulerError, schedulerError } from "./SchedulerError.ts"
 import { SchedulerEvents } from "./SchedulerEvent.ts"
 import { type MemberInfo, SchedulerService, type SchedulerServiceShape } from "./SchedulerService.ts"
-import { makeGcState } from "./service/GcState.ts"
 import { makeHeardTimes, silentBefore } from "./service/HeardTimes.ts"
 import { makeIdAllocator } from "./service/IdAllocator.ts"
 import { checkIdentity, identify, takeOver } from "./service/identity.ts"
 import { loadConfig, parseOverrides } from "./service/loadConfig.ts"
 import { batchScan, query, scan, toRegionStatus, toWireRegion } from "./service/lookups.ts"
 import { loadMergeGate } from "./service/MergeGate.ts"
-import { makeOldestStart } from "./service/oldestStart.ts"
 import { type Parts, whyNotBootstrapped } from "./service/Parts.ts"
 import { makeRecords } from "./service/Records.ts"
 import { makeRegionReports } from "./service/regionReports.ts"
 import { makeRequests } from "./service/requests.ts"
-import { makeResolvedReports } from "./service/resolvedReports.ts"
 import { StepStreams } from "./service/StepStreams.ts"
-import { isSavedSafePoint, makeSavedSafePoint } from "./service/savedSafePoint.ts"
 import { makeStoreAdmin } from "./service/storeAdmin.ts"
 import { setStoreLabels } from "./service/storeLabels.ts"
 import { makeTso } from "./service/Tso.ts"
@@ -121,12 +117,6 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     nextDouble: () => random.nextDoubleUnsafe(),
     fork: (timer) => void runTimer(timer)
   })
-  const gc = makeGcState(log, tso, persisted, makeOldestStart(ownEtcd), makeSavedSafePoint(ownEtcd))
-  yield* gc.repairSaved
-  const etcd: EtcdService = {
-    ...ownEtcd,
-    put: (request) => (isSavedSafePoint(request) ? gc.putSaved(request) : ownEtcd.put(request))
-  }
   const records = makeRecords(log)
   const streams = new StepStreams((storeId) => operators.onListening(storeId))
   yield* Effect.addFinalizer(() => Effect.sync(() => streams.end()))
@@ -164,7 +154,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   }
   const heardTimes = makeHeardTimes({ ...parts, written: persisted.heard })
   const stores = makeStoreAdmin(parts, heardTimes)
-  const resolved = makeResolvedReports(parts)
+  const gc = yield* makeGcMethods(parts, { tso, etcd: ownEtcd, persisted, records })
   const reports = makeRegionReports(parts)
   const requests = makeRequests(parts)
   const coordinator: Coordinator = makeCoordinator({
@@ -197,6 +187,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     yield* log.write([{ type: "config", config: newOverrides }], { sync: true })
     overrides = newOverrides
     config = newConfig
+    if (parsed.gcLifeTimeMs !== undefined || parsed.gcMode === "on") yield* gc.collection.forgetMover
     coordinator.wake()
     return config
   })
@@ -252,7 +243,8 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     tsoUnsafe: (count) => tso.nextUnsafe(count),
 
     isBootstrapped: Effect.sync(() => cluster.bootstrapped),
-    bootstrap: (store, region) => stores.bootstrap(store, region, clusterRecord()),
+    bootstrap: (store, region) =>
+      Effect.andThen(gc.collection.onFounding, stores.bootstrap(store, region, clusterRecord())),
     getClusterConfig: fromMemory(clusterRecord),
     putClusterConfig: (record) =>
       record.id !== 0n && record.id !== clusterId
@@ -272,8 +264,6 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     cancelRemoveStore: stores.cancelRemoveStore,
     storeHeartbeat: stores.storeHeartbeat,
     stores: Effect.sync(stores.statuses),
-    reportResolvedTs: resolved.report,
-    resolvedTimestamps: Effect.sync(resolved.timestamps),
 
     regionHeartbeat: reports.regionHeartbeat,
     operatorSteps: (storeId) => streams.subscribe(storeId),
@@ -320,6 +310,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
         config,
         nowMs: nowMs(),
         aheadOfClockMs: tso.aheadMs(),
+        collection: gc.collection.status(),
         stores: cluster.stores,
         livenessOf: (store) => livenessOf(store, nowMs(), config),
         regions: cluster.regions.all()
@@ -344,23 +335,8 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     enableScheduler: (name, storeId) => switchScheduler(name, storeId, true),
     disableScheduler: (name, storeId) => switchScheduler(name, storeId, false),
 
-    gcSafePoint: fromMemory(() => gc.gcSafePoint()),
-    updateGcSafePoint: (ts) => whenBootstrapped(gc.updateGcSafePoint(ts)),
-    updateServiceGcSafePoint: (id, ttl, ts) => whenBootstrapped(gc.updateService(id, ttl, ts)),
-    serviceSafePoints: Effect.sync(() => gc.services()),
-    getGcState: (scope) => fromMemory(() => gc.state(scope)),
-    globalGcBarriers: fromMemory(() =>
-      gc.barriers("global-barrier").map((barrier) => pdpb.GlobalGCBarrierInfo.create(barrier))
-    ),
-    advanceTxnSafePoint: (target) => whenBootstrapped(gc.advanceTxnSafePoint(target)),
-    advanceGcSafePoint: (target) => whenBootstrapped(gc.advanceGcSafePoint(target)),
-    setGcBarrier: (id, ts, ttl, { global }) =>
-      whenBootstrapped(gc.setBarrier(global ? "global-barrier" : "barrier", id, ts, ttl)),
-    deleteGcBarrier: (id, { global }) => whenBootstrapped(gc.deleteBarrier(global ? "global-barrier" : "barrier", id)),
-
-    etcd,
-    keyspaces: makeKeyspaces(records),
-    resourceGroups: makeResourceGroups(etcd, records),
+    ...gc.methods,
+    resourceGroups: makeResourceGroups(gc.methods.etcd, records),
     ...records
   }
   return service

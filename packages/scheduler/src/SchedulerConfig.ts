@@ -118,6 +118,12 @@ export interface SchedulerConfig {
   readonly schedulers: ReadonlyArray<string>
   /** Stores that must not lead regions. */
   readonly evictLeaderStores: ReadonlyArray<number>
+  /** Old versions of transactional data are kept for this long. TiDB `tidb_gc_life_time`. */
+  readonly gcLifeTimeMs: number
+  /** Transactions, snapshots and watches hold the safe point at most this much longer. TiDB `tidb_gc_max_wait_time`. */
+  readonly gcHoldMaxMs: number
+  /** Whether the cluster moves its safe point by itself. `default`: not if an earlier release has founded it. */
+  readonly gcMode: (typeof gcModes)[number]
   /** Stops all checkers and schedulers. Requested operators still run. PD `halt-scheduling`. */
   readonly haltScheduling: boolean
 }
@@ -125,6 +131,7 @@ export interface SchedulerConfig {
 const second = 1_000
 const minute = 60 * second
 
+export const gcModes = ["default", "on", "off"] as const
 export const schedulerNames = ["balance-leader", "balance-region", "balance-hot-region"] as const
 
 export const defaultSchedulerConfig: SchedulerConfig = {
@@ -167,12 +174,17 @@ export const defaultSchedulerConfig: SchedulerConfig = {
   idReserveStep: 1_000,
   schedulers: schedulerNames,
   evictLeaderStores: [],
+  gcLifeTimeMs: 10 * minute,
+  gcHoldMaxMs: 24 * 60 * minute,
+  gcMode: "default",
   haltScheduling: false
 }
 
 const positive = [
   "maxReplicas",
   "hotRegionKeyRate",
+  "gcLifeTimeMs",
+  "gcHoldMaxMs",
   "storeDisconnectedMs",
   "storeUnhealthyMs",
   "maxStoreDownMs",
@@ -264,6 +276,8 @@ export const validateSchedulerConfig = (config: SchedulerConfig): ReadonlyArray<
   if (!config.evictLeaderStores.every((id) => Number.isSafeInteger(id) && id >= 1)) {
     broken.push(`evictLeaderStores must be store ids, is ${JSON.stringify(config.evictLeaderStores)}`)
   }
+  if (!gcModes.includes(config.gcMode))
+    broken.push(`gcMode must be one of ${gcModes.join(", ")}, is ${JSON.stringify(config.gcMode)}`)
   if (config.scheduleIntervalMinMs > config.scheduleIntervalMaxMs) {
     broken.push(
       `scheduleIntervalMinMs (${config.scheduleIntervalMinMs}) must not be above scheduleIntervalMaxMs (${config.scheduleIntervalMaxMs})`

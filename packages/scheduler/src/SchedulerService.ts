@@ -10,6 +10,7 @@ import type { ClusterId, MemberId, metapb, pdpb, RegionId, StoreId } from "@reef
 import { Context, type Effect, type Stream } from "effect"
 import type { Liveness } from "./cluster/StoreInfo.ts"
 import type { EtcdService } from "./etcd/EtcdService.ts"
+import type { CollectionStatus } from "./gc/Collection.ts"
 import type { Keyspaces } from "./keyspaces/Keyspaces.ts"
 import type { ResourceGroups } from "./keyspaces/ResourceGroups.ts"
 import type { Problem } from "./problems/findProblems.ts"
@@ -201,8 +202,12 @@ export interface SchedulerServiceShape extends Records {
   cancelRemoveStore(storeId: StoreId): Effect.Effect<void, SchedulerError>
   storeHeartbeat(stats: pdpb.StoreStats): Effect.Effect<{ readonly state: metapb.NodeState }, SchedulerError>
   readonly stores: Effect.Effect<ReadonlyArray<StoreStatus>>
-  /** The store will have no further commit at or before `ts`, in any region that it leads. */
-  reportResolvedTs(storeId: StoreId, ts: bigint): Effect.Effect<void, SchedulerError>
+  /** The store will have no further commit at or before `ts`, in any region that it leads. A `report` is answered with orders. */
+  reportResolvedTs(
+    storeId: StoreId,
+    ts: bigint,
+    report?: pdpb.GcReport
+  ): Effect.Effect<pdpb.GcOrders | undefined, SchedulerError>
   readonly resolvedTimestamps: Effect.Effect<ResolvedTimestamps>
 
   // Regions.
@@ -301,11 +306,18 @@ export interface SchedulerServiceShape extends Records {
     SchedulerError
   >
   readonly serviceSafePoints: Effect.Effect<ReadonlyArray<ServiceSafePoint>>
-  /** All keyspaces have the same state. The answer contains the requested scope. */
+  /** Whether the cluster moves its safe point by itself, and what holds it. */
+  readonly collection: Effect.Effect<CollectionStatus>
+  /** The client that has moved the safe point is not in charge of it any more, until its next move. */
+  readonly forgetGcMover: Effect.Effect<void, SchedulerError>
+  /** The cluster's state, unless the keyspace has its own. The answer contains the requested scope. */
   getGcState(scope: pdpb.KeyspaceScope | undefined): Effect.Effect<pdpb.GCState, SchedulerError>
   readonly globalGcBarriers: Effect.Effect<ReadonlyArray<pdpb.GlobalGCBarrierInfo>, SchedulerError>
   /** Raises the txn safe point to `target`, or to the smallest barrier below it, which `blockerDescription` names. */
-  advanceTxnSafePoint(target: bigint): Effect.Effect<
+  advanceTxnSafePoint(
+    target: bigint,
+    keyspaceId?: number
+  ): Effect.Effect<
     {
       readonly oldTxnSafePoint: bigint
       readonly newTxnSafePoint: bigint
@@ -315,17 +327,18 @@ export interface SchedulerServiceShape extends Records {
   >
   /** Rejects a target above the txn safe point. */
   advanceGcSafePoint(
-    target: bigint
+    target: bigint,
+    keyspaceId?: number
   ): Effect.Effect<{ readonly oldGcSafePoint: bigint; readonly newGcSafePoint: bigint }, SchedulerError>
   setGcBarrier(
     barrierId: string,
     barrierTs: bigint,
     ttlSeconds: bigint,
-    options: { readonly global: boolean }
+    options: { readonly global: boolean; readonly keyspaceId?: number | undefined }
   ): Effect.Effect<pdpb.GCBarrierInfo, SchedulerError>
   deleteGcBarrier(
     barrierId: string,
-    options: { readonly global: boolean }
+    options: { readonly global: boolean; readonly keyspaceId?: number | undefined }
   ): Effect.Effect<pdpb.GCBarrierInfo | undefined, SchedulerError>
 
   /** Keys, leases and watches for clients of TiKV and TiDB. They need no bootstrap. */

@@ -34,5 +34,8 @@ export const completeSchedulerConfig = (
       config.leaderOperatorTimeoutMs = resendMs * resendsPerTimeout
     }
   }
+  // An operator who sets the life time wants it to apply, also in a cluster of an earlier release.
+  if (given.gcLifeTimeMs !== undefined && given.gcMode === undefined && config.gcMode === "default")
+    config.gcMode = "on"
   return config
 }

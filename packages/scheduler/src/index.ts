@@ -4,6 +4,8 @@ export { completeSchedulerConfig } from "./completeSchedulerConfig.ts"
 export { EtcdRefusal, type EtcdRefusalReason } from "./etcd/EtcdRefusal.ts"
 export { type EtcdService, liveBytesMax as etcdBytesMax, makeEtcd } from "./etcd/EtcdService.ts"
 export type { WatchStream } from "./etcd/WatchStream.ts"
+export type { CollectionStatus } from "./gc/Collection.ts"
+export { stepMsOf } from "./gc/Holders.ts"
 export {
   idOfKeyspace,
   KEYSPACE_ID_MAX,
@@ -21,6 +23,7 @@ export { votersAmong } from "./replicaCounts.ts"
 export { admitScheduler, makeScheduler, type SchedulerOptions, schedulerLayer } from "./Scheduler.ts"
 export {
   defaultSchedulerConfig,
+  gcModes,
   type SchedulerConfig,
   schedulerNames,
   validateSchedulerConfig,

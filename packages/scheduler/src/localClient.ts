@@ -21,6 +21,11 @@ export interface LocalSchedulerClient {
   readonly allocId: Effect.Effect<number, SchedulerError>
   readonly timestamp: Effect.Effect<bigint, SchedulerError>
   readonly gcSafePoint: Effect.Effect<bigint, SchedulerError>
+  readonly reportResolved?: (
+    storeId: StoreId,
+    resolvedTs: bigint,
+    report: pdpb.GcReport
+  ) => Effect.Effect<pdpb.GcOrders | undefined, SchedulerError>
   putStore(store: metapb.Store): Effect.Effect<void, SchedulerError>
   getStore(storeId: StoreId): Effect.Effect<metapb.Store, SchedulerError>
   readonly getAllStores: Effect.Effect<ReadonlyArray<metapb.Store>, SchedulerError>
@@ -69,6 +74,7 @@ export const makeLocalClient = (
       allocId: service.allocId(1),
       timestamp: Effect.map(service.tso(1), ({ logical, physical }) => composeTimestamp(physical, logical)),
       gcSafePoint: service.gcSafePoint,
+      reportResolved: (storeId, ts, report) => service.reportResolvedTs(storeId, ts, report),
       putStore: (store) => service.putStore(store),
       getStore: (storeId) => Effect.map(service.getStore(storeId), ({ store }) => store),
       getAllStores: service.getAllStores({ excludeTombstone: false }),

@@ -4,10 +4,14 @@
  * timers, and it does not follow the regions: the store knows them best.
  */
 import { Engine } from "@reefkv/engine"
-import { type ClusterId, composeTimestamp, metapb, type pdpb, type RegionId } from "@reefkv/wire"
+import { type ClusterId, composeTimestamp, KEYSPACE_ID_NONE, metapb, type pdpb, type RegionId } from "@reefkv/wire"
 import { Clock, Effect, Semaphore, Stream } from "effect"
+import { automaticCommand, loadGcRecords } from "./gc/gcRecords.ts"
+import { Holders } from "./gc/Holders.ts"
+import { later } from "./gc/later.ts"
 import type { LocalSchedulerClient } from "./localClient.ts"
 import { makeCommandLog } from "./persist.ts"
+import { defaultSchedulerConfig } from "./SchedulerConfig.ts"
 import { type SchedulerError, schedulerError } from "./SchedulerError.ts"
 import { makeIdAllocator } from "./service/IdAllocator.ts"
 import { identify } from "./service/identity.ts"
@@ -17,6 +21,9 @@ import { makeTso, type Tso } from "./service/Tso.ts"
 const idStep = 1_000
 /** How far the limit of timestamps on disk is ahead, at most, in milliseconds. After a crash `ready` waits for it. */
 const timestampStepMs = 1_000
+
+/** What began in this process can be read for this long, however short the history is. */
+const historyMsMin = 1_000
 
 export interface SingleStoreScheduler {
   readonly clusterId: ClusterId
@@ -32,6 +39,8 @@ export interface SingleStoreScheduler {
    */
   readonly advanceTxnSafePoint: (target: bigint) => Effect.Effect<bigint, SchedulerError>
   readonly advanceGcSafePoint: (target: bigint) => Effect.Effect<bigint, SchedulerError>
+  /** A `reportResolved` for the client. With it both safe points follow the time, `historyMs` behind it. */
+  readonly collecting: (historyMs: () => number) => NonNullable<LocalSchedulerClient["reportResolved"]>
 }
 
 export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, SchedulerError, Engine> = Effect.gen(
@@ -44,6 +53,7 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
     const tso = yield* makeTso(log, clock, persisted, () => timestampStepMs)
     const changing = Semaphore.makeUnsafe(1)
     let { bootstrapped, gcSafePoint, txnSafePoint } = persisted
+    let { foundedMs = 0 } = yield* loadGcRecords(log)
     let store = persisted.stores[0]
     /** Only the one that the cluster began with. */
     let first = persisted.regions[0]
@@ -57,7 +67,10 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
     ): Effect.fn.Return<void, SchedulerError> {
       if (bootstrapped) return yield* schedulerError("alreadyBootstrapped", "the cluster is already bootstrapped")
       const cluster = metapb.Cluster.create({ id: clusterId, maxPeerCount: 1 })
-      yield* log.write([{ type: "bootstrap", cluster, store: joining, region }], { sync: true })
+      foundedMs = tso.nowMs()
+      yield* log.write([{ type: "bootstrap", cluster, store: joining, region }, automaticCommand(foundedMs)], {
+        sync: true
+      })
       bootstrapped = true
       first = region
       setStore(joining)
@@ -77,9 +90,34 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
     const firstIf = (matches: boolean) =>
       matches && first !== undefined ? { region: first, leader: first.peers[0] } : undefined
 
+    const holders = new Holders()
+    const openedMs = tso.nowMs()
+    const onReport = Effect.fnUntraced(function* (
+      report: pdpb.GcReport,
+      historyMs: number
+    ): Effect.fn.Return<pdpb.GcOrders, SchedulerError> {
+      const nowMs = tso.nowMs()
+      const gcLifeTimeMs = Math.ceil(Math.min(nowMs, Math.max(historyMs, Math.min(historyMsMin, nowMs - openedMs + 1))))
+      const lives = { gcLifeTimeMs, gcHoldMaxMs: defaultSchedulerConfig.gcHoldMaxMs }
+      holders.note(report, nowMs)
+      const { ts } = holders.limit(nowMs, lives)
+      // A store that is younger than its history has nothing to delete.
+      if (nowMs - gcLifeTimeMs > foundedMs && Holders.isStep(gcSafePoint, ts, lives)) {
+        const txnTs = later(ts, txnSafePoint)
+        const points = [{ type: "txnSafePoint", ts: txnTs } as const, { type: "gcSafePoint", ts } as const]
+        // No sync: the store's log has the safe points of all deletes. The directory may become the first node of a cluster.
+        yield* log.write([...points, automaticCommand(foundedMs)], { sync: false })
+        txnSafePoint = txnTs
+        gcSafePoint = ts
+      }
+      const safePoints = [{ keyspaceId: KEYSPACE_ID_NONE, ts: gcSafePoint }]
+      return { safePoints, isImmediate: true, ...Holders.orders(nowMs, lives) }
+    })
+
     return {
       clusterId,
       time: tso,
+      collecting: (historyMs) => (_storeId, _ts, report) => changing.withPermit(onReport(report, historyMs())),
       timestampUnsafe: () => {
         const ts = tso.nextUnsafe(1)
         return ts && composeTimestamp(ts.physical, ts.logical)

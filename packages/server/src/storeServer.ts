@@ -58,6 +58,7 @@ import {
   recoveryBindings
 } from "./store/tikv/index.ts"
 import { GrpcTransport, keepAddresses, loadAddresses, makeAddressBook } from "./store/transport/index.ts"
+import { makeOtherStores } from "./store/transport/otherStores.ts"
 
 /** The store has answered all requests when the gRPC server closes; this is the time to send the last answers. */
 const SEND_ANSWERS_MS = 1_000
@@ -221,6 +222,7 @@ const makeStoreServer = Effect.fnUntraced(function* (
     time: makeStoreTime(engine, scheduler.timestamp),
     transport: GrpcTransport.make({ addresses }),
     deadlocks: makeDeadlockLink({ scheduler, connect: connectByAddress(addresses) }),
+    others: yield* makeOtherStores(addresses),
     steps: { listening: () => events.listening, emit: (step) => events.add(step) }
   }).pipe(
     Effect.provideContext(engines),

@@ -19,7 +19,7 @@ import { defaultStorageConfig, type StorageClocks, type StorageConfig } from "./
 
 export type RawConfig = Omit<
   StorageConfig,
-  "lockWaitersMax" | "gcAskMs" | "ttlCheckPollIntervalMs" | "expiryMarginSeconds"
+  "lockWaitersMax" | "gcAskMs" | "resolveEveryMs" | "cleanAtCloseMs" | "ttlCheckPollIntervalMs" | "expiryMarginSeconds"
 >
 export type RawClocks = StorageClocks
 export const defaultRawConfig: RawConfig = defaultStorageConfig

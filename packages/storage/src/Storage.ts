@@ -7,6 +7,7 @@
  *   openFeed   a client's stream of changes (feed/ChangeFeed.ts)
  */
 import type { WriteTrace } from "@reefkv/core"
+import type { kvrpcpb } from "@reefkv/wire"
 import { Cause, Effect, FiberSet, type Scope } from "effect"
 import type { BatchReply, BatchRequest } from "./command/batchMember.ts"
 import type { Command, CommandRequest } from "./command/Command.ts"
@@ -14,8 +15,8 @@ import { everyCommand } from "./command/commands.ts"
 import { Runner, type RunnerParts } from "./command/Runner.ts"
 import type { FeedInput } from "./feed/ChangeFeed.ts"
 import type { FeedOutput } from "./feed/FeedStream.ts"
-import { ExpiredKeys } from "./gc/ExpiredKeys.ts"
-import { GarbageCollector } from "./gc/GarbageCollector.ts"
+import { checkLeader } from "./gc/checkLeader.ts"
+import { type Cleaned, startCleaning } from "./gc/startCleaning.ts"
 import type { StorageConfig } from "./StorageConfig.ts"
 import type { NewestNow } from "./txn/newestNow.ts"
 
@@ -59,6 +60,9 @@ export interface Storage {
   readonly waits: Runner["waits"]
   /** Expired raw values that this store has deleted as leader since its start. */
   readonly expiredKeysDeleted: () => number
+  readonly cleaned: () => Cleaned
+  /** Answers another store: see gc/checkLeader.ts. */
+  readonly checkLeader: (request: kvrpcpb.CheckLeaderRequest) => kvrpcpb.CheckLeaderResponse
   /** The timestamp up to which stale reads need no leader; 0n if there were none lately. */
   readonly safeTs: () => bigint
 }
@@ -72,14 +76,7 @@ export const makeStorage = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Storage, never, Scope.Scope> {
   const fork = yield* FiberSet.makeRuntime<never, void, never>()
   const runner = new Runner(parts, (effect) => fork(Effect.tapDefect(effect, logDefect)))
-  // A store of V1TTL has no transactions, and so no versions.
-  if (parts.config.apiVersion !== "V1TTL") {
-    yield* Effect.forkScoped(new GarbageCollector(parts.router, runner).run(parts.scheduler.gcSafePoint))
-  }
-  const expired = new ExpiredKeys(parts.router, runner, parts.clocks.nowSeconds)
-  if (parts.config.apiVersion !== "V1" && parts.config.ttlCheckPollIntervalMs > 0) {
-    yield* Effect.forkScoped(expired.run(parts.scheduler.timestamp))
-  }
+  const cleaned = yield* startCleaning(parts, runner)
   const batched = new Map<string, RunBatched>()
   everyCommand((command, batch) => {
     if (batch === undefined) return
@@ -103,7 +100,9 @@ export const makeStorage = Effect.fnUntraced(function* (
     openFeed: (output) => runner.feed.open(output),
     stats: () => runner.stats(),
     waits: () => runner.waits(),
-    expiredKeysDeleted: () => expired.deleted,
+    expiredKeysDeleted: () => cleaned().expiredKeys,
+    cleaned,
+    checkLeader: (request) => checkLeader(parts.router, request),
     safeTs: () => runner.safeTs
   }
 })

@@ -25,8 +25,15 @@ export interface StorageConfig {
   readonly latchWaitersMax: number
   /** Most requests that wait for locks of transactions. More are answered at once, as if they had waited. */
   readonly lockWaitersMax: number
-  /** How often the scheduler is asked for the safe point of garbage collection. The same for all stores of a cluster. */
+  /** How often a PD is asked for the safe point of garbage collection. The same for all stores of a cluster. */
   readonly gcAskMs: number
+  /** How often resolved timestamps are reported. ReefKV's scheduler answers with the safe points. */
+  readonly resolveEveryMs: number
+  /**
+   * For a store that may run only for a moment: it cleans at its start, keeps its progress on disk, and goes on for at most this long
+   * when it closes. 0 for a server.
+   */
+  readonly cleanAtCloseMs: number
   /** How often expired raw values are searched, to delete them; 0 for never. */
   readonly ttlCheckPollIntervalMs: number
   /** Values are deleted so long after their expiry. The clocks of stores must differ by less. */
@@ -46,6 +53,8 @@ export const defaultStorageConfig: StorageConfig = {
   latchWaitersMax: 1_024,
   lockWaitersMax: 16_384,
   gcAskMs: 10_000,
+  resolveEveryMs: 1_000,
+  cleanAtCloseMs: 0,
   ttlCheckPollIntervalMs: 600_000,
   expiryMarginSeconds: 60
 }

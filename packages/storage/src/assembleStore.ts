@@ -24,6 +24,7 @@ import type { ApiVersion, metapb } from "@reefkv/wire"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
 import type { DeadlockDetector } from "./command/LockWaits.ts"
 import type { TransactionStepSink } from "./command/TransactionSteps.ts"
+import type { OtherStores } from "./gc/OtherStores.ts"
 import { makeStorage, type Storage } from "./Storage.ts"
 import { defaultStorageConfig, type StorageClocks, type StorageConfig } from "./StorageConfig.ts"
 
@@ -42,6 +43,8 @@ export interface StoreParts<Links extends TransportService> {
   readonly transport: Effect.Effect<Links, never, Router | StoreHandle | SchedulerClient | Scope.Scope>
   /** Without it only deadlocks between transactions that wait on this store are found. */
   readonly deadlocks?: Effect.Effect<DeadlockDetector, never, Scope.Scope>
+  /** For resolved timestamps and old locks. A store that is alone needs none. */
+  readonly others?: OtherStores
   readonly steps?: TransactionStepSink
   /** Default: those of Effect's Clock. */
   readonly clocks?: StorageClocks
@@ -80,6 +83,7 @@ export const assembleStore = Effect.fnUntraced(function* <Links extends Transpor
     engine: yield* Engine,
     scheduler: yield* SchedulerClient,
     ...(parts.deadlocks && { deadlocks: yield* parts.deadlocks }),
+    ...(parts.others && { others: parts.others }),
     ...(parts.steps && { steps: parts.steps })
   })
   return { router, transport, store: Context.get(started, Store), storage, clocks }

@@ -17,6 +17,7 @@ export {
 export { type WaitForEntry, WaitGraph } from "./command/WaitGraph.ts"
 export type { FeedInput } from "./feed/ChangeFeed.ts"
 export type { FeedOutput } from "./feed/FeedStream.ts"
+export type { OtherStores } from "./gc/OtherStores.ts"
 export { describeStoredKey } from "./mvcc/describeStoredKey.ts"
 export {
   defaultRawConfig,

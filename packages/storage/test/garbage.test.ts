@@ -5,11 +5,11 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import fc from "fast-check"
 import { commandOf, defaultStorageConfig, makeStorage } from "../src/index.ts"
-import { deleteGarbage, findGarbage, keyOfStored } from "../src/mvcc/garbage.ts"
 import { mvccKey } from "../src/mvcc/MvccKey.ts"
 import { MvccReader } from "../src/mvcc/MvccReader.ts"
 import { encodeWrite, type WriteType } from "../src/mvcc/WriteRecord.ts"
 import { MemoryRouter } from "../src/testing/index.ts"
+import { walkAt } from "./support/garbage.ts"
 import { bytes, text, wholeRegion } from "./support/world.ts"
 
 const everything: KeyRange = { start: new Uint8Array(), end: new Uint8Array() }
@@ -72,24 +72,16 @@ describe("garbage", () => {
           const moments = Array.from({ length: 46 - safePoint }, (_, i) => safePoint + i)
           const seen = () => moments.flatMap((ts) => ["a", "b", "c"].map((key) => store.read(key, ts)))
           const before = seen()
-          for (let isFound = true; isFound; ) {
-            isFound = false
-            let range: KeyRange | undefined = everything
-            while (range !== undefined) {
-              const found = findGarbage(store.engine.latest, range, BigInt(safePoint), entries)
-              for (const stored of found.keys) {
-                isFound = true
-                store.write(deleteGarbage(store.engine.latest, keyOfStored(stored), BigInt(safePoint), max))
-                // Also between two parts of the work.
-                expect(seen()).toEqual(before)
-              }
-              range = found.rest
-            }
+          for (const walk = walkAt(BigInt(safePoint)); !walk.over; ) {
+            store.write(walk.step(store.engine.latest, entries, max * 30).writes)
+            // Also between two parts of the work.
+            expect(seen()).toEqual(before)
           }
           for (const key of ["a", "b", "c"]) {
             const left: Array<WriteType> = []
             new MvccReader(store.engine.latest).everyVersion(mvccKey(bytes(key)), ({ commitTs, write }) => {
-              if (commitTs <= safePoint) left.push(write.type)
+              // A rollback at the safe point still refuses its transaction.
+              if (commitTs + BigInt(write.type === "rollback") <= safePoint) left.push(write.type)
               return true
             })
             expect(left.length === 0 || (left.length === 1 && left[0] === "put")).toBe(true)

@@ -8,9 +8,8 @@ import { kvrpcpb } from "@reefkv/wire"
 import { Effect, Logger } from "effect"
 import type { Plan } from "../src/command/Command.ts"
 import { rawBatchGet, rawScan } from "../src/index.ts"
-import { deleteGarbage } from "../src/mvcc/garbage.ts"
-import { mvccKey } from "../src/mvcc/MvccKey.ts"
 import { kvResolveLock } from "../src/txn/resolveLock.ts"
+import { garbageOf } from "./support/garbage.ts"
 import { makeTxnWorld } from "./support/txns.ts"
 import { bytes, makeWorld, putAll } from "./support/world.ts"
 
@@ -49,7 +48,7 @@ test("a transaction cannot commit a long value twice, because GC of the first ve
     await w.commit(5, 6, ["a"])
     expect((await w.prewrite(5, { a: long }, repetition)).errors).toEqual([])
     await w.commit(5, 8, ["a"])
-    expect(deleteGarbage(w.engine.latest, mvccKey(bytes("a")), 9n, 10).length).toBe(0)
+    expect(garbageOf(w.engine.latest, 9n).writes.length).toBe(0)
     expect(await w.get("a", 9)).toBe(long)
     await w.close()
   }

@@ -15,7 +15,13 @@ import {
   type TransportService
 } from "@reefkv/core"
 import { Engine, EngineError } from "@reefkv/engine"
-import { MachineTime, makeEmbeddedTime, makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
+import {
+  MachineTime,
+  makeEmbeddedTime,
+  makeSingleStoreScheduler,
+  type SchedulerError,
+  stepMsOf
+} from "@reefkv/scheduler"
 import { assembleStore, type Storage } from "@reefkv/storage"
 import { metapb, type StoreId } from "@reefkv/wire"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
@@ -28,7 +34,7 @@ import { makeInProcessStores } from "./InProcessStores.ts"
 import { machineTime } from "./machineTime.ts"
 import { makeMovedClock } from "./movedClock.ts"
 import { noticeDeletion } from "./noticeDeletion.ts"
-import { clientsOfPart, type StorePart } from "./StorePart.ts"
+import type { StorePart } from "./StorePart.ts"
 
 export interface HostOptions {
   readonly engine: EmbeddedEngine
@@ -46,7 +52,10 @@ export interface HostedPart extends StorePart {
   readonly advanceClock: (ms: number) => void
 }
 
-const collectEveryMs = 60_000
+/** Each round of collection takes a timestamp, and so writes to the disk. */
+const collectEveryMsMin = 1_000
+/** A closing store goes on with overdue cleaning for at most this long. */
+const cleanAtCloseMs = 30
 const checkClockEveryMs = 1_000
 
 /** An embedded store has no other stores to send to. */
@@ -94,10 +103,17 @@ const start = Effect.fnUntraced(function* (
     meta: metapb.Store.create({ address: "in-process:0", version: "8.5.0" }),
     apiVersion,
     time: makeEmbeddedTime(Context.get(storeEngines, Engine), scheduler.time.nowMs),
+    storage: {
+      resolveEveryMs: Math.max(collectEveryMsMin, stepMsOf(options.historyMs())),
+      cleanAtCloseMs: options.directory === undefined ? 0 : cleanAtCloseMs
+    },
     transport: Effect.succeed(noTransport)
   }).pipe(
     Effect.provideContext(storeEngines),
-    Effect.provideService(SchedulerClient, scheduler.client),
+    Effect.provideService(SchedulerClient, {
+      ...scheduler.client,
+      reportResolved: scheduler.collecting(options.historyMs)
+    }),
     Effect.provideService(StoreEvents, {
       listening: () => true,
       emit: (event) => {
@@ -131,20 +147,8 @@ const start = Effect.fnUntraced(function* (
     storeId,
     advanceClock: clock.advance
   }
-  if (apiVersion !== "V1TTL") yield* Effect.forkScoped(collectAtIntervals(part, options.historyMs))
   return part
 })
-
-/** It has a client of its own, because each user of the store can close theirs. */
-const collectAtIntervals = Effect.fnUntraced(function* (part: StorePart, historyMs: () => number) {
-  yield* Effect.sleep(collectEveryMs)
-  const { txn } = yield* clientsOfPart(part, {})
-  for (;;) {
-    // A failure is repeated at the next interval.
-    yield* Effect.ignore(txn.collectGarbage({ historyMs: historyMs() }))
-    yield* Effect.sleep(collectEveryMs)
-  }
-}, Effect.scoped)
 
 /** True for the error of `openHost` if another store has the directory open. */
 export const isLocked = ({ cause }: KvError): boolean => cause instanceof EngineError && cause.reason === "locked"

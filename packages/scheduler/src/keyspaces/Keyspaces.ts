@@ -8,8 +8,9 @@
 
 import { decode, encode, keyspacepb, pdpb } from "@reefkv/wire"
 import { Clock, Effect, Semaphore } from "effect"
+import type { Command } from "../persist.ts"
 import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
-import type { Records } from "../service/Records.ts"
+import { checkRecord, type Records } from "../service/Records.ts"
 
 export const DEFAULT_KEYSPACE = "DEFAULT"
 /** The largest id of three bytes. */
@@ -47,7 +48,11 @@ const recordKey = (id: number): string => RECORD_PREFIX + id.toString(16).padSta
 
 const defaultKeyspace = keyspacepb.KeyspaceMeta.create({ keyspace: { case: "id", value: 0 }, name: DEFAULT_KEYSPACE })
 
-export const makeKeyspaces = (records: Records): Keyspaces => {
+/** `create` writes a new keyspace in place of `records`, for a caller that adds records of its own. */
+export const makeKeyspaces = (
+  records: Records,
+  create?: (keyspace: keyspacepb.KeyspaceMeta, command: Command) => Effect.Effect<void, SchedulerError>
+): Keyspaces => {
   const oneAtATime = Semaphore.makeUnsafe(1)
   const notFound = (what: string) =>
     Effect.fail(schedulerError("notFound", `keyspace ${what} does not exist`, pdpb.ErrorType.ENTRY_NOT_FOUND))
@@ -60,6 +65,11 @@ export const makeKeyspaces = (records: Records): Keyspaces => {
   ])
   const save = (keyspace: keyspacepb.KeyspaceMeta) =>
     Effect.as(records.putRecord(recordKey(idOfKeyspace(keyspace)), encode(keyspacepb.KeyspaceMeta, keyspace)), keyspace)
+  const saveNew = (keyspace: keyspacepb.KeyspaceMeta) => {
+    const [key, value] = [recordKey(idOfKeyspace(keyspace)), encode(keyspacepb.KeyspaceMeta, keyspace)]
+    if (create === undefined || checkRecord(key, value) !== undefined) return save(keyspace)
+    return Effect.as(create(keyspace, { type: "record", key, value }), keyspace)
+  }
   const byId = Effect.fnUntraced(function* (id: number) {
     const keyspace = (yield* all).find((candidate) => idOfKeyspace(candidate) === id)
     return keyspace ?? (yield* notFound(`${id}`))
@@ -88,7 +98,7 @@ export const makeKeyspaces = (records: Records): Keyspaces => {
             return yield* refused(`no more than ${KEYSPACES_MAX} keyspaces`)
           }
           const now = yield* unixSeconds
-          return yield* save({
+          return yield* saveNew({
             keyspace: { case: "id", value: id },
             name,
             state: ENABLED,

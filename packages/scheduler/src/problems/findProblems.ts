@@ -5,9 +5,11 @@
 import type { RegionId, StoreId } from "@reefkv/wire"
 import type { RegionInfo } from "../cluster/RegionInfo.ts"
 import { isDiskFull, isOffline, isTombstone, type Liveness, type StoreInfo, usedRatioOf } from "../cluster/StoreInfo.ts"
+import type { CollectionStatus } from "../gc/Collection.ts"
 import { votersAmong } from "../replicaCounts.ts"
 import type { SchedulerConfig } from "../SchedulerConfig.ts"
 import { gapAdvice, gapText, notableGapMs } from "../time/gap.ts"
+import { findGcProblem } from "./gcProblems.ts"
 import { findLocationProblems } from "./locationProblems.ts"
 import { findRegionProblems } from "./regionProblems.ts"
 import { count, duration, listOf } from "./words.ts"
@@ -29,6 +31,8 @@ export const problemSeverities = {
   "shared-location": "warning",
   "unreported-region": "warning",
   "low-space": "warning",
+  "history-kept": "warning",
+  "safe-point-stands": "warning",
   "clock-set": "warning",
   "scheduling-halted": "warning",
   "schedulers-on-one-machine": "warning",
@@ -57,6 +61,7 @@ export interface ClusterNow {
   readonly nowMs: number
   /** How far the time of the timestamps is ahead of the wall clock; negative if it is behind. */
   readonly aheadOfClockMs?: number
+  readonly collection?: CollectionStatus
   readonly stores: ReadonlyArray<StoreInfo>
   readonly livenessOf: (store: StoreInfo) => Liveness
   readonly regions: Iterable<RegionInfo>
@@ -216,6 +221,8 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
       { storeIds: [store.meta.id] }
     )
   }
+  const ofGc = now.collection && findGcProblem(now.collection, config)
+  if (ofGc !== undefined) add(ofGc.kind, ofGc.text, ofGc.advice, ofGc)
   const { aheadOfClockMs = 0 } = now
   if (Math.abs(aheadOfClockMs) >= notableGapMs) {
     add("clock-set", `the cluster's time is ${gapText(aheadOfClockMs)} the scheduler's clock`, gapAdvice)

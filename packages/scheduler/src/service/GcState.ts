@@ -8,13 +8,15 @@
  *
  * Service safe points are the older form of both: that of `gc_worker` is the txn safe point, and any other is a barrier.
  * Clients that are older still raise only the GC safe point. The txn safe point is then raised with it, because deleted
- * versions must not be read. All keyspaces have the same safe points (PD: unified GC).
+ * versions must not be read. A keyspace can have safe points of its own: see gc/Scopes.ts.
  * Source: PD `pkg/gc/gc_state_manager.go`.
  */
 
 import { type etcdserverpb, pdpb, physicalMsOf } from "@reefkv/wire"
-import { Effect, Semaphore } from "effect"
+import { Effect, type Semaphore } from "effect"
 import type { EtcdRefusal } from "../etcd/EtcdRefusal.ts"
+import type { ScopeCommands } from "../gc/gcRecords.ts"
+import { later } from "../gc/later.ts"
 import { nullKeyspaceId } from "../keyspaces/Keyspaces.ts"
 import type { Command, CommandLog, GcHold, GcHoldKind, Persisted } from "../persist.ts"
 import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
@@ -23,9 +25,9 @@ import { type SavedSafePoint, safePointIn } from "./savedSafePoint.ts"
 import type { Tso } from "./Tso.ts"
 
 /** The service safe point of the garbage collector itself. No barrier can have this id. */
-const gcWorker = "gc_worker"
-/** Backups of the whole cluster. Their service safe point is a global barrier. */
-const nativeBackup = "native_br"
+export const gcWorker = "gc_worker"
+/** Backups, by TiDB's tool or by `ctl backup`. Their service safe point is a global barrier: it holds all keyspaces. */
+const isBackup = (serviceId: string): boolean => serviceId === "native_br" || serviceId.startsWith("reefkv-backup-")
 /** Most barriers of each kind. */
 export const gcHoldsMax = 1_024
 const ttlForever = 2n ** 63n - 1n
@@ -41,6 +43,12 @@ export interface ReportedStart {
 export interface GcStateService {
   gcSafePoint(): bigint
   txnSafePoint(): bigint
+  /** Too far ahead of the clock to be a safe point. */
+  isFuture(ts: bigint): boolean
+  /** Among those that have not expired, global ones included. */
+  lowestBarrier(): GcHold | undefined
+  /** Raises both safe points as far towards `target` as barriers allow. The caller knows that no lock is below it. */
+  advanceBoth(target: bigint): Effect.Effect<void, SchedulerError>
   updateGcSafePoint(ts: bigint): Effect.Effect<bigint, SchedulerError>
   advanceGcSafePoint(
     target: bigint
@@ -84,31 +92,40 @@ export interface GcStateService {
   state(scope: pdpb.KeyspaceScope | undefined): pdpb.GCState
 }
 
-const later = (a: bigint, b: bigint): bigint => {
-  if (a > b) return a
-  return b
-}
-
 const whyNotBarrierId = (id: string): string | undefined => {
   if (id === "") return "a barrier needs an id"
   return id === gcWorker ? `${gcWorker} is the garbage collector: no barrier can have this id` : undefined
 }
 
+/** What the states of the cluster and of all keyspaces have in common. */
+export interface SharedGc {
+  readonly log: CommandLog
+  readonly tso: Tso
+  /** One change at a time: a change compares with the state before its write, and sets it after the write. */
+  readonly changing: Semaphore.Semaphore
+  /** Only the cluster's state changes them. */
+  readonly globalBarriers: Map<string, GcHold>
+  readonly highestTxnSafePoint: () => bigint
+}
+
+export interface GcScope {
+  readonly isCluster: boolean
+  readonly commands: ScopeCommands
+  readonly from: Pick<Persisted, "gcSafePoint" | "txnSafePoint" | "gcHolds">
+  readonly oldestStart: Effect.Effect<ReportedStart | undefined, SchedulerError>
+  readonly saved: SavedSafePoint
+}
+
 export const makeGcState = (
-  log: CommandLog,
-  tso: Tso,
-  persisted: Persisted,
-  oldestStart: Effect.Effect<ReportedStart | undefined, SchedulerError>,
-  saved: SavedSafePoint
+  { changing, globalBarriers, highestTxnSafePoint, log, tso }: SharedGc,
+  { commands, from: persisted, isCluster, oldestStart, saved }: GcScope
 ): GcStateService => {
   let gcSafePoint = persisted.gcSafePoint
   let txnSafePoint = persisted.txnSafePoint
   const holds: Record<GcHoldKind, Map<string, GcHold>> = {
     barrier: new Map(persisted.gcHolds.barrier.map((hold) => [hold.id, hold])),
-    "global-barrier": new Map(persisted.gcHolds["global-barrier"].map((hold) => [hold.id, hold]))
+    "global-barrier": globalBarriers
   }
-  // One change at a time: a change compares with the state before its write, and sets it after the write.
-  const changing = Semaphore.makeUnsafe(1)
   const now = (): number => tso.nowMs()
   const live = (kind: GcHoldKind): Array<GcHold> =>
     [...holds[kind].values()].filter((hold) => hold.expiresUnixMs > now())
@@ -124,26 +141,22 @@ export const makeGcState = (
     if (!holds[kind].has(hold.id) && holds[kind].size - expired.length >= gcHoldsMax) {
       return yield* schedulerError("refused", `there are already ${gcHoldsMax} of kind ${kind}: delete some first`)
     }
-    yield* log.write(
-      [
-        ...expired.map((other) => ({ type: "gcHoldGone", kind, id: other.id }) as const),
-        { type: "gcHold", kind, hold } as const
-      ],
-      { sync: true }
-    )
+    const gone = expired.map((other) => commands.holdGone(kind, other.id))
+    yield* log.write([...gone, commands.hold(kind, hold)], { sync: true })
     for (const other of expired) holds[kind].delete(other.id)
     holds[kind].set(hold.id, hold)
   })
   const dropHold = Effect.fnUntraced(function* (kind: GcHoldKind, id: string) {
     if (!holds[kind].has(id)) return
-    yield* log.write([{ type: "gcHoldGone", kind, id }], { sync: true })
+    yield* log.write([commands.holdGone(kind, id)], { sync: true })
     holds[kind].delete(id)
   })
 
+  const isFuture = (ts: bigint): boolean => physicalMsOf(ts) - tso.physicalMs() > aheadMsMax
   /** Safe points never fall, so one in the future would stop all transactions until that time. */
   const refuseFuture = Effect.fnUntraced(function* (ts: bigint) {
+    if (!isFuture(ts)) return
     const aheadMs = physicalMsOf(ts) - tso.physicalMs()
-    if (aheadMs <= aheadMsMax) return
     return yield* schedulerError(
       "refused",
       `the safe point ${ts} is in the future, by ${Math.round(aheadMs / 1_000)} s: no transaction could begin until then`
@@ -205,6 +218,14 @@ export const makeGcState = (
     return yield* save(newTxnSafePoint, [], request)
   })
 
+  /** The lowest timestamp that a new barrier can hold. */
+  const floorOf = (kind: GcHoldKind): bigint => (kind === "barrier" ? txnSafePoint : highestTxnSafePoint())
+
+  const raiseBoth = Effect.fnUntraced(function* (ts: bigint) {
+    yield* saveTxnSafePoint(later(ts, txnSafePoint), [commands.gcSafePoint(ts)])
+    gcSafePoint = ts
+  }, Effect.uninterruptible)
+
   const setBarrier = Effect.fnUntraced(function* (
     kind: "barrier" | "global-barrier",
     id: string,
@@ -214,10 +235,10 @@ export const makeGcState = (
     const wrong = whyNotBarrierId(id)
     if (wrong !== undefined) return yield* schedulerError("refused", wrong)
     if (ttlSeconds <= 0n) return yield* schedulerError("refused", `a barrier's TTL must be positive, is ${ttlSeconds}`)
-    if (ts < txnSafePoint) {
+    if (ts < floorOf(kind)) {
       return yield* schedulerError(
         "refused",
-        `barrier ${id} at ${ts} is behind the txn safe point ${txnSafePoint}: its versions may be deleted already`
+        `barrier ${id} at ${ts} is behind the txn safe point ${floorOf(kind)}: its versions may be deleted already`
       )
     }
     const hold: GcHold = { id, ts, expiresUnixMs: expiry(ttlSeconds) }
@@ -228,15 +249,23 @@ export const makeGcState = (
   return {
     gcSafePoint: () => gcSafePoint,
     txnSafePoint: () => txnSafePoint,
+    isFuture,
+    lowestBarrier: () => [...live("barrier"), ...live("global-barrier")].sort((a, b) => Number(a.ts - b.ts))[0],
+    advanceBoth: (target) =>
+      changing.withPermit(
+        Effect.flatMap(allowedTowards(target), ({ newTxnSafePoint }) => {
+          if (newTxnSafePoint < target) return newTxnSafePoint > gcSafePoint ? raiseBoth(newTxnSafePoint) : Effect.void
+          return target > gcSafePoint ? raiseBoth(target) : Effect.void
+        })
+      ),
     updateGcSafePoint: (ts) =>
       changing.withPermit(
         Effect.gen(function* () {
           if (ts <= gcSafePoint) return gcSafePoint
           yield* refuseFuture(ts)
-          yield* saveTxnSafePoint(later(ts, txnSafePoint), [{ type: "gcSafePoint", ts }])
-          gcSafePoint = ts
+          yield* raiseBoth(ts)
           return ts
-        }).pipe(Effect.uninterruptible)
+        })
       ),
     advanceGcSafePoint: (target) =>
       changing.withPermit(
@@ -254,7 +283,7 @@ export const makeGcState = (
               `the GC safe point cannot pass the txn safe point ${txnSafePoint}: advance that one first (asked for ${target})`
             )
           }
-          yield* log.write([{ type: "gcSafePoint", ts: target }], { sync: true })
+          yield* log.write([commands.gcSafePoint(target)], { sync: true })
           gcSafePoint = target
           return { oldGcSafePoint, newGcSafePoint: target }
         })
@@ -282,11 +311,13 @@ export const makeGcState = (
             const { blockerId, newTxnSafePoint } = yield* advanceTxnSafePoint(safePoint)
             return smallest(newTxnSafePoint === safePoint ? gcWorker : blockerId)
           }
-          const kind = serviceId === nativeBackup ? "global-barrier" : "barrier"
+          const kind = isBackup(serviceId) ? "global-barrier" : "barrier"
           if (ttlSeconds <= 0n) yield* dropHold(kind, serviceId)
           // A safe point that is too low is not stored. The caller sees this in the answer, which is above it.
-          else if (safePoint >= txnSafePoint) yield* setBarrier(kind, serviceId, safePoint, ttlSeconds)
-          return smallest()
+          else if (safePoint >= floorOf(kind)) yield* setBarrier(kind, serviceId, safePoint, ttlSeconds)
+          // An earlier release has kept that of `ctl backup` as a plain barrier.
+          if (kind === "global-barrier") yield* dropHold("barrier", serviceId)
+          return { ...smallest(), minSafePoint: floorOf(kind) }
         })
       ),
     services: () => [
@@ -312,7 +343,7 @@ export const makeGcState = (
     state: (scope) =>
       pdpb.GCState.create({
         keyspaceScope: scope ?? pdpb.KeyspaceScope.create({ keyspace: { case: "keyspaceId", value: nullKeyspaceId } }),
-        isKeyspaceLevelGc: false,
+        isKeyspaceLevelGc: !isCluster,
         txnSafePoint,
         gcSafePoint,
         gcBarriers: live("barrier").map(infoOf)

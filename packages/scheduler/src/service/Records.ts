@@ -20,7 +20,7 @@ export interface Records {
   scanRecords(prefix: string, limit: number): Effect.Effect<ReadonlyArray<RecordEntry>, SchedulerError>
 }
 
-const checkRecord = (key: string, value?: Uint8Array): SchedulerError | undefined => {
+export const checkRecord = (key: string, value?: Uint8Array): SchedulerError | undefined => {
   const keyBytes = Buffer.byteLength(key)
   if (keyBytes === 0 || keyBytes > recordKeyMax) {
     return schedulerError("refused", `a record's key must have 1 to ${recordKeyMax} bytes, has ${keyBytes}`)

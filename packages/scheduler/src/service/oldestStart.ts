@@ -9,18 +9,19 @@ import type { EtcdService } from "../etcd/EtcdService.ts"
 import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
 import type { ReportedStart } from "./GcState.ts"
 
-const prefix = "/tidb/server/minstartts/"
 const toText = new TextEncoder()
 const fromText = new TextDecoder()
-/** "0" is the byte after "/". */
-const request = etcdserverpb.RangeRequest.create({
-  key: toText.encode(prefix),
-  rangeEnd: toText.encode(`${prefix.slice(0, -1)}0`)
-})
 
 /** Fails if a value is no timestamp: its server may have a transaction of any age. */
-export const makeOldestStart = (etcd: EtcdService): Effect.Effect<ReportedStart | undefined, SchedulerError> =>
+export const makeOldestStart = (
+  etcd: EtcdService,
+  keyspacePrefix: string
+): Effect.Effect<ReportedStart | undefined, SchedulerError> =>
   Effect.gen(function* () {
+    const prefix = `${keyspacePrefix}/tidb/server/minstartts/`
+    // "0" is the byte after "/".
+    const rangeEnd = toText.encode(`${prefix.slice(0, -1)}0`)
+    const request = etcdserverpb.RangeRequest.create({ key: toText.encode(prefix), rangeEnd })
     const { kvs } = yield* Effect.catchTag(etcd.range(request), "EtcdRefusal", Effect.die)
     let oldest: ReportedStart | undefined
     for (const { key, value } of kvs) {

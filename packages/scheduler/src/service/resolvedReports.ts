@@ -1,43 +1,60 @@
 /**
  * The resolved timestamps that stores report: no further commit can appear at or before them. Clients read there without asking a
- * leader. They are kept in memory, because a store reports its own every second. After a region's leader has moved, the one of the
- * cluster can be too high until the new leader's store reports: stores check each read themselves.
+ * leader. The cluster's one is on disk before a client receives it, so it does not fall at a restart or a failover.
+ *
+ * ReefKV's stores report ranges of keys, and the cluster's timestamp is the lowest of all keys. TiKV reports one number for a store.
+ * Then the cluster's one can be too high after a leader has moved: such stores check each read themselves.
  *
  * Source: pd `server/cluster/cluster.go` CheckAndUpdateMinResolvedTS.
  */
-import type { StoreId } from "@reefkv/wire"
-import { Effect } from "effect"
+import type { pdpb, StoreId } from "@reefkv/wire"
+import { Effect, Semaphore } from "effect"
 import { isTombstone } from "../cluster/StoreInfo.ts"
+import { resolvedCommand } from "../gc/gcRecords.ts"
+import { later } from "../gc/later.ts"
+import { TimestampRanges } from "../gc/TimestampRanges.ts"
 import { schedulerError } from "../SchedulerError.ts"
 import type { ResolvedTimestamps } from "../SchedulerService.ts"
 import { type Parts, whyNotBootstrapped } from "./Parts.ts"
 
-export const makeResolvedReports = (parts: Parts) => {
+export const makeResolvedReports = (parts: Parts, loaded: bigint) => {
   const { cluster } = parts
   const reported = new Map<StoreId, bigint>()
-  let lowest = 0n
+  const saving = Semaphore.makeUnsafe(1)
+  let ranges: TimestampRanges | undefined
+  let saved = loaded
 
   /** A store without leaders has no commits of its own, and does not hold up the others. */
-  const timestamps = (): ResolvedTimestamps => {
+  const timestamps = Effect.gen(function* (): Effect.fn.Return<ResolvedTimestamps> {
     const leading = cluster.stores.filter(
       (store) => !isTombstone(store) && cluster.regions.onStore(store.meta.id).leaders.size > 0
     )
-    const stores = new Map(leading.map(({ meta }) => [meta.id, reported.get(meta.id) ?? 0n]))
+    const stores = new Map(leading.map(({ meta }) => [meta.id, reported.get(meta.id) ?? loaded]))
     let smallest: bigint | undefined
     for (const ts of stores.values()) if (smallest === undefined || ts < smallest) smallest = ts
-    if (smallest !== undefined && smallest > lowest) lowest = smallest
-    return { cluster: lowest, stores }
-  }
+    const lowest = ranges?.lowest.ts ?? smallest ?? 0n
+    // If it cannot be written, the last one is still true.
+    if (lowest > saved && (yield* Effect.isSuccess(parts.log.write([resolvedCommand(lowest)], { sync: true })))) {
+      saved = lowest
+    }
+    return { cluster: saved, stores }
+  })
   return {
-    timestamps,
-    report: (storeId: StoreId, ts: bigint) =>
+    timestamps: saving.withPermit(Effect.uninterruptible(timestamps)),
+    report: (storeId: StoreId, ts: bigint, resolved: ReadonlyArray<pdpb.ResolvedRange> | undefined) =>
       Effect.suspend(() => {
         const refusal = whyNotBootstrapped(parts)
         if (refusal !== undefined) return Effect.fail(refusal)
         if (cluster.store(storeId) === undefined) {
           return Effect.fail(schedulerError("notFound", `invalid store ID ${storeId}, not found`))
         }
-        reported.set(storeId, ts)
+        if (resolved !== undefined) {
+          ranges ??= new TimestampRanges()
+          ranges.raise(resolved, ({ resolvedTs }) => resolvedTs)
+        }
+        // What holds for all keys holds for those of this store.
+        const least = ranges === undefined ? 0n : later(ranges.lowest.ts, saved)
+        reported.set(storeId, later(ts, least))
         return Effect.void
       })
   }

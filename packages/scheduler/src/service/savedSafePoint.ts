@@ -3,10 +3,11 @@
  * the txn safe point. Here the GC state has a record of its own, and one atomic write changes both.
  * Source: client-go `tikv/safepoint.go`; PD `pkg/utils/keypath`.
  */
-import { equalBytes, etcdserverpb } from "@reefkv/wire"
+import { etcdserverpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { EtcdRefusal } from "../etcd/EtcdRefusal.ts"
 import type { OwnEtcd } from "../etcd/EtcdService.ts"
+import type { ScopeCommands } from "../gc/gcRecords.ts"
 import type { Command } from "../persist.ts"
 import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
 
@@ -14,9 +15,6 @@ export const SAVED_SAFE_POINT_KEY = "/tidb/store/gcworker/saved_safe_point"
 
 const toText = new TextEncoder()
 const fromText = new TextDecoder()
-const key = toText.encode(SAVED_SAFE_POINT_KEY)
-
-export const isSavedSafePoint = (request: etcdserverpb.PutRequest): boolean => equalBytes(request.key, key)
 
 /** The timestamp that a put of the key asks for. */
 export const safePointIn = ({ value }: etcdserverpb.PutRequest): Effect.Effect<bigint, SchedulerError> => {
@@ -37,13 +35,17 @@ export interface SavedSafePoint {
   ): Effect.Effect<etcdserverpb.PutResponse, EtcdRefusal | SchedulerError>
 }
 
-export const makeSavedSafePoint = (etcd: OwnEtcd): SavedSafePoint => ({
-  is: (ts) =>
-    etcd.range(etcdserverpb.RangeRequest.create({ key })).pipe(
-      Effect.map(({ kvs }) => (kvs[0] === undefined ? "0" : fromText.decode(kvs[0].value)) === ts.toString()),
-      // A read of one key at the newest revision is never refused, and is answered from memory.
-      Effect.orDie
-    ),
-  write: (ts, others, request = etcdserverpb.PutRequest.create({ key })) =>
-    etcd.putWith({ ...request, value: toText.encode(ts.toString()) }, [{ type: "txnSafePoint", ts }, ...others])
-})
+/** `prefix`: that of a keyspace's keys, or none for the cluster. */
+export const makeSavedSafePoint = (etcd: OwnEtcd, prefix: string, commands: ScopeCommands): SavedSafePoint => {
+  const key = toText.encode(prefix + SAVED_SAFE_POINT_KEY)
+  return {
+    is: (ts) =>
+      etcd.range(etcdserverpb.RangeRequest.create({ key })).pipe(
+        Effect.map(({ kvs }) => (kvs[0] === undefined ? "0" : fromText.decode(kvs[0].value)) === ts.toString()),
+        // A read of one key at the newest revision is never refused, and is answered from memory.
+        Effect.orDie
+      ),
+    write: (ts, others, request = etcdserverpb.PutRequest.create({ key })) =>
+      etcd.putWith({ ...request, value: toText.encode(ts.toString()) }, [commands.txnSafePoint(ts), ...others])
+  }
+}

@@ -4,7 +4,7 @@
  */
 
 import type { Binding } from "@reefkv/grpc"
-import { idOfKeyspace, KEYSPACE_ID_MAX, nullKeyspaceId, type SchedulerError, schedulerError } from "@reefkv/scheduler"
+import { idOfKeyspace, nullKeyspaceId } from "@reefkv/scheduler"
 import { keyspacepb, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type PdContext, pdUnary } from "./pdCall.ts"
@@ -40,38 +40,48 @@ export const safePointBindings = (pd: PdContext): ReadonlyArray<Binding> => {
     ),
     pdUnary(pd, methods.GetAllKeyspacesGCStates, (request) =>
       Effect.gen(function* () {
-        // All keyspaces share one state, which is returned under the null keyspace. The others only say that they have none
-        // of their own.
+        // The cluster's state is returned under the null keyspace. A keyspace without its own only says so.
         const gcState = yield* scheduler.getGcState(scopeOf(nullKeyspaceId))
         const enabled = (yield* scheduler.keyspaces.all).filter(
           ({ state }) => state === keyspacepb.KeyspaceState.ENABLED
         )
-        const others = enabled.map((keyspace) =>
-          pdpb.GCState.create({ keyspaceScope: scopeOf(idOfKeyspace(keyspace)) })
+        const found = yield* Effect.forEach(enabled, (keyspace) =>
+          scheduler.getGcState(scopeOf(idOfKeyspace(keyspace)))
+        )
+        const others = found.map((state) =>
+          state.isKeyspaceLevelGc ? state : pdpb.GCState.create({ keyspaceScope: state.keyspaceScope })
         )
         const barriers = request.excludeGlobalGcBarriers ? [] : yield* scheduler.globalGcBarriers
         return {
-          gcStates: [request.excludeGcBarriers ? { ...gcState, gcBarriers: [] } : gcState, ...others],
+          gcStates: [gcState, ...others].map((state) =>
+            request.excludeGcBarriers ? { ...state, gcBarriers: [] } : state
+          ),
           globalGcBarriers: [...barriers]
         }
       })
     ),
     pdUnary(pd, methods.AdvanceTxnSafePoint, ({ keyspaceScope, target }) =>
-      forAllKeyspaces(keyspaceScope, scheduler.advanceTxnSafePoint(target))
+      scheduler.advanceTxnSafePoint(target, idIn(keyspaceScope))
     ),
     pdUnary(pd, methods.AdvanceGCSafePoint, ({ keyspaceScope, target }) =>
-      forAllKeyspaces(keyspaceScope, scheduler.advanceGcSafePoint(target))
+      scheduler.advanceGcSafePoint(target, idIn(keyspaceScope))
     ),
     pdUnary(pd, methods.SetGCBarrier, (request) =>
       Effect.map(
-        scheduler.setGcBarrier(request.barrierId, request.barrierTs, request.ttlSeconds, { global: false }),
+        scheduler.setGcBarrier(request.barrierId, request.barrierTs, request.ttlSeconds, {
+          global: false,
+          keyspaceId: idIn(request.keyspaceScope)
+        }),
         (newBarrierInfo) => ({ newBarrierInfo })
       )
     ),
     pdUnary(pd, methods.DeleteGCBarrier, (request) =>
-      Effect.map(scheduler.deleteGcBarrier(request.barrierId, { global: false }), (deletedBarrierInfo) => ({
-        deletedBarrierInfo
-      }))
+      Effect.map(
+        scheduler.deleteGcBarrier(request.barrierId, { global: false, keyspaceId: idIn(request.keyspaceScope) }),
+        (deletedBarrierInfo) => ({
+          deletedBarrierInfo
+        })
+      )
     ),
     pdUnary(pd, methods.SetGlobalGCBarrier, (request) =>
       Effect.map(
@@ -87,20 +97,8 @@ export const safePointBindings = (pd: PdContext): ReadonlyArray<Binding> => {
   ]
 }
 
-/**
- * Refuses an advance for one keyspace: it would delete versions that other keyspaces still read. PD refuses it too, unless the
- * keyspace has safe points of its own.
- */
-const forAllKeyspaces = <A>(
-  scope: pdpb.KeyspaceScope | undefined,
-  advance: Effect.Effect<A, SchedulerError>
-): Effect.Effect<A, SchedulerError> => {
-  const id = scope?.keyspace?.case === "keyspaceId" ? scope.keyspace.value : nullKeyspaceId
-  // PD takes every id above the largest one for "no keyspace".
-  if (id > KEYSPACE_ID_MAX) return advance
-  const message = `keyspace ${id} has no safe points of its own: advance those of the whole cluster, without a keyspace`
-  return Effect.fail(schedulerError("refused", message))
-}
+const idIn = (scope: pdpb.KeyspaceScope | undefined): number =>
+  scope?.keyspace?.case === "keyspaceId" ? scope.keyspace.value : nullKeyspaceId
 
 const scopeOf = (keyspaceId: number): pdpb.KeyspaceScope =>
   pdpb.KeyspaceScope.create({ keyspace: { case: "keyspaceId", value: keyspaceId } })

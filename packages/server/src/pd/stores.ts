@@ -52,8 +52,8 @@ export const storeBindings = (pd: PdContext): ReadonlyArray<Binding> => {
         clusterVersion: CLUSTER_VERSION
       }))
     ),
-    pdUnary(pd, methods.ReportMinResolvedTS, ({ minResolvedTs, storeId }) =>
-      Effect.as(scheduler.reportResolvedTs(storeId, minResolvedTs), {})
+    pdUnary(pd, methods.ReportMinResolvedTS, ({ gc, minResolvedTs, storeId }) =>
+      Effect.map(scheduler.reportResolvedTs(storeId, minResolvedTs, gc), (orders) => ({ gc: orders }))
     ),
     pdUnary(pd, methods.GetClusterConfig, () => Effect.map(scheduler.getClusterConfig, (cluster) => ({ cluster }))),
     pdUnary(pd, methods.PutClusterConfig, (request) =>

@@ -386,8 +386,9 @@ export const makeMemoryScheduler = (): MemoryScheduler => {
         })
       ),
     globalGcBarriers: Effect.succeed([]),
-    advanceTxnSafePoint: (target) =>
+    advanceTxnSafePoint: (target, keyspaceId) =>
       Effect.suspend(() => {
+        if (keyspaceId !== 0xffff_ffff) return noOwnSafePoints(keyspaceId)
         if (target < txnSafePoint) return Effect.fail(schedulerError("refused", "the txn safe point never falls"))
         const oldTxnSafePoint = txnSafePoint
         const blocker = [...barriers].find(([, ts]) => ts < target)
@@ -398,7 +399,12 @@ export const makeMemoryScheduler = (): MemoryScheduler => {
           blockerDescription: blocker === undefined ? "" : `barrier ${blocker[0]}`
         })
       }),
-    advanceGcSafePoint: (target) => Effect.succeed({ oldGcSafePoint: 0n, newGcSafePoint: target }),
+    advanceGcSafePoint: (target, keyspaceId) =>
+      keyspaceId !== 0xffff_ffff
+        ? noOwnSafePoints(keyspaceId)
+        : Effect.succeed({ oldGcSafePoint: 0n, newGcSafePoint: target }),
+    collection: Effect.succeed({ mode: "automatic", hasVersions: false, safePoint: 0n, ageMs: 0, runningMs: 0 }),
+    forgetGcMover: Effect.void,
     setGcBarrier: (barrierId, barrierTs, ttlSeconds) =>
       Effect.sync(() => {
         barriers.set(barrierId, barrierTs)
@@ -430,3 +436,6 @@ export const makeMemoryScheduler = (): MemoryScheduler => {
   }
   return memory
 }
+
+const noOwnSafePoints = (keyspaceId: number | undefined) =>
+  Effect.fail(schedulerError("refused", `keyspace ${keyspaceId} has no safe points of its own`))

@@ -124,6 +124,7 @@ export class Cluster {
           net,
           scheduler: () => this.scheduler,
           config: options.store,
+          isCollecting: options.scheduler.gcLifeTimeMs !== undefined,
           diskTimes: options.disk,
           clockRate: 1 + options.clockDrift * (2 * drift.double() - 1),
           apiVersion: options.apiVersion ?? "V1",

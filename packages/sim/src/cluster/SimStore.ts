@@ -13,8 +13,8 @@ import {
 import { Engine, EngineError, type EngineService, RaftLog, type RaftLogService } from "@reefkv/engine"
 import { deadlockBinding, makeDeadlockLink } from "@reefkv/server/deadlock"
 import { schedulerClientOver } from "@reefkv/server/parts"
-import { assembleStore, everyCommand, type Storage, type TransactionStep } from "@reefkv/storage"
-import { decode, encode, metapb, type StoreId } from "@reefkv/wire"
+import { assembleStore, everyCommand, type OtherStores, type Storage, type TransactionStep } from "@reefkv/storage"
+import { decode, encode, metapb, type StoreId, services as wireServices } from "@reefkv/wire"
 import { Cause, Context, Effect, Exit, References, type Scope } from "effect"
 import { AnswerCount } from "../checkers/AnswerCount.ts"
 import { ObservedRegions } from "../checkers/ObservedRegions.ts"
@@ -32,10 +32,14 @@ import type { SchedulerProcess } from "./Schedulers.ts"
 const gracefulStopMs = 1_500
 /** Much shorter than in production, so that versions are deleted within a run. */
 const gcAskMs = 300
+const resolveEveryMs = 100
+const otherStoreAnswerMs = 200
 const aloneAfterMs = 1_000
 export const ttlCheckPollIntervalMs = 300
 
 export interface StoreEnvironment {
+  /** The stores report resolved timestamps. In other runs they only ask for the safe point, as they do with a PD. */
+  readonly isCollecting: boolean
   readonly world: World
   readonly net: StoreNetwork
   readonly scheduler: () => PdPorts
@@ -178,10 +182,12 @@ export class SimStore {
     return Effect.gen(function* () {
       const open: OpenDisk = yield* disk.open(host)
       const client = yield* schedulerClientOver(yield* connectToPd(host, env.scheduler(), env.net.rpc))
+      const { reportResolved, ...asking } = client
       const services = Context.make(Engine, open.engine).pipe(
         Context.add(RaftLog, open.raftLog),
         Context.add(SchedulerClient, {
-          ...client,
+          ...(env.isCollecting && reportResolved ? { reportResolved } : {}),
+          ...asking,
           belongTo: (clusterId) => {
             self.hasStartedAlone = true
             env.world.log(`${host.name} starts without its scheduler`)
@@ -198,12 +204,14 @@ export class SimStore {
         storage: {
           scanSliceEntries: env.config.scanSliceEntries,
           gcAskMs,
+          resolveEveryMs,
           ttlCheckPollIntervalMs,
           expiryMarginSeconds: env.expiryMarginSeconds
         },
         wrapRouter: (plain, handle) => self.observe(plain, handle, open),
         transport: Effect.sync(() => makeTransport(host, env.net)),
         deadlocks: makeDeadlockLink({ scheduler: client, connect: connectOver(host, env.net) }),
+        others: otherStoresOf(host, env.net),
         steps: { listening: env.watchesTransactions, emit: (step) => env.onTransactionStep(self, step) },
         clocks: { nowSeconds: () => host.wallSeconds(), monotonicMs: () => host.monotonicMs() }
       }).pipe(Effect.provideContext(services))
@@ -225,6 +233,10 @@ export class SimStore {
         host,
         kvHandlers(storage, (request) => env.onRequest(self, request))
       )
+      env.net.rpc.serve(host, {
+        [CheckLeader.path]: (_from, bytes, reply) =>
+          reply(encode(CheckLeader.response, storage.checkLeader(decode(CheckLeader.request, bytes))))
+      })
       env.net.rpc.serve(host, feedHandlers(env.world, host, storage))
       // Runs before all other finalizers, as in a store's process.
       yield* Effect.addFinalizer(() => Effect.timeoutOption(store.prepareStop, gracefulStopMs))
@@ -232,6 +244,18 @@ export class SimStore {
     })
   }
 }
+
+const { CheckLeader } = wireServices.Tikv.methods
+
+const otherStoresOf = (host: Host, { hostOf, rpc }: StoreNetwork): OtherStores => ({
+  call: (storeId, method, request) =>
+    Effect.suspend(() => {
+      const to = hostOf(storeId)
+      if (to === undefined) return Effect.succeed(undefined)
+      const asked = rpc.ask(host, to, method.path, encode(method.request, request), otherStoreAnswerMs)
+      return Effect.map(asked, (end) => (end._tag === "Answered" ? decode(method.response, end.bytes) : undefined))
+    })
+})
 
 const isFailureOfTheWorld = (error: unknown, disk: SimDisk): boolean => {
   if (error instanceof EngineError) {

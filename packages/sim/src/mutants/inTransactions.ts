@@ -127,9 +127,9 @@ export const inTransactions: MutantsByName = {
   "garbage-visible-version": {
     what: "garbage collection deletes the version that reads at the safe point see",
     workload: "bank",
-    in: "VersionSieve.isGarbage",
-    from: 'return write.type === "delete"',
-    to: "return true"
+    in: "VersionSieve.judge",
+    from: 'return write.type === "delete" ? "last" : "keep"',
+    to: 'return "last"'
   },
   "garbage-before-locks": {
     what: "the safe point passes transactions whose locks are left",
@@ -260,15 +260,15 @@ export const inTransactions: MutantsByName = {
   "garbage-past-the-safe-point": {
     what: "garbage collection deletes versions after the safe point",
     workload: "bank",
-    in: "VersionSieve.isGarbage",
-    from: "if (commitTs > this.safePoint) return false"
+    in: "VersionSieve.judge",
+    from: 'if (commitTs > this.safePoint) return "keep"'
   },
   "reads-below-the-safe-point": {
     what: "reads below the safe point are served although their versions may be deleted",
     workload: "scenario/txn/snapshot-below-the-safe-point",
     in: "refusalOfRead",
-    from: "|| ts >= gcSafePoint",
-    to: "|| ts >= 0n"
+    from: "if (ts >= gcSafePoint) {",
+    to: "if (ts >= 0n) {"
   },
   "scan-ignores-locks": {
     what: "a scan returns the old versions of locked keys",

@@ -46,19 +46,25 @@ const planTxn = (request: Request, env: Environment): Plan<Response> => {
     env,
     context,
     [startKey, endKey].filter(({ length }) => length > 0),
-    ts
+    ts,
+    askedRange(request)
   )
+  // The record of a delete can be garbage itself.
+  const hasDeletes = sinceTs >= env.txnMemory.safePoints.ofRange(askedRange(request))
   if (refusal !== undefined) return refuse(refusal)
   return orKeyError<Plan<Response>>(() => {
     const read = readOf(context, ts)
     const range = { start: toRegionBound(apiVersion, "txn", startKey), end: toRegionBound(apiVersion, "txn", endKey) }
     return blockPlan(
-      request,
+      hasDeletes ? request : { ...request, sinceTs: 0n },
       env,
       range,
       ts,
       (clipped, { hasAllVersions }) =>
-        new VersionsWalk(read, hasAllVersions ? sinceTs : undefined, clipped, { bytes: blockBytes, keyFrom })
+        new VersionsWalk(read, hasAllVersions ? sinceTs : undefined, clipped, {
+          bytes: blockBytes,
+          keyFrom
+        })
     )
   }, refuse)
 }

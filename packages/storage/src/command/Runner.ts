@@ -27,15 +27,17 @@ import {
   headerOf,
   type RequestHeader,
   type RouterService,
+  type SchedulerClientService,
   toErrorpb,
   type WriteCommand,
   type WriteTrace
 } from "@reefkv/core"
-import type { EngineService } from "@reefkv/engine"
-import { type errorpb, isRoundedId } from "@reefkv/wire"
+import type { EngineService, ReadView } from "@reefkv/engine"
+import { EMPTY, epochOf, type errorpb, isRoundedId, type metapb, type RegionId, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
 import { ChangeFeed } from "../feed/ChangeFeed.ts"
 import { KnownExpiries } from "../gc/KnownExpiries.ts"
+import type { OtherStores } from "../gc/OtherStores.ts"
 import { TxnMemory } from "../mvcc/TxnMemory.ts"
 import { onEveryChange } from "../region/onEveryChange.ts"
 import { exactBoundsError, isRawRequest, needsExactBounds, roundedError, withExactId } from "../region/roundedBounds.ts"
@@ -59,6 +61,8 @@ export interface RunnerParts {
   readonly scheduler: StorageScheduler
   /** Without it only deadlocks between transactions that wait on this store are found. */
   readonly deadlocks?: DeadlockDetector
+  /** Without them only the locks whose primary key is on this store are resolved, and idle regions with other replicas are not. */
+  readonly others?: OtherStores
   /** Receives what transactions do, while it listens. */
   readonly steps?: TransactionStepSink
 }
@@ -68,6 +72,9 @@ export interface StorageScheduler {
   readonly timestamp: TakeTimestamp
   /** Versions that only reads below it can see may be deleted. */
   readonly gcSafePoint: Effect.Effect<bigint, unknown>
+  /** Without it the store only asks for the safe point. */
+  readonly reportResolved?: SchedulerClientService["reportResolved"]
+  readonly getRegion?: SchedulerClientService["getRegion"]
 }
 
 export interface StorageStats {
@@ -82,6 +89,16 @@ export interface StorageStats {
 }
 
 const keysOf = (write: WriteCommand): ReadonlyArray<Uint8Array> => (write.type === "deleteRange" ? [] : [write.key])
+
+const everything = { ts: TIMESTAMP_MAX, keys: [], ranges: [{ start: EMPTY, end: EMPTY }] }
+
+const ownHeader = (region: metapb.Region): RequestHeader => ({
+  regionId: region.id,
+  epoch: epochOf(region),
+  peer: undefined,
+  term: 0,
+  deadlineMs: 0
+})
 
 export class Runner {
   readonly config: StorageConfig
@@ -104,7 +121,7 @@ export class Runner {
   constructor({ clocks, config, deadlocks, engine, router, scheduler, steps }: RunnerParts, fork: Fork) {
     this.config = config
     const { monotonicMs } = clocks
-    const txnMemory = new TxnMemory()
+    const txnMemory = new TxnMemory(config.apiVersion === "V2")
     this.txnMemory = txnMemory
     this.commits = new CommitTimestamps(txnMemory, scheduler.timestamp, clocks.nowSeconds, fork)
     const commitTsMax: Environment["commitTsMax"] = (regionId) => this.commits.max(regionId)
@@ -134,8 +151,7 @@ export class Runner {
       monotonicMs,
       latchWaitersMax
     })
-    const readRegion: ReadRegion = (regionId, ts, use) => this.reads.readRegion(regionId, ts, use)
-    this.resolved = new ResolvedTimestamps(readRegion, scheduler.timestamp, monotonicMs, fork)
+    this.resolved = new ResolvedTimestamps(this.readRegion, scheduler.timestamp, monotonicMs, fork)
     router.observe({ onChange: onEveryChange((regionId) => this.resolved.forget(regionId)) })
     router.observe({
       onRole: (regionId, { isLeader }) => this.expiries.onRole(regionId, isLeader),
@@ -213,14 +229,15 @@ export class Runner {
         const isLocal = isStale && readTs !== undefined && this.resolved.has(header.regionId, readTs)
         this.reads.readAt({ header, keys, replicaRead, readTs, isLocal }, at, refuse, ({ region, view }) => {
           this.router.onKeysRead(region.id, keys.length, keys)
-          done(plan.reply(view))
+          done(this.lateRefusal(command, request, readTs) ?? plan.reply(view))
         })
         return
       }
       case "walk": {
         const { readTs } = plan
         const isLocal = isStale && readTs !== undefined && this.resolved.has(header.regionId, readTs)
-        this.reads.walk({ header, keys: [], replicaRead, readTs, isLocal }, plan, refuse, done)
+        const checked = (reply: Response) => done(this.lateRefusal(command, request, readTs) ?? reply)
+        this.reads.walk({ header, keys: [], replicaRead, readTs, isLocal }, plan, refuse, checked)
         return
       }
       case "write":
@@ -258,6 +275,17 @@ export class Runner {
     }
   }
 
+  /** A read can wait for its region, and meanwhile the versions that it needs can be deleted. */
+  private lateRefusal<Request extends CommandRequest, Response>(
+    command: Command<Request, Response>,
+    request: Request,
+    readTs: bigint | undefined
+  ): Response | undefined {
+    if (readTs === undefined || readTs >= this.txnMemory.safePoints.highest) return undefined
+    const plan = command.plan(request, this.env)
+    return plan.type === "answer" ? plan.reply : undefined
+  }
+
   /** `answer`, and an event of what was answered. */
   private watched<Request extends CommandRequest, Response>(
     shape: StepShape<Request, Response>,
@@ -280,6 +308,47 @@ export class Runner {
   /** Every commit of the region up to this timestamp is on this store; for the regions that have stale reads. */
   get safeTs(): bigint {
     return this.resolved.lowest
+  }
+
+  /** The oldest timestamp at which a client has read since the last call, or from which one watches. */
+  takeOldestUse(): bigint | undefined {
+    const { txnMemory } = this
+    this.feed.eachPosition((ts, key) => txnMemory.onUse(ts, key))
+    const { oldestUse } = txnMemory
+    txnMemory.oldestUse = TIMESTAMP_MAX
+    return oldestUse === TIMESTAMP_MAX ? undefined : oldestUse
+  }
+
+  /** True if a write with a calculated commit timestamp is under way in the region. */
+  isCommitting(regionId: RegionId): boolean {
+    return this.commits.blocking(regionId, everything) !== undefined
+  }
+
+  readonly readRegion: ReadRegion = (regionId, ts, use) => this.reads.readRegion(regionId, ts, use)
+
+  /** Reads what this store has applied, and wakes no region. Undefined if the region has changed, or cannot be read. */
+  readLocal<A>(region: metapb.Region, use: (view: ReadView) => A): Effect.Effect<A | undefined> {
+    const request = { header: ownHeader(region), keys: [], replicaRead: true, isLocal: true }
+    return Effect.callback((resume) => {
+      const end = (result?: A) => resume(Effect.succeed(result))
+      this.reads.read(
+        request,
+        () => end(),
+        ({ view }) => end(use(view))
+      )
+    })
+  }
+
+  /** Writes with the latches of `keys`. False: the writes may not be applied. */
+  writeLatched(
+    region: metapb.Region,
+    keys: ReadonlyArray<Uint8Array>,
+    writes: ReadonlyArray<WriteCommand>
+  ): Effect.Effect<boolean> {
+    return Effect.callback((resume) => {
+      const end = (isWritten: boolean) => resume(Effect.succeed(isWritten))
+      this.atomic.run(ownHeader(region), { keys, run: () => ({ writes, reply: true }) }, () => end(false), end)
+    })
   }
 
   /** For work of the store itself. Undefined: the region cannot be read or written now. */

@@ -122,6 +122,13 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     return { registrations, waitingBytes }
   }
 
+  /** Calls `use` with the timestamp after which each registration still needs the changes. */
+  eachPosition(use: (ts: bigint, key: Uint8Array) => void): void {
+    for (const stream of this.streams) {
+      for (const { range, resolvedTs } of stream.registrations.values()) use(resolvedTs, range.start)
+    }
+  }
+
   open(output: FeedOutput): FeedInput {
     const stream = new FeedStream(output, (one) => this.flushLater(one))
     this.streams.add(stream)

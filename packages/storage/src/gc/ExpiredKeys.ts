@@ -31,8 +31,9 @@ import type { TakeTimestamp } from "../command/CommitTimestamps.ts"
 import type { Runner } from "../command/Runner.ts"
 import type { DataFamily } from "../raw/checks.ts"
 import { sweepBytesMax } from "../region/sizeLimits.ts"
-import type { StorageConfig } from "../StorageConfig.ts"
+import type { StorageClocks, StorageConfig } from "../StorageConfig.ts"
 import type { RegionExpiries } from "./KnownExpiries.ts"
+import type { Progress } from "./Progress.ts"
 
 /** Entries that are searched at once. */
 const entriesAtOnce = 2_048
@@ -40,6 +41,8 @@ const entriesAtOnce = 2_048
 const keysAtOnce = 512
 /** After each of these steps and after each region. It leaves most of the time to requests. */
 const pauseMs = 20
+/** An embedded store begins so soon after its start, when its regions have their leader. */
+const firstLapMs = 50
 
 /** Where raw values are. In V2 transactions use the same column family, with other keys. */
 const places: Readonly<Record<ApiVersion, { readonly families: ReadonlyArray<DataFamily>; readonly range: KeyRange }>> =
@@ -55,42 +58,58 @@ export class ExpiredKeys {
   deleted = 0
   private readonly router: RouterService
   private readonly runner: Runner
-  private readonly nowSeconds: () => number
+  private readonly clocks: StorageClocks
+  private readonly progress: Progress
   private round = 0
+  /** True if no lap is due or under way. */
+  private isDone = false
 
-  constructor(router: RouterService, runner: Runner, nowSeconds: () => number) {
+  constructor(router: RouterService, runner: Runner, clocks: StorageClocks, progress: Progress) {
     this.router = router
     this.runner = runner
-    this.nowSeconds = nowSeconds
+    this.clocks = clocks
+    this.progress = progress
   }
 
-  run(timestamp: TakeTimestamp): Effect.Effect<never> {
-    const self = this
-    const { expiryMarginSeconds, ttlCheckPollIntervalMs } = this.runner.config
-    return Effect.gen(function* () {
-      for (;;) {
-        yield* Effect.sleep(ttlCheckPollIntervalMs)
-        // Without an answer nothing has expired.
-        const schedulerMs = physicalMsOf(yield* Effect.orElseSucceed(timestamp, () => 0n))
-        const nowSeconds = Math.min(self.nowSeconds(), Math.floor(schedulerMs / 1_000)) - expiryMarginSeconds
-        if (nowSeconds > 0) yield* self.collect(nowSeconds)
-      }
-    })
+  readonly run = Effect.fnUntraced({ self: this }, function* (timestamp: TakeTimestamp): Effect.fn.Return<never> {
+    const { cleanAtCloseMs, ttlCheckPollIntervalMs } = this.runner.config
+    const firstMs = cleanAtCloseMs > 0 ? Math.max(firstLapMs, this.progress.restMs) : ttlCheckPollIntervalMs
+    for (let waitMs = firstMs; ; waitMs = ttlCheckPollIntervalMs) {
+      yield* Effect.sleep(Math.min(waitMs, ttlCheckPollIntervalMs))
+      yield* this.lap(timestamp)
+    }
+  })
+
+  /** Goes on with the lap without pauses, until `endMs`. For a store that closes, after `run` has ended. */
+  hurry(timestamp: TakeTimestamp, endMs: number): Effect.Effect<void> {
+    return this.isDone || this.progress.restMs > 0 ? Effect.void : this.lap(timestamp, endMs)
   }
 
-  private readonly collect = Effect.fnUntraced({ self: this }, function* (nowSeconds: number): Effect.fn.Return<void> {
-    const { expiries } = this.runner
+  private readonly lap = Effect.fnUntraced({ self: this }, function* (timestamp: TakeTimestamp, endMs?: number) {
+    const { config, expiries } = this.runner
+    // Without an answer nothing has expired.
+    const schedulerMs = physicalMsOf(yield* Effect.orElseSucceed(timestamp, () => 0n))
+    const nowSeconds = Math.min(this.clocks.nowSeconds(), Math.floor(schedulerMs / 1_000)) - config.expiryMarginSeconds
+    if (nowSeconds <= 0) return
+    this.isDone = false
     const round = ++this.round
+    const from = config.cleanAtCloseMs > 0 ? this.progress.position : EMPTY
     for (const { region, role } of this.router.regions()) {
-      const range = this.rawPartOf(region)
+      const range = this.rawPartOf(region, from)
       const known = expiries.due(region.id, round, nowSeconds)
       if (role !== "leader" || range === undefined || known === undefined) continue
       known.onSearch()
-      const found = yield* this.search(region, range, nowSeconds, known)
-      if (found === undefined) known.onSearchFailed()
+      const interrupted = Effect.sync(() => known.onSearchFailed())
+      const found = yield* Effect.onInterrupt(this.search(region, range, nowSeconds, known, endMs), () => interrupted)
+      if (found === undefined || (from.length > 0 && range.start === from)) known.onSearchFailed()
       else known.onSearched(round, found.values, found.expired)
-      yield* Effect.sleep(pauseMs)
+      if (endMs !== undefined && this.clocks.monotonicMs() >= endMs) return
+      if (region.endKey.length === 0) break
+      yield* this.progress.reach(region.endKey, 0)
+      if (endMs === undefined) yield* Effect.sleep(pauseMs)
     }
+    this.isDone = true
+    yield* this.progress.endLap()
   })
 
   /** Undefined if the region could not be searched to its end, for example because it has split. */
@@ -100,17 +119,28 @@ export class ExpiredKeys {
       region: metapb.Region,
       range: KeyRange,
       nowSeconds: number,
-      known: RegionExpiries
+      known: RegionExpiries,
+      endMs: number | undefined
     ): Effect.fn.Return<{ readonly values: number; readonly expired: number } | undefined> {
       const { config } = this.runner
       const header = { regionId: region.id, epoch: epochOf(region), peer: undefined, term: 0, deadlineMs: 0 }
       let values = 0
       let expired = 0
-      for (const cf of places[config.apiVersion].families) {
+      const { families } = places[config.apiVersion]
+      for (const cf of families) {
         const sweep = new FamilySweep(config, cf, range, nowSeconds, known)
-        const isDone = yield* this.runner.sweepRegion(header, sweep)
-        this.deleted += sweep.deleted
-        if (!isDone) return undefined
+        for (;;) {
+          const before = { values: sweep.values, deleted: sweep.deleted }
+          const isDone = yield* this.runner.sweepRegion(header, sweep)
+          this.deleted += sweep.deleted - before.deleted
+          if (!isDone) return undefined
+          if (sweep.next === undefined) break
+          // Nearly all values are in the first family.
+          const wasted = sweep.values - before.values - (sweep.deleted - before.deleted)
+          if (cf === families[0]) yield* this.progress.reach(sweep.next, wasted)
+          if (endMs === undefined) yield* Effect.sleep(pauseMs)
+          else if (this.clocks.monotonicMs() >= endMs) return undefined
+        }
         values += sweep.values
         expired += sweep.deleted
       }
@@ -118,21 +148,22 @@ export class ExpiredKeys {
     }
   )
 
-  private rawPartOf({ endKey, startKey }: metapb.Region): KeyRange | undefined {
+  private rawPartOf({ endKey, startKey }: metapb.Region, from: Uint8Array): KeyRange | undefined {
     const { end, start } = places[this.runner.config.apiVersion].range
     const range = {
-      start: compareBytes(start, startKey) > 0 ? start : startKey,
+      start: [start, from].reduce((a, b) => (compareBytes(b, a) > 0 ? b : a), startKey),
       end: compareEnds(end, endKey) < 0 ? end : endKey
     }
     return range.end.length > 0 && compareBytes(range.start, range.end) >= 0 ? undefined : range
   }
 }
 
-/** The sweep through one column family of a region. */
+/** The sweep through one column family of a region. Each run of it is one step. */
 class FamilySweep implements SweepPlan<true> {
   readonly type = "sweep"
   readonly isExclusive = true
-  readonly pauseMs = pauseMs
+  /** Where the next step begins; undefined after the last one. */
+  next: Uint8Array | undefined
   values = 0
   deleted = 0
   /** Deletes that are proposed. The sweep goes on only after they are applied. */
@@ -153,17 +184,16 @@ class FamilySweep implements SweepPlan<true> {
     this.known = known
   }
 
-  find(view: ReadView, left: KeyRange): FoundKeys {
-    this.countDeleted()
-    const start = compareBytes(left.start, this.range.start) > 0 ? left.start : this.range.start
+  find(view: ReadView): FoundKeys {
+    const start = this.next ?? this.range.start
     const { end } = this.range
     const keys: Array<Uint8Array> = []
-    let rest: KeyRange | undefined
+    this.next = undefined
     let entries = 0
     let bytes = 0
     view.scan(this.cf, { start, end, limit: entriesAtOnce + 1 }, (key, stored) => {
       if (entries === entriesAtOnce || keys.length === keysAtOnce || bytes >= this.bytesMax) {
-        rest = { start: key, end }
+        this.next = key
         return false
       }
       entries++
@@ -175,7 +205,7 @@ class FamilySweep implements SweepPlan<true> {
       return true
     })
     this.values += entries
-    return { keys, rest }
+    return { keys, rest: undefined }
   }
 
   run(view: ReadView, keys: ReadonlyArray<Uint8Array>) {
@@ -190,12 +220,8 @@ class FamilySweep implements SweepPlan<true> {
   }
 
   reply(): true {
-    this.countDeleted()
-    return true
-  }
-
-  private countDeleted(): void {
     this.deleted += this.proposed
     this.proposed = 0
+    return true
   }
 }

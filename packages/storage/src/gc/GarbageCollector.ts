@@ -2,102 +2,175 @@
  * Deletes old versions that no read can see any more, in the regions that this store leads. The deletes go through the log, so
  * all replicas stay equal.
  *
- *   ask the scheduler for the safe point ─▶ refuse reads below it ─▶ wait until the other stores know it too
- *     ─▶ search each led region, delete what is found ─▶ ask again
+ * A search reads this store's own data, so it wakes no region unless it finds garbage. It also notes at which safe point the next
+ * record becomes garbage. The region is searched again when a safe point has reached that, or a write since the search.
  *
- * A client moves the safe point: it resolves the locks of older transactions first (client-go and client-rust `GC`, TiDB, and the
- * TypeScript client's `collectGarbage`).
+ * Two lanes search, each one region after the other. The `busy` lane has the regions in which the last search was worth its cost:
+ * it must keep up with clients that overwrite. The `quiet` lane has all others, and leaves most of the time to requests.
  */
 import type { RegionStatus, RouterService } from "@reefkv/core"
-import { compareBytes, EMPTY, epochOf, type metapb, type RegionId } from "@reefkv/wire"
-import { Effect } from "effect"
-import type { SweepPlan } from "../command/Command.ts"
+import { compareBytes, EMPTY, epochOf, type RegionId } from "@reefkv/wire"
+import { Effect, Latch } from "effect"
 import type { Runner } from "../command/Runner.ts"
-import { deleteGarbage, findGarbage, keyOfStored } from "../mvcc/garbage.ts"
+import { GarbageWalk } from "../mvcc/garbage.ts"
+import type { SafePoints } from "../mvcc/SafePoints.ts"
 import { sweepBytesMax } from "../region/sizeLimits.ts"
+import type { Progress } from "./Progress.ts"
 
-/** After so many intervals every store that reaches the scheduler refuses reads below a new safe point. */
-const graceIntervals = 2
-/** Records that are searched at once, and the pause after them, which leaves most of the time to requests. */
-const entriesAtOnce = 2_048
-const pauseMs = 5
-/** Versions of one key that are deleted in one proposal. */
-const versionsAtOnce = 1_024
+/** A search is worth its cost if one of so many records is garbage. */
+const worthwhileShare = 8
+/** After a step its lane pauses for so many times the duration of the step. */
+const pauseFactors = { busy: 0.5, quiet: 4 } as const
+/** The pause is longer by this for each record that was read in vain. */
+const pauseMsPerWasted = 0.01
+const pauseMsMax = 200
+/** After a lap in which a search failed, for example because its region has split. */
+const retryMs = 1_000
+
+type Lane = keyof typeof pauseFactors
+
+/** What a complete search has found out. It holds for one range of one peer. */
+interface Searched {
+  readonly peerId: number
+  readonly version: number
+  readonly points: SafePoints
+  readonly due: ReadonlyMap<number, bigint>
+  /** The state of the region and the newest timestamp when the search began. */
+  readonly appliedIndex: number
+  readonly ts: bigint
+  readonly lane: Lane
+}
 
 export class GarbageCollector {
+  /** Since the start: versions that were deleted, and records that were read to find them. */
+  deleted = 0
+  searchedRecords = 0
+  /** True if no lap of the quiet lane is due or under way. */
+  isDone = false
   private readonly router: RouterService
   private readonly runner: Runner
-  /** The safe point up to which a region was searched while this store led it. */
-  private readonly searched = new Map<RegionId, bigint>()
+  private readonly progress: Progress
+  private readonly nowMs: () => number
+  private readonly searched = new Map<RegionId, Searched>()
+  private readonly searching = new Set<RegionId>()
+  private readonly wanted = { busy: Latch.makeUnsafe(), quiet: Latch.makeUnsafe() }
+  private points: SafePoints
 
-  constructor(router: RouterService, runner: Runner) {
+  constructor(router: RouterService, runner: Runner, progress: Progress, nowMs: () => number) {
     this.router = router
     this.runner = runner
-  }
-
-  run(ask: Effect.Effect<bigint, unknown>): Effect.Effect<never> {
-    const self = this
-    const memory = this.runner.txnMemory
-    const askMs = this.runner.config.gcAskMs
-    return Effect.gen(function* () {
-      for (;;) {
-        // Without an answer the last safe point stays.
-        const safePoint = yield* Effect.orElseSucceed(ask, () => memory.gcSafePoint)
-        if (safePoint > memory.gcSafePoint) {
-          memory.gcSafePoint = safePoint
-          yield* Effect.sleep(graceIntervals * askMs)
-        }
-        if (memory.gcSafePoint > 0n) yield* self.collect(memory.gcSafePoint)
-        yield* Effect.sleep(askMs)
+    this.progress = progress
+    this.nowMs = nowMs
+    this.points = runner.txnMemory.noSafePoints
+    // A store that begins to lead a region may find garbage that the leader before has left.
+    router.observe({
+      onRole: (_, { isLeader }) => {
+        this.hasNewRegions ||= isLeader
+      },
+      onRegion: (regionId, region) => {
+        if (region === undefined) this.searched.delete(regionId)
+        else this.hasNewRegions = true
       }
     })
   }
+  private hasNewRegions = false
 
-  /** Regions can split meanwhile: the next one begins where the last one ended. */
-  private readonly collect = Effect.fnUntraced({ self: this }, function* (safePoint: bigint): Effect.fn.Return<void> {
-    const led = new Set<RegionId>()
-    for (let at: Uint8Array | undefined = EMPTY; at !== undefined; ) {
-      const status: RegionStatus | undefined = this.router.regionByKey(at) ?? this.nextRegion(at)
-      if (status === undefined) break
-      const region: metapb.Region = status.region
-      if (status.role === "leader") {
-        led.add(region.id)
-        if (this.searched.get(region.id) !== safePoint) {
-          const header = { regionId: region.id, epoch: epochOf(region), peer: undefined, term: 0, deadlineMs: 0 }
-          const isDone = yield* this.runner.sweepRegion(header, planFor(safePoint, sweepBytesMax(this.runner.config)))
-          if (isDone) this.searched.set(region.id, safePoint)
-        }
-      }
-      at = region.endKey.length === 0 ? undefined : region.endKey
+  /** Versions below these safe points may be deleted. To be called at intervals, also if they have not changed. */
+  allow(points: SafePoints): void {
+    if (points === this.points && !this.hasNewRegions) return
+    this.points = points
+    this.hasNewRegions = false
+    this.isDone = false
+    this.wanted.busy.openUnsafe()
+    this.wanted.quiet.openUnsafe()
+  }
+
+  readonly run = Effect.fnUntraced({ self: this }, function* (lane: Lane): Effect.fn.Return<never> {
+    if (lane === "quiet" && this.progress.restMs > 0) yield* Effect.sleep(this.progress.restMs)
+    for (;;) {
+      yield* this.wanted[lane].await
+      this.wanted[lane].closeUnsafe()
+      if (yield* this.lap(lane)) continue
+      yield* Effect.sleep(retryMs)
+      this.wanted[lane].openUnsafe()
     }
-    for (const regionId of this.searched.keys()) if (!led.has(regionId)) this.searched.delete(regionId)
   })
 
-  /** This store may have no region with `key`. */
-  private nextRegion(key: Uint8Array): RegionStatus | undefined {
-    return this.router
-      .regions()
-      .filter(({ region }) => compareBytes(region.startKey, key) > 0)
-      .sort((a, b) => compareBytes(a.region.startKey, b.region.startKey))[0]
+  /** Goes on with the quiet lane without pauses, until `endMs`. For a store that closes, after `run` has ended. */
+  hurry(endMs: number): Effect.Effect<void> {
+    return this.progress.restMs > 0 ? Effect.void : Effect.asVoid(this.lap("quiet", endMs))
   }
-}
 
-/** The reply is false if some garbage was left. */
-const planFor = (safePoint: bigint, bytesMax: number): SweepPlan<boolean> => {
-  let isAll = true
-  return {
-    type: "sweep",
-    pauseMs,
-    find: (view, range) => findGarbage(view, range, safePoint, entriesAtOnce, bytesMax),
-    run: (view, keys) => ({
-      reply: undefined,
-      writes: keys.flatMap((stored) => {
-        const versions = Math.min(versionsAtOnce, Math.ceil(bytesMax / (2 * stored.length)))
-        const writes = deleteGarbage(view, keyOfStored(stored), safePoint, versions)
-        if (writes.length >= versions) isAll = false
-        return writes
-      })
-    }),
-    reply: () => isAll
+  /** False if something was left. */
+  private readonly lap = Effect.fnUntraced({ self: this }, function* (lane: Lane, endMs?: number) {
+    const { points } = this
+    const from = lane === "quiet" ? this.progress.position : EMPTY
+    let isWhole = from.length === 0
+    for (const { region } of points.highest === 0n ? [] : this.router.regions()) {
+      if (region.endKey.length > 0 && compareBytes(region.endKey, from) <= 0) continue
+      const status = this.router.region(region.id)
+      if (status === undefined || this.laneOf(status) !== lane) continue
+      const start = compareBytes(from, status.region.startKey) > 0 ? from : status.region.startKey
+      this.searching.add(region.id)
+      const release = Effect.sync(() => this.searching.delete(region.id))
+      if (!(yield* Effect.ensuring(this.search(status, start, lane, endMs), release))) isWhole = false
+      if (endMs !== undefined && this.nowMs() >= endMs) return false
+    }
+    if (lane === "quiet") {
+      this.isDone = points === this.points
+      if (points.highest > 0n) yield* this.progress.endLap()
+    }
+    return isWhole
+  })
+
+  /** Undefined if the region needs no search now. */
+  private laneOf({ lastWriteIndex, peerId, region, role }: RegionStatus): Lane | undefined {
+    if (role !== "leader" || this.searching.has(region.id)) return undefined
+    const last = this.searched.get(region.id)
+    if (last?.peerId !== peerId || last.version !== epochOf(region).version) return "quiet"
+    const { points } = this
+    if (last.points === points) return undefined
+    if (lastWriteIndex > last.appliedIndex && points.highest >= last.ts) return last.lane
+    for (const [scope, ts] of last.due) if (points.at(scope) >= ts) return last.lane
+    return undefined
   }
+
+  private readonly search = Effect.fnUntraced(
+    { self: this },
+    function* (status: RegionStatus, start: Uint8Array, lane: Lane, endMs: number | undefined) {
+      const { points, runner } = this
+      const { appliedIndex, peerId, region } = status
+      const ts = runner.txnMemory.maxTs
+      const walk = new GarbageWalk({ start, end: region.endKey }, points)
+      let allWasted = 0
+      while (!walk.over) {
+        const beganMs = this.nowMs()
+        if (endMs !== undefined && beganMs >= endMs) return false
+        const batch = yield* runner.readLocal(region, (view) =>
+          walk.step(view, runner.config.scanSliceEntries, sweepBytesMax(runner.config))
+        )
+        if (batch === undefined) return false
+        // The latches keep out a rollback, which can read a record and write it again.
+        if (batch.garbage > 0 && !(yield* runner.writeLatched(region, batch.keys, batch.writes))) return false
+        this.deleted += batch.garbage
+        this.searchedRecords += batch.records
+        const wasted = batch.records - worthwhileShare * batch.garbage
+        allWasted += wasted
+        const isLast = walk.over && region.endKey.length === 0
+        if (lane === "quiet" && !isLast) {
+          yield* this.progress.reach(walk.over ? region.endKey : walk.position, Math.max(0, wasted))
+        }
+        if (endMs !== undefined || isLast) continue
+        const pauseMs = (this.nowMs() - beganMs) * pauseFactors[lane] + Math.max(0, wasted) * pauseMsPerWasted
+        yield* Effect.sleep(Math.max(1, Math.min(pauseMs, pauseMsMax)))
+      }
+      if (start !== region.startKey) return true
+      const { version } = epochOf(region)
+      const next = allWasted < 0 ? "busy" : "quiet"
+      this.searched.set(region.id, { peerId, version, points, due: walk.due, appliedIndex, ts, lane: next })
+      // The lap for newer safe points may have passed this region meanwhile.
+      if (points !== this.points) this.wanted[next].openUnsafe()
+      return true
+    }
+  )
 }

@@ -1,5 +1,7 @@
 /** What a store remembers from transactional requests until it stops. */
-import { TIMESTAMP_MAX } from "@reefkv/wire"
+import type { SafePoint } from "@reefkv/core"
+import { KEYSPACE_ID_NONE, TIMESTAMP_MAX } from "@reefkv/wire"
+import { SafePoints } from "./SafePoints.ts"
 
 /** Committed transactions that a store remembers; the oldest are forgotten first. */
 const committedMax = 16_384
@@ -10,12 +12,29 @@ export class TxnMemory {
    * would change what the read has already returned.
    */
   maxTs = 0n
-  /** Reads below it are refused: versions that only they can see may be deleted already. */
-  gcSafePoint = 0n
+  /** Reads below them are refused: versions that only they can see may be deleted already. */
+  safePoints: SafePoints
+  readonly noSafePoints: SafePoints
+  /** The oldest timestamp at which a client has read since it was last reported. */
+  oldestUse = TIMESTAMP_MAX
   private readonly committed = new Set<bigint>()
   /** The same in order of time, as a ring: `next` is the place of the oldest. Iterating over the set to find it is slow. */
   private readonly order: Array<bigint> = []
   private next = 0
+
+  constructor(hasKeyspaces = false) {
+    this.noSafePoints = new SafePoints(hasKeyspaces)
+    this.safePoints = this.noSafePoints
+  }
+
+  onSafePoints(points: ReadonlyArray<SafePoint>): void {
+    this.safePoints = this.safePoints.raised(points)
+  }
+
+  /** A client reads `key` at `ts`, or keys beside it. That holds the cluster's safe point, unless the key has another one. */
+  onUse(ts: bigint, key: Uint8Array | undefined): void {
+    if (ts < this.oldestUse && this.safePoints.scopeOf(key) === KEYSPACE_ID_NONE) this.oldestUse = ts
+  }
 
   onRead(ts: bigint): void {
     // The highest timestamp is not a moment. It stands for "the newest version".

@@ -10,7 +10,7 @@
  * Locks of transactions below the safe point must be gone before: the record of a primary key can be garbage, and it is what
  * decides about the other locks.
  */
-import type { WriteCommand } from "@reefkv/core"
+import type { SafePoint, WriteCommand } from "@reefkv/core"
 import type { ReadView } from "@reefkv/engine"
 import {
   appendTimestamp,
@@ -18,96 +18,174 @@ import {
   equalBytes,
   type KeyRange,
   keyOfVersioned,
-  timestampOf
+  nextKey,
+  TIMESTAMP_BYTES,
+  timestampOf,
+  WireError
 } from "@reefkv/wire"
-import type { MvccKey } from "./MvccKey.ts"
-import { MvccReader, type Version } from "./MvccReader.ts"
-import { decodeWrite, isChange } from "./WriteRecord.ts"
+import type { SafePoints } from "./SafePoints.ts"
+import { decodeWrite, isChange, type WriteRecord } from "./WriteRecord.ts"
+
+/** After so many versions of a key above the safe point, a seek skips the others. */
+const newerMax = 32
 
 /** Looks at the versions of one key, the newest first. */
 class VersionSieve {
-  private readonly safePoint: bigint
+  readonly safePoint: bigint
   private isVisibleFound = false
 
   constructor(safePoint: bigint) {
     this.safePoint = safePoint
   }
 
-  isGarbage({ commitTs, write }: Version): boolean {
-    if (commitTs > this.safePoint) return false
-    if (this.isVisibleFound || !isChange(write)) return true
+  /** `last`: garbage that hides older versions, so it must stay until they are deleted. */
+  judge(commitTs: bigint, write: WriteRecord): "keep" | "garbage" | "last" {
+    if (commitTs > this.safePoint) return "keep"
+    // A transaction that began at the safe point may still prewrite, and only this record refuses that.
+    if (write.type === "rollback" && commitTs === this.safePoint) return "keep"
+    if (this.isVisibleFound || !isChange(write)) return "garbage"
     this.isVisibleFound = true
-    return write.type === "delete"
+    return write.type === "delete" ? "last" : "keep"
   }
 }
 
-/** Deletes garbage of the key. At most `max` versions; more are left for another time. */
-export const deleteGarbage = (
-  view: ReadView,
-  key: MvccKey,
-  safePoint: bigint,
-  max: number
-): ReadonlyArray<WriteCommand> => {
-  const sieve = new VersionSieve(safePoint)
-  const garbage: Array<Version> = []
-  new MvccReader(view).everyVersion(key, (version) => {
-    if (sieve.isGarbage(version)) garbage.push(version)
-    return true
-  })
-  // The oldest first: a part of the deletes must not bring an older version back to light.
-  const writes: Array<WriteCommand> = []
-  for (const { commitTs, write } of garbage.reverse().slice(0, max)) {
-    writes.push({ type: "delete", cf: "write", key: appendTimestamp(key.stored, commitTs) })
-    if (write.type === "put" && write.shortValue === undefined) {
-      writes.push({ type: "delete", cf: "default", key: appendTimestamp(key.stored, write.startTs) })
+interface KeyWalk {
+  readonly stored: Uint8Array
+  readonly scope: number
+  readonly sieve: VersionSieve
+  /** How many versions were above the safe point, and the oldest put among them. */
+  newer: number
+  newerPutTs: bigint | undefined
+  /** The record that the sieve calls `last`. */
+  last: Uint8Array | undefined
+}
+
+/** The deletes of one proposal. */
+export interface GarbageBatch {
+  /** In stored form. */
+  readonly keys: Array<Uint8Array>
+  readonly writes: Array<WriteCommand>
+  /** Records that were read, and those of them that are garbage. */
+  records: number
+  garbage: number
+  bytes: number
+}
+
+/**
+ * Finds the garbage of a range in steps, which can end between two versions of a key. The writes of a step must be applied before
+ * those of the next one; if they fail, the walk cannot go on. Garbage stays garbage, so the steps may see different states.
+ */
+export class GarbageWalk {
+  over = false
+  /** By scope of safe points: the lowest one at which a record that was kept becomes garbage. */
+  readonly due = new Map<number, bigint>()
+  private readonly points: SafePoints
+  private readonly end: Uint8Array
+  private start: Uint8Array
+  private key: KeyWalk | undefined
+
+  constructor({ end, start }: KeyRange, points: SafePoints) {
+    this.start = start
+    this.end = end
+    this.points = points
+  }
+
+  /** Where a new walk must begin to find what this one has not reached. */
+  get position(): Uint8Array {
+    return this.key?.stored ?? this.start
+  }
+
+  step(view: ReadView, entries: number, bytesMax: number): GarbageBatch {
+    const batch: GarbageBatch = { keys: [], writes: [], records: 0, garbage: 0, bytes: 0 }
+    const hasRoom = () => batch.records < entries && batch.bytes < bytesMax
+    while (!this.over && hasRoom()) {
+      let next: Uint8Array | undefined
+      view.scan("write", { start: this.start, end: this.end, limit: entries - batch.records }, (versioned, bytes) => {
+        batch.records++
+        next = this.visit(versioned, bytes, batch) ?? (hasRoom() ? undefined : nextKey(versioned))
+        return next === undefined
+      })
+      if (next === undefined) {
+        this.endKey(batch)
+        this.over = true
+      } else this.start = next
     }
+    this.addSafePoints(batch)
+    return batch
   }
-  return writes
-}
 
-export interface FoundGarbage {
-  /** Keys with garbage, in stored form. */
-  readonly keys: ReadonlyArray<Uint8Array>
-  /** What was not searched yet. */
-  readonly rest: KeyRange | undefined
-}
-
-/** Searches the first `entries` records of the range, and a little more: the last key is searched to its end. It stops earlier if the deletes would take `bytesMax`. */
-export const findGarbage = (
-  view: ReadView,
-  { end, start }: KeyRange,
-  safePoint: bigint,
-  entries: number,
-  bytesMax = Number.POSITIVE_INFINITY
-): FoundGarbage => {
-  const keys: Array<Uint8Array> = []
-  let sieve = new VersionSieve(safePoint)
-  let current: Uint8Array | undefined
-  let isDirty = false
-  let seen = 0
-  let deletedBytes = 0
-  let rest: KeyRange | undefined
-  view.scan("write", { start, end, limit: Number.MAX_SAFE_INTEGER }, (versioned, bytes) => {
+  /** Returns where to go on, if that is not the next record. */
+  private visit(versioned: Uint8Array, bytes: Uint8Array, batch: GarbageBatch): Uint8Array | undefined {
+    if (versioned.length <= TIMESTAMP_BYTES) return undefined
     const stored = keyOfVersioned(versioned)
-    if (current === undefined || !equalBytes(stored, current)) {
-      if (seen >= entries || deletedBytes >= bytesMax) {
-        rest = { start: stored, end }
-        return false
-      }
-      current = stored
-      isDirty = false
-      sieve = new VersionSieve(safePoint)
+    if (this.key === undefined || !equalBytes(stored, this.key.stored)) {
+      this.endKey(batch)
+      const scope = this.points.scopeOf(stored)
+      const sieve = new VersionSieve(this.points.at(scope))
+      this.key = { stored, scope, sieve, newer: 0, newerPutTs: undefined, last: undefined }
     }
-    seen++
-    if (!isDirty && sieve.isGarbage({ commitTs: timestampOf(versioned), write: decodeWrite(bytes) })) {
-      isDirty = true
-      keys.push(stored)
+    const { key } = this
+    const write = orUndefined(decodeWrite, bytes)
+    if (write === undefined) {
+      key.last = undefined
+      return undefined
     }
-    // Every older version may be garbage too, in two families.
-    if (isDirty) deletedBytes += 2 * versioned.length
-    return true
-  })
-  return { keys, rest }
+    const commitTs = timestampOf(versioned)
+    const verdict = key.sieve.judge(commitTs, write)
+    if (verdict === "last") key.last = versioned
+    else if (verdict === "garbage") this.delete(batch, key, versioned, write)
+    else {
+      const { safePoint } = key.sieve
+      if (write.type !== "put") this.noteDue(key, write.type === "rollback" ? commitTs + 1n : commitTs)
+      else if (key.newerPutTs !== undefined) this.noteDue(key, key.newerPutTs)
+      if (commitTs <= safePoint) return undefined
+      if (write.type === "put") key.newerPutTs = commitTs
+      if (++key.newer < newerMax) return undefined
+      this.noteDue(key, safePoint + 1n)
+      return appendTimestamp(stored, safePoint)
+    }
+    return undefined
+  }
+
+  private endKey(batch: GarbageBatch): void {
+    if (this.key?.last !== undefined) this.delete(batch, this.key, this.key.last, undefined)
+    this.key = undefined
+  }
+
+  private delete(batch: GarbageBatch, { stored }: KeyWalk, versioned: Uint8Array, write: WriteRecord | undefined) {
+    if (batch.keys.at(-1) !== stored) {
+      if (orUndefined(decodeMemcomparable, stored) === undefined) return
+      batch.keys.push(stored)
+    }
+    batch.garbage++
+    batch.bytes += 2 * versioned.length
+    batch.writes.push({ type: "delete", cf: "write", key: versioned })
+    if (write?.type === "put" && write.shortValue === undefined) {
+      batch.writes.push({ type: "delete", cf: "default", key: appendTimestamp(stored, write.startTs) })
+    }
+  }
+
+  private noteDue({ scope }: KeyWalk, ts: bigint): void {
+    const known = this.due.get(scope)
+    if (known === undefined || ts < known) this.due.set(scope, ts)
+  }
+
+  /** Every replica that applies the deletes learns which reads it must refuse. */
+  private addSafePoints({ keys, writes }: GarbageBatch): void {
+    const [first] = writes
+    if (first?.type !== "delete") return
+    const scopes = new Set(keys.map((key) => this.points.scopeOf(key)))
+    const safePoints = Array.from(scopes, (keyspaceId): SafePoint => ({ keyspaceId, ts: this.points.at(keyspaceId) }))
+    writes[0] = { ...first, safePoints }
+  }
 }
 
-export const keyOfStored = (stored: Uint8Array): MvccKey => ({ user: decodeMemcomparable(stored), stored })
+/** With API V1 raw clients can write to every column family. What is no record of a transaction is left alone. */
+export const orUndefined = <A>(decode: (bytes: Uint8Array) => A, bytes: Uint8Array): A | undefined => {
+  try {
+    return decode(bytes)
+  } catch (error) {
+    if (error instanceof WireError) return undefined
+    throw error
+  }
+}

@@ -1,6 +1,9 @@
 /** What a store refuses before it looks at a transactional request's region. */
-import { keyModeOf, kvrpcpb, otherVersionAdvice, printable, TRANSACTIONS_ADVICE } from "@reefkv/wire"
+import { type KeyRange, keyModeOf, kvrpcpb, otherVersionAdvice, printable, TRANSACTIONS_ADVICE } from "@reefkv/wire"
 import type { Environment } from "../command/Command.ts"
+import { aborted } from "../mvcc/KeyFailure.ts"
+import type { MvccTxn } from "../mvcc/MvccTxn.ts"
+import type { TxnMemory } from "../mvcc/TxnMemory.ts"
 import { checkKeySize, checkValue } from "../region/sizeLimits.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
 
@@ -53,17 +56,41 @@ export const refusalOfLocks = (
   return abort === undefined ? undefined : kvrpcpb.KeyError.create({ abort })
 }
 
-/** As `refusalOf`, for a read at a timestamp. */
+/** As `refusalOf`, for a read at a timestamp. `range`: what a scan reads; `keys` are then its bounds. */
 export const refusalOfRead = (
-  { config, txnMemory: { gcSafePoint } }: Environment,
+  { config, txnMemory }: Environment,
   context: kvrpcpb.Context | undefined,
   keys: ReadonlyArray<Uint8Array>,
-  ts: bigint
+  ts: bigint,
+  range?: KeyRange
 ): kvrpcpb.KeyError | undefined => {
   const refusal = refusalOf(config, context, keys)
-  if (refusal !== undefined || ts >= gcSafePoint) return refusal
+  if (refusal !== undefined) return refusal
+  const { safePoints } = txnMemory
+  const gcSafePoint = ts >= safePoints.highest ? 0n : range ? safePoints.ofRange(range) : safePoints.ofKeys(keys)
+  if (ts >= gcSafePoint) {
+    txnMemory.onUse(ts, range?.start ?? keys[0])
+    return undefined
+  }
   const abort = `the data at timestamp ${ts} was garbage collected: reads must be at ${gcSafePoint} or later`
   return kvrpcpb.KeyError.create({ abort })
+}
+
+/**
+ * Throws KeyFailure if a transaction from below the safe point has added writes. The records that show its conflicts, or its own
+ * rollback, may be deleted. A repeated request without new writes keeps its answer.
+ */
+export const checkStart = (
+  { startTs, writes }: MvccTxn,
+  { safePoints }: TxnMemory,
+  mutations: ReadonlyArray<kvrpcpb.Mutation>
+): void => {
+  if (startTs >= safePoints.highest || writes.length === 0) return
+  const safePoint = safePoints.ofKeys(mutations.map(({ key }) => key))
+  if (startTs >= safePoint) return
+  throw aborted(
+    `the data at timestamp ${startTs} was garbage collected: transactions must begin at ${safePoint} or later`
+  )
 }
 
 /**

@@ -1,7 +1,7 @@
 /** KvFlush: see mvcc/flush.ts. */
 import { kvrpcpb, services } from "@reefkv/wire"
 import { flush } from "../mvcc/flush.ts"
-import { refusalOfLocks } from "./checks.ts"
+import { checkStart, refusalOfLocks } from "./checks.ts"
 import { txnCommand } from "./txnCommand.ts"
 
 const { FlushResponse } = kvrpcpb
@@ -17,5 +17,9 @@ export const kvFlush = txnCommand<kvrpcpb.FlushRequest, kvrpcpb.FlushResponse>({
   startTsOf: ({ startTs }) => startTs,
   regionError: (regionError) => FlushResponse.create({ regionError }),
   failed: (error) => FlushResponse.create({ errors: [error] }),
-  run: (txn, request, { txnMemory }) => FlushResponse.create({ errors: [...flush(txn, request, txnMemory)] })
+  run: (txn, request, { txnMemory }) => {
+    const errors = [...flush(txn, request, txnMemory)]
+    checkStart(txn, txnMemory, request.mutations)
+    return FlushResponse.create({ errors })
+  }
 })

@@ -1,7 +1,7 @@
 /** KvPrewrite: see mvcc/prewrite.ts. */
 import { kvrpcpb, services } from "@reefkv/wire"
 import { prewrite } from "../mvcc/prewrite.ts"
-import { refusalOfLocks } from "./checks.ts"
+import { checkStart, refusalOfLocks } from "./checks.ts"
 import { txnCommand } from "./txnCommand.ts"
 
 const { PrewriteResponse } = kvrpcpb
@@ -23,8 +23,9 @@ export const kvPrewrite = txnCommand<kvrpcpb.PrewriteRequest, kvrpcpb.PrewriteRe
   startTsOf: ({ startVersion }) => startVersion,
   regionError: (regionError) => PrewriteResponse.create({ regionError }),
   failed: (error) => PrewriteResponse.create({ errors: [error] }),
-  run: (txn, request, { commitTsMax, txnMemory: memory }) =>
-    PrewriteResponse.create(
-      prewrite(txn, request, { memory, commitTsMax: commitTsMax(request.context?.regionId ?? 0) })
-    )
+  run: (txn, request, { commitTsMax, txnMemory: memory }) => {
+    const result = prewrite(txn, request, { memory, commitTsMax: commitTsMax(request.context?.regionId ?? 0) })
+    checkStart(txn, memory, request.mutations)
+    return PrewriteResponse.create(result)
+  }
 })

@@ -29,7 +29,7 @@ export const kvScan: Command<kvrpcpb.ScanRequest, kvrpcpb.ScanResponse> = {
     const bounds = [startKey, endKey]
       .filter(({ length }) => length > 0)
       .map((bound) => (bound.length === config.keyMaxBytes + 1 ? bound.subarray(0, -1) : bound))
-    const refusal = refusalOfRead(env, context, bounds, version)
+    const refusal = refusalOfRead(env, context, bounds, version, askedRange(request, reverse))
     if (refusal !== undefined) return refuse(refusal)
     return orKeyError<Plan<kvrpcpb.ScanResponse>>(() => {
       const read = readOf(context, version)

@@ -19,7 +19,6 @@ import {
 } from "@reefkv/wire"
 import type { Command } from "../../../core/test/raft/support/script.ts"
 import { commitKey } from "../../src/mvcc/commit.ts"
-import { deleteGarbage, findGarbage, keyOfStored } from "../../src/mvcc/garbage.ts"
 import { KeyFailure } from "../../src/mvcc/KeyFailure.ts"
 import { decodeLock } from "../../src/mvcc/LockRecord.ts"
 import { mvccKey } from "../../src/mvcc/MvccKey.ts"
@@ -33,6 +32,7 @@ import { TxnMemory } from "../../src/mvcc/TxnMemory.ts"
 import { checkSecondaryLocks, checkTxnStatus } from "../../src/mvcc/txnStatus.ts"
 import { decodeWrite, isProtectedRollback } from "../../src/mvcc/WriteRecord.ts"
 import { MemoryRouter } from "../../src/testing/index.ts"
+import { garbageOf } from "./garbage.ts"
 import { bytes, text, wholeRegion } from "./world.ts"
 
 const logicalBits = 18n
@@ -125,8 +125,8 @@ export class MvccStage {
         )
       }
       case "gc": {
-        const { keys: dirty } = findGarbage(this.engine.latest, everything, ts, Number.MAX_SAFE_INTEGER)
-        for (const stored of dirty) this.write(deleteGarbage(this.engine.latest, keyOfStored(stored), ts, 1_000))
+        const { keys: dirty, writes } = garbageOf(this.engine.latest, ts)
+        this.write(writes)
         return [`${dirty.length} keys`]
       }
       case "dump":
@@ -176,7 +176,7 @@ export class MvccStage {
     return said
   }
 
-  private write(commands: MvccTxn["writes"] | ReturnType<typeof deleteGarbage>): void {
+  private write(commands: MvccTxn["writes"]): void {
     const header = { regionId: 1, epoch: { confVer: 1, version: 1 }, peer: undefined, term: 0, deadlineMs: 0 }
     if (commands.length > 0) this.router.write({ header, commands }, () => {})
   }

@@ -9034,17 +9034,26 @@ export interface ReportMinResolvedTsRequest {
   header: RequestHeader | undefined
   storeId: number
   minResolvedTs: bigint
+  /** ReefKV's own. */
+  gc: GcReport | undefined
 }
 
 function makeReportMinResolvedTsRequest(partial: Partial<ReportMinResolvedTsRequest> = {}): ReportMinResolvedTsRequest {
   return {
     header: partial.header,
     storeId: partial.storeId ?? 0,
-    minResolvedTs: partial.minResolvedTs ?? 0n
+    minResolvedTs: partial.minResolvedTs ?? 0n,
+    gc: partial.gc
   }
 }
 
 export function writeReportMinResolvedTsRequest(m: ReportMinResolvedTsRequest, w: Writer): void {
+  if (m.gc !== undefined) {
+    const start = w.mark()
+    writeGcReport(m.gc, w)
+    w.lengthSince(start)
+    w.tag(16002)
+  }
   if (m.minResolvedTs !== 0n) {
     w.uint64(m.minResolvedTs)
     w.tag(24)
@@ -9065,7 +9074,8 @@ export function readReportMinResolvedTsRequest(r: Reader, end: number): ReportMi
   const m: ReportMinResolvedTsRequest = {
     header: undefined,
     storeId: 0,
-    minResolvedTs: 0n
+    minResolvedTs: 0n,
+    gc: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -9082,8 +9092,14 @@ export function readReportMinResolvedTsRequest(r: Reader, end: number): ReportMi
       case 24:
         m.minResolvedTs = r.uint64()
         break
+      case 16002: {
+        const to = r.enter()
+        m.gc = readGcReport(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "pdpb.ReportMinResolvedTsRequest", [1, 2, 3])
+        r.unknown(tag, "pdpb.ReportMinResolvedTsRequest", [1, 2, 3, 2000])
     }
   }
   return m
@@ -9098,15 +9114,24 @@ export const ReportMinResolvedTsRequest: Codec<ReportMinResolvedTsRequest> = {
 
 export interface ReportMinResolvedTsResponse {
   header: ResponseHeader | undefined
+  /** ReefKV's own, in the answer to a request with `gc`. */
+  gc: GcOrders | undefined
 }
 
 function makeReportMinResolvedTsResponse(partial: Partial<ReportMinResolvedTsResponse> = {}): ReportMinResolvedTsResponse {
   return {
-    header: partial.header
+    header: partial.header,
+    gc: partial.gc
   }
 }
 
 export function writeReportMinResolvedTsResponse(m: ReportMinResolvedTsResponse, w: Writer): void {
+  if (m.gc !== undefined) {
+    const start = w.mark()
+    writeGcOrders(m.gc, w)
+    w.lengthSince(start)
+    w.tag(16002)
+  }
   if (m.header !== undefined) {
     const start = w.mark()
     writeResponseHeader(m.header, w)
@@ -9117,7 +9142,8 @@ export function writeReportMinResolvedTsResponse(m: ReportMinResolvedTsResponse,
 
 export function readReportMinResolvedTsResponse(r: Reader, end: number): ReportMinResolvedTsResponse {
   const m: ReportMinResolvedTsResponse = {
-    header: undefined
+    header: undefined,
+    gc: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -9128,8 +9154,14 @@ export function readReportMinResolvedTsResponse(r: Reader, end: number): ReportM
         r.leave(to)
         break
       }
+      case 16002: {
+        const to = r.enter()
+        m.gc = readGcOrders(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "pdpb.ReportMinResolvedTsResponse", [1])
+        r.unknown(tag, "pdpb.ReportMinResolvedTsResponse", [1, 2000])
     }
   }
   return m
@@ -9140,4 +9172,336 @@ export const ReportMinResolvedTsResponse: Codec<ReportMinResolvedTsResponse> = {
   create: makeReportMinResolvedTsResponse,
   encode: writeReportMinResolvedTsResponse,
   decode: readReportMinResolvedTsResponse
+}
+
+/** ReefKV's own: what holds the safe point on one store. docs/decisions/0031-collection.md */
+export interface GcReport {
+  /** In the order of their keys. */
+  ranges: ResolvedRange[]
+  uses: TimestampUse[]
+}
+
+function makeGcReport(partial: Partial<GcReport> = {}): GcReport {
+  return {
+    ranges: partial.ranges ?? [],
+    uses: partial.uses ?? []
+  }
+}
+
+export function writeGcReport(m: GcReport, w: Writer): void {
+  for (let i = m.uses.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeTimestampUse(m.uses[i]!, w)
+    w.lengthSince(start)
+    w.tag(18)
+  }
+  for (let i = m.ranges.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeResolvedRange(m.ranges[i]!, w)
+    w.lengthSince(start)
+    w.tag(10)
+  }
+}
+
+export function readGcReport(r: Reader, end: number): GcReport {
+  const m: GcReport = {
+    ranges: [],
+    uses: []
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10: {
+        const to = r.enter()
+        m.ranges.push(readResolvedRange(r, to))
+        r.leave(to)
+        break
+      }
+      case 18: {
+        const to = r.enter()
+        m.uses.push(readTimestampUse(r, to))
+        r.leave(to)
+        break
+      }
+      default:
+        r.unknown(tag, "pdpb.GcReport", [1, 2])
+    }
+  }
+  return m
+}
+
+export const GcReport: Codec<GcReport> = {
+  name: "pdpb.GcReport",
+  create: makeGcReport,
+  encode: writeGcReport,
+  decode: readGcReport
+}
+
+/** Stays true whatever happens to the regions of the range afterwards. */
+export interface ResolvedRange {
+  startKey: Uint8Array
+  endKey: Uint8Array
+  /** No further commit can appear at or before it. */
+  resolvedTs: bigint
+  /** No transaction that began at or before it had a lock here. Keyspaces with safe points of their own do not count. */
+  safeTs: bigint
+}
+
+function makeResolvedRange(partial: Partial<ResolvedRange> = {}): ResolvedRange {
+  return {
+    startKey: partial.startKey ?? EMPTY,
+    endKey: partial.endKey ?? EMPTY,
+    resolvedTs: partial.resolvedTs ?? 0n,
+    safeTs: partial.safeTs ?? 0n
+  }
+}
+
+export function writeResolvedRange(m: ResolvedRange, w: Writer): void {
+  if (m.safeTs !== 0n) {
+    w.uint64(m.safeTs)
+    w.tag(32)
+  }
+  if (m.resolvedTs !== 0n) {
+    w.uint64(m.resolvedTs)
+    w.tag(24)
+  }
+  if (m.endKey.length > 0) {
+    w.bytes(m.endKey)
+    w.tag(18)
+  }
+  if (m.startKey.length > 0) {
+    w.bytes(m.startKey)
+    w.tag(10)
+  }
+}
+
+export function readResolvedRange(r: Reader, end: number): ResolvedRange {
+  const m: ResolvedRange = {
+    startKey: EMPTY,
+    endKey: EMPTY,
+    resolvedTs: 0n,
+    safeTs: 0n
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10:
+        m.startKey = r.bytes()
+        break
+      case 18:
+        m.endKey = r.bytes()
+        break
+      case 24:
+        m.resolvedTs = r.uint64()
+        break
+      case 32:
+        m.safeTs = r.uint64()
+        break
+      default:
+        r.unknown(tag, "pdpb.ResolvedRange", [1, 2, 3, 4])
+    }
+  }
+  return m
+}
+
+export const ResolvedRange: Codec<ResolvedRange> = {
+  name: "pdpb.ResolvedRange",
+  create: makeResolvedRange,
+  encode: writeResolvedRange,
+  decode: readResolvedRange
+}
+
+/** A client has read at this timestamp lately, or watches from it. */
+export interface TimestampUse {
+  ts: bigint
+  /** How much longer that holds the safe point. */
+  holdMs: number
+}
+
+function makeTimestampUse(partial: Partial<TimestampUse> = {}): TimestampUse {
+  return {
+    ts: partial.ts ?? 0n,
+    holdMs: partial.holdMs ?? 0
+  }
+}
+
+export function writeTimestampUse(m: TimestampUse, w: Writer): void {
+  if (m.holdMs !== 0) {
+    w.uint53(m.holdMs)
+    w.tag(16)
+  }
+  if (m.ts !== 0n) {
+    w.uint64(m.ts)
+    w.tag(8)
+  }
+}
+
+export function readTimestampUse(r: Reader, end: number): TimestampUse {
+  const m: TimestampUse = {
+    ts: 0n,
+    holdMs: 0
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.ts = r.uint64()
+        break
+      case 16:
+        m.holdMs = r.uint53()
+        break
+      default:
+        r.unknown(tag, "pdpb.TimestampUse", [1, 2])
+    }
+  }
+  return m
+}
+
+export const TimestampUse: Codec<TimestampUse> = {
+  name: "pdpb.TimestampUse",
+  create: makeTimestampUse,
+  encode: writeTimestampUse,
+  decode: readTimestampUse
+}
+
+export interface GcOrders {
+  /** The cluster's, with the keyspace id 0xffffffff, and those of all keyspaces that have their own. */
+  safePoints: KeyspaceSafePoint[]
+  /** All stores learn safe points from the log, so versions can be deleted at once. */
+  isImmediate: boolean
+  /** The rest is 0 unless the cluster moves its safe point by itself. */
+  lifeTimeMs: number
+  /** Locks of transactions that began at or before it are resolved, unless the transaction is alive. */
+  lockTs: bigint
+  /** Transactions that began at or before it are rolled back although they are alive. */
+  rollbackTs: bigint
+}
+
+function makeGcOrders(partial: Partial<GcOrders> = {}): GcOrders {
+  return {
+    safePoints: partial.safePoints ?? [],
+    isImmediate: partial.isImmediate ?? false,
+    lifeTimeMs: partial.lifeTimeMs ?? 0,
+    lockTs: partial.lockTs ?? 0n,
+    rollbackTs: partial.rollbackTs ?? 0n
+  }
+}
+
+export function writeGcOrders(m: GcOrders, w: Writer): void {
+  if (m.rollbackTs !== 0n) {
+    w.uint64(m.rollbackTs)
+    w.tag(40)
+  }
+  if (m.lockTs !== 0n) {
+    w.uint64(m.lockTs)
+    w.tag(32)
+  }
+  if (m.lifeTimeMs !== 0) {
+    w.uint53(m.lifeTimeMs)
+    w.tag(24)
+  }
+  if (m.isImmediate) {
+    w.bool(m.isImmediate)
+    w.tag(16)
+  }
+  for (let i = m.safePoints.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeKeyspaceSafePoint(m.safePoints[i]!, w)
+    w.lengthSince(start)
+    w.tag(10)
+  }
+}
+
+export function readGcOrders(r: Reader, end: number): GcOrders {
+  const m: GcOrders = {
+    safePoints: [],
+    isImmediate: false,
+    lifeTimeMs: 0,
+    lockTs: 0n,
+    rollbackTs: 0n
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10: {
+        const to = r.enter()
+        m.safePoints.push(readKeyspaceSafePoint(r, to))
+        r.leave(to)
+        break
+      }
+      case 16:
+        m.isImmediate = r.bool()
+        break
+      case 24:
+        m.lifeTimeMs = r.uint53()
+        break
+      case 32:
+        m.lockTs = r.uint64()
+        break
+      case 40:
+        m.rollbackTs = r.uint64()
+        break
+      default:
+        r.unknown(tag, "pdpb.GcOrders", [1, 2, 3, 4, 5])
+    }
+  }
+  return m
+}
+
+export const GcOrders: Codec<GcOrders> = {
+  name: "pdpb.GcOrders",
+  create: makeGcOrders,
+  encode: writeGcOrders,
+  decode: readGcOrders
+}
+
+export interface KeyspaceSafePoint {
+  keyspaceId: number
+  ts: bigint
+}
+
+function makeKeyspaceSafePoint(partial: Partial<KeyspaceSafePoint> = {}): KeyspaceSafePoint {
+  return {
+    keyspaceId: partial.keyspaceId ?? 0,
+    ts: partial.ts ?? 0n
+  }
+}
+
+export function writeKeyspaceSafePoint(m: KeyspaceSafePoint, w: Writer): void {
+  if (m.ts !== 0n) {
+    w.uint64(m.ts)
+    w.tag(16)
+  }
+  if (m.keyspaceId !== 0) {
+    w.uint32(m.keyspaceId)
+    w.tag(8)
+  }
+}
+
+export function readKeyspaceSafePoint(r: Reader, end: number): KeyspaceSafePoint {
+  const m: KeyspaceSafePoint = {
+    keyspaceId: 0,
+    ts: 0n
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.keyspaceId = r.uint32()
+        break
+      case 16:
+        m.ts = r.uint64()
+        break
+      default:
+        r.unknown(tag, "pdpb.KeyspaceSafePoint", [1, 2])
+    }
+  }
+  return m
+}
+
+export const KeyspaceSafePoint: Codec<KeyspaceSafePoint> = {
+  name: "pdpb.KeyspaceSafePoint",
+  create: makeKeyspaceSafePoint,
+  encode: writeKeyspaceSafePoint,
+  decode: readKeyspaceSafePoint
 }

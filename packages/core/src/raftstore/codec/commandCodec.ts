@@ -12,9 +12,11 @@
 
 import { encode, metapb, Reader, raft_cmdpb, WireError, Writer } from "@reefkv/wire"
 import { Data } from "effect"
+import type { SafePoint } from "../contract/RegionObserver.ts"
 import type { WriteCommand } from "../contract/Router.ts"
 import { type DataFamily, dualFamilies } from "../disk/dataFamilies.ts"
 import { type AdminCommand, adminCommandOf, adminRequestOf } from "./adminCodec.ts"
+import { decodeSafePoints, encodeSafePoints } from "./safePointCodec.ts"
 
 export type { AdminCommand, SplitPiece } from "./adminCodec.ts"
 
@@ -53,13 +55,19 @@ const writer = new Writer()
 export const encodeWrite = (header: CommandHeader, commands: ReadonlyArray<WriteCommand>): Uint8Array => {
   const w = writer
   w.reset()
+  let safePoints: ReadonlyArray<SafePoint> | undefined
   for (let i = commands.length - 1; i >= 0; i--) {
+    const command = commands[i]!
+    if (command.type === "delete" && command.safePoints !== undefined) {
+      safePoints = [...command.safePoints, ...(safePoints ?? [])]
+    }
     const start = w.mark()
-    writeCommand(commands[i]!, w)
+    writeCommand(command, w)
     w.lengthSince(start)
     w.tag(requestsTag)
   }
   const start = w.mark()
+  if (safePoints !== undefined) writeBytes(encodeSafePoints(safePoints), flagDataTag, w)
   writeHeader(header, w)
   w.lengthSince(start)
   w.tag(headerTag)
@@ -133,6 +141,7 @@ const regionIdTag = 1 << 3
 const peerTag = (2 << 3) | 2
 const regionEpochTag = (5 << 3) | 2
 const termTag = 6 << 3
+const flagDataTag = (11 << 3) | 2
 
 const writeHeader = (header: CommandHeader, w: Writer): void => {
   if (header.term !== 0) {
@@ -194,7 +203,15 @@ export const decodeCommand = (data: Uint8Array): Command => {
     if (admin === undefined) throw unknown(`unknown admin command ${cmd.admin.cmdType}, or one without a body`)
     return { type: "admin", header, admin }
   }
+  if (cmd.header.flagData.length > 0) addSafePoints(cmd.commands, decodeSafePoints(cmd.header.flagData))
   return { type: "write", header, commands: cmd.commands }
+}
+
+/** The header has those of all deletes. An entry is applied as a whole, so the first delete can have them all. */
+const addSafePoints = (commands: Array<WriteCommand>, safePoints: ReadonlyArray<SafePoint>): void => {
+  const at = commands.findIndex(({ type }) => type === "delete")
+  const first = commands[at]
+  if (first?.type === "delete") commands[at] = { ...first, safePoints }
 }
 
 interface RawCommand {

@@ -173,7 +173,12 @@ const applyWrites = (
   const index = apply.appliedIndex + 1
   apply.peer.lastWriteIndex = index
   for (const { commands } of writes) {
-    for (const command of commands) applyCommand(pass, apply, command, index)
+    for (const command of commands) {
+      if (command.type === "delete" && command.safePoints !== undefined) {
+        store.safePoints.raise(command.safePoints, "log", pass.batch)
+      }
+      applyCommand(pass, apply, command, index)
+    }
     store.writeObserver?.onApply(region.id, commands)
   }
   return undefined

@@ -28,6 +28,12 @@ export type RegionChange =
   /** The peer was destroyed. It may never have had a range. */
   | { readonly type: "removed"; readonly regionId: RegionId }
 
+/** Versions that only reads below `ts` can see may be deleted: in one keyspace, or with `KEYSPACE_ID_NONE` in all others. */
+export interface SafePoint {
+  readonly keyspaceId: number
+  readonly ts: bigint
+}
+
 export interface RegionObserver {
   /** This store's peer began to lead the region in `term`, or stopped. */
   readonly onRole?: (regionId: RegionId, role: { readonly isLeader: boolean; readonly term: number }) => void
@@ -39,6 +45,8 @@ export interface RegionObserver {
    * `askAgain` must be called once, later.
    */
   readonly onReplicaRead?: (regionId: RegionId, ts: bigint, askAgain: () => void) => boolean
+  /** Versions below these safe points were deleted from this store's data, or are about to be. At once for the known ones. */
+  readonly onSafePoints?: (points: ReadonlyArray<SafePoint>) => void
 }
 
 /** Calls the hooks of `observer` that are about a change. For implementations of the router. */

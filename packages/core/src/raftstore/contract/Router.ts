@@ -13,7 +13,7 @@ import { Context } from "effect"
 import type { DataFamily } from "../disk/dataFamilies.ts"
 import type { RecoveryAnswer, RecoveryRequest } from "./Recovery.ts"
 import type { RegionError } from "./RegionError.ts"
-import type { RegionObserver } from "./RegionObserver.ts"
+import type { RegionObserver, SafePoint } from "./RegionObserver.ts"
 import type { StoreDurations } from "./StoreDurations.ts"
 
 /** The fields of `kvrpcpb.Context` that the store checks: the region, its epoch and its peer, as the caller knows them. */
@@ -49,7 +49,13 @@ export type WriteCommand =
       readonly key: Uint8Array
       readonly value: Uint8Array
     }
-  | { readonly type: "delete"; readonly cf: DataFamily; readonly key: Uint8Array }
+  | {
+      readonly type: "delete"
+      readonly cf: DataFamily
+      readonly key: Uint8Array
+      /** The entry deletes old versions. Each replica keeps their safe points, and tells its observers. */
+      readonly safePoints?: ReadonlyArray<SafePoint>
+    }
   /** Both keys must lie in the region when it is proposed. An empty `end` means the region's end when it is applied. */
   | {
       readonly type: "deleteRange"

@@ -50,6 +50,12 @@ export interface SchedulerClientService {
   readonly timestamp: Effect.Effect<bigint, SchedulerError>
   /** Versions of transactional keys that only reads below it can see may be deleted. 0n: none. */
   readonly gcSafePoint: Effect.Effect<bigint, SchedulerError>
+  /** Returns no orders if the scheduler is a PD or an older release: then `gcSafePoint` counts. */
+  readonly reportResolved?: (
+    storeId: StoreId,
+    resolvedTs: bigint,
+    report: pdpb.GcReport
+  ) => Effect.Effect<pdpb.GcOrders | undefined, SchedulerError>
   putStore(store: metapb.Store): Effect.Effect<void, SchedulerError>
   getStore(storeId: StoreId): Effect.Effect<metapb.Store, SchedulerError>
   readonly getAllStores: Effect.Effect<ReadonlyArray<metapb.Store>, SchedulerError>

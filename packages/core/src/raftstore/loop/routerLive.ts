@@ -165,7 +165,10 @@ export const makeRouter = (store: StoreState): RouterService => {
         }
       }),
     onKeysRead: (regionId, keys, at) => onKeysRead(store, regionId, keys, at),
-    observe: (observer) => store.regions.observe(observer),
+    observe: (observer) => {
+      store.regions.observe(observer)
+      observer.onSafePoints?.(store.safePoints.all())
+    },
     observeWrites: (observer) => {
       store.writeObserver = observer
     },

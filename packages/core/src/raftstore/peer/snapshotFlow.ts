@@ -14,11 +14,12 @@
  * While a worker replaces the data, the peer's Ready is outstanding: Raft returns no further Ready, and no entry is applied. If
  * the peer must be destroyed, that waits until the worker has finished.
  */
-import type { EngineError } from "@reefkv/engine"
+import { type EngineError, WriteBatch } from "@reefkv/engine"
 import { epochOf, formatPeer, type metapb, type raft_serverpb } from "@reefkv/wire"
 import { Cause, Effect, Stream } from "effect"
 import type { Message, Ready } from "../../raft/index.ts"
 import { fromEraft, toRaftMessage } from "../codec/messageCodec.ts"
+import { decodeSafePoints, encodeSafePoints } from "../codec/safePointCodec.ts"
 import type { SnapshotRefused } from "../contract/Router.ts"
 import type { IncomingProgress, IncomingSnapshot } from "../state/IncomingSnapshots.ts"
 import type { Peer } from "../state/Peer.ts"
@@ -41,22 +42,23 @@ export const startSnapshotSend = (store: StoreState, peer: Peer, to: metapb.Peer
   const envelope = { regionId, from: peer.meta, to, epoch: epochOf(peer.region) }
   const index = message.snapshot?.metadata.index ?? 0
   store.emit({ type: "SnapshotGenerated", storeId: store.storeId, regionId, index, toPeerId: to.id })
-  store.offLoop(
-    store.services.workers.sendSnapshot,
-    { regionId, toStoreId: to.storeId, head: (snapshot) => toRaftMessage(envelope, { ...message, snapshot }) },
-    (answer) => {
-      outgoing.end(regionId, to.id)
-      const ok = answer._tag === "Done"
-      const bytes = answer._tag === "Done" ? answer.value : 0
-      store.emit({ type: "SnapshotSent", storeId: store.storeId, regionId, index, toPeerId: to.id, ok, bytes })
-      if (ok) store.counters.snapshotsSent++
-      if (answer._tag === "Failed") containDamage(store, Cause.squash(answer.cause))
-      const now = store.peers.get(regionId)
-      if (now === undefined || now.id !== peer.id) return
-      now.raft.reportSnapshot(to.id, ok)
-      store.touch(now)
-    }
-  )
+  // The worker calls it after it has taken the engine's snapshot, so the safe points cover all deletes in that.
+  const head = (snapshot: Message["snapshot"]) => ({
+    ...toRaftMessage(envelope, { ...message, snapshot }),
+    extraCtx: encodeSafePoints(store.safePoints.all())
+  })
+  store.offLoop(store.services.workers.sendSnapshot, { regionId, toStoreId: to.storeId, head }, (answer) => {
+    outgoing.end(regionId, to.id)
+    const ok = answer._tag === "Done"
+    const bytes = answer._tag === "Done" ? answer.value : 0
+    store.emit({ type: "SnapshotSent", storeId: store.storeId, regionId, index, toPeerId: to.id, ok, bytes })
+    if (ok) store.counters.snapshotsSent++
+    if (answer._tag === "Failed") containDamage(store, Cause.squash(answer.cause))
+    const now = store.peers.get(regionId)
+    if (now === undefined || now.id !== peer.id) return
+    now.raft.reportSnapshot(to.id, ok)
+    store.touch(now)
+  })
 }
 
 // ---- receiving
@@ -106,7 +108,8 @@ const stage = (
   const wanted = Stream.mapEffect(chunks, (chunk) =>
     snapshot.progress.state === "receiving" ? Effect.succeed(chunk) : Effect.fail(refused(peerIsGone))
   )
-  return receiveSnapshot(store.engine, head, snapshot, wanted).pipe(
+  return keepSafePoints(store, head).pipe(
+    Effect.andThen(receiveSnapshot(store.engine, head, snapshot, wanted)),
     Effect.timeoutOption(store.config.snapshotTimeoutMs),
     Effect.flatMap((all) =>
       all._tag === "Some" ? Effect.succeed(all.value) : Effect.fail(refused("it took longer than snapshotTimeoutMs"))
@@ -117,6 +120,15 @@ const stage = (
   )
 }
 const peerIsGone = "its peer was destroyed"
+
+/** The sync of the staged snapshot makes them durable. */
+const keepSafePoints = (store: StoreState, head: raft_serverpb.RaftMessage): Effect.Effect<void, EngineError> =>
+  Effect.suspend(() => {
+    if (head.extraCtx.length === 0) return Effect.void
+    const batch = new WriteBatch()
+    store.safePoints.raise(decodeSafePoints(head.extraCtx), "snapshot", batch)
+    return store.engine.write(batch, { sync: false })
+  })
 
 type SnapshotQuestion = Extract<StoreMessage, { type: "snapshotOpened" | "snapshotStaged" }>
 

@@ -6,7 +6,7 @@
  * A peer that was created by a message has no range yet: it is in the map of peers only.
  */
 import { findPeerById, type metapb, type RegionId } from "@reefkv/wire"
-import { notifyOfChange, type RegionChange, type RegionObserver } from "../contract/RegionObserver.ts"
+import { notifyOfChange, type RegionChange, type RegionObserver, type SafePoint } from "../contract/RegionObserver.ts"
 import type { StoreEvent } from "../contract/StoreEvent.ts"
 import type { Peer } from "./Peer.ts"
 import { RegionMap } from "./regionMap.ts"
@@ -104,6 +104,10 @@ export class Regions {
 
   onRole(regionId: RegionId, isLeader: boolean, term: number): void {
     for (const observer of this.observers) observer.onRole?.(regionId, { isLeader, term })
+  }
+
+  onSafePoints(points: ReadonlyArray<SafePoint>): void {
+    for (const observer of this.observers) observer.onSafePoints?.(points)
   }
 
   /** False if an observer delays the read; it calls `askAgain` later. */

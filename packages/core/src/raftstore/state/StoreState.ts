@@ -20,6 +20,7 @@ import type { StoreEvent, StoreEventSink } from "../contract/StoreEvent.ts"
 import type { TransportService } from "../contract/Transport.ts"
 import type { StoreWorkers } from "../workers/storeWorkers.ts"
 import type { Worker, WorkerAnswer } from "../workers/Worker.ts"
+import { AppliedSafePoints } from "./AppliedSafePoints.ts"
 import type { ApplyPass } from "./ApplyPass.ts"
 import { ConsistencyChecks } from "./ConsistencyChecks.ts"
 import { Counters } from "./Counters.ts"
@@ -71,6 +72,10 @@ export class StoreState {
   /** By region id; changed through `regions` alone. */
   readonly peers: ReadonlyMap<RegionId, Peer>
   readonly earlyVotes: EarlyVotes = new EarlyVotes()
+  readonly safePoints: AppliedSafePoints = new AppliedSafePoints(
+    () => this.engine.latest,
+    (points) => this.regions.onSafePoints(points)
+  )
   phase: StorePhase = "starting"
   /** Set if the loop has failed: the engine or the log failed, or there is a bug. */
   failure: Cause.Cause<EngineError> | undefined

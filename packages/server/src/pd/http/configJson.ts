@@ -28,6 +28,9 @@ const pdNames: { readonly [name: string]: { readonly key: Key; readonly section:
   "max-snapshot-count": { key: "maxSnapshotCount", section: "schedule" },
   "max-pending-peer-count": { key: "maxPendingPeerCount", section: "schedule" },
   "low-space-ratio": { key: "lowSpaceRatio", section: "schedule" },
+  "gc-life-time": { key: "gcLifeTimeMs", section: "schedule" },
+  "gc-hold-max": { key: "gcHoldMaxMs", section: "schedule" },
+  "gc-mode": { key: "gcMode", section: "schedule" },
   "halt-scheduling": { key: "haltScheduling", section: "schedule" }
 }
 

@@ -61,6 +61,11 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
     ),
     // The scheduler may wait until another store counts as disconnected.
     putStore: (store) => Effect.asVoid(call(methods.PutStore, (header) => ({ header, store }), { mayWait: true })),
+    reportResolved: (storeId, minResolvedTs, gc) =>
+      Effect.map(
+        call(methods.ReportMinResolvedTS, (header) => ({ header, storeId, minResolvedTs, gc })),
+        (reply) => reply.gc
+      ),
     getStore: (storeId) =>
       Effect.flatMap(
         call(methods.GetStore, (header) => ({ header, storeId })),

@@ -40,6 +40,7 @@ export const makeTikvService = Effect.fnUntraced(function* (
     ...changeDataBindings(calls),
     // Clients call this for every store at intervals.
     unary(methods.GetStoreSafeTS, (_request, reply) => reply.send({ safeTs: parts.storage.safeTs() })),
+    unary(methods.CheckLeader, (request, reply) => reply.send(parts.storage.checkLeader(request))),
     unary(methods.GetHealthFeedback, (_request, reply) => reply.send(healthFeedback(calls))),
     ...(yield* raftBindings(calls))
   ]

@@ -1,0 +1,52 @@
+/**
+ * The safe points below which this store's data may lack old versions. They arrive with the deletes, in log entries and in
+ * snapshots, and are on disk no later than those. So a store knows them also if it does not reach the scheduler.
+ */
+import { EngineError, type ReadView, type WriteBatch } from "@reefkv/engine"
+import { decodeSafePoints, encodeSafePoints } from "../codec/safePointCodec.ts"
+import type { SafePoint } from "../contract/RegionObserver.ts"
+
+const ascii = new TextEncoder()
+/** The loop and the streams of snapshots write their batches in any order, so each has a record of its own. */
+const keys = { log: ascii.encode("store/safe-points/log"), snapshot: ascii.encode("store/safe-points/snapshot") }
+
+export class AppliedSafePoints {
+  private readonly view: () => ReadView
+  private readonly onRaised: (points: ReadonlyArray<SafePoint>) => void
+  private loaded: Map<number, bigint> | undefined
+
+  constructor(view: () => ReadView, onRaised: (points: ReadonlyArray<SafePoint>) => void) {
+    this.view = view
+    this.onRaised = onRaised
+  }
+
+  all(): ReadonlyArray<SafePoint> {
+    return Array.from(this.load(), ([keyspaceId, ts]) => ({ keyspaceId, ts }))
+  }
+
+  /** `batch` must be written before the data from which versions were deleted, or with it. */
+  raise(points: ReadonlyArray<SafePoint>, source: keyof typeof keys, batch: WriteBatch): void {
+    raiseIn(this.load(), points)
+    batch.put("raft", keys[source], encodeSafePoints(this.all()))
+    this.onRaised(points)
+  }
+
+  private load(): Map<number, bigint> {
+    if (this.loaded !== undefined) return this.loaded
+    const loaded = new Map<number, bigint>()
+    for (const key of Object.values(keys)) {
+      try {
+        raiseIn(loaded, decodeSafePoints(this.view().get("raft", key) ?? new Uint8Array()))
+      } catch (error) {
+        // A damaged record must not stop the store: the scheduler has the same safe points, and the next deletes write it again.
+        if (!(error instanceof EngineError && error.reason === "corrupt")) throw error
+      }
+    }
+    this.loaded = loaded
+    return loaded
+  }
+}
+
+const raiseIn = (known: Map<number, bigint>, points: ReadonlyArray<SafePoint>): void => {
+  for (const { keyspaceId, ts } of points) if (ts > (known.get(keyspaceId) ?? 0n)) known.set(keyspaceId, ts)
+}

@@ -1,0 +1,71 @@
+/**
+ * What the stores report about old transactions and reads, and how far the safe point may move because of that.
+ * docs/decisions/0031-collection.md
+ */
+import { composeTimestamp, type pdpb, physicalMsOf } from "@reefkv/wire"
+import { later } from "./later.ts"
+import { TimestampRanges } from "./TimestampRanges.ts"
+
+/** The safe point moves in steps of a tenth of the life time, but of at most this length. Each step is a write with a sync. */
+const stepMsMax = 60_000
+export const stepMsOf = (lifeTimeMs: number): number => Math.min(stepMsMax, lifeTimeMs / 10)
+
+export interface Lives {
+  readonly gcLifeTimeMs: number
+  readonly gcHoldMaxMs: number
+}
+
+export type Holder =
+  | { readonly kind: "life-time" | "reads" }
+  /** A lock at or after `key`, or a region there that no store has resolved. */
+  | { readonly kind: "range"; readonly key: Uint8Array }
+
+const before = (nowMs: number, ms: number): bigint => composeTimestamp(Math.max(0, Math.floor(nowMs - ms)), 0)
+
+export class Holders {
+  private readonly lockFree = new TimestampRanges()
+  /** In the order of their timestamps; each lasts longer than those before it. */
+  private uses: ReadonlyArray<{ readonly ts: bigint; readonly untilMs: number }> = []
+
+  note({ ranges, uses }: pdpb.GcReport, nowMs: number): void {
+    this.lockFree.raise(ranges, ({ safeTs }) => safeTs)
+    const all = [...this.uses, ...uses.map(({ holdMs, ts }) => ({ ts, untilMs: nowMs + holdMs }))]
+    let longestMs = nowMs
+    this.uses = all
+      .sort((a, b) => Number(a.ts - b.ts) || b.untilMs - a.untilMs)
+      .filter(({ untilMs }) => {
+        if (untilMs <= longestMs) return false
+        longestMs = untilMs
+        return true
+      })
+  }
+
+  /** The highest safe point that is allowed now, and what forbids a higher one. */
+  limit(nowMs: number, { gcHoldMaxMs, gcLifeTimeMs }: Lives): { readonly ts: bigint; readonly holder: Holder } {
+    let ts = before(nowMs, gcLifeTimeMs)
+    let holder: Holder = { kind: "life-time" }
+    const use = this.uses.find(({ untilMs }) => untilMs > nowMs)
+    if (use !== undefined && use.ts < ts) {
+      const oldest = before(nowMs, gcLifeTimeMs + gcHoldMaxMs)
+      ts = later(use.ts, oldest)
+      holder = { kind: "reads" }
+    }
+    const { lowest } = this.lockFree
+    return lowest.ts < ts ? { ts: lowest.ts, holder: { kind: "range", key: lowest.start } } : { ts, holder }
+  }
+
+  /** True if the way from `safePoint` to `ts` is worth a write. */
+  static isStep(safePoint: bigint, ts: bigint, { gcLifeTimeMs }: Lives): boolean {
+    return ts > safePoint && physicalMsOf(ts) - physicalMsOf(safePoint) >= stepMsOf(gcLifeTimeMs)
+  }
+
+  /** What the stores need to remove the locks that hold the safe point. */
+  static orders(nowMs: number, lives: Lives): Pick<pdpb.GcOrders, "lifeTimeMs" | "lockTs" | "rollbackTs"> {
+    const { gcHoldMaxMs, gcLifeTimeMs } = lives
+    return {
+      lifeTimeMs: gcLifeTimeMs,
+      lockTs: before(nowMs, gcLifeTimeMs),
+      rollbackTs: before(nowMs, gcLifeTimeMs + gcHoldMaxMs)
+    }
+  }
+}

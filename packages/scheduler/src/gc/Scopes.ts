@@ -1,0 +1,113 @@
+/**
+ * The safe points of the cluster, and of each keyspace that has its own: `gc_management_type` is `keyspace_level` in its
+ * configuration. Only a client moves those, and the cluster's safe point does not apply to that keyspace. Global barriers hold all.
+ * Source: PD `pkg/gc/gc_state_manager.go`, redirectKeyspace.
+ */
+import type { keyspacepb, pdpb } from "@reefkv/wire"
+import { Effect, Semaphore } from "effect"
+import type { OwnEtcd } from "../etcd/EtcdService.ts"
+import { idOfKeyspace, KEYSPACE_ID_MAX, nullKeyspaceId } from "../keyspaces/Keyspaces.ts"
+import type { Command, CommandLog, Persisted } from "../persist.ts"
+import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
+import { type GcStateService, makeGcState, type SharedGc } from "../service/GcState.ts"
+import { makeOldestStart } from "../service/oldestStart.ts"
+import { makeSavedSafePoint } from "../service/savedSafePoint.ts"
+import type { Tso } from "../service/Tso.ts"
+import {
+  clusterCommands,
+  type GcRecords,
+  type KeyspaceRecords,
+  keyspaceCommands,
+  noKeyspaceRecords
+} from "./gcRecords.ts"
+
+/** TiDB puts it before all its etcd keys, if it runs in a keyspace. */
+export const keyspacesEtcdPrefix = "/keyspaces/tidb/"
+export const etcdPrefixOf = (keyspaceId: number): string =>
+  keyspaceId === nullKeyspaceId ? "" : `${keyspacesEtcdPrefix}${keyspaceId}`
+
+const hasOwnGc = ({ config }: keyspacepb.KeyspaceMeta): boolean => config.get("gc_management_type") === "keyspace_level"
+
+export interface Scopes {
+  readonly cluster: GcStateService
+  /** By keyspace id, the cluster's with `nullKeyspaceId`. */
+  readonly all: ReadonlyMap<number, GcStateService>
+  /** The cluster's for a keyspace without its own. */
+  of(keyspaceId: number | undefined): GcStateService
+  /** Fails for a keyspace without its own: to move the cluster's would delete versions that other keyspaces still read. */
+  toMove(keyspaceId: number | undefined): Effect.Effect<GcStateService, SchedulerError>
+  safePoints(): Array<pdpb.KeyspaceSafePoint>
+  /** Writes a new keyspace, which `command` does, together with its safe points. */
+  create(keyspace: keyspacepb.KeyspaceMeta, command: Command): Effect.Effect<void, SchedulerError>
+}
+
+export const makeScopes = Effect.fnUntraced(function* (parts: {
+  readonly log: CommandLog
+  readonly tso: Tso
+  readonly etcd: OwnEtcd
+  readonly persisted: Persisted
+  readonly records: GcRecords
+  readonly keyspaces: ReadonlyArray<keyspacepb.KeyspaceMeta>
+}): Effect.fn.Return<Scopes> {
+  const { etcd, log, persisted, records, tso } = parts
+  const all = new Map<number, GcStateService>()
+  const shared: SharedGc = {
+    log,
+    tso,
+    changing: Semaphore.makeUnsafe(1),
+    globalBarriers: new Map(persisted.gcHolds["global-barrier"].map((hold) => [hold.id, hold])),
+    highestTxnSafePoint: () =>
+      [...all.values()].reduce((ts, one) => (one.txnSafePoint() > ts ? one.txnSafePoint() : ts), 0n)
+  }
+  const add = (keyspaceId: number, from: KeyspaceRecords | Persisted): GcStateService => {
+    const isCluster = keyspaceId === nullKeyspaceId
+    const commands = isCluster ? clusterCommands : keyspaceCommands(keyspaceId)
+    const prefix = etcdPrefixOf(keyspaceId)
+    const saved = makeSavedSafePoint(etcd, prefix, commands)
+    const state = makeGcState(shared, { isCluster, commands, from, oldestStart: makeOldestStart(etcd, prefix), saved })
+    all.set(keyspaceId, state)
+    return state
+  }
+  const firstCommands = (keyspaceId: number, { gcSafePoint, txnSafePoint }: KeyspaceRecords) => {
+    const commands = keyspaceCommands(keyspaceId)
+    return [commands.gcSafePoint(gcSafePoint), commands.txnSafePoint(txnSafePoint)]
+  }
+
+  const cluster = add(nullKeyspaceId, persisted)
+  for (const keyspaceId of parts.keyspaces.filter(hasOwnGc).map(idOfKeyspace)) {
+    // An earlier release has deleted versions of this keyspace up to the cluster's safe point.
+    const inherited = {
+      ...noKeyspaceRecords(),
+      gcSafePoint: persisted.gcSafePoint,
+      txnSafePoint: persisted.txnSafePoint
+    }
+    add(keyspaceId, records.keyspaces.get(keyspaceId) ?? inherited)
+    if (records.keyspaces.has(keyspaceId)) continue
+    // A scheduler with a full disk still starts, and then the cluster's safe point does not move either.
+    yield* Effect.catch(log.write(firstCommands(keyspaceId, inherited), { sync: true }), ({ message }) =>
+      Effect.logWarning(`the safe points of keyspace ${keyspaceId} are not saved: ${message}`)
+    )
+  }
+  for (const state of all.values()) yield* state.repairSaved
+
+  return {
+    cluster,
+    all,
+    of: (keyspaceId = nullKeyspaceId) => all.get(keyspaceId) ?? cluster,
+    toMove: (keyspaceId = nullKeyspaceId) =>
+      Effect.suspend(() => {
+        // PD takes every id above the largest one for "no keyspace".
+        const state = keyspaceId > KEYSPACE_ID_MAX ? cluster : all.get(keyspaceId)
+        if (state !== undefined) return Effect.succeed(state)
+        const message = `keyspace ${keyspaceId} has no safe points of its own: advance those of the whole cluster, without a keyspace`
+        return Effect.fail(schedulerError("refused", message))
+      }),
+    safePoints: () => Array.from(all, ([keyspaceId, state]) => ({ keyspaceId, ts: state.gcSafePoint() })),
+    create: Effect.fnUntraced(function* (keyspace, command) {
+      const keyspaceId = idOfKeyspace(keyspace)
+      const first = noKeyspaceRecords()
+      yield* log.write([command, ...(hasOwnGc(keyspace) ? firstCommands(keyspaceId, first) : [])], { sync: true })
+      if (hasOwnGc(keyspace)) add(keyspaceId, first)
+    }, Effect.uninterruptible)
+  }
+})

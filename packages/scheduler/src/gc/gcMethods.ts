@@ -1,0 +1,90 @@
+/** Puts the parts of garbage collection together, and returns the scheduler's methods that need them. */
+import { pdpb } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { OwnEtcd } from "../etcd/EtcdService.ts"
+import { makeKeyspaces } from "../keyspaces/Keyspaces.ts"
+import type { Persisted } from "../persist.ts"
+import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
+import type { SchedulerServiceShape } from "../SchedulerService.ts"
+import { type GcStateService, gcWorker } from "../service/GcState.ts"
+import { type Parts, whyNotBootstrapped } from "../service/Parts.ts"
+import type { Records } from "../service/Records.ts"
+import { makeResolvedReports } from "../service/resolvedReports.ts"
+import type { Tso } from "../service/Tso.ts"
+import { makeCollection } from "./Collection.ts"
+import { loadGcRecords } from "./gcRecords.ts"
+import { guardedEtcd } from "./guardedEtcd.ts"
+import { makeScopes } from "./Scopes.ts"
+import { areInOrder } from "./TimestampRanges.ts"
+
+export const makeGcMethods = Effect.fnUntraced(function* (
+  parts: Parts,
+  from: { readonly tso: Tso; readonly etcd: OwnEtcd; readonly persisted: Persisted; readonly records: Records }
+) {
+  const { etcd, persisted, tso } = from
+  const { log } = parts
+  const records = yield* loadGcRecords(log)
+  const keyspaces = yield* makeKeyspaces(from.records).all
+  const scopes = yield* makeScopes({ log, tso, etcd, persisted, records, keyspaces })
+  const collection = makeCollection(parts, tso, etcd, scopes, records)
+  const resolved = makeResolvedReports(parts, records.resolvedTs)
+  const { cluster } = scopes
+
+  const bootstrapped = <A>(effect: () => Effect.Effect<A, SchedulerError>): Effect.Effect<A, SchedulerError> =>
+    Effect.suspend(() => {
+      const refusal = whyNotBootstrapped(parts)
+      return refusal === undefined ? effect() : Effect.fail(refusal)
+    })
+  const read = <A>(answer: () => A) => bootstrapped(() => Effect.succeed(answer()))
+  const move = <A>(
+    id: number | undefined,
+    ts: bigint,
+    run: (state: GcStateService) => Effect.Effect<A, SchedulerError>
+  ) =>
+    bootstrapped(() =>
+      Effect.flatMap(scopes.toMove(id), (state) => Effect.andThen(collection.beforeMove(state, ts), run(state)))
+    )
+  const barriersOf = ({
+    global,
+    keyspaceId
+  }: {
+    readonly global: boolean
+    readonly keyspaceId?: number | undefined
+  }) => (global ? (["global-barrier", cluster] as const) : (["barrier", scopes.of(keyspaceId)] as const))
+
+  const methods = {
+    gcSafePoint: read(cluster.gcSafePoint),
+    updateGcSafePoint: (ts) => move(undefined, ts, (state) => state.updateGcSafePoint(ts)),
+    updateServiceGcSafePoint: (id, ttl, ts) =>
+      move(undefined, id === gcWorker && ttl > 0n ? ts : 0n, (state) => state.updateService(id, ttl, ts)),
+    serviceSafePoints: Effect.sync(cluster.services),
+    getGcState: (scope) =>
+      read(() => scopes.of(scope?.keyspace?.case === "keyspaceId" ? scope.keyspace.value : undefined).state(scope)),
+    globalGcBarriers: read(() => cluster.barriers("global-barrier").map((one) => pdpb.GlobalGCBarrierInfo.create(one))),
+    advanceTxnSafePoint: (target, id) => move(id, target, (state) => state.advanceTxnSafePoint(target)),
+    advanceGcSafePoint: (target, id) => move(id, target, (state) => state.advanceGcSafePoint(target)),
+    setGcBarrier: (id, ts, ttl, options) =>
+      bootstrapped(() => {
+        const [kind, state] = barriersOf(options)
+        return state.setBarrier(kind, id, ts, ttl)
+      }),
+    deleteGcBarrier: (id, options) =>
+      bootstrapped(() => {
+        const [kind, state] = barriersOf(options)
+        return state.deleteBarrier(kind, id)
+      }),
+    collection: Effect.sync(collection.status),
+    forgetGcMover: collection.forgetMover,
+    reportResolvedTs: Effect.fnUntraced(function* (storeId, ts, report) {
+      if (report !== undefined && !areInOrder(report.ranges)) {
+        return yield* schedulerError("refused", `the resolved ranges of store ${storeId} are not in order`)
+      }
+      yield* resolved.report(storeId, ts, report?.ranges)
+      return report && (yield* collection.onReport(storeId, report))
+    }),
+    resolvedTimestamps: resolved.timestamps,
+    etcd: guardedEtcd(etcd, scopes, collection.beforeMove),
+    keyspaces: makeKeyspaces(from.records, scopes.create)
+  } satisfies Partial<SchedulerServiceShape>
+  return { methods, collection }
+})

@@ -1,0 +1,62 @@
+/** Old versions that pile up: the cluster keeps them, or its safe point stands still. */
+import type { CollectionStatus, HeldBy } from "../gc/Collection.ts"
+import type { SchedulerConfig } from "../SchedulerConfig.ts"
+import type { Problem } from "./findProblems.ts"
+import { duration, listOf } from "./words.ts"
+
+/** The safe point may be this much older than the life time, or one more life time if that is longer. */
+const lateMsMin = 3_600_000
+/** After a start the stores have this long to report their regions. */
+const startMs = 60_000
+/** A backup keeps the versions after it for the next one, so a barrier may hold for a week and a day. */
+const barrierMsMax = 8 * 24 * 3_600_000
+
+const setLifeTime = "`ctl config set gc-life-time 10m`"
+
+type Found = Pick<Problem, "kind" | "text" | "advice"> & Partial<Pick<Problem, "storeIds" | "regionIds">>
+
+export const findGcProblem = (status: CollectionStatus, config: SchedulerConfig): Found | undefined => {
+  const { ageMs, heldBy, mode, mover } = status
+  if (!status.hasVersions || config.gcMode === "off") return undefined
+  if (mode === "kept") {
+    return {
+      kind: "history-kept",
+      text: "old versions are kept for ever, as in the release that founded this cluster",
+      advice: `Let the cluster delete them with ${setLifeTime}, or keep them with \`ctl config set gc-mode off\`.`
+    }
+  }
+  if (mover !== undefined && mover.silentMs > config.gcHoldMaxMs) {
+    return {
+      kind: "safe-point-stands",
+      text: `old versions pile up: ${mover.name} is in charge of the safe point, and has not moved it for ${duration(mover.silentMs)}`,
+      advice: `Start that program again, or let the cluster take over with ${setLifeTime}.`
+    }
+  }
+  if (heldBy === undefined || ageMs - config.gcLifeTimeMs <= Math.max(lateMsMin, config.gcLifeTimeMs)) return undefined
+  if (heldBy.kind === "barrier" && ageMs - config.gcLifeTimeMs <= barrierMsMax) return undefined
+  if (heldBy.kind !== "reads" && status.runningMs < startMs) return undefined
+  const age = status.safePoint === 0n ? "has never moved" : `is ${duration(ageMs)} old`
+  return { kind: "safe-point-stands", text: `old versions pile up: the safe point ${age}`, ...whyHeld(heldBy, config) }
+}
+
+const whyHeld = (heldBy: HeldBy, config: SchedulerConfig): Omit<Found, "kind" | "text"> => {
+  const bound = `That ends after ${duration(config.gcHoldMaxMs)} (gc-hold-max).`
+  switch (heldBy.kind) {
+    case "reads":
+      return { advice: `A client still reads an old snapshot, or its watch lags. ${bound}` }
+    case "region":
+      return {
+        advice: `Region ${heldBy.regionId ?? "?"} or one after it has no leader, or a lock of an old transaction that still runs. ${bound}`,
+        regionIds: heldBy.regionId === undefined ? [] : [heldBy.regionId]
+      }
+    case "stores":
+      return {
+        advice: `Upgrade ${listOf(heldBy.storeIds.map((id) => `store ${id}`))}: stores of earlier releases do not report their reads.`,
+        storeIds: heldBy.storeIds
+      }
+    case "barrier":
+      return { advice: `The service ${JSON.stringify(heldBy.id)} holds it. Let it go on, or delete its safe point.` }
+    case "life-time":
+      return { advice: "The scheduler cannot write it: see its log." }
+  }
+}

@@ -1,0 +1,149 @@
+/**
+ * Ends the transactions whose locks keep the safe point from moving. Their primary key decides, as for a client that meets a lock
+ * (mvcc/txnStatus.ts); it can be on another store. A transaction with live heartbeats keeps its locks, until the scheduler's orders
+ * say that it has held the safe point for too long.
+ *
+ * Whatever fails is tried again in the next round, because the lock is still there.
+ */
+import type { RegionWithLeader, RouterService } from "@reefkv/core"
+import {
+  compareBytes,
+  epochOf,
+  findPeerById,
+  kvrpcpb,
+  type metapb,
+  physicalMsOf,
+  regionContains,
+  TIMESTAMP_MAX
+} from "@reefkv/wire"
+import { Effect } from "effect"
+import type { Command, CommandRequest } from "../command/Command.ts"
+import type { Runner } from "../command/Runner.ts"
+import { mvccKey } from "../mvcc/MvccKey.ts"
+import { kvPessimisticRollback } from "../txn/pessimisticRollback.ts"
+import { kvResolveLock } from "../txn/resolveLock.ts"
+import { kvCheckSecondaryLocks, kvCheckTxnStatus } from "../txn/txnStatus.ts"
+import type { OtherStores } from "./OtherStores.ts"
+import type { LockSample } from "./ResolvedRanges.ts"
+
+export type FindRegion = (key: Uint8Array) => Effect.Effect<RegionWithLeader | undefined, unknown>
+
+/** A commit timestamp, or 0n for a rollback. Undefined: the transaction is running, or its state is not known now. */
+type End = bigint | undefined
+
+interface Reply {
+  readonly regionError: unknown
+}
+
+export class OldLocks {
+  /** Since the start: how often the locks of a transaction in a region were resolved. */
+  resolved = 0
+  private readonly router: RouterService
+  private readonly runner: Runner
+  private readonly others: OtherStores
+  private readonly findRegion: FindRegion
+
+  constructor(router: RouterService, runner: Runner, others: OtherStores, findRegion: FindRegion) {
+    this.router = router
+    this.runner = runner
+    this.others = others
+    this.findRegion = findRegion
+  }
+
+  /** Resolves the transaction's locks in the region. At `TIMESTAMP_MAX` every lock has expired. */
+  readonly resolve = Effect.fnUntraced(
+    { self: this },
+    function* (region: metapb.Region, lock: LockSample, currentTs: bigint): Effect.fn.Return<void> {
+      const commitVersion = yield* this.endOf(lock, currentTs, false)
+      if (commitVersion === undefined) return
+      const here = { region, leader: region.peers.find(({ storeId }) => storeId === this.router.storeId()) }
+      const startVersion = lock.startTs
+      const reply =
+        lock.type === "pessimistic"
+          ? yield* this.send(here, kvPessimisticRollback, { startVersion, forUpdateTs: TIMESTAMP_MAX })
+          : yield* this.send(here, kvResolveLock, { startVersion, commitVersion })
+      if (reply !== undefined) this.resolved++
+    }
+  )
+
+  private readonly endOf: (lock: LockSample, currentTs: bigint, forceSyncCommit: boolean) => Effect.Effect<End> =
+    Effect.fnUntraced({ self: this }, function* (lock: LockSample, currentTs: bigint, forceSyncCommit: boolean) {
+      const { primary: primaryKey, startTs: lockTs } = lock
+      const isExpired = (ttlMs: number) => physicalMsOf(lockTs) + ttlMs < physicalMsOf(currentTs)
+      const isPessimistic = lock.type === "pessimistic"
+      const status = yield* this.send(yield* this.locate(primaryKey), kvCheckTxnStatus, {
+        primaryKey,
+        lockTs,
+        currentTs,
+        // Until the lock expires, the request that locks the primary key may still be on its way.
+        rollbackIfNotExist: isExpired(lock.ttlMs),
+        forceSyncCommit,
+        resolvingPessimisticLock: isPessimistic,
+        verifyIsPrimary: true
+      })
+      if (status === undefined) return undefined
+      // After a mismatch the transaction has chosen another primary key, and this pessimistic lock is a leftover.
+      if (status.error !== undefined) return isPessimistic && status.error.primaryMismatch ? 0n : undefined
+      const primary = status.lockInfo
+      if (primary === undefined) return status.commitVersion
+      if (!primary.useAsyncCommit || forceSyncCommit || !isExpired(status.lockTtl)) return undefined
+      const end = yield* this.endOfAsyncCommit(primary)
+      return end === "twoPhases" ? yield* this.endOf(lock, currentTs, true) : end
+    })
+
+  /** With async commit all keys decide: if each has its lock, the transaction has committed. */
+  private readonly endOfAsyncCommit = Effect.fnUntraced(
+    { self: this },
+    function* (primary: kvrpcpb.LockInfo): Effect.fn.Return<End | "twoPhases"> {
+      let commitTs = primary.minCommitTs
+      let isInTwoPhases = false
+      let left = primary.secondaries.toSorted(compareBytes)
+      for (let first = left[0]; first !== undefined; first = left[0]) {
+        const place = yield* this.locate(first)
+        const keys = left.filter((key) => place !== undefined && regionContains(place.region, mvccKey(key).stored))
+        if (keys[0] !== first) return undefined
+        const reply = yield* this.send(place, kvCheckSecondaryLocks, { keys, startVersion: primary.lockVersion })
+        if (reply === undefined || reply.error !== undefined) return undefined
+        // Without locks the reply has the end of the transaction.
+        if (reply.locks.length === 0) return reply.commitTs
+        for (const { minCommitTs, useAsyncCommit } of reply.locks) {
+          if (!useAsyncCommit) isInTwoPhases = true
+          if (minCommitTs > commitTs) commitTs = minCommitTs
+        }
+        left = left.slice(keys.length)
+      }
+      return isInTwoPhases ? "twoPhases" : commitTs
+    }
+  )
+
+  private locate(user: Uint8Array): Effect.Effect<RegionWithLeader | undefined> {
+    const { stored } = mvccKey(user)
+    const own = this.router.regionByKey(stored)
+    return own?.role === "leader"
+      ? Effect.succeed({ region: own.region, leader: findPeerById(own.region, own.peerId) })
+      : Effect.orElseSucceed(this.findRegion(stored), () => undefined)
+  }
+
+  /** Undefined after a region error too. */
+  private send<Request extends CommandRequest, Response extends Reply>(
+    place: RegionWithLeader | undefined,
+    command: Command<Request, Response>,
+    fields: Partial<Request>
+  ): Effect.Effect<Response | undefined> {
+    if (place?.leader === undefined) return Effect.succeed(undefined)
+    const { leader: peer, region } = place
+    const context = kvrpcpb.Context.create({
+      regionId: region.id,
+      regionEpoch: epochOf(region),
+      peer,
+      apiVersion: this.runner.config.apiVersion === "V2" ? kvrpcpb.APIVersion.V2 : kvrpcpb.APIVersion.V1,
+      clusterId: this.router.clusterId?.() ?? 0n
+    })
+    const request = command.method.request.create({ ...fields, context })
+    const reply =
+      peer.storeId === this.router.storeId()
+        ? Effect.callback<Response>((resume) => this.runner.run(command, request, 0, (r) => resume(Effect.succeed(r))))
+        : this.others.call(peer.storeId, command.method, request)
+    return Effect.map(reply, (response) => (response?.regionError === undefined ? response : undefined))
+  }
+}

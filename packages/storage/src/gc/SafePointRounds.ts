@@ -1,0 +1,159 @@
+/**
+ * A store's part in moving the safe point (docs/decisions/0031-collection.md). One round:
+ *
+ *   take a timestamp ─▶ resolve the led regions ─▶ report them, and the timestamps that clients use
+ *     ─▶ the scheduler's orders: refuse reads below the safe points, delete versions, resolve old locks
+ *
+ * A PD, and a scheduler of an earlier release, give no orders. They are asked for their safe point, which a client moves.
+ */
+import type { SafePoint } from "@reefkv/core"
+import { KEYSPACE_ID_NONE, type pdpb, TIMESTAMP_MAX } from "@reefkv/wire"
+import { type Clock, Effect, Latch } from "effect"
+import type { Runner, StorageScheduler } from "../command/Runner.ts"
+import type { SafePoints } from "../mvcc/SafePoints.ts"
+import type { GarbageCollector } from "./GarbageCollector.ts"
+import type { OldLocks } from "./OldLocks.ts"
+import { RecentUses } from "./RecentUses.ts"
+import type { ResolvedRanges } from "./ResolvedRanges.ts"
+
+/** After so many intervals of `gcAskMs`, a store of an earlier release refuses reads below a new safe point. */
+const graceIntervals = 2
+/** A round costs a little for each region, so stores with many of them have fewer rounds. */
+const intervalMsPerRegion = 1
+/** A use holds the safe point at least for so many rounds, however short the life time is. */
+const useRoundsMin = 3
+/** Uses are kept for this long until the scheduler has named the life time. */
+const assumedLifeMs = 600_000
+/** After a start the regions have no leader yet. The pause doubles until they have one. */
+const firstPauseMs = 10
+const reportBytesMax = 1_048_576
+const transactionsAtOnce = 8
+
+export interface RoundParts {
+  readonly storeId: () => number
+  readonly runner: Runner
+  readonly scheduler: StorageScheduler
+  readonly ranges: ResolvedRanges
+  readonly locks: OldLocks
+  readonly collector: GarbageCollector
+  readonly clock: Clock.Clock
+}
+
+export class SafePointRounds {
+  private readonly parts: RoundParts
+  private readonly uses = new RecentUses()
+  private readonly hasOldLocks = Latch.makeUnsafe()
+  /** Safe points that are not collected yet, and from when on they may be. */
+  private readonly waiting: Array<{ readonly points: SafePoints; readonly fromMs: number }> = []
+  /** What the scheduler has named. It has all keyspaces with their own safe points, which the log has not. */
+  private named: SafePoints
+  private allowed: SafePoints
+  private orders: pdpb.GcOrders | undefined
+  private ts = 0n
+  private askedMs = Number.NEGATIVE_INFINITY
+  private intervalMs: number
+
+  constructor(parts: RoundParts) {
+    this.parts = parts
+    this.named = parts.runner.txnMemory.noSafePoints
+    this.allowed = this.named
+    this.intervalMs = parts.runner.config.resolveEveryMs
+  }
+
+  readonly run = Effect.fnUntraced({ self: this }, function* (): Effect.fn.Return<never> {
+    const { config } = this.parts.runner
+    const hasRounds = this.parts.scheduler.reportResolved !== undefined
+    for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, this.intervalMs)) {
+      if (yield* this.round()) pauseMs = this.intervalMs
+      yield* Effect.sleep(hasRounds ? pauseMs : config.gcAskMs)
+    }
+  })
+
+  /** Resolves old locks beside the rounds, because other stores may answer slowly. */
+  readonly resolveLocks = Effect.fnUntraced({ self: this }, function* (): Effect.fn.Return<never> {
+    for (;;) {
+      yield* this.hasOldLocks.await
+      this.hasOldLocks.closeUnsafe()
+      const { orders, ts } = this
+      if (orders === undefined) continue
+      yield* Effect.forEach(
+        this.parts.ranges.locked(orders.lockTs),
+        ({ lock, region }) =>
+          this.parts.locks.resolve(region, lock, lock.startTs <= orders.rollbackTs ? TIMESTAMP_MAX : ts),
+        { concurrency: transactionsAtOnce, discard: true }
+      )
+    }
+  })
+
+  /** False if no region was resolved. Without an answer of the scheduler the last safe points stay. */
+  readonly round = Effect.fnUntraced({ self: this }, function* (): Effect.fn.Return<boolean> {
+    const { collector } = this.parts
+    const isResolved = yield* Effect.orElseSucceed(this.exchange(), () => false)
+    while (this.waiting[0] !== undefined && this.waiting[0].fromMs <= this.nowMs()) {
+      this.allowed = this.waiting[0].points
+      this.waiting.shift()
+    }
+    collector.allow(this.allowed)
+    return isResolved
+  })
+
+  private readonly exchange = Effect.fnUntraced({ self: this }, function* () {
+    const { ranges, runner, scheduler, storeId } = this.parts
+    const { reportResolved } = scheduler
+    if (reportResolved === undefined) return yield* Effect.as(this.ask(), true)
+    this.ts = yield* scheduler.timestamp
+    const resolved = yield* ranges.resolve(this.ts)
+    this.intervalMs = Math.max(runner.config.resolveEveryMs, resolved.regions * intervalMsPerRegion)
+    const lifeMs = Math.max(this.orders?.lifeTimeMs ?? assumedLifeMs, useRoundsMin * runner.config.resolveEveryMs)
+    const uses = this.uses.note(runner.takeOldestUse(), this.nowMs(), lifeMs)
+    for (const part of inParts(resolved.ranges)) {
+      this.orders = yield* reportResolved(storeId(), resolved.lowest, { ranges: part, uses })
+    }
+    if (this.orders !== undefined) {
+      this.learn(this.orders.safePoints, this.orders.isImmediate)
+      if (this.orders.lockTs > 0n) this.hasOldLocks.openUnsafe()
+    } else if (this.nowMs() - this.askedMs >= runner.config.gcAskMs) yield* this.ask()
+    return resolved.lowest > 0n && resolved.ranges.length > 0
+  })
+
+  private nowMs(): number {
+    return Number(this.parts.clock.monotonicTimeNanosUnsafe()) / 1e6
+  }
+
+  private ask(): Effect.Effect<void, unknown> {
+    this.askedMs = this.nowMs()
+    return Effect.map(this.parts.scheduler.gcSafePoint, (ts) =>
+      this.learn([{ keyspaceId: KEYSPACE_ID_NONE, ts }], false)
+    )
+  }
+
+  private learn(points: ReadonlyArray<SafePoint>, isImmediate: boolean): void {
+    const { runner } = this.parts
+    runner.txnMemory.onSafePoints(points)
+    const named = this.named.raised(points)
+    if (isImmediate) {
+      this.waiting.length = 0
+      this.allowed = named
+    } else if (named !== this.named) {
+      this.waiting.push({ points: named, fromMs: this.nowMs() + graceIntervals * runner.config.gcAskMs })
+    }
+    this.named = named
+  }
+}
+
+/** At least one part. */
+const inParts = (ranges: ReadonlyArray<pdpb.ResolvedRange>): ReadonlyArray<Array<pdpb.ResolvedRange>> => {
+  const parts: Array<Array<pdpb.ResolvedRange>> = []
+  let part: Array<pdpb.ResolvedRange> = []
+  let bytes = 0
+  for (const range of ranges) {
+    if (bytes >= reportBytesMax) {
+      parts.push(part)
+      part = []
+      bytes = 0
+    }
+    part.push(range)
+    bytes += range.startKey.length + range.endKey.length
+  }
+  return [...parts, part]
+}

@@ -1,0 +1,53 @@
+/**
+ * Shows that this store still leads regions, without waking them: a majority of each region's voters says that its term has not
+ * changed. So no other leader was elected before the question. One call to each store asks for all regions.
+ *
+ * Source: tikv `components/resolved_ts/src/advance.rs`.
+ */
+import type { RegionStatus, RouterService } from "@reefkv/core"
+import { epochOf, isVoter, kvrpcpb, type RegionId, type StoreId, sameEpoch, services } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { OtherStores } from "./OtherStores.ts"
+
+const regionsPerCall = 16_384
+
+/** The answer of a store to `CheckLeader`. */
+export const checkLeader = (
+  router: RouterService,
+  { regions, ts }: kvrpcpb.CheckLeaderRequest
+): kvrpcpb.CheckLeaderResponse => {
+  const agrees = ({ peerId, regionEpoch, regionId, term }: kvrpcpb.LeaderInfo): boolean => {
+    const own = router.region(regionId)
+    if (own === undefined || own.damage !== undefined || regionEpoch === undefined) return false
+    return own.term === term && own.leaderPeerId === peerId && sameEpoch(epochOf(own.region), regionEpoch)
+  }
+  return { regions: regions.filter(agrees).map(({ regionId }) => regionId), ts }
+}
+
+/** Returns those of the regions that are confirmed. None of them may be in a joint state. */
+export const confirmLeaders = Effect.fnUntraced(function* (
+  others: OtherStores,
+  led: ReadonlyArray<RegionStatus>,
+  ts: bigint
+): Effect.fn.Return<ReadonlyArray<RegionStatus>> {
+  const questions = new Map<StoreId, Array<kvrpcpb.LeaderInfo>>()
+  for (const { peerId, region, term } of led) {
+    const info = { regionId: region.id, peerId, term, regionEpoch: epochOf(region), readState: undefined }
+    for (const peer of region.peers) {
+      if (peer.id === peerId || !isVoter(peer)) continue
+      const known = questions.get(peer.storeId)
+      if (known === undefined) questions.set(peer.storeId, [info])
+      else known.push(info)
+    }
+  }
+  const votes = new Map<RegionId, number>()
+  const ask = Effect.fnUntraced(function* ([storeId, all]: readonly [StoreId, Array<kvrpcpb.LeaderInfo>]) {
+    for (let at = 0; at < all.length; at += regionsPerCall) {
+      const request = kvrpcpb.CheckLeaderRequest.create({ regions: all.slice(at, at + regionsPerCall), ts })
+      const answer = yield* others.call(storeId, services.Tikv.methods.CheckLeader, request)
+      for (const regionId of answer?.regions ?? []) votes.set(regionId, (votes.get(regionId) ?? 0) + 1)
+    }
+  })
+  yield* Effect.forEach(questions, ask, { concurrency: "unbounded", discard: true })
+  return led.filter(({ region }) => 2 * (1 + (votes.get(region.id) ?? 0)) > region.peers.filter(isVoter).length)
+})
