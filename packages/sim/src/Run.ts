@@ -113,11 +113,16 @@ export class Run {
       lastAnswersMaxMs
     )
     const counts = new PendingCounts()
+    let pending = cluster.stores
     // Consistency checks fill the logs, so that a store hands over one truncation and receives the next a few
     // milliseconds later.
     this.until(
       "all pending counts of the stores return to 0",
-      () => whyPending(cluster.stores, counts),
+      () => {
+        const whys = pending.map((store) => whyPending([store], counts))
+        pending = pending.filter((_, i) => whys[i] !== undefined)
+        return whys.find((why) => why !== undefined)
+      },
       lastTasksMaxMs,
       1
     )

@@ -137,6 +137,7 @@ const main = async (): Promise<number> => {
   let runs = 0
   let failures = 0
   let virtualMs = 0
+  const sums: Record<string, number> = {}
   const args = process.argv.slice(2)
   for await (const ran of jobs > 1 ? runsOfJobs(jobs, args, firstSeed) : runsHere()) {
     const total = totals.get(ran.workload)!
@@ -144,6 +145,7 @@ const main = async (): Promise<number> => {
     total.runs++
     virtualMs += ran.virtualMs
     all.add(0, ran.hash)
+    for (const [name, count] of Object.entries(ran.counts)) sums[name] = (sums[name] ?? 0) + count
     if (single) console.log(`${ran.workload} seed ${ran.seed}: ${describe(ran.counts)}`)
     if (ran.report !== undefined) {
       failures++
@@ -159,6 +161,7 @@ const main = async (): Promise<number> => {
   if (totals.size > 1) {
     for (const [name, total] of totals) console.log(`${name}: ${total.runs} runs, ${total.failed} failed`)
   }
+  if (runs > 1) console.log(`in all: ${describe(sums)}`)
   console.log(
     `${runs} runs, ${failures} failed, ${(virtualMs / 1_000).toFixed(0)} virtual seconds in ${seconds.toFixed(1)} s`
   )

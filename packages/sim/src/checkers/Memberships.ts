@@ -30,6 +30,8 @@ const print = ({ voters, votersOutgoing, learners, learnersNext }: Configuration
 
 export class Memberships implements Checker {
   private readonly world: World
+  /** Regions and configurations are replaced, never changed. So a pair of the same objects is checked once. */
+  private readonly checked = new WeakMap<Configuration, metapb.Region>()
 
   constructor(world: World) {
     this.world = world
@@ -40,7 +42,10 @@ export class Memberships implements Checker {
     for (const peer of running.handle.peers.values()) {
       if (!peer.isInitialized || peer.damaged !== undefined || running.handle.incoming.replacesData(peer.regionId))
         continue
-      const raft = print(peer.raft.confState)
+      const { confState } = peer.raft
+      if (this.checked.get(confState) === peer.region) continue
+      this.checked.set(confState, peer.region)
+      const raft = print(confState)
       const listed = configurationOf(peer.region)
       if (raft !== listed) {
         this.world.fail(

@@ -4,15 +4,16 @@
  * least at one look.
  */
 export class PendingCounts {
-  private readonly wereZero = new Set<string>()
+  private readonly wereZero = new Map<string, Set<string>>()
 
   /** Returns a count of `owner` that was not 0 at any look so far, or undefined. */
   look(owner: string, counts: Iterable<readonly [name: string, count: number]>): string | undefined {
     let why: string | undefined
+    const wereZero = this.wereZero.get(owner) ?? new Set()
+    this.wereZero.set(owner, wereZero)
     for (const [name, count] of counts) {
-      const what = `${owner} ${name}`
-      if (count === 0) this.wereZero.add(what)
-      else if (!this.wereZero.has(what)) why ??= `${what}: ${count}`
+      if (count === 0) wereZero.add(name)
+      else if (!wereZero.has(name)) why ??= `${owner} ${name}: ${count}`
     }
     return why
   }

@@ -286,7 +286,7 @@ const markOfValue = (mark: number, value: unknown): number => {
       if (value === null) return markAlso(mark, 1)
       let all = markAlso(mark, 2)
       if (value instanceof Uint8Array) for (const byte of value) all = markAlso(all, byte)
-      else for (const [name, one] of Object.entries(value)) all = markOfValue(markAlso(all, markOfText(name)), one)
+      else for (const one of Array.isArray(value) ? value : Object.values(value)) all = markOfValue(all, one)
       return all
     }
     default:

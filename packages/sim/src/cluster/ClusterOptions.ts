@@ -9,7 +9,8 @@ export interface GroupOptions {
   readonly size: number
   /** Member N runs on the machine of store N, as in a node: they share clocks, links, pauses and kills. */
   readonly sharesMachines: boolean
-  readonly member: Pick<GroupMemberOptions<unknown>, "replica" | "tsoWindowMsMax">
+  /** With `node` the spare members run from the start, and the group replaces its members itself. */
+  readonly member: Pick<GroupMemberOptions<unknown>, "node" | "replica">
 }
 
 export interface ClusterOptions {

@@ -2,6 +2,7 @@
  * Changes the members of a group as a careful operator would: one change at a time, and only if the group keeps a majority of
  * its directories. Each method does nothing otherwise. Other faults go on during a change.
  */
+import type { GroupError } from "@reefkv/scheduler-group"
 import { isInJointState, isVoter } from "@reefkv/wire"
 import type { World } from "../world/World.ts"
 import type { SimMember } from "./SimMember.ts"
@@ -24,8 +25,11 @@ export class GroupOperator {
   private gone: SimMember | undefined
   private readonly world: World
   private readonly group: Group
+  /** Of nodes, which fill their seats themselves. */
+  private readonly seats: number | undefined
 
-  constructor(world: World, group: Group) {
+  constructor(world: World, group: Group, seats: number | undefined) {
+    this.seats = seats
     this.world = world
     this.group = group
   }
@@ -39,19 +43,21 @@ export class GroupOperator {
     if (this.canSpare(member)) this.startEmpty(member, "is wiped", downMs)
   }
   remove(member: SimMember): void {
-    if (this.canSpare(member)) this.beginRemoval(member)
+    if (this.canSpare(member) && !member.running!.isStandby()) this.beginRemoval(member)
   }
-  /** The member's machine is gone for good, and a spare one is started. At most once in a run. */
+  /** The member's machine is gone for good, and a spare one is started or a standby takes its seat. At most once in a run. */
   bury(member: SimMember): void {
-    const spare = this.spare()
+    const spare = this.spare() ?? this.group.members.find(({ running }) => running?.isStandby())
     if (this.gone !== undefined || spare === undefined || !this.canSpare(member)) return
     // Stores and clients that start must know a member that is left.
     if (this.group.endpoints.length === 1 && this.isEndpoint(member)) return
-    this.beginRemoval(member)
+    this.world.log(`${member.host.name} is gone for good`)
+    this.changes++
+    if (this.seats === undefined) this.beginRemoval(member)
     this.gone = member
     member.wanted = false
     member.kill(true)
-    this.startEmpty(spare, `replaces ${member.host.name}, which is gone for good`, 0)
+    if (this.seats === undefined) this.startEmpty(spare, "replaces it", 0)
   }
   /** Without the checks of `wipe`, for a group of several that has not changed yet. */
   wipeAtFounding(member: SimMember, downMs: number): void {
@@ -65,7 +71,8 @@ export class GroupOperator {
     member.kill(true)
     member.disk.replace()
     member.wanted = true
-    member.listed = this.group.members.map(({ seat }) => seat)
+    if (this.seats === undefined || this.group.endpoints.length === 1)
+      member.listed = this.group.members.map(({ seat }) => seat)
     member.restartAtMs = this.world.nowMs + downMs
   }
 
@@ -79,20 +86,21 @@ export class GroupOperator {
     } else leader.run((running) => (member === leader ? running.transferLeader() : running.remove(id)))
   }
 
-  onRefused(member: SimMember, message: string): void {
+  onRefused(member: SimMember, { isRemoved, message }: GroupError): void {
     if (this.expectsOrphan && /belongs to cluster/.test(message)) {
       // With a directory of its own it starts again; with an empty one it only has to ask again.
       if (message.startsWith("the data directory")) this.startEmpty(member, "is wiped: its founding was lost", 0)
-    } else if (member === this.leaving?.member && message.includes("was removed")) {
-      this.leaving = undefined
-      if (this.isEndpoint(member)) this.startEmpty(member, "joins again", 500)
+    } else if (isRemoved === true && (member === this.leaving?.member || this.seats !== undefined)) {
+      if (member === this.leaving?.member) this.leaving = undefined
+      if (this.isEndpoint(member) || this.seats !== undefined) this.startEmpty(member, "joins again", 500)
       else member.wanted = false
     } else this.world.fail(`${member.host.name} is refused: ${message}`)
   }
 
   /** Undefined if all members have the records and know each other, and no learner is due to become a voter. */
   whyNotWhole(): string | undefined {
-    const { members } = this.group
+    const members = this.group.members.filter(({ running }) => running?.isStandby() !== true)
+    if (members.length < Math.min(this.seats ?? 0, this.group.members.length)) return "a seat is empty"
     if (this.leaving !== undefined) return `${this.leaving.member.host.name} is not removed yet`
     let voters: string | undefined
     for (const { host, running } of members) {

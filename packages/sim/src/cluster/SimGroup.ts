@@ -46,7 +46,7 @@ export class SimGroup implements Schedulers {
       newest: () => this.newest?.tenure,
       isNewest: (member) => this.newest?.member === member,
       onTenure: (member, tenure) => this.onTenure(member, tenure),
-      onRefused: (member, message) => this.operator.onRefused(member, message)
+      onRefused: (member, error) => this.operator.onRefused(member, error)
     }
     this.processes = Array.from({ length: options.size + spares }, (_, i) => {
       const store = options.sharesMachines ? stores[i] : undefined
@@ -56,13 +56,14 @@ export class SimGroup implements Schedulers {
       return member
     })
     const founders = this.processes.slice(0, options.size)
-    for (const member of founders) {
+    const { node } = options.member
+    for (const member of node === undefined ? founders : this.processes) {
       member.wanted = true
       member.listed = founders.map(({ seat }) => seat)
     }
     this.hosts = this.processes.map(({ host }) => host)
     this.endpoints = founders.map(({ host }) => host)
-    this.operator = new GroupOperator(world, this)
+    this.operator = new GroupOperator(world, this, node?.seats)
   }
 
   /** The member that led last. */

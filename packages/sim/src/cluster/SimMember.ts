@@ -42,7 +42,7 @@ export interface MemberEnvironment extends SchedulerEnvironment {
   readonly isNewest: (member: SimMember) => boolean
   readonly onTenure: (member: SimMember, tenure: Tenure) => void
   /** The process has ended because its directory has no place in the group. */
-  readonly onRefused: (member: SimMember, message: string) => void
+  readonly onRefused: (member: SimMember, error: GroupError) => void
 }
 
 export class SimMember implements SchedulerProcess {
@@ -126,7 +126,7 @@ export class SimMember implements SchedulerProcess {
     this.kill(false)
     this.restartAtMs = world.nowMs + killedMs / 4
     if (isOfDisk) return
-    if (error instanceof GroupError) this.env.onRefused(this, message)
+    if (error instanceof GroupError) this.env.onRefused(this, error)
     else world.fail(`${this.host.name} ended by itself: ${describe(cause)}`)
   }
 
@@ -195,7 +195,7 @@ export class SimMember implements SchedulerProcess {
       this.running = member
       const port = { member, run: yield* FiberSet.makeRuntime<never, unknown, unknown>() }
       const bindings = [...(yield* memberBindings(port, "http", { clients: undefined })), ...termBindings(port, peers)]
-      rpc.serve(host, memberHandlers(host, hosts, bindings, rpc))
+      rpc.serve(host, memberHandlers(host, bindings, rpc))
       yield* member.start
       rpc.serve(host, snapshotHandlers(host, member.router()!))
       yield* Effect.forkScoped(Effect.onError(member.failed, (cause) => Effect.sync(() => this.onEnd(cause))))

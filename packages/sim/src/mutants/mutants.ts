@@ -1,5 +1,6 @@
 /** All planted bugs. */
 import { inClient } from "./inClient.ts"
+import { inGroup } from "./inGroup.ts"
 import { inRaft } from "./inRaft.ts"
 import { inRepair } from "./inRepair.ts"
 import { inServices } from "./inServices.ts"
@@ -14,6 +15,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   inServices,
   inRepair,
   inClient,
+  inGroup,
   inTransactions,
   inWatches
 ].flatMap((list) => Object.entries(list).map(([name, mutant]) => ({ name, ...mutant })))

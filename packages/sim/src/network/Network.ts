@@ -37,9 +37,9 @@ export interface Frame {
   /** Runs on the receiving host. */
   readonly deliver: () => void
   /** Runs on the sending host if the receiving host is down. */
-  readonly onRefused?: () => void
+  readonly onRefused?: (() => void) | undefined
   /** Runs on the host that waits for the answer, after a reset. The call may have been executed or not. */
-  readonly onReset?: { readonly host: Host; readonly run: () => void }
+  readonly onReset?: { readonly host: Host; readonly run: () => void } | undefined
 }
 
 /** A workload's decision about a frame. A frame on `hold` is sent by `release`. */

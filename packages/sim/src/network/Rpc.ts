@@ -14,13 +14,15 @@ import type { World } from "../world/World.ts"
 import type { Frame, Network } from "./Network.ts"
 
 export type Reply = (bytes: Uint8Array) => void
-export type Handler = (from: Host, bytes: Uint8Array, reply: Reply) => void
+export type Headers = Readonly<Record<string, string>> | undefined
+export type Handler = (from: Host, bytes: Uint8Array, reply: Reply, headers?: Headers) => void
 
 export type CallEnd =
   | { readonly _tag: "Answered"; readonly bytes: Uint8Array }
   | { readonly _tag: "Refused" }
   | { readonly _tag: "Lost" }
 
+const noReply: Reply = () => {}
 const refused: CallEnd = { _tag: "Refused" }
 const lost: CallEnd = { _tag: "Lost" }
 
@@ -67,17 +69,15 @@ export class Rpc {
   }
 
   /** Sends a frame without an answer. It is dropped if `to` has no handler for the method. */
-  send({
-    bytes,
-    method,
-    ...frame
-  }: Omit<Frame, "deliver"> & { readonly method: string; readonly bytes: Uint8Array }): void {
-    const { from, to } = frame
+  send(
+    frame: Omit<Frame, "deliver"> & { readonly method: string; readonly bytes: Uint8Array; readonly headers?: Headers }
+  ): void {
+    const { bytes, from, headers, kind, label, mark, method, onRefused, onReset, to } = frame
     const deliver = (): void => {
       const served = this.handlers.get(to.index)
-      if (served?.generation === to.generation) served.byMethod.get(method)?.(from, bytes, () => {})
+      if (served?.generation === to.generation) served.byMethod.get(method)?.(from, bytes, noReply, headers)
     }
-    this.network.send({ ...frame, deliver })
+    this.network.send({ from, to, label, mark, kind, onRefused, onReset, deliver })
   }
 
   /** Call it from an event of `from`. `done` runs in a later event of `from`, or never if its incarnation ends before. */
@@ -87,7 +87,8 @@ export class Rpc {
     method: string,
     bytes: Uint8Array,
     timeoutMs: number,
-    done: (end: CallEnd) => void
+    done: (end: CallEnd) => void,
+    headers?: Headers
   ): () => void {
     const { world, network } = this
     let open = true
@@ -119,15 +120,17 @@ export class Rpc {
           network.send({
             from: to,
             to: from,
-            ...labels.refusal,
+            label: labels.refusal.label,
+            mark: labels.refusal.mark,
             kind: "call",
+            onRefused: undefined,
             onReset,
             deliver: () => finish(refused)
           })
           return
         }
         let replied = false
-        handler(from, bytes, (answer) => {
+        const reply: Reply = (answer) => {
           if (replied) world.fail(`${to.name} answered ${method} twice`)
           replied = true
           network.send({
@@ -136,10 +139,12 @@ export class Rpc {
             label: labels.answer.label,
             mark: markAlso(labels.answer.mark, answer.length),
             kind: "call",
+            onRefused: undefined,
             onReset,
             deliver: () => finish({ _tag: "Answered", bytes: answer })
           })
-        })
+        }
+        handler(from, bytes, reply, headers)
       }
     })
     return () => {
@@ -162,9 +167,16 @@ export class Rpc {
   }
 
   /** `call` for fibers of the calling host. */
-  ask(from: Host, to: Host, method: string, bytes: Uint8Array, timeoutMs: number): Effect.Effect<CallEnd> {
+  ask(
+    from: Host,
+    to: Host,
+    method: string,
+    bytes: Uint8Array,
+    timeoutMs: number,
+    headers?: Headers
+  ): Effect.Effect<CallEnd> {
     return Effect.callback((resume) => {
-      const cancel = this.call(from, to, method, bytes, timeoutMs, (end) => resume(Effect.succeed(end)))
+      const cancel = this.call(from, to, method, bytes, timeoutMs, (end) => resume(Effect.succeed(end)), headers)
       return Effect.sync(cancel)
     })
   }

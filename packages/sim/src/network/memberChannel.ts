@@ -1,37 +1,36 @@
 /**
- * The calls to a member of a group besides PD's (pdChannel.ts): those between members, and etcd's. Their streams are as
+ * The calls to a member of a group besides those of pdChannel.ts: etcd's, and those between members. Their streams are as
  * reliable as real ones: the messages are numbered, and a lost one breaks the stream.
  */
 import { type Binding, type GrpcChannel, GrpcCode, GrpcError, type Inbound } from "@reefkv/grpc"
-import { FORWARDED_HEADER, type Peers } from "@reefkv/server/parts"
+import type { Peers } from "@reefkv/server/parts"
 import { EMPTY, encode, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Host } from "../world/Host.ts"
 import { markOfText } from "../world/Trace.ts"
 import { callOf, flow, hostAt, isOfPd, pdChannel, pdHandlers, readAnswer, sinkTo } from "./pdChannel.ts"
-import type { Handler, Rpc } from "./Rpc.ts"
+import type { Handler, Headers, Rpc } from "./Rpc.ts"
 
 const broken = new GrpcError({ code: GrpcCode.unavailable, message: "the connection broke" })
 const cancelled = new GrpcError({ code: GrpcCode.cancelled, message: "cancelled by the client" })
 
 /** In place of a message's number. */
 const cancelling = 0xffff_ffff
+const halfClosing = cancelling - 1
 const headBytes = 8
 
-const sendNumbered = (
-  rpc: Rpc,
-  from: Host,
-  to: Host,
-  method: string,
-  head: readonly [number, number],
-  body = EMPTY
-) => {
+const numbered = (id: number, number: number, body = EMPTY): Uint8Array => {
   const bytes = new Uint8Array(headBytes + body.length)
   const view = new DataView(bytes.buffer)
-  view.setUint32(0, head[0])
-  view.setUint32(4, head[1])
+  view.setUint32(0, id)
+  view.setUint32(4, number)
   bytes.set(body, headBytes)
-  rpc.send({ from, to, method, bytes, label: method, mark: markOfText(method), kind: "stream" })
+  return bytes
+}
+const sender = (rpc: Rpc, from: Host, to: Host, method: string, headers?: Headers) => {
+  const mark = markOfText(method)
+  return (bytes: Uint8Array): void =>
+    rpc.send({ from, to, method, bytes, headers, label: method, mark, kind: "stream" })
 }
 const readNumbered = (bytes: Uint8Array) => {
   const view = new DataView(bytes.buffer, bytes.byteOffset)
@@ -47,15 +46,16 @@ export const memberChannel = (host: Host, member: Host, rpc: Rpc): GrpcChannel =
   openCalls: notCarried,
   serverStream: notCarried,
   clientStream: notCarried,
-  bidi: (method, listener) => {
+  bidi: (method, listener, options) => {
     const id = rpc.nextStreamId()
+    const send = sender(rpc, host, member, `${method.path} stream`, options?.headers)
     let sent = 0
     let received = 0
     let isOpen = true
     const end = (error: GrpcError): void => {
       if (!isOpen) return
       isOpen = false
-      sendNumbered(rpc, host, member, `${method.path} stream`, [id, cancelling])
+      send(numbered(id, cancelling))
       listener.ended(error)
     }
     rpc.serve(host, {
@@ -69,10 +69,10 @@ export const memberChannel = (host: Host, member: Host, rpc: Rpc): GrpcChannel =
     return {
       write: (request) => {
         const body = encode(method.request, request)
-        if (isOpen) sendNumbered(rpc, host, member, `${method.path} stream`, [id, sent++], body)
+        if (isOpen) send(numbered(id, sent++, body))
         return true
       },
-      end: () => end(cancelled),
+      end: () => send(numbered(id, halfClosing)),
       cancel: () => end(cancelled),
       ...flow
     }
@@ -93,24 +93,18 @@ export const peersOver = (host: Host, members: ReadonlyArray<Host>, rpc: Rpc): P
 /** The handlers of a member's host, for one incarnation. Raft's messages take another way: storeTransport.ts. */
 export const memberHandlers = (
   host: Host,
-  members: ReadonlyArray<Host>,
   bindings: ReadonlyArray<Binding>,
   rpc: Rpc
 ): Readonly<Record<string, Handler>> => {
   const handlers = { ...pdHandlers(host, bindings, rpc) }
   for (const binding of bindings) {
     const { path } = binding
-    if (isOfPd(path)) continue
-    // Frames have no headers. A member calls these methods only to forward them.
-    const callFrom = (from: Host) => ({
-      ...callOf(binding, from),
-      metadata: (name: string) => (name === FORWARDED_HEADER && members.includes(from) ? "1" : undefined)
-    })
-    if (binding.kind === "unary") {
-      handlers[path] = (from, bytes, reply) => void binding.start(bytes, sinkTo(host, path, reply), callFrom(from))
+    if (binding.kind === "unary" && !isOfPd(path)) {
+      handlers[path] = (from, bytes, reply, headers) =>
+        void binding.start(bytes, sinkTo(host, path, reply), callOf(binding, from, headers))
     } else if (binding.kind === "bidi") {
       const streams = new Map<number, { inbound: Inbound<Uint8Array> | undefined; received: number; sent: number }>()
-      handlers[`${path} stream`] = (from, bytes) => {
+      handlers[`${path} stream`] = (from, bytes, _reply, headers) => {
         const { body, id, number } = readNumbered(bytes)
         const stream = streams.get(id) ?? { inbound: undefined, received: 0, sent: 0 }
         if (stream.received === cancelling) return
@@ -118,10 +112,11 @@ export const memberHandlers = (
         const sink = sinkTo(host, path, (answer) => {
           if (stream.received === cancelling) return
           if (answer[0] !== GrpcCode.ok) stream.received = cancelling
-          sendNumbered(rpc, host, from, `stream ${id}`, [id, stream.sent++], answer)
+          sender(rpc, host, from, `stream ${id}`)(numbered(id, stream.sent++, answer))
         })
-        if (number === stream.received++) {
-          stream.inbound ??= binding.start(sink, flow, callFrom(from))
+        if (number === halfClosing) stream.inbound?.halfClosed()
+        else if (number === stream.received++) {
+          stream.inbound ??= binding.start(sink, flow, callOf(binding, from, headers))
           if (stream.received !== cancelling) stream.inbound.message(body)
         } else {
           sink.fail(broken.code, broken.message)

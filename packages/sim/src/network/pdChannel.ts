@@ -12,11 +12,13 @@ import { type ClusterId, decode, EMPTY, encode, type Method, type pdpb, services
 import { Effect } from "effect"
 import type { Host } from "../world/Host.ts"
 import { markOfText } from "../world/Trace.ts"
-import type { Handler, Reply, Rpc } from "./Rpc.ts"
+import type { Handler, Headers, Reply, Rpc } from "./Rpc.ts"
 
 export const simClusterId = 0xd00d_0000_0000_0077n
 /** A tenth of those in production, like the other times of a run. */
 const times: PdTimes = { attemptMs: 300, patienceMs: 10, refreshMs: 1_000 }
+/** The elections of a group take a third of their time in production. */
+const timesOfGroup: PdTimes = { attemptMs: 300, patienceMs: 30, refreshMs: 3_000 }
 
 export const pdAddressOf = (scheduler: Host): string => `${scheduler.name}:2379`
 
@@ -40,7 +42,7 @@ export const connectToPd = (host: Host, { endpoints, hosts }: PdPorts, rpc: Rpc)
   makePdConnection({
     endpoints: endpoints.map(pdAddressOf),
     connect: (address) => Effect.sync(() => pdChannel(host, hostAt(hosts, address), rpc)),
-    times
+    times: hosts.length > 1 ? timesOfGroup : times
   })
 
 const pdPrefix = "/pdpb.PD/"
@@ -61,11 +63,11 @@ const Sent = { message: 0, cancel: 1 } as const
 
 export const pdChannel = (host: Host, scheduler: Host, rpc: Rpc): PdChannel => ({
   address: pdAddressOf(scheduler),
-  unary: (method, request, { timeoutMs = times.attemptMs } = {}) =>
+  unary: (method, request, { headers, timeoutMs = times.attemptMs } = {}) =>
     Effect.flatMap(
       Effect.suspend(() => {
         const name = isOfPd(method.path) ? method.name : method.path
-        return rpc.ask(host, scheduler, name, encode(method.request, request), timeoutMs)
+        return rpc.ask(host, scheduler, name, encode(method.request, request), timeoutMs, headers)
       }),
       (end) => {
         if (end._tag !== "Answered") return Effect.fail(end._tag === "Refused" ? refused : lost)
@@ -73,7 +75,7 @@ export const pdChannel = (host: Host, scheduler: Host, rpc: Rpc): PdChannel => (
         return answer instanceof GrpcError ? Effect.fail(answer) : Effect.succeed(answer)
       }
     ),
-  bidi: (method, listener) => {
+  bidi: (method, listener, { headers } = {}) => {
     const id = rpc.nextStreamId()
     const { generation } = host
     let isOpen = true
@@ -91,6 +93,7 @@ export const pdChannel = (host: Host, scheduler: Host, rpc: Rpc): PdChannel => (
         bytes: framed(what, withId(id, body)),
         label,
         mark: markOfText(label),
+        headers,
         kind: "stream",
         onRefused: () => end(refused)
       })
@@ -130,18 +133,18 @@ export const pdHandlers = (
     if (!isOfPd(binding.path)) continue
     const name = binding.path.slice(pdPrefix.length)
     if (binding.kind === "unary") {
-      handlers[name] = (from, bytes, reply) =>
-        void binding.start(bytes, sinkTo(host, name, reply), callOf(binding, from))
+      handlers[name] = (from, bytes, reply, headers) =>
+        void binding.start(bytes, sinkTo(host, name, reply), callOf(binding, from, headers))
     } else if (binding.kind === "bidi") {
       // A stream of one request, called as a unary method.
-      handlers[name] = (from, bytes, reply) => {
+      handlers[name] = (from, bytes, reply, headers) => {
         let isAnswered = false
         const sink = sinkTo(host, name, (answer) => {
           // The end of a term can fail the stream between its response and its end.
           if (!isAnswered || answer[0] === GrpcCode.ok) reply(answer)
           isAnswered = true
         })
-        const inbound = binding.start({ ...sink, end: () => {} }, flow, callOf(binding, from))
+        const inbound = binding.start({ ...sink, end: () => {} }, flow, callOf(binding, from, headers))
         inbound.message(bytes)
         inbound.halfClosed()
       }
@@ -156,7 +159,7 @@ const streamHandler = (host: Host, name: string, binding: Extract<Binding, { kin
   const streams = new Map<number, Inbound<Uint8Array> | "ended">()
   const label = labelOfResponse(name)
   const mark = markOfText(label)
-  return (from, frame) => {
+  return (from, frame, _reply, headers) => {
     const id = new DataView(frame.buffer, frame.byteOffset).getUint32(1)
     const known = streams.get(id)
     if (frame[0] === Sent.cancel) {
@@ -169,7 +172,7 @@ const streamHandler = (host: Host, name: string, binding: Extract<Binding, { kin
       rpc.send({ from: host, to: from, method: `stream ${id}`, bytes, label, mark, kind: "call" })
     })
     if (known === "ended") return sink.end()
-    const inbound = known ?? binding.start(sink, flow, callOf(binding, from))
+    const inbound = known ?? binding.start(sink, flow, callOf(binding, from, headers))
     streams.set(id, inbound)
     inbound.message(frame.subarray(1 + idBytes))
   }
@@ -188,11 +191,11 @@ export const sinkTo = (host: Host, name: string, reply: Reply) => {
 }
 
 export const flow = { pause: () => {}, resume: () => {} }
-export const callOf = ({ path }: Binding, from: Host): Call => ({
+export const callOf = ({ path }: Binding, from: Host, headers: Headers): Call => ({
   path,
   peer: from.name,
   certificateName: undefined,
-  metadata: () => undefined,
+  metadata: (name) => headers?.[name],
   deadlineEpochMs: undefined
 })
 
@@ -201,7 +204,7 @@ export const readAnswer = <Request, Response>(
   bytes: Uint8Array
 ): Response | GrpcError =>
   bytes[0] === GrpcCode.ok
-    ? decode(method.response, bytes.slice(1))
+    ? decode(method.response, bytes.subarray(1))
     : new GrpcError({ code: bytes[0]!, message: new TextDecoder().decode(bytes.subarray(1)) })
 
 const framed = (first: number, body: Uint8Array): Uint8Array => {

@@ -3,11 +3,11 @@
  * chunk by chunk, and the next chunk only after the acknowledgement of the one before.
  */
 import { type RouterService, TransportError, type TransportService } from "@reefkv/core"
-import { decode, encode, raft_serverpb, type StoreId } from "@reefkv/wire"
+import { decode, encode, raft_serverpb, type StoreId, tikvpb } from "@reefkv/wire"
 import { Cause, Effect, Exit, Queue, Stream } from "effect"
 import type { Host } from "../world/Host.ts"
 import { markAlso, markOfText } from "../world/Trace.ts"
-import type { Network } from "./Network.ts"
+import type { Frame, Network } from "./Network.ts"
 import type { CallEnd, Handler, Rpc } from "./Rpc.ts"
 
 /** The fate of a snapshot that is ready to be sent: `hold` asks again until it is something else. */
@@ -52,31 +52,49 @@ export const makeTransport = (host: Host, net: StoreNetwork): TransportService =
     }
     const passing = net.wires.passing(host, to, messages)
     if (passing.length === 0) return
-    const frame = passing.map((message) => encode(raft_serverpb.RaftMessage, message))
-    net.network.send({
-      from: host,
-      to,
-      get label() {
-        return labelOf(passing)
-      },
-      mark: markOf(frame),
-      kind: "datagram",
-      deliver: () => net.routerOf(to)?.onRaftMessages(frame.map((bytes) => decode(raft_serverpb.RaftMessage, bytes))),
-      onRefused: () => net.routerOf(host)?.onUnreachable(toStoreId, true)
-    })
+    net.network.send(new RaftFrame(net, host, to, toStoreId, passing))
   },
   sendSnapshot: (toStoreId, head, chunks) => sendSnapshot(host, net, toStoreId, head, chunks)
 })
 
 const raftMark = markOfText("raft")
-const markOf = (messages: ReadonlyArray<Uint8Array>): number => {
-  let mark = raftMark
-  for (const bytes of messages) {
-    mark = markAlso(mark, bytes.length)
+
+/** A class, because these are the most frequent frames, and an object literal with a getter is slow to create. */
+class RaftFrame implements Frame {
+  readonly from: Host
+  readonly to: Host
+  readonly mark: number
+  readonly kind = "datagram"
+  private readonly net: StoreNetwork
+  private readonly toStoreId: StoreId
+  private readonly bytes: Uint8Array
+
+  constructor(
+    net: StoreNetwork,
+    from: Host,
+    to: Host,
+    toStoreId: StoreId,
+    msgs: ReadonlyArray<raft_serverpb.RaftMessage>
+  ) {
+    this.net = net
+    this.from = from
+    this.to = to
+    this.toStoreId = toStoreId
+    const bytes = encode(tikvpb.BatchRaftMessage, { msgs: [...msgs], lastObservedTime: 0n })
+    let mark = markAlso(raftMark, bytes.length)
     for (let i = 0; i < bytes.length; i++) mark = Math.imul(mark ^ bytes[i]!, 2654435761)
+    this.bytes = bytes
+    this.mark = mark
   }
-  return mark
+
+  get label(): string {
+    return labelOf(decode(tikvpb.BatchRaftMessage, this.bytes).msgs)
+  }
+  readonly deliver = (): void =>
+    this.net.routerOf(this.to)?.onRaftMessages(decode(tikvpb.BatchRaftMessage, this.bytes).msgs)
+  readonly onRefused = (): void => this.net.routerOf(this.from)?.onUnreachable(this.toStoreId, true)
 }
+
 const labelOf = (messages: ReadonlyArray<raft_serverpb.RaftMessage>): string => {
   let label = "raft"
   for (const { regionId, message, isTombstone } of messages) {

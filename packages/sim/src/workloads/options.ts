@@ -51,7 +51,7 @@ export const longestLeaseMs = (store: Parameters<typeof leaseBoundMs>[0], drift:
 export const drawCommitDelayMs = (seed: number): number => new Rng(`commit delay ${seed}`).pick([0, 5])
 
 /** 0 is a scheduler without a group, which has code of its own. */
-export const drawMembers = (seed: number): number => new Rng(`members ${seed}`).pick([0, 1, 3, 3, 3, 3, 5, 0])
+const drawMembers = (seed: number): number => new Rng(`members ${seed}`).pick([0, 1, 3, 3, 3, 3, 5, 0])
 
 /**
  * `sharing` is the probability that members run on the machines of stores. Members tick less often than stores: a failover
@@ -66,10 +66,12 @@ export const drawGroup = (
   if (size === 0) return undefined
   const rng = new Rng(`group ${seed}`)
   const ticks = { raftTickMs: rng.pick([25, 40]), electionTicks: 10 }
+  const node = { seats: Math.max(3, size), replaceAfterMs: 1_000 }
   return {
     size,
     sharesMachines: rng.double() < sharing,
     member: {
+      node: rng.chance(0.3) ? node : undefined,
       replica: {
         ...ticks,
         heartbeatTicks: 3,
@@ -85,6 +87,12 @@ export const drawGroup = (
       }
     }
   }
+}
+
+/** For plots: the members have machines of their own, and only the plot changes them. */
+export const drawCalmGroup = (seed: number, drift: number, size = drawMembers(seed)): GroupOptions | undefined => {
+  const group = drawGroup(seed, drift, size, 0)
+  return group && { ...group, member: { ...group.member, node: undefined } }
 }
 
 /** Operators end with each failover, so a run of the stores must have long times without one. */

@@ -84,13 +84,13 @@ export const group: Workload = {
 /** Starts the cluster, in half of the runs under faults. Then one directory may be lost before the group has served. */
 const found = (run: Run): void => {
   const { cluster, nemesis, options, rng, world } = run
-  const { members, operator } = cluster.group!
+  const { endpoints, members, operator } = cluster.group!
   cluster.start()
   if (rng.chance(0.5)) {
     const someTime = () => rng.between(0, 400)
     for (let i = 0; i < 3; i++)
       world.after(someTime(), undefined, () => nemesis.actOnGroup(options.groupTrouble!.faults))
-    if (members.length > 1 && rng.chance(0.5)) {
+    if (endpoints.length > 1 && rng.chance(0.5)) {
       world.after(someTime(), undefined, () => operator.wipeAtFounding(rng.pick(members), someTime()))
     }
     run.forMs(400)

@@ -11,7 +11,7 @@ import type { Workload } from "../../Workload.ts"
 import { Rng } from "../../world/Rng.ts"
 import { type KvClient, keyName } from "../KvClient.ts"
 import type { Acting } from "../load.ts"
-import { drawGroup, drawMembers, type RunOptions } from "../options.ts"
+import { drawCalmGroup, type RunOptions } from "../options.ts"
 import { calmOptions } from "./calm.ts"
 import { addVoter, type Command, change, type Led, peerOn, remove, Steps } from "./steps.ts"
 
@@ -60,7 +60,7 @@ export const aimed = ({ name, what, act = anything, options, setup, rounds }: Ai
   options: (seed) => {
     const drawn = options(calmOptions(seed), new Rng(`${name} options ${seed}`))
     // The rounds aim at stores, and need a scheduler that answers meanwhile.
-    return { ...drawn, group: drawGroup(seed, drawn.clockDrift, drawMembers(seed), 0) }
+    return { ...drawn, group: drawCalmGroup(seed, drawn.clockDrift) }
   },
   play: (run) => {
     run.start()

@@ -6,7 +6,7 @@ import { defaultStoreConfig, type StoreConfig } from "@reefkv/core"
 import type { SchedulerConfig } from "@reefkv/scheduler"
 import type { Workload } from "../../Workload.ts"
 import { Rng } from "../../world/Rng.ts"
-import { drawCommitDelayMs, drawGroup, type RunOptions } from "../options.ts"
+import { drawCalmGroup, drawCommitDelayMs, type RunOptions } from "../options.ts"
 import type { Scene } from "./stage.ts"
 import { Steps } from "./steps.ts"
 
@@ -97,7 +97,7 @@ export const calmOptions = (seed: number, change: CalmChange = {}): RunOptions =
     disk: { syncMaxMs: rng.pick([0, 1, 2]), writeMaxMs: rng.pick([0, 1, 2]), ...change.disk },
     clockDrift: rng.pick([0, 0.01])
   }
-  return { ...options, group: drawGroup(seed, options.clockDrift, change.members ?? 0, 0) }
+  return { ...options, group: drawCalmGroup(seed, options.clockDrift, change.members ?? 0) }
 }
 
 /** A plot on a calm cluster. */

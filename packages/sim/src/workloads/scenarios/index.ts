@@ -5,6 +5,7 @@ import { damage } from "./damage/detection.ts"
 import { lostQuorum } from "./damage/lostQuorum.ts"
 import { olderCopies } from "./damage/olderCopies.ts"
 import { replacement } from "./damage/replacement.ts"
+import { failover } from "./group/failover.ts"
 import { confChanges } from "./membership/confChanges.ts"
 import { growth } from "./membership/growth.ts"
 import { membership } from "./membership/laggingPeers.ts"
@@ -68,6 +69,7 @@ const files = [
   balance,
   placement,
   clients,
+  failover,
   transactions,
   cachedVersions,
   commits

@@ -1,0 +1,186 @@
+/** The group of schedulers when its leader fails. Most of these failures have happened to PD. */
+import type { GrpcError } from "@reefkv/grpc"
+import { composeTimestamp, etcdserverpb, type Method, pdpb, services } from "@reefkv/wire"
+import { Effect } from "effect"
+import { LeaseLife } from "../../../checkers/LeaseLife.ts"
+import type { SimMember } from "../../../cluster/SimMember.ts"
+import { memberChannel } from "../../../network/memberChannel.ts"
+import { bytesOf } from "../../group/Client.ts"
+import { followingTimestamps } from "../../group/counters.ts"
+import type { Scenario, Scenarios } from "../calm.ts"
+import type { Steps } from "../steps.ts"
+
+const { KV, Lease, PD, Watch } = services
+const options = { members: 3, stores: 3, scheduler: { tsoSaveIntervalMs: 50 } }
+/** Two elections, and the search for the winner. */
+const failoverMs = 2_500
+
+const groupOf = (s: Steps) => s.cluster.group!
+const channelTo = ({ cluster }: Steps, { host }: SimMember) => memberChannel(cluster.clients, host, cluster.rpc)
+const headerOf = (s: Steps) => pdpb.RequestHeader.create({ clusterId: groupOf(s).clusterId ?? 0n })
+
+const send = <Request, Response>(
+  s: Steps,
+  to: SimMember,
+  method: Method<Request, Response>,
+  request: Partial<Request>,
+  done: (answer: Response | undefined, error?: GrpcError) => void
+): void => {
+  const call = channelTo(s, to).unary(method, method.request.create(request), { timeoutMs: 5_000 })
+  s.cluster.clients.fork(Effect.match(call, { onSuccess: done, onFailure: (error) => done(undefined, error) }))
+}
+const call = <Request, Response>(
+  s: Steps,
+  to: SimMember,
+  method: Method<Request, Response>,
+  request: Partial<Request>
+) => s.run.wait<Response | undefined>(method.name, (done) => send(s, to, method, request, done))
+
+const isolate = (s: Steps, { host }: SimMember): void =>
+  s.cluster.network.partition([[host], groupOf(s).hosts.filter((one) => one !== host)])
+const untilReplaced = (s: Steps, old: SimMember): SimMember => {
+  s.until("another member serves", () => groupOf(s).leader !== old && groupOf(s).service !== undefined)
+  return groupOf(s).leader
+}
+
+/** A client that follows the leader must get timestamps again while the fault lasts. It returns the end of the fault. */
+const timestampsGoOn = (what: string, fault: (s: Steps, leader: SimMember) => () => void): Scenario => ({
+  what,
+  options,
+  plot: (s) => {
+    const { cluster, run, world } = s
+    const client = followingTimestamps(run)
+    let isOver = false
+    world.repeat(() => (isOver ? undefined : client.everyMs), client.act)
+    run.forMs(200)
+    const end = fault(s, groupOf(s).leader)
+    // The rest of the leader's window does not count.
+    run.forMs(300)
+    const { count } = cluster.timestamps
+    run.until("timestamps go on", () => (cluster.timestamps.count > count + 5 ? undefined : "too few"), failoverMs)
+    isOver = true
+    end()
+  }
+})
+
+export const failover: Scenarios = {
+  "group/leader-dies": timestampsGoOn("timestamps go on after the death of the leader", (_, leader) => {
+    leader.wanted = false
+    leader.kill(true)
+    return () => {
+      leader.wanted = true
+    }
+  }),
+  "group/leader-disk-full": timestampsGoOn(
+    "a leader that cannot save its window steps down (tikv/pd#499)",
+    (_, { disk }) => {
+      disk.full = true
+      return () => disk.disarm()
+    }
+  ),
+  "group/leader-disk-hangs": timestampsGoOn("a leader whose disk hangs is replaced", (_, { disk }) => {
+    disk.stallLogMs = 2 * failoverMs
+    return () => disk.disarm()
+  }),
+  "group/leader-hidden": timestampsGoOn(
+    "timestamps go on if only the other members reach the leader (tikv/pd#6403)",
+    ({ cluster: { clients, network } }, { host }) => {
+      network.partition([[host], [clients]])
+      return () => network.heal()
+    }
+  ),
+  "group/transfers-in-a-row": timestampsGoOn("many transfers leave a leader that serves (tikv/pd#5742)", (s) => {
+    const before = groupOf(s).failovers
+    s.until("the leadership has moved ten times", () => {
+      groupOf(s).leader.run((member) => member.transferLeader())
+      return groupOf(s).failovers >= before + 10
+    })
+    return () => {}
+  }),
+
+  "group/paused-leader": {
+    what: "a deposed leader gives no timestamp from the rest of its window, on a new stream or on an open one",
+    options: { ...options, scheduler: { tsoSaveIntervalMs: 1_000 } },
+    plot: (s) => {
+      const { cluster, run, world } = s
+      const old = groupOf(s).leader
+      const request = pdpb.TsoRequest.create({ header: headerOf(s), count: 1 })
+      let floor = 0n
+      let answers = 0
+      const answered = (answer: pdpb.TsoResponse | undefined): void => {
+        answers++
+        const { logical, physical } = answer?.timestamp ?? {}
+        if (physical !== undefined) cluster.timestamps.onAnswer(world, floor, composeTimestamp(physical, logical!), 1)
+      }
+      // The window grows with the age of the term. The successor's clock is ahead, so it need not wait for that window.
+      run.forMs(1_000)
+      for (const host of groupOf(s).hosts) if (host !== old.host) host.wallSkewMs = 10_000
+      const stream = channelTo(s, old).bidi(PD.methods.Tso, { message: answered, ended: () => answered(undefined) })
+      stream.write(request)
+      s.until("the first timestamp", () => answers === 1)
+      old.host.pause()
+      isolate(s, old)
+      answered(call(s, untilReplaced(s, old), PD.methods.Tso, request))
+      floor = cluster.timestamps.floor()
+      stream.write(request)
+      send(s, old, PD.methods.Tso, request, answered)
+      run.forMs(20)
+      old.host.resume()
+      s.until("the old leader has answered", () => answers === 4)
+    }
+  },
+
+  "group/watch-ends-with-its-term": {
+    what: "a watch on a deposed leader ends, so that its client can go on at the successor",
+    options,
+    plot: (s) => {
+      const old = groupOf(s).leader
+      const seen: Array<string> = []
+      const value = etcdserverpb.WatchCreateRequest.create({ key: bytesOf("key") })
+      channelTo(s, old)
+        .bidi(Watch.methods.Watch, { message: () => seen.push("created"), ended: () => seen.push("ended") })
+        .write({ requestUnion: { case: "createRequest", value } })
+      s.until("the watch is created", () => seen.includes("created"))
+      isolate(s, old)
+      untilReplaced(s, old)
+      s.until("the watch has ended", () => seen.includes("ended"), failoverMs)
+    }
+  },
+
+  "group/revocation-lost-with-the-leader": {
+    what: "no client learns that a lease is gone before its revocation is committed",
+    options,
+    plot: (s) => {
+      const old = groupOf(s).leader
+      const [id, key] = [7n, bytesOf("lock")]
+      const life = new LeaseLife(s.world, id, 0)
+      call(s, old, Lease.methods.LeaseGrant, { id, ttl: 600n })
+      call(s, old, KV.methods.Put, { key, lease: id })
+      isolate(s, old)
+      send(s, old, Lease.methods.LeaseRevoke, { id }, () => {})
+      s.run.forMs(10)
+      const [ofTtl, ofList, ofRenewal] = [life.ask("its TTL"), life.ask("the list"), life.ask("a renewal")]
+      send(s, old, Lease.methods.LeaseTimeToLive, { id }, (answer) => answer && ofTtl(answer.ttl >= 0n))
+      send(s, old, Lease.methods.LeaseLeases, {}, (answer) => answer && ofList(answer.leases.length > 0))
+      channelTo(s, old)
+        .bidi(Lease.methods.LeaseKeepAlive, { message: ({ ttl }) => ofRenewal(ttl > 0n), ended: () => {} })
+        .write({ id })
+      const found = call(s, untilReplaced(s, old), KV.methods.Range, { key })
+      s.run.assert(found?.kvs.length === 1, "the successor does not have the key")
+      life.ask("a read of its key")(true)
+    }
+  },
+
+  "group/wiped-founder-alone": {
+    what: "the first member founds no second cluster when it has lost its directory and reaches no other one",
+    options,
+    plot: (s) => {
+      const group = groupOf(s)
+      const first = group.processes[0]!
+      isolate(s, first)
+      group.operator.wipe(first, 0)
+      s.run.forMs(3_000)
+      s.run.assert(first.running?.clusterId() === 0n, "the empty member has a cluster")
+    }
+  }
+}
