@@ -166,7 +166,7 @@ export const failover: Scenarios = {
         .bidi(Lease.methods.LeaseKeepAlive, { message: ({ ttl }) => ofRenewal(ttl > 0n), ended: () => {} })
         .write({ id })
       const found = call(s, untilReplaced(s, old), KV.methods.Range, { key })
-      s.run.assert(found?.kvs.length === 1, "the successor does not have the key")
+      s.assert(found?.kvs.length === 1, "the successor does not have the key")
       life.ask("a read of its key")(true)
     }
   },
@@ -180,7 +180,7 @@ export const failover: Scenarios = {
       isolate(s, first)
       group.operator.wipe(first, 0)
       s.run.forMs(3_000)
-      s.run.assert(first.running?.clusterId() === 0n, "the empty member has a cluster")
+      s.assert(first.running?.clusterId() === 0n, "the empty member has a cluster")
     }
   }
 }
