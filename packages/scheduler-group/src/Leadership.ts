@@ -14,7 +14,7 @@
  */
 import type { RouterService, WriteCommand } from "@reefkv/core"
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
-import { EMPTY } from "@reefkv/wire"
+import { EMPTY, isVoter } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Latch, Scope, Semaphore } from "effect"
 import { regionId } from "./records.ts"
 import { errorText, headerIn } from "./replica.ts"
@@ -55,6 +55,8 @@ class Tenure<A> {
   term: Term<A> | undefined
   /** No write is proposed any more. */
   isLost = false
+  /** A write was refused for that reason. Raft alone would keep this leader. Source: tikv/pd#499. */
+  isDiskFull = false
   readonly ended = Latch.makeUnsafe(false)
   readonly listeners = new Set<() => void>()
   /** Fail the writes that wait. */
@@ -83,6 +85,19 @@ class Tenure<A> {
 const leaderChanged = (why: string) => schedulerError("unavailable", `the scheduler's leader has changed: ${why}`)
 
 const barrier: WriteCommand = { type: "delete", cf: "default", key: Buffer.from("group/barrier") }
+
+/** The voter after this one by id that has all entries. In a ring, so that two full disks do not pass the leadership to and fro. */
+const nextVoter = (router: RouterService): number | undefined => {
+  const status = router.region(regionId)
+  if (status === undefined) return undefined
+  const votes = (id: number) => status.region.peers.some((peer) => peer.id === id && isVoter(peer))
+  const ids = router
+    .progress(regionId)
+    .filter(({ matchIndex, peerId }) => peerId !== status.peerId && votes(peerId) && matchIndex >= status.commitIndex)
+    .map(({ peerId }) => peerId)
+    .sort((a, b) => a - b)
+  return ids.find((id) => id > status.peerId) ?? ids[0]
+}
 
 export const makeLeadership = Effect.fnUntraced(function* <A>(
   router: RouterService,
@@ -148,6 +163,7 @@ export const makeLeadership = Effect.fnUntraced(function* <A>(
         router.write({ header: headerIn(router, number), commands }, (result) => {
           own.writers.delete(fail)
           const isWritten = result._tag === "Written" && result.term === number
+          if (result._tag === "DiskFull") own.isDiskFull = true
           if (!isWritten) own.lose()
           if (--unanswered === 0) allAnswered.openUnsafe()
           if (isWritten) resume(Effect.void)
@@ -201,8 +217,8 @@ export const makeLeadership = Effect.fnUntraced(function* <A>(
     onChange()
     if (Exit.isFailure(exit) && !wasLost) return yield* exit
     if (wasLost && ledTerm === number) yield* Effect.sleep(reopenPauseMs)
+    if (own.isDiskFull && ledTerm === number) yield* resign(() => nextVoter(router))
   })
-  yield* Effect.forkScoped(Effect.onError(Effect.forever(lead), (cause) => Deferred.failCause(failure, cause)))
 
   const now = (): Term<A> | undefined => {
     const term = tenure?.term
@@ -238,6 +254,18 @@ export const makeLeadership = Effect.fnUntraced(function* <A>(
     }
     return ledTerm === 0
   })
+  const resign: Leadership<A>["resign"] = (toId) =>
+    resigning.withPermit(
+      Effect.ensuring(
+        transfer(toId),
+        Effect.sync(() => {
+          isResigning = false
+          onChange()
+        })
+      )
+    )
+
+  yield* Effect.forkScoped(Effect.onError(Effect.forever(lead), (cause) => Deferred.failCause(failure, cause)))
 
   return {
     now,
@@ -245,16 +273,7 @@ export const makeLeadership = Effect.fnUntraced(function* <A>(
       const term = now()
       return term !== undefined || ledTerm === 0 ? Effect.succeed(term) : confirm
     }),
-    resign: (toId) =>
-      resigning.withPermit(
-        Effect.ensuring(
-          transfer(toId),
-          Effect.sync(() => {
-            isResigning = false
-            onChange()
-          })
-        )
-      ),
+    resign,
     retire: (toId) =>
       Effect.suspend(() => {
         isRetired = true

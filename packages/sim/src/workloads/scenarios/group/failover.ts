@@ -73,9 +73,13 @@ export const failover: Scenarios = {
   }),
   "group/leader-disk-full": timestampsGoOn(
     "a leader that cannot save its window steps down (tikv/pd#499)",
-    (_, { disk }) => {
-      disk.full = true
-      return () => disk.disarm()
+    (s, leader) => {
+      // Its first successor may be full too.
+      const full = [leader, s.rng.pick(groupOf(s).members)]
+      for (const { disk } of full) disk.full = true
+      return () => {
+        for (const { disk } of full) disk.disarm()
+      }
     }
   ),
   "group/leader-disk-hangs": timestampsGoOn("a leader whose disk hangs is replaced", (_, { disk }) => {
