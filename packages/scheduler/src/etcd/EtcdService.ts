@@ -94,7 +94,7 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
   let timerRuns = false
 
   for (const { id, ttlSeconds } of persisted.leases) leases.add(id, ttlSeconds)
-  leases.unsaved.clear()
+  leases.onSaved()
   keys.load(persisted.revisions, persisted.compactedRevision)
   leases.attachAll(keys.scan(allKeys, keys.revision))
 
@@ -110,7 +110,7 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
 
   const publish = (): void => {
     keys.unsaved.clear()
-    leases.unsaved.clear()
+    leases.onSaved()
     persistedCompaction = keys.compactedRevision
     keys.publish()
     for (const stream of streams) stream.pump()
@@ -243,6 +243,10 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
   }
   const revokeExpired = (id: bigint) => revoke(id, (lease) => leases.isExpired(lease))
 
+  /** Looks at a lease between two writes if `mustWait`: the changes of a write under way may still be lost. */
+  const whenSaved = <A>(mustWait: () => boolean, look: () => Answer<A>): Answer<A> =>
+    Effect.suspend(() => (mustWait() ? Effect.flatten(writing.withPermit(Effect.sync(look))) : look()))
+
   const needsTimer = (): boolean => leases.size > 0 || [...streams].some((stream) => stream.needsTimer)
   const timer = Effect.gen(function* () {
     while (needsTimer()) {
@@ -316,34 +320,41 @@ export const makeEtcd = ({ fork, log, nextDouble, nowMs, persisted }: EtcdOption
     },
     leaseRevoke: (id) => revoke(id, () => true),
     leaseRenew: (id) =>
-      Effect.suspend(() => {
-        const lease = leases.get(id)
-        if (lease === undefined) return Effect.succeed(0n)
-        // The client must not learn that its lease is gone while the keys are still there.
-        if (leases.isExpired(lease)) {
-          return Effect.as(revokeExpired(id), 0n).pipe(
-            Effect.catchIf(
-              (error) => error instanceof EtcdRefusal && error.reason === "leaseNotFound",
-              () => Effect.succeed(0n)
+      whenSaved(
+        () => leases.unsaved.has(id),
+        () => {
+          const lease = leases.get(id)
+          if (lease === undefined) return Effect.succeed(0n)
+          // The client must not learn that its lease is gone while the keys are still there.
+          if (leases.isExpired(lease)) {
+            return Effect.as(revokeExpired(id), 0n).pipe(
+              Effect.catchIf(
+                (error) => error instanceof EtcdRefusal && error.reason === "leaseNotFound",
+                () => Effect.succeed(0n)
+              )
             )
-          )
+          }
+          leases.renew(lease)
+          return Effect.succeed(BigInt(lease.ttlSeconds))
         }
-        leases.renew(lease)
-        return Effect.succeed(BigInt(lease.ttlSeconds))
-      }),
+      ),
     leaseTimeToLive: ({ id, keys: withKeys }) =>
-      Effect.sync(() => {
-        const lease = leases.get(id)
-        const header = headerAt(keys.revision)
-        if (lease === undefined) return etcdserverpb.LeaseTimeToLiveResponse.create({ header, id, ttl: -1n })
-        return {
-          header,
-          id,
-          ttl: BigInt(Math.max(0, Math.floor((lease.expiresMs - nowMs()) / 1_000))),
-          grantedTTL: BigInt(lease.ttlSeconds),
-          keys: withKeys ? [...lease.keys].sort().map((name) => new Uint8Array(Buffer.from(name, "latin1"))) : []
+      whenSaved(
+        () => withKeys || leases.unsaved.has(id),
+        () => {
+          const lease = leases.get(id)
+          const header = headerAt(keys.revision)
+          if (lease === undefined)
+            return Effect.succeed(etcdserverpb.LeaseTimeToLiveResponse.create({ header, id, ttl: -1n }))
+          return Effect.succeed({
+            header,
+            id,
+            ttl: BigInt(Math.max(0, Math.floor((lease.expiresMs - nowMs()) / 1_000))),
+            grantedTTL: BigInt(lease.ttlSeconds),
+            keys: withKeys ? [...lease.keys].sort().map((name) => new Uint8Array(Buffer.from(name, "latin1"))) : []
+          })
         }
-      }),
+      ),
     leases: () => leases.ids,
     watch: (send) => {
       const stream = new WatchStream(keys, nowMs, send, startTimer)

@@ -23,6 +23,7 @@ export interface Lease {
 
 export class Leases {
   readonly unsaved = new Set<bigint>()
+  private readonly saved = new Set<bigint>()
   private readonly leases = new Map<bigint, Lease>()
   /** The lease of each key that has one. */
   private readonly leaseOfKey = new Map<string, Lease>()
@@ -35,8 +36,16 @@ export class Leases {
   get size(): number {
     return this.leases.size
   }
+  /** Without the changes that are being written. */
   get ids(): ReadonlyArray<bigint> {
-    return [...this.leases.keys()]
+    return [...this.saved]
+  }
+  onSaved(): void {
+    for (const id of this.unsaved) {
+      if (this.leases.has(id)) this.saved.add(id)
+      else this.saved.delete(id)
+    }
+    this.unsaved.clear()
   }
   get(id: bigint): Lease | undefined {
     return this.leases.get(id)
