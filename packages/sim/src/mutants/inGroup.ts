@@ -135,6 +135,20 @@ export const inGroup: MutantsByName = {
     from: 'yield* admin({ type: "leaveJoint" })',
     to: "{}"
   },
+  "full-disk-keeps-leadership": {
+    what: "a leader that cannot write does not step down",
+    workload: "scenario/group/leader-disk-full",
+    in: "makeLeadership",
+    from: "own.isDiskFull = true",
+    to: "{}"
+  },
+  "lease-gone-before-commit": {
+    what: "answers about a lease show a revocation that is being written",
+    workload: "scenario/group/revocation-lost-with-the-leader",
+    in: "makeEtcd",
+    from: "mustWait() ?",
+    to: "false ?"
+  },
   "leader-never-searched-again": {
     what: "stores and clients stay with the first leader that they have found",
     workload: "scenario/group/leader-dies",
