@@ -4,10 +4,10 @@ import { decode, encode, type SourceMapSegment } from "@jridgewell/sourcemap-cod
 export const byLines = (text: string): string => {
   const map: { readonly mappings: string } = JSON.parse(text)
   const lines = decode(map.mappings).map((segments) =>
-    segments.flatMap(([column, source, line, sourceColumn = 0], at): Array<SourceMapSegment> => {
+    segments.flatMap(([column, source, line], at): Array<SourceMapSegment> => {
       const before = segments[at - 1]
       if (before !== undefined && before[1] === source && before[2] === line) return []
-      return [source === undefined || line === undefined ? [column] : [column, source, line, sourceColumn]]
+      return [source === undefined || line === undefined ? [column] : [column, source, line, 0]]
     })
   )
   return JSON.stringify({ ...map, names: [], mappings: encode(lines) })

@@ -11,7 +11,7 @@ test("there are examples", () => expect(examples).toHaveLength(9))
 const runAsTest = async (file: string): Promise<void> => {
   const child = Bun.spawn([process.execPath, "test", file], { stdout: "ignore", stderr: "pipe" })
   const report = await new Response(child.stderr).text()
-  expect(report).toContain(" 1 pass")
+  expect(report).toContain(" 2 pass")
   expect(await child.exited).toBe(0)
 }
 
