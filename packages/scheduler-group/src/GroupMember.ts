@@ -38,6 +38,7 @@ import { greetOthers } from "./greet.ts"
 import { keepAlone } from "./keepAlone.ts"
 import { type Leadership, makeLeadership, type Term, type Write } from "./Leadership.ts"
 import { type Membership, makeMembership } from "./Membership.ts"
+import { preferIntervalMs, preferredLeader } from "./preferLeader.ts"
 import { emptyRoster, enterGroup, readIdentity, readRoster, regionId, writeIdentity } from "./records.ts"
 import { type MakeTransport, replicaConfig, startReplica } from "./replica.ts"
 import { makeStandby } from "./Standby.ts"
@@ -66,7 +67,9 @@ export interface GroupMemberOptions<A> {
 
 export type MemberError = GroupError | SchedulerError | StoreStartError
 
-export interface GroupMember<A> extends Pick<Leadership<A>, "now" | "confirmed"> {
+export interface GroupMember<A>
+  extends Pick<Leadership<A>, "now" | "confirmed">,
+    Pick<Membership, "invite" | "setLeaderPriority"> {
   readonly view: GroupView
   /** 0 until the member is in a group, or a standby of one. */
   clusterId(): ClusterId
@@ -125,6 +128,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
   const view = new GroupView(self, nowMs)
   const failure = Deferred.makeUnsafe<never, MemberError>()
   const clusterId = (): ClusterId => BigInt(identity?.group?.clusterId ?? standby.clusterId() ?? 0)
+  let isRetired = false
   let greeter: string | undefined
   let wait: { readonly reason: string; readonly sinceMs: number; isLogged: boolean } | undefined
   let leadership: Leadership<A> | undefined
@@ -154,6 +158,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
         ...local,
         write: (commands) => Effect.suspend(() => write(commandsOf(commands))),
         sync: Effect.void,
+        logFailure: Effect.logDebug,
         load: Effect.map(local.load, (all) => ({
           ...all,
           clusterId: clusterId(),
@@ -167,7 +172,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       }
       const roster = readRoster(engine) ?? emptyRoster
       view.onRoster(roster)
-      const own = makeMembership({ router, view, links, write, roster, seating: node })
+      const own = makeMembership({ clusterId: clusterId(), router, view, links, write, roster, seating: node })
       membership = own
       const scheduler = yield* makeScheduler({ config: options.config ?? {}, log, tsoWindowMsMax })
       yield* own.tend.pipe(
@@ -195,6 +200,11 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       .sort((a, b) => b.matchIndex - a.matchIndex)[0]?.peerId
   }
 
+  const retire = Effect.suspend(() => {
+    isRetired = true
+    return leadership?.retire(successor) ?? Effect.void
+  })
+
   const watchReplica = (router: RouterService) =>
     Effect.suspend(() => {
       const damage = router.region(regionId)?.damage
@@ -206,6 +216,11 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       if (roster !== undefined) view.onRoster(roster)
       return Effect.sleep(helloIntervalMs)
     })
+
+  const followPriorities = Effect.fnUntraced(function* (own: Leadership<A>) {
+    const better = own.now() && (yield* preferredLeader(view, links, clusterId()))
+    if (better !== undefined) yield* own.resign(() => better)
+  })
 
   const start = Effect.gen(function* () {
     if (identity?.group === undefined) {
@@ -235,6 +250,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       store.stopped,
       own.failed,
       Effect.forever(watchReplica(router)),
+      Effect.forever(Effect.delay(followPriorities(own), preferIntervalMs)),
       Effect.forever(greetOthers({ clusterId: clusterId(), view, links, initialMembers }))
     ]
     for (const duty of duties) {
@@ -244,7 +260,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
         )
       )
     }
-    yield* Effect.addFinalizer(() => own.retire(successor))
+    yield* Effect.addFinalizer(() => retire)
   })
 
   const confirmed = Effect.suspend((): Effect.Effect<Term<A> | undefined> => leadership?.confirmed ?? Effect.undefined)
@@ -261,7 +277,9 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     router: () => view.router,
     hasRecords: () => (view.router?.region(regionId)?.appliedIndex ?? 0) > 0,
     isStandby: () => identity?.group === undefined && standby.clusterId() !== undefined,
-    retire: Effect.suspend(() => leadership?.retire(successor) ?? Effect.void),
+    retire,
+    invite: (address) => asLeader((members) => members.invite(address)),
+    setLeaderPriority: (memberId, priority) => asLeader((members) => members.setLeaderPriority(memberId, priority)),
     waitsFor: () => (view.router === undefined ? (wait?.reason ?? "the scheduler is starting") : undefined),
     now: () => leadership?.now(),
     confirmed,
@@ -277,6 +295,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
         clusterId: clusterId(),
         receiver: self,
         initialMembers: group === undefined ? listOf(initialMembers) : [],
+        isRetired,
         isReady: identity !== undefined,
         hasRecords: ownClusterId !== undefined,
         founders: group?.isFounder === true ? [...group.members] : [],

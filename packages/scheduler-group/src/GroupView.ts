@@ -14,6 +14,7 @@ export interface MemberStatus extends Member {
   /** False until its promotion is complete: before that the old voters are still needed. */
   readonly isVoter: boolean
   readonly isHealthy: boolean
+  readonly leaderPriority: number
 }
 
 interface Known {
@@ -90,6 +91,7 @@ export class GroupView {
       .flatMap((id) => this.known.get(id) ?? [])
       .map(({ heardMs, member }) => ({
         ...member,
+        leaderPriority: this.roster.leaderPriorities?.find(([name]) => name === member.name)?.[1] ?? 0,
         isVoter: peers.some((peer) => peer.id === member.id && peer.role === metapb.PeerRole.Voter),
         isHealthy: member.id === this.self.id || this.nowMs() - heardMs < silenceMs
       }))

@@ -8,7 +8,7 @@
  */
 import type { AdminRequest, RouterService } from "@reefkv/core"
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
-import { eraftpb, metapb, raft_cmdpb } from "@reefkv/wire"
+import { type ClusterId, eraftpb, metapb, raft_cmdpb } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
 import { type GroupLinks, helloTimeoutMs, type Member, type Seating, seatText } from "./GroupLinks.ts"
 import type { GroupView, MemberStatus } from "./GroupView.ts"
@@ -33,11 +33,15 @@ export interface Membership {
    */
   add(member: Member, seats: number): Effect.Effect<boolean, SchedulerError>
   remove(id: number): Effect.Effect<void, SchedulerError>
+  /** Adds the scheduler or the standby that waits at the address. */
+  invite(address: string): Effect.Effect<void, SchedulerError>
+  setLeaderPriority(id: number, priority: number): Effect.Effect<void, SchedulerError>
   /** One step towards an odd number of voters, none of them gone, and a roster that agrees with the region. */
   readonly tend: Effect.Effect<void, SchedulerError>
 }
 
 export const makeMembership = (parts: {
+  readonly clusterId: ClusterId
   readonly router: RouterService
   readonly view: GroupView
   readonly links: GroupLinks
@@ -79,6 +83,7 @@ export const makeMembership = (parts: {
     const joined = roster.joining.filter(isPeer)
     if (gone.length + joined.length === 0) return
     yield* save({
+      ...roster,
       members: [...roster.members.filter(isPeer), ...joined],
       // Its conf change may still be committed.
       joining: roster.joining.filter((member) => !isPeer(member)),
@@ -126,6 +131,23 @@ export const makeMembership = (parts: {
     return true
   })
 
+  const invite = Effect.fnUntraced(function* (address: string) {
+    const { clusterId, hasRecords, receiver } = yield* Effect.mapError(
+      links.hello(address, { clusterId: 0n, sender: view.self }, helloTimeoutMs),
+      ({ message }) => refuse(`start the scheduler at ${address} first, with an empty directory: ${message}`)
+    )
+    if (receiver?.address !== address || hasRecords || (clusterId !== 0n && clusterId !== parts.clusterId)) {
+      return yield* refuse(`the scheduler at ${address} has another address, or the data of a cluster`)
+    }
+    yield* add(receiver, 0)
+  })
+
+  const setLeaderPriority = (id: number, priority: number) =>
+    Effect.suspend(() => {
+      const priorities = view.members().map((one) => [one.name, one.id === id ? priority : one.leaderPriority] as const)
+      return save({ ...roster, leaderPriorities: priorities })
+    })
+
   /** The learners that could vote. */
   const readyLearners = (): ReadonlyArray<MemberStatus> => {
     const commit = router.region(regionId)?.commitIndex ?? 0
@@ -164,6 +186,8 @@ export const makeMembership = (parts: {
   return {
     add: (member, seats) => settled(add(member, seats)),
     remove: (id) => settled(remove(id)),
+    invite: (address) => settled(invite(address)),
+    setLeaderPriority: (id, priority) => settled(setLeaderPriority(id, priority)),
     tend: settled(Effect.andThen(replace, promote))
   }
 }

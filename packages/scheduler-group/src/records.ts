@@ -46,7 +46,9 @@ const Roster = Schema.Struct({
   /** Written before the conf change that adds it, which may not follow. */
   joining: Members,
   /** Written after the conf change, so a process that finds its id here can end: no vote of it is needed any more. */
-  removed: Members
+  removed: Members,
+  /** By the members' names, so a wiped member keeps its own. The default is 0. */
+  leaderPriorities: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.String, Schema.Int])))
 })
 export type Roster = typeof Roster.Type
 export const emptyRoster: Roster = { members: [], joining: [], removed: [] }

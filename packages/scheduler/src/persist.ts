@@ -234,6 +234,8 @@ export const deleteIdentity = (batch: WriteBatch): void => {
 }
 
 export interface CommandLog {
+  /** For a failed write that has no caller. Default: a warning. In a group each lost term makes such writes fail. */
+  readonly logFailure?: (text: string) => Effect.Effect<void>
   /** Atomic. Durable on return with `sync`; otherwise a crash can lose the latest writes. */
   write(commands: ReadonlyArray<Command>, options: { readonly sync: boolean }): Effect.Effect<void, SchedulerError>
   /** Makes every earlier write durable. Other requests run meanwhile, which a write with `sync` may block. */

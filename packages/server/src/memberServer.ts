@@ -20,6 +20,7 @@ import { isDashboardPath } from "./dashboard/Dashboard.ts"
 import { foreignRequest } from "./dashboard/guard.ts"
 import { makeProcessEvents, recordedBy } from "./events/ProcessEvent.ts"
 import { leaderOf, type MemberPort, type Served } from "./group/Dispatch.ts"
+import { etcdMemberBindings } from "./group/etcdMembers.ts"
 import { memberBindings, toPdMember } from "./group/memberBindings.ts"
 import { memberHttp } from "./group/memberHttp.ts"
 import { makePeers } from "./group/Peers.ts"
@@ -37,6 +38,8 @@ import { type HttpHandler, type HttpRequest, json } from "./port/HttpServer.ts"
 import { listen, type OnePort } from "./port/OnePort.ts"
 import { GrpcTransport } from "./store/transport/index.ts"
 
+const SUCCESSOR_WAIT_MS = 200
+
 export interface MemberServerOptions extends Pick<PdServerOptions, "host" | "port" | "dashboard"> {
   /** The name and the advertised address; one of `initialMembers`, unless it is a node's. */
   readonly seat: Seat
@@ -53,7 +56,7 @@ export interface MemberServerService extends PdServer {
   readonly failed: Effect.Effect<never, MemberError>
   /** Waits until the member knows a leader. */
   readonly isLed: Effect.Effect<void>
-  /** Hands the leadership over, ahead of the scope's end. */
+  /** Hands the leadership over, ahead of the scope's end, and waits a moment for the new leader. */
   readonly retire: Effect.Effect<void>
 }
 
@@ -93,7 +96,8 @@ const makeMemberServer = Effect.fnUntraced(function* (
         Effect.suspend(() => Fiber.await(runInTerm(handlers.http(request)))),
         (exit) => (Exit.hasInterrupts(exit) ? Effect.succeed(json("the scheduler's leader has changed", 503)) : exit)
       )
-    return { bindings: new Map(handlers.bindings.map((binding) => [binding.path, binding])), http }
+    const bindings = [...handlers.bindings, ...etcdMemberBindings(port, peers, scheme, () => scheduler.etcd.revision())]
+    return { bindings: new Map(bindings.map((binding) => [binding.path, binding])), http }
   })
 
   const peers = yield* makePeers
@@ -129,7 +133,7 @@ const makeMemberServer = Effect.fnUntraced(function* (
     url: `${scheme}://${advertiseAddress}`,
     failed: Effect.andThen(Fiber.join(starting), member.failed),
     isLed: Effect.asVoid(leaderOf(member)),
-    retire: member.retire
+    retire: Effect.andThen(member.retire, Effect.asVoid(Effect.timeoutOption(leaderOf(member), SUCCESSOR_WAIT_MS)))
   }
 })
 

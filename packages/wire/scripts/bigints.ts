@@ -17,6 +17,8 @@ export const bigintFields: ReadonlySet<string> = new Set([
   "cdcpb.ClusterIDMismatch.current",
   "cdcpb.ClusterIDMismatch.request",
   "etcdserverpb.Member.ID",
+  "etcdserverpb.MemberRemoveRequest.ID",
+  "etcdserverpb.MoveLeaderRequest.targetID",
   "etcdserverpb.StatusResponse.leader",
   // Derived from the clock by PD: the step of an unsafe recovery.
   "step",

@@ -134,7 +134,11 @@ export const makeTso = Effect.fnUntraced(function* (
       Effect.suspend(() => {
         isClosed = true
         return log.write([limitAt(Math.max(logical > 0 ? physical + 1 : physical, nowMs()))], { sync: true })
-      }).pipe(Effect.catch((error) => Effect.logWarning(`the time of the stop was not saved: ${error.message}`)))
+      }).pipe(
+        Effect.catch((error) =>
+          (log.logFailure ?? Effect.logWarning)(`the time of the stop was not saved: ${error.message}`)
+        )
+      )
     ),
     next: Effect.fnUntraced(function* (count: number) {
       if (!isValid(count)) {

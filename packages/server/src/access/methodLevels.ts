@@ -89,6 +89,8 @@ const levels: Readonly<Record<Level | "keys", ReadonlyArray<Served>>> = {
     PD.methods.DeleteGlobalGCBarrier,
     Keyspace.methods.UpdateKeyspaceState,
     Keyspace.methods.GetAllKeyspaces,
+    Cluster.methods.MemberAdd,
+    Cluster.methods.MemberRemove,
     // TiDB keeps its own state here.
     ...Object.values(KV.methods),
     ...Object.values(Lease.methods),

@@ -3,7 +3,7 @@
  * and calls with its own certificate.
  */
 import { type Binding, bidi, type Call, type GrpcChannel, GrpcCode, unary } from "@reefkv/grpc"
-import type { Method } from "@reefkv/wire"
+import { type etcdserverpb, type Method, services } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
 import { FORWARDED_HEADER, type MemberPort, untilReplaced } from "./Dispatch.ts"
 
@@ -21,13 +21,19 @@ export const forwardBinding = (
   channel: GrpcChannel
 ): Binding => {
   const replaced = untilReplaced(member, channel.address)
+  // Tools tell the leader from the followers by the id in this answer.
+  const asOwn = (response: unknown): unknown => {
+    if (method.path !== services.Maintenance.methods.Status.path) return response
+    const { header, ...rest } = response as etcdserverpb.StatusResponse
+    return { ...rest, header: { ...header, memberId: BigInt(member.view.self.id) } }
+  }
   if (!method.requestStream) {
     return unary({ ...method, requestStream: false, responseStream: false }, (request, reply) => {
       const changed = Effect.andThen(replaced, Effect.fail({ code: GrpcCode.unavailable, message: LEADER_CHANGED }))
       const fiber = run(Effect.result(Effect.raceFirst(channel.unary(method, request, { headers }), changed)))
       fiber.addObserver((exit) => {
         if (Exit.isFailure(exit)) reply.fail(GrpcCode.unavailable, "the scheduler is stopping")
-        else if (exit.value._tag === "Success") reply.send(exit.value.success)
+        else if (exit.value._tag === "Success") reply.send(asOwn(exit.value.success))
         else reply.fail(codeFor(exit.value.failure.code), exit.value.failure.message)
       })
       return { cancelled: () => fiber.interruptUnsafe() }

@@ -12,9 +12,12 @@ import { leaderOf, type MemberPort, noLeaderText } from "./Dispatch.ts"
 /** Below the 200 ms after which the Java client gives a call up. */
 const TRANSFER_WAIT_MS = 100
 
-export const toPdMember = ({ address, id, name }: Member, scheme: string): pdpb.Member => {
+export const toPdMember = (
+  { address, id, leaderPriority = 0, name }: Member & { readonly leaderPriority?: number },
+  scheme: string
+): pdpb.Member => {
   const urls = [`${scheme}://${address}`]
-  return pdpb.Member.create({ name, memberId: BigInt(id), clientUrls: urls, peerUrls: urls })
+  return pdpb.Member.create({ name, memberId: BigInt(id), clientUrls: urls, peerUrls: urls, leaderPriority })
 }
 
 export const memberBindings = Effect.fnUntraced(function* (

@@ -1,11 +1,18 @@
 /** The routes that change a group of schedulers. Source: pd `server/api/member.go`. */
 import type { GroupMember } from "@reefkv/scheduler-group"
-import { Effect } from "effect"
+import { Effect, Schema } from "effect"
 import { type HttpHandler, type HttpRequest, json } from "../port/HttpServer.ts"
 import { idParam, type Route, refuse } from "../port/Routes.ts"
 import type { Served } from "./Dispatch.ts"
 
 export const keepAlonePath = "/pd/api/v1/members/keep-alone"
+
+const Properties = Schema.fromJsonString(Schema.Struct({ "leader-priority": Schema.Int.check(Schema.isInt32()) }))
+const priorityIn = ({ body }: HttpRequest) =>
+  Schema.decodeUnknownEffect(Properties)(Buffer.from(body).toString()).pipe(
+    Effect.map((properties) => properties["leader-priority"]),
+    Effect.catch(() => refuse(400, 'expected {"leader-priority": N}, with a whole number'))
+  )
 
 /** `again` serves a request anew, after the leadership has moved. */
 export const memberRoutes = (member: GroupMember<Served>, again: HttpHandler): ReadonlyArray<Route> => {
@@ -36,6 +43,16 @@ export const memberRoutes = (member: GroupMember<Served>, again: HttpHandler): R
       method: "DELETE",
       path: "/pd/api/v1/members/id/:id",
       handler: (request, { id }) => Effect.flatMap(idParam("the member id", id), remove(request))
+    },
+    /** In a group: with `{"leader-priority": N}` the voter with the highest one leads. The default is 0. */
+    {
+      method: "POST",
+      path: "/pd/api/v1/members/name/:name",
+      handler: Effect.fnUntraced(function* (request, { name }) {
+        const id = yield* named(name)
+        yield* member.setLeaderPriority(id, yield* priorityIn(request))
+        return json("success")
+      })
     },
     /** In a group: another voter becomes the leader. */
     { method: "POST", path: "/pd/api/v1/leader/resign", handler: () => Effect.as(member.transferLeader(), moved) },

@@ -15,7 +15,7 @@ import { PortAccess } from "../../src/access/PortAccess.ts"
 import { layerInDirectory } from "../../src/memberServer.ts"
 import { listen } from "../../src/port/OnePort.ts"
 
-const { Group, KV, PD, Tikv, Watch } = services
+const { Cluster, Group, KV, Maintenance, PD, Tikv, Watch } = services
 const host = "127.0.0.1"
 const key = Buffer.from("key")
 
@@ -145,6 +145,32 @@ const program = Effect.gen(function* () {
   expect((yield* succeeds(tls.admin, leader.address, "GET", "/pd/api/v1/leader")).body).toContain(third.address)
   const second = (yield* eventually(leader.admin.unary(KV.methods.Put, put))).header!.revision
   expect(yield* (yield* watch(follower, revision + 1)).first).toBe(second)
+
+  // etcd's tools change the group through any member.
+  const { MemberAdd, MemberRemove } = Cluster.methods
+  const { MoveLeader, Status } = Maintenance.methods
+  const idOf = (one: Member) => list.members.find(({ name }) => name === one.name)!.memberId
+  const refusals = yield* Effect.all(
+    [
+      follower.app.unary(MemberRemove, { id: idOf(leader) }),
+      follower.admin.unary(MemberRemove, { id: 1n }),
+      follower.admin.unary(MoveLeader, { targetID: 1n }),
+      follower.admin.unary(MemberAdd, { peerURLs: [`https://${leader.address}`], isLearner: false }),
+      follower.admin.unary(MemberAdd, { peerURLs: ["nonsense"], isLearner: false })
+    ].map(Effect.flip)
+  )
+  expect(refusals.map(({ code, message }) => (code === GrpcCode.permissionDenied ? "denied" : message))).toEqual([
+    "denied",
+    "etcdserver: member not found",
+    "etcdserver: bad leader transferee",
+    "etcdserver: Peer URLs already exists",
+    "etcdserver: given member URLs are invalid"
+  ])
+  for (const to of [leader, third]) {
+    yield* eventually(follower.admin.unary(MoveLeader, { targetID: idOf(to) }))
+    const status = yield* eventually(follower.admin.unary(Status, {}))
+    expect([status.header?.memberId, status.leader]).toEqual([idOf(follower), idOf(to)])
+  }
 
   // The leader stops, and is removed.
   yield* Scope.close(third.scope, Exit.void)

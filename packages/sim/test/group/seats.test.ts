@@ -79,6 +79,24 @@ test.each([
   group.awaitMembers(abc)
 })
 
+test("an invited standby joins a complete group, and an address without a scheduler is refused", () => {
+  const group = withStandbys(9, ["d"])
+  expect(() => group.ask(group.awaitLeader(), (member) => member.invite("e:2379"))).toThrow("start the scheduler at")
+  group.ask(group.awaitLeader(), (member) => member.invite("d:2379"))
+  group.awaitMembers(abc, ["d"])
+})
+
+test("the voter with the highest priority leads, unless it is stopping", () => {
+  const group = withStandbys(10, [])
+  const { member, name } = group.at(abc.find((one) => one !== group.awaitLeader().name)!)
+  group.ask(group.awaitLeader(), (leader) => leader.setLeaderPriority(member!.view.self.id, 5))
+  group.until(`${name} leads`, () => group.leader()?.name === name)
+  group.ask(group.at(name), (leader) => leader.retire)
+  const { number } = group.awaitLeader().member!.now()!
+  group.wait(6_000)
+  expect(group.leader()?.member?.now()?.number).toBe(number)
+})
+
 test("a pause of all machines is no silence of a member", () => {
   const group = withStandbys(8, ["d", "e"])
   for (const { host } of group.machines.values()) host.pause()

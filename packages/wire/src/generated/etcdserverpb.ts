@@ -2287,6 +2287,322 @@ export const Member: Codec<Member> = {
   decode: readMember
 }
 
+export interface MemberAddRequest {
+  peerURLs: string[]
+  isLearner: boolean
+}
+
+function makeMemberAddRequest(partial: Partial<MemberAddRequest> = {}): MemberAddRequest {
+  return {
+    peerURLs: partial.peerURLs ?? [],
+    isLearner: partial.isLearner ?? false
+  }
+}
+
+export function writeMemberAddRequest(m: MemberAddRequest, w: Writer): void {
+  if (m.isLearner) {
+    w.bool(m.isLearner)
+    w.tag(16)
+  }
+  for (let i = m.peerURLs.length - 1; i >= 0; i--) {
+    w.string(m.peerURLs[i]!)
+    w.tag(10)
+  }
+}
+
+export function readMemberAddRequest(r: Reader, end: number): MemberAddRequest {
+  const m: MemberAddRequest = {
+    peerURLs: [],
+    isLearner: false
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10:
+        m.peerURLs.push(r.string())
+        break
+      case 16:
+        m.isLearner = r.bool()
+        break
+      default:
+        r.unknown(tag, "etcdserverpb.MemberAddRequest", [1, 2])
+    }
+  }
+  return m
+}
+
+export const MemberAddRequest: Codec<MemberAddRequest> = {
+  name: "etcdserverpb.MemberAddRequest",
+  create: makeMemberAddRequest,
+  encode: writeMemberAddRequest,
+  decode: readMemberAddRequest
+}
+
+export interface MemberAddResponse {
+  header: ResponseHeader | undefined
+  member: Member | undefined
+  members: Member[]
+}
+
+function makeMemberAddResponse(partial: Partial<MemberAddResponse> = {}): MemberAddResponse {
+  return {
+    header: partial.header,
+    member: partial.member,
+    members: partial.members ?? []
+  }
+}
+
+export function writeMemberAddResponse(m: MemberAddResponse, w: Writer): void {
+  for (let i = m.members.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeMember(m.members[i]!, w)
+    w.lengthSince(start)
+    w.tag(26)
+  }
+  if (m.member !== undefined) {
+    const start = w.mark()
+    writeMember(m.member, w)
+    w.lengthSince(start)
+    w.tag(18)
+  }
+  if (m.header !== undefined) {
+    const start = w.mark()
+    writeResponseHeader(m.header, w)
+    w.lengthSince(start)
+    w.tag(10)
+  }
+}
+
+export function readMemberAddResponse(r: Reader, end: number): MemberAddResponse {
+  const m: MemberAddResponse = {
+    header: undefined,
+    member: undefined,
+    members: []
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10: {
+        const to = r.enter()
+        m.header = readResponseHeader(r, to)
+        r.leave(to)
+        break
+      }
+      case 18: {
+        const to = r.enter()
+        m.member = readMember(r, to)
+        r.leave(to)
+        break
+      }
+      case 26: {
+        const to = r.enter()
+        m.members.push(readMember(r, to))
+        r.leave(to)
+        break
+      }
+      default:
+        r.unknown(tag, "etcdserverpb.MemberAddResponse", [1, 2, 3])
+    }
+  }
+  return m
+}
+
+export const MemberAddResponse: Codec<MemberAddResponse> = {
+  name: "etcdserverpb.MemberAddResponse",
+  create: makeMemberAddResponse,
+  encode: writeMemberAddResponse,
+  decode: readMemberAddResponse
+}
+
+export interface MemberRemoveRequest {
+  id: bigint
+}
+
+function makeMemberRemoveRequest(partial: Partial<MemberRemoveRequest> = {}): MemberRemoveRequest {
+  return {
+    id: partial.id ?? 0n
+  }
+}
+
+export function writeMemberRemoveRequest(m: MemberRemoveRequest, w: Writer): void {
+  if (m.id !== 0n) {
+    w.uint64(m.id)
+    w.tag(8)
+  }
+}
+
+export function readMemberRemoveRequest(r: Reader, end: number): MemberRemoveRequest {
+  const m: MemberRemoveRequest = {
+    id: 0n
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.id = r.uint64()
+        break
+      default:
+        r.unknown(tag, "etcdserverpb.MemberRemoveRequest", [1])
+    }
+  }
+  return m
+}
+
+export const MemberRemoveRequest: Codec<MemberRemoveRequest> = {
+  name: "etcdserverpb.MemberRemoveRequest",
+  create: makeMemberRemoveRequest,
+  encode: writeMemberRemoveRequest,
+  decode: readMemberRemoveRequest
+}
+
+export interface MemberRemoveResponse {
+  header: ResponseHeader | undefined
+  members: Member[]
+}
+
+function makeMemberRemoveResponse(partial: Partial<MemberRemoveResponse> = {}): MemberRemoveResponse {
+  return {
+    header: partial.header,
+    members: partial.members ?? []
+  }
+}
+
+export function writeMemberRemoveResponse(m: MemberRemoveResponse, w: Writer): void {
+  for (let i = m.members.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeMember(m.members[i]!, w)
+    w.lengthSince(start)
+    w.tag(18)
+  }
+  if (m.header !== undefined) {
+    const start = w.mark()
+    writeResponseHeader(m.header, w)
+    w.lengthSince(start)
+    w.tag(10)
+  }
+}
+
+export function readMemberRemoveResponse(r: Reader, end: number): MemberRemoveResponse {
+  const m: MemberRemoveResponse = {
+    header: undefined,
+    members: []
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10: {
+        const to = r.enter()
+        m.header = readResponseHeader(r, to)
+        r.leave(to)
+        break
+      }
+      case 18: {
+        const to = r.enter()
+        m.members.push(readMember(r, to))
+        r.leave(to)
+        break
+      }
+      default:
+        r.unknown(tag, "etcdserverpb.MemberRemoveResponse", [1, 2])
+    }
+  }
+  return m
+}
+
+export const MemberRemoveResponse: Codec<MemberRemoveResponse> = {
+  name: "etcdserverpb.MemberRemoveResponse",
+  create: makeMemberRemoveResponse,
+  encode: writeMemberRemoveResponse,
+  decode: readMemberRemoveResponse
+}
+
+export interface MoveLeaderRequest {
+  targetID: bigint
+}
+
+function makeMoveLeaderRequest(partial: Partial<MoveLeaderRequest> = {}): MoveLeaderRequest {
+  return {
+    targetID: partial.targetID ?? 0n
+  }
+}
+
+export function writeMoveLeaderRequest(m: MoveLeaderRequest, w: Writer): void {
+  if (m.targetID !== 0n) {
+    w.uint64(m.targetID)
+    w.tag(8)
+  }
+}
+
+export function readMoveLeaderRequest(r: Reader, end: number): MoveLeaderRequest {
+  const m: MoveLeaderRequest = {
+    targetID: 0n
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.targetID = r.uint64()
+        break
+      default:
+        r.unknown(tag, "etcdserverpb.MoveLeaderRequest", [1])
+    }
+  }
+  return m
+}
+
+export const MoveLeaderRequest: Codec<MoveLeaderRequest> = {
+  name: "etcdserverpb.MoveLeaderRequest",
+  create: makeMoveLeaderRequest,
+  encode: writeMoveLeaderRequest,
+  decode: readMoveLeaderRequest
+}
+
+export interface MoveLeaderResponse {
+  header: ResponseHeader | undefined
+}
+
+function makeMoveLeaderResponse(partial: Partial<MoveLeaderResponse> = {}): MoveLeaderResponse {
+  return {
+    header: partial.header
+  }
+}
+
+export function writeMoveLeaderResponse(m: MoveLeaderResponse, w: Writer): void {
+  if (m.header !== undefined) {
+    const start = w.mark()
+    writeResponseHeader(m.header, w)
+    w.lengthSince(start)
+    w.tag(10)
+  }
+}
+
+export function readMoveLeaderResponse(r: Reader, end: number): MoveLeaderResponse {
+  const m: MoveLeaderResponse = {
+    header: undefined
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10: {
+        const to = r.enter()
+        m.header = readResponseHeader(r, to)
+        r.leave(to)
+        break
+      }
+      default:
+        r.unknown(tag, "etcdserverpb.MoveLeaderResponse", [1])
+    }
+  }
+  return m
+}
+
+export const MoveLeaderResponse: Codec<MoveLeaderResponse> = {
+  name: "etcdserverpb.MoveLeaderResponse",
+  create: makeMoveLeaderResponse,
+  encode: writeMoveLeaderResponse,
+  decode: readMoveLeaderResponse
+}
+
 export interface MemberListRequest {
   linearizable: boolean
 }

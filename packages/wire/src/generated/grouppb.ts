@@ -144,6 +144,8 @@ export interface HelloResponse {
   removed: Member[]
   /** Empty if it knows no leader. */
   leaderAddress: string
+  /** It is stopping, and must not be given the leadership. */
+  isRetired: boolean
 }
 
 function makeHelloResponse(partial: Partial<HelloResponse> = {}): HelloResponse {
@@ -156,11 +158,16 @@ function makeHelloResponse(partial: Partial<HelloResponse> = {}): HelloResponse 
     founders: partial.founders ?? [],
     members: partial.members ?? [],
     removed: partial.removed ?? [],
-    leaderAddress: partial.leaderAddress ?? ""
+    leaderAddress: partial.leaderAddress ?? "",
+    isRetired: partial.isRetired ?? false
   }
 }
 
 export function writeHelloResponse(m: HelloResponse, w: Writer): void {
+  if (m.isRetired) {
+    w.bool(m.isRetired)
+    w.tag(80)
+  }
   if (m.leaderAddress !== "") {
     w.string(m.leaderAddress)
     w.tag(74)
@@ -217,7 +224,8 @@ export function readHelloResponse(r: Reader, end: number): HelloResponse {
     founders: [],
     members: [],
     removed: [],
-    leaderAddress: ""
+    leaderAddress: "",
+    isRetired: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -261,8 +269,11 @@ export function readHelloResponse(r: Reader, end: number): HelloResponse {
       case 74:
         m.leaderAddress = r.string()
         break
+      case 80:
+        m.isRetired = r.bool()
+        break
       default:
-        r.unknown(tag, "grouppb.HelloResponse", [1, 2, 3, 4, 5, 6, 7, 8, 9])
+        r.unknown(tag, "grouppb.HelloResponse", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
     }
   }
   return m

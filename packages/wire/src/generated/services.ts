@@ -195,6 +195,22 @@ export const Lease = {
 export const Cluster = {
   name: "etcdserverpb.Cluster",
   methods: {
+    MemberAdd: {
+      name: "MemberAdd",
+      path: "/etcdserverpb.Cluster/MemberAdd",
+      request: etcdserverpb.MemberAddRequest,
+      response: etcdserverpb.MemberAddResponse,
+      requestStream: false,
+      responseStream: false
+    },
+    MemberRemove: {
+      name: "MemberRemove",
+      path: "/etcdserverpb.Cluster/MemberRemove",
+      request: etcdserverpb.MemberRemoveRequest,
+      response: etcdserverpb.MemberRemoveResponse,
+      requestStream: false,
+      responseStream: false
+    },
     MemberList: {
       name: "MemberList",
       path: "/etcdserverpb.Cluster/MemberList",
@@ -222,6 +238,14 @@ export const Maintenance = {
       path: "/etcdserverpb.Maintenance/Status",
       request: etcdserverpb.StatusRequest,
       response: etcdserverpb.StatusResponse,
+      requestStream: false,
+      responseStream: false
+    },
+    MoveLeader: {
+      name: "MoveLeader",
+      path: "/etcdserverpb.Maintenance/MoveLeader",
+      request: etcdserverpb.MoveLeaderRequest,
+      response: etcdserverpb.MoveLeaderResponse,
       requestStream: false,
       responseStream: false
     }

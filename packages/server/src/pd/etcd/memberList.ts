@@ -9,7 +9,7 @@ import { etcdUnary } from "./etcdCall.ts"
 
 export const memberListBinding = (pd: PdContext): Binding =>
   etcdUnary(pd, services.Cluster.methods.MemberList, () =>
-    Effect.flatMap(pd.scheduler.members, ({ members }) => {
+    Effect.flatMap(pd.scheduler.members, ({ learnerIds = [], members }) => {
       // The client replaces its endpoints with these URLs. With an empty list it could not connect any more.
       if (members.every((member) => member.clientUrls.length === 0)) {
         return Effect.fail(schedulerError("unavailable", "the member's client URLs are not known yet"))
@@ -22,7 +22,8 @@ export const memberListBinding = (pd: PdContext): Binding =>
               // etcd clients read an empty name as "not started".
               name: member.name === "" ? `pd-${member.memberId}` : member.name,
               peerURLs: [...member.peerUrls],
-              clientURLs: [...member.clientUrls]
+              clientURLs: [...member.clientUrls],
+              isLearner: learnerIds.includes(member.memberId)
             })
           )
         })

@@ -145,6 +145,7 @@ export const memberJson = (member: pdpb.Member) => ({
   member_id: member.memberId,
   peer_urls: member.peerUrls,
   client_urls: member.clientUrls,
+  ...(member.leaderPriority === 0 ? {} : { leader_priority: member.leaderPriority }),
   deploy_path: member.deployPath,
   binary_version: member.binaryVersion,
   git_hash: member.gitHash
