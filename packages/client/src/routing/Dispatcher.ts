@@ -41,8 +41,9 @@ import { nameOfError } from "./regionErrors.ts"
  * cause an endless loop.
  */
 const AT_ONCE_MAX = 3
-/** If a store answers nothing for this long, the scheduler is asked for the leader, again and again. */
+/** If a store answers nothing for this long, the scheduler is asked for the leader, and then at the shorter interval. */
 const SILENCE_MS = 500
+const ASK_AGAIN_MS = 125
 
 export interface DispatcherOptions {
   readonly cache: RegionCache
@@ -323,7 +324,7 @@ export class Dispatcher implements CallOwner {
       const isLeaderElsewhere = this.isLeaderElsewhere(call)
       if (!isLeaderElsewhere && nowMs < call.attemptEndsMs) {
         this.options.locator.refresh(call.region as CachedRegion)
-        call.attemptDueMs = Math.min(nowMs + SILENCE_MS, call.attemptEndsMs)
+        call.attemptDueMs = Math.min(nowMs + ASK_AGAIN_MS, call.attemptEndsMs)
         return
       }
       const sent = this.abandonAttempt(call)

@@ -92,3 +92,11 @@ test("the peer address is preferred to the client address; tombstones and invali
   expect(await of({ address: "a:1", state: metapb.StoreState.Offline })).toBe("a:1")
   expect(await of({ address: "nonsense" })).toContain("is not host:port")
 })
+
+test("a listed address is used without a request, until it fails", async () => {
+  const book = await bookOf(() => found({ address: "b:1" }))
+  book.learn([metapb.Store.create({ id: 1, address: "a:1" })])
+  expect(await Effect.runPromise(book.addressOf(1))).toBe("a:1")
+  await Effect.runPromise(book.forget(1))
+  expect(await Effect.runPromise(book.addressOf(1))).toBe("b:1")
+})

@@ -53,11 +53,15 @@ export const makeAddressBook = Effect.fnUntraced(function* (
 ): Effect.fn.Return<AddressBook> {
   /** The last known addresses, the oldest first. */
   const last = new Map(saved)
+  /** Listed by the scheduler, and not used since. An election must not wait for a scheduler that has died with the leader. */
+  const listed = new Set<StoreId>()
   const remember = (storeId: StoreId, address: string): void => {
     last.set(storeId, address)
     if (last.size <= ADDRESSES_MAX) return
     const oldest = last.keys().next()
-    if (!oldest.done) last.delete(oldest.value)
+    if (oldest.done) return
+    last.delete(oldest.value)
+    listed.delete(oldest.value)
   }
   /** Remembers the store's address and returns it, or why it has none. */
   const take = (storeId: StoreId, store: metapb.Store): string | NoAddress => {
@@ -76,7 +80,7 @@ export const makeAddressBook = Effect.fnUntraced(function* (
       const taken = take(storeId, store)
       return typeof taken === "string" ? Effect.succeed(taken) : Effect.fail(taken)
     })
-  const lookup = (storeId: StoreId): Effect.Effect<Found, NoAddress> =>
+  const askOrRecall = (storeId: StoreId): Effect.Effect<Found, NoAddress> =>
     (last.has(storeId) ? Effect.timeoutOrElse(ask(storeId), impatience) : ask(storeId)).pipe(
       Effect.map((address) => ({ address, told: true })),
       Effect.catch((error) => {
@@ -87,16 +91,24 @@ export const makeAddressBook = Effect.fnUntraced(function* (
         return Effect.fail(noAddress(`store ${storeId}: ${error.message}`))
       })
     )
+  const lookup = (storeId: StoreId): Effect.Effect<Found, NoAddress> => {
+    const address = listed.delete(storeId) ? last.get(storeId) : undefined
+    return address === undefined ? askOrRecall(storeId) : Effect.succeed({ address, told: true })
+  }
   const cache = yield* Cache.makeWith(lookup, {
     capacity: ADDRESSES_MAX,
     timeToLive: (exit) => (Exit.isSuccess(exit) && exit.value.told ? ADDRESS_LIFE : Duration.zero)
   })
   return {
     addressOf: (storeId) => Effect.map(Cache.get(cache, storeId), ({ address }) => address),
-    forget: (storeId) => Cache.invalidate(cache, storeId),
+    forget: (storeId) =>
+      Effect.suspend(() => {
+        listed.delete(storeId)
+        return Cache.invalidate(cache, storeId)
+      }),
     last,
     learn: (stores) => {
-      for (const store of stores) take(store.id, store)
+      for (const store of stores) if (typeof take(store.id, store) === "string") listed.add(store.id)
     }
   }
 })
