@@ -9,8 +9,9 @@ import { join } from "node:path"
 import { connect, type Kv } from "@reefkv/client"
 import { median } from "../cluster/closedLoop.ts"
 import { etcdVersion } from "../cluster/etcd.ts"
-import { type Engine, startReef } from "../cluster/reefkv.ts"
+import { type Engine, ownRoot, startReef } from "../cluster/reefkv.ts"
 import { etcdName } from "../cluster/systems.ts"
+import { buildPackage } from "../embedded/buildPackage.ts"
 import { keyOf, randomBytes, seedDefault, seededRandom } from "../process/seeded.ts"
 import { type Cell, environment, environmentLine, table, writeJson } from "../report.ts"
 import { loop } from "../txn/loop.ts"
@@ -50,6 +51,14 @@ const rateGoal = 0.85
 const keys = 20_000
 const valueBytes = 256
 
+const sources = join(ownRoot, "packages/reefkv/src/cli/reefkv.ts")
+
+const buildCommand = async (target: string): Promise<string> => {
+  await buildPackage(target)
+  const { bin }: { bin: { reefkv: string } } = await Bun.file(join(target, "package.json")).json()
+  return join(target, bin.reefkv)
+}
+
 type Start = (directory: string) => Promise<Trio>
 type NewDirectory = () => Promise<string>
 
@@ -57,13 +66,16 @@ export const benchFailover = async (options: FailoverOptions): Promise<void> => 
   const version = etcdVersion()
   console.log(environmentLine(environment(version)))
   if (version === undefined) console.log("etcd is not installed: only ReefKV is measured, without a comparison.")
-  const systems: ReadonlyArray<Start> = [
-    (directory) => startNodes(options.engine, directory),
-    ...(version === undefined ? [] : [startEtcdTrio])
-  ]
   const parent = await mkdtemp(join(options.directory ?? tmpdir(), "reefkv-bench-failover-"))
   process.once("exit", () => rmSync(parent, { recursive: true, force: true, maxRetries: 5 }))
   const newDirectory = () => mkdtemp(join(parent, "cluster-"))
+  const systemsWith = (main: string): ReadonlyArray<Start> => [
+    (directory) => startNodes(main, options.engine, directory),
+    ...(version === undefined ? [] : [startEtcdTrio])
+  ]
+  // The sources take several times as long to start. The built package has no RocksDB beside it.
+  const isBuilt = options.starts > 0 && options.engine === "sqlite"
+  const systems = systemsWith(isBuilt ? await buildCommand(join(parent, "package")) : sources)
   const firstWrites = await measureFirstWrites(systems, options.starts, newDirectory)
   const pauses = await measurePauses(systems, options, newDirectory)
   const rates = options.rounds === 0 ? [] : await measureRates(options, newDirectory)
@@ -149,7 +161,7 @@ const measureRates = async ({ concurrency, engine, rounds, seconds }: FailoverOp
   const storeFlags = { "storage.api-version": "v2" }
   const single = await startReef({ engine, directory: await newDirectory(), stores: 3, storeFlags })
   cleanUp.defer(single.stop)
-  const nodes = cleanUp.adopt(await startNodes(engine, await newDirectory()), closeTrio)
+  const nodes = cleanUp.adopt(await startNodes(sources, engine, await newDirectory()), closeTrio)
   // The harder case: one process serves the timestamps and the writes.
   await nodes.chooseVictim(true)
   const alone = cleanUp.adopt(await connect(single.schedulerAddress, { apiVersion: "V2" }), (kv) => kv.close())

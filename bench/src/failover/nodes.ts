@@ -2,7 +2,7 @@
 import { join } from "node:path"
 import { connect, type Kv } from "@reefkv/client"
 import { settleTimeoutMs } from "../cluster/control.ts"
-import { type Engine, ownRoot } from "../cluster/reefkv.ts"
+import type { Engine } from "../cluster/reefkv.ts"
 import { freePort, spawnChild, until } from "../process/child.ts"
 import type { Trio } from "./Trio.ts"
 
@@ -27,13 +27,14 @@ export interface Nodes extends Trio {
   client(): Promise<Kv>
 }
 
-export const startNodes = async (engine: Engine, directory: string): Promise<Nodes> => {
+/** `main`: the module of the command `reefkv`. */
+export const startNodes = async (main: string, engine: Engine, directory: string): Promise<Nodes> => {
   const nodes: Array<{ readonly address: string; readonly storePort: number }> = []
   for (let i = 0; i < 3; i++) nodes.push({ address: `127.0.0.1:${await freePort()}`, storePort: await freePort() })
   const peers = nodes.map(({ address }) => address)
   const spawn = (i: number) =>
     spawnChild(`node ${i + 1}`, [
-      ...[process.execPath, join(ownRoot, "packages/reefkv/src/cli/reefkv.ts"), "node"],
+      ...[process.execPath, main, "node"],
       ...["--data", join(directory, `node-${i + 1}`), "--host", peers[i]!, "--peers", peers.join()],
       ...["--node.store-port", String(nodes[i]!.storePort)],
       ...["--storage.engine", engine, "--storage.api-version", "v2"]
