@@ -4,10 +4,10 @@
  * hot regions, transfers of leaders and peers, scatter, and the replacement of a store that died.
  */
 import { existsSync, openSync } from "node:fs"
-import { createServer } from "node:net"
 import { join } from "node:path"
 import { connect, type Kv } from "@reefkv/client"
 import { awaitCondition, flagArgs, makeWorkplace, type RealProcess, type Workplace } from "@reefkv/process/testing"
+import { freePort } from "./freePort.ts"
 
 const keyCount = 12_000
 const batchKeys = 500
@@ -30,16 +30,6 @@ interface PdRegion {
   readonly approximate_size: number
   readonly approximate_keys: number
 }
-
-const freePort = (): Promise<number> =>
-  new Promise((resolve, reject) => {
-    const server = createServer()
-    server.once("error", reject)
-    server.listen(0, "127.0.0.1", () => {
-      const address = server.address()
-      server.close(() => resolve(typeof address === "object" && address !== null ? address.port : 0))
-    })
-  })
 
 class Pd {
   readonly address: string

@@ -38,7 +38,17 @@ export const builds = {
     folder: folder("java"),
     commands: (output) => [
       ["mvn", "-q", "-B", "-Dstyle.color=never", "dependency:copy-dependencies", `-DoutputDirectory=${output}`],
-      ["javac", "-cp", join(output, "*"), "-d", join(output, "classes"), "Suite.java", "Raw.java", "Transactions.java"]
+      [
+        "javac",
+        "-cp",
+        join(output, "*"),
+        "-d",
+        join(output, "classes"),
+        "Suite.java",
+        "Raw.java",
+        "Transactions.java",
+        "Failover.java"
+      ]
     ]
   },
   "client-rust": {
@@ -147,4 +157,11 @@ export const programs: ReadonlyArray<Program> = [
     apiVersion: "v2",
     run: rustRun("transactions", "--keyspace", "DEFAULT")
   }
+]
+
+/** See failover.ts. */
+export const failoverPrograms: ReadonlyArray<Pick<Program, "name" | "build" | "run">> = [
+  { name: "client-go, current", build: "client-go", run: (output, address) => [output, "-pd", address, "-failover"] },
+  { name: "client-java", build: "client-java", run: javaRun("Failover") },
+  { name: "client-rust", build: "client-rust", run: rustRun("failover") }
 ]

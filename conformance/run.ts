@@ -4,6 +4,7 @@
  * sentence that says so. The last line is `N passed, N failed`, and counts the programs' groups of checks; see counts.ts.
  *
  * `bun run conformance build`: only builds the programs.
+ * `bun run conformance failover`: only kills a node under the clients; see failover.ts.
  * `bun run conformance containers`: builds and runs what deploy/ has for Docker; see containers.ts.
  * `bun run conformance h2spec`: tests HTTP/2 on the ports of a scheduler and a store; see h2spec.ts.
  * `bun run conformance pd PATH`: runs stores and client under the real PD whose binary is at PATH; see pd.ts.
@@ -15,10 +16,20 @@ import { join } from "node:path"
 import { startCluster } from "./cluster.ts"
 import { runContainers } from "./containers.ts"
 import { countsOf, totalLine } from "./counts.ts"
+import { runFailover } from "./failover.ts"
 import { readGuide } from "./guide/readGuide.ts"
 import { runH2spec } from "./h2spec.ts"
 import { runPd } from "./pd.ts"
-import { apiVersions, type BuildName, builds, type Language, languages, type Program, programs } from "./programs.ts"
+import {
+  apiVersions,
+  type BuildName,
+  builds,
+  failoverPrograms,
+  type Language,
+  languages,
+  type Program,
+  programs
+} from "./programs.ts"
 import { runSuites } from "./suites.ts"
 
 const programTimeoutMs = 300_000
@@ -118,9 +129,9 @@ if (suite === "pd") {
   finish(passed, failed)
 }
 const known = Object.keys(languages) as ReadonlyArray<Language>
-const wanted = known.filter((language) => suite === undefined || suite === "build" || language === suite)
+const wanted = known.filter((language) => [undefined, "build", "failover", language].includes(suite))
 if (wanted.length === 0) {
-  console.error(`unknown suite "${suite}"; known: ${known.join(", ")}, build, containers, h2spec, pd, suites`)
+  console.error(`unknown suite "${suite}"; known: ${known.join(", ")}, build, containers, failover, h2spec, pd, suites`)
   process.exit(2)
 }
 const installed: Array<Language> = []
@@ -131,10 +142,19 @@ for (const language of wanted) {
 if (installed.length === 0) process.exit(0)
 const failedBuilds = await buildAll(installed)
 if (suite === "build") process.exit(failedBuilds.size === 0 ? 0 : 1)
-const directory = await mkdtemp(join(tmpdir(), "reefkv-conformance-"))
 let checks = 0
 let passed = 0
 let failed = failedBuilds.size
+const ofFailover = failoverPrograms
+  .filter(({ build }) => installed.includes(builds[build].language) && !failedBuilds.has(build))
+  .map(({ build, name, run }) => ({ name, command: (address: string) => run(join(builtFolder, build), address, "") }))
+for (const counts of await runFailover(ofFailover)) {
+  checks += counts.checks
+  passed += counts.passed
+  failed += counts.failed
+}
+if (suite === "failover") finish(passed, failed)
+const directory = await mkdtemp(join(tmpdir(), "reefkv-conformance-"))
 const certificates = join(directory, "certificates")
 const clusters = [
   ...apiVersions.map((apiVersion) => ({ apiVersion, usesTls: false })),

@@ -97,6 +97,7 @@ func main() {
 	seed := flag.Int64("seed", 1, "seed of the random parts")
 	certificates := flag.String("certificates", "", "use TLS, with ca.pem, client.pem and client-key.pem of this folder")
 	transactions := flag.Bool("transactions", false, "use the txnkv client instead; the stores need API version V1")
+	failover := flag.Bool("failover", false, "only write transactions while a node is killed")
 	flag.Parse()
 
 	started := time.Now()
@@ -132,7 +133,12 @@ func main() {
 	var moved atomic.Int64
 	var mover sync.WaitGroup
 	mover.Add(1)
-	go func() { defer mover.Done(); s.moveLeaders(stop, &moved) }()
+	go func() {
+		defer mover.Done()
+		if !*failover {
+			s.moveLeaders(stop, &moved)
+		}
+	}()
 
 	groups := []group{
 		{"put and get", s.putAndGet},
@@ -154,14 +160,18 @@ func main() {
 		// TLS changes the connections, not the requests: those of all kinds are checked without it.
 		groups = groups[:3]
 	}
-	if *transactions {
+	if *transactions || *failover {
 		client, err := txnkv.NewClient([]string{*pd})
 		if err != nil {
 			fmt.Println("connect:", err)
 			os.Exit(1)
 		}
 		defer client.Close()
-		groups = (&txnSuite{s, client}).groups()
+		txns := &txnSuite{s, client}
+		groups = txns.groups()
+		if *failover {
+			groups = []group{{"failover", txns.failover}}
+		}
 	}
 	for _, group := range groups {
 		before, beforeFailed := s.passed.Load(), s.failed.Load()
@@ -172,7 +182,9 @@ func main() {
 	}
 	close(stop)
 	mover.Wait()
-	fmt.Printf("regions at the end: %d, leader transfers asked: %d\n", s.regionCount(), moved.Load())
+	if !*failover {
+		fmt.Printf("regions at the end: %d, leader transfers asked: %d\n", s.regionCount(), moved.Load())
+	}
 	fmt.Printf("%d passed, %d failed\n", s.passed.Load(), s.failed.Load())
 	if s.failed.Load() > 0 {
 		os.Exit(1)

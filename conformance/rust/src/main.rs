@@ -1,12 +1,13 @@
 //! Drives a running cluster through TiKV's Rust client, raw or with transactions, while regions split by themselves and
 //! leaders are moved. Prints one line per group of checks and, last, `N passed, N failed`.
 //!
-//! `reefkv-conformance ADDRESS raw|transactions [--seed N] [--keyspace NAME] [--only TEXT]`; a keyspace needs stores
+//! `reefkv-conformance ADDRESS raw|transactions|failover [--seed N] [--keyspace NAME] [--only TEXT]`; a keyspace needs stores
 //! of API version V2, transactions without one need V1. `--only` runs the groups whose name has the text.
 
 mod bank;
 mod client;
 mod cluster;
+mod failover;
 mod pessimistic;
 mod raw;
 mod stopped;
@@ -29,6 +30,7 @@ const REQUEST_LIMIT: Duration = Duration::from_secs(10);
 struct Options {
     address: String,
     is_raw: bool,
+    is_failover: bool,
     seed: u64,
     keyspace: Option<String>,
     only: String,
@@ -37,12 +39,13 @@ struct Options {
 fn options() -> Option<Options> {
     let mut given = std::env::args().skip(1);
     let address = given.next()?;
-    let is_raw = match given.next()?.as_str() {
-        "raw" => true,
-        "transactions" => false,
+    let (is_raw, is_failover) = match given.next()?.as_str() {
+        "raw" => (true, false),
+        "transactions" => (false, false),
+        "failover" => (false, true),
         _ => return None,
     };
-    let mut options = Options { address, is_raw, seed: 1, keyspace: None, only: String::new() };
+    let mut options = Options { address, is_raw, is_failover, seed: 1, keyspace: None, only: String::new() };
     while let Some(flag) = given.next() {
         let value = given.next()?;
         match flag.as_str() {
@@ -57,14 +60,22 @@ fn options() -> Option<Options> {
 
 #[tokio::main]
 async fn main() {
-    let Some(Options { address, is_raw, seed, keyspace, only }) = options() else {
-        eprintln!("usage: reefkv-conformance ADDRESS raw|transactions [--seed N] [--keyspace NAME] [--only TEXT]");
+    let Some(Options { address, is_raw, is_failover, seed, keyspace, only }) = options() else {
+        eprintln!("usage: reefkv-conformance ADDRESS raw|transactions|failover [--seed N] [--keyspace NAME] [--only TEXT]");
         std::process::exit(2);
     };
     println!("client-rust 0.4.0, keyspace {}, seed {seed}", keyspace.as_deref().unwrap_or("none"));
     let mut config = Config::default().with_timeout(REQUEST_LIMIT);
     config.keyspace = keyspace;
     let suite = Arc::new(Suite::new(Cluster::new(&address), seed, only));
+    if is_failover {
+        let run = async {
+            let client = TransactionClient::new_with_config(vec![address], config).await?;
+            Transactions::new(suite.clone(), client).failover().await
+        };
+        suite.group("failover", run).await;
+        std::process::exit(if suite.finish() { 0 } else { 1 });
+    }
     let movement = suite.cluster.move_leaders(seed);
     let started = Instant::now();
     let result = if is_raw {
