@@ -15,6 +15,7 @@ const addressOf = (machine) => `${hostOf(machine)}:2379`
 const settings = {
   "storage.api-version": "v2",
   "node.replace-after": "1s",
+  "raftstore.region-heartbeat-interval": "10m",
   "raftstore.store-heartbeat-interval": "200ms"
 }
 
@@ -102,6 +103,12 @@ describe.skipIf(process.platform !== "linux")("nodes", () => {
         undefined
       )
     })
+    // The next leader learns the leaders of all regions at once, not with their next heartbeats.
+    await fetch(`http://${addressOf(2)}/pd/api/v1/leader/resign`, { method: "POST", proxy: false })
+    await awaitCondition(
+      "each region has a leader",
+      async () => (await api(2, "regions")).regions.every(({ leader }) => leader?.id > 0) || undefined
+    )
     await using later = await connect(addressOf(1), { apiVersion: "V2" })
     for (const client of [kv, later]) {
       expect(`${Buffer.from(await client.transaction((tx) => tx.get("key")))}`).toBe("value")

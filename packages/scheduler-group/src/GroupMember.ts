@@ -223,6 +223,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
   })
 
   const start = Effect.gen(function* () {
+    const isNew = identity?.group === undefined
     if (identity?.group === undefined) {
       const becomeReady = Effect.suspend(() => (identity === undefined ? save({ self }) : Effect.void))
       const entrance = yield* discover({
@@ -241,6 +242,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       clusterId: clusterId(),
       addressOf: (memberId) => view.member(memberId)?.address,
       transport: options.transport,
+      isFounding: isNew && identity.group?.isFounder === true,
       config: { ...replicaConfig, ...options.replica }
     }).pipe(Effect.provideContext(engines))
     view.router = router

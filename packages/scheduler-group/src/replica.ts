@@ -73,9 +73,10 @@ export const startReplica = Effect.fnUntraced(function* (options: {
   readonly addressOf: (id: number) => string | undefined
   readonly transport: MakeTransport
   readonly config: StoreConfig
+  readonly isFounding: boolean
 }) {
   const context = yield* Layer.build(
-    layerStore({ store: metapb.Store.create(), apiVersion: "V1" }).pipe(
+    layerStore({ store: metapb.Store.create(), apiVersion: "V1", isFounding: options.isFounding }).pipe(
       Layer.provide(Layer.effect(Transport, options.transport)),
       Layer.provideMerge(layerRouter(options.config)),
       Layer.provide(Layer.succeed(SchedulerClient, noScheduler(options.clusterId, options.addressOf))),

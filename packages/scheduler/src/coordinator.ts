@@ -196,11 +196,13 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
     }
   })
 
+  const { logFailure = Effect.logWarning } = log
+
   /** A turn that fails because of the engine is logged, and retried after the next interval. */
   const every = (name: string, intervalMs: () => number, turn: Effect.Effect<void, SchedulerError>) =>
     Effect.suspend(() => pause(intervalMs)).pipe(
       Effect.andThen(turn),
-      Effect.catch((error) => Effect.logWarning(`scheduler ${name}: ${error.message}`)),
+      Effect.catch((error) => logFailure(`scheduler ${name}: ${error.message}`)),
       Effect.forever,
       Effect.forkScoped
     )
@@ -208,7 +210,7 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
   return {
     run: Effect.gen(function* () {
       yield* Effect.addFinalizer(() =>
-        flush(true).pipe(Effect.catch((error) => Effect.logWarning(`scheduler flush on close: ${error.message}`)))
+        flush(true).pipe(Effect.catch((error) => logFailure(`scheduler flush on close: ${error.message}`)))
       )
       yield* every("patrol", () => config().patrolIntervalMs, patrol)
       yield* every(

@@ -52,6 +52,16 @@ test("no group is founded until all initial members answer", () => {
   group.awaitMembers(abc)
 })
 
+test("a new group has a leader without an election timeout", () => {
+  for (let seed = 1; seed <= 5; seed++) {
+    const group = new Group(seed)
+    const startedMs = group.world.nowMs
+    for (const name of abc) group.start(name, abc)
+    group.awaitLeader()
+    expect(group.world.nowMs - startedMs).toBeLessThan(600)
+  }
+})
+
 test("a kill or a wipe at any moment of the founding leaves one cluster", () => {
   for (let seed = 1; seed <= 12; seed++) {
     const group = new Group(seed)

@@ -39,6 +39,8 @@ export interface SchedulerClientService {
   readonly clusterId: Effect.Effect<ClusterId, SchedulerError>
   /** Called by a store that starts without an answer: schedulers of other clusters are `clusterMismatch` from then on. */
   readonly belongTo?: (clusterId: ClusterId) => void
+  /** Sets the function that is called when a group's next leader is reached. That knows no leaders of regions yet. */
+  readonly onNewLeader?: (listener: () => void) => void
   readonly isBootstrapped: Effect.Effect<boolean, SchedulerError>
   /** False or absent: the scheduler cannot serve a cluster of API version dual. */
   readonly servesDual?: Effect.Effect<boolean, SchedulerError>

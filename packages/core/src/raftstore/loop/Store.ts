@@ -48,6 +48,7 @@ import { trimLogs } from "../disk/trimLogs.ts"
 import { driveCommits } from "../peer/commitNotices.ts"
 import { haltDamaged, noLog } from "../peer/damage.ts"
 import { startClearing } from "../peer/destroy.ts"
+import { heartbeatAll } from "../peer/heartbeats.ts"
 import { onRegisteredLate } from "../peer/storeHeartbeats.ts"
 import type { Peer } from "../state/Peer.ts"
 import { type LogReads, PeerStorage, startLog } from "../state/PeerStorage.ts"
@@ -68,6 +69,8 @@ export interface StoreOptions {
   readonly apiVersion?: ApiVersion
   /** A store with regions starts without its scheduler after this long: see disk/startAlone.ts. Default: it waits for good. */
   readonly aloneAfterMs?: number | undefined
+  /** True at the first start of a store with a prepared region: its peer has promised nothing, so it votes and campaigns at once. */
+  readonly isFounding?: boolean
 }
 
 export interface StoreService {
@@ -148,7 +151,7 @@ export const startStore = Effect.fnUntraced(function* (
     run
   })
   if (bootstrapped !== undefined) store.emit({ type: "StoreBootstrapped", storeId, region: bootstrapped })
-  yield* diskFailures(load(store))
+  yield* diskFailures(load(store, options.isFounding === true))
 
   const ended = yield* Deferred.make<void, EngineError>()
   store.phase = "running"
@@ -170,6 +173,7 @@ export const startStore = Effect.fnUntraced(function* (
       Effect.forkScoped
     )
   }
+  scheduler.onNewLeader?.(() => store.mailbox.put({ type: "result", run: () => heartbeatAll(store) }))
   yield* Effect.forkScoped(driveTicks(store))
   yield* Effect.forkScoped(driveCommits(store))
   yield* Effect.forkScoped(
@@ -221,7 +225,7 @@ const stop = (store: StoreState, why: string): void => {
 }
 
 /** Creates one peer for each region on the disk, after everything that a crash interrupted is finished. */
-const load = Effect.fnUntraced(function* (store: StoreState): Effect.fn.Return<void, EngineError> {
+const load = Effect.fnUntraced(function* (store: StoreState, isFounding: boolean): Effect.fn.Return<void, EngineError> {
   const { engine, raftLog } = store.services
   const states = yield* readEngine(() => readAllRegionStates(engine.latest))
   const { regions: whole, damaged } = yield* finishInterrupted(store, states)
@@ -251,10 +255,10 @@ const load = Effect.fnUntraced(function* (store: StoreState): Effect.fn.Return<v
     const isAlone =
       isSingleVoter(region, meta) && !(yield* readEngine(() => mayChangeMembers(storage, apply.appliedIndex)))
     // No other peer has a lease that relies on this one, so it need not ignore vote requests. It wins its election alone.
-    const peer = store.makePeer({ region, meta, storage, voteQuietTicks: isAlone ? 0 : undefined })
+    const peer = store.makePeer({ region, meta, storage, voteQuietTicks: isAlone || isFounding ? 0 : undefined })
     peer.freeze = yield* readEngine(() => readRegionState(engine.latest, region.id)?.freeze)
     store.regions.add(peer, "restart")
-    if (isAlone) peer.raft.campaign()
+    if (isAlone || isFounding) peer.raft.campaign()
     store.touch(peer)
   }
   for (const one of damaged) store.damageDue.push(addHalted(store, one))

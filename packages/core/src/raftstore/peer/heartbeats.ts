@@ -29,6 +29,10 @@ export const heartbeatNow = (store: StoreState, peer: Peer): void => {
   if (peer.isLeader && peer.isInitialized && !peer.destroyed) sendRegionHeartbeat(store, peer)
 }
 
+export const heartbeatAll = (store: StoreState): void => {
+  for (const peer of store.peers.values()) heartbeatNow(store, peer)
+}
+
 /** Unlike `heartbeatNow`, also for the child of a split, which is campaigning and has no leader yet. */
 export const sendRegionHeartbeat = (store: StoreState, peer: Peer): void => {
   peer.report.nextMs = store.nowMs + store.config.regionHeartbeatIntervalMs

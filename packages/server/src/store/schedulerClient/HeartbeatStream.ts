@@ -5,7 +5,7 @@
  * States: closed (until the first heartbeat or subscriber) → connecting → open → connecting … → over, when the scope
  * closes. While the transport is full or not connected, only the latest heartbeat of each region waits, so the number
  * of regions limits the queue. Heartbeats that are lost with a stream are not sent again; the store sends a new one at
- * its next interval.
+ * its next interval, or at once in a group (`onReopened`).
  */
 
 import type { GrpcError, RequestStream } from "@reefkv/grpc"
@@ -22,6 +22,8 @@ const PAUSE_SHARE = 1 / 30
 export interface HeartbeatStream {
   /** Returns at once. */
   send(heartbeat: pdpb.RegionHeartbeatRequest): void
+  /** Sets the function that is called for each stream after the first one, if the scheduler has several members. */
+  onReopened(listener: () => void): void
   readonly steps: Stream.Stream<pdpb.RegionHeartbeatResponse>
   /** The numbers of waiting heartbeats, opened streams, rejected heartbeats and subscribers; for tests and metrics. */
   counters(): {
@@ -54,6 +56,7 @@ export const makeHeartbeatStream = Effect.fnUntraced(function* (
   let hasRoom = false
   let opened = 0
   let refused = 0
+  let onReopened = (): void => {}
 
   const flush = (): void => {
     if (stream === undefined) return
@@ -95,6 +98,7 @@ export const makeHeartbeatStream = Effect.fnUntraced(function* (
         header = leader.header
         hasRoom = true
         flush()
+        if (opened > 1 && connection.hasSeveral()) onReopened()
         return call
       }),
       () => Effect.raceFirst(Deferred.await(ended), leader.replaced),
@@ -124,6 +128,9 @@ export const makeHeartbeatStream = Effect.fnUntraced(function* (
       wanted.openUnsafe()
       unsent.set(regionId, heartbeat)
       flush()
+    },
+    onReopened: (listener) => {
+      onReopened = listener
     },
     steps: Stream.unwrap(
       Effect.gen(function* () {

@@ -84,6 +84,7 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
         Effect.tapError(noteRefusal)
       ),
     regionHeartbeat: heartbeats.send,
+    onNewLeader: heartbeats.onReopened,
     // The stream belongs to this process, and the scheduler takes the store id from the heartbeats, so the argument is
     // not needed.
     operatorSteps: () => heartbeats.steps,
