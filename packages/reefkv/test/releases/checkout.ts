@@ -1,0 +1,27 @@
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs"
+import { homedir } from "node:os"
+import { join } from "node:path"
+
+const root = join(import.meta.dir, "../../../..")
+const cache = join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "reefkv-releases")
+
+/** False in a copy of the sources without their history. */
+export const hasCommit = (commit: string): boolean =>
+  Bun.which("git") !== null && Bun.spawnSync(["git", "cat-file", "-e", `${commit}^{commit}`], { cwd: root }).success
+
+/** The folder with the installed sources of a release. It is kept between runs and clones. */
+export const checkoutOf = async (commit: string): Promise<string> => {
+  const folder = join(cache, commit)
+  if (existsSync(folder)) return folder
+  mkdirSync(cache, { recursive: true })
+  const partial = mkdtempSync(`${folder}-`)
+  try {
+    await new Bun.Archive(await Bun.$`git archive ${commit}`.cwd(root).bytes()).extract(partial)
+    await Bun.$`${process.execPath} install --frozen-lockfile --production --ignore-scripts`.cwd(partial).quiet()
+    // Another run may have been faster.
+    if (!existsSync(folder)) renameSync(partial, folder)
+  } finally {
+    rmSync(partial, { recursive: true, force: true })
+  }
+  return folder
+}

@@ -1,0 +1,161 @@
+/**
+ * A running cluster of a release, with one scheduler, is replaced process by process and grows to three schedulers, by the steps
+ * of docs/guide/schedulers.md. Clients of both versions write meanwhile, and know only the first scheduler's address.
+ */
+import { describe, expect, test } from "bun:test"
+import { mkdirSync, renameSync } from "node:fs"
+import { join } from "node:path"
+import { connect } from "@reefkv/client"
+import { awaitCondition, fetchJson, flagArgs, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
+import { checkoutOf, hasCommit } from "./checkout.ts"
+
+const release = "646aee5a"
+const command = join(import.meta.dir, "../../src/cli/reefkv.ts")
+const machines = [1, 2, 3]
+const waitMs = 120_000
+
+const startRelease = async (run: number) => {
+  const old = await checkoutOf(release)
+  const workplace = makeWorkplace()
+  // The ports are fixed, so each run of the tests has its own addresses.
+  const hostOf = (machine) => `127.${50 + (process.pid % 50)}.${(process.pid >> 6) % 250}.${10 * run + machine}`
+  const schedulerOf = (machine) => `${hostOf(machine)}:2379`
+  const folder = (name) => join(workplace.directory, name)
+  const processes = new Map()
+  const spawn = (name, main, args) => processes.set(name, spawnProcess({ name, main, args })).get(name)
+  const serves = (started) => started.waitForLine(/listening on/, waitMs)
+  const flags = {
+    scheduler: (machine) => ({
+      "server.addr": schedulerOf(machine),
+      "storage.data-dir": folder(`scheduler-${machine}`)
+    }),
+    store: (machine) => ({
+      "server.addr": `${hostOf(machine)}:20160`,
+      "server.status-addr": `${hostOf(machine)}:20180`,
+      "pd.endpoints": schedulerOf(1),
+      "storage.data-dir": folder(`store-${machine}`),
+      "storage.api-version": "v2"
+    })
+  }
+  const startOld = (app, machine) =>
+    serves(spawn(`${app} ${machine}`, join(old, "apps", app, "src/main.ts"), flagArgs(flags[app](machine))))
+  const api = (path, machine = 1) => fetchJson(schedulerOf(machine), `/pd/api/v1/${path}`)
+
+  const failures = []
+  const callers = []
+  let isOver = false
+  const counts = [0, 0]
+  const write = async (kv, caller) => {
+    for (; !isOver; await Bun.sleep(20)) {
+      const key = `${caller}/${counts[caller]}`
+      try {
+        await kv.transaction((tx) => tx.put(key, key))
+        await kv.put(key, key)
+        counts[caller]++
+      } catch (error) {
+        failures.push(String(error))
+      }
+    }
+    await kv.close()
+  }
+  const writesGoOn = () => {
+    const before = [...counts]
+    const hasGoneOn = () => counts.every((count, i) => count > before[i] + 1) || failures.length > 0 || undefined
+    return awaitCondition("both clients write", hasGoneOn, waitMs)
+  }
+  const isWhole = async () => {
+    const [{ regions }, { stores }] = await Promise.all([api("regions"), api("stores")])
+    const hasVoters = ({ leader, peers, pending_peers = [] }) =>
+      leader?.id > 0 &&
+      pending_peers.length === 0 &&
+      peers.filter(({ role_name }) => role_name === "Voter").length === 3
+    const areUp = stores.filter(({ store }) => store.state_name === "Up").length === 3
+    return (areUp && regions.length > 0 && regions.every(hasVoters)) || undefined
+  }
+  const untilWell = async () => {
+    await awaitCondition("all regions are on three stores", isWhole, waitMs)
+    await writesGoOn()
+    expect(failures).toEqual([])
+  }
+
+  return {
+    ...{ folder, hostOf, schedulerOf, serves, untilWell },
+    begin: async () => {
+      await Promise.all([startOld("scheduler", 1), ...machines.map((machine) => startOld("store", machine))])
+      const clients = [connect, (await import(join(old, "packages/client/src/index.ts"))).connect]
+      for (const [caller, open] of clients.entries()) {
+        // A process of the sources can take long to start on a busy machine.
+        callers.push(write(await open(schedulerOf(1), { apiVersion: "V2", timeoutMs: waitMs }), caller))
+      }
+      await untilWell()
+    },
+    stop: async (name) => expect((await processes.get(name).stop()).code).toBe(0),
+    start: (app, machine, extra) =>
+      spawn(`${app} ${machine}`, command, [app, ...flagArgs({ ...flags[app]?.(machine), ...extra })]),
+    /** Kills the processes of the first machine. Both clients go on, and nothing is lost. */
+    end: async () => {
+      const areVoters = async () => {
+        const { members } = await api("members")
+        return members.filter(({ is_learner }) => !is_learner).length === 3 || undefined
+      }
+      await awaitCondition("three schedulers vote", areVoters, waitMs)
+      await untilWell()
+      isOver = true
+      await Promise.all(callers)
+      expect(failures).toEqual([])
+      for (const [name, one] of processes) if (name.endsWith(" 1")) await one.kill()
+      await using kv = await connect(machines.map(schedulerOf), { apiVersion: "V2", timeoutMs: waitMs })
+      const keys = counts.flatMap((count, caller) => Array.from({ length: count }, (_, i) => `${caller}/${i}`))
+      const texts = (values) => values.map((value) => value && Buffer.from(value).toString())
+      expect(texts(await kv.getMany(keys))).toEqual(keys)
+      expect(texts(await kv.transaction((tx) => tx.getMany(keys)))).toEqual(keys)
+    },
+    [Symbol.asyncDispose]: async () => {
+      isOver = true
+      await Promise.all([...processes.values()].map((one) => one.kill()))
+      await workplace[Symbol.asyncDispose]()
+    }
+  }
+}
+
+describe.skipIf(process.platform !== "linux" || !hasCommit(release))(
+  `no request to a cluster of ${release} fails`,
+  () => {
+    test.concurrent("while it gets three schedulers", async () => {
+      await using cluster = await startRelease(0)
+      const { schedulerOf, serves, start, stop, untilWell } = cluster
+      await cluster.begin()
+      const all = machines.map(schedulerOf).join()
+      const group = { "server.initial-cluster": all }
+      for (const machine of [2, 3]) start("scheduler", machine, group)
+      for (const machine of [2, 3]) {
+        await awaitCondition("it waits", () => fetch(`http://${schedulerOf(machine)}/ready`, { proxy: false }), waitMs)
+      }
+      await stop("scheduler 1")
+      await serves(start("scheduler", 1, group))
+      for (const machine of machines) {
+        await untilWell()
+        await stop(`store ${machine}`)
+        await serves(start("store", machine, { "pd.endpoints": all }))
+      }
+      await cluster.end()
+    }, 300_000)
+
+    test.concurrent("while it becomes three nodes", async () => {
+      await using cluster = await startRelease(1)
+      const { folder, hostOf, serves, start, stop, untilWell } = cluster
+      await cluster.begin()
+      for (const machine of [3, 2, 1]) {
+        await untilWell()
+        const data = folder(`node-${machine}`)
+        mkdirSync(data)
+        for (const app of machine === 1 ? ["store", "scheduler"] : ["store"]) {
+          await stop(`${app} ${machine}`)
+          renameSync(folder(`${app}-${machine}`), join(data, app))
+        }
+        await serves(start("node", machine, { data, host: hostOf(machine), peers: machines.map(hostOf).join() }))
+      }
+      await cluster.end()
+    }, 300_000)
+  }
+)
