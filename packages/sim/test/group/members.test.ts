@@ -1,6 +1,6 @@
 /** How a group of schedulers is founded, grows, shrinks and comes back, and which starts it refuses. */
 import { expect, test } from "bun:test"
-import { Engine } from "@reefkv/engine"
+import { Engine, EngineError } from "@reefkv/engine"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { makeScheduler } from "@reefkv/scheduler"
 import { Effect, Exit } from "effect"
@@ -201,6 +201,31 @@ test("a transfer and a graceful stop need no election, and no wait for the windo
   }
   expect(() => group.ask(group.at(followers(group)[0]), inTerm(timestamp))).toThrow("not leader")
   timed(() => group.stop(group.awaitLeader().name))
+})
+
+test("a leader that cannot save its window of timestamps ends, and another member goes on above it", () => {
+  const group = founded()
+  const before = group.askLeader(timestamp)
+  const { disk, name } = group.awaitLeader()
+  disk.setFault(new EngineError({ reason: "io", message: "the disk is broken" }))
+  group.wait(1_100)
+  group.send(group.at(name), inTerm(timestamp), () => {})
+  expect(errorOf(group, name)).toContain("the disk is broken")
+  expect(group.askLeader(timestamp)).toBeGreaterThan(before)
+})
+
+test("a member serves a request that arrives right after its election, before it has loaded the records", () => {
+  const group = founded()
+  const next = group.at(followers(group)[0])
+  const { view } = next.member!
+  group.send(
+    group.awaitLeader(),
+    (member) => member.transferLeader(view.self.id),
+    () => {}
+  )
+  group.until("it is elected", () => view.leader()?.id === view.self.id)
+  expect(next.member!.now()).toBeUndefined()
+  expect(group.ask(next, inTerm(timestamp))).toBeGreaterThan(0n)
 })
 
 test("after the loss of a majority the last member goes on above the ids and timestamps that it missed", () => {
