@@ -1,7 +1,7 @@
 /** Which command runs which test file. A file that no pattern names is in the tier `quick`. */
 import { join } from "node:path"
 
-/** `quick`: virtual time, or one process. `system`: real processes and browsers. `hunt`: new seeds. */
+/** `quick`: virtual time, or one process. `system`: real processes and browsers. `hunt`: new seeds, and what takes too long. */
 export type Tier = "quick" | "system" | "hunt"
 
 /**
@@ -29,7 +29,7 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/reefkv/test/{executable,guides,readme,secureGuide,start}.test.ts",
     "scripts/release.test.ts"
   ],
-  hunt: ["packages/sim/test/random.test.ts"]
+  hunt: ["packages/reefkv/test/releases/toGroup.test.ts", "packages/sim/test/random.test.ts"]
 }
 
 export const root = join(import.meta.dir, "..")

@@ -2,23 +2,23 @@
  * A running cluster of a release, with one scheduler, is replaced process by process and grows to three schedulers, by the steps
  * of docs/guide/schedulers.md. Clients of both versions write meanwhile, and know only the first scheduler's address.
  */
-import { describe, expect, test } from "bun:test"
-import { mkdirSync, renameSync } from "node:fs"
+import { expect } from "bun:test"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
 import { awaitCondition, fetchJson, flagArgs, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
 import { checkoutOf, hasCommit } from "./checkout.ts"
 
-const release = "646aee5a"
+export const release = "646aee5a"
 const command = join(import.meta.dir, "../../src/cli/reefkv.ts")
-const machines = [1, 2, 3]
-const waitMs = 120_000
+export const machines = [1, 2, 3]
+export const waitMs = 120_000
+export const cannotRun = process.platform !== "linux" || !hasCommit(release)
 
-const startRelease = async (run: number) => {
+export const startRelease = async () => {
   const old = await checkoutOf(release)
   const workplace = makeWorkplace()
   // The ports are fixed, so each run of the tests has its own addresses.
-  const hostOf = (machine) => `127.${50 + (process.pid % 50)}.${(process.pid >> 6) % 250}.${10 * run + machine}`
+  const hostOf = (machine) => `127.${50 + (process.pid % 50)}.${(process.pid >> 6) % 250}.${machine}`
   const schedulerOf = (machine) => `${hostOf(machine)}:2379`
   const folder = (name) => join(workplace.directory, name)
   const processes = new Map()
@@ -117,45 +117,3 @@ const startRelease = async (run: number) => {
     }
   }
 }
-
-describe.skipIf(process.platform !== "linux" || !hasCommit(release))(
-  `no request to a cluster of ${release} fails`,
-  () => {
-    test.concurrent("while it gets three schedulers", async () => {
-      await using cluster = await startRelease(0)
-      const { schedulerOf, serves, start, stop, untilWell } = cluster
-      await cluster.begin()
-      const all = machines.map(schedulerOf).join()
-      const group = { "server.initial-cluster": all }
-      for (const machine of [2, 3]) start("scheduler", machine, group)
-      for (const machine of [2, 3]) {
-        await awaitCondition("it waits", () => fetch(`http://${schedulerOf(machine)}/ready`, { proxy: false }), waitMs)
-      }
-      await stop("scheduler 1")
-      await serves(start("scheduler", 1, group))
-      for (const machine of machines) {
-        await untilWell()
-        await stop(`store ${machine}`)
-        await serves(start("store", machine, { "pd.endpoints": all }))
-      }
-      await cluster.end()
-    }, 300_000)
-
-    test.concurrent("while it becomes three nodes", async () => {
-      await using cluster = await startRelease(1)
-      const { folder, hostOf, serves, start, stop, untilWell } = cluster
-      await cluster.begin()
-      for (const machine of [3, 2, 1]) {
-        await untilWell()
-        const data = folder(`node-${machine}`)
-        mkdirSync(data)
-        for (const app of machine === 1 ? ["store", "scheduler"] : ["store"]) {
-          await stop(`${app} ${machine}`)
-          renameSync(folder(`${app}-${machine}`), join(data, app))
-        }
-        await serves(start("node", machine, { data, host: hostOf(machine), peers: machines.map(hostOf).join() }))
-      }
-      await cluster.end()
-    }, 300_000)
-  }
-)
