@@ -28,7 +28,7 @@ const remove = Command.make(
     yield* (yield* pdApi).removeMember(name)
     yield* print({ name, removed: true }, () => `${name} is removed`)
   })
-).pipe(Command.withDescription("Remove a scheduler from its group; its process then ends"))
+).pipe(Command.withDescription("Remove a scheduler from its group; its process then ends, unless it is a node"))
 
 const transferLeader = Command.make(
   "transfer-leader",
