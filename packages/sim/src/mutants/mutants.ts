@@ -1,6 +1,7 @@
 /** All planted bugs. */
 import { inClient } from "./inClient.ts"
 import { inGroup } from "./inGroup.ts"
+import { inPlacement } from "./inPlacement.ts"
 import { inRaft } from "./inRaft.ts"
 import { inRepair } from "./inRepair.ts"
 import { inServices } from "./inServices.ts"
@@ -14,6 +15,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   inStores,
   inServices,
   inRepair,
+  inPlacement,
   inClient,
   inGroup,
   inTransactions,

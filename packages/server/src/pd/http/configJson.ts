@@ -59,7 +59,7 @@ const inPdForm = (key: Key, value: SchedulerConfig[Key]) => {
 }
 
 const fromPdForm = (key: Key, value: unknown): unknown => {
-  if (key.endsWith("Bytes") && typeof value === "number") return Math.ceil(value * MIB)
+  if (key.endsWith("Bytes") && typeof value === "number" && value > 0) return Math.ceil(value * MIB)
   if (typeof value !== "string") return value
   if (key.endsWith("Ms")) return parseDuration(value)
   return key === "locationLabels" ? value.split(",").flatMap((item) => item.trim() || []) : value

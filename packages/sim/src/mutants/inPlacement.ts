@@ -1,0 +1,25 @@
+/** Bugs in where the scheduler puts replicas and load, and in what it merges. */
+import type { MutantsByName } from "./Mutant.ts"
+
+export const inPlacement: MutantsByName = {
+  "balance-ignores-zones": {
+    what: "balance moves a replica into a zone that has one, and the checker moves it back",
+    workload: "scenario/zone-dies",
+    in: "moveTargets",
+    from: "staysApart(view, rolesWithout(region), storeId, meta.id)",
+    to: "meta.id > 0"
+  },
+  "merge-chases-split": {
+    what: "two regions are merged although they are too large for one, and are split again",
+    workload: "scenario/emptied-regions-merge",
+    in: "whyNotTogether",
+    from: "source.approximateBytes + target.approximateBytes > limits.regionSplitBytes ||"
+  },
+  "hot-regions-merge": {
+    what: "the parts of a hot region are merged back while they are hot",
+    workload: "scenario/hot-range-spreads",
+    in: "whyNotTogether",
+    from: "loadOf(source) + loadOf(target) >= view.config.hotRegionKeyRate / 2",
+    to: "loadOf(source) < 0"
+  }
+}
