@@ -43,7 +43,7 @@ export const checkMerge = (view: ClusterView, source: RegionInfo): Decision => {
     )
   let decision = nothing(`region ${source.meta.id} has no neighbour`)
   for (const target of targets) {
-    const unfit = whyNotSettled(view, target) ?? whyNotTogether(view, source, target)
+    const unfit = whyNotTogether(view, source, target) ?? whyNotSettled(view, target)
     if (unfit !== undefined) decision = nothing(unfit)
     else decision = planMerge(view, source, target, { desc: "merge-region", kind: "merge", priority: Priority.low })
     if (decision._tag === "Plan") break
