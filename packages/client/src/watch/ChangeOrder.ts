@@ -10,7 +10,7 @@
  * Memory is bounded. When there is too much, the newest changes are dropped, and from then on all above the `ceiling`. The spans
  * end there. When the reader has taken enough, they begin again at the ceiling, and the stores read the rest from their data.
  */
-import { compareBytes } from "@reefkv/wire"
+import { compareBytes, compareEnds } from "@reefkv/wire"
 import type { Range } from "../routing/keys.ts"
 
 export interface ChangeRow {
@@ -103,6 +103,31 @@ export class ChangeOrder {
     const right = new Span({ start: key, end: span.range.end }, span.resolvedTs)
     this.spans.splice(this.spans.indexOf(span), 1, left, right)
     return [left, right]
+  }
+
+  /**
+   * Makes one span of a span that begins again and of its neighbours inside `region`, as after a merge. Returns it, and the spans
+   * that it replaces. It begins at the lowest of their timestamps: rows that then arrive twice are dropped.
+   */
+  join(span: Span, region: Range): { readonly joined: Span; readonly replaced: ReadonlyArray<Span> } {
+    const isInside = (other: Span | undefined): boolean =>
+      other !== undefined &&
+      compareBytes(other.range.start, region.start) >= 0 &&
+      compareEnds(other.range.end, region.end) <= 0
+    let first = this.spans.indexOf(span)
+    let last = first
+    while (isInside(this.spans[first - 1])) first--
+    while (isInside(this.spans[last + 1])) last++
+    if (first === last) return { joined: span, replaced: [] }
+    const replaced = this.spans.slice(first, last + 1)
+    const range = { start: (replaced[0] as Span).range.start, end: (replaced.at(-1) as Span).range.end }
+    const joined = new Span(range, span.resolvedTs)
+    for (const one of replaced) {
+      this.restart(one)
+      if (one.resolvedTs < joined.resolvedTs) joined.resolvedTs = one.resolvedTs
+    }
+    this.spans.splice(first, replaced.length, joined)
+    return { joined, replaced }
   }
 
   /** The span needs no more rows, because the reader has enough to do. */

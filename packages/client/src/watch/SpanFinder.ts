@@ -21,6 +21,7 @@ export class SpanFinder {
   /** The newest attempt of each span. Earlier ones are void. */
   private readonly attempts = new WeakMap<Span, object>()
   private readonly backoffOf = new WeakMap<Span, Backoff>()
+  private readonly forgotten = new WeakSet<Span>()
   private waiting: Array<Span> = []
   private isClosed = false
 
@@ -52,12 +53,17 @@ export class SpanFinder {
     this.backoffOf.delete(span)
   }
 
+  /** Another span has taken its place. */
+  forget(span: Span): void {
+    this.forgotten.add(span)
+  }
+
   close(): void {
     this.isClosed = true
   }
 
   private locate(span: Span): void {
-    if (this.isClosed) return
+    if (this.isClosed || this.forgotten.has(span)) return
     const attempt = {}
     this.attempts.set(span, attempt)
     const { cache, locator } = this.parts.routing
@@ -95,7 +101,7 @@ export class SpanFinder {
   }
 
   private isVoid(span: Span, attempt: object | undefined): boolean {
-    return this.isClosed || this.attempts.get(span) !== attempt
+    return this.isClosed || this.forgotten.has(span) || this.attempts.get(span) !== attempt
   }
 
   private onSchedulerFailure(span: Span, error: KvError): void {

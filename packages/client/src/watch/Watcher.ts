@@ -137,6 +137,13 @@ export class Watcher {
       span = left
       this.start(right)
     }
+    const { joined, replaced } = this.order.join(span, region)
+    span = joined
+    for (const one of replaced) {
+      const registration = this.registered.get(one)
+      if (registration !== undefined) this.release(registration)
+      this.finder.forget(one)
+    }
     const stream = this.streamTo(connection)
     const { peer } = region
     const requestId = ++this.requestId
