@@ -78,6 +78,8 @@ export const runSeed = (workload: Workload, seed: number, hooks: RunHooks = {}):
       undecided: cluster.history.undecided,
       elections: cluster.elections.count,
       splits: cluster.regions.splits,
+      merges: cluster.merges.committed,
+      mergeRollbacks: cluster.merges.rolledBack,
       confChanges: cluster.regions.confChanges,
       faults: nemesis.faults,
       failovers: cluster.group?.failovers ?? 0,

@@ -9,8 +9,6 @@
 import type { StoreEvent } from "@reefkv/core"
 import type { SchedulerEvent } from "@reefkv/scheduler"
 import {
-  compareBytes,
-  compareEnds,
   epochOf,
   equalBytes,
   formatPeer,
@@ -42,7 +40,6 @@ export class Regions implements Checker {
   private readonly gone = new Set<string>()
   private readonly peerPlaces = new Map<number, string>()
   private readonly uses = new Map<number, string>()
-  private readonly ranges = new Map<number, metapb.Region>()
   private readonly splitsSeen = new Map<string, string>()
   /** The regions that each incarnation of a store had last. */
   private readonly stores = new Map<
@@ -64,6 +61,7 @@ export class Regions implements Checker {
 
   onStoreEvent(event: StoreEvent): void {
     if (event.type === "SplitApplied") this.onSplit(event.regionId, event.regions)
+    else if (event.type === "MergeCommitted") this.onRegion(event.region)
     else if (event.type === "ConfChangeApplied") {
       this.confChanges++
       this.onRegion(event.region)
@@ -194,18 +192,12 @@ export class Regions implements Checker {
     for (let i = 1; i < regions.length; i++) {
       if (!equalBytes(regions[i - 1]!.endKey, regions[i]!.startKey)) this.world.fail(`a split leaves a gap: ${text}`)
     }
-    // A split that was applied directly before a crash may have sent no event. `before` can then be several splits old.
-    const before = this.ranges.get(parentId)
-    if (before !== undefined) {
-      const inside =
-        compareBytes(regions[0]!.startKey, before.startKey) >= 0 &&
-        compareEnds(regions[regions.length - 1]!.endKey, before.endKey) <= 0
-      const direct = epochOf(before).version === epochOf(parent).version - (regions.length - 1)
-      const whole =
-        equalBytes(regions[0]!.startKey, before.startKey) &&
-        equalBytes(regions[regions.length - 1]!.endKey, before.endKey)
-      if (!inside || (direct && !whole)) this.world.fail(`${formatRegion(before)} was split into ${text}`)
+    // Unknown if the change before it was applied directly before a crash, and has sent no event.
+    const before = this.rangeOfVersion.get(
+      `region ${parentId} version ${epochOf(parent).version - (regions.length - 1)}`
+    )
+    if (before !== undefined && before !== formatRange(regions[0]!.startKey, regions.at(-1)!.endKey)) {
+      this.world.fail(`region ${parentId} ${before} was split into ${text}`)
     }
-    for (const region of regions) this.ranges.set(region.id, region)
   }
 }

@@ -8,6 +8,7 @@ import { Elections } from "../checkers/Elections.ts"
 import { History } from "../checkers/History.ts"
 import { Ids } from "../checkers/Ids.ts"
 import { Memberships } from "../checkers/Memberships.ts"
+import { Merges } from "../checkers/Merges.ts"
 import { Operators } from "../checkers/Operators.ts"
 import { Regions } from "../checkers/Regions.ts"
 import { Replicas } from "../checkers/Replicas.ts"
@@ -48,6 +49,7 @@ export class Cluster {
   readonly ids = new Ids()
   readonly elections: Elections
   readonly regions: Regions
+  readonly merges: Merges
   readonly replicas: Replicas
   readonly storeStates: StoreStates
   readonly operators: Operators
@@ -66,6 +68,7 @@ export class Cluster {
     const waits = { ...defaultSchedulerConfig, ...options.scheduler }
     this.elections = new Elections(world)
     this.regions = new Regions(world)
+    this.merges = new Merges(world)
     this.replicas = new Replicas(world)
     this.storeStates = new StoreStates(world)
     const silence = new Silence({
@@ -97,6 +100,7 @@ export class Cluster {
     this.checkers = [
       this.elections,
       this.regions,
+      this.merges,
       this.replicas,
       this.storeStates,
       silence,

@@ -10,6 +10,7 @@ import { raw } from "./raw.ts"
 import { rot } from "./rot.ts"
 import { scenarios } from "./scenarios/index.ts"
 import { membership } from "./scenarios/membership/aimed.ts"
+import { merges } from "./scenarios/merge/aimed.ts"
 import { elections } from "./scenarios/raft/aimed.ts"
 import { reads } from "./scenarios/serving/aimedReads.ts"
 import { swaps } from "./scenarios/serving/aimedSwaps.ts"
@@ -30,6 +31,7 @@ export const workloads: ReadonlyArray<Workload> = [
   reads,
   elections,
   splits,
+  merges,
   snapshots,
   membership,
   swaps,

@@ -37,6 +37,8 @@ export interface RunOptions extends ClusterOptions {
   /** Each with its weight. */
   readonly faults: ReadonlyArray<readonly [FaultName, number]>
   readonly admin: ReadonlyArray<readonly [AdminName, number]>
+  /** Average interval of orders to merge two neighbours. Undefined: there are none. */
+  readonly mergeEveryMs?: number | undefined
   readonly groupTrouble?: GroupTrouble | undefined
 }
 
@@ -126,6 +128,7 @@ export const drawOptions = (seed: number): RunOptions => {
     faultEveryMs: rng.pick([100, 200, 400]),
     admin,
     adminEveryMs: rng.pick([40, 120, 300]),
+    mergeEveryMs: new Rng(`merges ${seed}`).pick([undefined, 60, 200, 600]),
     thinkMs: rng.pick([2, 10, 30]),
     valueBytesMax: rng.pick([20, 120]),
     swaps: coin(),

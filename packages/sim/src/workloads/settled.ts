@@ -43,6 +43,8 @@ export const whyNotSettled = (cluster: Cluster): string | undefined => {
         return `${store.host.name} does not have peer ${peer.id} of ${formatRegion(region)}`
       } else if (here.role === "damaged") {
         return `${store.host.name} has a damaged peer of ${formatRegion(region)}`
+      } else if (here.mergingInto !== undefined) {
+        return `${store.host.name} has a frozen peer of ${formatRegion(region)}`
       } else if (here.appliedIndex !== status.appliedIndex) {
         return `${store.host.name} has applied ${here.appliedIndex} of ${status.appliedIndex} of region ${region.id}`
       }

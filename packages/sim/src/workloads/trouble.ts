@@ -27,7 +27,8 @@ export const beginTrouble = (
   const admin = new Admin(run.cluster, permits)
   often(options.adminEveryMs, () => admin.act(options.admin))
   often(options.faultEveryMs, () => nemesis.act())
-  const { groupTrouble } = options
+  const { groupTrouble, mergeEveryMs } = options
+  if (mergeEveryMs !== undefined) often(mergeEveryMs, () => admin.merge())
   if (groupTrouble !== undefined) often(groupTrouble.everyMs, () => nemesis.actOnGroup(groupTrouble.faults))
   often(timestampEveryMs, () => admin.askTimestamp())
   return {

@@ -43,7 +43,7 @@ export const needsOfReplicaRead: Needs = { leader: false, version: true, confVer
 export const needsOfSplit: Needs = { leader: true, version: true, confVer: true }
 export const needsOfConfChange: Needs = { leader: true, version: false, confVer: true }
 export const needsOfTransfer: Needs = { leader: true, version: true, confVer: true, whileFrozen: true }
-export const needsOfCompact: Needs = { leader: true, version: false, confVer: false }
+export const needsOfCompact: Needs = { leader: true, version: false, confVer: false, whileFrozen: true }
 
 /**
  * A request may name the term T in which its caller read from this leader. The peer must then still lead T, or lead T + 1:

@@ -11,6 +11,10 @@ import { growth } from "./membership/growth.ts"
 import { membership } from "./membership/laggingPeers.ts"
 import { pendingChanges } from "./membership/pendingChanges.ts"
 import { quorums } from "./membership/quorums.ts"
+import { laggingMerges } from "./merge/lagging.ts"
+import { mergeOrders } from "./merge/orders.ts"
+import { mergeRaces } from "./merge/races.ts"
+import { mergeTransactions } from "./merge/transactions.ts"
 import { crashAtBootstrap, crashes } from "./processes/crashes.ts"
 import { deadStores } from "./processes/deadStores.ts"
 import { stops } from "./processes/stops.ts"
@@ -44,6 +48,10 @@ import { transactions } from "./transactions/locks.ts"
 const files = [
   splits,
   earlyChildren,
+  mergeOrders,
+  mergeRaces,
+  laggingMerges,
+  mergeTransactions,
   stalePeers,
   membership,
   confChanges,

@@ -12,7 +12,7 @@ import { bytesOf, peerOn, type Steps } from "../steps.ts"
 const recoveryMs = 20_000
 
 /** The stores fail, and the operator gives them up. */
-const giveUp = (s: Steps, stores: ReadonlyArray<SimStore>): void => {
+export const giveUp = (s: Steps, stores: ReadonlyArray<SimStore>): void => {
   for (const store of stores) {
     store.leaving = true
     store.wanted = false
@@ -47,7 +47,7 @@ const requestFor = (s: Steps, region: metapb.Region): RecoveryRequest => {
 }
 
 /** Keeps one replica of each region that has no quorum, as the plan of `ctl` does. */
-const recover = (s: Steps, left: ReadonlyArray<SimStore>): void => {
+export const recover = (s: Steps, left: ReadonlyArray<SimStore>): void => {
   const ids = new Set<StoreId>(left.map(({ storeId }) => storeId))
   const isServed = ({ peers }: metapb.Region): boolean =>
     peers.filter(({ storeId }) => ids.has(storeId)).length * 2 > peers.length
