@@ -1,6 +1,7 @@
 /** All planted bugs. */
 import { inClient } from "./inClient.ts"
 import { inGroup } from "./inGroup.ts"
+import { inMerges } from "./inMerges.ts"
 import { inPlacement } from "./inPlacement.ts"
 import { inRaft } from "./inRaft.ts"
 import { inRepair } from "./inRepair.ts"
@@ -13,6 +14,7 @@ import type { Mutant } from "./Mutant.ts"
 export const mutants: ReadonlyArray<Mutant> = [
   inRaft,
   inStores,
+  inMerges,
   inServices,
   inRepair,
   inPlacement,

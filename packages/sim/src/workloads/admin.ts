@@ -1,7 +1,7 @@
 /** Random admin requests during the load: operators of the scheduler, and requests to leaders as a control tool sends them. */
 import type { AdminRequest } from "@reefkv/core"
 import type { OperatorRequest } from "@reefkv/scheduler"
-import { composeTimestamp, epochOf, type metapb, whyNotMergeable } from "@reefkv/wire"
+import { composeTimestamp, epochOf, type metapb, whyNotMergeable, whyRangesCannotMerge } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Cluster } from "../cluster/Cluster.ts"
 import type { Rng } from "../world/Rng.ts"
@@ -33,16 +33,20 @@ export class Admin {
     this.do(rng.weighted(weights), rng.pick(regions))
   }
 
-  /** Orders the merge of two random neighbours at the source's leader, which refuses it unless their replicas are aligned. */
+  /** Merges two random neighbours: by an order to the source's leader, or by an operator, which aligns their replicas first. */
   merge(): void {
     const regions = this.cluster.knownRegions()
     const pairs = regions.flatMap((source) =>
-      regions.flatMap((target) => (whyNotMergeable(source, target, "V1") === undefined ? [{ source, target }] : []))
+      regions.flatMap((target) =>
+        whyRangesCannotMerge(source, target, "V1") === undefined ? [{ source, target }] : []
+      )
     )
     if (pairs.length === 0) return
     const { source, target } = this.rng.pick(pairs)
     this.cluster.world.log(`admin merge region ${source.id} into ${target.id}`)
-    this.atLeader(source.id, { type: "merge", target })
+    if (whyNotMergeable(source, target, "V1") === undefined && this.rng.chance(0.7)) {
+      this.atLeader(source.id, { type: "merge", target })
+    } else this.change({ kind: "merge-region", regionId: source.id, targetRegionId: target.id })
   }
 
   /** Requests timestamps and checks their order. */

@@ -190,6 +190,9 @@ export const drawOptions = (seed: number): RunOptions => {
       tsoSaveIntervalMs: drawMembers(seed) === 0 ? 50 : new Rng(`window ${seed}`).pick([50, 300, 1_000]),
       idReserveStep: rng.pick([10, 1_000]),
       useJointConsensus: rng.chance(0.8),
+      ...(new Rng(`merge checker ${seed}`).chance(0.3)
+        ? { splitMergeIntervalMs: 1_000, hotRegionKeyRate: 100_000 }
+        : {}),
       schedulers: coin() ? ["balance-leader", "balance-region"] : []
     },
     disk: { syncMaxMs: rng.pick([0, 1, 4]), writeMaxMs: rng.pick([0, 1, 5]) },

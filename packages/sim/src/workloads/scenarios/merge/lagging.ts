@@ -158,6 +158,8 @@ export const laggingMerges: Scenarios = {
       if (s.rng.chance(0.5)) s.restart(store)
       decisions.release()
       s.until("the target halts", () => s.status(store, m.targetId)?.role === "damaged")
+      const { damage } = s.status(store, m.targetId)!
+      s.assert(damage!.includes(`region ${m.sourceId}`), `it has gone on until it found the damage itself: ${damage}`)
       s.haltScheduling(false)
       s.until("another peer has taken its place", () => isWholeWithout(s, m.into, peerId), 20_000)
       m.untilGone()
