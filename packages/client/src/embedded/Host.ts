@@ -1,6 +1,6 @@
 /**
  * A whole store in this process: scheduler, raft log, engine and storage commands. It has one replica, but runs the code of a real
- * cluster, so regions split here too.
+ * cluster, so regions split and merge here too.
  *
  *    start: checks ─▶ engines ─▶ scheduler ─▶ router and store (bootstraps a cluster, or opens the existing one) ─▶ commands
  *    close: commands ─▶ store ─▶ scheduler ─▶ engines
@@ -34,6 +34,7 @@ import { makeInProcessStores } from "./InProcessStores.ts"
 import { machineTime } from "./machineTime.ts"
 import { makeMovedClock } from "./movedClock.ts"
 import { noticeDeletion } from "./noticeDeletion.ts"
+import { SmallRegions } from "./SmallRegions.ts"
 import type { StorePart } from "./StorePart.ts"
 
 export interface HostOptions {
@@ -138,6 +139,7 @@ const start = Effect.fnUntraced(function* (
   // A failure is repeated at the next interval, and fails the calls that need a timestamp.
   const checkClock = Effect.ignore(scheduler.time.checkClock)
   yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.sleep(checkClockEveryMs), checkClock)))
+  yield* Effect.forkScoped(new SmallRegions(router, apiVersion, defaultStoreConfig).mergeAtIntervals)
   const pd = makeInProcessPd(storeId, router, scheduler, damage)
   const part: HostedPart = {
     apiVersion,
