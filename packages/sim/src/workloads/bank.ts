@@ -54,13 +54,18 @@ export const bank: Workload = {
     run.start()
     const clerk = new Clerk(run, "opening")
     run.wait("the accounts are open", (done: (opened: boolean) => void) => clerk.open(done))
-    trouble(run, { acting: (i) => new Clerk(run, `b${i}`) })
+    const clerks = Array.from({ length: run.options.clients }, (_, i) => new Clerk(run, `b${i + 1}`))
+    trouble(run, { acting: (i) => clerks[i - 1]! })
     run.nemesis.calm()
+    // The end of the run writes raw keys, and transactions fail in a region that is split at one.
+    const busy = () => (clerks.some(({ isBusy }) => isBusy) ? "an operation has not ended" : undefined)
+    run.until("all clerks are idle", busy, lastAuditMaxMs)
     run.wait("the last audit", (done: (audited: boolean) => void) => clerk.auditUntilDone(done), lastAuditMaxMs)
   }
 }
 
 class Clerk implements Acting {
+  isBusy = false
   private readonly run: Run
   private readonly name: string
   private readonly rng: Rng
@@ -76,7 +81,12 @@ class Clerk implements Acting {
     this.accounts = Array.from({ length: run.options.keys }, (_, i) => `account/${String(i).padStart(3, "0")}`)
   }
 
-  act(done: () => void): void {
+  act(next: () => void): void {
+    this.isBusy = true
+    const done = (): void => {
+      this.isBusy = false
+      next()
+    }
     if (this.rng.chance(collections)) {
       this.perform("garbage collection", (client) => client.collectGarbage({ historyMs }), done, done)
     } else if (this.rng.chance(audits)) this.audit(() => done())
