@@ -4,6 +4,7 @@ import { join } from "node:path"
 import { runSeed } from "../src/index.ts"
 import { workloads } from "../src/workloads/index.ts"
 import { mix } from "../src/workloads/mix.ts"
+import { Trace } from "../src/world/Trace.ts"
 
 const main = join(import.meta.dir, "../src/main.ts")
 const inAnotherProcess = (seed: number): string => {
@@ -11,25 +12,20 @@ const inAnotherProcess = (seed: number): string => {
   return stdout.toString().trim().split("\n").at(-1) ?? ""
 }
 
-test("a seed gives the same trace again after another run in the same process", () => {
-  const first = runSeed(mix, 11)
-  runSeed(mix, 12)
-  expect(runSeed(mix, 11)).toEqual(first)
+test("a seed gives the same run after another one, which differs, and in another process", () => {
+  const first = runSeed(mix, 1)
   expect(first.failure).toBeUndefined()
+  expect(runSeed(mix, 2).hash).not.toBe(first.hash)
+  expect(runSeed(mix, 1)).toEqual(first)
+  // The last line is the hash of all runs.
+  const all = new Trace(0)
+  all.add(0, first.hash)
+  expect(inAnotherProcess(1)).toBe(`hash ${all.hash()}`)
 })
 
-test("two seeds give different runs", () => {
-  expect(runSeed(mix, 11).hash).not.toBe(runSeed(mix, 12).hash)
-})
-
-test("two processes print the same hash for a seed, in the last line", () => {
-  const here = inAnotherProcess(11)
-  expect(here).toMatch(/^hash [0-9a-f]{16}$/)
-  expect(inAnotherProcess(11)).toBe(here)
-})
-
-/** All workloads in `bun run hunt`, which sets a seed; otherwise only some. */
-const isTwice = (at: number): boolean => process.env["REEFKV_SEED"] !== undefined || at < 5 || at % 12 === 0
+/** All workloads in `bun run hunt`, which sets a seed; otherwise only some, and `mix` above. */
+const isTwice = (at: number): boolean =>
+  process.env["REEFKV_SEED"] !== undefined || (at > 0 && (at < 5 || at % 12 === 0))
 
 for (const workload of workloads.filter((_, at) => isTwice(at))) {
   test(`${workload.name}: the same seed gives the same run`, () => {

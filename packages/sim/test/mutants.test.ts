@@ -70,6 +70,7 @@ const quick: ReadonlyArray<readonly [name: string, says: string | RegExp]> = [
   ["conf-ver-not-raised", "means two things"],
   ["answered-twice", "answered a write twice"],
   ["two-changes-in-force", "the applied entry"],
+  ["timestamp-without-lease", "is not above"],
   ["ids-not-saved", /(is|was) (given|allocated) twice|means two things/]
 ]
 

@@ -11,6 +11,7 @@ const fixed: Readonly<Record<string, ReadonlyArray<number>>> = {
   ttl: [1, 2, 3, 4],
   watch: [3, 72],
   swaps: [1, 2],
+  group: [1, 4, 6],
   snapshots: [1797504794001]
 }
 

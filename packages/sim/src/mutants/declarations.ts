@@ -16,6 +16,7 @@ export interface Declaration {
 
 const packages = join(import.meta.dir, "../../..")
 const sources = new Map<string, string>()
+let listed: ReadonlyArray<string> | undefined
 const parsed = new Map<string, ReadonlyArray<Declaration>>()
 
 export const sourceOf = (file: string): string => {
@@ -25,10 +26,12 @@ export const sourceOf = (file: string): string => {
 }
 
 /** All files that mutants may change: not the simulator's own, and no generated ones. */
-const files = (): ReadonlyArray<string> =>
-  [...new Bun.Glob("*/src/**/*.ts").scanSync(packages)]
+const files = (): ReadonlyArray<string> => {
+  listed ??= [...new Bun.Glob("*/src/**/*.ts").scanSync(packages)]
     .filter((file) => !file.startsWith("sim/") && !file.includes("/generated/"))
     .sort()
+  return listed
+}
 
 export const allDeclarations = (): ReadonlyArray<Declaration> => files().flatMap(declarationsIn)
 

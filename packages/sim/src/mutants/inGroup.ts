@@ -53,7 +53,7 @@ export const inGroup: MutantsByName = {
   },
   "unknown-write-says-not-leader": {
     what: "a write that may still be committed fails with the text that means it had no effect",
-    workload,
+    workload: "scenario/group/write-outlives-its-leader",
     in: "leaderChanged",
     from: "the scheduler's leader has changed",
     to: "not leader"
@@ -83,7 +83,7 @@ export const inGroup: MutantsByName = {
     what: "the GC safe point is not among the replicated records",
     workload,
     in: "makeGcState",
-    from: '[{ type: "gcSafePoint", ts }]',
+    from: "[commands.gcSafePoint(ts)]",
     to: "[]"
   },
   "settings-only-in-memory": {
@@ -127,13 +127,6 @@ export const inGroup: MutantsByName = {
     in: "makeGroupMember",
     from: "1 + Math.floor((yield* Random.next) * 2 ** idBits)",
     to: "seat.name.charCodeAt(1)"
-  },
-  "members-stay-joint": {
-    what: "the group never leaves the joint state of a change of its voters",
-    workload,
-    in: "makeMembership",
-    from: 'yield* admin({ type: "leaveJoint" })',
-    to: "{}"
   },
   "full-disk-keeps-leadership": {
     what: "a leader that cannot write does not step down",

@@ -5,6 +5,7 @@ import { Effect } from "effect"
 import { LeaseLife } from "../../../checkers/LeaseLife.ts"
 import type { SimMember } from "../../../cluster/SimMember.ts"
 import { memberChannel } from "../../../network/memberChannel.ts"
+import { isRefusal } from "../../group/Caller.ts"
 import { bytesOf } from "../../group/Client.ts"
 import { followingTimestamps } from "../../group/counters.ts"
 import type { Scenario, Scenarios } from "../calm.ts"
@@ -172,6 +173,21 @@ export const failover: Scenarios = {
       const found = call(s, untilReplaced(s, old), KV.methods.Range, { key })
       s.assert(found?.kvs.length === 1, "the successor does not have the key")
       life.ask("a read of its key")(true)
+    }
+  },
+
+  "group/write-outlives-its-leader": {
+    what: "a write that a deposed leader has proposed does not fail as one that had no effect",
+    options,
+    plot: (s) => {
+      const old = groupOf(s).leader
+      const key = bytesOf("key")
+      for (const host of groupOf(s).hosts) s.cluster.network.cut(host, old.host)
+      const error = s.run.wait<GrpcError | undefined>("the put", (done) =>
+        send(s, old, KV.methods.Put, { key }, (_, failure) => done(failure))
+      )
+      s.assert(call(s, untilReplaced(s, old), KV.methods.Range, { key })?.kvs.length === 1, "the put was not committed")
+      s.assert(error !== undefined && !isRefusal(error), `the put has ended with: ${error?.message}`)
     }
   },
 
