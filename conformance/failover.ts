@@ -1,7 +1,8 @@
 /**
  * Three nodes, of which one leads the schedulers and all regions, and is killed while the clients write. Each program has the
  * address of that node only. It prints `ready` after some transactions, and repeats those that fail, as an application would. When
- * its standard input ends, the node is dead: it writes some more, prints its longest pause, and reads all that was confirmed.
+ * its standard input ends, with the address of another node, the node is dead: it writes some more, prints its longest pause, and
+ * reads all that was confirmed.
  */
 import { join } from "node:path"
 import { awaitCondition, fetchJson, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
@@ -54,7 +55,13 @@ const startProgram = ({ command, name }: FailoverProgram, address: string) => {
     if (counts.failed > 0) console.log(`FAIL exit code ${exitCode}:\n${errors.slice(-errorCharactersMax)}`)
     return counts
   }
-  return { ready: ready.promise, onKilled: () => child.stdin.end(), finish }
+  const onKilled = async (survivor: string): Promise<void> => {
+    // A program that has ended early has no reader; `finish` reports it.
+    if (child.exitCode !== null) return
+    await child.stdin.write(survivor)
+    await child.stdin.end()
+  }
+  return { ready: ready.promise, onKilled, finish }
 }
 
 export const runFailover = async (programs: ReadonlyArray<FailoverProgram>): Promise<ReadonlyArray<Counts>> => {
@@ -88,8 +95,9 @@ export const runFailover = async (programs: ReadonlyArray<FailoverProgram>): Pro
   const address = peers[await awaitLeader()]!
   const started = programs.map((program) => startProgram(program, address))
   await Promise.all(started.map(({ ready }) => ready))
-  await nodes[await awaitLeader()]!.kill()
-  await Promise.all(started.map(({ onKilled }) => onKilled()))
+  const victim = await awaitLeader()
+  await nodes[victim]!.kill()
+  await Promise.all(started.map(({ onKilled }) => onKilled(peers[(victim + 1) % peers.length]!)))
   const counts: Array<Counts> = []
   for (const { finish } of started) counts.push(await finish())
   return counts

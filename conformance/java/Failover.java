@@ -1,5 +1,4 @@
 // Writes while the node of the leader is killed; see ../failover.ts.
-import java.io.OutputStream;
 import java.util.concurrent.FutureTask;
 import org.tikv.common.TiConfiguration;
 import org.tikv.common.TiSession;
@@ -12,13 +11,15 @@ public class Failover extends Transactions {
     return System.nanoTime() / 1_000_000;
   }
 
-  public static void main(String[] args) {
-    TiConfiguration config = TiConfiguration.createDefault(args[0]);
-    // The client's own limit of 0.2 s is for idle machines.
-    config.setTimeout(CALL_MS_MAX);
+  static void connect(TiConfiguration config) {
     session = TiSession.create(config);
     client = session.createKVClient();
-    FutureTask<Long> killed = new FutureTask<>(() -> System.in.transferTo(OutputStream.nullOutputStream()));
+  }
+
+  public static void main(String[] args) {
+    // With the default timeout: the client asks a dead scheduler for twice its timeout before it asks the next.
+    connect(TiConfiguration.createDefault(args[0]));
+    FutureTask<String> killed = new FutureTask<>(() -> new String(System.in.readAllBytes()));
     new Thread(killed).start();
 
     group("failover", () -> {
@@ -43,6 +44,7 @@ public class Failover extends Transactions {
       }
       check(nowMs() - lastMs < PAUSE_MS_MAX, "no write for " + PAUSE_MS_MAX + " ms");
       System.out.printf("pause %d ms, failed transactions: %d%n", longestMs, failures);
+      connect(TiConfiguration.createDefault(killed.get().trim()).setTimeout(CALL_MS_MAX));
       checkPairs(client.scan(key(0), end(), now()), 0, written, "the writes");
     });
     finish();
