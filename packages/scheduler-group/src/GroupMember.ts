@@ -87,7 +87,7 @@ export interface GroupMember<A>
   remove(id: number): Effect.Effect<void, SchedulerError>
   /** On the leader. Without an id: to the voter that is furthest ahead. */
   transferLeader(id?: number): Effect.Effect<void, SchedulerError>
-  /** Hands the leadership over, if it has it, and opens no term any more. The member goes on as a follower. */
+  /** Hands the leadership over, and opens no term any more. A leader that has no successor goes on until its scope closes. */
   readonly retire: Effect.Effect<void>
   /** Unsafe: see keepAlone.ts. */
   readonly keepAlone: Effect.Effect<void, SchedulerError>
@@ -279,7 +279,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     router: () => view.router,
     hasRecords: () => (view.router?.region(regionId)?.appliedIndex ?? 0) > 0,
     isStandby: () => identity?.group === undefined && standby.clusterId() !== undefined,
-    retire,
+    retire: Effect.suspend(() => (leadership?.now() !== undefined && successor() === undefined ? Effect.void : retire)),
     invite: (address) => asLeader((members) => members.invite(address)),
     setLeaderPriority: (memberId, priority) => asLeader((members) => members.setLeaderPriority(memberId, priority)),
     waitsFor: () => (view.router === undefined ? (wait?.reason ?? "the scheduler is starting") : undefined),

@@ -97,6 +97,13 @@ test("the voter with the highest priority leads, unless it is stopping", () => {
   expect(group.leader()?.member?.now()?.number).toBe(number)
 })
 
+test("a single node's scheduler serves its store until that has stopped", () => {
+  const group = new Group(11, { node: { seats: 3, replaceAfterMs } })
+  group.start("a", ["a"])
+  group.ask(group.awaitLeader(), (member) => member.retire)
+  expect(group.leader()?.name).toBe("a")
+})
+
 test("a pause of all machines is no silence of a member", () => {
   const group = withStandbys(8, ["d", "e"])
   for (const { host } of group.machines.values()) host.pause()
