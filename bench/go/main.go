@@ -1,0 +1,82 @@
+// Runs one of go-ycsb's workload files with its own client and drivers, for `bench ycsb`: `ycsb FILE name=value...`.
+// go-ycsb's command links every database that it knows; this links only tikv and etcd. The last line is JSON.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/magiconair/properties"
+	"github.com/pingcap/go-ycsb/pkg/client"
+	"github.com/pingcap/go-ycsb/pkg/measurement"
+	_ "github.com/pingcap/go-ycsb/pkg/workload"
+	"github.com/pingcap/go-ycsb/pkg/ycsb"
+	tikverr "github.com/tikv/client-go/v2/error"
+
+	_ "github.com/pingcap/go-ycsb/db/etcd"
+	_ "github.com/pingcap/go-ycsb/db/tikv"
+)
+
+// go-ycsb's own report has neither the kinds of errors nor the whole time.
+type countingWorkload struct {
+	ycsb.Workload
+	done, conflicts, failed atomic.Int64
+}
+
+func (w *countingWorkload) count(ctx context.Context, err error) error {
+	switch {
+	// The driver of etcd compares the limit of a scan with the number of all keys behind its start, and calls that an error.
+	case err == nil, strings.HasPrefix(err.Error(), "unexpected number of result"):
+		w.done.Add(1)
+	case ctx.Err() != nil:
+	case tikverr.IsErrWriteConflict(err):
+		w.conflicts.Add(1)
+	default:
+		if w.failed.Add(1) == 1 {
+			fmt.Fprintln(os.Stderr, err)
+		}
+	}
+	return nil
+}
+
+func (w *countingWorkload) DoTransaction(ctx context.Context, db ycsb.DB) error {
+	return w.count(ctx, w.Workload.DoTransaction(ctx, db))
+}
+
+func (w *countingWorkload) DoInsert(ctx context.Context, db ycsb.DB) error {
+	return w.count(ctx, w.Workload.DoInsert(ctx, db))
+}
+
+func must[A any](value A, err error) A {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	return value
+}
+
+func main() {
+	props := must(properties.LoadFile(os.Args[1], properties.UTF8))
+	for _, setting := range os.Args[2:] {
+		name, value, _ := strings.Cut(setting, "=")
+		props.MustSet(name, value)
+	}
+	measurement.InitMeasure(props)
+	workload := &countingWorkload{Workload: must(ycsb.GetWorkloadCreator("core").Create(props))}
+	db := must(ycsb.GetDBCreator(props.MustGet("db")).Create(props))
+	ctx, cancel := context.WithTimeout(context.Background(), props.GetParsedDuration("duration", 24*time.Hour))
+	defer cancel()
+	started := time.Now()
+	client.NewClient(props, workload, client.DbWrapper{DB: db}).Run(ctx)
+	fmt.Printf("\n%s\n", must(json.Marshal(map[string]any{
+		"seconds":   time.Since(started).Seconds(),
+		"done":      workload.done.Load(),
+		"conflicts": workload.conflicts.Load(),
+		"failed":    workload.failed.Load(),
+	})))
+}
