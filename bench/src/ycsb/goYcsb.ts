@@ -36,7 +36,11 @@ export const buildGoYcsb = async (directory: string): Promise<GoYcsb> => {
     version,
     run: async (workload, settings) => {
       const file = join(home, "workloads", `workload${workload}`)
-      const { cpuSeconds, text } = await outputOf([program, file, ...Object.entries(settings).map((one) => one.join("="))])
+      const { cpuSeconds, text } = await outputOf([
+        program,
+        file,
+        ...Object.entries(settings).map((one) => one.join("="))
+      ])
       return { ...JSON.parse(text.slice(text.lastIndexOf("\n") + 1)), clientCpuSeconds: cpuSeconds }
     }
   }

@@ -49,7 +49,11 @@ interface Row {
   readonly failed: number
 }
 
-const start = async (system: SystemName, directory: string, stack: AsyncDisposableStack): Promise<Array<Contestant>> => {
+const start = async (
+  system: SystemName,
+  directory: string,
+  stack: AsyncDisposableStack
+): Promise<Array<Contestant>> => {
   if (system === etcdName) {
     const { clientPorts, leader, spawn } = await planEtcd(directory)
     const children = clientPorts.map((_, i) => spawn(i))
@@ -63,17 +67,29 @@ const start = async (system: SystemName, directory: string, stack: AsyncDisposab
   const pids = [cluster.scheduler.pid, ...cluster.stores.map(({ child }) => child.pid)]
   // One connection to each store, as etcd's driver has; the driver's default is 128.
   const settings = { db: "tikv", "tikv.pd": cluster.schedulerAddress, "tikv.conncount": 1 }
-  return ["txn", "raw"].map((type) => ({ name: `${system}, ${type}`, pids, settings: { ...settings, "tikv.type": type } }))
+  return ["txn", "raw"].map((type) => ({
+    name: `${system}, ${type}`,
+    pids,
+    settings: { ...settings, "tikv.type": type }
+  }))
 }
 
-const measure = async (ycsb: GoYcsb, contestants: ReadonlyArray<Contestant>, options: YcsbOptions): Promise<Array<Row>> => {
+const measure = async (
+  ycsb: GoYcsb,
+  contestants: ReadonlyArray<Contestant>,
+  options: YcsbOptions
+): Promise<Array<Row>> => {
   const common = { recordcount: options.records, threadcount: options.concurrency, "measurement.interval": 3_600 }
   const run = async ({ pids, settings }: Contestant, workload: string, more: Settings) => {
     const before = cpuSeconds(pids)
     const result = await ycsb.run(workload, { ...common, ...settings, ...more })
     return { ...result, serverCpuSeconds: cpuSeconds(pids) - before }
   }
-  const rowOf = (workload: string, system: string, runs: ReadonlyArray<YcsbRun & { serverCpuSeconds: number }>): Row => ({
+  const rowOf = (
+    workload: string,
+    system: string,
+    runs: ReadonlyArray<YcsbRun & { serverCpuSeconds: number }>
+  ): Row => ({
     workload,
     system,
     opsPerSecond: median(runs.map(({ done, seconds }) => done / seconds)),

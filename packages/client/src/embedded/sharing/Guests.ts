@@ -1,7 +1,7 @@
 /** The guests of an owner. It is imported at the first knock. */
 import { chmodSync, statSync } from "node:fs"
 import type { Socket } from "node:net"
-import { Effect, FiberSet, type Scope } from "effect"
+import { Effect, FiberSet, Result, type Scope } from "effect"
 import type { HostedPart } from "../Host.ts"
 import { removeKnock, removeSocket, socketAddress, socketPath } from "./door.ts"
 import { Guest } from "./Guest.ts"
@@ -45,11 +45,14 @@ const listen = Effect.fnUntraced(function* (
   const isFile = process.platform !== "win32"
   const path = yield* socketAddress(directory)
   const server = process.getBuiltinModule("node:net").createServer(onSocket)
-  yield* Effect.addFinalizer(() => {
+  const stop = (): void => {
+    process.off("exit", stop)
     server.close()
     // A socket that stays is removed by the next owner.
-    return isFile ? Effect.ignore(Effect.try(() => removeSocket(directory))) : Effect.void
-  })
+    if (isFile) Result.try(() => removeSocket(directory))
+  }
+  process.on("exit", stop)
+  yield* Effect.addFinalizer(() => Effect.sync(stop))
   yield* Effect.callback<void, Error>((resume) => {
     server.on("error", (error) => resume(Effect.fail(error)))
     // Without `exclusive`, a worker of node:cluster would let the primary process listen, which outlives it.

@@ -9,13 +9,12 @@ import type { Guests } from "./Guests.ts"
 const lookEveryMs = 100
 
 /**
- * The caller has the lock of the directory. `expectsGuests`: listen at once. Returns the longest time that a guest wants old versions
- * to be kept; 0 without guests.
+ * The caller has the lock of the directory. Returns the longest time that a guest wants old versions to be kept;
+ * 0 without guests.
  */
 export const answerKnocks = Effect.fnUntraced(function* (
   directory: string,
-  parts: ReadonlyArray<HostedPart>,
-  expectsGuests: boolean
+  parts: ReadonlyArray<HostedPart>
 ): Effect.fn.Return<() => number, never, Scope.Scope> {
   // Closed after the fiber below has ended.
   const guestsScope = yield* Scope.fork(yield* Effect.scope)
@@ -30,13 +29,11 @@ export const answerKnocks = Effect.fnUntraced(function* (
   })
   const tellWhyNot = (error: Error) =>
     Effect.try(() => writeFileSync(knockPath(directory), String(error.cause ?? error), { flag: "r+" }))
-  const answer = Effect.catch(letIn, tellWhyNot)
   const look = Effect.flatMap(
     Effect.try(() => isKnocking(directory)),
-    (isAsked) => (isAsked ? answer : Effect.void)
+    (isAsked) => (isAsked ? Effect.catch(letIn, tellWhyNot) : Effect.void)
   )
   // If the directory cannot be read or written, its store reports that, and a guest ends with its own timeout.
-  const looks = Effect.forever(Effect.andThen(Effect.sleep(lookEveryMs), Effect.ignore(look)))
-  yield* Effect.forkScoped(expectsGuests ? Effect.andThen(Effect.ignore(answer), looks) : looks)
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.ignore(look), Effect.sleep(lookEveryMs))))
   return () => guests?.historyMs() ?? 0
 })

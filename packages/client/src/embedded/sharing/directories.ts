@@ -65,7 +65,7 @@ const openShared = Effect.fnUntraced(function* (
   waitMs: number
 ): Effect.fn.Return<SharedDirectory, KvError, Scope.Scope> {
   const own = yield* Scope.fork(yield* Effect.scope)
-  const first = yield* Scope.provide(reach(options, waitMs, false), own)
+  const first = yield* Scope.provide(reach(options, waitMs), own)
   if (first.role === "owner") return ownedAlone(first.parts)
   const { followOwner } = yield* Effect.promise(() => import("./followOwner.ts"))
   const followed = yield* followOwner(options, first, own)

@@ -59,7 +59,7 @@ export const followOwner = Effect.fnUntraced(function* (
 
   const search: Effect.Effect<Access, KvError, Scope.Scope> = Effect.suspend(() =>
     // Otherwise an empty store would be created.
-    existsSync(join(directory, "store")) ? reach(options, searchMs, true) : Effect.fail(replaced)
+    existsSync(join(directory, "store")) ? reach(options, searchMs) : Effect.fail(replaced)
   ).pipe(
     Effect.catchIf(
       ({ reason }) => reason === "unavailable",

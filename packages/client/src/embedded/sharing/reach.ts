@@ -25,10 +25,10 @@ const keptIfDefined = <A, E>(
   })
 
 const own = Effect.fnUntraced(
-  function* (options: HostOptions & { readonly directory: string }, expectsGuests: boolean) {
+  function* (options: HostOptions & { readonly directory: string }) {
     let guestsHistoryMs = (): number => 0
     const parts = yield* openHost({ ...options, historyMs: () => Math.max(options.historyMs(), guestsHistoryMs()) })
-    guestsHistoryMs = yield* answerKnocks(options.directory, parts, expectsGuests)
+    guestsHistoryMs = yield* answerKnocks(options.directory, parts)
     const access: Access = { role: "owner", parts }
     return access
   },
@@ -42,17 +42,13 @@ const noAnswer = (directory: string, waitedMs: number): KvError =>
     message: `cannot open the store in ${directory}: another process has this directory open, and has not answered within ${waitedMs} ms. It is blocked or stopped, on another machine, or of an earlier version that does not share a directory; stop it first`
   })
 
-/**
- * `waitMs` bounds the wait for another process, not the recovery of the store. `isShared`: the directory had several users a moment
- * ago.
- */
+/** `waitMs` bounds the wait for another process, not the recovery of the store. */
 export const reach = Effect.fnUntraced(function* (
   options: HostOptions & { readonly directory: string },
-  waitMs: number,
-  isShared: boolean
+  waitMs: number
 ): Effect.fn.Return<Access, KvError, Scope.Scope> {
   const { directory } = options
-  const first = yield* own(options, isShared)
+  const first = yield* own(options)
   if (first !== undefined) return first
 
   const { visit } = yield* Effect.promise(() => import("./visit.ts"))
@@ -76,7 +72,7 @@ export const reach = Effect.fnUntraced(function* (
         return yield* refuse(`cannot share it: ${whyNot}. Use a local file system that has sockets, or a cluster`)
       }
       yield* inTime(Effect.sleep(retryMs * (1 + (yield* Random.next))))
-      const owned = yield* own(options, isShared)
+      const owned = yield* own(options)
       if (owned !== undefined) return owned
     }
   }).pipe(
