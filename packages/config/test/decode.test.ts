@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test"
 import { Effect, Result } from "effect"
 import { decodeConfig, exampleToml, type Sources } from "../src/decode.ts"
-import { choice, durationMs, flag, integer, list, sizeBytes, text } from "../src/key.ts"
+import { choice, durationMs, flag, integer, list, pairs, sizeBytes, sizeMib, text } from "../src/key.ts"
 
 const table = {
   server: { addr: text("127.0.0.1:1", "Where to listen."), verbose: flag(false, "Say more.") },
@@ -84,6 +84,16 @@ describe("decodeConfig", () => {
     expect(["20m0s", "1h30m", "1.1s", "250 ms", "0"].map(tickOf)).toEqual([1_200_000, 5_400_000, 1_100, 250, 0])
     for (const wrong of ["", "5", "1m5", "-1s", "0.5ms", "1,5s", "1min"]) expect(tickOf(wrong)).toBeUndefined()
     expect(Result.getOrThrow(decode(toml('[storage]\nengine = "Memory"'))).storage.engine).toBe("memory")
+  })
+
+  test("reads labels as a table, and a bare size as MiB, as the files of TiKV and PD have them", () => {
+    const keys = { server: { labels: pairs("Labels."), mergeBytes: sizeMib(1024, "A size.") } }
+    const read = (body: string) => Effect.runSync(decodeConfig(keys, toml(`[server]\n${body}`))).server
+    expect(read('labels = { zone = "a", rack = 2 }\nmerge-size = 20')).toEqual({
+      labels: ["zone=a", "rack=2"],
+      mergeBytes: 20 << 20
+    })
+    expect(read('labels = ["zone=a"]')).toEqual({ labels: ["zone=a"], mergeBytes: 1024 })
   })
 
   test("reads arrays of numbers, and integers of 64 bits", () => {

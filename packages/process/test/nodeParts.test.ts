@@ -32,6 +32,15 @@ test("the store of a later node also asks its own node, and a node without peers
   expect(Effect.runSync(partsOf("h4", "")).member.server.initialCluster).toEqual(["h4:2379"])
 })
 
+test("the label host is the node's host unless it is given", () => {
+  const labelsOf = (flags: Record<string, string>) =>
+    Effect.runSync(Effect.flatMap(decodeConfig(nodeKeys, { flags }), (values) => nodeParts(values, []))).store.server
+      .labels
+  expect(labelsOf({ "node.host": "h1:7001", "server.labels": "zone=a" })).toEqual(["zone=a", "host=h1"])
+  expect(labelsOf({ "node.host": "::1" })).toEqual(["host=--1"])
+  expect(labelsOf({ "node.host": "h1", "server.labels": "host=big" })).toEqual(["host=big"])
+})
+
 test("nodes that differ in their port let the system choose the other ports", () => {
   expect(Effect.runSync(partsOf("h1:7001", "")).store.server).toMatchObject({ addr: "h1:0", statusAddr: "h1:0" })
 })

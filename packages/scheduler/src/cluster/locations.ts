@@ -19,7 +19,7 @@ export interface Topology {
 }
 
 const onlyHost = ["host"]
-export const levelsOf = ({ locationLabels }: SchedulerConfig): ReadonlyArray<string> =>
+const levelsOf = ({ locationLabels }: SchedulerConfig): ReadonlyArray<string> =>
   locationLabels.length > 0 ? locationLabels : onlyHost
 
 export const isSameKey = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase()

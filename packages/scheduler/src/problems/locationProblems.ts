@@ -1,6 +1,6 @@
-/** Stores without a location, and regions that lose their majority with one zone or host. */
+/** Stores without a location, and regions that lose their majority with one zone or host. For clusters without labels see machineRisks.ts. */
 import type { StoreId } from "@reefkv/wire"
-import { labelOf, levelsOf, placesOf, type Topology } from "../cluster/locations.ts"
+import { labelOf, placesOf, type Topology } from "../cluster/locations.ts"
 import { isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
 import type { StoreInfo } from "../cluster/StoreInfo.ts"
 import type { SchedulerConfig } from "../SchedulerConfig.ts"
@@ -37,11 +37,9 @@ export const findLocationProblems = (
   }
 
   let unreported = regions
-  for (const [level, key] of levelsOf(config).entries()) {
+  for (const [level, key] of config.locationLabels.entries()) {
     const placeOf = (id: StoreId): string | undefined => placesOf(topology, id)[level]
     const places = new Set(staying.map(({ meta }) => placeOf(meta.id) ?? meta.id)).size
-    // Without `locationLabels`, several nodes on one machine are not a problem: that is how people try a cluster.
-    if (config.locationLabels.length === 0 && places < placesNeeded) continue
     const affected = new Affected()
     const names = new Set<string>()
     unreported = unreported.filter(({ meta }) => {

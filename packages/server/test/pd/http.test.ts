@@ -319,6 +319,20 @@ describe("changing", () => {
       expect((await get(fixture, config)).body).toMatchObject({ replication: { "max-replicas": 5 } })
     }))
 
+  test("sizes are in MiB and location labels are one text, as in PD", () =>
+    withPd(async (fixture) => {
+      const config = "/pd/api/v1/config"
+      await send(fixture, "POST", `${config}/schedule`, { "max-merge-region-size": 5, "split-merge-interval": "1h" })
+      await send(fixture, "POST", `${config}/replicate`, { "location-labels": "zone, host", "isolation-level": "zone" })
+      expect((await get(fixture, config)).body).toMatchObject({
+        schedule: { "max-merge-region-size": 5, "split-merge-interval": "1h0m0s" },
+        replication: { "location-labels": "zone,host", "isolation-level": "zone" }
+      })
+      expect(await (await fetch(at(fixture, "/metrics"))).text()).toContain(
+        'pd_config_status{type="max-merge-region-size"} 5'
+      )
+    }))
+
   test("schedulers are disabled and enabled", () =>
     withPd(async (fixture) => {
       expect((await send(fixture, "DELETE", "/pd/api/v1/schedulers/balance-region-scheduler")).status).toBe(200)
