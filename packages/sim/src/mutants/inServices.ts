@@ -224,7 +224,7 @@ export const inServices: MutantsByName = {
     what: "a value is deleted at its expiry by the leader's clock, although other stores may still return it",
     workload: "ttl",
     in: "ExpiredKeys.run",
-    from: "- expiryMarginSeconds"
+    from: "- config.expiryMarginSeconds"
   },
   "expired-deleted-over-a-write": {
     what: "a key that is written again while its expired value is deleted loses the new value",

@@ -134,7 +134,7 @@ export const inTransactions: MutantsByName = {
   "garbage-before-locks": {
     what: "the safe point passes transactions whose locks are left",
     workload: "scenario/txn/garbage-of-a-killed-client",
-    in: "collectGarbage",
+    in: "endTransactionsBefore",
     from: "const { held } = yield* clearLocks(locks, 0n, deadlineMs, true)",
     to: "const held = undefined as kvrpcpb.LockInfo | undefined"
   },
