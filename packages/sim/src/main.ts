@@ -6,7 +6,7 @@
  *   bun run sim --minutes M            new seeds until the time is over
  *   bun run sim mutants [NAME...]      plants each known bug and prints which seed finds it, after how much virtual time
  *   bun run sim list                   workloads and mutants by name
- *   --workload NAME                    default mix. With `all` each seed runs every workload, with `scenario` every scenario
+ *   --workload NAME,...                default mix. With `all` each seed runs every workload, with `scenario` every scenario
  *   --engine mirror                    after each run, replays its disk calls on SQLite, RocksDB and the memory engine, with
  *                                      crashes at seeded bytes (disk/replay.ts)
  *   --mutant NAME                      plants a known bug in the source
@@ -106,8 +106,10 @@ const main = async (): Promise<number> => {
     return 0
   }
   if (command !== undefined) return usage(`no command ${command}`)
-  const chosen = values.workload === "all" ? workloads : workloadsNamed(values.workload)
-  if (chosen.length === 0) return usage(`no workload ${values.workload}; see: bun run sim list`)
+  const named = values.workload.split(",")
+  const unknown = named.find((name) => name !== "all" && workloadsNamed(name).length === 0)
+  if (unknown !== undefined) return usage(`no workload ${unknown}; see: bun run sim list`)
+  const chosen = named.includes("all") ? workloads : [...new Set(named.flatMap(workloadsNamed))]
 
   const jobs = values.jobs === undefined ? 1 : numberOf(values.jobs, "--jobs")
   const traceLines = numberOf(values["trace-lines"], "--trace-lines")
