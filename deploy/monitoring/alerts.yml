@@ -66,6 +66,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "the disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} free space left"
+      - alert: OldVersionsPileUp
+        expr: reefkv_cluster_problems{kind=~"safe-point-stands|history-kept"} > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "old versions are not deleted ({{ $labels.kind }}): `reefkv ctl status` says why"
       - alert: DiskSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(tikv_raftstore_append_log_duration_seconds_bucket[5m]))) > 0.5
         for: 5m

@@ -191,6 +191,8 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
       changeGroup("POST", name === undefined ? "/leader/resign" : `/leader/transfer/${encodeURIComponent(name)}`),
     keepMemberAlone: changeGroup("POST", "/members/keep-alone"),
     settings: get(`${v1}/config`, formats.Settings),
+    gcMode: get(`${v1}/gc/safepoint`, formats.GcMode),
+    forgetGcProgram: change("DELETE", "/gc/program"),
     changeSetting: (name: string, value: unknown) => change("POST", "/config", { [name]: value })
   }
 })

@@ -102,19 +102,28 @@ export interface DatabaseOptions {
   readonly newestNow?: GetNow
   /** Must run at the speed of the timestamps of the store. Default: the real one. */
   readonly clock?: Clock
+  /** No other program may come to clean the store, so closing does a little of that. */
+  readonly isEmbedded?: boolean
   /** Only an embedded store has them. */
   readonly backups?: () => Promise<Backups>
 }
 
 export const makeDatabase = (
   raw: ByteStore,
-  { backups = notOfCluster, clock = realClock, leaseMs, newestNow = () => undefined, onEvent }: DatabaseOptions
+  {
+    backups = notOfCluster,
+    clock = realClock,
+    isEmbedded = false,
+    leaseMs,
+    newestNow = () => undefined,
+    onEvent
+  }: DatabaseOptions
 ): Database => {
   const store = withNamedKeys(raw)
   const background = new Background(clock)
   const indexer = new Indexer(store, leaseMs, background, onEvent)
   const shapes: Shapes = new Shapes(store, clock, leaseMs, (definition) => indexer.fillInBackground(shapes, definition))
-  const expiry = once(() => background.run(() => deleteAtIntervals(store, shapes, background, onEvent)))
+  const expiry = once(() => background.run(() => deleteAtIntervals(store, shapes, background, onEvent, isEmbedded)))
   const processed = new Set<string>()
   const adder = new Adder(store)
   const tables = { shapes, reader: () => store.snapshot(), getNow: newestNow, write: store.transaction }

@@ -127,7 +127,14 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
       return true
     }
   })
-  return makeDatabase(store, { leaseMs: embeddedLeaseMs, onEvent, newestNow, clock, backups })
+  return makeDatabase(store, {
+    leaseMs: embeddedLeaseMs,
+    isEmbedded: directory !== undefined,
+    onEvent,
+    newestNow,
+    clock,
+    backups
+  })
 }
 
 /** Connects to a cluster by the address of its scheduler, like `"127.0.0.1:2379"`. */

@@ -15,6 +15,7 @@ import { Backoff } from "../routing/backoff.ts"
 import type { KeyItem } from "../routing/keys.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import { heartBeatCommand, pessimisticLockCommand, unlockCommand, type Writing } from "./commands.ts"
+import { type Held, type Holder, holdEveryMs, someKey } from "./Holds.ts"
 import { ReadTimestamp } from "./ReadTimestamp.ts"
 import { SnapshotReads } from "./SnapshotReads.ts"
 import type { CommitLimit, Transaction } from "./TxnClient.ts"
@@ -26,7 +27,7 @@ const lockTtlMs = 3_000
 /** Often enough that a slow heartbeat still arrives in time. */
 const heartBeatMs = 1_000
 
-export class OpenTransaction implements Transaction {
+export class OpenTransaction implements Transaction, Holder {
   readonly writes = new WriteBuffer()
   commitLimits: ReadonlyArray<CommitLimit> = []
   readonly deadlineMs: number
@@ -39,6 +40,7 @@ export class OpenTransaction implements Transaction {
   private readonly start: ReadTimestamp
   private primary: Uint8Array | undefined
   private forUpdateTs = 0n
+  private lastRead: Uint8Array = someKey
   private heartBeats: Fiber.Fiber<void> | undefined
 
   constructor(parts: TxnParts, clearLocks: ClearLocks, deadlineMs: number) {
@@ -46,6 +48,14 @@ export class OpenTransaction implements Transaction {
     this.clearLocks = clearLocks
     this.deadlineMs = deadlineMs
     this.start = new ReadTimestamp(parts, () => deadlineMs)
+    parts.holds.add(this)
+  }
+
+  held(nowMs: number): Held | undefined {
+    const { known: ts, knownSinceMs } = this.start
+    // A body that never ends holds nothing after its deadline.
+    if (nowMs > this.deadlineMs) this.parts.holds.delete(this)
+    return ts === undefined || nowMs - knownSinceMs < holdEveryMs / 2 ? undefined : { ts, key: this.lastRead }
   }
 
   private get reads(): SnapshotReads {
@@ -62,6 +72,7 @@ export class OpenTransaction implements Transaction {
     return (key) =>
       this.started(() => {
         const bytes = toKey(key)
+        this.lastRead = bytes
         const known = this.writes.find(bytes)
         return known === undefined ? this.reads.get(bytes) : Effect.succeed(known.value && own(known.value))
       })
@@ -70,6 +81,7 @@ export class OpenTransaction implements Transaction {
     return async (key) => {
       this.checkOpen()
       const bytes = toKey(key)
+      this.lastRead = bytes
       const known = this.writes.find(bytes)
       return known === undefined ? this.reads.getAsync(bytes) : known.value && own(known.value)
     }
@@ -159,6 +171,7 @@ export class OpenTransaction implements Transaction {
   /** Later calls fail. */
   end(): void {
     this.isOpen = false
+    this.parts.holds.delete(this)
   }
 
   /** What the requests of this transaction have in common. `primary` is used if no key was locked before. */

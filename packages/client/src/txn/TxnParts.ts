@@ -8,10 +8,12 @@ import type { BatchCommand, RegionReply } from "../routing/Command.ts"
 import type { KeyItem } from "../routing/keys.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import { runBatch } from "../routing/runBatch.ts"
+import { Holds } from "./Holds.ts"
 import { KeyTurns } from "./KeyTurns.ts"
 
 export class TxnParts {
   readonly routing: Routing
+  readonly holds: Holds
   readonly turns = new KeyTurns()
   /** Runs work that no call waits for. Closing the client waits for it, but not long. */
   readonly finish: (effect: Effect.Effect<void>) => void
@@ -19,6 +21,7 @@ export class TxnParts {
 
   constructor(routing: Routing, random: (typeof Random.Random)["Service"], finish: TxnParts["finish"]) {
     this.routing = routing
+    this.holds = new Holds(routing)
     this.random = random
     this.finish = finish
   }

@@ -22,6 +22,7 @@ import { OpenTransaction } from "./OpenTransaction.ts"
 import { ReadTimestamp } from "./ReadTimestamp.ts"
 import { RetryTurns } from "./RetryTurns.ts"
 import { SnapshotReads } from "./SnapshotReads.ts"
+import { ownSafePoints } from "./safePoints.ts"
 import type { Transaction, TxnClientService } from "./TxnClient.ts"
 import { TxnParts } from "./TxnParts.ts"
 
@@ -66,12 +67,13 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   yield* Effect.addFinalizer(() => Effect.timeoutOption(FiberSet.awaitEmpty(unfinished), finishMsMax))
   const random = yield* Random.Random
   const parts = new TxnParts(routing, random, (effect) => void run(effect))
+  yield* Effect.forkScoped(parts.holds.run())
   const clearLocks = makeClearLocks(parts)
   const commit = makeCommit(parts, clearLocks)
   const retries = new RetryTurns(routing.fork)
   const watch = yield* makeWatch(parts, clearLocks)
   let collecting: TxnParts | undefined
-  /** All keyspaces share the safe point, so old transactions end in each of them. */
+  /** Keyspaces share the cluster's safe point, so old transactions end in each of them. */
   const partsForGarbage = (): TxnParts =>
     routing.codec.api === "V2"
       ? new TxnParts(routing.forKeys(makeAllKeyspacesCodec("txn")), random, (effect) => void run(effect))
@@ -211,9 +213,12 @@ export const makeTxnClient = Effect.fnUntraced(function* (
       runner.started(() => {
         const historyMs = countOf("historyMs", options.historyMs)
         const deadlineMs = runner.nowMs() + timeoutOf(options, settings.timeoutMs)
-        return Effect.flatMap(routing.formKnown(deadlineMs), () => {
+        return Effect.gen(function* () {
+          yield* routing.formKnown(deadlineMs)
+          const own = yield* ownSafePoints(routing, deadlineMs)
+          if (own !== undefined) return yield* collectGarbage(parts, own, historyMs, deadlineMs)
           collecting ??= partsForGarbage()
-          return collectGarbage(collecting, historyMs, deadlineMs)
+          return yield* collectGarbage(collecting, routing.pd, historyMs, deadlineMs)
         })
       })
   }

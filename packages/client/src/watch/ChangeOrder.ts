@@ -72,6 +72,12 @@ export class ChangeOrder {
     return this.newestTs > this.orderedTs ? this.newestTs : undefined
   }
 
+  /** The oldest timestamp at which the reader may still read from the stores: for a value, or for the rest after a ceiling. */
+  get neededTs(): bigint | undefined {
+    const unread = this.ordered.find(({ type, value }) => type === "put" && value === undefined)
+    return unread?.commitTs ?? (this.ceiling === undefined ? undefined : this.orderedTs)
+  }
+
   add(span: Span, row: ChangeRow): void {
     if (row.commitTs <= span.resolvedTs || (this.ceiling !== undefined && row.commitTs > this.ceiling)) return
     span.rows.push(row)

@@ -20,6 +20,8 @@ import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
 import type { FeedRequests } from "../store/StoreCall.ts"
 import type { StoreConnection } from "../store/Stores.ts"
+import { type Held, someKey } from "../txn/Holds.ts"
+import { gcSafePointOf } from "../txn/safePoints.ts"
 import { ChangeOrder, type OrderedRow, type Span } from "./ChangeOrder.ts"
 import { SpanFinder } from "./SpanFinder.ts"
 
@@ -103,6 +105,13 @@ export class Watcher {
       this.reader = undefined
     })
   })
+
+  /** The stores hold the safe point for a watch that keeps up. This is for one whose reader is slow. */
+  held(): Held | undefined {
+    const ts = this.isClosed ? undefined : this.order.neededTs
+    const start = this.order.spans[0]?.range.start ?? someKey
+    return ts === undefined ? undefined : { ts, key: start.length === 0 ? someKey : start }
+  }
 
   close(): void {
     this.isClosed = true
@@ -337,8 +346,8 @@ export class Watcher {
       this.isChecking = false
       return Effect.void
     }
-    const { pd, runner } = this.parts.routing
-    return Effect.flatMap(Effect.result(pd.gcSafePoint(runner.nowMs() + safePointMs)), (answer) => {
+    const { routing } = this.parts
+    return Effect.flatMap(Effect.result(gcSafePointOf(routing, routing.runner.nowMs() + safePointMs)), (answer) => {
       if (Result.isSuccess(answer)) this.onChecked(registrations, answer.success)
       else if (answer.failure.reason === "unavailable") this.unchecked.push(...registrations)
       else this.fail(answer.failure)

@@ -87,11 +87,13 @@ export const makeWatch = Effect.fnUntraced(function* (
         Effect.sync(() => {
           const made = new Watcher(watcherParts, range, since ?? now)
           open.add(made)
+          parts.holds.add(made)
           return made
         }),
         (made) =>
           Effect.sync(() => {
             open.delete(made)
+            parts.holds.delete(made)
             made.close()
           })
       )

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import { txnClient } from "../client.ts"
 import { countFlag } from "../countFlag.ts"
-import { print } from "../root.ts"
+import { pdApi, print } from "../root.ts"
 
 const minuteMs = 60_000
 const historyMinutes = 10
@@ -17,13 +17,22 @@ export const gc = Command.make(
     )
   },
   Effect.fnUntraced(function* ({ keepMinutes }) {
-    const safePoint = yield* (yield* txnClient).collectGarbage({ historyMs: keepMinutes * minuteMs })
+    const client = yield* txnClient
+    const api = yield* pdApi
+    const isAutomatic = (yield* api.gcMode).mode === "automatic"
+    // A client that moves the safe point is in charge of it afterwards. One command must not end the cluster's own collection.
+    const safePoint = yield* client
+      .collectGarbage({ historyMs: keepMinutes * minuteMs })
+      .pipe(Effect.onExit(() => (isAutomatic ? api.forgetGcProgram : Effect.void)))
+    const more = isAutomatic ? ". The cluster also does this by itself, after its gc-life-time" : ""
     yield* print(
       { safe_point: String(safePoint) },
-      () => `the safe point is ${safePoint}; the stores delete what only older reads can see`
+      () => `the safe point is ${safePoint}; the stores delete what only older reads can see${more}`
     )
   }, Effect.scoped)
 ).pipe(
-  Command.withDescription("Delete old versions of transactional data"),
-  Command.withExamples([{ command: "ctl gc --keep-minutes 60", description: "Keep the history of the last hour" }])
+  Command.withDescription("Delete old versions of transactional data now, without waiting for gc-life-time"),
+  Command.withExamples([
+    { command: "ctl gc --keep-minutes 1", description: "Keep only the history of the last minute" }
+  ])
 )

@@ -66,6 +66,10 @@ const flags = {
     ),
     Flag.withDefault("auto")
   ),
+  gcLifeTime: Flag.String("gc-life-time").pipe(
+    Flag.withDescription("How long old versions are kept, such as 30s. Default: 10m"),
+    Flag.optional
+  ),
   verbose: Flag.Boolean("verbose").pipe(Flag.withDescription("Print what happens"), Flag.withDefault(false))
 }
 
@@ -125,6 +129,7 @@ export const start = Command.make("start", flags, (input) =>
         engine,
         // The engine in memory uses no directory.
         directory: Option.isSome(data) ? data.value : engine === "memory" ? "memory" : yield* temporaryDirectory,
+        schedulerFlags: Option.isSome(input.gcLifeTime) ? { "schedule.gc-life-time": input.gcLifeTime.value } : {},
         storeFlags: {
           "storage.api-version": apiVersion,
           "server.labels": `${txnFirstLabel.key}=${txnFirstLabel.value}`

@@ -15,11 +15,11 @@ export const deleteExpired = async (
   store: ByteStore,
   shapes: Shapes,
   fromMs: number,
-  signal: AbortSignal
+  isEnded: () => boolean
 ): Promise<number> => {
   const untilMs = msOf(await store.snapshot().timestamp())
   let range = expiriesBetween(fromMs, untilMs)
-  while (!signal.aborted) {
+  do {
     const last = await store.transaction(async (txn) => {
       const page = await txn.scan({ ...range, limit: pageRows }).toArray()
       let bytes = 0
@@ -40,11 +40,15 @@ export const deleteExpired = async (
     })
     if (last === undefined) return untilMs
     range = restOf(range, last)
-  }
+  } while (!isEnded())
   return fromMs
 }
 
 const intervalMs = 30_000
+/** Many programs end before the first interval. */
+const firstMs = 200
+/** If the rows of an embedded store were not looked at yet, its close does so for about this long. */
+const atCloseMs = 20
 /** An entry is written with the start of its transaction, which can commit later. */
 const overlapMs = 60_000
 
@@ -52,17 +56,23 @@ export const deleteAtIntervals = async (
   store: ByteStore,
   shapes: Shapes,
   { clock, signal }: Lifetime,
-  onEvent: OnEvent
+  onEvent: OnEvent,
+  isEmbedded: boolean
 ): Promise<void> => {
   let doneMs = 0
-  for (;;) {
-    // Programs that start together should not do the same work at the same time.
-    await clock.pause(intervalMs * (0.5 + Math.random()), signal)
-    if (signal.aborted) return
+  const run = async (isEnded: () => boolean): Promise<void> => {
     try {
-      doneMs = await deleteExpired(store, shapes, Math.max(0, doneMs - overlapMs), signal)
+      doneMs = await deleteExpired(store, shapes, Math.max(0, doneMs - overlapMs), isEnded)
     } catch (error) {
       if (!signal.aborted) onEvent({ type: "failed", work: "deleting expired rows", error })
     }
   }
+  for (let pauseMs = firstMs; ; pauseMs = intervalMs) {
+    // Programs that start together should not do the same work at the same time.
+    await clock.pause(pauseMs * (0.5 + Math.random()), signal)
+    if (signal.aborted) break
+    await run(() => signal.aborted)
+  }
+  const endMs = clock.nowMs() + atCloseMs
+  if (isEmbedded && doneMs === 0) await run(() => clock.nowMs() >= endMs)
 }

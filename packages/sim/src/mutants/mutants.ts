@@ -1,5 +1,6 @@
 /** All planted bugs. */
 import { inClient } from "./inClient.ts"
+import { inCollection } from "./inCollection.ts"
 import { inGroup } from "./inGroup.ts"
 import { inMerges } from "./inMerges.ts"
 import { inPlacement } from "./inPlacement.ts"
@@ -21,5 +22,6 @@ export const mutants: ReadonlyArray<Mutant> = [
   inClient,
   inGroup,
   inTransactions,
+  inCollection,
   inWatches
 ].flatMap((list) => Object.entries(list).map(([name, mutant]) => ({ name, ...mutant })))

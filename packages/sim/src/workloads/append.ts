@@ -8,6 +8,7 @@ import { findAnomaly } from "../checkers/isolation.ts"
 import type { Run } from "../Run.ts"
 import type { Workload } from "../Workload.ts"
 import { Rng } from "../world/Rng.ts"
+import { doClientsCollect, drawCollecting } from "./collecting.ts"
 import { Lists, type Reading } from "./Lists.ts"
 import type { Acting } from "./load.ts"
 import { drawOptions, type RunOptions } from "./options.ts"
@@ -38,6 +39,7 @@ const draw = (seed: number): RunOptions => {
   const rng = new Rng(`append options ${seed}`)
   return {
     ...drawn,
+    scheduler: { ...drawn.scheduler, ...drawCollecting(seed) },
     stores: rng.pick([3, 3, 4]),
     clients: rng.pick([3, 5]),
     keys: rng.pick([3, 6, 10]),
@@ -115,7 +117,7 @@ class Appender implements Acting {
       this.onKilled = undefined
       next()
     }
-    if (rng.chance(collections)) {
+    if (rng.chance(collections) && doClientsCollect(this.run.options.seed)) {
       this.onKilled = done
       this.process.run("garbage collection", (client) => client.collectGarbage({ historyMs }), done)
     } else if (rng.chance(snapshots)) this.readSnapshot(done)

@@ -11,6 +11,7 @@ import { makeSimTxnClient } from "../network/clientWires.ts"
 import type { Run } from "../Run.ts"
 import type { Workload } from "../Workload.ts"
 import { Rng } from "../world/Rng.ts"
+import { doClientsCollect, drawCollecting } from "./collecting.ts"
 import type { Acting } from "./load.ts"
 import { drawOptions, type RunOptions } from "./options.ts"
 import { trouble } from "./trouble.ts"
@@ -34,6 +35,7 @@ const draw = (seed: number): RunOptions => {
   const rng = new Rng(`bank options ${seed}`)
   return {
     ...drawn,
+    scheduler: { ...drawn.scheduler, ...drawCollecting(seed) },
     clients: rng.pick([2, 4]),
     keys: rng.pick([3, 6, 12]),
     troubleMs: rng.pick([4_000, 8_000]),
@@ -87,7 +89,7 @@ class Clerk implements Acting {
       this.isBusy = false
       next()
     }
-    if (this.rng.chance(collections)) {
+    if (this.rng.chance(collections) && doClientsCollect(this.run.options.seed)) {
       this.perform("garbage collection", (client) => client.collectGarbage({ historyMs }), done, done)
     } else if (this.rng.chance(audits)) this.audit(() => done())
     else this.transfer(() => done())

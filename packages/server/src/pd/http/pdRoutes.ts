@@ -336,13 +336,16 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
     post(`${v1}/config/schedule`, changeConfig),
     /** The same as `POST /pd/api/v1/config`. */
     post(`${v1}/config/replicate`, changeConfig),
-    /** The safe point of garbage collection, and those of services. */
+    /** The safe point of garbage collection, and those of services. `mode`: automatic, program, kept or off. */
     get(`${v1}/gc/safepoint`, () =>
       Effect.gen(function* () {
         const safePoint = yield* scheduler.gcSafePoint
         const services = yield* scheduler.serviceSafePoints
+        const { heldBy, mode } = yield* scheduler.collection
         return json({
           gc_safe_point: Number(safePoint),
+          mode,
+          held_by: heldBy?.kind ?? null,
           service_gc_safe_points: services.map((service) => ({
             service_id: service.serviceId,
             expired_at: Number.isFinite(service.expiresUnixMs) ? Math.floor(service.expiresUnixMs / 1_000) : null,
@@ -351,6 +354,8 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
         })
       })
     ),
+    /** The program that has moved the safe point is not in charge of it any more, until it moves it again. */
+    del(`${v1}/gc/program`, () => Effect.as(scheduler.forgetGcMover, json("No program is in charge."))),
     // After 0, or the largest number, clients ask the stores instead (GetStoreSafeTS).
     /** The lowest resolved timestamp of the cluster, or of the stores in `scope`. */
     get(`${v1}/min-resolved-ts`, (request) =>

@@ -69,6 +69,21 @@ const requestMetrics = ({ storage, times }: StatusSource): ReadonlyArray<Family>
       "reefkv_expired_keys_deleted_total",
       "Raw keys that this store deleted after their expiry, as leader of their regions, since the start.",
       storage.expiredKeysDeleted()
+    ),
+    counter(
+      "reefkv_gc_versions_deleted_total",
+      "Old versions that this store deleted, as leader of their regions, since the start.",
+      storage.cleaned().versions
+    ),
+    counter(
+      "reefkv_gc_records_searched_total",
+      "Records that this store read to find old versions, since the start.",
+      storage.cleaned().searchedRecords
+    ),
+    counter(
+      "reefkv_gc_transactions_resolved_total",
+      "Old transactions whose locks this store resolved, once for each region, since the start.",
+      storage.cleaned().transactions
     )
   ]
 }

@@ -42,6 +42,7 @@ import { earlyChildren } from "./splits/earlyChild.ts"
 import { splits } from "./splits/faults.ts"
 import { idsAndEpochs } from "./splits/idsAndEpochs.ts"
 import { cachedVersions } from "./transactions/cachedVersions.ts"
+import { collection } from "./transactions/collection.ts"
 import { commits } from "./transactions/commits.ts"
 import { transactions } from "./transactions/locks.ts"
 
@@ -80,6 +81,7 @@ const files = [
   failover,
   transactions,
   cachedVersions,
+  collection,
   commits
 ]
 /** Known mistakes of systems like this one. Their names begin with `weak/`, and they run with `weakOptions`. */
