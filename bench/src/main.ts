@@ -1,6 +1,7 @@
 /** `bun run bench [NAME] [--json FILE] …` runs the given benchmark, or all without a name. `usage` lists them. */
 import { parseArgs } from "node:util"
 import { engineKinds } from "@reefkv/config"
+import { agingDefaults, agingEngines, agingLoads, agingSystems, benchAging } from "./aging/aging.ts"
 import { backupDefaults, benchBackup } from "./backup/backup.ts"
 import { benchCluster, clusterDefaults } from "./cluster/cluster.ts"
 import { systemNames } from "./cluster/systems.ts"
@@ -22,7 +23,7 @@ import { benchSplits, splitDefaults } from "./split/split.ts"
 import { benchTxn, txnDefaults } from "./txn/txn.ts"
 import { benchWatch, watchDefaults } from "./watch/watch.ts"
 
-const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|embedded|idle|memory|restart|split|pressure|txn|watch|backup|failover] [options]
+const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|embedded|idle|memory|restart|split|pressure|txn|watch|backup|aging|failover] [options]
 
   --json FILE            also write the results to FILE; if several benchmarks run, to NAME-FILE for each
   --directory DIR        parent of the data directories (default: the system's temporary directory)
@@ -109,6 +110,19 @@ failover
   --starts N             new clusters, to measure their first write (default ${failoverDefaults.starts})
   --concurrency N, --rounds N, --seconds N   for the rates beside one scheduler; 0 rounds skip them
 
+aging
+  --engine LIST          of ${agingEngines.join(", ")} (default both)
+  --systems LIST         of ${agingSystems.join(", ")} (default all)
+  --workloads LIST       of ${agingLoads.join(", ")} (default all)
+  --life N               seconds for which old versions are kept (default ${agingDefaults.lifeSeconds})
+  --keys N               keys that are overwritten (default ${agingDefaults.keys})
+  --overwrites N         (default ${agingDefaults.overwrites})
+  --messages N           that pass the queue (default ${agingDefaults.messages})
+  --megabytes N          that are loaded and deleted (default ${agingDefaults.megabytes})
+  --regions N            for these megabytes (default ${agingDefaults.regions})
+  --seconds N            longest wait after the deletes (default ${agingDefaults.seconds})
+  --svg FILE             also draws each measure of each workload, to WORKLOAD-MEASURE-FILE
+
 backup
   --engine NAME          ${engineKinds.join(" or ")} (default ${backupDefaults.engine})
   --megabytes N          size of the data (default ${backupDefaults.megabytes})
@@ -141,6 +155,9 @@ const { positionals, values } = parseArgs({
     svg: { type: "string" },
     workloads: { type: "string" },
     records: { type: "string" },
+    life: { type: "string" },
+    overwrites: { type: "string" },
+    messages: { type: "string" },
     kills: { type: "string" },
     stops: { type: "string" },
     freezes: { type: "string" },
@@ -309,6 +326,22 @@ const benches = {
       directory: values.directory,
       json
     }),
+  aging: (json: string | undefined) =>
+    benchAging({
+      engines: listOf("engine", values.engine, agingEngines),
+      systems: listOf("systems", values.systems, agingSystems),
+      loads: listOf("workloads", values.workloads, agingLoads),
+      lifeSeconds: number("life", values.life, agingDefaults.lifeSeconds),
+      keys: number("keys", values.keys, agingDefaults.keys),
+      overwrites: number("overwrites", values.overwrites, agingDefaults.overwrites),
+      messages: number("messages", values.messages, agingDefaults.messages),
+      megabytes: number("megabytes", values.megabytes, agingDefaults.megabytes),
+      regions: number("regions", values.regions, agingDefaults.regions),
+      seconds: number("seconds", values.seconds, agingDefaults.seconds),
+      directory: values.directory,
+      json,
+      svg: values.svg
+    }),
   backup: (json: string | undefined) =>
     benchBackup({
       engine: oneOf("engine", values.engine ?? backupDefaults.engine, engineKinds),
@@ -335,6 +368,7 @@ const names = [
   "pressure",
   "txn",
   "watch",
+  "aging",
   "failover",
   "backup"
 ] as const

@@ -27,7 +27,7 @@ export interface EtcdTarget extends Target {
 }
 
 /** The members of one cluster. Each can be started again, with its data. */
-export const planEtcd = async (directory: string) => {
+export const planEtcd = async (directory: string, flags: ReadonlyArray<string> = []) => {
   const ports: Array<{ client: number; peer: number }> = []
   for (let i = 0; i < members; i++) ports.push({ client: await freePort(), peer: await freePort() })
   const cluster = ports.map(({ peer }, i) => `e${i}=http://127.0.0.1:${peer}`).join(",")
@@ -48,6 +48,7 @@ export const planEtcd = async (directory: string) => {
         "--initial-advertise-peer-urls",
         `http://127.0.0.1:${peer}`
       ],
+      ...flags,
       ...["--quota-backend-bytes", String(quotaBytes)],
       ...["--initial-cluster", cluster, "--initial-cluster-state", "new", "--logger", "zap", "--log-level", "error"]
     ])
@@ -60,8 +61,8 @@ export const planEtcd = async (directory: string) => {
   return { clientPorts: ports.map(({ client }) => client), spawn, leader }
 }
 
-export const startEtcd = async (directory: string): Promise<EtcdTarget> => {
-  const { clientPorts, leader, spawn } = await planEtcd(directory)
+export const startEtcd = async (directory: string, flags: ReadonlyArray<string> = []): Promise<EtcdTarget> => {
+  const { clientPorts, leader, spawn } = await planEtcd(directory, flags)
   const children = clientPorts.map((_, i) => spawn(i))
   const port = clientPorts[await leader()]!
   const connection = await LightConnection.open("127.0.0.1", port)

@@ -13,6 +13,8 @@ export interface ReefOptions {
   readonly stores: number
   /** The directory of another checkout to run instead of this one. */
   readonly root?: string | undefined
+  /** Additional flags for the scheduler. */
+  readonly schedulerFlags?: Readonly<Record<string, string>>
   /** Additional flags for each store. */
   readonly storeFlags?: Readonly<Record<string, string>>
   /** Flags for the runtime of each store, for example for a profiler. */
@@ -54,7 +56,8 @@ export const startReef = async (options: ReefOptions): Promise<ReefCluster> => {
   const scheduler = start(options.root, "scheduler", "scheduler", {
     "server.addr": "127.0.0.1:0",
     "storage.engine": engine,
-    "storage.data-dir": join(directory, "scheduler")
+    "storage.data-dir": join(directory, "scheduler"),
+    ...options.schedulerFlags
   })
   const schedulerAddress = (await scheduler.line(/listening on (\S+)/))[1]!
   const startStore = async (number: number, address = "127.0.0.1:0") => {

@@ -118,3 +118,6 @@ export const ClusterHealth = Schema.Struct({
   })
 })
 export type ClusterHealth = typeof ClusterHealth.Type
+
+/** PD and earlier releases have no `mode`. */
+export const GcMode = Schema.Struct({ mode: Schema.optional(Schema.String) })

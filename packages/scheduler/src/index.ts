@@ -5,7 +5,6 @@ export { EtcdRefusal, type EtcdRefusalReason } from "./etcd/EtcdRefusal.ts"
 export { type EtcdService, liveBytesMax as etcdBytesMax, makeEtcd } from "./etcd/EtcdService.ts"
 export type { WatchStream } from "./etcd/WatchStream.ts"
 export type { CollectionStatus } from "./gc/Collection.ts"
-export { stepMsOf } from "./gc/Holders.ts"
 export {
   idOfKeyspace,
   KEYSPACE_ID_MAX,

@@ -7,7 +7,7 @@ import { Engine } from "@reefkv/engine"
 import { type ClusterId, composeTimestamp, KEYSPACE_ID_NONE, metapb, type pdpb, type RegionId } from "@reefkv/wire"
 import { Clock, Effect, Semaphore, Stream } from "effect"
 import { automaticCommand, loadGcRecords } from "./gc/gcRecords.ts"
-import { Holders } from "./gc/Holders.ts"
+import { Holders, stepMsOf } from "./gc/Holders.ts"
 import { later } from "./gc/later.ts"
 import type { LocalSchedulerClient } from "./localClient.ts"
 import { makeCommandLog } from "./persist.ts"
@@ -99,7 +99,7 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
       const nowMs = tso.nowMs()
       const gcLifeTimeMs = Math.ceil(Math.min(nowMs, Math.max(historyMs, Math.min(historyMsMin, nowMs - openedMs + 1))))
       const lives = { gcLifeTimeMs, gcHoldMaxMs: defaultSchedulerConfig.gcHoldMaxMs }
-      holders.note(report, nowMs)
+      holders.note(report, nowMs, lives)
       const { ts } = holders.limit(nowMs, lives)
       // A store that is younger than its history has nothing to delete.
       if (nowMs - gcLifeTimeMs > foundedMs && Holders.isStep(gcSafePoint, ts, lives)) {
@@ -111,7 +111,9 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
         gcSafePoint = ts
       }
       const safePoints = [{ keyspaceId: KEYSPACE_ID_NONE, ts: gcSafePoint }]
-      return { safePoints, isImmediate: true, ...Holders.orders(nowMs, lives) }
+      // Each report takes a timestamp, and so writes to the disk.
+      const intervalMs = Math.floor(stepMsOf(historyMs))
+      return { safePoints, isImmediate: true, intervalMs, ...Holders.orders(nowMs, lives) }
     })
 
     return {

@@ -15,13 +15,7 @@ import {
   type TransportService
 } from "@reefkv/core"
 import { Engine, EngineError } from "@reefkv/engine"
-import {
-  MachineTime,
-  makeEmbeddedTime,
-  makeSingleStoreScheduler,
-  type SchedulerError,
-  stepMsOf
-} from "@reefkv/scheduler"
+import { MachineTime, makeEmbeddedTime, makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
 import { assembleStore, type Storage } from "@reefkv/storage"
 import { metapb, type StoreId } from "@reefkv/wire"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
@@ -53,8 +47,6 @@ export interface HostedPart extends StorePart {
   readonly advanceClock: (ms: number) => void
 }
 
-/** Each round of collection takes a timestamp, and so writes to the disk. */
-const collectEveryMsMin = 1_000
 /** A closing store goes on with overdue cleaning for at most this long. */
 const cleanAtCloseMs = 30
 const checkClockEveryMs = 1_000
@@ -105,7 +97,6 @@ const start = Effect.fnUntraced(function* (
     apiVersion,
     time: makeEmbeddedTime(Context.get(storeEngines, Engine), scheduler.time.nowMs),
     storage: {
-      resolveEveryMs: Math.max(collectEveryMsMin, stepMsOf(options.historyMs())),
       cleanAtCloseMs: options.directory === undefined ? 0 : cleanAtCloseMs
     },
     transport: Effect.succeed(noTransport)

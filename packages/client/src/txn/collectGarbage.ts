@@ -30,7 +30,7 @@ export const collectGarbage = Effect.fnUntraced(function* (
   const now = yield* parts.timestamp(deadlineMs)
   const wanted = composeTimestamp(Math.max(0, physicalMsOf(now) - historyMs), 0)
   const safePoint = yield* safePoints.advanceTxnSafePoint(wanted, deadlineMs)
-  yield* endTransactionsBefore(parts, safePoint, deadlineMs)
+  yield* endTransactionsBefore(parts, safePoint, deadlineMs, { sparesOwnGc: safePoints === pd })
   yield* safePoints.advanceGcSafePoint(safePoint, deadlineMs)
   return safePoint
 })
@@ -39,9 +39,11 @@ export const collectGarbage = Effect.fnUntraced(function* (
 export const endTransactionsBefore = Effect.fnUntraced(function* (
   parts: TxnParts,
   ts: bigint,
-  deadlineMs: number
+  deadlineMs: number,
+  /** The transactions of a keyspace with its own safe points do not end with the cluster's. */
+  { sparesOwnGc = false } = {}
 ): Effect.fn.Return<void, KvError> {
-  const { codec, runner } = parts.routing
+  const { codec, pd, runner } = parts.routing
   const clearLocks = makeClearLocks(parts)
   const backoff = new Backoff()
   for (let rest: Range | undefined = { start: EMPTY, end: EMPTY }; rest !== undefined; ) {
@@ -49,8 +51,7 @@ export const endTransactionsBefore = Effect.fnUntraced(function* (
     const { region, reply } = yield* runner.runUntil(command, deadlineMs)
     const { error, locks: found } = reply.value
     if (error !== undefined) return yield* refusalOf(error)
-    // The transactions of a keyspace with its own safe points do not end with the cluster's.
-    const first = codec.api === "V2" && safePoints === pd ? found[0] : undefined
+    const first = codec.api === "V2" && sparesOwnGc ? found[0] : undefined
     const keyspaceId = first && splitKeyspace(first.key)?.keyspaceId
     if (keyspaceId !== undefined && (yield* ownGcState(pd, keyspaceId, deadlineMs)) !== undefined) {
       const start = keyspaceEnd("txn", keyspaceId).subarray(1)

@@ -34,6 +34,8 @@ export type HeldBy =
 export interface CollectionStatus {
   /** `kept`: a cluster of an earlier release, whose operator has not chosen yet. */
   readonly mode: "automatic" | "program" | "kept" | "off"
+  /** An earlier release has founded the cluster, and its operator has not chosen a mode. */
+  readonly isUndecided: boolean
   /** False until a store with transactions has reported. */
   readonly hasVersions: boolean
   readonly safePoint: bigint
@@ -128,11 +130,12 @@ export const makeCollection = (parts: Parts, tso: Tso, etcd: EtcdService, scopes
     }),
 
     onReport: Effect.fnUntraced(function* (storeId: StoreId, report: pdpb.GcReport): Effect.fn.Return<pdpb.GcOrders> {
-      holders.note(report, tso.nowMs())
+      holders.note(report, tso.nowMs(), config())
       reportedMs.set(storeId, parts.nowMs())
       yield* changing.withPermitsIfAvailable(1)(advance)
       const lifeTimeMs = mode() === "automatic" ? config().gcLifeTimeMs : 0
       return {
+        intervalMs: 0,
         safePoints: scopes.safePoints(),
         isImmediate: members().every(({ meta }) => reportedMs.has(meta.id)),
         ...(isMoving() ? Holders.orders(tso.nowMs(), config()) : { lifeTimeMs, lockTs: 0n, rollbackTs: 0n })
@@ -155,6 +158,7 @@ export const makeCollection = (parts: Parts, tso: Tso, etcd: EtcdService, scopes
 
     status: (): CollectionStatus => ({
       mode: mode(),
+      isUndecided: foundedMs === undefined && config().gcMode === "default",
       hasVersions: reportedMs.size > 0,
       safePoint: state.gcSafePoint(),
       ageMs: tso.nowMs() - Math.max(foundedMs ?? 0, physicalMsOf(state.gcSafePoint())),

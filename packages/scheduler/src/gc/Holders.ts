@@ -22,29 +22,44 @@ export type Holder =
 
 const before = (nowMs: number, ms: number): bigint => composeTimestamp(Math.max(0, Math.floor(nowMs - ms)), 0)
 
+/** A use holds the safe point at least for so many reports of its store, however short the life time is. */
+const useReportsMin = 3
+
+interface Use {
+  readonly ts: bigint
+  readonly usedMs: number
+  readonly holdMsMin: number
+}
+
+/** The life time can change, so the end of a use is not kept. */
+const isHolding = ({ holdMsMin, usedMs }: Use, nowMs: number, { gcLifeTimeMs }: Lives): boolean =>
+  nowMs - usedMs < Math.max(gcLifeTimeMs, holdMsMin)
+
 export class Holders {
   private readonly lockFree = new TimestampRanges()
-  /** In the order of their timestamps; each lasts longer than those before it. */
-  private uses: ReadonlyArray<{ readonly ts: bigint; readonly untilMs: number }> = []
+  /** In the order of their timestamps; each was used later than those before it. */
+  private uses: ReadonlyArray<Use> = []
 
-  note({ ranges, uses }: pdpb.GcReport, nowMs: number): void {
+  note({ intervalMs, ranges, uses }: pdpb.GcReport, nowMs: number, lives: Lives): void {
     this.lockFree.raise(ranges, ({ safeTs }) => safeTs)
-    const all = [...this.uses, ...uses.map(({ holdMs, ts }) => ({ ts, untilMs: nowMs + holdMs }))]
-    let longestMs = nowMs
+    const holdMsMin = useReportsMin * intervalMs
+    const all = [...this.uses, ...uses.map(({ ageMs, ts }) => ({ ts, usedMs: nowMs - ageMs, holdMsMin }))]
+    let latestMs = Number.NEGATIVE_INFINITY
     this.uses = all
-      .sort((a, b) => Number(a.ts - b.ts) || b.untilMs - a.untilMs)
-      .filter(({ untilMs }) => {
-        if (untilMs <= longestMs) return false
-        longestMs = untilMs
+      .sort((a, b) => Number(a.ts - b.ts) || b.usedMs - a.usedMs)
+      .filter((use) => {
+        if (use.usedMs <= latestMs || !isHolding(use, nowMs, lives)) return false
+        latestMs = use.usedMs
         return true
       })
   }
 
   /** The highest safe point that is allowed now, and what forbids a higher one. */
-  limit(nowMs: number, { gcHoldMaxMs, gcLifeTimeMs }: Lives): { readonly ts: bigint; readonly holder: Holder } {
+  limit(nowMs: number, lives: Lives): { readonly ts: bigint; readonly holder: Holder } {
+    const { gcHoldMaxMs, gcLifeTimeMs } = lives
     let ts = before(nowMs, gcLifeTimeMs)
     let holder: Holder = { kind: "life-time" }
-    const use = this.uses.find(({ untilMs }) => untilMs > nowMs)
+    const use = this.uses.find((one) => isHolding(one, nowMs, lives))
     if (use !== undefined && use.ts < ts) {
       const oldest = before(nowMs, gcLifeTimeMs + gcHoldMaxMs)
       ts = later(use.ts, oldest)

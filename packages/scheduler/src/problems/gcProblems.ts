@@ -27,7 +27,8 @@ export const findGcProblem = (status: CollectionStatus, config: SchedulerConfig)
   }
   if (mover !== undefined && mover.silentMs > config.gcHoldMaxMs) {
     return {
-      kind: "safe-point-stands",
+      // An upgrade must not make a cluster fail the health check that it has passed before.
+      kind: status.isUndecided ? "history-kept" : "safe-point-stands",
       text: `old versions pile up: ${mover.name} is in charge of the safe point, and has not moved it for ${duration(mover.silentMs)}`,
       advice: `Start that program again, or let the cluster take over with ${setLifeTime}.`
     }

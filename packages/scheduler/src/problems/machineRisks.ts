@@ -8,9 +8,9 @@ import { type Problem, type ProblemKind, problemSeverities } from "./findProblem
 import { Affected } from "./regionProblems.ts"
 import { count, listOf } from "./words.ts"
 
-/** These kinds describe how the cluster is laid out. Nothing has failed, so the cluster still counts as well. */
+/** These kinds describe how the cluster is laid out or set up. Nothing has failed, so the cluster still counts as well. */
 export const isRisk = ({ kind }: { readonly kind: ProblemKind }): boolean =>
-  kind === "schedulers-on-one-machine" || kind === "replicas-on-one-machine"
+  kind === "schedulers-on-one-machine" || kind === "replicas-on-one-machine" || kind === "history-kept"
 
 const thisMachine = "127.0.0.1"
 

@@ -26,6 +26,6 @@ export class RecentUses {
       last.usedMs = nowMs
     }
     this.periods = this.periods.filter(({ usedMs }) => usedMs + lifeMs > nowMs)
-    return this.periods.map(({ ts, usedMs }) => ({ ts, holdMs: Math.ceil(usedMs + lifeMs - nowMs) }))
+    return this.periods.map(({ ts, usedMs }) => ({ ts, ageMs: Math.floor(nowMs - usedMs) }))
   }
 }

@@ -20,7 +20,7 @@ import type { ResolvedRanges } from "./ResolvedRanges.ts"
 const graceIntervals = 2
 /** A round costs a little for each region, so stores with many of them have fewer rounds. */
 const intervalMsPerRegion = 1
-/** A use holds the safe point at least for so many rounds, however short the life time is. */
+/** A use is reported in at least so many rounds, however short the life time is. */
 const useRoundsMin = 3
 /** Uses are kept for this long until the scheduler has named the life time. */
 const assumedLifeMs = 600_000
@@ -103,12 +103,14 @@ export class SafePointRounds {
     if (reportResolved === undefined) return yield* Effect.as(this.ask(), true)
     this.ts = yield* scheduler.timestamp
     const resolved = yield* ranges.resolve(this.ts)
-    this.intervalMs = Math.max(runner.config.resolveEveryMs, resolved.regions * intervalMsPerRegion)
-    const lifeMs = Math.max(this.orders?.lifeTimeMs ?? assumedLifeMs, useRoundsMin * runner.config.resolveEveryMs)
+    const ownMs = Math.max(runner.config.resolveEveryMs, resolved.regions * intervalMsPerRegion)
+    const intervalMs = Math.ceil(Math.max(ownMs, this.orders?.intervalMs ?? 0))
+    const lifeMs = Math.max(this.orders?.lifeTimeMs ?? assumedLifeMs, useRoundsMin * intervalMs)
     const uses = this.uses.note(runner.takeOldestUse(), this.nowMs(), lifeMs)
     for (const part of inParts(resolved.ranges)) {
-      this.orders = yield* reportResolved(storeId(), resolved.lowest, { ranges: part, uses })
+      this.orders = yield* reportResolved(storeId(), resolved.lowest, { ranges: part, uses, intervalMs })
     }
+    this.intervalMs = Math.max(ownMs, this.orders?.intervalMs ?? 0)
     if (this.orders !== undefined) {
       this.learn(this.orders.safePoints, this.orders.isImmediate)
       if (this.orders.lockTs > 0n) this.hasOldLocks.openUnsafe()

@@ -9179,16 +9179,23 @@ export interface GcReport {
   /** In the order of their keys. */
   ranges: ResolvedRange[]
   uses: TimestampUse[]
+  /** The time between two reports. */
+  intervalMs: number
 }
 
 function makeGcReport(partial: Partial<GcReport> = {}): GcReport {
   return {
     ranges: partial.ranges ?? [],
-    uses: partial.uses ?? []
+    uses: partial.uses ?? [],
+    intervalMs: partial.intervalMs ?? 0
   }
 }
 
 export function writeGcReport(m: GcReport, w: Writer): void {
+  if (m.intervalMs !== 0) {
+    w.uint53(m.intervalMs)
+    w.tag(24)
+  }
   for (let i = m.uses.length - 1; i >= 0; i--) {
     const start = w.mark()
     writeTimestampUse(m.uses[i]!, w)
@@ -9206,7 +9213,8 @@ export function writeGcReport(m: GcReport, w: Writer): void {
 export function readGcReport(r: Reader, end: number): GcReport {
   const m: GcReport = {
     ranges: [],
-    uses: []
+    uses: [],
+    intervalMs: 0
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -9223,8 +9231,11 @@ export function readGcReport(r: Reader, end: number): GcReport {
         r.leave(to)
         break
       }
+      case 24:
+        m.intervalMs = r.uint53()
+        break
       default:
-        r.unknown(tag, "pdpb.GcReport", [1, 2])
+        r.unknown(tag, "pdpb.GcReport", [1, 2, 3])
     }
   }
   return m
@@ -9314,20 +9325,20 @@ export const ResolvedRange: Codec<ResolvedRange> = {
 /** A client has read at this timestamp lately, or watches from it. */
 export interface TimestampUse {
   ts: bigint
-  /** How much longer that holds the safe point. */
-  holdMs: number
+  /** How long ago that was. */
+  ageMs: number
 }
 
 function makeTimestampUse(partial: Partial<TimestampUse> = {}): TimestampUse {
   return {
     ts: partial.ts ?? 0n,
-    holdMs: partial.holdMs ?? 0
+    ageMs: partial.ageMs ?? 0
   }
 }
 
 export function writeTimestampUse(m: TimestampUse, w: Writer): void {
-  if (m.holdMs !== 0) {
-    w.uint53(m.holdMs)
+  if (m.ageMs !== 0) {
+    w.uint53(m.ageMs)
     w.tag(16)
   }
   if (m.ts !== 0n) {
@@ -9339,7 +9350,7 @@ export function writeTimestampUse(m: TimestampUse, w: Writer): void {
 export function readTimestampUse(r: Reader, end: number): TimestampUse {
   const m: TimestampUse = {
     ts: 0n,
-    holdMs: 0
+    ageMs: 0
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -9348,7 +9359,7 @@ export function readTimestampUse(r: Reader, end: number): TimestampUse {
         m.ts = r.uint64()
         break
       case 16:
-        m.holdMs = r.uint53()
+        m.ageMs = r.uint53()
         break
       default:
         r.unknown(tag, "pdpb.TimestampUse", [1, 2])
@@ -9375,6 +9386,8 @@ export interface GcOrders {
   lockTs: bigint
   /** Transactions that began at or before it are rolled back although they are alive. */
   rollbackTs: bigint
+  /** The store need not report more often than this. */
+  intervalMs: number
 }
 
 function makeGcOrders(partial: Partial<GcOrders> = {}): GcOrders {
@@ -9383,11 +9396,16 @@ function makeGcOrders(partial: Partial<GcOrders> = {}): GcOrders {
     isImmediate: partial.isImmediate ?? false,
     lifeTimeMs: partial.lifeTimeMs ?? 0,
     lockTs: partial.lockTs ?? 0n,
-    rollbackTs: partial.rollbackTs ?? 0n
+    rollbackTs: partial.rollbackTs ?? 0n,
+    intervalMs: partial.intervalMs ?? 0
   }
 }
 
 export function writeGcOrders(m: GcOrders, w: Writer): void {
+  if (m.intervalMs !== 0) {
+    w.uint53(m.intervalMs)
+    w.tag(48)
+  }
   if (m.rollbackTs !== 0n) {
     w.uint64(m.rollbackTs)
     w.tag(40)
@@ -9418,7 +9436,8 @@ export function readGcOrders(r: Reader, end: number): GcOrders {
     isImmediate: false,
     lifeTimeMs: 0,
     lockTs: 0n,
-    rollbackTs: 0n
+    rollbackTs: 0n,
+    intervalMs: 0
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -9441,8 +9460,11 @@ export function readGcOrders(r: Reader, end: number): GcOrders {
       case 40:
         m.rollbackTs = r.uint64()
         break
+      case 48:
+        m.intervalMs = r.uint53()
+        break
       default:
-        r.unknown(tag, "pdpb.GcOrders", [1, 2, 3, 4, 5])
+        r.unknown(tag, "pdpb.GcOrders", [1, 2, 3, 4, 5, 6])
     }
   }
   return m

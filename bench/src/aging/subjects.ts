@@ -1,0 +1,125 @@
+/** The systems that age: ReefKV embedded and as a cluster, used through the package `reefkv`, and etcd. */
+import { connect as connectBytes, open as openBytes } from "@reefkv/client/facade"
+import { collection, connect, type Database, open, queue, unchecked } from "reefkv"
+import { makeDatabase } from "../../../packages/reefkv/src/Database.ts"
+import { startEtcd } from "../cluster/etcd.ts"
+import { type ReefCluster, startReef } from "../cluster/reefkv.ts"
+import type { Done } from "../cluster/Target.ts"
+import { keyOf } from "../process/seeded.ts"
+import { inParallel, type Queue, type Subject } from "./Subject.ts"
+
+export const agingEngines = ["sqlite", "rocksdb"] as const
+export type AgingEngine = (typeof agingEngines)[number]
+
+export interface Place {
+  readonly engine: AgingEngine
+  readonly directory: string
+  readonly lifeMs: number
+}
+
+const rows = collection("rows", { key: [Number], value: unchecked<Uint8Array>() })
+const jobs = queue("jobs", { value: unchecked<number>() })
+const leaseMs = 1_000
+const consumers = 32
+const senders = 16
+/** etcd's scans in this benchmark return fewer than 128 pairs. */
+const etcdPage = 125
+
+const queueIn = (db: Database): Queue => {
+  let left = 0
+  let onEmpty = (): void => {}
+  let consumer: unknown
+  const count = (): void => {
+    if (--left === 0) onEmpty()
+  }
+  return {
+    pass: async (messages) => {
+      consumer ??= db.in(jobs).consume(count, { concurrency: consumers })
+      left = messages
+      const empty = new Promise<void>((resolve) => {
+        onEmpty = resolve
+      })
+      await inParallel(messages, senders, async (i) => void (await db.in(jobs).send(i)))
+      await empty
+    },
+    scan: async () => void (await db.in(jobs.messages).list().count())
+  }
+}
+
+const subjectOf = (db: Database, rest: Pick<Subject, "pids" | "regions" | "close">): Subject => ({
+  ...rest,
+  write: (numbers, value) => db.in(rows).putMany(numbers.map((number) => [[number], value] as const)),
+  scan: async (keys) => {
+    const found = (await db.in(rows).list().toArray()).length
+    if (found !== keys) throw new Error(`a scan has found ${found} of ${keys} keys`)
+  },
+  queue: queueIn(db)
+})
+
+export const startCluster = (
+  place: Place,
+  schedulerFlags: Readonly<Record<string, string>> = {}
+): Promise<ReefCluster> =>
+  startReef({
+    ...place,
+    stores: 3,
+    schedulerFlags: { "schedule.gc-life-time": `${place.lifeMs}ms`, ...schedulerFlags }
+  })
+
+export const pidsOf = ({ scheduler, stores }: ReefCluster): ReadonlyArray<number> => [
+  scheduler.pid,
+  ...stores.map(({ child }) => child.pid)
+]
+
+export const regionsOf = async ({ schedulerAddress }: ReefCluster): Promise<number> => {
+  const response = await fetch(`http://${schedulerAddress}/pd/api/v1/status`, { proxy: false })
+  return ((await response.json()) as { regions: { count: number } }).regions.count
+}
+
+export const clusterSubject = async (place: Place): Promise<Subject> => {
+  const cluster = await startCluster(place)
+  const db = await connect(cluster.schedulerAddress)
+  const close = () => db.close().then(cluster.stop)
+  return subjectOf(db, { pids: pidsOf(cluster), regions: () => regionsOf(cluster), close })
+}
+
+export const embeddedSubject = async ({ directory, engine, lifeMs: historyMs }: Place): Promise<Subject> => {
+  // `open` of the package has no choice of engine.
+  const db =
+    engine === "sqlite"
+      ? await open({ directory, historyMs })
+      : makeDatabase(await openBytes({ directory, engine, historyMs }), { leaseMs, onEvent: console.error })
+  return subjectOf(db, { pids: [process.pid], regions: async () => undefined, close: db.close })
+}
+
+export const connectToBytes = ({ schedulerAddress }: ReefCluster) => connectBytes(schedulerAddress)
+
+/** etcd compacts its history after the same life time. It gives disk space back only when an operator defragments it. */
+export const etcdSubject = async ({ directory, lifeMs }: Omit<Place, "engine">): Promise<Subject> => {
+  const etcd = await startEtcd(directory, [
+    "--auto-compaction-mode",
+    "periodic",
+    "--auto-compaction-retention",
+    `${lifeMs}ms`
+  ])
+  const call = (send: (done: Done) => void) =>
+    new Promise<void>((resolve, reject) =>
+      send((ok) => (ok ? resolve() : reject(new Error("etcd has refused a call"))))
+    )
+  return {
+    write: (numbers, value) =>
+      call((done) =>
+        etcd.batchPut(
+          numbers.map(keyOf),
+          numbers.map(() => value),
+          done
+        )
+      ),
+    scan: async (keys) => {
+      for (let at = 0; at < keys; at += etcdPage) await call((done) => etcd.scan(keyOf(at), etcdPage, done))
+    },
+    regions: async () => undefined,
+    pids: etcd.pids,
+    close: etcd.close
+  }
+}
