@@ -28,13 +28,14 @@ const etcdPage = 125
 const queueIn = (db: Database): Queue => {
   let left = 0
   let onEmpty = (): void => {}
-  let consumer: unknown
+  let isConsumed = false
   const count = (): void => {
     if (--left === 0) onEmpty()
   }
   return {
     pass: async (messages) => {
-      consumer ??= db.in(jobs).consume(count, { concurrency: consumers })
+      if (!isConsumed) db.in(jobs).consume(count, { concurrency: consumers })
+      isConsumed = true
       left = messages
       const empty = new Promise<void>((resolve) => {
         onEmpty = resolve

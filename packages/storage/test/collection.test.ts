@@ -1,0 +1,181 @@
+/** A store's part in collection: what it searches and deletes, what it reports, and what it does in runs of a moment. */
+import { expect, test } from "bun:test"
+import { WriteBatch } from "@reefkv/engine"
+import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
+import {
+  appendTimestamp,
+  concatBytes,
+  EMPTY,
+  encodeMemcomparable,
+  encodeRawValue,
+  KEYSPACE_ID_NONE,
+  keyspaceEnd,
+  keyspacePrefix,
+  kvrpcpb,
+  metapb,
+  services
+} from "@reefkv/wire"
+import { Clock, Effect } from "effect"
+import { TestClock } from "effect/testing"
+import { checkLeader, confirmLeaders } from "../src/gc/checkLeader.ts"
+import { commandOf, defaultStorageConfig, makeStorage } from "../src/index.ts"
+import { encodeWrite } from "../src/mvcc/WriteRecord.ts"
+import { MemoryRouter } from "../src/testing/index.ts"
+import { bytes, wholeRegion } from "./support/world.ts"
+
+const { KvGet, KvScan } = services.Tikv.methods
+const run = (body) => Effect.runPromise(Effect.provide(Effect.scoped(Effect.gen(body)), TestClock.layer()))
+const inKeyspace = (id, key) => concatBytes(keyspacePrefix("txn", id), bytes(key))
+
+const makeStore = () => {
+  const engine = makeMemoryEngine({ disk: new MemoryDisk() })
+  const store = {
+    points: [{ keyspaceId: KEYSPACE_ID_NONE, ts: 0n }],
+    reports: [],
+    put: (cf, pairs) => {
+      const batch = new WriteBatch()
+      for (const [key, value] of pairs) batch.put(cf, key, value)
+      return engine.write(batch, { sync: false })
+    },
+    versions: (key, timestamps) =>
+      store.put(
+        "write",
+        timestamps.map((ts) => [
+          appendTimestamp(encodeMemcomparable(key), BigInt(ts)),
+          encodeWrite({ type: "put", startTs: BigInt(ts - 1), shortValue: bytes("v") })
+        ])
+      ),
+    count: (cf) => {
+      let found = 0
+      engine.latest.scan(cf, { start: EMPTY, end: EMPTY, limit: 1e6 }, () => void found++)
+      return found
+    },
+    start: Effect.fnUntraced(function* (config, monotonicMs?) {
+      const clock = yield* Clock.Clock
+      return yield* makeStorage({
+        config: { ...defaultStorageConfig, apiVersion: "V1", ...config },
+        clocks: { nowSeconds: () => 1_000, monotonicMs: monotonicMs ?? (() => clock.currentTimeMillisUnsafe()) },
+        router: new MemoryRouter(engine, [wholeRegion()], { storeId: 1, raftEntryMaxBytes: 1 << 20 }),
+        engine,
+        scheduler: {
+          timestamp: Effect.succeed(1_000_000n << 18n),
+          gcSafePoint: Effect.die("a scheduler that gives orders is not asked"),
+          reportResolved: (_store, _ts, report) =>
+            Effect.sync(() => {
+              store.reports.push(report)
+              return { safePoints: store.points, isImmediate: true, lifeTimeMs: 0, lockTs: 0n, rollbackTs: 0n }
+            })
+        }
+      })
+    }),
+    setSafePoint: (ts) => {
+      store.points = [{ keyspaceId: KEYSPACE_ID_NONE, ts: BigInt(ts) }]
+      return TestClock.adjust("3 seconds")
+    }
+  }
+  return store
+}
+
+test("a hot key is cleaned in one search, which skips its newer versions", () =>
+  run(function* () {
+    const store = makeStore()
+    yield* store.versions(
+      bytes("hot"),
+      Array.from({ length: 6_000 }, (_, i) => i + 2)
+    )
+    const storage = yield* store.start({ scanSliceEntries: 256 })
+    yield* store.setSafePoint(3_001)
+    expect(store.count("write")).toBe(3_001)
+    expect(storage.cleaned().searchedRecords).toBeLessThan(3_100)
+  }))
+
+test("a region is not searched again until a safe point makes one of its records garbage", () =>
+  run(function* () {
+    const store = makeStore()
+    yield* store.versions(bytes("a"), [10, 50])
+    yield* store.versions(bytes("b"), [30])
+    const storage = yield* store.start({})
+    const after = (ts) => Effect.map(store.setSafePoint(ts), () => [storage.cleaned().searchedRecords, store.count("write")])
+    expect([yield* after(20), yield* after(30), yield* after(49), yield* after(50)]).toEqual([
+      [3, 3],
+      [3, 3],
+      [3, 3],
+      [6, 2]
+    ])
+  }))
+
+test("raw data of API V1 in the families of transactions is neither deleted nor taken for a lock", () =>
+  run(function* () {
+    const store = makeStore()
+    const raw = ["k", "a raw key of some length", "a raw key of some lengti"].map((key) => [bytes(key), bytes("D\x01")])
+    yield* store.put("write", raw)
+    yield* store.put("lock", raw)
+    yield* store.versions(bytes("z"), [10, 20])
+    yield* store.start({})
+    yield* store.setSafePoint(2n ** 64n - 1n)
+    expect([store.count("write"), store.count("lock")]).toEqual([4, 3])
+    expect(store.reports.at(-1).ranges).toMatchObject([{ safeTs: 1_000_000n << 18n }])
+  }))
+
+test("a keyspace with its own safe point is collected and refused by that one, and its reads do not hold the cluster's", () =>
+  run(function* () {
+    const store = makeStore()
+    for (const id of [1, 2]) yield* store.versions(inKeyspace(id, "k"), [10, 20, 30])
+    store.points = [
+      { keyspaceId: KEYSPACE_ID_NONE, ts: 35n },
+      { keyspaceId: 1, ts: 25n }
+    ]
+    const storage = yield* store.start({ apiVersion: "V2" })
+    yield* TestClock.adjust("2 seconds")
+    expect(store.count("write")).toBe(3)
+    const context = kvrpcpb.Context.create({ regionId: 1, regionEpoch: { confVer: 1, version: 1 }, apiVersion: 2 })
+    const isRefused = (method, fields) =>
+      Effect.callback((resume) =>
+        storage.run(commandOf(method), method.request.create({ context, ...fields }), 0, ({ error }) =>
+          resume(Effect.succeed(error?.abort.includes("garbage collected") ?? false))
+        )
+      )
+    const get = (id, version) => isRefused(KvGet, { key: inKeyspace(id, "k"), version })
+    const scanTo = (id) => isRefused(KvScan, { startKey: inKeyspace(1, ""), endKey: keyspaceEnd("txn", id), version: 25n })
+    expect([yield* get(1, 24n), yield* get(1, 25n), yield* get(2, 34n), yield* get(2, 35n)]).toEqual([true, false, true, false])
+    expect([yield* scanTo(1), yield* scanTo(2)]).toEqual([false, true])
+    yield* TestClock.adjust("1 second")
+    expect(store.reports.at(-1).uses.map(({ ts }) => ts)).toEqual([35n])
+  }))
+
+test("runs that close at once share the cleaning of versions and of expired values, each a bounded part", () =>
+  run(function* () {
+    const store = makeStore()
+    const names = Array.from({ length: 200 }, (_, i) => `${1_000 + i}`)
+    // Only the end has garbage, so runs that all began at the first key would never reach it.
+    for (const name of names) yield* store.versions(inKeyspace(0, name), name < "1190" ? [10] : [10, 20])
+    const rawKey = (name) => encodeMemcomparable(concatBytes(keyspacePrefix("raw", 0), bytes(name)))
+    yield* store.put(
+      "default",
+      names.map((name) => [rawKey(name), encodeRawValue("V2", bytes("v"), name < "1190" ? 0 : 5)])
+    )
+    store.points = [{ keyspaceId: KEYSPACE_ID_NONE, ts: 25n }]
+    const left = []
+    for (let runs = 0; runs < 12; runs++) {
+      let nowMs = 0
+      // Each look at the clock takes a millisecond.
+      yield* Effect.scoped(store.start({ apiVersion: "V2", scanSliceEntries: 8, cleanAtCloseMs: 20 }, () => nowMs++))
+      left.push(store.count("write"))
+    }
+    expect([left[0], left.at(-1), store.count("default")]).toEqual([210, 200, 190])
+  }))
+
+test("a leader is confirmed only by a majority of voters that are in its term and know it", () =>
+  run(function* () {
+    const peers = [1, 2, 3, 4].map((id) => metapb.Peer.create({ id, storeId: id, role: id === 4 ? 1 : 0 }))
+    const leader = { region: { ...wholeRegion(), peers }, peerId: 1, leaderPeerId: 1, term: 5 }
+    const isConfirmed = (others) => {
+      const call = (id, _, request) => Effect.succeed(checkLeader({ region: () => others[id] }, request))
+      return Effect.map(confirmLeaders({ call }, [leader], 1n), ({ length }) => length === 1)
+    }
+    const split = { ...leader.region, regionEpoch: { confVer: 1, version: 2 } }
+    expect(yield* isConfirmed({ 2: leader })).toBe(true)
+    for (const other of [{ term: 6 }, { leaderPeerId: 0 }, { region: split }, { damage: "bad" }]) {
+      expect(yield* isConfirmed({ 2: { ...leader, ...other }, 4: leader })).toBe(false)
+    }
+  }))
