@@ -1,5 +1,5 @@
 /** The systems that age: ReefKV embedded and as a cluster, used through the package `reefkv`, and etcd. */
-import { connect as connectBytes, open as openBytes } from "@reefkv/client/facade"
+import { connect as connectBytes, open as openBytes } from "@reefkv/client"
 import { collection, connect, type Database, open, queue, unchecked } from "reefkv"
 import { makeDatabase } from "../../../packages/reefkv/src/Database.ts"
 import { startEtcd } from "../cluster/etcd.ts"

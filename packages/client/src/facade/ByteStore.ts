@@ -117,8 +117,8 @@ export interface ByteStore extends AsyncDisposable {
    */
   watch(options?: WatchOptions & SignalOptions): Watch
   /**
-   * Lets the stores delete versions of transactional data that are older than `historyMs`. One program of a cluster should call
-   * it at intervals; an embedded store does it by itself. Returns the timestamp from which on snapshots can be read.
+   * Lets the stores delete versions of transactional data that are older than `historyMs`. A cluster does that by itself until
+   * the first call; from then on the program is in charge, and must call it at intervals. Returns the timestamp from which on snapshots can be read.
    */
   collectGarbage(options: GarbageOptions): Promise<bigint>
   /** Closes the client, with its connections or files; open calls fail. Can be called several times. */

@@ -91,8 +91,8 @@ export interface TxnClientService {
   readonly watch: (options?: WatchOptions) => Stream.Stream<Change, KvError>
   /**
    * Lets the stores delete versions that are older than `historyMs`, and ends transactions that began before that. Returns the
-   * timestamp from which on snapshots can be read. One program of a cluster should call it at intervals; an embedded store does
-   * it by itself.
+   * timestamp from which on snapshots can be read. A cluster does that by itself until the first call; from then on the program is
+   * in charge, and must call it at intervals.
    */
   readonly collectGarbage: (options: GarbageOptions) => Effect.Effect<bigint, KvError>
   /** For backups: the first part of the range as of the timestamp. */
