@@ -23,7 +23,7 @@ const inCluster = (body) =>
   run(
     Effect.gen(function* () {
       const engine = yield* Engine
-      let scope
+      let scope: Scope.Closeable | undefined
       const cluster = {
         minutes: 0,
         service: undefined,
@@ -103,7 +103,10 @@ test("a running store that does not report, as one of an earlier release, holds 
 
 test.each([
   ["a setting of the process", (c) => c.restartAt(601, { gcLifeTimeMs: 10 * minute })],
-  ["a change at run time", (c) => Effect.flatMap(c.restartAt(601), (s) => s.updateConfig({ gcLifeTimeMs: 10 * minute }))]
+  [
+    "a change at run time",
+    (c) => Effect.flatMap(c.restartAt(601), (s) => s.updateConfig({ gcLifeTimeMs: 10 * minute }))
+  ]
 ])("a cluster of an earlier release keeps its history, says so, and is well, until %s", (_, setLifeTime) =>
   inCluster(function* (c) {
     yield* c.service.deleteRecord("gc/automatic")

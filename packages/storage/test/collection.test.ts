@@ -95,7 +95,8 @@ test("a region is not searched again until a safe point makes one of its records
     yield* store.versions(bytes("a"), [10, 50])
     yield* store.versions(bytes("b"), [30])
     const storage = yield* store.start({})
-    const after = (ts) => Effect.map(store.setSafePoint(ts), () => [storage.cleaned().searchedRecords, store.count("write")])
+    const after = (ts) =>
+      Effect.map(store.setSafePoint(ts), () => [storage.cleaned().searchedRecords, store.count("write")])
     expect([yield* after(20), yield* after(30), yield* after(49), yield* after(50)]).toEqual([
       [3, 3],
       [3, 3],
@@ -136,8 +137,14 @@ test("a keyspace with its own safe point is collected and refused by that one, a
         )
       )
     const get = (id, version) => isRefused(KvGet, { key: inKeyspace(id, "k"), version })
-    const scanTo = (id) => isRefused(KvScan, { startKey: inKeyspace(1, ""), endKey: keyspaceEnd("txn", id), version: 25n })
-    expect([yield* get(1, 24n), yield* get(1, 25n), yield* get(2, 34n), yield* get(2, 35n)]).toEqual([true, false, true, false])
+    const scanTo = (id) =>
+      isRefused(KvScan, { startKey: inKeyspace(1, ""), endKey: keyspaceEnd("txn", id), version: 25n })
+    expect([yield* get(1, 24n), yield* get(1, 25n), yield* get(2, 34n), yield* get(2, 35n)]).toEqual([
+      true,
+      false,
+      true,
+      false
+    ])
     expect([yield* scanTo(1), yield* scanTo(2)]).toEqual([false, true])
     yield* TestClock.adjust("1 second")
     expect(store.reports.at(-1).uses.map(({ ts }) => ts)).toEqual([35n])

@@ -17,8 +17,10 @@ export const deleteExpired = async (
   fromMs: number,
   isEnded: () => boolean
 ): Promise<number> => {
-  const untilMs = msOf(await store.snapshot().timestamp())
+  const snapshot = store.snapshot()
+  const untilMs = msOf(await snapshot.timestamp())
   let range = expiriesBetween(fromMs, untilMs)
+  if ((await snapshot.scan({ ...range, limit: 1 }).toArray()).length === 0) return untilMs
   do {
     const last = await store.transaction(async (txn) => {
       const page = await txn.scan({ ...range, limit: pageRows }).toArray()
