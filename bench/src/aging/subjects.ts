@@ -1,7 +1,6 @@
 /** The systems that age: ReefKV embedded and as a cluster, used through the package `reefkv`, and etcd. */
-import { connect as connectBytes, open as openBytes } from "@reefkv/client"
+import { connect as connectBytes } from "@reefkv/client"
 import { collection, connect, type Database, open, queue, unchecked } from "reefkv"
-import { makeDatabase } from "../../../packages/reefkv/src/Database.ts"
 import { startEtcd } from "../cluster/etcd.ts"
 import { type ReefCluster, startReef } from "../cluster/reefkv.ts"
 import type { Done } from "../cluster/Target.ts"
@@ -19,7 +18,6 @@ export interface Place {
 
 const rows = collection("rows", { key: [Number], value: unchecked<Uint8Array>() })
 const jobs = queue("jobs", { value: unchecked<number>() })
-const leaseMs = 1_000
 const consumers = 32
 const senders = 16
 /** etcd's scans in this benchmark return fewer than 128 pairs. */
@@ -84,12 +82,8 @@ export const clusterSubject = async (place: Place): Promise<Subject> => {
   return subjectOf(db, { pids: pidsOf(cluster), regions: () => regionsOf(cluster), close })
 }
 
-export const embeddedSubject = async ({ directory, engine, lifeMs: historyMs }: Place): Promise<Subject> => {
-  // `open` of the package has no choice of engine.
-  const db =
-    engine === "sqlite"
-      ? await open({ directory, historyMs })
-      : makeDatabase(await openBytes({ directory, engine, historyMs }), { leaseMs, onEvent: console.error })
+export const embeddedSubject = async ({ directory, lifeMs: historyMs }: Place): Promise<Subject> => {
+  const db = await open({ directory, historyMs })
   return subjectOf(db, { pids: [process.pid], regions: async () => undefined, close: db.close })
 }
 

@@ -162,6 +162,8 @@ export const collection: Scenarios = {
         const slow = t.begin("a slow transaction", (client) => client.transaction(slowly(first, key)))
         s.forMs(200)
         put(t, "k", `after ${key}`)
+        s.forMs(2 * longLifeMs)
+        s.assert(recordsOf(s.leader("k").store, "lock") === Number(key === "locked"), "a live lock was removed")
         t.end("a slow transaction", slow)
         s.assert(attempts === 1 && t.read(key)[0] === before, `the transaction has run ${attempts} times`)
       }
