@@ -8,6 +8,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { settleTimeoutMs } from "../cluster/control.ts"
+import { keepRegions } from "../cluster/keepRegions.ts"
 import { type Engine, type ReefCluster, startReef } from "../cluster/reefkv.ts"
 import { versionsOf } from "../cluster/systems.ts"
 import { type Child, until } from "../process/child.ts"
@@ -130,6 +131,7 @@ const print = (rows: ReadonlyArray<IdleRow>): void => {
 
 const cut = async (cluster: ReefCluster, regions: number): Promise<void> => {
   const startedMs = performance.now()
+  await keepRegions(cluster)
   await cluster.control.split(Array.from({ length: regions - 1 }, (_, i) => keyOf(i + 1)))
   // The scheduler hears of new regions shortly after the stores have made them.
   await until(`${regions} regions`, settleTimeoutMs, async () =>

@@ -6,6 +6,7 @@ import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { connect, type Kv } from "@reefkv/client"
+import { keepRegions } from "../cluster/keepRegions.ts"
 import { type Engine, type ReefCluster, startReef } from "../cluster/reefkv.ts"
 import { type Entrant, versionsOf } from "../cluster/systems.ts"
 import { memoryOf } from "../process/procfs.ts"
@@ -51,6 +52,7 @@ const measure = async (entrant: Entrant, options: PressureOptions): Promise<Read
   let cluster: ReefCluster | undefined
   try {
     cluster = await startReef({ engine, directory, stores: 3, root: entrant.root })
+    await keepRegions(cluster)
     await cluster.control.split(Array.from({ length: regions - 1 }, (_, i) => keyOf(((i + 1) * keySpace) / regions)))
     const rows: Array<PressureRow> = []
     for (const phase of phasesOf(options.seconds)) {
