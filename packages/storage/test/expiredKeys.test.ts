@@ -234,3 +234,16 @@ test("an interval of 0 means never", () =>
       expect(reads()).toBe(0)
     })
   ))
+
+test("a value that came to a region by a merge is deleted, although that region had none that expire", () =>
+  run(
+    Effect.gen(function* () {
+      const { put, router, stored } = yield* makeStore()
+      const [left, right] = router.split(1, [bytes("m")])
+      yield* put("a", 30)
+      yield* forSeconds(11)
+      router.merge(left.id, right.id)
+      yield* forSeconds(40)
+      expect(stored()).toEqual([])
+    })
+  ))

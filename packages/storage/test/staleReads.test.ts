@@ -72,3 +72,18 @@ test("a region that cannot be read stays unresolved; without stale reads the wat
       expect(resolved.lowest).toBe(100n)
     })
   ))
+
+test("a result that is under way when the region changes is discarded", () =>
+  Effect.gen(function* () {
+    const noLocks = { scan: () => {} }
+    const slowRead = (_regionId, _ts, use) => Effect.as(Effect.sleep(100), use(noLocks, everything))
+    const fork = yield* FiberSet.makeRuntime()
+    const resolved = new ResolvedTimestamps(slowRead, Effect.succeed(100n), () => 0, fork)
+    resolved.has(7, 1n)
+    yield* TestClock.adjust(50)
+    resolved.forget(7)
+    yield* TestClock.adjust(100)
+    expect(resolved.has(7, 1n)).toBe(false)
+    yield* TestClock.adjust(1_100)
+    expect(resolved.has(7, 100n)).toBe(true)
+  }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise))

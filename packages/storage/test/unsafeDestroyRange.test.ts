@@ -129,3 +129,18 @@ test("an open bound and a reversed range are rejected, an empty range succeeds",
       expect([left(), router.seen.write]).toEqual(["abcdef", 0])
     })
   ))
+
+test("a region that is empty already is emptied again when one with keys of the range merges into it", () =>
+  run(
+    Effect.gen(function* () {
+      const { answers, destroy, left, router } = yield* makeStore("c")
+      const source = router.regionByKey(stored("b")).region
+      router.refuseNext("read", { _tag: "Merging", regionId: source.id })
+      destroy("b", "e")
+      yield* TestClock.adjust(0)
+      expect([answers, left()]).toEqual([[], "abef"])
+      router.merge(source.id, 1)
+      yield* TestClock.adjust(1_000)
+      expect([answers, left()]).toEqual([[""], "aef"])
+    })
+  ))

@@ -1,7 +1,7 @@
 /**
  * A Router without Raft, for tests of what stands above it: one replica, always leader unless told otherwise, that runs a
  * store's own checks of requests and applies writes to an engine at once. Tests hold answers back, refuse requests and
- * split regions by hand. It keeps the contract: each accepted request is answered exactly once.
+ * split and merge regions by hand. It keeps the contract: each accepted request is answered exactly once.
  */
 import {
   type AdminDone,
@@ -35,7 +35,7 @@ import {
   RegionMap
 } from "@reefkv/core/testing"
 import { type EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
-import type { metapb, RegionId, raft_serverpb } from "@reefkv/wire"
+import { compareBytes, epochOf, type metapb, type RegionId, type raft_serverpb } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 
 export interface MemoryRouterOptions {
@@ -234,6 +234,19 @@ export class MemoryRouter implements RouterService {
       }
     }
     return regions
+  }
+
+  /** `sourceId` must be a neighbour of `targetId`. */
+  merge(sourceId: RegionId, targetId: RegionId): void {
+    const [source, target] = [this.regionOf(sourceId), this.regionOf(targetId)]
+    const [left, right] = compareBytes(source.startKey, target.startKey) < 0 ? [source, target] : [target, source]
+    const regionEpoch = { ...epochOf(target), version: Math.max(epochOf(source).version, epochOf(target).version) + 1 }
+    const region = { ...target, startKey: left.startKey, endKey: right.endKey, regionEpoch }
+    this.regionMap.replace([source, target], [region])
+    for (const observer of this.observers) {
+      notifyOfChange(observer, { type: "removed", regionId: sourceId })
+      notifyOfChange(observer, { type: "grown", regionId: targetId, region })
+    }
   }
 
   readonly writeEffect = (request: WriteRequest) =>
