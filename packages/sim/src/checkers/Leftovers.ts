@@ -53,12 +53,14 @@ const inRecords = ({ engine, handle }: RunningStore): string | undefined => {
     const peer = handle.peers.get(regionId)
     if (state === PeerState.Tombstone) {
       if (peer?.isInitialized) return `a tombstone of region ${regionId}, which has peer ${peer.id} here`
+      if (records.has("merged")) return `the last merge of region ${regionId}, which is a tombstone`
       if (records.has("apply")) return `an apply state of region ${regionId}, which is a tombstone`
     } else {
       if (peer === undefined || region === undefined) return `a state of region ${regionId}, which has no peer`
       if (!sameEpoch(epochOf(region), epochOf(peer.region))) {
         return `the state ${formatRegion(region)}, but its peer has ${formatRegion(peer.region)}`
       }
+      if (state === PeerState.Merging) return `the freeze of region ${regionId}`
       if (records.has("removal"))
         return `the conf change that removed a peer of region ${regionId}, which has a new one`
     }
