@@ -1,5 +1,5 @@
 // Transactions through client-go's txnkv client: optimistic and pessimistic, with conflicts, waits and deadlocks, and money
-// that moves between accounts while regions split and leaders move.
+// that moves between accounts while regions split and merge and leaders move.
 package main
 
 import (
@@ -29,6 +29,7 @@ const (
 	accounts       = 40
 	startBalance   = 100
 	transferFor    = 8 * time.Second
+	mergesMin      = 100
 	transferrers   = 12
 	batchSize      = 100
 	lockWaitMillis = 3000
@@ -257,13 +258,13 @@ func (s *txnSuite) bank(ctx context.Context) {
 		_ = txn.Set(account(to), []byte(strconv.Itoa(target+amount)))
 		return txn.Commit(ctx)
 	}
-	var done, refused atomic.Int64
+	var done, refused, merged atomic.Int64
 	var wait sync.WaitGroup
 	started := time.Now()
 	// A slow machine gets more time for the same number of transfers.
 	isRunning := func() bool {
 		took := time.Since(started)
-		return took < transferFor || (done.Load() <= 100 && took < 10*transferFor)
+		return took < transferFor || ((done.Load() <= 100 || merged.Load() < mergesMin) && took < 10*transferFor)
 	}
 	for w := 0; w < transferrers; w++ {
 		wait.Add(1)
@@ -279,6 +280,15 @@ func (s *txnSuite) bank(ctx context.Context) {
 			}
 		}()
 	}
+	var bounds [][]byte
+	for i := 4; i < accounts; i += 4 {
+		bounds = append(bounds, account(i))
+	}
+	wait.Add(1)
+	go func() {
+		defer wait.Done()
+		s.splitAndMerge(ctx, bounds, &merged, isRunning)
+	}()
 	total := func() {
 		txn := s.begin()
 		sum := 0
@@ -298,5 +308,6 @@ func (s *txnSuite) bank(ctx context.Context) {
 	wait.Wait()
 	total()
 	s.check(done.Load() > 100, "only %d transfers", done.Load())
-	fmt.Printf("transfers: %d committed, %d refused\n", done.Load(), refused.Load())
+	s.check(merged.Load() >= mergesMin, "only %d merges", merged.Load())
+	fmt.Printf("transfers: %d committed, %d refused, through %d merges\n", done.Load(), refused.Load(), merged.Load())
 }
