@@ -4,7 +4,7 @@
  */
 import type { RegionStatus, RouterService } from "@reefkv/core"
 import type { SingleStoreScheduler } from "@reefkv/scheduler"
-import { compareBytes, equalBytes, findPeerById, metapb, rangesOverlap, type StoreId } from "@reefkv/wire"
+import { findPeerById, metapb, rangesOverlap, type StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
 import { KvError } from "../KvError.ts"
 import type { PdClient, RegionInfo } from "../pd/PdClient.ts"
@@ -14,6 +14,10 @@ const infoOf = ({ leaderPeerId, region }: RegionStatus): RegionInfo => ({
   region,
   leader: findPeerById(region, leaderPeerId)
 })
+
+/** A key below `key`, which must not be empty. Few region bounds can lie between the two. */
+const shortlyBefore = (key: Uint8Array): Uint8Array =>
+  key.at(-1) === 0 ? key.subarray(0, -1) : Uint8Array.of(...key.subarray(0, -1), key.at(-1)! - 1, 0xff, 0xff)
 
 export const makeInProcessPd = (
   storeId: StoreId,
@@ -28,12 +32,17 @@ export const makeInProcessPd = (
     const status = router.regionByKey(key)
     return status === undefined ? undefined : infoOf(status)
   }
-  const overlapping = (start: Uint8Array, end: Uint8Array): ReadonlyArray<RegionInfo> =>
-    router
-      .regions()
-      .filter(({ region }) => rangesOverlap(start, end, region.startKey, region.endKey))
-      .sort((a, b) => compareBytes(a.region.startKey, b.region.startKey))
-      .map(infoOf)
+  /** The regions have no gaps. */
+  const overlapping = (start: Uint8Array, end: Uint8Array, limit: number): ReadonlyArray<RegionInfo> => {
+    const found: Array<RegionInfo> = []
+    for (let info = at(start); info !== undefined && found.length < limit; info = at(info.region.endKey)) {
+      const { endKey, startKey } = info.region
+      if (!rangesOverlap(start, end, startKey, endKey)) break
+      found.push(info)
+      if (endKey.length === 0) break
+    }
+    return found
+  }
   /** Fails if the region is damaged: the client would wait for another replica, and there is none. */
   const undamaged = (info: RegionInfo): Effect.Effect<RegionInfo, KvError> => {
     const error = damage.ofRegion(info.region.id)
@@ -52,21 +61,18 @@ export const makeInProcessPd = (
         const holding = at(key)
         if (holding === undefined || holding.region.startKey.length === 0) return undefined
         const { startKey } = holding.region
-        return router
-          .regions()
-          .map(infoOf)
-          .find(({ region }) => equalBytes(region.endKey, startKey))
+        return overlapping(shortlyBefore(startKey), startKey, Number.POSITIVE_INFINITY).at(-1)
       }),
     regionById: (id) =>
       Effect.sync(() => {
         const status = router.region(id)
         return status === undefined ? undefined : infoOf(status)
       }),
-    scanRegions: ({ end, start }, limit) => Effect.sync(() => overlapping(start, end).slice(0, limit)),
+    scanRegions: ({ end, start }, limit) => Effect.sync(() => overlapping(start, end, limit)),
     batchScanRegions: (ranges, limit) =>
       Effect.suspend(() => {
         const found = new Map(
-          ranges.flatMap(({ end, start }) => overlapping(start, end)).map((info) => [info.region.id, info])
+          ranges.flatMap(({ end, start }) => overlapping(start, end, limit)).map((info) => [info.region.id, info])
         )
         return Effect.forEach([...found.values()].slice(0, limit), undamaged)
       }),

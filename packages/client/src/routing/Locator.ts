@@ -148,21 +148,21 @@ export class Locator {
       const batch: Array<Question> = []
       const later: Array<Question> = []
       let bytes = 0
-      for (const question of this.waiting) {
+      let at = 0
+      // Not beyond a full batch: a call with keys in many regions would look up all its keys again for each batch.
+      for (; at < this.waiting.length && batch.length < BATCH_MAX; at++) {
+        const question = this.waiting[at]!
         const hit = this.lookup(question)
         if (hit !== undefined) question.done(Result.succeed(hit))
         else if (
           batch.length === 0 ||
-          (batch.length < BATCH_MAX &&
-            bytes + question.key.length <= BATCH_BYTES_MAX &&
-            !question.before &&
-            !batch[0]?.before)
+          (bytes + question.key.length <= BATCH_BYTES_MAX && !question.before && !batch[0]?.before)
         ) {
           batch.push(question)
           bytes += question.key.length
         } else later.push(question)
       }
-      this.waiting = later
+      this.waiting = later.concat(this.waiting.slice(at))
       if (batch.length === 0) return
       this.asked.add(batch)
       this.options.fork(

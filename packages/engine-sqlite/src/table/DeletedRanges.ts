@@ -46,8 +46,12 @@ export class DeletedRanges {
   }
 
   has(key: Uint8Array): boolean {
+    return this.at(key) !== undefined
+  }
+
+  at(key: Uint8Array): DeletedRange | undefined {
     const range = this.ranges[this.firstFrom(key)]
-    return range !== undefined && compareBytes(range.start, key) <= 0
+    return range !== undefined && compareBytes(range.start, key) <= 0 ? range : undefined
   }
 
   /** True if a key of `[start, end)` may be deleted. */

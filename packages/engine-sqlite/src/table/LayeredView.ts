@@ -42,11 +42,15 @@ export const mergeRows = <R extends readonly [key: Uint8Array, ...rest: Readonly
     }
     if (rows.length < limit) break
     const last = rows[rows.length - 1]![0]
-    if (options.reverse === true) end = last
-    else start = successor(last)
+    // The file has the rows of a deleted range until its table is written. They are not read.
+    const hidden = overlay.rangeAt(last)
+    if (options.reverse === true) end = hidden?.start ?? last
+    else if (hidden === undefined) start = successor(last)
+    else if (hidden.end === undefined) break
+    else start = hidden.end
     // An empty `end` would be +∞, and no key is below the empty one.
     if (options.reverse === true && end.length === 0) break
-    limit = scanAtOnceMax
+    limit = Math.min(scanAtOnceMax, limit * 4)
   }
   while (overlay.key !== undefined) if (!entry()) return
 }

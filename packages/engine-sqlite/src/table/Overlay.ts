@@ -3,6 +3,7 @@
  * SQLite file. A newer table hides what older ones have for the same key or in a range that it has deleted.
  */
 import { compareBytes } from "@reefkv/engine/tree"
+import type { DeletedRange } from "./DeletedRanges.ts"
 import type { FamilyTable } from "./MemTable.ts"
 import type { WriteCursor } from "./SortedWrites.ts"
 
@@ -58,6 +59,15 @@ export class Overlay {
   /** True if a range that includes `key` was deleted from the file. */
   hidesInFile(key: Uint8Array): boolean {
     return this.isDeletedBy(this.tables.length, key)
+  }
+
+  /** Such a range. */
+  rangeAt(key: Uint8Array): DeletedRange | undefined {
+    for (const { ranges } of this.tables) {
+      const range = ranges.count > 0 ? ranges.at(key) : undefined
+      if (range !== undefined) return range
+    }
+    return undefined
   }
 
   /** True if one of the `count` newest tables has deleted a range that includes `key`. */

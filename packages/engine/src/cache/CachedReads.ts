@@ -18,6 +18,8 @@ import { type KnownVersions, VersionRows, versionsMax } from "./VersionRows.ts"
 /** Memory for the newest versions of keys. */
 const versionsBytesMax = 48 * 1024 * 1024
 
+const noValue = new Uint8Array(0)
+
 export interface CacheSizes {
   readonly versionBytes?: number
   /** For single rows. Default: none are kept. */
@@ -85,8 +87,30 @@ export class CachedReads implements ReadView {
     if (cf === "write" && options.versions === true && options.reverse !== true && options.keyOnly !== true) {
       this.check()
       this.scanVersions(options, visit)
-    } else if (cf === "lock" && this.locks.in(this.view)?.size === 0) this.check()
-    else this.view.scan(cf, options, visit)
+      return
+    }
+    const locks = cf === "lock" ? this.locks.in(this.view) : undefined
+    if (locks === undefined) this.view.scan(cf, options, visit)
+    else this.scanLocks(locks, options, visit)
+  }
+
+  /** The engine would pass the remains of all locks that were deleted lately. */
+  private scanLocks(locks: ReadonlyMap<string, Uint8Array>, options: ScanOptions, visit: Visit): void {
+    if (!(options.limit >= 0)) throw new Error(`scan: limit ${options.limit}`)
+    this.check()
+    if (locks.size === 0) return
+    const [start, end] = [textOf(options.start), textOf(options.end)]
+    const names: Array<string> = []
+    for (const name of locks.keys()) if (name >= start && (end === "" || name < end)) names.push(name)
+    names.sort()
+    if (options.reverse === true) names.reverse()
+    this.scanning++
+    try {
+      for (const name of names.slice(0, options.limit))
+        if (visit(Buffer.from(name, "latin1"), options.keyOnly === true ? noValue : locks.get(name)!) === false) return
+    } finally {
+      this.scanning--
+    }
   }
 
   firstVersion(key: Uint8Array, derive: Derive): Derived | undefined {

@@ -30,6 +30,7 @@ import {
   type SchedulerClientService,
   toErrorpb,
   type WriteCommand,
+  type WriteObserver,
   type WriteTrace
 } from "@reefkv/core"
 import type { EngineService, ReadView } from "@reefkv/engine"
@@ -38,6 +39,7 @@ import { Effect, Exit } from "effect"
 import { ChangeFeed } from "../feed/ChangeFeed.ts"
 import { KnownExpiries } from "../gc/KnownExpiries.ts"
 import type { OtherStores } from "../gc/OtherStores.ts"
+import { DeletedSpans } from "../mvcc/DeletedSpans.ts"
 import { TxnMemory } from "../mvcc/TxnMemory.ts"
 import { onEveryChange } from "../region/onEveryChange.ts"
 import { exactBoundsError, isRawRequest, needsExactBounds, roundedError, withExactId } from "../region/roundedBounds.ts"
@@ -100,6 +102,17 @@ const ownHeader = (region: metapb.Region): RequestHeader => ({
   deadlineMs: 0
 })
 
+const bothObservers = (first: WriteObserver, second: WriteObserver): WriteObserver => ({
+  onApply: (regionId, writes) => {
+    first.onApply(regionId, writes)
+    second.onApply(regionId, writes)
+  },
+  onWritten: () => {
+    first.onWritten()
+    second.onWritten()
+  }
+})
+
 export class Runner {
   readonly config: StorageConfig
   readonly txnMemory: TxnMemory
@@ -126,7 +139,16 @@ export class Runner {
     this.commits = new CommitTimestamps(txnMemory, scheduler.timestamp, clocks.nowSeconds, fork)
     const commitTsMax: Environment["commitTsMax"] = (regionId) => this.commits.max(regionId)
     const region: Environment["region"] = (regionId) => router.region(regionId)
-    this.env = { config, nowSeconds: clocks.nowSeconds, txnMemory, expiries: this.expiries, commitTsMax, region }
+    const deletedSpans = new DeletedSpans()
+    this.env = {
+      config,
+      deletedSpans,
+      nowSeconds: clocks.nowSeconds,
+      txnMemory,
+      expiries: this.expiries,
+      commitTsMax,
+      region
+    }
     this.clocks = clocks
     this.steps = new TransactionSteps(steps, monotonicMs)
     this.fork = fork
@@ -166,7 +188,21 @@ export class Runner {
       onChange: onEveryChange((regionId) => this.lockWaits.releaseRegion(regionId))
     })
     const { resolved } = this
-    this.feed = new ChangeFeed({ config, router, engine, resolved, timestamp: scheduler.timestamp, monotonicMs, fork })
+    router.observe({ onChange: onEveryChange((regionId) => deletedSpans.forget(regionId)) })
+    // The router has one observer of writes, and the feed needs one only while clients watch.
+    const observeWrites = (feed: WriteObserver | undefined) =>
+      router.observeWrites(feed === undefined ? deletedSpans : bothObservers(deletedSpans, feed))
+    observeWrites(undefined)
+    this.feed = new ChangeFeed({
+      config,
+      router,
+      observeWrites,
+      engine,
+      resolved,
+      timestamp: scheduler.timestamp,
+      monotonicMs,
+      fork
+    })
   }
 
   /** Gauges for /metrics; all 0 when no request is under way. */

@@ -55,6 +55,7 @@ const childrenMax = 64
 export interface ChangeFeedParts {
   readonly config: StorageConfig
   readonly router: RouterService
+  readonly observeWrites: RouterService["observeWrites"]
   readonly engine: EngineService
   readonly resolved: ResolvedTimestamps
   readonly timestamp: TakeTimestamp
@@ -277,7 +278,7 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
       if (this.regions.size === 0) {
         // The last region may have been forgotten before its writes became visible. They are now, between two passes.
         this.onWritten()
-        this.parts.router.observeWrites(this)
+        this.parts.observeWrites(this)
       }
       const { startKey: start } = status.region
       this.regions.set(regionId, { start, registrations: new Set([registration]), changes: [] })
@@ -295,7 +296,7 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     watched?.registrations.delete(registration)
     if (watched?.registrations.size !== 0) return
     this.regions.delete(registration.regionId)
-    if (this.regions.size === 0) this.parts.router.observeWrites(undefined)
+    if (this.regions.size === 0) this.parts.observeWrites(undefined)
   }
 
   // ---- called by the store's loop

@@ -6,14 +6,14 @@
  *   result at 27   a@20        (lock) (lock) d@10
  *
  * A locked key gives a pair with an error in its place, as in TiKV, and the scan continues behind it.
+ *
+ * Engines read many rows with one call, which is wasted on keys with many versions. After such a key the walk seeks: it reads
+ * two rows for each key, and more again when the keys have few versions. It jumps over ranges of deleted keys (DeletedSpans.ts).
  */
-import type { ReadView } from "@reefkv/engine"
+import { type ReadView, versionBytes } from "@reefkv/engine"
 import {
-  appendTimestamp,
   compareBytes,
-  decodeMemcomparable,
   EMPTY,
-  equalBytes,
   type KeyRange,
   keyOfVersioned,
   kvrpcpb,
@@ -23,18 +23,21 @@ import {
 } from "@reefkv/wire"
 import type { ReplyBudget } from "../region/ReplyBudget.ts"
 import type { Refused, Walk } from "../region/Walk.ts"
+import { DeletedRun } from "./DeletedRun.ts"
+import { afterVersions, type ScanSpans, type Span } from "./DeletedSpans.ts"
 import { orKeyError } from "./KeyFailure.ts"
-import type { LockRecord } from "./LockRecord.ts"
+import { keyOf, LockCursor, type Locked } from "./LockCursor.ts"
 import type { MvccKey } from "./MvccKey.ts"
 import { MvccReader, type Version } from "./MvccReader.ts"
-import { blocksRead, checkNotNewer, type FoundValue, latestTs, type MvccRead, readLocked } from "./read.ts"
-import { decodeStoredLock } from "./SharedLocks.ts"
+import { checkNotNewer, type FoundValue, latestTs, type MvccRead, readLocked } from "./read.ts"
 import { decodeWrite, isChange } from "./WriteRecord.ts"
 
-/** Locks that are read at once. */
-const locksAtOnce = 64
-/** A key with more versions than this is looked up, and its other versions are skipped. */
-const versionsMax = 16
+/** Reading more versions of a key takes longer than to seek past them. */
+const versionsMax = 8
+/** Rows for each key while the walk seeks. The second one shows whether a key has a single version. */
+const seekRows = 2
+/** After so many seeks the walk counts the versions of a key again. */
+const seeksMax = 32
 
 export interface ScanOptions {
   readonly reverse: boolean
@@ -42,9 +45,21 @@ export interface ScanOptions {
   readonly limit: number
 }
 
-interface Locked {
-  readonly key: MvccKey
-  readonly lock: LockRecord
+interface RowsRead {
+  seen: number
+  /** The keys that these rows belong to. */
+  keys: number
+  last: Uint8Array | undefined
+  /** The read stopped in a key with many versions. */
+  isCut: boolean
+}
+const nothingRead: Readonly<RowsRead> = { seen: 0, keys: 0, last: undefined, isCut: false }
+
+/** From the end, where neighbouring keys differ. A call of the runtime would need a view of each row. */
+const isVersionOf = (stored: Uint8Array, versioned: Uint8Array): boolean => {
+  if (versioned.length !== stored.length + versionBytes) return false
+  for (let at = stored.length - 1; at >= 0; at--) if (stored[at] !== versioned[at]) return false
+  return true
 }
 
 export class ScanWalk implements Walk {
@@ -60,7 +75,15 @@ export class ScanWalk implements Walk {
   /** The key of which versions are being read, in stored form, and the newest of them that the read may see. */
   private current: Uint8Array | undefined
   private visible: Version | undefined
+  /** The key has a version that is too new for the read. */
+  private hasNewer = false
   private versions = 0
+  /** The most rows of the next read, and the seeks in a row. */
+  private rows = Number.POSITIVE_INFINITY
+  private seeks = 0
+  /** The spans that lie ahead, the nearest one last. */
+  private readonly spans: Array<Span>
+  private readonly run: DeletedRun
   private readonly locks: LockCursor
 
   constructor(
@@ -68,7 +91,8 @@ export class ScanWalk implements Walk {
     range: KeyRange,
     options: ScanOptions,
     budget: ReplyBudget,
-    pairs: Array<kvrpcpb.KvPair>
+    pairs: Array<kvrpcpb.KvPair>,
+    spans: ScanSpans
   ) {
     this.read = read
     this.options = options
@@ -78,61 +102,118 @@ export class ScanWalk implements Walk {
     this.end = range.end
     this.over = options.limit === 0
     this.locks = new LockCursor(range, read, options.reverse)
+    this.spans = options.reverse ? [...spans.known] : spans.known.toReversed()
+    this.run = new DeletedRun(spans, options.reverse)
   }
 
   step(view: ReadView, entries: number): number {
     const { reverse } = this.options
     const reader = new MvccReader(view)
-    let seen = 0
-    let last: Uint8Array | undefined
-    let isCut = false
-    view.scan("write", { start: this.start, end: this.end, limit: entries, reverse }, (versioned, bytes) => {
-      seen++
-      const stored = keyOfVersioned(versioned)
-      if (this.current === undefined || !equalBytes(stored, this.current)) {
-        if (!this.finishKey(reader)) return false
-        this.current = stored
-      }
-      last = versioned
-      isCut = ++this.versions > versionsMax
-      if (!isCut) this.look(timestampOf(versioned), bytes)
-      return !isCut
-    })
+    // The first step has the latest state, whose locks are in memory.
+    this.locks.peek(reader)
+    const span = this.spans.at(-1)
+    const start = reverse && span !== undefined ? span.end : this.start
+    const end = !reverse && span !== undefined ? span.start : this.end
+    const isEmpty = end.length > 0 && compareBytes(start, end) >= 0
+    const limit = Math.min(entries, this.rows)
+    const { isCut, keys, last, seen } = isEmpty ? nothingRead : this.readRows(reader, { start, end }, limit)
     if (this.over) return seen
-    if (isCut && this.current !== undefined) {
-      const key = keyOf(this.current)
-      this.visible = reader.newestChange(key, latestTs(this.read))
-      if (reverse) this.end = this.current
-      else this.start = nextKey(appendTimestamp(this.current, 0n))
-    } else if (last !== undefined) {
-      if (reverse) this.end = last
-      else this.start = nextKey(last)
+    if (!isCut && seen < limit) {
+      if (this.finishKey(reader) && (span === undefined || !this.jump(span))) this.finish(reader)
+      return seen
     }
-    if (!isCut && seen < entries && this.finishKey(reader) && this.addLocked(reader, undefined)) this.over = true
+    const isSeeking = isCut || (keys === 1 && limit <= seekRows && this.rows === seekRows)
+    this.seeks = isSeeking ? this.seeks + 1 : 0
+    if (!isSeeking) this.rows *= 4
+    else this.rows = this.seeks % seeksMax === 0 ? versionsMax + 1 : seekRows
+    if (isSeeking || (!reverse && this.visible !== undefined)) this.passKey(reader)
+    else if (reverse) this.end = last!
+    else this.start = nextKey(last!)
     return seen
   }
 
+  private readRows(reader: MvccReader, { end, start }: KeyRange, limit: number): RowsRead {
+    const read: RowsRead = { ...nothingRead }
+    reader.view.scan("write", { start, end, limit, reverse: this.options.reverse }, (versioned, bytes) => {
+      const isFirst = read.seen++ === 0
+      if (this.current === undefined || !isVersionOf(this.current, versioned)) {
+        if (!this.finishKey(reader)) return false
+        this.current = keyOfVersioned(versioned)
+        read.keys++
+      } else if (isFirst) read.keys++
+      read.last = versioned
+      read.isCut = ++this.versions > versionsMax
+      this.look(versioned, bytes)
+      return !read.isCut
+    })
+    return read
+  }
+
   /** Versions of a key come newest first, in a reverse scan oldest first. */
-  private look(commitTs: bigint, bytes: Uint8Array): void {
-    if (commitTs > latestTs(this.read) || (this.visible !== undefined && !this.options.reverse)) return
+  private look(versioned: Uint8Array, bytes: Uint8Array): void {
+    if (this.visible !== undefined && !this.options.reverse) return
+    const commitTs = timestampOf(versioned)
+    if (commitTs > latestTs(this.read)) {
+      this.hasNewer = true
+      return
+    }
     const write = decodeWrite(bytes)
     if (isChange(write)) this.visible = { commitTs, write }
   }
 
+  /** Finishes the current key without reading its other versions one by one. */
+  private passKey(reader: MvccReader): void {
+    const current = this.current!
+    const { reverse } = this.options
+    if (reverse || this.visible === undefined) {
+      const key = keyOf(current)
+      const ts = latestTs(this.read)
+      const newest = reader.newestChange(key, this.hasNewer ? ts : undefined)
+      const isTooNew = newest !== undefined && newest.commitTs > ts
+      this.hasNewer ||= isTooNew
+      this.visible = isTooNew ? reader.newestChange(key, ts) : newest
+    }
+    if (reverse) this.end = current
+    else this.start = afterVersions(current)
+    this.finishKey(reader)
+  }
+
+  /** False if the range ends in the span. */
+  private jump({ end, start }: Span): boolean {
+    this.spans.pop()
+    if (this.options.reverse) {
+      this.run.onSpan(end, start)
+      this.end = start
+      return compareBytes(this.start, start) < 0
+    }
+    this.run.onSpan(start, end)
+    this.start = end
+    return this.end.length === 0 || compareBytes(end, this.end) < 0
+  }
+
+  private finish(reader: MvccReader): void {
+    this.run.end()
+    if (this.addLocked(reader, undefined)) this.over = true
+  }
+
   /** Adds the pair of the current key and those of locked keys before it. False: the scan is over. */
   private finishKey(reader: MvccReader): boolean {
-    const { current, visible } = this
+    const { current, hasNewer, visible } = this
     if (current === undefined) return true
     this.current = undefined
     this.visible = undefined
+    this.hasNewer = false
     this.versions = 0
+    const isDeleted = visible === undefined || (visible.write.type === "delete" && visible.commitTs <= this.read.ts)
+    if (isDeleted && !hasNewer) this.run.onDeleted(current, visible?.commitTs ?? 0n)
+    else this.run.end()
     if (!this.addLocked(reader, current)) return false
     const locked = this.locks.peek(reader)
-    if (locked !== undefined && equalBytes(locked.key.stored, current)) {
+    if (locked !== undefined && compareBytes(locked.key.stored, current) === 0) {
       this.locks.next()
       return this.addLock(reader, locked)
     }
-    return visible === undefined || this.addVersion(reader, keyOf(current), visible)
+    return isDeleted || this.addVersion(reader, keyOf(current), visible)
   }
 
   private addVersion(reader: MvccReader, key: MvccKey, { commitTs, write }: Version): boolean {
@@ -181,50 +262,5 @@ export class ScanWalk implements Walk {
     this.pairs.push(pair)
     this.over = this.pairs.length >= this.options.limit
     return !this.over
-  }
-}
-
-const keyOf = (stored: Uint8Array): MvccKey => ({ user: decodeMemcomparable(stored), stored })
-
-/** The locks of a range that block a read, in the order of the scan. */
-class LockCursor {
-  private readonly read: MvccRead
-  private readonly reverse: boolean
-  private start: Uint8Array
-  private end: Uint8Array
-  private isExhausted: boolean
-  private loaded: Array<Locked> = []
-  private at = 0
-
-  constructor({ end, start }: KeyRange, read: MvccRead, reverse: boolean) {
-    this.start = start
-    this.end = end
-    this.read = read
-    this.reverse = reverse
-    this.isExhausted = !read.checksLocks
-  }
-
-  peek({ view }: MvccReader): Locked | undefined {
-    while (this.at === this.loaded.length && !this.isExhausted) this.load(view)
-    return this.loaded[this.at]
-  }
-  next(): void {
-    this.at++
-  }
-
-  private load(view: ReadView): void {
-    const { end, reverse, start } = this
-    this.loaded = []
-    this.at = 0
-    let seen = 0
-    view.scan("lock", { start, end, limit: locksAtOnce, reverse }, (stored, bytes) => {
-      seen++
-      if (reverse) this.end = stored
-      else this.start = nextKey(stored)
-      const key = keyOf(stored)
-      const lock = decodeStoredLock(bytes)
-      if (lock.type !== "shared" && blocksRead(this.read, key, lock)) this.loaded.push({ key, lock })
-    })
-    this.isExhausted = seen < locksAtOnce
   }
 }

@@ -46,7 +46,10 @@ export const kvScan: Command<kvrpcpb.ScanRequest, kvrpcpb.ScanResponse> = {
           }
         ],
         reverse,
-        walk: (range) => new ScanWalk(read, range, { keyOnly, limit, reverse }, budget, pairs),
+        walk: (range, { id }) => {
+          const spans = env.deletedSpans.forScan(id, range.start, range.end, version)
+          return new ScanWalk(read, range, { keyOnly, limit, reverse }, budget, pairs, spans)
+        },
         reply: () => ScanResponse.create({ pairs })
       }
     }, refuse)
