@@ -3,7 +3,7 @@
  * binding has no range delete that belongs to a batch.
  *
  * Each row has a stamp: the number of range deletes before it was written. A row is dead if a gone range covers its key and
- * has a higher number than the row. Reads pass over dead rows, and later writes delete them a few at a time (Sweeper.ts),
+ * has a higher number than the row. Reads pass over dead rows, which are deleted a few at a time (Sweeper.ts),
  * until the range is clean and its record is deleted.
  *
  *    1. put a, put b     stamps 0, 0

@@ -5,7 +5,7 @@
  * Where it differs from what RocksDB offers:
  *
  * - One family of RocksDB holds all column families (Rows.ts), so that a crash leaves them at the same batch.
- * - Range deletes are records, and later writes delete the rows (GoneRanges.ts, Sweeper.ts).
+ * - Range deletes are records, and the rows are deleted later (GoneRanges.ts, Sweeper.ts).
  * - A snapshot is taken by the next write (Snapshots.ts).
  * - While RocksDB delays writes, a write waits on one of its threads, and later writes wait for it in the order of their
  *   calls. The calling thread is never blocked by a stall.

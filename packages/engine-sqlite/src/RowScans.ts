@@ -24,11 +24,13 @@ const numbersOf = (list: string): ReadonlyArray<number> => JSON.parse(`[${list}]
 
 /** A negative length stands for undefined. */
 const divide = (joined: Uint8Array | null | undefined, lengths: string): Array<Uint8Array | undefined> => {
-  let at = 0
+  const { buffer, byteOffset } = joined ?? nothing
+  let at = byteOffset
   return numbersOf(lengths).map((length) => {
     if (length < 0) return undefined
     at += length
-    return (joined ?? nothing).subarray(at - length, at)
+    // `subarray` of a Buffer takes several times as long.
+    return new Uint8Array(buffer, at - length, length)
   })
 }
 

@@ -8,6 +8,7 @@ import Database from "better-sqlite3"
 import { Effect } from "effect"
 import { makeSqliteEngine } from "../src/index.ts"
 import type { SqliteOptions } from "../src/options.ts"
+import { RowScans } from "../src/RowScans.ts"
 import type { SqliteEngineHandle } from "../src/SqliteEngine.ts"
 import { TableWriter } from "../src/table/TableWriter.ts"
 import { closable, newPath } from "./temporary.ts"
@@ -242,5 +243,30 @@ test("a program that deletes and closes at once gets its space back", () =>
       yield* deleteFrom(engine, 1)
       yield* engine.close
       expect(diskOf(directory)).toBeLessThan(0.5 * mb)
+    })
+  ))
+
+test("the estimates fall to nothing when large rows are deleted one by one", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* open(yield* filled(60, { rowBytes: 30_000 }))
+      expect(engine.approximateSize(all).keys).toBe(60)
+      for (let i = 0; i < 60; i++) yield* engine.write(new WriteBatch().delete("default", keyOf(i)), { sync: false })
+      expect(engine.approximateSize(all)).toEqual({ keys: 0, bytes: 0 })
+    })
+  ))
+
+test("a scan does not read the rows of a deleted range that are still in the file", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* open(yield* filled(3_000, { rowBytes: 1 }))
+      yield* engine.write(new WriteBatch().deleteRange("default", keyOf(1), keyOf(2_999)), { sync: false })
+      const reads = spyOn(RowScans.prototype, "read")
+      for (const reverse of [false, true]) {
+        let rows = 0
+        engine.latest.scan("default", { ...all, limit: 1e6, reverse }, () => void rows++)
+        expect(rows).toBe(2)
+      }
+      expect(reads).toHaveBeenCalledTimes(4)
     })
   ))

@@ -3,7 +3,7 @@
  * adjacent key ranges of about `bucketBytes`, with their measured number of bytes and keys.
  *
  * A request for a size measures the buckets of the range by reading them. A measured bucket is used until enough has changed
- * in it. Changes are counted from samples (one operation in eight, with weight eight), because every write is on this path,
+ * in it. Puts and locks are counted from samples (one operation in eight, with weight eight), because every write is on this path,
  * while sizes are rarely requested. A request measures at most `costMax`; the rest is estimated from the size of the files
  * and measured by later requests.
  */
@@ -124,7 +124,8 @@ class FamilyBuckets {
     const bucket = this.buckets[this.at(key)]!
     const mean = bucket.keys > 0 ? bucket.bytes / bucket.keys : 0
     this.deletedBytes += mean * weight
-    bucket.drift += mean * weight
+    // The mean says little about a few rows, and they are soon measured.
+    bucket.drift += bucket.keys <= changesIgnored && !isEmpty(bucket) ? Infinity : mean * weight
     bucket.changes += weight
     bucket.bytes = Math.max(0, bucket.bytes - mean * weight)
     bucket.keys = Math.max(0, bucket.keys - weight)
@@ -277,6 +278,9 @@ export class SizeEstimate {
       else if (op.type === "deleteFrom") family.deleteRange(op.start, undefined)
       else if (op.type === "put" && op.value.length >= alwaysNotedBytes) {
         family.put(op.key, op.key.length + op.value.length, 1)
+      } else if (op.type === "delete" && op.cf !== "lock") {
+        // Samples would miss most buckets of a few large rows, and these would keep their size for good.
+        family.delete(op.key, 1)
       } else if (this.sampled()) {
         if (op.type === "put") family.put(op.key, op.key.length + op.value.length, sampleEvery)
         else family.delete(op.key, sampleEvery)

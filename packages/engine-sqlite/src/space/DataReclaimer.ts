@@ -72,7 +72,8 @@ export class DataReclaimer {
   /** Must not be interrupted, nor run twice at a time. */
   readonly step: Reclaim = Effect.suspend(() => {
     const { isCopied, journal, path, tables } = this.parts
-    if (tables.isWriting || isCopied()) return Effect.succeed("idle" as const)
+    // Programs delete the directory of a store that is still open.
+    if (tables.isWriting || isCopied() || !existsSync(path)) return Effect.succeed("idle" as const)
     this.reclaimedBytes += journal.keepOnly(tables.tables)
     const space = this.space()
     const { bavail, bsize } = statfsSync(dirname(path))
