@@ -19,11 +19,12 @@ import { benchPath, pathDefaults } from "./path/path.ts"
 import { benchPressure, pressureDefaults } from "./pressure/pressure.ts"
 import { withPrefix } from "./report.ts"
 import { benchRestart, restartDefaults } from "./restart/restart.ts"
+import { benchScaling } from "./scaling/scaling.ts"
 import { benchSplits, splitDefaults } from "./split/split.ts"
 import { benchTxn, txnDefaults } from "./txn/txn.ts"
 import { benchWatch, watchDefaults } from "./watch/watch.ts"
 
-const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|embedded|idle|memory|restart|split|pressure|txn|watch|backup|aging|failover] [options]
+const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|embedded|idle|memory|restart|scaling|split|pressure|txn|watch|backup|aging|failover] [options]
 
   --json FILE            also write the results to FILE; if several benchmarks run, to NAME-FILE for each
   --directory DIR        parent of the data directories (default: the system's temporary directory)
@@ -83,6 +84,9 @@ memory
 restart
   --engine LIST          of sqlite, rocksdb (default both)
   --keys N               keys of the store (default ${restartDefaults.keys})
+
+scaling
+  --only TEXT            of versions, deleted, queue, getMany, regions
 
 split
   --engine NAME          ${engineKinds.join(" or ")} (default all)
@@ -304,6 +308,7 @@ const benches = {
       directory: values.directory,
       json
     }),
+  scaling: (json: string | undefined) => benchScaling({ only: values.only, directory: values.directory, json }),
   watch: (json: string | undefined) =>
     benchWatch({
       engine: oneOf("engine", values.engine ?? watchDefaults.engine, engineKinds),
@@ -364,6 +369,7 @@ const names = [
   "idle",
   "memory",
   "restart",
+  "scaling",
   "split",
   "pressure",
   "txn",
