@@ -59,8 +59,8 @@ export const inStores: MutantsByName = {
     what: "a region can be destroyed between the check of its log and the compaction",
     workload: "membership",
     in: "compactLogs",
-    from: "return marks.length > 0 ? raftLog.compact(marks) : Effect.void",
-    to: "return marks.length > 0 ? Effect.andThen(Effect.yieldNow, raftLog.compact(marks)) : Effect.void"
+    from: "marks.length > 0 ? raftLog.compact(marks) : Effect.void",
+    to: "marks.length > 0 ? Effect.andThen(Effect.yieldNow, raftLog.compact(marks)) : Effect.void"
   },
   "callback-dropped": {
     what: "a leader that steps down never answers the proposals that are under way",

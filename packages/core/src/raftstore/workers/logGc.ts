@@ -12,6 +12,7 @@ import type { EngineError, EngineService, RaftLogService, TruncationMark } from 
 import type { RegionId } from "@reefkv/wire"
 import { Effect, Scheduler } from "effect"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
+import { readEngine } from "../disk/readEngine.ts"
 
 export interface LogGcState {
   /** First index in the log: truncated index + 1. */
@@ -75,12 +76,14 @@ export const compactLogs = Effect.fnUntraced(function* (
   yield* engine.sync
   // During the sync the region may have been destroyed, compacted further, or reset by a snapshot: check the log again. The
   // store's loop must not run between this check and the compaction, hence no scheduler yield.
-  yield* Effect.suspend(() => {
-    const marks = tasks.flatMap(({ regionId, mark }) => {
+  yield* readEngine(() =>
+    tasks.flatMap(({ regionId, mark }) => {
       const group = raftLog.group(regionId)
       if (group === undefined || mark.index <= group.truncated.index || mark.index > group.lastIndex) return []
       return raftLog.term(regionId, mark.index) === mark.term ? [{ groupId: regionId, mark }] : []
     })
-    return marks.length > 0 ? raftLog.compact(marks) : Effect.void
-  }).pipe(Effect.provideService(Scheduler.PreventSchedulerYield, true))
+  ).pipe(
+    Effect.flatMap((marks) => (marks.length > 0 ? raftLog.compact(marks) : Effect.void)),
+    Effect.provideService(Scheduler.PreventSchedulerYield, true)
+  )
 })

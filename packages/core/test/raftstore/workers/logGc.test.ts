@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test"
-import { WriteBatch } from "@reefkv/engine"
+import { EngineError, WriteBatch } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-memory"
 import { Effect } from "effect"
 import fc from "fast-check"
@@ -90,6 +90,18 @@ describe("compacting", () => {
         expect(log.group(2)?.truncated).toEqual({ index: 8, term: 6 })
         disk.crash({ keepCompactions: true })
         expect(makeMemoryEngine({ disk }).latest.get("default", bytes("k"))).toEqual(bytes("entry 10"))
+      })
+    ))
+
+  test("a log that cannot be read is a failure of the disk, not a defect", () =>
+    runTest(
+      Effect.gen(function* () {
+        const { disk, engine, log } = yield* open
+        const fault = new EngineError({ reason: "io", message: "unreadable" })
+        disk.setReadFault(fault, 0)
+        expect(yield* Effect.flip(compactLogs(engine, log, [{ regionId: 1, mark: { index: 10, term: 6 } }]))).toBe(
+          fault
+        )
       })
     ))
 
