@@ -1,9 +1,7 @@
-/** A cluster of real processes for programs in other languages. */
+/** A cluster of real processes for programs in other languages. They start from TEST_EXECUTABLE, if that is set. */
 import { join } from "node:path"
+import { awaitCondition, type Flags, flagArgs, spawnProcess } from "@reefkv/process/testing"
 import type { ApiVersion } from "./programs.ts"
-
-const startTimeoutMs = 60_000
-const root = join(import.meta.dir, "..")
 
 export interface ClusterOptions {
   readonly stores?: number
@@ -13,52 +11,64 @@ export interface ClusterOptions {
   readonly certificates?: string | undefined
 }
 
-/** The playground's processes, with their data in `directory`. */
+// At its exit this process kills those of the clusters.
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1))
+
+const anyPort = "127.0.0.1:0"
+const spawn = (app: string, args: ReadonlyArray<string>) =>
+  spawnProcess({ name: app, main: join(import.meta.dir, `../apps/${app}/src/main.ts`), args })
+
+const ctl = async (...args: ReadonlyArray<string>): Promise<string> => {
+  const { code, lines, stderr } = await spawn("ctl", args).awaitEnd()
+  if (code !== 0) throw new Error(`ctl ${args.join(" ")}: ${stderr}`)
+  return lines.join("\n")
+}
+
+const tlsFlags = (folder: string | undefined): { readonly server: Flags; readonly client: Flags } => {
+  if (folder === undefined) return { server: {}, client: {} }
+  const pem = (name: string) => join(folder, `${name}.pem`)
+  return {
+    server: {
+      "security.ca-path": pem("ca"),
+      "security.cert-path": pem("server"),
+      "security.key-path": pem("server-key")
+    },
+    client: { ca: pem("ca"), cert: pem("client"), key: pem("client-key") }
+  }
+}
+
+/** Returns when the first region has its replicas. The stores of the version `default` are given none. */
 export const startCluster = async (
   directory: string,
   apiVersion: ApiVersion,
   { certificates, regionBytes = 128 * 1024, stores = 3 }: ClusterOptions = {}
 ) => {
-  const child = Bun.spawn(
-    [
-      "bun",
-      "apps/playground/src/main.ts",
-      "--processes",
-      "--load",
-      "none",
-      "--port",
-      "0",
-      "--quiet",
-      "--stores",
-      String(stores),
-      "--region-size",
-      String(regionBytes),
-      "--api-version",
-      apiVersion,
-      "--data",
-      directory,
-      ...(certificates === undefined ? [] : ["--tls", certificates])
-    ],
-    { cwd: root, stdout: "pipe", stderr: "inherit" }
-  )
-  const deadline = setTimeout(() => child.kill(), startTimeoutMs)
-  let said = ""
-  const decoder = new TextDecoder()
-  const reader = child.stdout.getReader()
-  for (;;) {
-    const { done, value } = await reader.read()
-    if (done) throw new Error(`the cluster did not start:\n${said}`)
-    said += decoder.decode(value, { stream: true })
-    const address = /can connect to ([^;\s]+);/.exec(said)?.[1]
-    if (address === undefined) continue
-    clearTimeout(deadline)
-    reader.releaseLock()
-    return {
-      address,
-      stop: async () => {
-        child.kill("SIGTERM")
-        await child.exited
-      }
-    }
+  if (certificates !== undefined) await ctl("certs", certificates)
+  const tls = tlsFlags(certificates)
+  const start = async (app: string, name: string, flags: Flags) => {
+    const place = { "server.addr": anyPort, "storage.data-dir": join(directory, name) }
+    const process = spawn(app, flagArgs({ ...place, ...tls.server, ...flags }))
+    const [, address = ""] = await process.waitForLine(/listening on ([^,\s]+)/)
+    return { address, process }
   }
+  const scheduler = await start("scheduler", "scheduler", {})
+  const { address } = scheduler
+  const startStore = (_: unknown, i: number) =>
+    start("store", `store-${i + 1}`, {
+      ...(apiVersion === "default" ? {} : { "storage.api-version": apiVersion }),
+      "pd.endpoints": address,
+      "server.status-addr": anyPort,
+      "raftstore.region-max-size": String(Math.ceil(regionBytes * 1.5)),
+      "raftstore.region-split-size": String(regionBytes),
+      "raftstore.split-check-interval": "200ms",
+      "raftstore.region-heartbeat-interval": "2s",
+      "raftstore.store-heartbeat-interval": "1s"
+    })
+  const started = await Promise.all(Array.from({ length: stores }, startStore))
+  await awaitCondition("the replicas of the first region", async () => {
+    const [region] = JSON.parse(await ctl("--pd", address, ...flagArgs(tls.client), "--json", "regions"))
+    const voters = region?.peers.filter((peer: { is_learner?: boolean }) => peer.is_learner !== true)
+    return voters?.length === Math.min(3, stores) ? region.leader : undefined
+  })
+  return { address, stop: () => Promise.all([...started, scheduler].map(({ process }) => process.kill())) }
 }

@@ -1,5 +1,7 @@
 /** The programs with real clients: how each is built, on which cluster it runs, and how its results are counted. */
+
 import { join } from "node:path"
+import { commandOf } from "@reefkv/process/testing"
 
 /** Commands that must answer for a language's programs to be run. */
 export const languages = {
@@ -59,8 +61,8 @@ export const builds = {
 } as const satisfies Record<string, Build>
 export type BuildName = keyof typeof builds
 
-/** Of the stores: v1ttl has TTLs for raw keys, v1 has transactions, v2 has keyspaces. */
-export const apiVersions = ["v1ttl", "v1", "v2"] as const
+/** Of the stores. On the default, transactional clients find the regions that raw ones have left. v2 has keyspaces. */
+export const apiVersions = ["default", "v2"] as const
 export type ApiVersion = (typeof apiVersions)[number]
 
 /** Its last line of output is `N passed, N failed`. */
@@ -84,70 +86,70 @@ export const programs: ReadonlyArray<Program> = [
   {
     name: "client-go rawkv, current",
     build: "client-go",
-    apiVersion: "v1ttl",
+    apiVersion: "default",
     run: (output, address) => [output, "-pd", address]
   },
   {
     name: "client-go rawkv, v2.0.7",
     build: "client-go-v2.0.7",
-    apiVersion: "v1ttl",
+    apiVersion: "default",
     run: (output, address) => [output, "-pd", address]
   },
   {
     name: "PD's own client, current",
     build: "pd-client",
-    apiVersion: "v1ttl",
+    apiVersion: "default",
     run: (output, address) => [output, "-pd", address]
   },
   {
     name: "go-ycsb tikv driver, raw",
     build: "go-ycsb",
-    apiVersion: "v1ttl",
+    apiVersion: "default",
     run: (output, address) => [output, "-pd", address]
   },
   {
     name: "etcd's client: leases, watches, elections, locks",
     build: "etcd-client",
-    apiVersion: "v1ttl",
+    apiVersion: "default",
     // The command starts a scheduler that the program kills and starts again.
     run: (output, address) => [
-      ...[output, "-endpoint", address, "bun", folder("..", "apps", "scheduler", "src", "main.ts")],
+      ...[output, "-endpoint", address, ...commandOf(folder("..", "apps", "scheduler", "src", "main.ts"))],
       ...["--storage.data-dir", "DIR", "--server.addr", "ADDR"]
     ]
   },
-  { name: "client-java, raw", build: "client-java", apiVersion: "v1ttl", run: javaRun("Raw") },
-  { name: "client-rust, raw", build: "client-rust", apiVersion: "v1ttl", run: rustRun("raw") },
+  { name: "client-java, raw", build: "client-java", apiVersion: "default", run: javaRun("Raw") },
+  { name: "client-rust, raw", build: "client-rust", apiVersion: "default", run: rustRun("raw") },
   {
     name: "client-go txnkv, current",
     build: "client-go",
-    apiVersion: "v1",
+    apiVersion: "default",
     run: (output, address) => [output, "-pd", address, "-transactions"]
   },
   {
     name: "client-go txnkv, v2.0.7",
     build: "client-go-v2.0.7",
-    apiVersion: "v1",
+    apiVersion: "default",
     run: (output, address) => [output, "-pd", address, "-transactions"]
   },
   {
     name: "go-ycsb tikv driver, transactions",
     build: "go-ycsb",
-    apiVersion: "v1",
+    apiVersion: "default",
     run: (output, address) => [output, "-pd", address, "-type", "txn"]
   },
-  { name: "client-java, transactions", build: "client-java", apiVersion: "v1", run: javaRun("Transactions") },
-  { name: "client-rust, transactions", build: "client-rust", apiVersion: "v1", run: rustRun("transactions") },
+  { name: "client-java, transactions", build: "client-java", apiVersion: "default", run: javaRun("Transactions") },
+  { name: "client-rust, transactions", build: "client-rust", apiVersion: "default", run: rustRun("transactions") },
   {
     name: "client-go rawkv, current, mutual TLS",
     build: "client-go",
-    apiVersion: "v1ttl",
+    apiVersion: "default",
     usesTls: true,
     run: (output, address, certificates) => [output, "-pd", address, "-keys", "600", "-certificates", certificates]
   },
   {
     name: "client-java, raw, mutual TLS",
     build: "client-java",
-    apiVersion: "v1ttl",
+    apiVersion: "default",
     usesTls: true,
     run: (output, address, certificates) => [...javaRun("Raw")(output, address, certificates), certificates]
   },

@@ -10,9 +10,11 @@
  * `bun run conformance pd PATH`: runs stores and client under the real PD whose binary is at PATH; see pd.ts.
  * `bun run conformance suites FOLDER [NAME]`: runs client-go's own integration tests; see suites.ts.
  */
+
 import { mkdir, mkdtemp, rm } from "node:fs/promises"
 import { homedir, tmpdir } from "node:os"
 import { join } from "node:path"
+import { buildTestExecutable } from "../scripts/testExecutable.ts"
 import { startCluster } from "./cluster.ts"
 import { runContainers } from "./containers.ts"
 import { countsOf, totalLine } from "./counts.ts"
@@ -141,6 +143,7 @@ for (const language of wanted) {
 }
 if (installed.length === 0) process.exit(0)
 const failedBuilds = await buildAll(installed)
+if (suite !== "build") Object.assign(process.env, await buildTestExecutable())
 if (suite === "build") process.exit(failedBuilds.size === 0 ? 0 : 1)
 let checks = 0
 let passed = 0
@@ -158,7 +161,7 @@ const directory = await mkdtemp(join(tmpdir(), "reefkv-conformance-"))
 const certificates = join(directory, "certificates")
 const clusters = [
   ...apiVersions.map((apiVersion) => ({ apiVersion, usesTls: false })),
-  { apiVersion: "v1ttl" as const, usesTls: true }
+  { apiVersion: "default" as const, usesTls: true }
 ]
 for (const { apiVersion, usesTls } of clusters) {
   const chosen = programs.filter(

@@ -5,7 +5,7 @@
  * The tests expect what client-go's CI starts: one store, whose regions do not split by themselves. They import four packages
  * of TiDB, of which go/tidb has the used names; TiDB itself takes half an hour to build.
  */
-import { mkdir, mkdtemp, rm } from "node:fs/promises"
+import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 import { startCluster } from "./cluster.ts"
@@ -16,9 +16,9 @@ const testTimeoutSeconds = 600
 const regionBytes = 256 * 1024 * 1024
 
 const suites: ReadonlyArray<{ readonly folder: string; readonly apiVersion: ApiVersion }> = [
-  { folder: "integration_tests/raw", apiVersion: "v1ttl" },
+  { folder: "integration_tests/raw", apiVersion: "default" },
   { folder: "integration_tests/raw", apiVersion: "v2" },
-  { folder: "integration_tests", apiVersion: "v1" }
+  { folder: "integration_tests", apiVersion: "default" }
 ]
 
 /** Tests that fail, and why. One that passes is a failure of this list. */
@@ -89,8 +89,7 @@ export const runSuites = async (
     const tests = (await run([binary, "-test.list", name], cwd)).split("\n").filter((line) => line.startsWith("Test"))
     if (tests.length === 0) continue
     console.log(`\n== ${suite.folder}, stores of API version ${suite.apiVersion}`)
-    const data = join(directory, `${suite.apiVersion}`)
-    await mkdir(data)
+    const data = await mkdtemp(join(directory, suite.apiVersion))
     const cluster = await startCluster(data, suite.apiVersion, { stores: 1, regionBytes })
     for (const test of tests) {
       const flags = ["-with-tikv", "-pd-addrs", `http://${cluster.address}`, "-test.timeout", `${testTimeoutSeconds}s`]

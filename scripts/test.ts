@@ -3,10 +3,11 @@
  * `system`. Other arguments are passed on to `bun test` (a folder, a name), which then runs what they select, of any tier.
  * `--conformance` adds the real clients in other languages. The last line counts tests.
  */
-import { join } from "node:path"
+
 import { runChecks } from "./checks.ts"
 import type { Report } from "./report.ts"
 import { exactly, finish, runTests } from "./runTests.ts"
+import { buildTestExecutable } from "./testExecutable.ts"
 import { filesOf, isPatient, root } from "./tiers.ts"
 
 /** Where their languages are absent, the real clients say so and count nothing. */
@@ -34,17 +35,9 @@ const runQuick = (): Promise<ReadonlyArray<Report>> =>
     runTests([...inParallel, "--only-failures", ...exactly(filesOf("quick"))], { env: withoutThreads })
   ])
 
-/** Most tests of the tier `system` start the executable, where there is one: process/src/testing/commandOf.ts. */
-const buildExecutable = async (): Promise<Record<string, string>> => {
-  if (process.platform !== "linux") return {}
-  const executable = join(root, "node_modules/.cache/reefkv-test/reefkv")
-  await Bun.$`${process.execPath} scripts/executable.ts linux-${process.arch} ${executable}`.cwd(root)
-  return { TEST_EXECUTABLE: executable }
-}
-
 /** One file after another, because the timers of clusters need cores that are free. */
 const runSystem = async (selection: ReadonlyArray<string>): Promise<ReadonlyArray<Report>> => {
-  const env = await buildExecutable()
+  const env = await buildTestExecutable()
   if (selection.length > 0) return [await runTests(selection, { env })]
   const files = filesOf("system")
   return Promise.all([

@@ -96,7 +96,7 @@ func main() {
 	keys := flag.Int("keys", 6000, "how many keys")
 	seed := flag.Int64("seed", 1, "seed of the random parts")
 	certificates := flag.String("certificates", "", "use TLS, with ca.pem, client.pem and client-key.pem of this folder")
-	transactions := flag.Bool("transactions", false, "use the txnkv client instead; the stores need API version V1")
+	transactions := flag.Bool("transactions", false, "use the txnkv client instead")
 	failover := flag.Bool("failover", false, "only write transactions while a node is killed")
 	flag.Parse()
 
@@ -154,7 +154,6 @@ func main() {
 		{"meta storage", s.metaStorage},
 		{"refusals", s.refusals},
 		{"delete, batch delete, delete range", s.remove},
-		{"unsafe destroy range", s.destroyRange},
 	}
 	if *certificates != "" {
 		// TLS changes the connections, not the requests: those of all kinds are checked without it.
@@ -479,34 +478,11 @@ func (s *suite) metaStorage(ctx context.Context) {
 	}
 }
 
-// The keys are raw, but the range is one of transactional keys, as in TiKV: bounds of less than eight bytes mean the same.
-func (s *suite) destroyRange(ctx context.Context) {
-	const count = 2000
-	start, end := []byte("udr/"), []byte("udr0")
-	var keys, values [][]byte
-	for i := 0; i < count; i++ {
-		keys = append(keys, []byte(fmt.Sprintf("udr/%06d", i)))
-		values = append(values, s.value(i))
-	}
-	s.noError(s.client.BatchPut(ctx, keys, values), "batch put")
-	s.noError(s.client.Put(ctx, []byte("udr1"), []byte("kept")), "put")
-	client, err := txnkv.NewClient([]string{s.pd})
-	if !s.noError(err, "transactional client") {
-		return
-	}
-	defer client.Close()
-	s.noError(client.UnsafeDestroyRange(ctx, start, end), "unsafe destroy range")
-	left, _, err := s.client.Scan(ctx, start, end, 10)
-	s.check(err == nil && len(left) == 0, "%d keys left: %v", len(left), err)
-	kept, err := s.client.Get(ctx, []byte("udr1"))
-	s.check(err == nil && string(kept) == "kept", "the key behind the range: %q, %v", kept, err)
-	s.noError(s.client.Delete(ctx, []byte("udr1")), "clean up")
-}
-
 type regionList struct {
 	Count   int `json:"count"`
 	Regions []struct {
 		ID     uint64 `json:"id"`
+		EndKey string `json:"end_key"`
 		Leader struct {
 			StoreID uint64 `json:"store_id"`
 		} `json:"leader"`

@@ -45,6 +45,8 @@ func (s *txnSuite) groups() []group {
 		{"transactions: rollback", s.rollback},
 		{"transactions: resource groups", s.resourceGroups},
 		{"transactions: bank", s.bank},
+		{"raw keys and transactions at once", s.together},
+		{"unsafe destroy range", s.destroyRange},
 	}
 }
 

@@ -2,8 +2,10 @@
  * Runs the commands and programs of docs/guide/test.md as they stand there, each in a project of its language. The command `reefkv`
  * is the one of this repository.
  */
+
 import { chmod, copyFile, mkdir, readFile } from "node:fs/promises"
 import { dirname, join } from "node:path"
+import { commandOf } from "@reefkv/process/testing"
 import type { Language } from "../programs.ts"
 
 const root = join(import.meta.dir, "../..")
@@ -43,7 +45,8 @@ const projects: Readonly<Record<Language, Project>> = {
 
 const writeCommand = async (directory: string): Promise<void> => {
   const command = join(directory, "reefkv")
-  await Bun.write(command, `#!/bin/sh\nexec "${process.execPath}" "${root}/packages/reefkv/src/cli/reefkv.ts" "$@"\n`)
+  const words = commandOf(join(root, "packages/reefkv/src/cli/reefkv.ts")).map((word) => `"${word}"`)
+  await Bun.write(command, `#!/bin/sh\nexec ${words.join(" ")} "$@"\n`)
   await chmod(command, 0o755)
 }
 

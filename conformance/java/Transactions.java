@@ -1,5 +1,5 @@
 // Drives a running cluster through client-java's transactions: its two-phase committer, reads at a version, and the locks
-// that other transactions leave, while regions split and leaders are moved. The stores need API version V1.
+// that other transactions leave, while regions split and leaders are moved.
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;

@@ -29,7 +29,7 @@ type phase struct {
 
 func main() {
 	pd := flag.String("pd", "127.0.0.1:2379", "address of the scheduler")
-	mode := flag.String("type", "raw", "raw or txn; transactions need stores of API version V1")
+	mode := flag.String("type", "raw", "raw or txn")
 	records := flag.Int("records", 5000, "records to load")
 	operations := flag.Int("operations", 5000, "operations of each workload")
 	threads := flag.Int("threads", 32, "client threads")

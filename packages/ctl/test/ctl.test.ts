@@ -157,7 +157,8 @@ describe("a cluster with API V2", () => {
     expect(await runAt(address, "--keyspace", "DEFAULT", "gc", "--keep-minutes", "0")).toEqual([
       expect.stringMatching(/^the safe point is \d+; the stores delete/)
     ])
-    expect(await run("gc")).toMatch(/^KvError: .*serves raw requests only/)
+    const rawOnly = await startCluster({ apiVersion: "V1TTL" })
+    expect(await runAt(rawOnly.address, "gc")).toMatch(/^KvError: .*serves raw requests only/)
   })
 
   test("versions shows what a store has of a transactional key", async () => {

@@ -1,7 +1,7 @@
 /**
  * How a test starts a program. From its sources a process needs over a second of CPU to start, and from the executable a sixth
- * of that. So `bun run test:system` builds the executable once, and names it in TEST_EXECUTABLE. The playground, chaos and the
- * real clients' clusters always run the sources.
+ * of that. So `bun run test:system` and `bun run conformance` build the executable once, and name it in TEST_EXECUTABLE. The
+ * playground and chaos always run the sources.
  */
 const inExecutable = /[\\/](?:apps[\\/](store|scheduler|ctl)[\\/]src[\\/]main|src[\\/]cli[\\/]reefkv)\.ts$/
 

@@ -1,0 +1,11 @@
+/** Most tests of the tier `system`, and the real clients, start the executable: process/src/testing/commandOf.ts. */
+import { join } from "node:path"
+import { root } from "./tiers.ts"
+
+/** Returns the variables that name it; none on a system for which there is no executable. */
+export const buildTestExecutable = async (): Promise<Record<string, string>> => {
+  if (process.platform !== "linux") return {}
+  const executable = join(root, "node_modules/.cache/reefkv-test/reefkv")
+  await Bun.$`${process.execPath} scripts/executable.ts linux-${process.arch} ${executable}`.cwd(root)
+  return { TEST_EXECUTABLE: executable }
+}
