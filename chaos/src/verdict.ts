@@ -110,7 +110,7 @@ export const checkTiles = async (kv: Kv, timeoutMs: number, onBroken: (what: str
 }
 
 type Entries = Map<string, string>
-const families = ["default", "lock", "write"] as const
+const families = ["default", "lock", "write", "raw", "raw_lock", "raw_write"] as const
 const note = (entries: Entries, family: string, key: Uint8Array, value: Uint8Array): void => {
   entries.set(`${family} ${Buffer.from(key).toString("latin1")}`, Buffer.from(value).toString("latin1"))
 }

@@ -3,12 +3,12 @@
  * regions without a peer there. In memory: requests, latches, tasks and views. Such leftovers do no harm until a restart, a
  * new peer of the region, a full disk or a full queue.
  */
-import { EngineError } from "@reefkv/engine"
+import { allFamilies, EngineError } from "@reefkv/engine"
 import { decode, epochOf, formatRegion, raft_serverpb, sameEpoch } from "@reefkv/wire"
 import type { RunningStore, SimStore } from "../cluster/SimStore.ts"
 import type { PendingCounts } from "./PendingCounts.ts"
 
-const families = ["default", "lock", "write"] as const
+const families = allFamilies.filter((cf) => cf !== "raft")
 const everything = { start: new Uint8Array(0), end: new Uint8Array(0), limit: Number.MAX_SAFE_INTEGER }
 const { PeerState } = raft_serverpb
 

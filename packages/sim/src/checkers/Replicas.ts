@@ -2,14 +2,14 @@
  * Checks Raft's log matching and state machine safety, and that replicas have equal data at equal applied index. Each probe
  * compares the replicas of a running store with everything that other replicas had at the same index before.
  */
-import { EngineError } from "@reefkv/engine"
+import { allFamilies, EngineError } from "@reefkv/engine"
 import { epochOf, type metapb } from "@reefkv/wire"
 import type { SimStore } from "../cluster/SimStore.ts"
 import { ByteHash } from "../world/Trace.ts"
 import type { World } from "../world/World.ts"
 import type { Checker } from "./Checker.ts"
 
-const families = ["default", "lock", "write"] as const
+const families = allFamilies.filter((cf) => cf !== "raft")
 
 /** Kind and data of an entry. */
 interface Content {

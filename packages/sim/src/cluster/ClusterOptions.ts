@@ -40,7 +40,7 @@ export interface ClusterOptions {
   /** Largest deviation of a clock's rate. */
   readonly clockDrift: number
   /** Default: V1. V1TTL stores an expiry behind each value. */
-  readonly apiVersion?: "V1" | "V1TTL"
+  readonly apiVersion?: "V1" | "V1TTL" | "DUAL"
   /** As in StorageConfig, with the same default. */
   readonly expiryMarginSeconds?: number
 }

@@ -46,7 +46,7 @@ export interface StoreEnvironment {
   readonly config: StoreConfig
   readonly diskTimes: { readonly syncMaxMs: number; readonly writeMaxMs: number }
   readonly clockRate: number
-  readonly apiVersion: "V1" | "V1TTL"
+  readonly apiVersion: "V1" | "V1TTL" | "DUAL"
   readonly expiryMarginSeconds: number
   readonly isTombstone: (storeId: StoreId) => boolean
   readonly onEvent: (store: SimStore, event: StoreEvent) => void

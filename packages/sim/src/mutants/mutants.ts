@@ -1,6 +1,8 @@
 /** All planted bugs. */
+
 import { inClient } from "./inClient.ts"
 import { inCollection } from "./inCollection.ts"
+import { inDual } from "./inDual.ts"
 import { inGroup } from "./inGroup.ts"
 import { inMerges } from "./inMerges.ts"
 import { inPlacement } from "./inPlacement.ts"
@@ -21,6 +23,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   inPlacement,
   inClient,
   inGroup,
+  inDual,
   inTransactions,
   inCollection,
   inWatches

@@ -24,7 +24,7 @@ import {
 } from "@reefkv/client/parts"
 import { GrpcCode, GrpcError, notConnected } from "@reefkv/grpc"
 import { everyCommand } from "@reefkv/storage"
-import { decode, encode, KEYSPACE_ID_NONE, type KeyMode, kvrpcpb, makeKeyCodec, type StoreId } from "@reefkv/wire"
+import { decode, encode, KEYSPACE_ID_NONE, type KeyCodec, kvrpcpb, makeKeyCodec, type StoreId } from "@reefkv/wire"
 import { Effect, Result, type Scope } from "effect"
 import type { Host } from "../world/Host.ts"
 import { feedOver } from "./feedStreams.ts"
@@ -51,31 +51,32 @@ export const makeSimClient = (
   options: Partial<ClientOptions>
 ): Effect.Effect<SimClient, KvError, Scope.Scope> => {
   const stores = makeStores(wires)
-  return Effect.map(makeSimRouting(wires, stores, "raw", options), (made) => ({
+  return Effect.map(makeSimRouting(wires, stores, makeKeyCodec("V1", "raw"), options), (made) => ({
     ...made,
     raw: rawClientOver(made),
     stores
   }))
 }
 
-/** For transactions. The stores must have API version V1. */
+/** For transactions. The stores must have API version V1, or the one that is given. */
 export const makeSimTxnClient = (
   wires: ClientWires,
-  options: Partial<ClientOptions>
+  options: Partial<ClientOptions>,
+  api: "V1" | "DUAL" = "V1"
 ): Effect.Effect<TxnClientService, KvError, Scope.Scope> =>
-  Effect.flatMap(makeSimRouting(wires, makeStores(wires), "txn", options), makeTxnClient)
+  Effect.flatMap(makeSimRouting(wires, makeStores(wires), makeKeyCodec(api, "txn"), options), makeTxnClient)
 
 const makeSimRouting = (
   wires: ClientWires,
   stores: Stores,
-  mode: KeyMode,
+  codec: KeyCodec,
   options: Partial<ClientOptions>
 ): Effect.Effect<Routing, KvError, Scope.Scope> =>
   Effect.flatMap(makePd(wires), (pd) =>
     makeRouting({
       pd,
       makeStores: () => Effect.succeed(stores),
-      codec: makeKeyCodec("V1", mode),
+      codec,
       context: {
         apiVersion: kvrpcpb.APIVersion.V1,
         keyspace: { case: "keyspaceId", value: KEYSPACE_ID_NONE },

@@ -1,7 +1,9 @@
 /** All workloads. */
+
 import type { Workload } from "../Workload.ts"
 import { append } from "./append.ts"
 import { bank } from "./bank.ts"
+import { dual } from "./dual.ts"
 import { genericWorkloads } from "./generic/index.ts"
 import { group } from "./group/index.ts"
 import { lifecycle } from "./lifecycle.ts"
@@ -28,6 +30,7 @@ export const workloads: ReadonlyArray<Workload> = [
   bank,
   append,
   watch,
+  dual,
   reads,
   elections,
   splits,
