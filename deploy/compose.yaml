@@ -37,21 +37,21 @@ services:
     hostname: store-1
     command: >-
       store --server.addr 0.0.0.0:20160 --server.advertise-addr store-1:20160 --server.status-addr 0.0.0.0:20180
-      --pd.endpoints scheduler:2379 --storage.data-dir /var/lib/reefkv --storage.api-version v2
+      --pd.endpoints scheduler:2379 --storage.data-dir /var/lib/reefkv
     volumes: ["store-1:/var/lib/reefkv"]
   store-2:
     <<: *server
     hostname: store-2
     command: >-
       store --server.addr 0.0.0.0:20160 --server.advertise-addr store-2:20160 --server.status-addr 0.0.0.0:20180
-      --pd.endpoints scheduler:2379 --storage.data-dir /var/lib/reefkv --storage.api-version v2
+      --pd.endpoints scheduler:2379 --storage.data-dir /var/lib/reefkv
     volumes: ["store-2:/var/lib/reefkv"]
   store-3:
     <<: *server
     hostname: store-3
     command: >-
       store --server.addr 0.0.0.0:20160 --server.advertise-addr store-3:20160 --server.status-addr 0.0.0.0:20180
-      --pd.endpoints scheduler:2379 --storage.data-dir /var/lib/reefkv --storage.api-version v2
+      --pd.endpoints scheduler:2379 --storage.data-dir /var/lib/reefkv
     volumes: ["store-3:/var/lib/reefkv"]
   ctl:
     <<: *reefkv

@@ -8,7 +8,7 @@ import type { EngineKind } from "@reefkv/process"
 import type { SchedulerEvent } from "@reefkv/scheduler"
 import { securitySettings } from "./tls.ts"
 
-export const apiVersions = ["v1ttl", "v1", "v2"] as const
+export const apiVersions = ["auto", "dual", "v1ttl", "v1", "v2"] as const
 export type ApiVersion = (typeof apiVersions)[number]
 
 export interface ClusterOptions {
@@ -20,7 +20,7 @@ export interface ClusterOptions {
   readonly directory: string
   /** The target size of a region after a split. */
   readonly regionBytes: number
-  /** As in a store's configuration: v1ttl has TTLs, v1 transactions. */
+  /** As in a store's configuration. */
   readonly apiVersion: ApiVersion
   /** The scheduler's port; 0 lets the system choose. Stores always use free ports. */
   readonly port: number

@@ -4,7 +4,7 @@
  * as a live table.
  */
 import { dashboardFiles } from "@reefkv/app-dashboard/assets"
-import { layerClient, RawClient } from "@reefkv/client"
+import { layerClient, RawClient, readApiVersion } from "@reefkv/client"
 import { ConfigProblems, engineKinds } from "@reefkv/config"
 import {
   type EventLine,
@@ -19,13 +19,7 @@ import {
 import { changeOf, makeFirstReport } from "@reefkv/server"
 import { Clock, Effect, FileSystem, Option } from "effect"
 import { Command, Flag } from "effect/cli"
-import {
-  type ApiVersion,
-  apiVersions,
-  type ClusterOptions,
-  playgroundSchedulerSettings,
-  playgroundSettings
-} from "./Cluster.ts"
+import { apiVersions, type ClusterOptions, playgroundSchedulerSettings, playgroundSettings } from "./Cluster.ts"
 import { type DataSet, loadDataSet } from "./dataset.ts"
 import { watchCluster } from "./live/ClusterWatch.ts"
 import { load, readBack } from "./load.ts"
@@ -71,8 +65,10 @@ const flags = {
     Flag.withDefault(1024 * 1024)
   ),
   apiVersion: Flag.Literals("api-version", apiVersions).pipe(
-    Flag.withDescription("What the stores serve: raw requests with TTLs (v1ttl), or raw requests and transactions"),
-    Flag.withDefault("v1ttl")
+    Flag.withDescription(
+      "dual has transactions and raw keys that expire; the others are TiKV's. auto: that of --data, else dual"
+    ),
+    Flag.withDefault("auto")
   ),
   tls: Flag.String("tls").pipe(
     Flag.withDescription("Use TLS, with the certificates in this folder; they are made if absent"),
@@ -100,8 +96,8 @@ const playground = Command.make("playground", flags, (input) =>
       const problems = problemsOf(input)
       if (problems.length > 0) return yield* new ConfigProblems({ problems })
       // Read the user's file before anything starts, so that an error in it shows first.
-      const dataSet = Option.getOrElse(input.load, () => defaultDataSet(input.apiVersion))
-      const ownData = ["cities", "none"].includes(dataSet) ? undefined : yield* loadDataSet(dataSet)
+      const named = Option.getOrUndefined(input.load)
+      const ownData = named === undefined || ["cities", "none"].includes(named) ? undefined : yield* loadDataSet(named)
       const terminal = yield* openTerminal(input)
       const directory = yield* dataDirectory(input.data)
       const line = (text: string) => {
@@ -144,6 +140,8 @@ const playground = Command.make("playground", flags, (input) =>
         // directory they are needed for it, because a write needs a majority of the replicas.
         const together = input.processes || Option.isSome(input.data)
         yield* Effect.all([first, cluster.startRest], { concurrency: together ? 2 : 1, discard: true })
+        const version = yield* readApiVersion({ endpoints: cluster.endpoints })
+        const dataSet = named ?? defaultDataSet(version)
         const replicas = Math.min(replicasMax, input.stores)
         if (dataSet !== "none") yield* loadAndReport(ownData ?? (yield* loadDataSet(dataSet)), replicas, terminal)
         if (input.exit) return
@@ -153,12 +151,10 @@ const playground = Command.make("playground", flags, (input) =>
           for (const line of [...usageLines(cluster.endpoints.join(), url, isUp), ...tlsLines(input.tls)])
             terminal.line(line)
         }
-        if (input.apiVersion === "v2") yield* Effect.ignore(runTransfers(url))
-      }).pipe(
-        Effect.provide(
-          layerClient({ endpoints: cluster.endpoints, apiVersion: input.apiVersion === "v2" ? "V2" : "V1" })
-        )
-      )
+        // A cluster for other data stays without accounts: a restore needs an empty one.
+        if (version === "V2" || (version === "DUAL" && dataSet === "cities"))
+          yield* Effect.ignore(runTransfers(url, version))
+      }).pipe(Effect.provide(layerClient({ endpoints: cluster.endpoints })))
       if (input.exit) return
       yield* Effect.never
     }).pipe(withClientOf(input.tls))
@@ -214,7 +210,7 @@ const dataDirectory = Effect.fnUntraced(function* (given: Option.Option<string>)
  * With API version v1 raw keys and transactions share regions. A region that is split at a raw key has a bound that
  * transactional clients cannot decode, and they need v1, so the playground leaves no raw keys there unless asked.
  */
-const defaultDataSet = (version: ApiVersion): string => (version === "v1" ? "none" : "cities")
+const defaultDataSet = (version: string | undefined): string => (version === "V1" ? "none" : "cities")
 
 /** Deletes its key again, for the reason above. */
 const firstWrite = Effect.fnUntraced(function* (terminal: Terminal) {

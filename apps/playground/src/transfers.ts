@@ -2,8 +2,10 @@
  * Money that moves between accounts for as long as the playground runs, so that there are transactions to watch. The accounts
  * are spread over several regions, because a transaction within one region needs no second phase.
  */
-import { TxnClient } from "@reefkv/client"
+
+import { RawClient, TxnClient } from "@reefkv/client"
 import { Security } from "@reefkv/grpc"
+import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect, Random, Schedule } from "effect"
 
 const ACCOUNTS = 200
@@ -37,6 +39,12 @@ const cut = Effect.fnUntraced(function* (scheduler: string) {
   if (regionId !== undefined) yield* post(scheduler, "actions", { action: "split", regionId })
 })
 
+/** Where raw keys share the accounts' region, its middle is not between two accounts. */
+const cutAtAccounts = Effect.gen(function* () {
+  const numbers = Array.from({ length: CUTS }, (_, i) => Math.floor((ACCOUNTS * (i + 1)) / (CUTS + 1)))
+  yield* (yield* RawClient).splitRegions(numbers.map((number) => encodeMemcomparable(Buffer.from(accountKey(number)))))
+}).pipe(Effect.ignore)
+
 const transfer = Effect.gen(function* () {
   const client = yield* TxnClient
   const from = accountKey(yield* Random.nextIntBetween(0, ACCOUNTS))
@@ -55,14 +63,17 @@ const transfer = Effect.gen(function* () {
 })
 
 /** `scheduler`: its URL. Never ends. A transfer that fails, as when a store has died, is left out. */
-export const runTransfers = Effect.fnUntraced(function* (scheduler: string) {
+export const runTransfers = Effect.fnUntraced(function* (scheduler: string, version: "V2" | "DUAL") {
   const client = yield* TxnClient
   yield* client.transaction((txn) =>
     Effect.sync(() => {
       for (let number = 0; number < ACCOUNTS; number++) txn.put(accountKey(number), String(START_BALANCE))
     })
   )
-  const cuts = Effect.repeat(Effect.ignore(cut(scheduler)), { schedule: Schedule.spaced(CUT_PAUSE), times: CUTS - 1 })
+  const cuts =
+    version === "DUAL"
+      ? cutAtAccounts
+      : Effect.repeat(Effect.ignore(cut(scheduler)), { schedule: Schedule.spaced(CUT_PAUSE), times: CUTS - 1 })
   const transfers = Effect.repeat(Effect.ignore(transfer), Schedule.spaced(PAUSE))
   yield* Effect.all([cuts, transfers], { concurrency: 2, discard: true })
 })

@@ -4,21 +4,21 @@ import { awaitCondition, fetchJson, makeWorkplace } from "@reefkv/process/testin
 
 const START_BALANCE = 1_000
 
-test("with API V2 money moves between accounts of several regions, and none is lost", async () => {
+test("in a plain start money moves between accounts of several regions, beside raw keys, and none is lost", async () => {
   await using workplace = makeWorkplace()
-  const flags = ["--api-version", "v2", "--load", "none", "--engine", "memory", "--port", "0"]
+  const flags = ["--engine", "memory", "--port", "0"]
   const playground = workplace.start("playground", flags)
   const [, address = ""] = await playground.waitForLine(/^The cluster is up\. Any TiKV client can connect to (\S+);/)
-  const kv = await connect(address, { apiVersion: "V2" })
+  const kv = await connect(address)
   const balances = async (): Promise<ReadonlyArray<number>> => {
     const found: Array<number> = []
     for await (const [, value] of kv.snapshot().scan({ prefix: "account/" }))
       found.push(Number(new TextDecoder().decode(value)))
     return found
   }
-  await awaitCondition("a split", async () => {
-    const { count } = (await fetchJson(address, "/pd/api/v1/regions")) as { readonly count: number }
-    return count > 1 ? true : undefined
+  await awaitCondition("a split between accounts", async () => {
+    const regions = await fetchJson(address, "/pd/api/v1/regions")
+    return JSON.stringify(regions).includes(Buffer.from("account/").toString("hex").toUpperCase()) ? true : undefined
   })
   const before = await awaitCondition("the accounts", async () => {
     const found = await balances()
@@ -29,5 +29,7 @@ test("with API V2 money moves between accounts of several regions, and none is l
     return found.some((balance, i) => balance !== before[i]) ? found : undefined
   })
   expect(moved.reduce((sum, balance) => sum + balance, 0)).toBe(moved.length * START_BALANCE)
+  expect(await kv.getString("city/NZ/Gore/093560")).toBeString()
+  expect(await kv.get("account/000")).toBeUndefined()
   await kv.close()
 }, 60_000)

@@ -23,7 +23,7 @@ const empty: { readonly [kind in Kind]: string } = {
   all: "Nothing yet.",
   split: "No split yet. Regions split when they grow too large; you can also open one and split it.",
   merge: "No merge yet. Small, quiet neighbours merge; you can also open a region and merge it.",
-  transaction: "No transaction yet. They need stores with API V1 or V2, such as those of bun start --api-version v2.",
+  transaction: "No transaction yet. Every API version but v1ttl has them.",
   leader: "No election yet.",
   operator: "The scheduler has moved nothing yet."
 }
