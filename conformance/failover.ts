@@ -72,7 +72,7 @@ export const runFailover = async (programs: ReadonlyArray<FailoverProgram>): Pro
   for (let i = 0; i < 3; i++) peers.push(`127.0.0.1:${await freePort()}`)
   const nodes = peers.map((host, i) => {
     const args = ["node", "--data", join(workplace.directory, `${i}`), "--host", host, "--peers", peers.join()]
-    const node = spawnProcess({ name: `node ${host}`, main, args: [...args, "--storage.api-version", "v1"] })
+    const node = spawnProcess({ name: `node ${host}`, main, args: args })
     return running.adopt(node, async () => void (await node.kill()))
   })
   const lines = await Promise.all(nodes.map((node) => node.waitForLine(/^store (\d+) of cluster/, startTimeoutMs)))

@@ -74,6 +74,8 @@ func (s *txnSuite) countTxn(prefix string) (seen int) {
 }
 
 func (s *txnSuite) awaitRawBound(ctx context.Context, prefix []byte) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
 	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
 		list, _ := s.regions()
 		for _, region := range list.Regions {

@@ -100,6 +100,17 @@ test("a raw split key begins its region, and our client scans both kinds in both
   }
 })
 
+test("a watch has the commits of all regions, and no raw write", async () => {
+  await using real = await cutAtRawKeys()
+  const watch = real.kv.watch({ start: "a" })
+  await watch.ready
+  for (const name of names) await real.kv.put(name, "raw again", { columnFamily: "write" })
+  for (const name of names) await real.kv.transaction((tx) => tx.put(name, "txn"))
+  const seen = []
+  for await (const { key, value } of watch) if (seen.push([toText(key), toText(value)]) === names.length) break
+  expect(seen).toEqual(names.map((name) => [name, "txn"]))
+})
+
 test("raw keys with a long common prefix are split by size", async () => {
   await using real = await start({ store: { regionSplitBytes: 8_000, regionMaxBytes: 12_000 } })
   for (let i = 10; i < 50; i++) await real.kv.put(`session:of/user/${i}`, long)

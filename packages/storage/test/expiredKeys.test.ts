@@ -200,6 +200,21 @@ test("a write that arrives while its key is being deleted is applied afterwards"
     })
   ))
 
+test("DUAL: all raw families are searched, and none of transactions", () =>
+  run(
+    Effect.gen(function* () {
+      const { engine, router, send, storage } = yield* makeStore({ apiVersion: "DUAL" })
+      const header = { regionId: 1, epoch: { confVer: 1, version: 1 }, peer: undefined, term: 0, deadlineMs: 0 }
+      // As a raw value it would have expired.
+      const value = Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 1)
+      router.write({ header, commands: [{ type: "put", cf: "default", key: bytes("k"), value }] }, () => {})
+      for (const cf of ["", "lock", "write"]) send("k", 1, { cf })
+      yield* forSeconds(11)
+      expect(storage.expiredKeysDeleted()).toBe(3)
+      expect(engine.latest.get("default", bytes("k"))).toEqual(value)
+    })
+  ))
+
 test("V2: only raw keys are searched; a region of transactions is not read", () =>
   run(
     Effect.gen(function* () {

@@ -45,7 +45,7 @@ test.each(archivesOf("cluster"))(
     const withTransactions = hasTransactions(archive)
     const engine = archive.includes("rocksdb") ? "rocksdb" : "sqlite"
     const options = { directory: files.directory, engine, stores: 3, apiVersion: withTransactions ? "v2" : "v1ttl" }
-    await withCluster(options, async (pd) => {
+    await withCluster({ ...options, apiVersion: "auto" }, async (pd) => {
       await using kv = await connect(pd, { timeoutMs: 60_000 })
       await expectSample(kv, withTransactions)
       await kv.put("new", "raw")
@@ -83,13 +83,16 @@ test.each(archivesOf("backups").flatMap((archive) => Object.keys(ways).map((way)
   "%s: all keys come back from %s, also if the clock has jumped past their TTL",
   async (archive, way) => {
     using files = await unpack(archive)
-    await withCluster({ directory: files.directory, engine: "memory", stores: 1, apiVersion: "v2" }, async (pd) => {
-      const realNow = Date.now
-      using _ = spyOn(Date, "now").mockImplementation(() => realNow() + 2_000 * centurySeconds)
-      for (const [command, name, ...flags] of ways[way]) await ctl(pd, command, join(files.directory, name), ...flags)
-      await using kv = await connect(pd)
-      await expectSample(kv, true)
-    })
+    await withCluster(
+      { directory: files.directory, engine: "memory", stores: 1, apiVersion: way === "exports" ? "v2" : "auto" },
+      async (pd) => {
+        const realNow = Date.now
+        using _ = spyOn(Date, "now").mockImplementation(() => realNow() + 2_000 * centurySeconds)
+        for (const [command, name, ...flags] of ways[way]) await ctl(pd, command, join(files.directory, name), ...flags)
+        await using kv = await connect(pd)
+        await expectSample(kv, true)
+      }
+    )
   },
   120_000
 )

@@ -5,6 +5,7 @@
  * No request says which kind its client is. But a transactional client asks only for memcomparable keys. So a connection counts as
  * transactional until it asks for any other key, and as raw from then on.
  */
+
 import type { Call } from "@reefkv/grpc"
 import type { SchedulerError, SchedulerServiceShape } from "@reefkv/scheduler"
 import {
@@ -18,6 +19,7 @@ import {
   roundedRegion
 } from "@reefkv/wire"
 import { Effect } from "effect"
+import { FORWARDED_HEADER } from "../group/Dispatch.ts"
 
 export type RegionLookups = Pick<
   SchedulerServiceShape,
@@ -29,12 +31,14 @@ const isRawConnection = new WeakMap<object, boolean>()
 /** `keys` are all that the request names, without the open bounds of ranges. */
 export const lookupsFor = (
   scheduler: SchedulerServiceShape,
-  { connection }: Call,
+  call: Call,
   header: pdpb.RequestHeader | undefined,
   keys: ReadonlyArray<Uint8Array>,
   ids: ReadonlyArray<RegionId> = []
 ): RegionLookups => {
   if (header?.callerId === OWN_CALLER_ID) return scheduler
+  // Another member forwards the calls of all its clients over one connection.
+  const connection = call.metadata(FORWARDED_HEADER) === undefined ? call.connection : undefined
   let isRaw = connection && isRawConnection.get(connection)
   if (isRaw !== true && keys.length > 0) isRaw = !keys.every(isMemcomparable)
   if (connection !== undefined && isRaw !== undefined) isRawConnection.set(connection, isRaw)
