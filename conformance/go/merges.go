@@ -52,7 +52,8 @@ func (s *txnSuite) splitAndMerge(ctx context.Context, keys [][]byte, merged *ato
 		// True once the scheduler has known the region.
 		open := map[uint64]bool{}
 		for _, id := range created {
-			open[id] = false
+			// txnkv knows a region that begins at a raw key by its id plus 2^48.
+			open[id%(1<<48)] = false
 		}
 		for len(open) > 0 && isRunning() {
 			time.Sleep(20 * time.Millisecond)

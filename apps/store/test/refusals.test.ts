@@ -176,7 +176,7 @@ describe("a data directory that does not belong to this store", () => {
         refusal(workplace, { "storage.data-dir": copy, "storage.api-version": "v1" })
       ])
       expect(apiVersion).toBe(
-        "1 error: the data directory was written with API version V1TTL and would be misread as V1: set the version back, or give the store an empty directory"
+        "1 error: the data directory was written with API version DUAL and would be misread as V1: set the version back, or give the store an empty directory"
       )
       expect(engine).toBe(
         `1 error: ${store.directory}: the directory was written by engine "sqlite" and cannot be opened by "memory"; set the engine back or choose another directory`
