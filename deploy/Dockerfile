@@ -2,7 +2,7 @@
 #
 # Without arguments a container is a cluster for development and CI:
 #   docker run --rm --publish 2379:2379 --publish 20160:20160 reefkv
-# With arguments it is any part of a real one: `scheduler …`, `store …`, `ctl …`. See compose.yaml.
+# With arguments it is any part of a real one: `node …`, `scheduler …`, `store …`, `ctl …`. See compose.yaml.
 FROM node:24-bookworm-slim AS build
 WORKDIR /reefkv
 COPY . .

@@ -15,6 +15,8 @@ import { benchMemory, memoryDefaults } from "./memory/memory.ts"
 import { benchMicro } from "./micro/micro.ts"
 import { benchMixed, mixedDefaults } from "./mixed/mixed.ts"
 import { workloadNames } from "./mixed/workloads.ts"
+import { benchNewest, newestDefaults } from "./newest/newest.ts"
+import { benchOwners, ownersDefaults } from "./owners/owners.ts"
 import { benchPath, pathDefaults } from "./path/path.ts"
 import { benchPressure, pressureDefaults } from "./pressure/pressure.ts"
 import { withPrefix } from "./report.ts"
@@ -23,8 +25,9 @@ import { benchScaling } from "./scaling/scaling.ts"
 import { benchSplits, splitDefaults } from "./split/split.ts"
 import { benchTxn, txnDefaults } from "./txn/txn.ts"
 import { benchWatch, watchDefaults } from "./watch/watch.ts"
+import { benchYcsb, ycsbDefaults } from "./ycsb/ycsb.ts"
 
-const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|embedded|idle|memory|restart|scaling|split|pressure|txn|watch|backup|aging|failover] [options]
+const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|ycsb|embedded|owners|newest|idle|memory|restart|scaling|split|pressure|txn|watch|backup|aging|failover] [options]
 
   --json FILE            also write the results to FILE; if several benchmarks run, to NAME-FILE for each
   --directory DIR        parent of the data directories (default: the system's temporary directory)
@@ -58,10 +61,10 @@ fill
   --seconds N            also measures gets afterwards, in rounds of this duration
   --svg FILE             also draws the rate over the number of keys
 
-mixed
+mixed, ycsb
   --systems LIST
   --workloads LIST       of YCSB's a to f (default all)
-  --records N            number of records at the start (default ${mixedDefaults.records})
+  --records N            number of records at the start (default ${mixedDefaults.records}; for ycsb ${ycsbDefaults.records})
   --concurrency N        requests at the same time (default ${mixedDefaults.concurrency})
   --rounds N, --seconds N
 
@@ -69,6 +72,12 @@ embedded
   --rounds N             interleaved rounds (default ${embeddedDefaults.rounds})
   --starts N             new processes for each library, to measure its first write (default ${embeddedDefaults.starts})
   --node FILE            the Node for that (default: the one on PATH, if it can run TypeScript)
+
+owners
+  --kills N              times that the owner of the directory is killed (default ${ownersDefaults.kills})
+
+newest
+  --keys N               rows of the large database (default ${newestDefaults.keys})
 
 idle
   --regions N            regions on a single store (default ${idleDefaults.regions})
@@ -247,6 +256,21 @@ const benches = {
       directory: values.directory,
       json
     }),
+  ycsb: (json: string | undefined) =>
+    benchYcsb({
+      systems: values.systems === undefined ? ycsbDefaults.systems : listOf("systems", values.systems, systemNames),
+      workloads: listOf("workloads", values.workloads, workloadNames),
+      records: number("records", values.records, ycsbDefaults.records),
+      concurrency: number("concurrency", values.concurrency, ycsbDefaults.concurrency),
+      rounds: number("rounds", values.rounds, ycsbDefaults.rounds),
+      seconds: number("seconds", values.seconds, ycsbDefaults.seconds),
+      directory: values.directory,
+      json
+    }),
+  owners: (json: string | undefined) =>
+    benchOwners({ kills: number("kills", values.kills, ownersDefaults.kills), directory: values.directory, json }),
+  newest: (json: string | undefined) =>
+    benchNewest({ keys: number("keys", values.keys, newestDefaults.keys), directory: values.directory, json }),
   embedded: (json: string | undefined) =>
     benchEmbedded({
       rounds: number("rounds", values.rounds, embeddedDefaults.rounds),
@@ -365,7 +389,10 @@ const names = [
   "path",
   "fill",
   "mixed",
+  "ycsb",
   "embedded",
+  "owners",
+  "newest",
   "idle",
   "memory",
   "restart",

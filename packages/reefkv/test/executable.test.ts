@@ -154,10 +154,18 @@ test("a cluster for one command: the command has its address, and decides the ex
   })
 }, 60_000)
 
-test.skipIf(!isLinux)(
-  "the compose file describes a cluster that is well",
-  async () => {
-    const { services } = Bun.YAML.parse(readFileSync(join(deploy, "compose.yaml"), "utf8")) as {
+const commandOfUnit = (kind: string): string => {
+  const unit = readFileSync(join(deploy, `reefkv-${kind}.service`), "utf8").replaceAll("\\\n", " ")
+  return /^ExecStart=\/usr\/local\/bin\/reefkv (.*)$/m.exec(unit)?.[1] ?? ""
+}
+
+test.skipIf(!isLinux).each([
+  ["compose.yaml", 3],
+  ["compose-separate.yaml", 4]
+])(
+  "%s describes a cluster that serves",
+  async (file, processes) => {
+    const { services } = Bun.YAML.parse(readFileSync(join(deploy, file), "utf8")) as {
       services: Record<string, { hostname?: string; command?: string }>
     }
     const hosts = Object.values(services).flatMap(({ command, hostname }) =>
@@ -169,11 +177,15 @@ test.skipIf(!isLinux)(
       hosts.map(({ command }) => command),
       (command, i) =>
         hosts
-          .reduce((text, { hostname }, n) => text.replaceAll(`${hostname}:`, `${addressOf(n)}:`), command)
+          .reduce(
+            (text, { hostname }, n) =>
+              text.replaceAll(new RegExp(`(?<=[ ,])${hostname}(?=[:, ]|$)`, "g"), addressOf(n)),
+            command
+          )
           .replaceAll("0.0.0.0", addressOf(i))
-          .replaceAll("/var/lib/reefkv", join(root, `compose-${i}`))
+          .replaceAll("/var/lib/reefkv", join(root, `${file}-${i}`))
     )
-    expect(hosts).toHaveLength(4)
+    expect(hosts).toHaveLength(processes)
     const pd = `${addressOf(0)}:2379`
     await ctl(pd, "put", "greeting", "hello")
     expect(await ctl(pd, "get", "greeting")).toBe("hello")
@@ -182,14 +194,26 @@ test.skipIf(!isLinux)(
 )
 
 test.skipIf(!isLinux)(
+  "the unit of a node, on three machines, is a cluster",
+  async () => {
+    const network = `127.${randomByte()}.${randomByte()}`
+    const command = commandOfUnit("node")
+    await using _ = await startAll([command, command, command], (text, i) =>
+      text
+        .replace("--host 10.0.0.1", `--host 10.0.0.${i + 1}`)
+        .replaceAll("10.0.0", network)
+        .replace(/\$\{STATE_DIRECTORY\}/, join(root, `node-unit-${i}`))
+    )
+    await ctl(`${network}.3:2379`, "put", "greeting", "hello")
+  },
+  60_000
+)
+
+test.skipIf(!isLinux)(
   "the units of systemd start a scheduler and a store",
   async () => {
     const address = `127.${randomByte()}.${randomByte()}.1`
-    const commands = ["scheduler", "store"].map((kind) => {
-      const unit = readFileSync(join(deploy, `reefkv-${kind}.service`), "utf8").replaceAll("\\\n", " ")
-      const [, command = ""] = /^ExecStart=\/usr\/local\/bin\/reefkv (.*)$/m.exec(unit) ?? []
-      return command
-    })
+    const commands = ["scheduler", "store"].map(commandOfUnit)
     await using _ = await startAll(commands, (command, i) =>
       // biome-ignore lint/suspicious/noTemplateCurlyInString: systemd replaces it.
       command.replaceAll("10.0.0.1", address).replaceAll("${STATE_DIRECTORY}", join(root, `unit-${i}`))

@@ -9,7 +9,7 @@ import { join } from "node:path"
 import { type RealProcess, spawnProcess } from "@reefkv/process/testing"
 
 export const repository = join(import.meta.dir, "../../../..")
-const startsServer = /^(?:npx )?reefkv (scheduler|store|start)\b(?!.* -- )/
+const startsServer = /^(?:npx )?reefkv (node|scheduler|store|start)\b(?!.* -- )/
 
 export interface Block {
   readonly language: string
@@ -18,6 +18,8 @@ export interface Block {
 
 export class Reader implements AsyncDisposable {
   readonly servers: Array<RealProcess> = []
+  /** The commands for a line that starts a server: the guide shows that of one machine. */
+  machinesOf = (command: string): ReadonlyArray<string> => [command]
   private readonly guide: string
   private readonly project: string
   private readonly exports: Array<string> = []
@@ -56,9 +58,9 @@ export class Reader implements AsyncDisposable {
       .split("\n")) {
       if (command.startsWith("export ")) this.exports.push(command)
       else if (startsServer.test(command)) {
-        const server = this.spawn(`exec ${command}`, folder)
-        this.servers.push(server)
-        await server.waitForLine(/ listening on | is ready/)
+        const servers = this.machinesOf(command).map((own) => this.spawn(`exec ${own}`, folder))
+        this.servers.push(...servers)
+        await Promise.all(servers.map((server) => server.waitForLine(/ listening on | is ready/)))
       } else output += await this.outputOf(this.spawn(command, folder), command)
     }
     return output

@@ -9,30 +9,35 @@ const testTimeoutMs = 180_000
 /** Each machine has its own address and disk. Here, all disks are one. */
 const onMachine = (n: number) => (command: string) =>
   command
-    .replaceAll(/(addr) 10\.0\.0\.1:(20\d+)/g, `$1 10.0.0.${n}:$2`)
-    .replaceAll("/var/lib/reefkv/", `/var/lib/reefkv-${n}/`)
+    .replaceAll(/(addr|host) 10\.0\.0\.1\b/g, `$1 10.0.0.${n}`)
+    .replaceAll("/var/lib/reefkv", `/var/lib/reefkv-${n}`)
 
-/** The guide has the ids 4 and 5 for stores on the second and the third machine. */
-const withIds = async (guide: Reader) => {
+/** What the guide starts on the first machine, it starts on all three. */
+const readerOf = (name: string): Reader => {
+  const guide = new Reader(name)
+  guide.machinesOf = (command) =>
+    /(addr|host) 10\.0\.0\.1\b/.test(command) ? [1, 2, 3].map((n) => onMachine(n)(command)) : [command]
+  return guide
+}
+
+const awaitWell = "until reefkv ctl --pd 10.0.0.1:2379,10.0.0.2:2379 status; do sleep 0.2; done"
+
+/** The guide has the ids 4 and 5 for the stores on the dead machines. */
+const withIds = async (guide: Reader, ...dead: ReadonlyArray<number>) => {
   const stores: ReadonlyArray<{ readonly store: { readonly id: number; readonly address: string } }> = JSON.parse(
     await guide.runCommands("reefkv ctl --json stores")
   )
   const idOn = (n: number) => String(stores.find(({ store }) => store.address.startsWith(`10.0.0.${n}:`))?.store.id)
-  const ids = new Map([
-    ["4", idOn(2)],
-    ["5", idOn(3)]
-  ])
+  const ids = new Map(dead.map((n, i) => [String(4 + i), idOn(n)]))
   return (commands: string) => commands.replaceAll(/(?<= )[45]\b/g, (id) => ids.get(id) ?? id)
 }
 
-/** Starts a scheduler and three stores. */
+/** Returns the command of the first node. */
 const startMachines = async (guide: Reader) => {
-  const [, scheduler = "", store = ""] = guide.blocks("Start three machines").map(({ text }) => text)
-  await guide.runCommands(scheduler)
-  for (const n of [1, 2, 3]) await guide.runCommands(onMachine(n)(store))
-  const awaitWell = "until reefkv ctl --pd 10.0.0.1:2379 status; do sleep 0.2; done"
+  const node = guide.blocks("Start three machines")[1]?.text ?? ""
+  await guide.runCommands(node)
   await guide.runCommands(awaitWell)
-  return { store, awaitWell }
+  return node
 }
 
 beforeAll(async () => {
@@ -48,10 +53,10 @@ afterEach(() => {
 })
 
 test(
-  "start three machines, look, watch, back up, restore, replace a dead machine",
+  "start three machines, look, watch, back up, restore, replace the first machine",
   async () => {
-    await using guide = new Reader("operate.md")
-    const { awaitWell, store } = await startMachines(guide)
+    await using guide = readerOf("operate.md")
+    const node = await startMachines(guide)
     const [status = "", look = ""] = await guide.read("Look at it")
     expect(status).toMatch(/^All is well\.\n(.+\n)*\nstores {4}3 of 3 send heartbeats/)
     expect(look).toEndWith("stored\nhello\n")
@@ -60,16 +65,15 @@ test(
     await guide.read("Back it up")
 
     await using other = new Reader("operate.md")
-    await other.runCommands(
-      "reefkv scheduler --server.addr 10.0.0.9:2379 --storage.data-dir /var/lib/reefkv-9/scheduler"
-    )
-    await other.runCommands(onMachine(9)(store).replace("endpoints 10.0.0.1", "endpoints 10.0.0.9"))
+    await other.runCommands("reefkv node --data /var/lib/reefkv-9 --host 10.0.0.9")
     await guide.read("Restore it")
     expect(await other.runCommands("reefkv ctl --pd 10.0.0.9:2379 get greeting")).toBe("hello\n")
 
-    await guide.servers[2]?.kill()
-    await guide.runCommands(onMachine(4)(store))
-    const [removed] = await guide.read("Replace a dead machine", await withIds(guide))
+    await guide.servers[0]?.kill()
+    await guide.runCommands(`echo '{"key":"order","value":"tea"}' > order.jsonl\nreefkv ctl import --txn order.jsonl`)
+    expect(await guide.runCommands("reefkv ctl get --txn order")).toBe("tea\n")
+    await guide.runCommands(onMachine(4)(node))
+    const [removed] = await guide.read("Replace a dead machine", await withIds(guide, 1))
     expect(removed).toContain(" is removed")
     await guide.runCommands(awaitWell)
   },
@@ -79,12 +83,17 @@ test(
 test(
   "go on without a quorum",
   async () => {
-    await using guide = new Reader("operate.md")
+    await using guide = readerOf("operate.md")
     await startMachines(guide)
     await guide.runCommands("export REEFKV_PD=10.0.0.1:2379\nreefkv ctl put greeting hello")
-    await Promise.all(guide.servers.slice(2).map((server) => server.kill()))
+    const ids = await withIds(guide, 2, 3)
+    await Promise.all(guide.servers.slice(1).map((server) => server.kill()))
+    const [keepAlone = "", ...others] = guide.blocks("Go on without a quorum").map(({ text }) => text)
+    // A person comes when the cluster has stopped.
+    await guide.runCommands("until ! reefkv ctl ready; do sleep 0.2; done")
+    await guide.runCommands(keepAlone)
     await guide.runCommands("until reefkv ctl stores | grep -c Disconnected | grep -q 2; do sleep 0.2; done")
-    await guide.read("Go on without a quorum", await withIds(guide))
+    for (const block of others) await guide.runCommands(ids(block))
     expect(await guide.runCommands("reefkv ctl get greeting")).toBe("hello\n")
   },
   testTimeoutMs
@@ -93,9 +102,19 @@ test(
 test(
   "secure it",
   async () => {
-    await using guide = new Reader("operate.md")
+    await using guide = readerOf("operate.md")
     const printed = await guide.read("Secure it")
     expect(printed.at(-1)).toBe("stored\nhello\n")
+  },
+  testTimeoutMs
+)
+
+test(
+  "separate processes",
+  async () => {
+    await using guide = readerOf("schedulers.md")
+    await guide.read("Separate processes")
+    expect(await guide.runCommands(awaitWell)).toContain("3 of 3 send heartbeats")
   },
   testTimeoutMs
 )

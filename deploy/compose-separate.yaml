@@ -1,0 +1,62 @@
+# A scheduler and three stores on one machine: `docker compose --file deploy/compose-separate.yaml up --build`.
+#
+# With `--detach --wait` the command returns when all of them can do their work.
+#
+# Clients run in the same network, because they connect to the stores by these host names:
+#   docker compose --file deploy/compose-separate.yaml run --rm ctl status
+name: reefkv
+
+x-reefkv: &reefkv
+  image: reefkv
+  build: { context: .., dockerfile: deploy/Dockerfile }
+
+x-server: &server
+  <<: *reefkv
+  restart: unless-stopped
+  # A store hands over its leaders before it ends.
+  stop_grace_period: 30s
+  healthcheck: &health
+    test: ["CMD", "reefkv", "ctl", "ready", "127.0.0.1:20180"]
+    interval: 10s
+    timeout: 5s
+    start_period: 30s
+
+services:
+  scheduler:
+    <<: *server
+    hostname: scheduler
+    command: >-
+      scheduler --server.addr 0.0.0.0:2379 --server.advertise-addr scheduler:2379
+      --storage.data-dir /var/lib/reefkv
+    healthcheck: { <<: *health, test: ["CMD", "reefkv", "ctl", "ready"] }
+    # For the dashboard.
+    ports: ["127.0.0.1:2379:2379"]
+    volumes: ["scheduler:/var/lib/reefkv"]
+  store-1:
+    <<: *server
+    hostname: store-1
+    command: >-
+      store --server.addr 0.0.0.0:20160 --server.advertise-addr store-1:20160 --server.status-addr 0.0.0.0:20180
+      --pd.endpoints scheduler:2379 --storage.data-dir /var/lib/reefkv
+    volumes: ["store-1:/var/lib/reefkv"]
+  store-2:
+    <<: *server
+    hostname: store-2
+    command: >-
+      store --server.addr 0.0.0.0:20160 --server.advertise-addr store-2:20160 --server.status-addr 0.0.0.0:20180
+      --pd.endpoints scheduler:2379 --storage.data-dir /var/lib/reefkv
+    volumes: ["store-2:/var/lib/reefkv"]
+  store-3:
+    <<: *server
+    hostname: store-3
+    command: >-
+      store --server.addr 0.0.0.0:20160 --server.advertise-addr store-3:20160 --server.status-addr 0.0.0.0:20180
+      --pd.endpoints scheduler:2379 --storage.data-dir /var/lib/reefkv
+    volumes: ["store-3:/var/lib/reefkv"]
+  ctl:
+    <<: *reefkv
+    profiles: ["tools"]
+    entrypoint: ["reefkv", "ctl"]
+    environment: { REEFKV_PD: "scheduler:2379" }
+
+volumes: { scheduler: {}, store-1: {}, store-2: {}, store-3: {} }
