@@ -71,7 +71,7 @@ export const pidsOf = ({ scheduler, stores }: ReefCluster): ReadonlyArray<number
 ]
 
 export const regionsOf = async ({ schedulerAddress }: ReefCluster): Promise<number> => {
-  const response = await fetch(`http://${schedulerAddress}/pd/api/v1/status`, { proxy: false })
+  const response = await fetch(`http://${schedulerAddress}/status`, { proxy: false })
   return ((await response.json()) as { regions: { count: number } }).regions.count
 }
 
