@@ -13,7 +13,8 @@ const firstPauseMs = 200
 const idlePauseMs = 1_000
 /** After a step follows a pause of so many times its duration: clients keep at least 7/8 of the disk and of a core. */
 const pausePerWork = 7
-const workPauseMsMax = 5_000
+/** On a slow or busy machine the work must still come to an end. */
+const workPauseMsMax = 2_000
 const failurePauseMs = 30_000
 
 /** Runs the steps until the scope closes. A failed step changes no data; it is logged, and repeated later. */

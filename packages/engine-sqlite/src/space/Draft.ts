@@ -70,7 +70,7 @@ export class Draft {
     const [first = families[0], hex = ""] = infoOf(db, statements).get(positionName)?.split(":") ?? []
     const setInfo = db.prepare(statements.setInfo)
     const copy = db.transaction((): boolean => {
-      for (const row of infoOf(source, statements)) setInfo.run(...row)
+      for (const row of infoOf(source, statements)) if (row[0] !== positionName) setInfo.run(...row)
       const left = { bytes: stepBytes }
       for (const cf of families.slice(families.indexOf(first as ColumnFamily))) {
         const next = this.copyRows(cf, Buffer.from(cf === first ? hex : "", "hex"), left)
