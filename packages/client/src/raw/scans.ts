@@ -9,7 +9,9 @@ import { cfOf, countOf, limitOf, nonEmpty, rangeOf, timeoutOf } from "../argumen
 import { KvError } from "../KvError.ts"
 import type { Entry, ScanOptions } from "../options.ts"
 import { readSized } from "../pages.ts"
+import { ReadAhead } from "../ReadAhead.ts"
 import type { Range } from "../routing/keys.ts"
+import type { Locator } from "../routing/Locator.ts"
 import type { Runner } from "../routing/Runner.ts"
 import { type PageOptions, scanCommand } from "./commands.ts"
 import { entriesOf } from "./replies.ts"
@@ -28,7 +30,7 @@ interface Position {
 
 export const scan = (
   codec: KeyCodec,
-  runner: Runner,
+  { locator, runner }: { readonly locator: Locator; readonly runner: Runner },
   options: ScanOptions,
   defaultTimeoutMs: number
 ): Stream.Stream<Entry, KvError> =>
@@ -40,11 +42,14 @@ export const scan = (
       const { keysOnly = false, reverse = false } = options
       const cf = cfOf(options)
       const first: Position = { range: rangeOf(options), left, pageSize }
+      const ahead = new ReadAhead(locator, reverse, (part, limit) =>
+        readPage(codec, runner, part, { cf, limit, reverse, keysOnly }, timeoutMs)
+      )
       return Effect.succeed(
         Stream.paginate(first, (at) => {
           if (at.range === undefined || at.left === 0) return Effect.succeed([[], Option.none()] as const)
           const { range } = at
-          const read = (limit: number) => readPage(codec, runner, range, { cf, limit, reverse, keysOnly }, timeoutMs)
+          const read = (limit: number) => ahead.page(range, limit)
           return Effect.map(readSized(Math.min(at.left, at.pageSize), pageSize, read), ({ nextSize, page }) => {
             const { entries, rest } = page
             const next: Position = { range: rest, left: at.left - entries.length, pageSize: nextSize }

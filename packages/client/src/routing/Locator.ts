@@ -23,6 +23,7 @@ import { cutAtRawKey } from "../keyForm/refusals.ts"
 import { monotonicMs } from "../monotonicMs.ts"
 import type { PdClient, RegionInfo } from "../pd/PdClient.ts"
 import type { Defer } from "../store/BatchLane.ts"
+import type { Range } from "./keys.ts"
 import type { CachedRegion, RegionCache } from "./RegionCache.ts"
 
 /** The most concurrent requests to the scheduler. */
@@ -141,6 +142,37 @@ export class Locator {
     this.refreshing.add(id)
     const asked = this.askOne(start, monotonicMs(this.options.clock) + ASK_MS)
     this.options.fork(Effect.map(Effect.result(asked), () => void this.refreshing.delete(id)))
+  }
+
+  /**
+   * The next bounds of regions inside a range, at most `count`, in the order of a scan. They come from the cache, which an ascending
+   * scan fills with one request. If that fails, there are fewer.
+   */
+  boundsIn(range: Range, count: number, reverse: boolean): Effect.Effect<ReadonlyArray<Uint8Array>> {
+    const { cache, clock, codec, pd } = this.options
+    const cached = () => {
+      const bounds: Array<Uint8Array> = []
+      for (let at = reverse ? range.end : range.start; bounds.length < count; bounds.push(at)) {
+        const region = reverse ? cache.locateBefore(at) : cache.locate(at)
+        if (region === undefined) return { bounds, missing: at }
+        at = reverse ? region.start : region.end
+        const isInside = reverse
+          ? compareBytes(at, range.start) > 0
+          : range.end.length === 0 || compareBytes(at, range.end) < 0
+        if (at.length === 0 || !isInside) break
+      }
+      return { bounds, missing: undefined }
+    }
+    return Effect.suspend(() => {
+      const { bounds, missing } = cached()
+      if (missing === undefined || reverse || this.closed) return Effect.succeed(bounds)
+      const asked = pd.scanRegions(
+        codec.encodeRegionRange({ start: missing, end: range.end }),
+        BATCH_MAX,
+        monotonicMs(clock) + PATIENCE_MS
+      )
+      return Effect.map(Effect.ignore(Effect.flatMap(asked, (found) => this.take(found))), () => cached().bounds)
+    })
   }
 
   private pump(): void {

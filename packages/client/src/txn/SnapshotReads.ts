@@ -8,6 +8,7 @@ import { type Block, type BlockSince, blockCommand, blockOf } from "../backup/bl
 import { KvError } from "../KvError.ts"
 import type { Entry, FoundNow, TxnScanOptions } from "../options.ts"
 import { readSized } from "../pages.ts"
+import { ReadAhead, type ScanPage } from "../ReadAhead.ts"
 import { Backoff } from "../routing/backoff.ts"
 import type { KeyItem, Range } from "../routing/keys.ts"
 import type { ClearLocks } from "./clearLocks.ts"
@@ -148,12 +149,15 @@ export class SnapshotReads {
         const wanted = limitOf(options.limit)
         const { keysOnly = false, reverse = false } = options
         const first = { range: rangeOf(options), left: wanted, size: pageEntries }
+        const ahead = new ReadAhead(this.parts.routing.locator, reverse, (part, limit) =>
+          this.page(part, limit, reverse, keysOnly)
+        )
         return Effect.succeed(
           Stream.paginate(first, ({ left, range, size }) => {
             if (range === undefined || left === 0) return Effect.succeed([[], Option.none()] as const)
-            const read = (limit: number) => this.page(range, limit, reverse, keysOnly)
+            const read = (limit: number) => ahead.page(range, limit)
             return Effect.map(readSized(Math.min(left, size), pageEntries, read), ({ nextSize, page }) => {
-              const entries = change(page).slice(0, left)
+              const entries = change({ ...page, read: readOf(range, page.rest, reverse) }).slice(0, left)
               const next = { range: page.rest, left: left - entries.length, size: nextSize }
               return [entries, next.range === undefined || next.left === 0 ? Option.none() : Option.some(next)]
             })
@@ -175,7 +179,7 @@ export class SnapshotReads {
   }
 
   /** Entries from the start of the range (reverse: from its end), up to the first one that is locked. */
-  private page(range: Range, limit: number, reverse: boolean, keysOnly: boolean): Effect.Effect<Page, KvError> {
+  private page(range: Range, limit: number, reverse: boolean, keysOnly: boolean): Effect.Effect<ScanPage, KvError> {
     const { codec, runner } = this.parts.routing
     return this.reading((at, deadlineMs) =>
       Effect.map(
@@ -252,11 +256,14 @@ const stillLocked = ({ key, lockVersion }: kvrpcpb.LockInfo): KvError =>
     message: `transaction: ${printable(key)} was locked by transaction ${lockVersion} until the time was over`
   })
 
-const pageAfter = (range: Range, entries: ReadonlyArray<Entry>, next: Uint8Array): Page => {
-  const rest = next.length === 0 ? undefined : nonEmpty(next, range.end)
-  return { entries, read: { start: range.start, end: rest?.start ?? range.end }, rest }
-}
-const pageBefore = (range: Range, entries: ReadonlyArray<Entry>, end: Uint8Array): Page => {
-  const rest = end.length === 0 ? undefined : nonEmpty(range.start, end)
-  return { entries, read: { start: rest?.end ?? range.start, end: range.end }, rest }
-}
+const pageAfter = (range: Range, entries: ReadonlyArray<Entry>, next: Uint8Array): ScanPage => ({
+  entries,
+  rest: next.length === 0 ? undefined : nonEmpty(next, range.end)
+})
+const pageBefore = (range: Range, entries: ReadonlyArray<Entry>, end: Uint8Array): ScanPage => ({
+  entries,
+  rest: end.length === 0 ? undefined : nonEmpty(range.start, end)
+})
+
+const readOf = (range: Range, rest: Range | undefined, reverse: boolean): Range =>
+  reverse ? { start: rest?.end ?? range.start, end: range.end } : { start: range.start, end: rest?.start ?? range.end }
