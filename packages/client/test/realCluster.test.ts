@@ -63,6 +63,31 @@ test("garbage collection ends the old transactions of all keyspaces, because the
   await stop()
 })
 
+test("a keyspace with its own GC keeps its transactions and history until its own client collects", async () => {
+  const { cluster, stop } = await start(1, { apiVersion: "V2" })
+  const body = JSON.stringify({ name: "own", config: { gc_management_type: "keyspace_level" } })
+  expect((await fetch(`http://${cluster.address}/pd/api/v2/keyspaces`, { method: "POST", body })).status).toBe(200)
+  const one = await connect(cluster.address, { apiVersion: "V2" })
+  const own = await connect(cluster.address, { apiVersion: "V2", keyspace: "own" })
+  const since = await own.snapshot().timestamp()
+  const firstChange = async () => {
+    for await (const { value } of own.watch({ since })) return toText(value)
+  }
+  let attempts = 0
+  await own.transaction(async (tx) => {
+    attempts++
+    await tx.getForUpdate("k")
+    while ((await one.collectGarbage({ historyMs: 0 })) <= (await tx.timestamp())) {}
+    tx.put("k", "v")
+  })
+  expect([attempts, await firstChange()]).toEqual([1, "v"])
+  while ((await own.collectGarbage({ historyMs: 0 })) <= since) {}
+  expect(await firstChange().catch(({ reason }) => reason)).toBe("too-old")
+  await one.close()
+  await own.close()
+  await stop()
+})
+
 watchSuite("connect, to three real stores of API V2", async () => {
   const { cluster, stop } = await start(3, { apiVersion: "V2" })
   return { kv: await connect(cluster.address, { apiVersion: "V2" }), cleanUp: stop }
