@@ -223,7 +223,7 @@ export const inServices: MutantsByName = {
   "expired-deleted-at-once": {
     what: "a value is deleted at its expiry by the leader's clock, although other stores may still return it",
     workload: "ttl",
-    in: "ExpiredKeys.run",
+    in: "ExpiredKeys.lap",
     from: "- config.expiryMarginSeconds"
   },
   "expired-deleted-over-a-write": {
