@@ -176,7 +176,8 @@ export const pdClientOver = Effect.fnUntraced(function* (
         connection.hasSeveral() ? backoffs.schedulerElection : backoffs.scheduler,
         random.nextDoubleUnsafe()
       )
-      yield* Effect.sleep(Math.max(0, Math.min(wait, endMs - monotonicMs(clock))))
+      // Rounding can leave less than a nanosecond, and a sleep of 0 would not let a virtual clock reach the deadline.
+      yield* Effect.sleep(Math.max(0.01, Math.min(wait, endMs - monotonicMs(clock))))
     }
     return yield* new KvError({
       reason: "unavailable",

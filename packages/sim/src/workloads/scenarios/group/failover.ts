@@ -1,10 +1,12 @@
 /** The group of schedulers when its leader fails. Most of these failures have happened to PD. */
+import { type KvError, pdClientOver } from "@reefkv/client/parts"
 import type { GrpcError } from "@reefkv/grpc"
 import { composeTimestamp, etcdserverpb, type Method, pdpb, services } from "@reefkv/wire"
-import { Effect } from "effect"
+import { Clock, Effect, type Exit } from "effect"
 import { LeaseLife } from "../../../checkers/LeaseLife.ts"
 import type { SimMember } from "../../../cluster/SimMember.ts"
 import { memberChannel } from "../../../network/memberChannel.ts"
+import { connectToPd } from "../../../network/pdChannel.ts"
 import { isRefusal } from "../../group/Caller.ts"
 import { bytesOf } from "../../group/Client.ts"
 import { followingTimestamps } from "../../group/counters.ts"
@@ -188,6 +190,27 @@ export const failover: Scenarios = {
       )
       s.assert(call(s, untilReplaced(s, old), KV.methods.Range, { key })?.kvs.length === 1, "the put was not committed")
       s.assert(error !== undefined && !isRefusal(error), `the put has ended with: ${error?.message}`)
+    }
+  },
+
+  "group/deadline-during-an-election": {
+    what: "a call without a leader ends at its deadline, also if rounding leaves less of it than a timer can wait",
+    options,
+    plot: (s) => {
+      const { clients, rpc, scheduler } = s.cluster
+      const asked = Effect.gen(function* () {
+        const connection = yield* connectToPd(clients, scheduler, rpc)
+        connection.belongTo(scheduler.clusterId!)
+        const pd = yield* pdClientOver(connection, { timeoutMs: 0, refusedMs: 0 })
+        // Its search for the leader is under way when the second call begins.
+        yield* Effect.forkScoped(pd.gcSafePoint(Number.POSITIVE_INFINITY), { startImmediately: true })
+        const nowMs = Number(yield* Clock.monotonicTimeNanos) / 1e6
+        return yield* Effect.flip(pd.gcSafePoint(nowMs + 1e-9))
+      })
+      const exit = s.run.wait<Exit.Exit<KvError, unknown>>("the call", (done) =>
+        clients.fork(Effect.scoped(asked)).addObserver(done)
+      )
+      s.assert(exit._tag === "Success" && exit.value.reason === "unavailable", `the call has ended with ${exit}`)
     }
   },
 
