@@ -10,6 +10,7 @@ import * as grpc from "@grpc/grpc-js"
 import { decode, encode, type Method, WireError } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { makeCredentials } from "./credentials.ts"
+import { agentOptions } from "./denoAgent.ts"
 import { GrpcCode, GrpcError, notConnected } from "./GrpcStatus.ts"
 import { connectionProblem } from "./tls/connectionProblem.ts"
 import { Security } from "./tls/Tls.ts"
@@ -105,6 +106,7 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
     Effect.sync(
       () =>
         new grpc.Client(address, credentials, {
+          ...agentOptions,
           "grpc.max_receive_message_length": -1,
           "grpc.max_send_message_length": -1,
           "grpc.use_local_subchannel_pool": 1,

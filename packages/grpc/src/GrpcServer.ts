@@ -11,6 +11,7 @@ import { createServer, type Server as NetServer, Socket } from "node:net"
 import type { Duplex } from "node:stream"
 import { Effect, type Scope } from "effect"
 import type { Binding, Call } from "./Binding.ts"
+import { isOfDeno } from "./denoAgent.ts"
 import { ListenError } from "./GrpcStatus.ts"
 import { Http2Session } from "./http2/Http2Session.ts"
 import { Calls } from "./ServerCall.ts"
@@ -87,6 +88,8 @@ export const makeGrpcServer = Effect.fnUntraced(function* (
   const { greetingMs = GREETING_MS, heldBytesMax = HELD_BYTES_MAX, receiveBytesMax = RECEIVE_BYTES_MAX } = options
   const calls = new Calls(options.bindings, receiveBytesMax, heldBytesMax, options.refusalOf)
   const sessions = new Map<Http2Session, Duplex>()
+  /** Decided by the first request. A connection without one has no stream that GOAWAY could speak of. */
+  const getsGoAway = new WeakMap<Http2Session, boolean>()
   let onNoSession = (): void => {}
 
   const accept = (connection: Duplex): void => {
@@ -102,10 +105,13 @@ export const makeGrpcServer = Effect.fnUntraced(function* (
     const peer = { address, certificateName: certificateNameOf(connection), isAccepted: false }
     const isKnown = (): boolean =>
       options.refusalOf === undefined || peer.certificateName !== undefined || peer.isAccepted
-    const session = new Http2Session(
+    const session: Http2Session = new Http2Session(
       connection,
       {
-        request: (stream, headers) => calls.open(stream, headers, peer),
+        request: (stream, headers) => {
+          if (!getsGoAway.has(session)) getsGoAway.set(session, !isOfDeno(headers))
+          calls.open(stream, headers, peer)
+        },
         closed: () => {
           clearTimeout(greeting)
           sessions.delete(session)
@@ -126,7 +132,7 @@ export const makeGrpcServer = Effect.fnUntraced(function* (
     onNoSession = () => resume(Effect.void)
     if (sessions.size === 0) onNoSession()
     for (const session of sessions.keys()) {
-      session.goAway()
+      if (getsGoAway.get(session) === true) session.goAway()
       session.end()
     }
   })
