@@ -123,3 +123,13 @@ test("control characters in keys, addresses, events and lines do not reach the t
     expect(written).toContain(escaped)
   }
 })
+
+test("a group of schedulers has a line, and a single scheduler has none", () => {
+  const members = [
+    { name: "a", role: "leader", isSilent: false },
+    { name: "b", role: "follower", isSilent: true }
+  ]
+  const secondLine = (part: object) => draw(clusterOf(1, part), { columns: 100, rows: 30, footer: [] })[1]
+  expect(secondLine({ members })).toBe("a leader, b silent")
+  expect(secondLine({ members: members.slice(0, 1) })).toBe("")
+})

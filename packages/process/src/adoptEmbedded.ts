@@ -12,7 +12,7 @@ import { join } from "node:path"
 import { finishJoining, inspectEmbedded, joinParts } from "@reefkv/client/embedded/toNode"
 import { ConfigProblems } from "@reefkv/config"
 import { Engine } from "@reefkv/engine"
-import { makeCommandLog, validateSchedulerConfig } from "@reefkv/scheduler"
+import { automaticCommand, loadGcRecords, makeCommandLog, validateSchedulerConfig } from "@reefkv/scheduler"
 import { awaitEmptyPeers, listen } from "@reefkv/server"
 import { Effect } from "effect"
 import { parseAddress } from "./address.ts"
@@ -40,7 +40,9 @@ const prepareScheduler = Effect.fnUntraced(function* (directory: string) {
       type: "store" as const,
       store: { ...store, address: "", apiVersion: "V2" }
     }))
-    yield* log.write(commands, { sync: true })
+    // An embedded store of every release has collected its old versions, so its cluster does too.
+    const { foundedMs = 0 } = yield* loadGcRecords(log)
+    yield* log.write([...commands, automaticCommand(foundedMs)], { sync: true })
   })
   yield* Effect.provide(correctStore, SqliteEngine.layer({ directory }))
   yield* addRaftLog(directory)

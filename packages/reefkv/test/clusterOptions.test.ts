@@ -36,6 +36,12 @@ test("addresses beyond loopback are allowed with tls, or in so many words", () =
   expect(nodeFlags("app.db", { host: "[::1]:2380", peers: ["localhost", "127.8.0.255:1"] })).toBeDefined()
 })
 
+test("historyMs is the life time of old versions in the cluster", () => {
+  expect(nodeFlags("app.db", local, 90_000)).toMatchObject({ "schedule.gc-life-time": "90000ms" })
+  expect(nodeFlags("app.db", local, Number.POSITIVE_INFINITY)).toMatchObject({ "schedule.gc-mode": "off" })
+  expect(() => nodeFlags("app.db", local, -1)).toThrow("historyMs must be")
+})
+
 test.each([
   [[undefined, { cluster: local }], "a node needs a directory"],
   [[":memory:", { cluster: local }], "a node needs a directory"],

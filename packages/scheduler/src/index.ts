@@ -5,6 +5,7 @@ export { EtcdRefusal, type EtcdRefusalReason } from "./etcd/EtcdRefusal.ts"
 export { type EtcdService, liveBytesMax as etcdBytesMax, makeEtcd } from "./etcd/EtcdService.ts"
 export type { WatchStream } from "./etcd/WatchStream.ts"
 export type { CollectionStatus } from "./gc/Collection.ts"
+export { automaticCommand, loadGcRecords } from "./gc/gcRecords.ts"
 export {
   idOfKeyspace,
   KEYSPACE_ID_MAX,

@@ -52,8 +52,15 @@ const settingFlags = ({ settings = {} }: ClusterOptions): NodeFlags => {
   return Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, String(value)]))
 }
 
+const historyFlags = (historyMs: number | undefined): NodeFlags => {
+  if (historyMs === undefined) return {}
+  if (historyMs === Number.POSITIVE_INFINITY) return { "schedule.gc-mode": "off" }
+  if (Number.isSafeInteger(historyMs) && historyMs >= 0) return { "schedule.gc-life-time": `${historyMs}ms` }
+  throw errorIn("open", `historyMs must be a whole number from 0 on, this is ${shown(historyMs)}`)
+}
+
 /** Throws KvError. */
-export const nodeFlags = (directory: string | undefined, cluster: ClusterOptions): NodeFlags => {
+export const nodeFlags = (directory: string | undefined, cluster: ClusterOptions, historyMs?: number): NodeFlags => {
   checkOptions(where, cluster, ["host", "insecure", "peers", "settings", "startTimeoutMs", "tls"])
   if (!isText(directory) || directory === ":memory:" || directory.includes("\0")) {
     throw invalid(`a node needs a directory for its replicas, this is ${shown(directory)}`)
@@ -65,6 +72,7 @@ export const nodeFlags = (directory: string | undefined, cluster: ClusterOptions
   const peers = peersOf(cluster)
   return {
     "log.level": "warning",
+    ...historyFlags(historyMs),
     ...settingFlags(cluster),
     ...tlsFlags(cluster, [host, ...peers]),
     "node.data-dir": resolve(directory),

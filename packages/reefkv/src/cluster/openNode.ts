@@ -19,12 +19,11 @@ export const openNode = async (
   options: OpenOptions & { readonly cluster: ClusterOptions; readonly onEvent: OnEvent }
 ): Promise<ByteStore> => {
   const { cluster, directory, historyMs, onEvent, timeoutMs } = options
-  const flags = nodeFlags(directory, cluster)
+  const flags = nodeFlags(directory, cluster, historyMs)
   const { startTimeoutMs = startTimeoutMsDefault, tls } = cluster
   if (typeof startTimeoutMs !== "number" || !(startTimeoutMs > 0)) {
     throw errorIn("open: cluster", `startTimeoutMs must be a number above 0, this is ${shown(startTimeoutMs)}`)
   }
-  if (historyMs !== undefined) throw errorIn("open", "historyMs is for a database that is embedded alone")
   const { release, thread } = await useNode(flags, onEvent)
   let store: ByteStore
   try {

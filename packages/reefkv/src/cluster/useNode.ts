@@ -36,7 +36,10 @@ export const useNode = async (given: NodeFlags, onEvent: OnEvent): Promise<NodeU
   }
   const listener = { onEvent }
   thread.listeners.add(listener)
-  const release = async () =>
-    thread.listeners.delete(listener) && thread.listeners.size === 0 && !thread.isEnding ? thread.stop() : undefined
+  const release = async () => {
+    // The last user gets the log of the stop.
+    if (thread.listeners.size === 1 && !thread.isEnding) return thread.stop()
+    return void thread.listeners.delete(listener)
+  }
   return { thread, release }
 }
