@@ -21,6 +21,7 @@ import { foreignRequest } from "./dashboard/guard.ts"
 import { makeProcessEvents, recordedBy } from "./events/ProcessEvent.ts"
 import { leaderOf, type MemberPort, type Served } from "./group/Dispatch.ts"
 import { etcdMemberBindings } from "./group/etcdMembers.ts"
+import { handOver } from "./group/handOver.ts"
 import { memberBindings, toPdMember } from "./group/memberBindings.ts"
 import { memberHttp } from "./group/memberHttp.ts"
 import { makePeers } from "./group/Peers.ts"
@@ -38,8 +39,6 @@ import { type HttpHandler, type HttpRequest, json } from "./port/HttpServer.ts"
 import { listen, type OnePort } from "./port/OnePort.ts"
 import { GrpcTransport } from "./store/transport/index.ts"
 
-const SUCCESSOR_WAIT_MS = 200
-
 export interface MemberServerOptions extends Pick<PdServerOptions, "host" | "port" | "dashboard"> {
   /** The name and the advertised address; one of `initialMembers`, unless it is a node's. */
   readonly seat: Seat
@@ -56,7 +55,7 @@ export interface MemberServerService extends PdServer {
   readonly failed: Effect.Effect<never, MemberError>
   /** Waits until the member knows a leader. */
   readonly isLed: Effect.Effect<void>
-  /** Hands the leadership over, ahead of the scope's end, and waits a moment for the new leader. */
+  /** Hands the leadership over, ahead of the scope's end, and waits until clients can have followed. */
   readonly retire: Effect.Effect<void>
 }
 
@@ -133,7 +132,7 @@ const makeMemberServer = Effect.fnUntraced(function* (
     url: `${scheme}://${advertiseAddress}`,
     failed: Effect.andThen(Fiber.join(starting), member.failed),
     isLed: Effect.asVoid(leaderOf(member)),
-    retire: Effect.andThen(member.retire, Effect.asVoid(Effect.timeoutOption(leaderOf(member), SUCCESSOR_WAIT_MS)))
+    retire: handOver(member, peers)
   }
 })
 
