@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test"
+import { expect, spyOn, test } from "bun:test"
 import { VersionRows, versionsMax } from "../src/cache/VersionRows.ts"
 
 test("the limit also holds for keys that are known already and are written again and again", () => {
@@ -15,4 +15,14 @@ test("the limit also holds for keys that are known already and are written again
   }
   const kept = names.reduce((sum, name) => sum + rows.of(versioned(name, 0)).rows.length, 0)
   expect(kept * valueBytes).toBeLessThan(bytesMax)
+})
+
+test("a full cache forgets its keys in one pass over them, not with a search for each", () => {
+  const rows = new VersionRows(100_000)
+  const passes = [spyOn(Map.prototype, "values"), spyOn(Map.prototype, Symbol.iterator)]
+  for (let i = 0; i < 5_000; i++) rows.of(Uint8Array.of(i >> 8, i & 255, 0, 0, 0, 0, 0, 0, 0, 0))
+  const count = passes.reduce((sum, spy) => sum + spy.mock.calls.length, 0)
+  for (const spy of passes) spy.mockRestore()
+  expect(rows.at(Uint8Array.of(0, 0))).toBeUndefined()
+  expect(count).toBeLessThan(50)
 })

@@ -66,8 +66,9 @@ export const runBatch = Effect.fnUntraced(function* <Reply extends RegionReply, 
             const items = taken()
             const refusal = onReply(reply, region, items)
             if (refusal !== undefined) return onRefusal(refusal)
+            if (items.length === group.length) return Effect.void
             const done = new Set(items)
-            if (done.size < group.length) left.push(...group.filter((item) => !done.has(item)))
+            left.push(...group.filter((item) => !done.has(item)))
             return Effect.void
           }
         })

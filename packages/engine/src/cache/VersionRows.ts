@@ -67,6 +67,8 @@ export class VersionRows {
    */
   private recent = new Map<number, KnownVersions>()
   private older = new Map<number, KnownVersions>()
+  /** The next older keys to forget. A new iterator would pass the places of all that were deleted, for each key. */
+  private oldest = this.older.values()
   private bytes = 0
 
   constructor(bytesMax: number) {
@@ -112,6 +114,7 @@ export class VersionRows {
     if (op.type === "deleteRange" || op.type === "deleteFrom") {
       this.recent = new Map()
       this.older = new Map()
+      this.oldest = this.older.values()
       this.bytes = 0
       return undefined
     }
@@ -173,13 +176,12 @@ export class VersionRows {
       if (this.older.size === 0) {
         if (this.recent.size === 0) return
         this.older = this.recent
+        this.oldest = this.older.values()
         this.recent = new Map()
       }
-      for (const [hash, known] of this.older) {
-        this.older.delete(hash)
-        this.bytes -= memoryOf(known)
-        if (this.bytes < this.bytesMax) return
-      }
+      const known = this.oldest.next().value!
+      this.older.delete(known.hash)
+      this.bytes -= memoryOf(known)
     }
   }
 }
