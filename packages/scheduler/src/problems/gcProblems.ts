@@ -11,7 +11,7 @@ const startMs = 60_000
 /** A backup keeps the versions after it for the next one, so a barrier may hold for a week and a day. */
 const barrierMsMax = 8 * 24 * 3_600_000
 
-const setLifeTime = "`ctl config set gc-life-time 10m`"
+const setLifeTime = "`ctl config gc-life-time 10m`"
 
 type Found = Pick<Problem, "kind" | "text" | "advice"> & Partial<Pick<Problem, "storeIds" | "regionIds">>
 
@@ -22,7 +22,7 @@ export const findGcProblem = (status: CollectionStatus, config: SchedulerConfig)
     return {
       kind: "history-kept",
       text: "old versions are kept for ever, as in the release that founded this cluster",
-      advice: `Let the cluster delete them with ${setLifeTime}, or keep them with \`ctl config set gc-mode off\`.`
+      advice: `Let the cluster delete them with ${setLifeTime}, or keep them with \`ctl config gc-mode off\`.`
     }
   }
   if (mover !== undefined && mover.silentMs > config.gcHoldMaxMs) {
