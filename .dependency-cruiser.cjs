@@ -48,6 +48,15 @@ const roomRules = [
   ])
 ]
 
+// swc parses `using`, but the visitor that finds the imports throws at it.
+const { Visitor } = require("@swc/core/Visitor")
+const { visitStatement } = Visitor.prototype
+Visitor.prototype.visitStatement = function (statement) {
+  if (statement.type !== "UsingDeclaration") return visitStatement.call(this, statement)
+  this.visitVariableDeclarators(statement.decls)
+  return statement
+}
+
 /** @type {import('dependency-cruiser').IConfiguration} */
 module.exports = {
   forbidden: [

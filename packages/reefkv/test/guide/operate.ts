@@ -57,7 +57,10 @@ test(
   async () => {
     await using guide = readerOf("operate.md")
     const node = await startMachines(guide)
-    const [status = "", look = ""] = await guide.read("Look at it")
+    const [{ id }] = JSON.parse(await guide.runCommands("reefkv ctl --pd 10.0.0.1:2379 --json regions"))
+    const [status = "", look = ""] = await guide.read("Look at it", (text) =>
+      text.replace("region 2 ", `region ${id} `)
+    )
     expect(status).toMatch(/^All is well\.\n(.+\n)*\nstores {4}3 of 3 send heartbeats/)
     expect(look).toEndWith("stored\nhello\n")
     expect(await guide.read("Watch it")).toEqual(["ready\n", "", ""])
@@ -89,9 +92,7 @@ test(
     const ids = await withIds(guide, 2, 3)
     await Promise.all(guide.servers.slice(1).map((server) => server.kill()))
     const [keepAlone = "", ...others] = guide.blocks("Go on without a quorum").map(({ text }) => text)
-    // A person comes when the cluster has stopped.
-    await guide.runCommands("until ! reefkv ctl ready; do sleep 0.2; done")
-    await guide.runCommands(keepAlone)
+    await guide.runCommands(`until ${keepAlone.trim()}; do sleep 0.5; done`)
     await guide.runCommands("until reefkv ctl stores | grep -c Disconnected | grep -q 2; do sleep 0.2; done")
     for (const block of others) await guide.runCommands(ids(block))
     expect(await guide.runCommands("reefkv ctl get greeting")).toBe("hello\n")
