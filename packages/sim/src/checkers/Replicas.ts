@@ -69,6 +69,8 @@ export class Replicas implements Checker {
       if (status.role === "applying snapshot" || status.region.peers.length === 0) continue
       // The engine contains the data of a snapshot before the peer has its applied index.
       if (running.handle.incoming.replacesData(status.region.id)) continue
+      // A snapshot of its target replaces the data of a merged source, which serves no requests.
+      if (running.handle.peers.get(status.region.id)?.destroyOrder?.isByTarget) continue
       let progress = peers.byRegion.get(status.region.id)
       if (progress?.peerId !== status.peerId) {
         progress = { peerId: status.peerId, entry: 0, state: 0 }

@@ -22,6 +22,7 @@ export interface CheckedPeer {
   readonly destroyed: boolean
   readonly damaged: string | undefined
   readonly freeze?: object | undefined
+  readonly destroyOrder?: { readonly isByTarget?: boolean } | undefined
   readonly isLeader: boolean
   readonly raft: { readonly term: number }
   notLeader(): RegionError
@@ -68,6 +69,8 @@ export const checkRequest = (
   if (peer === undefined || peer.destroyed) return regionNotFound(header.regionId)
   if (!peer.isInitialized) return { _tag: "RegionNotInitialized", regionId: header.regionId }
   if (peer.damaged !== undefined) return regionNotFound(header.regionId)
+  // A snapshot of another region is replacing its data. The peer need not be frozen: it may have been removed before the merge.
+  if (peer.destroyOrder?.isByTarget) return regionNotFound(header.regionId)
   if (needs.leader && !peer.isLeader) return peer.notLeader()
   if (asked !== undefined && asked.id !== 0 && asked.id !== peer.id) {
     return { _tag: "MismatchPeerId", requestPeerId: asked.id, actualPeerId: peer.id }

@@ -104,3 +104,12 @@ describe("a request contains the term in which its caller read", () => {
     expect(check(0, 7)).toBeUndefined()
   })
 })
+
+test("a peer whose data is being replaced by the snapshot of its merge's target serves nothing", () => {
+  const store = { storeId: 1, regions: { get: () => inner, endingAt: () => undefined } }
+  const peer = { id: 701, region: inner, isInitialized: true, isLeader: true, raft: { term: 6 } }
+  const header = { regionId: inner.id, epoch: inner.regionEpoch, term: 0, deadlineMs: 0 }
+  expect(checkRequest(store, peer, header, needsOfWrite)).toBeUndefined()
+  const replaced = { ...peer, destroyOrder: { isByTarget: true } }
+  expect(checkRequest(store, replaced, header, needsOfWrite)?._tag).toBe("RegionNotFound")
+})
