@@ -150,22 +150,33 @@ const measurePauses = async (systems: ReadonlyArray<Start>, options: FailoverOpt
   return all
 }
 
-const measureRates = async ({ concurrency, engine, rounds, seconds }: FailoverOptions, newDirectory: NewDirectory) => {
+const measureRates = async (options: FailoverOptions, newDirectory: NewDirectory) => {
+  const { engine } = options
+  const closers: Array<() => Promise<void>> = []
+  try {
+    const storeFlags = { "storage.api-version": "v2" }
+    const single = await startReef({ engine, directory: await newDirectory(), stores: 3, storeFlags })
+    closers.push(single.stop)
+    const nodes = await startNodes(sources, engine, await newDirectory())
+    closers.push(() => closeTrio(nodes))
+    // The harder case: one process serves the timestamps and the writes.
+    await nodes.chooseVictim(true)
+    const alone = await connect(single.schedulerAddress, { apiVersion: "V2" })
+    closers.push(() => alone.close())
+    return await compareRates([await nodes.client(), alone], options)
+  } finally {
+    for (const close of closers.reverse()) await close()
+  }
+}
+
+/** `clients`: that of the nodes, and that of one scheduler. */
+const compareRates = async (clients: readonly [Kv, Kv], { concurrency, rounds, seconds }: FailoverOptions) => {
   const random = seededRandom(seedDefault)
   const value = randomBytes(random, valueBytes)
   const operations = {
     timestamp: (kv: Kv) => kv.snapshot().timestamp(),
     "put in a transaction": (kv: Kv) => kv.transaction((tx) => tx.put(keyOf(Math.floor(random() * keys)), value))
   }
-  await using cleanUp = new AsyncDisposableStack()
-  const storeFlags = { "storage.api-version": "v2" }
-  const single = await startReef({ engine, directory: await newDirectory(), stores: 3, storeFlags })
-  cleanUp.defer(single.stop)
-  const nodes = cleanUp.adopt(await startNodes(sources, engine, await newDirectory()), closeTrio)
-  // The harder case: one process serves the timestamps and the writes.
-  await nodes.chooseVictim(true)
-  const alone = cleanUp.adopt(await connect(single.schedulerAddress, { apiVersion: "V2" }), (kv) => kv.close())
-  const clients = [await nodes.client(), alone]
   const all: Array<{ readonly operation: string; readonly nodes: number; readonly oneScheduler: number }> = []
   for (const [operation, run] of Object.entries(operations)) {
     const rates = clients.map((): Array<number> => [])
