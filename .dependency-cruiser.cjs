@@ -113,7 +113,7 @@ module.exports = {
       comment: "a package is entered through its exports",
       severity: "error",
       from: { path: "^(packages|apps)/([^/]+)/" },
-      to: { path: "^packages/[^/]+/src/", pathNot: ["^$1/$2/", "/src/index\\.ts$", "/src/[^/]+/index\\.ts$", "^packages/server/src/store/deadlock/index\\.ts$"] }
+      to: { path: "^packages/[^/]+/src/", pathNot: ["^$1/$2/", "/src/index\\.ts$", "/src/[^/]+/index\\.ts$", "^packages/server/src/store/deadlock/index\\.ts$", "^packages/client/src/embedded/toNode\\.ts$"] }
     },
     {
       name: "no-cycles",

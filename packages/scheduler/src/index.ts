@@ -4,7 +4,7 @@ export { completeSchedulerConfig } from "./completeSchedulerConfig.ts"
 export { EtcdRefusal, type EtcdRefusalReason } from "./etcd/EtcdRefusal.ts"
 export { type EtcdService, liveBytesMax as etcdBytesMax, makeEtcd } from "./etcd/EtcdService.ts"
 export type { WatchStream } from "./etcd/WatchStream.ts"
-export type { CollectionStatus } from "./gc/Collection.ts"
+export type { CollectionStatus } from "./gc/CollectionStatus.ts"
 export { automaticCommand, loadGcRecords } from "./gc/gcRecords.ts"
 export {
   idOfKeyspace,
@@ -17,8 +17,8 @@ export {
 export { keyspaceIdOf, makeResourceGroups, type ResourceGroups } from "./keyspaces/ResourceGroups.ts"
 export { type LocalRegionWithLeader, type LocalSchedulerClient, makeLocalClient } from "./localClient.ts"
 export { batchOf, type CommandLog, deleteIdentity, makeCommandLog, peekRecords } from "./persist.ts"
-export { type Problem, problemSeverities } from "./problems/findProblems.ts"
 export { findReplicaRisks, findSchedulerRisks, isRisk, sharesMachines } from "./problems/machineRisks.ts"
+export { type Problem, problemSeverities } from "./problems/Problem.ts"
 export { votersAmong } from "./replicaCounts.ts"
 export { admitScheduler, makeScheduler, type SchedulerOptions, schedulerLayer } from "./Scheduler.ts"
 export {

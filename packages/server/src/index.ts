@@ -4,6 +4,7 @@ export { Client } from "./access/Client.ts"
 export { type AccessRules, Clients } from "./access/Clients.ts"
 export { CertificateGrant, decodeStrictly } from "./access/Grant.ts"
 export { PortAccess } from "./access/PortAccess.ts"
+export { awaitEmptyPeers } from "./awaitEmptyPeers.ts"
 export { serveDirectoryDashboard } from "./dashboard/directoryDashboard.ts"
 export {
   type EventLevel,
@@ -12,7 +13,6 @@ export {
   storeEventLine
 } from "./events/eventLine.ts"
 export { changeOf, makeFirstReport } from "./events/firstReport.ts"
-export { awaitEmptyPeers } from "./group/awaitEmptyPeers.ts"
 export {
   layer as memberServerLayer,
   layerInDirectory as memberServerLayerInDirectory,

@@ -3,7 +3,6 @@ import { type ByteStore, connect } from "@reefkv/client"
 import { shown } from "@reefkv/format"
 import { errorIn } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
-import type { OpenOptions } from "../open.ts"
 import type { ClusterOptions } from "./ClusterOptions.ts"
 import type { NodeThread } from "./NodeThread.ts"
 import { nodeFlags } from "./nodeFlags.ts"
@@ -15,9 +14,15 @@ const timerMsMax = 2 ** 31 - 1
 const replicasWaitMs = 60_000
 const tellEveryMs = 5_000
 
-export const openNode = async (
-  options: OpenOptions & { readonly cluster: ClusterOptions; readonly onEvent: OnEvent }
-): Promise<ByteStore> => {
+interface NodeOptions {
+  readonly cluster: ClusterOptions
+  readonly directory?: string
+  readonly historyMs?: number
+  readonly timeoutMs?: number
+  readonly onEvent: OnEvent
+}
+
+export const openNode = async (options: NodeOptions): Promise<ByteStore> => {
   const { cluster, directory, historyMs, onEvent, timeoutMs } = options
   const flags = nodeFlags(directory, cluster, historyMs)
   const { startTimeoutMs = startTimeoutMsDefault, tls } = cluster

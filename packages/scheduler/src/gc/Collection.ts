@@ -5,7 +5,8 @@
  * - the cluster is from an earlier release, and its operator has not set the life time;
  * - a running store does not report, as those of earlier releases do not: its clients' reads would be unknown.
  */
-import { etcdserverpb, type pdpb, physicalMsOf, type RegionId, type StoreId } from "@reefkv/wire"
+
+import { etcdserverpb, type pdpb, physicalMsOf, type StoreId } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
 import { isTombstone, livenessOf } from "../cluster/StoreInfo.ts"
 import type { EtcdService } from "../etcd/EtcdService.ts"
@@ -14,6 +15,7 @@ import type { SchedulerError } from "../SchedulerError.ts"
 import type { GcStateService } from "../service/GcState.ts"
 import type { Parts } from "../service/Parts.ts"
 import type { Tso } from "../service/Tso.ts"
+import type { CollectionStatus, HeldBy } from "./CollectionStatus.ts"
 import { automaticCommand, type GcRecords, type Mover, moverCommand } from "./gcRecords.ts"
 import { Holders } from "./Holders.ts"
 import { keyspacesEtcdPrefix, type Scopes } from "./Scopes.ts"
@@ -24,30 +26,6 @@ const reportMsMax = 120_000
 const moverSaveMs = 3_600_000
 /** Each TiDB server keeps keys below it while it runs. */
 const tidbPrefix = "/tidb/server/"
-
-export type HeldBy =
-  | { readonly kind: "life-time" | "reads" }
-  | { readonly kind: "region"; readonly regionId: RegionId | undefined }
-  | { readonly kind: "stores"; readonly storeIds: ReadonlyArray<StoreId> }
-  | { readonly kind: "barrier"; readonly id: string }
-
-export interface CollectionStatus {
-  /** `kept`: a cluster of an earlier release, whose operator has not chosen yet. */
-  readonly mode: "automatic" | "program" | "kept" | "off"
-  /** An earlier release has founded the cluster, and its operator has not chosen a mode. */
-  readonly isUndecided: boolean
-  /** False until a store with transactions has reported. */
-  readonly hasVersions: boolean
-  readonly safePoint: bigint
-  /** How old the safe point is, or the cluster if that is younger. */
-  readonly ageMs: number
-  /** With `program`: its name, and how long it has not tried to move the safe point. */
-  readonly mover: { readonly name: string; readonly silentMs: number } | undefined
-  /** With `automatic`. */
-  readonly heldBy: HeldBy | undefined
-  /** Since this scheduler began to lead. */
-  readonly runningMs: number
-}
 
 export const makeCollection = (parts: Parts, tso: Tso, etcd: EtcdService, scopes: Scopes, records: GcRecords) => {
   const { cluster, config, log } = parts

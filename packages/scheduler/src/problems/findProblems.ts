@@ -2,57 +2,19 @@
  * What is wrong with the cluster now, and what to do next, for the dashboard and control tools. A pure function of the
  * known stores and regions. An empty result means that all is well.
  */
+
 import type { RegionId, StoreId } from "@reefkv/wire"
 import type { RegionInfo } from "../cluster/RegionInfo.ts"
 import { isDiskFull, isOffline, isTombstone, type Liveness, type StoreInfo, usedRatioOf } from "../cluster/StoreInfo.ts"
-import type { CollectionStatus } from "../gc/Collection.ts"
+import type { CollectionStatus } from "../gc/CollectionStatus.ts"
 import { votersAmong } from "../replicaCounts.ts"
 import type { SchedulerConfig } from "../SchedulerConfig.ts"
 import { gapAdvice, gapText, notableGapMs } from "../time/gap.ts"
 import { findGcProblem } from "./gcProblems.ts"
 import { findLocationProblems } from "./locationProblems.ts"
+import { type Problem, type ProblemKind, problemSeverities } from "./Problem.ts"
 import { findRegionProblems } from "./regionProblems.ts"
 import { count, duration, listOf } from "./words.ts"
-
-/** Everything that can be wrong, in the order in which it is looked for. */
-export const problemSeverities = {
-  "no-store": "critical",
-  "no-quorum": "critical",
-  "disk-full": "critical",
-  "silent-scheduler": "warning",
-  "silent-store": "warning",
-  "damaged-replica": "warning",
-  "older-copy": "warning",
-  "shared-address": "warning",
-  "down-replica": "warning",
-  "too-few-stores": "warning",
-  "missing-replica": "warning",
-  "unlabelled-store": "warning",
-  "shared-location": "warning",
-  "unreported-region": "warning",
-  "low-space": "warning",
-  "history-kept": "warning",
-  "safe-point-stands": "warning",
-  "clock-set": "warning",
-  "scheduling-halted": "warning",
-  "schedulers-on-one-machine": "warning",
-  "replicas-on-one-machine": "warning"
-} as const
-export type ProblemKind = keyof typeof problemSeverities
-
-export interface Problem {
-  readonly kind: ProblemKind
-  readonly severity: "critical" | "warning"
-  /** How many regions or stores have it. */
-  readonly count: number
-  /** What is wrong: `2 regions have no quorum`. */
-  readonly text: string
-  /** What to do next, or what happens by itself. */
-  readonly advice: string
-  readonly storeIds: ReadonlyArray<StoreId>
-  /** At most `problemRegionsMax`. */
-  readonly regionIds: ReadonlyArray<RegionId>
-}
 
 export interface ClusterNow {
   readonly bootstrapped: boolean

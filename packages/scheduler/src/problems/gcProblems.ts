@@ -1,7 +1,7 @@
 /** Old versions that pile up: the cluster keeps them, or its safe point stands still. */
-import type { CollectionStatus, HeldBy } from "../gc/Collection.ts"
+import type { CollectionStatus, HeldBy } from "../gc/CollectionStatus.ts"
 import type { SchedulerConfig } from "../SchedulerConfig.ts"
-import type { Problem } from "./findProblems.ts"
+import type { Problem } from "./Problem.ts"
 import { duration, listOf } from "./words.ts"
 
 /** The safe point may be this much older than the life time, or one more life time if that is longer. */

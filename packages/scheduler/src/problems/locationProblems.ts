@@ -4,7 +4,7 @@ import { labelOf, placesOf, type Topology } from "../cluster/locations.ts"
 import { isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
 import type { StoreInfo } from "../cluster/StoreInfo.ts"
 import type { SchedulerConfig } from "../SchedulerConfig.ts"
-import type { Problem } from "./findProblems.ts"
+import type { Problem } from "./Problem.ts"
 import { Affected } from "./regionProblems.ts"
 import { count, listOf } from "./words.ts"
 

@@ -4,7 +4,7 @@
  */
 import { metapb, type StoreId } from "@reefkv/wire"
 import { isVoter } from "../cluster/RegionInfo.ts"
-import { type Problem, type ProblemKind, problemSeverities } from "./findProblems.ts"
+import { type Problem, type ProblemKind, problemSeverities } from "./Problem.ts"
 import { Affected } from "./regionProblems.ts"
 import { count, listOf } from "./words.ts"
 

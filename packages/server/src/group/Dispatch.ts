@@ -5,8 +5,6 @@ import type { GroupMember, Member, Term } from "@reefkv/scheduler-group"
 import { Effect, type Fiber } from "effect"
 import type { HttpHandler } from "../port/HttpServer.ts"
 
-/** On a request that a member has forwarded. It is not forwarded again, so it cannot go round in a circle. */
-export const FORWARDED_HEADER = "reefkv-forwarded"
 /** How long a request that can be forwarded waits for an election. */
 export const LEADER_WAIT_MS = 3_000
 export const LEADER_POLL_MS = 25

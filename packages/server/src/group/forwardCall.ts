@@ -5,7 +5,8 @@
 import { type Binding, bidi, type Call, type GrpcChannel, GrpcCode, unary } from "@reefkv/grpc"
 import { type etcdserverpb, type Method, services } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
-import { FORWARDED_HEADER, type MemberPort, untilReplaced } from "./Dispatch.ts"
+import { FORWARDED_HEADER } from "../contract/forwarded.ts"
+import { type MemberPort, untilReplaced } from "./Dispatch.ts"
 
 /** etcd's text. The request may have had its effect. */
 export const LEADER_CHANGED = "etcdserver: leader changed"

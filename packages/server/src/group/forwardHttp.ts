@@ -3,9 +3,9 @@ import { Agent, type IncomingMessage, request as plainRequest } from "node:http"
 import { Agent as SecureAgent, request as secureRequest } from "node:https"
 import type { Tls } from "@reefkv/grpc"
 import { Effect } from "effect"
+import { FORWARDED_HEADER } from "../contract/forwarded.ts"
 import type { HttpRequest, HttpResponse } from "../port/HttpServer.ts"
 import { parseAddress } from "../port/OnePort.ts"
-import { FORWARDED_HEADER } from "./Dispatch.ts"
 
 /** On the answer of a member that does not lead to a forwarded request, which it has not run. */
 export const NOT_LEADER_HEADER = "reefkv-not-leader"

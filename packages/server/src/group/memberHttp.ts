@@ -2,6 +2,7 @@
 import type { Tls } from "@reefkv/grpc"
 import type { GroupMember } from "@reefkv/scheduler-group"
 import { Clock, Effect, Exit, Result } from "effect"
+import { FORWARDED_HEADER } from "../contract/forwarded.ts"
 import { leadershipMetrics } from "../monitoring/leadershipMetrics.ts"
 import { processMetrics } from "../monitoring/processMetrics.ts"
 import { byLabel, gauge, PROMETHEUS_TYPE, prometheusText } from "../monitoring/prometheus.ts"
@@ -10,7 +11,6 @@ import { type HttpHandler, type HttpRequest, type HttpResponse, json, text } fro
 import { routesHandler } from "../port/Routes.ts"
 import {
   destinationOf,
-  FORWARDED_HEADER,
   LEADER_POLL_MS,
   LEADER_WAIT_MS,
   type MemberPort,

@@ -1,11 +1,13 @@
 /** The parts of the services that need no socket, for the simulator and for a cluster that lives inside a page. */
+
+export { FORWARDED_HEADER } from "../contract/forwarded.ts"
 export { HeatMap } from "../dashboard/Heat.ts"
 export { operatorRow, regionRow, schedulerRow, storeRow } from "../dashboard/rows.ts"
 export { Snapshot } from "../dashboard/Snapshot.ts"
 export { eventRow } from "../events/eventRow.ts"
 export { makeFirstReport } from "../events/firstReport.ts"
 export type { ProcessEvent } from "../events/ProcessEvent.ts"
-export { FORWARDED_HEADER, type Served } from "../group/Dispatch.ts"
+export type { Served } from "../group/Dispatch.ts"
 export { memberBindings } from "../group/memberBindings.ts"
 export type { Peers } from "../group/Peers.ts"
 export { termBindings } from "../group/termBindings.ts"

@@ -19,7 +19,7 @@ import {
   roundedRegion
 } from "@reefkv/wire"
 import { Effect } from "effect"
-import { FORWARDED_HEADER } from "../group/Dispatch.ts"
+import { FORWARDED_HEADER } from "../contract/forwarded.ts"
 
 export type RegionLookups = Pick<
   SchedulerServiceShape,

@@ -12,9 +12,9 @@
 
 import { encode, metapb, Reader, raft_cmdpb, WireError, Writer } from "@reefkv/wire"
 import { Data } from "effect"
+import { type DataFamily, dualFamilies } from "../contract/DataFamily.ts"
 import type { SafePoint } from "../contract/RegionObserver.ts"
 import type { WriteCommand } from "../contract/Router.ts"
-import { type DataFamily, dualFamilies } from "../disk/dataFamilies.ts"
 import { type AdminCommand, adminCommandOf, adminRequestOf } from "./adminCodec.ts"
 import { decodeSafePoints, encodeSafePoints } from "./safePointCodec.ts"
 

@@ -1,12 +1,8 @@
-/** The column families that hold the data of regions. A store of API version dual has three more, for its raw values. */
-import { type ColumnFamily, type EngineService, rawFamilies } from "@reefkv/engine"
+/** Which column families of a store hold the data of regions. */
+
+import type { EngineService } from "@reefkv/engine"
+import { commonFamilies, type DataFamily, dualFamilies } from "../contract/DataFamily.ts"
 import { readStoreIdent } from "./records.ts"
-
-export type DataFamily = Exclude<ColumnFamily, "raft">
-
-export const commonFamilies: ReadonlyArray<DataFamily> = ["default", "lock", "write"]
-/** Snapshots and hashes name a family by its position in this list. */
-export const dualFamilies: ReadonlyArray<DataFamily> = [...commonFamilies, ...rawFamilies]
 
 /** An ident never changes, so it is read once. Later damage to it then cannot fail the work on a region. */
 const dualEngines = new WeakMap<EngineService, boolean>()

@@ -8,7 +8,7 @@
 
 import type { ColumnFamily, KeyRange, ReadView, Skip } from "@reefkv/engine"
 import { compareBytes, nextKey } from "@reefkv/wire"
-import { commonFamilies } from "../disk/dataFamilies.ts"
+import { commonFamilies } from "../contract/DataFamily.ts"
 import { shortScanEntries } from "./scanPause.ts"
 
 const sampleEntries = 64

@@ -9,7 +9,7 @@ import { crc32 } from "@reefkv/checksum"
 import type { EngineError, KeyRange, ReadView } from "@reefkv/engine"
 import { encode, metapb, nextKey } from "@reefkv/wire"
 import { Effect } from "effect"
-import { commonFamilies } from "../disk/dataFamilies.ts"
+import { commonFamilies } from "../contract/DataFamily.ts"
 import { readEngine } from "../disk/readEngine.ts"
 
 const hashBytes = 20

@@ -14,7 +14,7 @@ import {
 import { metapb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { MemberRow } from "../../contract/dashboard.ts"
-import { memberRows, problemsWithRisks } from "../memberRows.ts"
+import { memberRows, problemsWithRisks } from "../../monitoring/memberRows.ts"
 
 export interface ClusterFacts {
   readonly cluster: ClusterStatus

@@ -27,7 +27,7 @@ import { crc32 } from "@reefkv/checksum"
 import type { WriteBatch } from "@reefkv/engine"
 import { compareBytes, decode, encode, epochOf, type metapb, type RegionId, raft_serverpb } from "@reefkv/wire"
 import { Data } from "effect"
-import { commonFamilies, type DataFamily, dualFamilies } from "../../disk/dataFamilies.ts"
+import { commonFamilies, type DataFamily, dualFamilies } from "../../contract/DataFamily.ts"
 import { type Freeze, freezeOf, mergedRecordOf, mergeStateOf } from "../../disk/records.ts"
 
 export const formatVersion = 1

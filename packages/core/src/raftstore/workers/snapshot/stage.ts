@@ -27,8 +27,9 @@ import {
 import { Effect, Exit, Stream } from "effect"
 import type { Snapshot } from "../../../raft/index.ts"
 import { fromEraftSnapshot } from "../../codec/messageCodec.ts"
+import type { DataFamily } from "../../contract/DataFamily.ts"
 import type { SnapshotRefused } from "../../contract/Router.ts"
-import { type DataFamily, dataFamiliesOf } from "../../disk/dataFamilies.ts"
+import { dataFamiliesOf } from "../../disk/dataFamilies.ts"
 import { readEngine } from "../../disk/readEngine.ts"
 import { allStagedRange, parseRegionKey, stagedChunkKey, stagedManifestKey, stagedRange } from "../../disk/records.ts"
 import {

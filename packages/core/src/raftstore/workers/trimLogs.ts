@@ -6,9 +6,9 @@ import { EngineError, type EngineService, type RaftLogService, WriteBatch } from
 import type { metapb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
-import { compactLogs, isOverQuietSize, type LogGcTask, quietLogBytes } from "../workers/logGc.ts"
-import { readEngine } from "./readEngine.ts"
-import { type ApplyState, putApplyState, readApplyState } from "./records.ts"
+import { readEngine } from "../disk/readEngine.ts"
+import { type ApplyState, putApplyState, readApplyState } from "../disk/records.ts"
+import { compactLogs, isOverQuietSize, type LogGcTask, quietLogBytes } from "./logGc.ts"
 
 interface Files {
   readonly engine: EngineService

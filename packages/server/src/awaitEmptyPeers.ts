@@ -6,9 +6,9 @@ import { unary } from "@reefkv/grpc"
 import { askPeers, checkRound, listOf, type Seat, silenceText } from "@reefkv/scheduler-group"
 import { type ClusterId, grouppb, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import { openPdPort } from "../PdServer.ts"
-import { json } from "../port/HttpServer.ts"
-import { makePeers } from "./Peers.ts"
+import { makePeers } from "./group/Peers.ts"
+import { openPdPort } from "./PdServer.ts"
+import { json } from "./port/HttpServer.ts"
 
 const roundPauseMs = 100
 /** As long as a member waits before it logs its reason. */

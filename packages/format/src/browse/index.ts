@@ -2,12 +2,12 @@
 import { KvError, type Snapshot } from "@reefkv/client"
 import { compareBytes, nextKey } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
+import { type KeyPart, packKey, unpackKey } from "../key.ts"
+import { allCounters, decodeRow, join, type Range, restOf, rowsOf, shapeKey, tuplesWith } from "../layout.ts"
+import { shown } from "../shown.ts"
+import { msOf } from "../timestamps.ts"
+import { decodeValue } from "../values.ts"
 import { parsePart } from "./forPeople.ts"
-import { type KeyPart, packKey, unpackKey } from "./key.ts"
-import { allCounters, decodeRow, join, type Range, restOf, rowsOf, shapeKey, tuplesWith } from "./layout.ts"
-import { shown } from "./shown.ts"
-import { msOf } from "./timestamps.ts"
-import { decodeValue } from "./values.ts"
 
 export { cellsOf, jsonOf, valueText } from "./forPeople.ts"
 

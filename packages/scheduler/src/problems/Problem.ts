@@ -1,0 +1,41 @@
+import type { RegionId, StoreId } from "@reefkv/wire"
+
+/** Everything that can be wrong, in the order in which it is looked for. */
+export const problemSeverities = {
+  "no-store": "critical",
+  "no-quorum": "critical",
+  "disk-full": "critical",
+  "silent-scheduler": "warning",
+  "silent-store": "warning",
+  "damaged-replica": "warning",
+  "older-copy": "warning",
+  "shared-address": "warning",
+  "down-replica": "warning",
+  "too-few-stores": "warning",
+  "missing-replica": "warning",
+  "unlabelled-store": "warning",
+  "shared-location": "warning",
+  "unreported-region": "warning",
+  "low-space": "warning",
+  "history-kept": "warning",
+  "safe-point-stands": "warning",
+  "clock-set": "warning",
+  "scheduling-halted": "warning",
+  "schedulers-on-one-machine": "warning",
+  "replicas-on-one-machine": "warning"
+} as const
+export type ProblemKind = keyof typeof problemSeverities
+
+export interface Problem {
+  readonly kind: ProblemKind
+  readonly severity: "critical" | "warning"
+  /** How many regions or stores have it. */
+  readonly count: number
+  /** What is wrong: `2 regions have no quorum`. */
+  readonly text: string
+  /** What to do next, or what happens by itself. */
+  readonly advice: string
+  readonly storeIds: ReadonlyArray<StoreId>
+  /** At most `problemRegionsMax`. */
+  readonly regionIds: ReadonlyArray<RegionId>
+}
