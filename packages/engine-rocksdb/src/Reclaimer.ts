@@ -23,6 +23,14 @@ const quietSteps = 30
 /** Sweeping gives way to a pass after so many steps. If it still goes on, it does not keep up, and writes must help. */
 const sweepStepsMax = 4096
 
+/** A pass begins when this share of the rows is dead. */
+const usualShare = 1 / 4
+
+const hasDeletions = (rows: Rows, share: number): boolean => {
+  const { deletions, entries } = rowsInFiles(rows)
+  return deletions > entries * share
+}
+
 export interface ReclaimerParts {
   readonly rows: Rows
   /** Undefined without gone ranges. */
@@ -38,6 +46,8 @@ export class Reclaimer {
   readonly since = { puts: 0, deletes: 0, deletedBytes: 0 }
   /** False while writes have to sweep. */
   keepsUp = false
+  /** The last pass has left many in the lowest level, because a snapshot still needed their rows. */
+  private hasLeftDeletions = false
   private sweepSteps = 0
   private idleSteps = 0
   private quiet = { writes: 0, steps: 0 }
@@ -70,11 +80,15 @@ export class Reclaimer {
     const { bavail, bsize } = statfsSync(rows.path)
     const availableBytes = bavail * bsize
     // A pass rewrites much, so it waits for more garbage on a disk that has room.
-    const share = availableBytes < 2 * this.reserveBytes ? 1 / 32 : 1 / 4
+    const share = availableBytes < 2 * this.reserveBytes ? 1 / 32 : usualShare
     const { garbageBytes, liveBytes } = blobsOf(rows)
+    const hasDeadRows = this.hasDeadRows(share)
+    // Only a pass that moves blobs rewrites a file of the lowest level by itself, and so drops the deletions in it.
+    const dropsLeft = hasDeadRows && this.hasLeftDeletions && rows.property("rocksdb.num-snapshots") === 0
     const movesBlobs =
-      garbageBytes > Math.max(worthBytes, 2 * share * liveBytes) && availableBytes - this.reserveBytes / 2 > liveBytes
-    if (!(this.hasDeadRows(share) || movesBlobs)) return undefined
+      (dropsLeft || garbageBytes > Math.max(worthBytes, 2 * share * liveBytes)) &&
+      availableBytes - this.reserveBytes / 2 > liveBytes
+    if (!(hasDeadRows || movesBlobs)) return undefined
     Object.assign(this.since, { puts: 0, deletes: 0, deletedBytes: 0 })
     this.pass = { movesBlobs, from: undefined }
     return sync
@@ -92,9 +106,7 @@ export class Reclaimer {
     const replacing = this.quiet.steps > quietSteps ? writes : deletes
     if (replacing > 0 && replacing > (rows.property("rocksdb.estimate-num-keys") + replacing) * share) return true
     // Deletions of an earlier process, and those that a snapshot has kept during the last pass.
-    if (!looks) return false
-    const { deletions, entries } = rowsInFiles(rows)
-    return deletions > entries * share
+    return looks && hasDeletions(rows, share)
   }
 
   private mergeNext(pass: NonNullable<Reclaimer["pass"]>): Effect.Effect<void, EngineError> {
@@ -108,6 +120,7 @@ export class Reclaimer {
         this.reclaimedBytes += Math.max(0, before - rows.fileBytes())
         pass.from = last && successor(last)
         if (last === undefined || cause !== undefined) this.pass = undefined
+        if (last === undefined && cause === undefined) this.hasLeftDeletions = hasDeletions(rows, usualShare)
         resume(cause === undefined ? Effect.void : Effect.fail(toEngineError(cause, "merging files", rows.path)))
       })
     })

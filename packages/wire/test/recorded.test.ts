@@ -42,8 +42,12 @@ test("the recorded bytes contain most messages", () => {
     .trimEnd()
     .split("\n")
   const seen = new Set(lines.map((line) => (JSON.parse(line) as Recording).message))
-  // kvproto has no messages of Deno KV, which packages/reefkv tests with Deno's clients, nor of our group of schedulers.
-  const ofKvproto = codecs.filter(({ name }) => !/^(denokv|grouppb)\./.test(name))
+  // kvproto has no messages of Deno KV, which packages/reefkv tests with Deno's clients, nor of our group of schedulers,
+  // nor of our stores' reports for garbage collection.
+  const ofKvproto = codecs.filter(
+    ({ name }) =>
+      !/^(denokv|grouppb)\.|^pdpb\.(GcReport|ResolvedRange|TimestampUse|GcOrders|KeyspaceSafePoint)$/.test(name)
+  )
   expect(seen.size).toBeGreaterThan(0.9 * ofKvproto.length)
 })
 
