@@ -90,9 +90,10 @@ export const benchTxn = async (options: TxnBenchOptions): Promise<void> => {
 
 const open = async ({ name, root, system }: Entrant, directory: string): Promise<Cluster> => {
   if (system === etcdName) throw new Error("etcd is not a cluster of ReefKV")
-  const storeFlags = { "storage.api-version": "v2" }
+  // In an earlier version only v2 has both kinds of keys.
+  const storeFlags = root === undefined ? {} : { "storage.api-version": "v2" }
   const cluster = await startReef({ engine: system, directory: join(directory, name), stores: 3, storeFlags, root })
-  const kv = await connect(cluster.schedulerAddress, { apiVersion: "V2" })
+  const kv = await connect(cluster.schedulerAddress)
   return {
     name,
     kv,
