@@ -37,6 +37,9 @@ const calm = (play: (run: Run) => void): Workload => ({
       ...drawn,
       stores: 3,
       faults: [],
+      // A member on the machine of a store would die with it.
+      group: undefined,
+      groupTrouble: undefined,
       store: { ...drawn.store, scrubIntervalMs: 0, consistencyCheckIntervalMs: 0, stalePeerCheckMs: 600 }
     }
   },
