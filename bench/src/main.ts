@@ -32,7 +32,7 @@ const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|ycsb|embedded
   --json FILE            also write the results to FILE; if several benchmarks run, to NAME-FILE for each
   --directory DIR        parent of the data directories (default: the system's temporary directory)
   --against DIR          another checkout of the project, to compare two versions in one run; for cluster, path, fill, mixed,
-                         idle, memory, pressure, txn
+                         embedded, idle, memory, pressure, txn
 
 micro
   --only TEXT            only benchmarks whose name contains TEXT
@@ -276,6 +276,7 @@ const benches = {
       rounds: number("rounds", values.rounds, embeddedDefaults.rounds),
       starts: number("starts", values.starts, embeddedDefaults.starts),
       node: values.node,
+      against: values.against,
       directory: values.directory,
       json
     }),

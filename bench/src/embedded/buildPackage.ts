@@ -1,12 +1,11 @@
 /** Builds `reefkv` as npm users get it, because its sources take several times as long to import. */
 import { mkdir, symlink } from "node:fs/promises"
 import { dirname, join } from "node:path"
-import { fileURLToPath } from "node:url"
-
-const packages = fileURLToPath(new URL("../../../packages", import.meta.url))
+import { ownRoot } from "../cluster/reefkv.ts"
 
 /** Returns the path of the package's main module. */
-export const buildPackage = async (target: string): Promise<string> => {
+export const buildPackage = async (target: string, root = ownRoot): Promise<string> => {
+  const packages = join(root, "packages")
   const build = Bun.spawn([process.execPath, join(packages, "reefkv/scripts/build.ts"), target], {
     stdout: "inherit",
     stderr: "inherit"
@@ -16,7 +15,7 @@ export const buildPackage = async (target: string): Promise<string> => {
   const sqlite = dirname(Bun.resolveSync("better-sqlite3/package.json", join(packages, "engine-sqlite")))
   await mkdir(join(target, "node_modules"))
   await symlink(sqlite, join(target, "node_modules/better-sqlite3"))
-  const locks = dirname(Bun.resolveSync("fs-native-extensions/package", join(packages, "disk")))
+  const locks = dirname(Bun.resolveSync("fs-native-extensions/package", join(ownRoot, "packages/disk")))
   await symlink(locks, join(target, "node_modules/fs-native-extensions"))
   return join(target, "index.js")
 }

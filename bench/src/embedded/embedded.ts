@@ -2,10 +2,12 @@
  * `bench embedded`: the package `reefkv` in this process, in memory and with files, beside Deno KV and lmdb. The rounds of the stores
  * alternate. Every write waits until it is on the disk, except in memory.
  */
-import { mkdtemp, rm } from "node:fs/promises"
+import { mkdir, mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
-import { join } from "node:path"
+import { join, resolve } from "node:path"
 import { median } from "../cluster/closedLoop.ts"
+import { otherName } from "../cluster/systems.ts"
+import { versionTable } from "../cluster/versions.ts"
 import { seedDefault, seededRandom } from "../process/seeded.ts"
 import { environment, environmentLine, table, writeJson } from "../report.ts"
 import { buildPackage } from "./buildPackage.ts"
@@ -19,6 +21,8 @@ export interface EmbeddedOptions {
   readonly starts: number
   /** The Node for that. Default: the one on PATH. */
   readonly node: string | undefined
+  /** The directory of another checkout, whose package is measured in the same rounds. */
+  readonly against: string | undefined
   readonly directory: string | undefined
   readonly json: string | undefined
 }
@@ -26,8 +30,9 @@ export const embeddedDefaults = { rounds: 5, starts: 20 } as const
 
 interface Result {
   readonly task: string
-  readonly library: LibraryName
+  readonly library: string
   readonly ms: number
+  readonly roundsMs: ReadonlyArray<number>
   readonly cpuMs: number
 }
 
@@ -40,8 +45,18 @@ export const benchEmbedded = async (options: EmbeddedOptions): Promise<void> => 
     const runtimes = options.node === undefined ? nodeOnPath() : [options.node]
     const firstWrites = await measureFirstWrites({ runs: options.starts, directory, reefkvModule, runtimes })
     if (firstWrites[0]?.runs.length) printFirstWrites(firstWrites)
-    const results = await runTasks(directory, reefkvModule, options.rounds)
+    const otherModule = options.against && (await buildPackage(join(directory, "other"), resolve(options.against)))
+    const results = await runTasks(directory, reefkvModule, otherModule, options.rounds)
     print(results, options.rounds)
+    const versions = versionTable(
+      results.map(({ library, roundsMs, task }) => ({
+        system: library,
+        operation: task,
+        concurrency: 1,
+        rounds: roundsMs.map((ms) => ({ keysPerSecond: 1 / ms }))
+      }))
+    )
+    if (versions !== undefined) console.log(`\nRate of this version, divided by the other's:\n${versions}`)
     await writeJson(options.json, { bench: "embedded", environment: env, options, firstWrites, results })
   } finally {
     await rm(directory, { recursive: true, force: true })
@@ -53,18 +68,31 @@ const cpuMsNow = (): number => {
   return (system + user) / 1000
 }
 
-const runTasks = async (directory: string, reefkvModule: string, rounds: number): Promise<ReadonlyArray<Result>> => {
-  const stores = new Map<LibraryName, EmbeddedStore>()
+const runTasks = async (
+  directory: string,
+  reefkvModule: string,
+  otherModule: string | undefined,
+  rounds: number
+): Promise<ReadonlyArray<Result>> => {
+  const stores = new Map<string, EmbeddedStore>()
   try {
     for (const name of libraryNames) {
       const open = await libraries[name](reefkvModule)
       const store = await open(directory)
       stores.set(name, store)
       await fill(store)
+      if (otherModule === undefined || !name.startsWith("reefkv")) continue
+      const otherDirectory = join(directory, "of-the-other")
+      await mkdir(otherDirectory, { recursive: true })
+      const other = await (await libraries[name](otherModule))(otherDirectory)
+      stores.set(otherName(name), other)
+      await fill(other)
     }
     const results: Array<Result> = []
     for (const task of tasks) {
-      const times = new Map(libraryNames.map((name) => [name, { ms: [] as Array<number>, cpuMs: [] as Array<number> }]))
+      const times = new Map(
+        [...stores.keys()].map((name) => [name, { ms: [] as Array<number>, cpuMs: [] as Array<number> }])
+      )
       for (let round = 0; round <= rounds; round++) {
         for (const [name, store] of stores) {
           const random = seededRandom(seedDefault + round)
@@ -77,7 +105,7 @@ const runTasks = async (directory: string, reefkvModule: string, rounds: number)
         }
       }
       for (const [library, { cpuMs, ms }] of times) {
-        results.push({ task: task.name, library, ms: median(ms), cpuMs: median(cpuMs) })
+        results.push({ task: task.name, library, ms: median(ms), roundsMs: ms, cpuMs: median(cpuMs) })
       }
       process.stderr.write(`  measured ${task.name}\n`)
     }
