@@ -9,12 +9,12 @@ import { runAt } from "./support/runCtl.ts"
 const plant = (directory: string, key: string) =>
   Effect.gen(function* () {
     const engine = yield* Engine
-    const [at, value] = [Buffer.from(key), engine.latest.get("default", Buffer.from(key))]
+    const [at, value] = [Buffer.from(key), engine.latest.get("raw", Buffer.from(key))]
     if (value === undefined) throw new Error(`the store has no ${key}`)
     const changed = Uint8Array.from(value)
     changed[0] = 0x21
     const batch = new WriteBatch()
-    batch.put("default", at, changed)
+    batch.put("raw", at, changed)
     yield* engine.write(batch, { sync: true })
   }).pipe(Effect.provide(layerStoppedStore(directory)), Effect.runPromise)
 

@@ -79,7 +79,7 @@ const writeText = (command: WriteCommand): string => {
 
 /** `lock a`, `write a @460…`: transactional keys are decoded. A raw key is shown as it is. */
 const storedKeyText = (cf: WriteCommand["cf"], key: Uint8Array): string => {
-  const family = cf === "default" ? "" : `${cf} `
+  const family = cf === "default" || cf === "raw" ? "" : `${cf} `
   if (cf.startsWith("raw")) return `${family}${keyText(key)}`
   if (cf !== "lock" && key.length > TIMESTAMP_BYTES && isMemcomparable(keyOfVersioned(key))) {
     return `${family}${keyText(decodeMemcomparable(keyOfVersioned(key)))} @${timestampOf(key)}`
