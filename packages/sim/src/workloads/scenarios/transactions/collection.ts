@@ -210,7 +210,9 @@ export const collection: Scenarios = {
       put(t, "k", "new")
       untilRecords(s, "write", 1)
       s.assert(readAt(s, deaf, ts).includes("garbage collected"), "a replica has answered from deleted versions")
-      s.restart(deaf)
+      // After a crash the store would apply the deletes again, and learn the safe point from them.
+      s.stop(deaf)
+      s.start(deaf)
       s.untilRunning(deaf)
       s.assert(readAt(s, deaf, ts).includes("garbage collected"), "a restarted replica has forgotten the safe point")
     }
