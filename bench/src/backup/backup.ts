@@ -13,6 +13,7 @@ import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { connect, type Kv } from "@reefkv/client"
 import { median } from "../cluster/closedLoop.ts"
+import { keepRegions } from "../cluster/keepRegions.ts"
 import { type Engine, startReef } from "../cluster/reefkv.ts"
 import { cpuSeconds } from "../process/procfs.ts"
 import { keyOf, randomBytes, seedDefault, seededRandom, valuesOf } from "../process/seeded.ts"
@@ -148,6 +149,7 @@ export const benchBackup = async (options: BackupOptions): Promise<void> => {
   const directory = await mkdtemp(join(options.directory ?? tmpdir(), "reefkv-bench-backup-"))
   const storeFlags = { "storage.api-version": "v2" }
   const cluster = await startReef({ engine: options.engine, directory, stores: 3, storeFlags })
+  await keepRegions(cluster)
   const kv = await connect(cluster.schedulerAddress, { apiVersion: "V2" })
   const pids = cluster.stores.map(({ child }) => child.pid)
   try {

@@ -8,6 +8,7 @@ import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 import { engineKinds } from "@reefkv/config"
 import { etcdVersion, startEtcd } from "./etcd.ts"
+import { keepRegions } from "./keepRegions.ts"
 import { type Engine, startReef } from "./reefkv.ts"
 import { reefTarget } from "./reefTarget.ts"
 import type { Target } from "./Target.ts"
@@ -85,5 +86,7 @@ export const withTargets = async <A>(
 
 const start = async ({ name, root, system }: Entrant, directory: string): Promise<Target> => {
   if (system === etcdName) return startEtcd(directory)
-  return reefTarget(await startReef({ engine: system, directory: join(directory, name), stores: 3, root }), name)
+  const cluster = await startReef({ engine: system, directory: join(directory, name), stores: 3, root })
+  await keepRegions(cluster)
+  return reefTarget(cluster, name)
 }

@@ -8,6 +8,7 @@ import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { median } from "../cluster/closedLoop.ts"
+import { keepRegions } from "../cluster/keepRegions.ts"
 import { type Engine, type ReefCluster, startReef } from "../cluster/reefkv.ts"
 import { reefTarget } from "../cluster/reefTarget.ts"
 import { versionsOf } from "../cluster/systems.ts"
@@ -73,6 +74,7 @@ const put = (target: Target, i: number): Promise<number> =>
 const measure = async (name: string, root: string | undefined, options: PathOptions) => {
   const directory = await mkdtemp(join(options.directory ?? tmpdir(), "reefkv-path-"))
   const cluster = await startReef({ engine: options.engine, directory, stores: 3, root })
+  await keepRegions(cluster)
   const target = await reefTarget(cluster, name)
   try {
     let next = 0

@@ -9,6 +9,7 @@ import { join } from "node:path"
 import { connect, type Kv, type KvSnapshot } from "@reefkv/client"
 import { median } from "../cluster/closedLoop.ts"
 import { type EtcdTarget, etcdVersion, startEtcd } from "../cluster/etcd.ts"
+import { keepRegions } from "../cluster/keepRegions.ts"
 import { type Engine, startReef } from "../cluster/reefkv.ts"
 import { type Entrant, etcdName, versionsOf } from "../cluster/systems.ts"
 import { versionTable } from "../cluster/versions.ts"
@@ -93,6 +94,7 @@ const open = async ({ name, root, system }: Entrant, directory: string): Promise
   // In an earlier version only v2 has both kinds of keys.
   const storeFlags = root === undefined ? {} : { "storage.api-version": "v2" }
   const cluster = await startReef({ engine: system, directory: join(directory, name), stores: 3, storeFlags, root })
+  await keepRegions(cluster)
   const kv = await connect(cluster.schedulerAddress)
   return {
     name,

@@ -9,6 +9,7 @@ import { connect, type Kv } from "@reefkv/client"
 import { readEventStream } from "@reefkv/server"
 import { Effect, Fiber } from "effect"
 import { median } from "../cluster/closedLoop.ts"
+import { keepRegions } from "../cluster/keepRegions.ts"
 import { type Engine, startReef } from "../cluster/reefkv.ts"
 import { keyOf, randomBytes, seedDefault, seededRandom } from "../process/seeded.ts"
 import { environment, environmentLine, table, writeJson } from "../report.ts"
@@ -40,6 +41,7 @@ export const benchWatch = async (options: WatchOptions): Promise<void> => {
   const open = async (name: string) => {
     const storeFlags = { "storage.api-version": "v2" }
     const cluster = await startReef({ engine: options.engine, directory: join(directory, name), stores: 3, storeFlags })
+    await keepRegions(cluster)
     const kv = await connect(cluster.schedulerAddress, { apiVersion: "V2" })
     const pids = [cluster.scheduler, ...cluster.stores.map(({ child }) => child)].map(({ pid }) => pid)
     return { name, cluster, kv, pids }

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { median } from "../cluster/closedLoop.ts"
 import { etcdVersion, planEtcd } from "../cluster/etcd.ts"
+import { keepRegions } from "../cluster/keepRegions.ts"
 import { startReef } from "../cluster/reefkv.ts"
 import { entrantsOf, etcdName, type SystemName } from "../cluster/systems.ts"
 import { type WorkloadName, workloadNames } from "../mixed/workloads.ts"
@@ -63,6 +64,7 @@ const start = async (
     return [{ name: etcdName, pids: children.map(({ pid }) => pid), settings }]
   }
   const cluster = await startReef({ engine: system, directory: join(directory, system), stores: 3 })
+  await keepRegions(cluster)
   stack.defer(cluster.stop)
   const pids = [cluster.scheduler.pid, ...cluster.stores.map(({ child }) => child.pid)]
   // One connection to each store, as etcd's driver has; the driver's default is 128.

@@ -129,7 +129,11 @@ export const start = Command.make("start", flags, (input) =>
         engine,
         // The engine in memory uses no directory.
         directory: Option.isSome(data) ? data.value : engine === "memory" ? "memory" : yield* temporaryDirectory,
-        schedulerFlags: Option.isSome(input.gcLifeTime) ? { "schedule.gc-life-time": input.gcLifeTime.value } : {},
+        schedulerFlags: {
+          // These stores share one thread, so spreading a hot region over them would only cost time.
+          "schedule.hot-region-schedule-limit": "0",
+          ...(Option.isSome(input.gcLifeTime) ? { "schedule.gc-life-time": input.gcLifeTime.value } : {})
+        },
         storeFlags: {
           "storage.api-version": apiVersion,
           "server.labels": `${txnFirstLabel.key}=${txnFirstLabel.value}`
