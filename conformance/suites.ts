@@ -21,12 +21,6 @@ const suites: ReadonlyArray<{ readonly folder: string; readonly apiVersion: ApiV
   { folder: "integration_tests", apiVersion: "default" }
 ]
 
-/** Tests that fail, and why. One that passes is a failure of this list. */
-const expectedFailures: ReadonlyMap<string, string> = new Map([
-  ["TestPDAPI/TestGetStoresMinResolvedTS", "stores do not report resolved timestamps to the scheduler"],
-  ["TestGCWithTiKVSuite/TestLoadTxnSafePointFallback", "all keyspaces share their safe points"]
-])
-
 const run = async (command: ReadonlyArray<string>, cwd: string): Promise<string> => {
   const child = Bun.spawn([...command], { cwd, stdout: "pipe", stderr: "pipe" })
   const [output, errors] = await Promise.all([new Response(child.stdout).text(), new Response(child.stderr).text()])
@@ -73,13 +67,11 @@ export const runSuites = async (
   let passed = 0
   let failed = 0
   const count = (test: string, outcome: "PASS" | "FAIL" | "SKIP"): void => {
-    const reason = expectedFailures.get(test)
     if (outcome === "SKIP") console.log(`skipped by the test itself: ${test}`)
-    else if (outcome === "FAIL" && reason !== undefined) console.log(`expected to fail, because ${reason}: ${test}`)
-    else if (outcome === "PASS" && reason === undefined) passed++
+    else if (outcome === "PASS") passed++
     else {
       failed++
-      console.log(`${outcome === "PASS" ? "FAIL (passed, and was expected to fail)" : "FAIL"} ${test}`)
+      console.log(`FAIL ${test}`)
     }
   }
   for (const suite of suites) {
