@@ -48,7 +48,7 @@ import { driveCommits } from "../peer/commitNotices.ts"
 import { haltDamaged, noLog } from "../peer/damage.ts"
 import { startClearing } from "../peer/destroy.ts"
 import { heartbeatAll } from "../peer/heartbeats.ts"
-import { onRegisteredLate } from "../peer/storeHeartbeats.ts"
+import { checkDiskRoom, onRegisteredLate } from "../peer/storeHeartbeats.ts"
 import type { Peer } from "../state/Peer.ts"
 import { type LogReads, PeerStorage, startLog } from "../state/PeerStorage.ts"
 import { Run } from "../state/Run.ts"
@@ -152,6 +152,7 @@ export const startStore = Effect.fnUntraced(function* (
   })
   if (bootstrapped !== undefined) store.emit({ type: "StoreBootstrapped", storeId, region: bootstrapped })
   yield* diskFailures(load(store, options.isFounding === true))
+  yield* readEngine(() => checkDiskRoom(store))
 
   const ended = yield* Deferred.make<void, EngineError>()
   store.phase = "running"

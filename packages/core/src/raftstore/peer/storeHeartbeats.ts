@@ -89,6 +89,10 @@ const onRunUnknown = (store: StoreState, rejected: metapb.StoreRun): void => {
   })
 }
 
+/** At the start: a write can arrive before the first heartbeat. */
+export const checkDiskRoom = (store: StoreState): void =>
+  noteDiskRoom(store, roomOnDisk(store.engine.stats(), store.config.diskReserveBytes))
+
 const noteDiskRoom = (store: StoreState, availableBytes: number | undefined): void => {
   if (availableBytes === undefined) return
   const isFull = availableBytes < store.config.diskReserveBytes
