@@ -1,4 +1,4 @@
-/** Three nodes, started by the command of docs/guide/schedulers.md. Each machine is a loopback address of its own. */
+/** Three nodes, started by the command of docs/guide/operate.md. Each machine is a loopback address of its own. */
 import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
@@ -6,7 +6,7 @@ import { awaitCondition, makeWorkplace, spawnProcess } from "@reefkv/process/tes
 import { connect } from "../src/index.ts"
 
 const main = join(import.meta.dir, "../src/cli/reefkv.ts")
-const guide = readFileSync(join(import.meta.dir, "../../../docs/guide/schedulers.md"), "utf8")
+const guide = readFileSync(join(import.meta.dir, "../../../docs/guide/operate.md"), "utf8")
 const command = /^reefkv (node .*)$/m.exec(guide)[1]
 // The ports are fixed, so each run of the tests has its own addresses.
 const network = `127.${100 + (process.pid % 100)}.${(process.pid >> 7) % 250}.`
