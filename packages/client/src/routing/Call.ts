@@ -74,6 +74,13 @@ export class Call<Reply extends RegionReply = RegionReply> implements BatchWaite
     return Math.min(this.deadlineMs, this.attemptDueMs)
   }
 
+  /** A store may apply the current attempt without an answer. */
+  doubt(): void {
+    if (!this.command.write) return
+    this.uncertain = true
+    this.command.onUncertain?.()
+  }
+
   onReply(reply: BatchedReply | undefined): void {
     this.owner.onBatchReply(this, reply)
   }

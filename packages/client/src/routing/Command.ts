@@ -30,6 +30,8 @@ export interface Command<Reply extends RegionReply> {
   readonly isReplicaRead?: boolean
   /** True if the command can be sent again when it is unknown whether it was applied. */
   readonly resend: boolean
+  /** Called if an attempt of a write may have been applied, or may still be, whatever later attempts are answered. */
+  readonly onUncertain?: (() => void) | undefined
   readonly transport: BatchTransport<Reply> | UnaryTransport<Reply>
 }
 

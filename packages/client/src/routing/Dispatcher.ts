@@ -259,7 +259,7 @@ export class Dispatcher implements CallOwner {
         else this.fail(call, "refused", call.trouble)
         return
       case "undetermined":
-        if (call.command.write) call.uncertain = true
+        call.doubt()
         if (call.command.resend) {
           this.retry(call, why, backoffs.noLeader)
           return
@@ -288,9 +288,7 @@ export class Dispatcher implements CallOwner {
     }
     if (error !== undefined && isRefusal(error)) {
       // The stream was rejected because of one request in it; it may have applied others before that.
-      if (sent && call.command.write && call.command.transport.kind === "batch" && !isRefusalOfAll(error)) {
-        call.uncertain = true
-      }
+      if (sent && call.command.transport.kind === "batch" && !isRefusalOfAll(error)) call.doubt()
       this.fail(call, isDenial(error) ? "denied" : "refused", call.trouble)
       return
     }
@@ -381,7 +379,7 @@ export class Dispatcher implements CallOwner {
     sent: boolean
   ): void {
     const { cache, stores } = this.options
-    if (sent && call.command.write) call.uncertain = true
+    if (sent) call.doubt()
     stores.suspect(peer.storeId)
     if (region.live && !cache.nextPeer(region, peer)) cache.drop(region)
     if (call.uncertain && !call.command.resend) {
@@ -437,7 +435,7 @@ export class Dispatcher implements CallOwner {
     call.ticket = undefined
     call.fiber?.interruptUnsafe()
     call.fiber = undefined
-    if (sent && call.command.write) call.uncertain = true
+    if (sent) call.doubt()
     return sent
   }
 

@@ -4,12 +4,11 @@
  */
 import { Effect, Latch } from "effect"
 import type { Routing } from "../routing/makeRouting.ts"
-import { getCommand } from "./commands.ts"
+import { getCommand, plainRead } from "./commands.ts"
 
 export const holdEveryMs = 1_000
 /** Only the oldest timestamp matters. But the stores refuse it if it is below the safe point already. */
 const readsMax = 8
-const none: ReadonlySet<bigint> = new Set()
 
 export interface Held {
   readonly ts: bigint
@@ -41,11 +40,8 @@ export class Holds {
 
   readonly run = Effect.fnUntraced({ self: this }, function* (): Effect.fn.Return<never> {
     const { codec, runner } = this.routing
-    const read = ({ key, ts }: Held) => {
-      const at = { ts, committed: none, ignored: none, isReplicaRead: false, isStale: false }
-      // Any answer will do, and the next interval repeats a read that got none.
-      return Effect.ignore(runner.run(getCommand(codec, key, at), holdEveryMs))
-    }
+    // Any answer will do, and the next interval repeats a read that got none.
+    const read = ({ key, ts }: Held) => Effect.ignore(runner.run(getCommand(codec, key, plainRead(ts)), holdEveryMs))
     for (;;) {
       yield* this.hasHolders.await
       yield* Effect.sleep(holdEveryMs)

@@ -33,7 +33,7 @@ const commandFor = <Name extends TxnName>(
   name: Name,
   key: Uint8Array,
   request: (region: CachedRegion) => BatchedRequest,
-  { before = false, write = true, isReplicaRead = false }: Kind = {}
+  { before = false, write = true, isReplicaRead = false, onUncertain }: Kind = {}
 ): Command<TxnReply<Name>> => ({
   name,
   key,
@@ -41,6 +41,7 @@ const commandFor = <Name extends TxnName>(
   write,
   isReplicaRead,
   resend: true,
+  onUncertain,
   transport: {
     kind: "batch",
     request,
@@ -56,6 +57,7 @@ interface Kind {
   readonly before?: boolean
   readonly write?: boolean
   readonly isReplicaRead?: boolean
+  readonly onUncertain?: (() => void) | undefined
 }
 
 /**
@@ -104,6 +106,16 @@ export interface ReadPoint {
   /** The timestamp is older than the call, so a replica may have all data up to it. */
   readonly isStale: boolean
 }
+const none: ReadonlySet<bigint> = new Set()
+/** From the leader, and past no lock. */
+export const plainRead = (ts: bigint): ReadPoint => ({
+  ts,
+  committed: none,
+  ignored: none,
+  isReplicaRead: false,
+  isStale: false
+})
+
 const kindOf = ({ isReplicaRead }: ReadPoint): Kind => ({ write: false, isReplicaRead })
 export const reading = (
   { context }: CachedRegion,
@@ -180,7 +192,15 @@ export interface Prewriting extends Writing {
   readonly maxCommitTs: bigint
   /** The keys fit into the lock of the primary key, so that the transaction can commit without a second phase. */
   readonly isSmall: boolean
+  /** Set when a request that can commit the transaction has got no answer. */
+  hasLostAnswer: boolean
 }
+
+const noteLostAnswer = (txn: Prewriting): Kind => ({
+  onUncertain: () => {
+    txn.hasLostAnswer = true
+  }
+})
 
 const ops = { put: Op.Put, insert: Op.Insert, delete: Op.Del, lock: Op.Lock }
 
@@ -189,53 +209,58 @@ const ops = { put: Op.Put, insert: Op.Insert, delete: Op.Del, lock: Op.Lock }
  * the lock of the primary key names all other keys. A large one needs the second phase, so an unanswered prewrite has not committed.
  */
 export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>, txn: Prewriting) =>
-  forItems("prewrite", items, ({ context }, taken, isRetryRequest) => {
-    const tryOnePc = txn.isSmall && taken.length === txn.mutations.length
-    const useAsyncCommit = txn.isSmall && !tryOnePc
-    const isPessimistic = txn.forUpdateTs !== 0n
-    const isPrimary = ({ key }: KeyItem): boolean => equalBytes(key, txn.primary)
-    return {
-      case: "prewrite",
-      value: kvrpcpb.PrewriteRequest.create({
-        context: isRetryRequest ? { ...context, isRetryRequest } : context,
-        mutations: taken.map(({ key, op, value }) =>
-          kvrpcpb.Mutation.create({ op: ops[op], key: codec.encodeKey(key), value: value ?? EMPTY })
-        ),
-        primaryLock: codec.encodeKey(txn.primary),
-        startVersion: txn.startTs,
-        lockTtl: txn.lockTtlMs,
-        txnSize: BigInt(txn.mutations.length),
-        minCommitTs: txn.minCommitTs,
-        maxCommitTs: txn.maxCommitTs,
-        forUpdateTs: txn.forUpdateTs,
-        pessimisticActions: isPessimistic
-          ? taken.map(({ isLocked }) => (isLocked ? Action.DO_PESSIMISTIC_CHECK : Action.DO_CONSTRAINT_CHECK))
-          : [],
-        tryOnePc,
-        useAsyncCommit,
-        secondaries:
-          useAsyncCommit && taken.some(isPrimary)
-            ? txn.mutations.filter((one) => !isPrimary(one)).map(({ key }) => codec.encodeKey(key))
-            : []
-      })
-    }
-  })
+  forItems(
+    "prewrite",
+    items,
+    ({ context }, taken, isRetryRequest) => {
+      const tryOnePc = txn.isSmall && taken.length === txn.mutations.length
+      const useAsyncCommit = txn.isSmall && !tryOnePc
+      const isPessimistic = txn.forUpdateTs !== 0n
+      const isPrimary = ({ key }: KeyItem): boolean => equalBytes(key, txn.primary)
+      return {
+        case: "prewrite",
+        value: kvrpcpb.PrewriteRequest.create({
+          context: isRetryRequest ? { ...context, isRetryRequest } : context,
+          mutations: taken.map(({ key, op, value }) =>
+            kvrpcpb.Mutation.create({ op: ops[op], key: codec.encodeKey(key), value: value ?? EMPTY })
+          ),
+          primaryLock: codec.encodeKey(txn.primary),
+          startVersion: txn.startTs,
+          lockTtl: txn.lockTtlMs,
+          txnSize: BigInt(txn.mutations.length),
+          minCommitTs: txn.minCommitTs,
+          maxCommitTs: txn.maxCommitTs,
+          forUpdateTs: txn.forUpdateTs,
+          pessimisticActions: isPessimistic
+            ? taken.map(({ isLocked }) => (isLocked ? Action.DO_PESSIMISTIC_CHECK : Action.DO_CONSTRAINT_CHECK))
+            : [],
+          tryOnePc,
+          useAsyncCommit,
+          secondaries:
+            useAsyncCommit && taken.some(isPrimary)
+              ? txn.mutations.filter((one) => !isPrimary(one)).map(({ key }) => codec.encodeKey(key))
+              : []
+        })
+      }
+    },
+    txn.isSmall ? noteLostAnswer(txn) : undefined
+  )
 
-export const commitCommand = (
-  codec: KeyCodec,
-  items: ReadonlyArray<KeyItem>,
-  { startTs: startVersion }: Writing,
-  commitVersion: bigint
-) =>
-  forItems("commit", items, ({ context }, taken) => ({
-    case: "commit",
-    value: kvrpcpb.CommitRequest.create({
-      context,
-      keys: taken.map(({ key }) => codec.encodeKey(key)),
-      startVersion,
-      commitVersion
-    })
-  }))
+export const commitCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, txn: Prewriting, commitVersion: bigint) =>
+  forItems(
+    "commit",
+    items,
+    ({ context }, taken) => ({
+      case: "commit",
+      value: kvrpcpb.CommitRequest.create({
+        context,
+        keys: taken.map(({ key }) => codec.encodeKey(key)),
+        startVersion: txn.startTs,
+        commitVersion
+      })
+    }),
+    noteLostAnswer(txn)
+  )
 
 export const rollbackCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, startVersion: bigint) =>
   forItems("batchRollback", items, ({ context }, taken) => ({

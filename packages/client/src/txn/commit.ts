@@ -12,22 +12,16 @@
  * commit timestamp, and any of them may decline by an answer without one. Then the transaction goes on in two phases.
  */
 import { hex, type kvrpcpb, printable } from "@reefkv/wire"
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
 
 import { KvError } from "../KvError.ts"
 import { Backoff } from "../routing/backoff.ts"
 import type { KeyItem } from "../routing/keys.ts"
 import type { ClearLocks } from "./clearLocks.ts"
-import {
-  commitCommand,
-  heartBeatCommand,
-  type Prewriting,
-  prewriteCommand,
-  rollbackCommand,
-  type Writing
-} from "./commands.ts"
+import { commitCommand, heartBeatCommand, type Prewriting, prewriteCommand, rollbackCommand } from "./commands.ts"
 import { type Begun, isSmall, makePrewriting, PrewriteRound } from "./commitAtOnce.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
+import { checkRecordsKept, settleSmall, undetermined } from "./settleCommit.ts"
 import { conflictAt, isAboutRequest, refusalOf, type TxnParts } from "./TxnParts.ts"
 import type { Mutation } from "./WriteBuffer.ts"
 
@@ -44,7 +38,7 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
   const finish = (work: (deadlineMs: number) => Effect.Effect<void, KvError>): void =>
     parts.finish(Effect.ignore(Effect.suspend(() => work(runner.nowMs() + settings.timeoutMs))))
 
-  const commitInBackground = (items: ReadonlyArray<KeyItem>, txn: Writing, commitTs: bigint): void => {
+  const commitInBackground = (items: ReadonlyArray<KeyItem>, txn: Prewriting, commitTs: bigint): void => {
     if (items.length > 0) {
       finish((deadlineMs) => parts.each(items, deadlineMs, (group) => commitCommand(codec, group, txn, commitTs)))
     }
@@ -74,19 +68,29 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
     readonly failure: KvError | undefined
   }
 
+  const failed = (failure: KvError): Prewritten => ({ commitTs: 0n, hasLocks: false, failure })
+
+  interface Progress {
+    readonly locked: Set<Mutation>
+    /** A round that fails can leave this true: the failed request may be for keys that an earlier round has locked. */
+    mayHaveAllLocks: boolean
+  }
+
   const prewrite = Effect.fnUntraced(function* (
     open: OpenTransaction,
     txn: Prewriting,
-    locked: Set<Mutation>,
+    progress: Progress,
     /** The answer to a prewrite that was sent already. */
     first: PrewriteRound | undefined
   ): Effect.fn.Return<Prewritten, KvError> {
     const { deadlineMs } = open
+    const { locked } = progress
     const backoff = new Backoff()
     let known = first
     for (;;) {
       const round = known ?? new PrewriteRound()
       if (known === undefined) {
+        progress.mayHaveAllLocks = locked.size > 0
         yield* parts.each(
           txn.mutations,
           deadlineMs,
@@ -99,13 +103,14 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
       }
       known = undefined
       for (const one of round.locked) locked.add(one)
+      progress.mayHaveAllLocks = locked.size === txn.mutations.length
       const { commitTs, errors, hasLocks } = round
       if (errors.length === 0) {
         if (round.answered < txn.mutations.length) continue
         return { commitTs, hasLocks, failure: undefined }
       }
       const failure = errors.map((error) => endOf(error, txn)).find((end) => end !== undefined)
-      if (failure !== undefined) return { commitTs: 0n, hasLocks: locked.size > 0, failure }
+      if (failure !== undefined) return failed(failure)
       const locks = errors.flatMap((error) => error.locked ?? [])
       const { held } = yield* clearLocks(locks, 0n, deadlineMs)
       if (held === undefined) continue
@@ -132,9 +137,12 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
       if (error === undefined) return commitTs
       // A reader has raised the minimum since the timestamp was taken.
       if (error.commitTsExpired !== undefined) continue
+      if (error.txnLockNotFound === undefined) {
+        return yield* txn.hasLostAnswer ? undetermined(refusalOf(error)) : refusalOf(error)
+      }
+      if (txn.hasLostAnswer) yield* checkRecordsKept(parts, txn.primary, txn.startTs, deadlineMs)
       // The locks had expired, and another transaction has rolled this one back.
-      if (error.txnLockNotFound !== undefined) return conflictAt(txn.primary, "lost its lock before the commit")
-      return yield* refusalOf(error)
+      return conflictAt(txn.primary, "lost its lock before the commit")
     }
   })
 
@@ -164,9 +172,9 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
     return makePrewriting(open, mutations, startTs, newestTs)
   })
 
-  const prewritten = (open: OpenTransaction, txn: Prewriting, locked: Set<Mutation>, begun: Begun | undefined) => {
+  const prewritten = (open: OpenTransaction, txn: Prewriting, progress: Progress, begun: Begun | undefined) => {
     const answer = begun?.answer
-    return answer instanceof KvError ? Effect.fail(answer) : prewrite(open, txn, locked, answer)
+    return answer instanceof KvError ? Effect.fail(answer) : prewrite(open, txn, progress, answer)
   }
 
   return Effect.fnUntraced(function* (open, begun) {
@@ -194,37 +202,50 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
     }
     const txn = begun?.txn ?? (yield* prepared(open, mutations))
     const { isSmall: small, startTs } = txn
-    const locked = new Set<Mutation>()
+    const progress: Progress = { locked: new Set(), mayHaveAllLocks: false }
     const rollBack = (items: ReadonlyArray<KeyItem>): void => {
       open.unlock()
       if (items.length > 0) finish((until) => parts.each(items, until, (some) => rollbackCommand(codec, some, startTs)))
     }
-    const { commitTs, failure, hasLocks } = yield* Effect.tapError(prewritten(open, txn, locked, begun), ({ reason }) =>
-      Effect.sync(() => {
-        // A small transaction may have committed. Then a rollback could remove the locks that prove it.
-        if (small && reason === "undetermined") open.stopHeartBeats()
-        else rollBack(mutations)
-      })
-    ).pipe(Effect.mapError((error) => (small ? error : notCommitted(error))))
+    const result = yield* Effect.result(prewritten(open, txn, progress, begun))
+    const { commitTs, failure, hasLocks } = Result.getOrElse(result, failed)
     if (failure !== undefined) {
-      rollBack([...locked])
-      return failure.reason === "conflict" ? failure : yield* failure
+      // A small transaction may have committed. Then a rollback could remove the locks that prove it.
+      if (small && failure.reason === "undetermined") {
+        open.stopHeartBeats()
+        return yield* failure
+      }
+      const isInDoubt = small && (txn.hasLostAnswer || progress.mayHaveAllLocks)
+      if (isInDoubt) {
+        open.stopHeartBeats()
+        const settledTs = yield* settleSmall(parts, txn, open.deadlineMs)
+        if (settledTs !== 0n) {
+          commitInBackground(mutations, txn, settledTs)
+          return undefined
+        }
+      }
+      const isAnswered = Result.isSuccess(result)
+      rollBack(isAnswered && !isInDoubt ? [...progress.locked] : mutations)
+      return isAnswered && failure.reason === "conflict" ? failure : yield* notCommitted(failure)
     }
     if (commitTs !== 0n) {
       open.stopHeartBeats()
       if (hasLocks) commitInBackground(mutations, txn, commitTs)
       return undefined
     }
+    // A store of another version may decline the repetition of a prewrite whose first attempt has committed.
+    const settled = small && txn.hasLostAnswer ? settleSmall(parts, txn, open.deadlineMs) : Effect.succeed(0n)
     const committed = yield* Effect.ensuring(
-      commitPrimary(txn, open),
+      Effect.flatMap(settled, (ts) => (ts === 0n ? commitPrimary(txn, open) : Effect.succeed(ts))),
       Effect.sync(() => open.stopHeartBeats())
     )
     if (typeof committed !== "bigint") {
       rollBack(mutations)
       return committed
     }
+    // A settled transaction may still have the lock of its primary key.
     commitInBackground(
-      mutations.filter(({ key }) => key !== txn.primary),
+      txn.hasLostAnswer ? mutations : mutations.filter(({ key }) => key !== txn.primary),
       txn,
       committed
     )

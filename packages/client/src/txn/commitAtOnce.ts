@@ -66,7 +66,8 @@ export const makePrewriting = (
   mutations,
   minCommitTs: newestTs + 1n,
   maxCommitTs: leastLimit(open.commitLimits),
-  isSmall: isSmall(mutations)
+  isSmall: isSmall(mutations),
+  hasLostAnswer: false
 })
 
 /** 0n: there are none. */

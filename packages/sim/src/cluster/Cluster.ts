@@ -231,7 +231,7 @@ export class Cluster {
       )
       for (const one of running?.router.regions() ?? []) {
         lines.push(
-          `  ${formatRegion(one.region)} peers [${one.region.peers.map((p) => `${p.id}@${p.storeId}r${p.role}`).join(" ")}]` +
+          `  ${withoutPadding(formatRegion(one.region))} peers [${one.region.peers.map((p) => `${p.id}@${p.storeId}r${p.role}`).join(" ")}]` +
             ` peer ${one.peerId} ${one.role} of ${one.leaderPeerId} term ${one.term} applied ${one.appliedIndex}` +
             ` commit ${one.commitIndex} last ${one.lastIndex} truncated ${one.truncatedIndex} pending [${one.pendingPeerIds}]`
         )
@@ -299,3 +299,6 @@ const markOfValue = (mark: number, value: unknown): number => {
 }
 const isRegion = (value: unknown): value is metapb.Region =>
   typeof value === "object" && value !== null && "regionEpoch" in value && "peers" in value
+
+/** Some workloads pad their keys with thousands of dots. */
+const withoutPadding = (text: string): string => text.replace(/(\\377\.{8}){2,}/g, "…")

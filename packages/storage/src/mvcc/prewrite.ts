@@ -78,7 +78,8 @@ export const prewrite = (txn: MvccTxn, request: kvrpcpb.PrewriteRequest, options
     (request.context?.isRetryRequest ?? false) || (isPessimistic && memory.isCommitted(request.startVersion))
   const { maxCommitTs } = request
   const commitTsMax = maxCommitTs === 0n || maxCommitTs > options.commitTsMax ? options.commitTsMax : maxCommitTs
-  let calculates = commitTsMax !== 0n && (request.useAsyncCommit || request.tryOnePc)
+  // Also without a `commitTsMax`: a repeated request must learn what the first one has calculated.
+  let calculates = request.useAsyncCommit || request.tryOnePc
   const locks: Array<NewLock> = []
   const errors: Array<kvrpcpb.KeyError> = []
   let assertion: KeyFailure | undefined
@@ -191,7 +192,7 @@ const prewriteKey = (r: Request, key: MvccKey, mutation: kvrpcpb.Mutation, index
   if (!skipsVersions && !isKnown && !isPessimistic) txn.bounds?.set(key.stored, startTs)
   if (!isAmended) checkAssertion(r, key, mutation, action, newest, !skipsVersions)
 
-  if (type === undefined) return { minCommitTs: max(request.minCommitTs, startTs + 1n) }
+  if (type === undefined) return { minCommitTs: r.commitTsMax === 0n ? 0n : max(request.minCommitTs, startTs + 1n) }
   const isLongPut = type === "put" && mutation.value.length > shortValueMaxBytes
   if (isLongPut && (isPessimistic || skipsVersions)) checkNotCommitted(r, key)
   return lockKey(r, key, type, mutation.value, existing)

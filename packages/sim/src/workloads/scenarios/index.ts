@@ -45,6 +45,7 @@ import { cachedVersions } from "./transactions/cachedVersions.ts"
 import { collection } from "./transactions/collection.ts"
 import { commits } from "./transactions/commits.ts"
 import { transactions } from "./transactions/locks.ts"
+import { lostAnswers } from "./transactions/lostAnswers.ts"
 
 const files = [
   splits,
@@ -82,7 +83,8 @@ const files = [
   transactions,
   cachedVersions,
   collection,
-  commits
+  commits,
+  lostAnswers
 ]
 /** Known mistakes of systems like this one. Their names begin with `weak/`, and they run with `weakOptions`. */
 const weakFiles = [lateHeartbeats, idsAndEpochs, proposals, removedPeers, transfers, quorums, crashes]
