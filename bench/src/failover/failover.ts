@@ -9,6 +9,7 @@ import { join } from "node:path"
 import { connect, type Kv } from "@reefkv/client"
 import { median } from "../cluster/closedLoop.ts"
 import { etcdVersion } from "../cluster/etcd.ts"
+import { keepRegions } from "../cluster/keepRegions.ts"
 import { type Engine, ownRoot, startReef } from "../cluster/reefkv.ts"
 import { etcdName } from "../cluster/systems.ts"
 import { buildPackage } from "../embedded/buildPackage.ts"
@@ -161,6 +162,7 @@ const measureRates = async (options: FailoverOptions, newDirectory: NewDirectory
     closers.push(() => closeTrio(nodes))
     // The harder case: one process serves the timestamps and the writes.
     await nodes.chooseVictim(true)
+    await Promise.all([keepRegions(single), keepRegions(nodes)])
     const alone = await connect(single.schedulerAddress, { apiVersion: "V2" })
     closers.push(() => alone.close())
     return await compareRates([await nodes.client(), alone], options)

@@ -24,6 +24,7 @@ interface Answers {
 }
 
 export interface Nodes extends Trio {
+  readonly schedulerAddress: string
   client(): Promise<Kv>
 }
 
@@ -80,6 +81,7 @@ export const startNodes = async (main: string, engine: Engine, directory: string
 
   return {
     name: "ReefKV",
+    schedulerAddress: peers[0]!,
     children,
     spawn,
     client,
