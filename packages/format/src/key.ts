@@ -7,7 +7,7 @@
  */
 import { isBytes } from "@reefkv/wire"
 import { pack, type TupleItem, unpack } from "fdb-tuple"
-import { packShort } from "./packShort.ts"
+import { packShort, unpackShort } from "./packShort.ts"
 
 /** The order within a part: numeric, by code point, or by byte; false sorts before true. */
 export type KeyPart = number | string | bigint | boolean | Uint8Array
@@ -88,8 +88,12 @@ export const packKey = (parts: ReadonlyArray<KeyPart>): Uint8Array => packShort(
 /** The same, always with the library. */
 export const packAny = (parts: ReadonlyArray<KeyPart>): Uint8Array => new Uint8Array(pack(parts.map(itemOf)))
 
-/** The inverse of `packKey`, for parts of the given types. */
-export const unpackKey = (bytes: Uint8Array, types: ReadonlyArray<string>): Array<KeyPart> =>
+/** The inverse of `packKey`, for parts of the given types, which begin at `start`. */
+export const unpackKey = (bytes: Uint8Array, types: ReadonlyArray<string>, start = 0): Array<KeyPart> =>
+  (types.includes("bigint") ? undefined : unpackShort(bytes, start)) ?? unpackAny(bytes.subarray(start), types)
+
+/** The same, always with the library. */
+export const unpackAny = (bytes: Uint8Array, types: ReadonlyArray<string>): Array<KeyPart> =>
   unpack(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)).map((item, index): KeyPart => {
     if (isBytes(item)) return new Uint8Array(item)
     // The library returns small integers as numbers.

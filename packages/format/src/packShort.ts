@@ -1,6 +1,6 @@
 /**
- * Packs the parts that most keys have, numbers and short strings, in a tenth of the time that `fdb-tuple` needs. Without that a get
- * would spend most of its time on its key. The library packs all other keys, and the tests compare both.
+ * Packs and unpacks the parts that most keys have, numbers and short strings, in a tenth of the time that `fdb-tuple` needs. Without that a get
+ * would spend most of its time on its key. The library does all other keys, and the tests compare both.
  */
 const numberCode = 0x21
 const numberBytes = 9
@@ -35,4 +35,25 @@ export const packShort = (parts: ReadonlyArray<unknown>): Uint8Array | undefined
   // For so few bytes faster than a copy by the runtime.
   for (let i = 0; i < length; i++) packed[i] = bytes[i] as number
   return packed
+}
+
+/** The inverse of `packShort` for the bytes from `start` on. Undefined if the library has to unpack them. */
+export const unpackShort = (packed: Uint8Array, start: number): Array<number | string> | undefined => {
+  const parts: Array<number | string> = []
+  for (let at = start; at < packed.length; ) {
+    if (packed[at] === numberCode && at + numberBytes <= packed.length) {
+      const isNegative = (packed[at + 1] as number) < 0x80
+      for (let i = 0; i < 8; i++) bytes[i] = (packed[at + 1 + i] as number) ^ (isNegative ? 0xff : i === 0 ? 0x80 : 0)
+      parts.push(view.getFloat64(0))
+      at += numberBytes
+    } else if (packed[at] === stringCode) {
+      const length = packed.indexOf(0, ++at) - at
+      // 0xff after a zero makes it a part of the string.
+      if (length < 0 || length > bytes.length || packed[at + length + 1] === 0xff) return undefined
+      for (let i = 0; i < length; i++) bytes[i] = packed[at + i] as number
+      parts.push(bytes.toString("utf8", 0, length))
+      at += length + 1
+    } else return undefined
+  }
+  return parts
 }

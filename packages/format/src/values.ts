@@ -29,9 +29,17 @@ export const encodeExactly = (value: unknown, limits?: Limits): Uint8Array => {
   return (copier.hasNegativeZero ? floatEncoder : encoder).encode(copy)
 }
 
+/** The library makes a DataView for each new source, which takes longer than to decode a short value. Its results are copies. */
+const shortValue = new Uint8Array(1_024)
+// The library's types lack the second argument.
+const decodeUpTo: (source: Uint8Array, end: number) => unknown = encoder.decode.bind(encoder)
+
 export const decodeValue = (bytes: Uint8Array): unknown => {
   try {
-    return encoder.decode(sourceOf(bytes))
+    const mayHaveMark = bytes.includes(byteOrderMark[0] as number)
+    if (mayHaveMark || bytes.length > shortValue.length) return encoder.decode(sourceOf(bytes, mayHaveMark))
+    shortValue.set(bytes)
+    return decodeUpTo(shortValue, bytes.length)
   } catch (error) {
     throw new KvError({ reason: "refused", message: `a stored value cannot be read: ${String(error)}` })
   }
@@ -44,8 +52,7 @@ export const copyOf = (value: unknown): unknown =>
 const byteOrderMark = Uint8Array.of(0xef, 0xbb, 0xbf)
 
 /** The library makes byte strings of the class of its source, so that must not be a Buffer. */
-const sourceOf = (bytes: Uint8Array): Uint8Array => {
-  const mayHaveMark = bytes.includes(byteOrderMark[0] as number)
+const sourceOf = (bytes: Uint8Array, mayHaveMark: boolean): Uint8Array => {
   if (bytes.constructor === Uint8Array && !mayHaveMark) return bytes
   const source = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
   // The library gives long strings, and nothing else, by `subarray` to a TextDecoder that drops one byte order mark at the start.

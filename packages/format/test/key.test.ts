@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import fc from "fast-check"
-import { type KeyPart, packAny, packKey, problemOf, unpackKey } from "../src/key.ts"
-import { packShort } from "../src/packShort.ts"
+import { type KeyPart, packAny, packKey, problemOf, unpackAny, unpackKey } from "../src/key.ts"
+import { packShort, unpackShort } from "../src/packShort.ts"
 
 const numbers = fc.double({ noNaN: true }).map((number) => number + 0)
 const strings = fc.string({ unit: "binary" })
@@ -48,6 +48,7 @@ test("short keys have the bytes that the library gives them", () => {
       if (bytes === undefined) return
       packed++
       expect(bytes).toEqual(packAny(key))
+      expect(unpackShort(Uint8Array.of(7, ...bytes), 1)).toEqual(unpackAny(bytes, []))
     }),
     { numRuns: 1_200, seed: 20261223 }
   )

@@ -59,6 +59,7 @@ export {
   mapKey,
   nextKey,
   parsePrintable,
+  partOfBytes,
   prefixEnd,
   printable,
   putUint64,

@@ -26,6 +26,8 @@ import type { SignalOptions } from "./endedBy.ts"
 export interface Scan extends AsyncIterable<Entry> {
   /** Keys and values as text. */
   strings(): AsyncIterable<readonly [key: string, value: string]>
+  /** The entries in the arrays in which they arrive. For many entries that is faster than one by one. */
+  pages(): AsyncIterable<ReadonlyArray<Entry>>
   /** Reads all entries into an array. */
   toArray(): Promise<Array<Entry>>
 }

@@ -12,6 +12,7 @@ export const scanOf = (stream: Stream.Stream<Entry, KvError>): Scan => ({
   strings: () => ({
     [Symbol.asyncIterator]: () => iterate(Stream.map(stream, ([key, value]) => [toText(key), toText(value)] as const))
   }),
+  pages: () => ({ [Symbol.asyncIterator]: () => iterate(Stream.chunks(stream)) }),
   toArray: () => run(Stream.runCollect(stream))
 })
 

@@ -45,7 +45,7 @@ export class Overlay {
     const { key } = this
     if (key === undefined) return
     for (const cursor of this.cursors)
-      if (cursor.key !== undefined && compareBytes(cursor.key, key) === 0) cursor.next()
+      if (cursor.key === key || (cursor.key !== undefined && compareBytes(cursor.key, key) === 0)) cursor.next()
     this.settle()
   }
 

@@ -5,6 +5,9 @@ const blockBytes = 256 * 1024
 /** A longer value stays an array of its own: it would leave much of a block unused, and each read would copy it. */
 const copiedBytesMax = 8 * 1024
 
+/** A loop copies so many bytes faster than a call of the runtime. */
+const loopBytesMax = 128
+
 /** Blocks that no table uses. New ones would stay in memory until the next full garbage collection. */
 export class BlockPool {
   private readonly free: Array<Uint8Array> = []
@@ -48,7 +51,11 @@ export class ValueBlocks {
   read(place: number, length: number): Uint8Array {
     if (length > copiedBytesMax) return this.long[place]!
     const from = place % blockBytes
-    return this.blockAt(place).slice(from, from + length)
+    const block = this.blockAt(place)
+    if (length > loopBytesMax) return block.slice(from, from + length)
+    const value = new Uint8Array(length)
+    for (let i = 0; i < length; i++) value[i] = block[from + i]!
+    return value
   }
 
   /** Forgets all values, and returns the blocks to the pool. */

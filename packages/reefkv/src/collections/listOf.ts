@@ -9,44 +9,66 @@ import type { FindOptions, List } from "./Table.ts"
 /** `key` is the stored one. `place` is what a cursor holds, if that is not the row's own key. */
 export type Listed = readonly [key: Uint8Array, row: Row, place?: Uint8Array]
 
-/** `read` gets the most rows that are needed. */
+/** `read` gets the most rows that are needed, and returns them in pages. */
 export const listOf = <Key, Value>(
   definition: AnyCollection,
   { limit }: FindOptions,
-  read: (limit: number | undefined) => Promise<AsyncIterable<Listed>>
+  read: (limit: number | undefined) => Promise<AsyncIterable<ReadonlyArray<Listed>>>
 ): List<Key, Value> => {
   const { keyTypes, name } = definition
   if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 0)) {
     throw errorIn(name, `limit must be a whole number from 0 on, this is ${shown(limit)}`)
   }
   const keyStart = rowsOf(name).length
-  let last: Uint8Array | undefined
-  const iterate = async function* () {
+  let last: Listed | undefined
+  /** Ends with `last` unset, unless more rows follow. */
+  const pages = async function* () {
     last = undefined
     if (limit === 0) return
-    let count = 0
+    let left = limit ?? Number.POSITIVE_INFINITY
     // One row more tells whether there is another page.
-    for await (const [key, row, place] of await read(limit === undefined ? undefined : limit + 1)) {
-      if (count === limit) return
-      const packed = key.subarray(keyStart)
-      const value = readValue(definition, row, key)
-      last = place ?? packed
-      count += 1
-      // The collection's types hold for everything that was written through it.
-      yield [unpackKey(packed, keyTypes), value instanceof Promise ? await value : value] as unknown as [Key, Value]
+    for await (const page of await read(limit === undefined ? undefined : limit + 1)) {
+      if (page.length > left) {
+        yield page.slice(0, left)
+        return
+      }
+      left -= page.length
+      yield page
     }
     last = undefined
   }
+  // The collection's types hold for everything that was written through it.
+  const entryOf = (listed: Listed, value: unknown): [Key, Value] => {
+    last = listed
+    return [unpackKey(listed[0], keyTypes, keyStart) as Key, value as Value]
+  }
   return {
-    [Symbol.asyncIterator]: iterate,
-    toArray: () => Array.fromAsync(iterate()),
+    async *[Symbol.asyncIterator]() {
+      for await (const page of pages()) {
+        for (const listed of page) {
+          const value = readValue(definition, listed[1], listed[0])
+          yield entryOf(listed, value instanceof Promise ? await value : value)
+        }
+      }
+    },
+    // Without the iterator, whose promises would take as long as the rows.
+    toArray: async () => {
+      const all: Array<[Key, Value]> = []
+      for await (const page of pages()) {
+        for (const listed of page) {
+          const value = readValue(definition, listed[1], listed[0])
+          all.push(entryOf(listed, value instanceof Promise ? await value : value))
+        }
+      }
+      return all
+    },
     count: async () => {
       let count = 0
-      for await (const _ of await read(limit)) count += 1
+      for await (const page of await read(limit)) count += page.length
       return count
     },
     get cursor() {
-      return last === undefined ? undefined : Buffer.from(last).toString("base64url")
+      return last === undefined ? undefined : Buffer.from(last[2] ?? last[0].subarray(keyStart)).toString("base64url")
     }
   }
 }

@@ -4,6 +4,7 @@
  */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { indexOf, join, type Range, restOf, rowsOf, shown, tupleLength, tuplesWith } from "@reefkv/format"
+import { partOfBytes } from "@reefkv/wire"
 import { errorIn } from "../common/errors.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { rowIn, scanRows } from "../common/storedRows.ts"
@@ -81,7 +82,7 @@ export const searchIndex = async function* (
   reader: KvSnapshot,
   search: Search,
   limit = Number.POSITIVE_INFINITY
-): AsyncGenerator<Listed> {
+): AsyncGenerator<ReadonlyArray<Listed>> {
   const { definition, name, reverse } = search
   const rows = rowsOf(definition.name)
   const placeStart = indexOf(definition.name, name).length
@@ -99,15 +100,16 @@ export const searchIndex = async function* (
       const hits = left.splice(0, atOnce.rows).map(({ packed, place }) => ({ key: join(rows, packed), place }))
       const values = await reader.getMany(hits.map(({ key }) => key))
       atOnce.cut(values, (bytes) => bytes?.length ?? 0)
+      const found: Array<Listed> = []
       for (const [i, { key, place }] of hits.entries()) {
         // The row can be gone too: a transaction reads newer values of the keys that it has locked.
         const row = await rowIn(values[i], reader)
         if (row === undefined) skipped += 1
-        else {
-          yield [key, row, place.subarray(placeStart)]
-          if (--wanted === 0) return
-        }
+        else if (found.push([key, row, partOfBytes(place, placeStart)]) === wanted) break
       }
+      wanted -= found.length
+      yield found
+      if (wanted === 0) return
     }
     const last = page.at(-1)
     if (last === undefined || page.length < size) return
@@ -134,12 +136,14 @@ const hitsInRows = async (reader: KvSnapshot, search: Search, limit: number): Pr
   const first = (hits: Array<Hit>) =>
     hits.sort((a, b) => (reverse ? -1 : 1) * Buffer.compare(a.place, b.place)).slice(0, limit)
   let hits: Array<Hit> = []
-  for await (const [key, row] of scanRows(reader, tuplesWith(rows), undefined)) {
-    const packed = key.subarray(rows.length)
-    const value = await readValue(definition, row, key)
-    const entry = entryOf(definition.name, { field, isUnique: false }, value, packed)
-    if (entry === undefined || !isIn(range, entry)) continue
-    if (hits.push({ entry, place: entry, packed }) >= 2 * limit) hits = first(hits)
+  for await (const page of scanRows(reader, tuplesWith(rows), undefined)) {
+    for (const [key, row] of page) {
+      const packed = key.subarray(rows.length)
+      const value = await readValue(definition, row, key)
+      const entry = entryOf(definition.name, { field, isUnique: false }, value, packed)
+      if (entry === undefined || !isIn(range, entry)) continue
+      if (hits.push({ entry, place: entry, packed }) >= 2 * limit) hits = first(hits)
+    }
   }
   return first(hits)
 }

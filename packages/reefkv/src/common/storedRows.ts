@@ -23,13 +23,13 @@ export const readPage = async (reader: KvSnapshot, range: Range, size: PageSize)
   return { rows: page.map(([key, bytes]) => [key, decodeRow(bytes)] as const), rest: last && restOf(range, last[0]) }
 }
 
-/** Rows with their whole keys, in the order of the keys. */
+/** Pages of rows with their whole keys, in the order of the keys. */
 export const scanRows = async function* (
   reader: KvSnapshot,
   all: Range,
   limit: number | undefined,
   reverse = false
-): AsyncGenerator<readonly [key: Uint8Array, row: Row]> {
+): AsyncGenerator<ReadonlyArray<readonly [key: Uint8Array, row: Row]>> {
   let range = all
   let wanted = limit ?? Number.POSITIVE_INFINITY
   let expired = 0
@@ -38,19 +38,20 @@ export const scanRows = async function* (
     const asked = wanted + expired
     let last: Uint8Array | undefined
     let seen = 0
-    for await (const [key, bytes] of reader.scan({
-      ...range,
-      reverse,
-      ...(limit === undefined ? {} : { limit: asked })
-    })) {
-      last = key
-      seen += 1
-      const row = decodeRow(bytes)
-      if (await hasExpired(row, reader)) expired += 1
-      else {
-        yield [key, row]
-        if (--wanted === 0) return
+    for await (const page of reader
+      .scan({ ...range, reverse, ...(limit === undefined ? {} : { limit: asked }) })
+      .pages()) {
+      const rows: Array<readonly [Uint8Array, Row]> = []
+      for (const [key, bytes] of page) {
+        const row = decodeRow(bytes)
+        if (row.expiresMs !== Number.POSITIVE_INFINITY && (await hasExpired(row, reader))) expired += 1
+        else if (rows.push([key, row]) === wanted) break
       }
+      last = page.at(-1)?.[0]
+      seen += page.length
+      wanted -= rows.length
+      yield rows
+      if (wanted === 0) return
     }
     if (last === undefined || seen < asked) return
     range = restOf(range, last, reverse)

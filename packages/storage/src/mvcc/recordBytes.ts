@@ -2,7 +2,7 @@
  * The parts of which lock and write records are made, in TiKV's form: variable-length integers, eight-byte big-endian
  * integers, and byte strings whose length is a signed variable-length integer.
  */
-import { getUint64, putUint64, type Reader, WireError } from "@reefkv/wire"
+import { getUint64, partOfBytes, putUint64, type Reader, WireError } from "@reefkv/wire"
 
 const INITIAL_BYTES = 128
 /** A variable-length integer of 64 bits takes at most this many bytes. */
@@ -62,14 +62,14 @@ export class RecordWriter {
   }
 }
 
-/** The next `length` bytes, as a view. Throws WireError if the record ends before. */
+/** The next `length` bytes. Throws WireError if the record ends before. */
 export const readRaw = (reader: Reader, length: number): Uint8Array => {
   const start = reader.pos
   if (length > reader.limit - start) {
     throw new WireError("truncated", `the record ends too early (${reader.limit} bytes)`, start, "MVCC record")
   }
   reader.pos = start + length
-  return reader.buffer.subarray(start, start + length)
+  return partOfBytes(reader.buffer, start, start + length)
 }
 export const readByte = (reader: Reader): number =>
   reader.pos < reader.limit ? (reader.buffer[reader.pos++] as number) : (readRaw(reader, 1)[0] as number)

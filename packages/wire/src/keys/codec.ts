@@ -19,7 +19,7 @@
  */
 import { EMPTY } from "../codec/Reader.ts"
 import { WireError } from "../codec/WireError.ts"
-import { compareBytes, concatBytes, startsWith } from "./bytes.ts"
+import { compareBytes, concatBytes, partOfBytes, startsWith } from "./bytes.ts"
 import { decodeMemcomparable, encodeMemcomparable, firstKeyFrom } from "./memcomparable.ts"
 
 /**
@@ -173,7 +173,7 @@ function keyspaceKeyCodec(mode: KeyMode, prefix: Uint8Array, end: Uint8Array): K
       if (!startsWith(requestKey, prefix)) {
         throw new WireError("malformed-key", "the key is outside the client's keyspace", 0, SUBJECT)
       }
-      return requestKey.subarray(prefix.length)
+      return partOfBytes(requestKey, prefix.length)
     },
     encodeRange,
     encodeRegionKey: (key) => encodeMemcomparable(encodeKey(key)),

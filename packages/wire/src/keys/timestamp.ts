@@ -5,7 +5,7 @@
  * otherwise versions of different keys could be mixed in the order.
  */
 import { WireError } from "../codec/WireError.ts"
-import { getUint64, putUint64 } from "./bytes.ts"
+import { getUint64, partOfBytes, putUint64 } from "./bytes.ts"
 import { decodeMemcomparable, encodeMemcomparable } from "./memcomparable.ts"
 
 export const TIMESTAMP_BYTES = 8
@@ -51,7 +51,7 @@ export function decodeVersionedKey(versioned: Uint8Array): { readonly key: Uint8
 
 /** The part of a versioned key before its timestamp, as a view. */
 export function keyOfVersioned(versioned: Uint8Array): Uint8Array {
-  return versioned.subarray(0, timestampAt(versioned))
+  return partOfBytes(versioned, 0, timestampAt(versioned))
 }
 
 /** The timestamp at the end of a versioned key. */
