@@ -18,8 +18,9 @@ export interface Place {
 
 const rows = collection("rows", { key: [Number], value: unchecked<Uint8Array>() })
 const jobs = queue("jobs", { value: unchecked<number>() })
-const consumers = 32
-const senders = 16
+const consumers = 64
+const senders = 1
+const messagesPerSend = 50
 /** etcd's scans in this benchmark return fewer than 128 pairs. */
 const etcdPage = 125
 
@@ -38,7 +39,12 @@ const queueIn = (db: Database): Queue => {
       const empty = new Promise<void>((resolve) => {
         onEmpty = resolve
       })
-      await inParallel(messages, senders, async (i) => void (await db.in(jobs).send(i)))
+      await inParallel(Math.ceil(messages / messagesPerSend), senders, (group) =>
+        db.transaction(async (tx) => {
+          const end = Math.min(messages, (group + 1) * messagesPerSend)
+          for (let i = group * messagesPerSend; i < end; i++) await tx.in(jobs).send(i)
+        })
+      )
       await empty
     },
     scan: async () => void (await db.in(jobs.messages).list().count())

@@ -89,9 +89,11 @@ export class Held {
     throw errorIn(messages.name, "another consumer has taken the message", "conflict")
   }
 
-  succeed(): Promise<unknown> {
+  /** `deleteWithOthers`: see `Successes.delete`. */
+  async succeed(deleteWithOthers: (key: MessageKey) => Promise<boolean>): Promise<void> {
+    if (!this.isDone && (await deleteWithOthers(this.key))) return
     const { messages, transaction } = this.holder
-    return transaction(async (tx) => {
+    await transaction(async (tx) => {
       const table = tx.in(messages)
       // After `done` the message is nearly always gone, and each search would read all that wait.
       return (await this.deleteOwn(table)) || this.isDone || this.deleteAnywhere(table)

@@ -14,6 +14,7 @@ import { checkOptions } from "../common/options.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { Held, type Holder, retryMsMax, type Taken } from "./Held.ts"
 import { idOf, type Message, type MessageKey, messageValue, type Queue, type QueueTransaction } from "./queue.ts"
+import { messagesAtOnce, Successes } from "./Successes.ts"
 
 export interface ConsumeOptions {
   /** Messages that are processed at the same time. Default 1. */
@@ -108,6 +109,7 @@ export const consume = <Input, Output>(
   }
 
   const holder = { messages, leaseMs, clock, transaction, failed }
+  const successes = new Successes(holder)
   const afterFailure = (
     [, , sent, number]: MessageKey,
     message: Message,
@@ -118,7 +120,7 @@ export const consume = <Input, Output>(
     return [["waiting", nowMs + waitMs, sent, number], message]
   }
 
-  const size = new PageSize(concurrencyMax * crowding)
+  const size = new PageSize(messagesAtOnce * crowding)
   let fromMs = 0
   let lookedAtAllMs = 0
   let backlog: { readonly from: MessageKey; readonly untilMs: number } | undefined
@@ -147,18 +149,21 @@ export const consume = <Input, Output>(
       const first = isCrowded ? Math.floor(Math.random() * Math.max(1, available.length - wanted)) : 0
       const page = size.cut(available.slice(first, first + wanted), ([, message]) => encodeValue(message).length)
       const taken: Array<Taken> = []
-      for (const [key, before] of page) {
-        const [, , sent, number] = key
-        await table.delete(...key)
+      const moved: Array<readonly [MessageKey, Message]> = []
+      for (const [[, , sent, number], before] of page) {
         if (before.attempts >= attemptsMax) {
           // All attempts have ended without a result, so the message may be what stops the consumers.
-          await table.put(["dead", 0, sent, number], { error: "its consumers have stopped", ...before })
+          moved.push([["dead", 0, sent, number], { error: "its consumers have stopped", ...before }])
           continue
         }
         const message = { ...before, attempts: before.attempts + 1 }
         const leased: MessageKey = ["waiting", nowMs + leaseMs, sent, number]
-        await table.put(leased, message)
+        moved.push([leased, message])
         taken.push({ key: leased, message, endMs })
+      }
+      if (page.length > 0) {
+        await table.deleteMany(page.map(([key]) => key))
+        await table.putMany(moved)
       }
       const isMoreDue = available.length > first + page.length || first > 0
       const from = isMoreDue ? due[0]?.[0] : undefined
@@ -194,7 +199,9 @@ export const consume = <Input, Output>(
     await renewing
     const failure = error === undefined ? undefined : { ...message, error }
     try {
-      await (failure === undefined ? held.succeed() : held.move((nowMs) => afterFailure(key, failure, nowMs)))
+      await (failure === undefined
+        ? held.succeed((last) => successes.delete(last))
+        : held.move((nowMs) => afterFailure(key, failure, nowMs)))
     } catch (reason) {
       failed("ending a message of", reason)
     }
@@ -218,7 +225,7 @@ export const consume = <Input, Output>(
         continue
       }
       try {
-        const { nextMs, taken } = await take(free)
+        const { nextMs, taken } = await take(Math.min(free, messagesAtOnce))
         for (const one of taken) {
           const id = idOf(one.key[2], one.key[3])
           processed.add(id)

@@ -1,0 +1,53 @@
+/** Deletes the messages of one consumer whose functions have returned. Those that end at about the same time share a transaction. */
+import type { Holder } from "./Held.ts"
+import type { MessageKey } from "./queue.ts"
+
+/** So many messages are taken or deleted in one transaction. With usual names its keys are few enough to commit in one round. */
+export const messagesAtOnce = 32
+
+interface Waiting {
+  readonly key: MessageKey
+  readonly resolve: (wereAllThere: boolean) => void
+  readonly reject: (error: unknown) => void
+}
+
+export class Successes {
+  private readonly holder: Pick<Holder, "messages" | "transaction">
+  /** At most the concurrency of the consumer. */
+  private readonly waiting: Array<Waiting> = []
+  private isDeleting = false
+
+  constructor(holder: Pick<Holder, "messages" | "transaction">) {
+    this.holder = holder
+  }
+
+  /** False: this message, or another one of its transaction, was not under its key. */
+  delete(key: MessageKey): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      this.waiting.push({ key, resolve, reject })
+      if (this.isDeleting) return
+      this.isDeleting = true
+      void Promise.resolve().then(() => this.deleteAll())
+    })
+  }
+
+  private async deleteAll(): Promise<void> {
+    const { waiting } = this
+    while (waiting.length > 0) {
+      const groups: Array<Promise<void>> = []
+      while (waiting.length > 0) groups.push(this.deleteGroup(waiting.splice(0, messagesAtOnce)))
+      await Promise.all(groups)
+    }
+    this.isDeleting = false
+  }
+
+  private async deleteGroup(group: ReadonlyArray<Waiting>): Promise<void> {
+    const { messages, transaction } = this.holder
+    try {
+      const count = await transaction((tx) => tx.in(messages).deleteMany(group.map(({ key }) => key)))
+      for (const { resolve } of group) resolve(count === group.length)
+    } catch (error) {
+      for (const { reject } of group) reject(error)
+    }
+  }
+}
