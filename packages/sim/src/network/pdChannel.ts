@@ -173,6 +173,8 @@ const streamHandler = (host: Host, name: string, binding: Extract<Binding, { kin
     })
     if (known === "ended") return sink.end()
     const inbound = known ?? binding.start(sink, flow, callOf(binding, from, headers))
+    // A follower ends the stream within `start`.
+    if (streams.get(id) === "ended") return
     streams.set(id, inbound)
     inbound.message(frame.subarray(1 + idBytes))
   }
