@@ -61,9 +61,10 @@ export class Members {
     if (header?.error !== undefined) return { type: "leaderless", address, message: header.error.message }
     const clusterId = header?.clusterId ?? 0n
     if (clusterId === 0n) return { type: "leaderless", address, message: "has no leader" }
-    this.clusterId ??= clusterId
-    if (clusterId !== this.clusterId) return { type: "foreign", address, clusterId }
     const ofLeader = addressesOf(leader)
+    // Until a group has had a leader, its founder can lose its directory, and the others found the cluster with another id.
+    if (ofLeader.length > 0) this.clusterId ??= clusterId
+    if (clusterId !== (this.clusterId ?? clusterId)) return { type: "foreign", address, clusterId }
     if (leader?.clientUrls[0]?.startsWith("https:") === true) this.scheme = "https"
     if (ofLeader.includes(address) || members.length > 1) this.hasSeveral = members.length > 1
     if (this.staysWithSoleMember && members.length === 1 && members[0]?.memberId === leader?.memberId) {

@@ -288,3 +288,10 @@ test("closing the scope fails a caller that waits, and closes the channels", () 
     expect((yield* Fiber.join(waiting)).message).toContain("the connection is closed")
     expect(group.open.size).toBe(0)
   }).pipe(Effect.provide(TestClock.layer()), Effect.runPromise))
+
+withGroup("the cluster id of a group that has no leader is not kept", [a], function* ({ fail, find, group }) {
+  group.own[a] = { clusterId: 8n, leader: undefined, members: [a] }
+  yield* fail
+  group.own = {}
+  expect((yield* find).leader.clusterId).toBe(7n)
+})
