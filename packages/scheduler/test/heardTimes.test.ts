@@ -60,6 +60,19 @@ const killFollower = (cluster: FakeCluster, region: metapb.Region): number => {
 }
 
 describe("stores without heartbeats, over scheduler restarts", () => {
+  test("a store that is heard again directly before a restart does not count as silent since the time before", () =>
+    run(
+      Effect.gen(function* () {
+        const { first, region, restart } = yield* makeWorld(quick)
+        const silent = killFollower(first, region)
+        yield* first.settle(8_000)
+        yield* first.storeHeartbeat(silent)
+        const cluster = yield* restart({ crash: true })
+        yield* cluster.settle(6_000)
+        expect((yield* livenessById(cluster))[silent]).toBe("unhealthy")
+      })
+    ))
+
   test("a scheduler that restarts more often than max-store-down-time replaces the replicas of a failed store", () =>
     run(
       Effect.gen(function* () {

@@ -21,6 +21,8 @@ export const heardTickMs = 500
 export interface HeardTimes {
   /** Writes the times that are due, with sync: an older time after a crash would make the store seem silent for longer. */
   readonly save: Effect.Effect<void, SchedulerError>
+  /** True if the persisted time of the store is older than `silentBefore` allows for, as after a silence. */
+  readonly isLate: (storeId: StoreId) => boolean
 }
 
 /**
@@ -57,6 +59,7 @@ export const makeHeardTimes = (options: {
         return isDue ? [{ type: "storeHeard", storeId: store.meta.id, unixMs } as const] : []
       })
   return {
+    isLate: (storeId) => silentBefore(written.get(storeId), nowUnixMs(), config()) > 0,
     save: Effect.suspend(() => {
       const commands = due()
       if (commands.length === 0) return Effect.void

@@ -250,9 +250,9 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
       })
       if (run !== undefined && store.run !== undefined && isMarkBehind(store.run, run))
         yield* changing(saveRun(stats.storeId))
-      // The first heartbeat since the start. If the scheduler restarted again before the timer saves its time, the store would
-      // count as silent since the time before both starts.
-      if (store.stats === undefined) yield* heardTimes.save
+      // The first heartbeat since the start, or after a silence. If the scheduler restarted before the timer saves its time, the
+      // store would count as silent since the time before.
+      if (store.stats === undefined || heardTimes.isLate(stats.storeId)) yield* heardTimes.save
       return { state: nodeStateOf(store.meta.state) }
     }),
     statuses: (): ReadonlyArray<StoreStatus> =>
