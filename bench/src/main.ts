@@ -22,12 +22,13 @@ import { benchPressure, pressureDefaults } from "./pressure/pressure.ts"
 import { withPrefix } from "./report.ts"
 import { benchRestart, restartDefaults } from "./restart/restart.ts"
 import { benchScaling } from "./scaling/scaling.ts"
+import { benchScheduler, schedulerDefaults } from "./scheduler/scheduler.ts"
 import { benchSplits, splitDefaults } from "./split/split.ts"
 import { benchTxn, txnDefaults } from "./txn/txn.ts"
 import { benchWatch, watchDefaults } from "./watch/watch.ts"
 import { benchYcsb, ycsbDefaults } from "./ycsb/ycsb.ts"
 
-const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|ycsb|embedded|owners|newest|idle|memory|restart|scaling|split|pressure|txn|watch|backup|aging|failover] [options]
+const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|ycsb|embedded|owners|newest|idle|memory|restart|scaling|scheduler|split|pressure|txn|watch|backup|aging|failover] [options]
 
   --json FILE            also write the results to FILE; if several benchmarks run, to NAME-FILE for each
   --directory DIR        parent of the data directories (default: the system's temporary directory)
@@ -97,6 +98,10 @@ restart
 scaling
   --only TEXT            of versions, deleted, queue, getMany, regions
 
+scheduler
+  --stores N             simulated stores (default ${schedulerDefaults.stores})
+  --regions N            their regions (default ${schedulerDefaults.regions})
+
 split
   --engine NAME          ${engineKinds.join(" or ")} (default all)
   --keys N               keys to put (default ${splitDefaults.keys})
@@ -161,6 +166,7 @@ const { positionals, values } = parseArgs({
     seconds: { type: "string" },
     keys: { type: "string" },
     regions: { type: "string" },
+    stores: { type: "string" },
     spread: { type: "string" },
     engine: { type: "string" },
     engines: { type: "string" },
@@ -306,6 +312,13 @@ const benches = {
       directory: values.directory,
       json
     }),
+  scheduler: (json: string | undefined) =>
+    benchScheduler({
+      stores: number("stores", values.stores, schedulerDefaults.stores),
+      regions: number("regions", values.regions, schedulerDefaults.regions),
+      directory: values.directory,
+      json
+    }),
   split: (json: string | undefined) =>
     benchSplits({
       engines: values.engine === undefined ? engineKinds : [oneOf("engine", values.engine, engineKinds)],
@@ -398,6 +411,7 @@ const names = [
   "memory",
   "restart",
   "scaling",
+  "scheduler",
   "split",
   "pressure",
   "txn",

@@ -22,6 +22,8 @@ import { keyspacesEtcdPrefix, type Scopes } from "./Scopes.ts"
 
 /** A running store whose last report is older holds the safe point. */
 const reportMsMax = 120_000
+/** The stores of a large cluster report less often, so that the scheduler gets no more ranges than this. */
+const reportedRegionsPerMs = 10
 /** The time of a program's last move is written again when the written one is older. */
 const moverSaveMs = 3_600_000
 /** Each TiDB server keeps keys below it while it runs. */
@@ -113,7 +115,7 @@ export const makeCollection = (parts: Parts, tso: Tso, etcd: EtcdService, scopes
       yield* changing.withPermitsIfAvailable(1)(advance)
       const lifeTimeMs = mode() === "automatic" ? config().gcLifeTimeMs : 0
       return {
-        intervalMs: 0,
+        intervalMs: Math.min(reportMsMax / 4, Math.floor(cluster.regions.size / reportedRegionsPerMs)),
         safePoints: scopes.safePoints(),
         isImmediate: members().every(({ meta }) => reportedMs.has(meta.id)),
         ...(isMoving() ? Holders.orders(tso.nowMs(), config()) : { lifeTimeMs, lockTs: 0n, rollbackTs: 0n })

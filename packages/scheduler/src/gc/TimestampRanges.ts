@@ -7,19 +7,53 @@ import { compareBytes, EMPTY } from "@reefkv/wire"
 /** From `start` to the start of the next one. */
 interface Piece {
   readonly start: Uint8Array
-  readonly ts: bigint
+  ts: bigint
+}
+
+interface Bounds {
+  readonly startKey: Uint8Array
+  readonly endKey: Uint8Array
 }
 
 export class TimestampRanges {
   /** The piece with the lowest timestamp; 0n until every key has one. */
-  lowest: Piece = { start: EMPTY, ts: 0n }
-  private pieces: ReadonlyArray<Piece> = [this.lowest]
+  lowest: Readonly<Piece> = { start: EMPTY, ts: 0n }
+  private pieces: ReadonlyArray<Piece> = [{ ...this.lowest }]
 
   /** `ranges` must be in order and must not overlap. An empty end is +∞. */
-  raise<Range extends { readonly startKey: Uint8Array; readonly endKey: Uint8Array }>(
-    ranges: ReadonlyArray<Range>,
-    tsOf: (range: Range) => bigint
-  ): void {
+  raise<Range extends Bounds>(ranges: ReadonlyArray<Range>, tsOf: (range: Range) => bigint): void {
+    // A merge visits the pieces of all stores. Most reports have the bounds of the one before, and need none.
+    const unknown = ranges.filter((range) => !this.raiseInPlace(range, tsOf(range)))
+    if (unknown.length > 0) this.merge(unknown, tsOf)
+    this.lowest = { ...this.pieces.reduce((lowest, piece) => (piece.ts < lowest.ts ? piece : lowest)) }
+  }
+
+  /** False if a bound of the range is inside a piece. */
+  private raiseInPlace({ endKey, startKey }: Bounds, ts: bigint): boolean {
+    const from = this.positionOf(startKey, 0)
+    if (from === undefined) return false
+    const to = endKey.length === 0 ? this.pieces.length : this.positionOf(endKey, from + 1)
+    if (to === undefined) return false
+    for (let at = from; at < to; at++) {
+      const piece = this.pieces[at] as Piece
+      if (piece.ts < ts) piece.ts = ts
+    }
+    return true
+  }
+
+  /** Of the piece that starts at the key. The search begins with `first`, where it ends most often. */
+  private positionOf(key: Uint8Array, first: number): number | undefined {
+    let high = this.pieces.length
+    for (let low = first, at = first; low < high; at = (low + high) >>> 1) {
+      const order = compareBytes((this.pieces[at] as Piece).start, key)
+      if (order === 0) return at
+      if (order < 0) low = at + 1
+      else high = at
+    }
+    return undefined
+  }
+
+  private merge<Range extends Bounds>(ranges: ReadonlyArray<Range>, tsOf: (range: Range) => bigint): void {
     const reported = ranges.flatMap((range): ReadonlyArray<Piece> => {
       const piece = { start: range.startKey, ts: tsOf(range) }
       return range.endKey.length === 0 ? [piece] : [piece, { start: range.endKey, ts: 0n }]
@@ -42,13 +76,10 @@ export class TimestampRanges {
       if (merged.at(-1)?.ts !== ts) merged.push({ start: order <= 0 ? start : start.slice(), ts })
     }
     this.pieces = merged
-    this.lowest = merged.reduce((lowest, piece) => (piece.ts < lowest.ts ? piece : lowest))
   }
 }
 
-export const areInOrder = (
-  ranges: ReadonlyArray<{ readonly startKey: Uint8Array; readonly endKey: Uint8Array }>
-): boolean =>
+export const areInOrder = (ranges: ReadonlyArray<Bounds>): boolean =>
   ranges.every(({ endKey, startKey }, i) => {
     const before = ranges[i - 1]
     if (before !== undefined && (before.endKey.length === 0 || compareBytes(before.endKey, startKey) > 0)) return false
