@@ -24,128 +24,11 @@ import { benchRestart, restartDefaults } from "./restart/restart.ts"
 import { benchScaling } from "./scaling/scaling.ts"
 import { benchScheduler, schedulerDefaults } from "./scheduler/scheduler.ts"
 import { benchSplits, splitDefaults } from "./split/split.ts"
+import { benchStores, storesDefaults } from "./stores/stores.ts"
 import { benchTxn, txnDefaults } from "./txn/txn.ts"
+import { usage } from "./usage.ts"
 import { benchWatch, watchDefaults } from "./watch/watch.ts"
 import { benchYcsb, ycsbDefaults } from "./ycsb/ycsb.ts"
-
-const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|ycsb|embedded|owners|newest|idle|memory|restart|scaling|scheduler|split|pressure|txn|watch|backup|aging|failover] [options]
-
-  --json FILE            also write the results to FILE; if several benchmarks run, to NAME-FILE for each
-  --directory DIR        parent of the data directories (default: the system's temporary directory)
-  --against DIR          another checkout of the project, to compare two versions in one run; for cluster, path, fill, mixed,
-                         embedded, idle, memory, pressure, txn
-
-micro
-  --only TEXT            only benchmarks whose name contains TEXT
-  --time MS              time for each benchmark (default 400)
-
-growth
-  --engine LIST          of ${engineKinds.join(", ")} (default all)
-  --keys N               keys to put into each engine (default ${growthDefaults.keys})
-
-cluster
-  --systems LIST         of ${systemNames.join(", ")} (default all)
-  --operations LIST      of put, get, batchPut, batchGet (default all)
-  --concurrency LIST     keys that are written or read at the same time (default ${clusterDefaults.concurrencies.join(",")})
-  --rounds N             interleaved rounds (default ${clusterDefaults.rounds})
-  --seconds N            duration of a round (default ${clusterDefaults.seconds})
-  --keys N               number of keys (default ${clusterDefaults.keys})
-  --regions N            number of regions for these keys (default ${clusterDefaults.regions})
-
-path
-  --engine NAME          ${engineKinds.join(" or ")} (default ${pathDefaults.engine})
-  --keys N               puts, one after the other (default ${pathDefaults.keys})
-
-fill
-  --systems LIST
-  --keys N               number of keys (default ${fillDefaults.keys})
-  --seconds N            also measures gets afterwards, in rounds of this duration
-  --svg FILE             also draws the rate over the number of keys
-
-mixed, ycsb
-  --systems LIST
-  --workloads LIST       of YCSB's a to f (default all)
-  --records N            number of records at the start (default ${mixedDefaults.records}; for ycsb ${ycsbDefaults.records})
-  --concurrency N        requests at the same time (default ${mixedDefaults.concurrency})
-  --rounds N, --seconds N
-
-embedded
-  --rounds N             interleaved rounds (default ${embeddedDefaults.rounds})
-  --starts N             new processes for each library, to measure its first write (default ${embeddedDefaults.starts})
-  --node FILE            the Node for that (default: the one on PATH, if it can run TypeScript)
-
-owners
-  --kills N              times that the owner of the directory is killed (default ${ownersDefaults.kills})
-
-newest
-  --keys N               rows of the large database (default ${newestDefaults.keys})
-
-idle
-  --regions N            regions on a single store (default ${idleDefaults.regions})
-  --spread N             regions on three stores; 0 skips that part (default ${idleDefaults.spread})
-  --engine NAME          ${engineKinds.join(" or ")} (default ${idleDefaults.engine})
-  --window N             seconds over which CPU time is counted (default ${idleDefaults.windowSeconds})
-
-memory
-  --engine NAME          ${engineKinds.join(" or ")} (default ${memoryDefaults.engine})
-  --keys N               keys of the store; 0 measures only the playground (default ${memoryDefaults.keys})
-  --only store           without the playground
-
-restart
-  --engine LIST          of sqlite, rocksdb (default both)
-  --keys N               keys of the store (default ${restartDefaults.keys})
-
-scaling
-  --only TEXT            of versions, deleted, queue, getMany, regions
-
-scheduler
-  --stores N             simulated stores (default ${schedulerDefaults.stores})
-  --regions N            their regions (default ${schedulerDefaults.regions})
-
-split
-  --engine NAME          ${engineKinds.join(" or ")} (default all)
-  --keys N               keys to put (default ${splitDefaults.keys})
-
-pressure
-  --engines LIST         of ${engineKinds.join(", ")} (default all)
-  --seconds N            duration of each phase (default ${pressureDefaults.seconds})
-  --only TEXT            only phases whose name contains TEXT
-
-txn
-  --engine NAME          ${engineKinds.join(" or ")} (default all)
-  --concurrency N        callers at the same time (default ${txnDefaults.concurrency})
-  --rounds N, --seconds N, --keys N
-
-watch
-  --engine NAME          ${engineKinds.join(" or ")} (default ${watchDefaults.engine})
-  --concurrency N, --rounds N, --seconds N
-
-failover
-  --engine NAME          sqlite or rocksdb (default ${failoverDefaults.engine})
-  --kills N              times that a node gets SIGKILL (default ${failoverDefaults.kills})
-  --stops N              the same for SIGTERM (default ${failoverDefaults.stops})
-  --freezes N            the same for SIGSTOP (default ${failoverDefaults.freezes})
-  --starts N             new clusters, to measure their first write (default ${failoverDefaults.starts})
-  --concurrency N, --rounds N, --seconds N   for the rates beside one scheduler; 0 rounds skip them
-
-aging
-  --engine LIST          of ${agingEngines.join(", ")} (default both)
-  --systems LIST         of ${agingSystems.join(", ")} (default all)
-  --workloads LIST       of ${agingLoads.join(", ")} (default all)
-  --life N               seconds for which old versions are kept (default ${agingDefaults.lifeSeconds})
-  --keys N               keys that are overwritten (default ${agingDefaults.keys})
-  --overwrites N         (default ${agingDefaults.overwrites})
-  --messages N           that pass the queue (default ${agingDefaults.messages})
-  --megabytes N          that are loaded and deleted (default ${agingDefaults.megabytes})
-  --regions N            for these megabytes (default ${agingDefaults.regions})
-  --seconds N            longest wait after the deletes (default ${agingDefaults.seconds})
-  --svg FILE             also draws each measure of each workload, to WORKLOAD-MEASURE-FILE
-
-backup
-  --engine NAME          ${engineKinds.join(" or ")} (default ${backupDefaults.engine})
-  --megabytes N          size of the data (default ${backupDefaults.megabytes})
-  --concurrency N, --rounds N
-`
 
 const { positionals, values } = parseArgs({
   args: process.argv.slice(2),
@@ -326,6 +209,14 @@ const benches = {
       directory: values.directory,
       json
     }),
+  stores: (json: string | undefined) =>
+    benchStores({
+      concurrency: number("concurrency", values.concurrency, storesDefaults.concurrency),
+      rounds: number("rounds", values.rounds, storesDefaults.rounds),
+      seconds: number("seconds", values.seconds, storesDefaults.seconds),
+      directory: values.directory,
+      json
+    }),
   pressure: (json: string | undefined) =>
     benchPressure({
       engines: listOf("engines", values.engines, engineKinds),
@@ -413,6 +304,7 @@ const names = [
   "scaling",
   "scheduler",
   "split",
+  "stores",
   "pressure",
   "txn",
   "watch",

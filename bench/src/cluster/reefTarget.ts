@@ -22,7 +22,10 @@ interface Lane {
   readonly endKey: Uint8Array
 }
 
-export const reefTarget = async (cluster: ReefCluster, name: string): Promise<Target> => {
+export const reefTarget = async (
+  cluster: Pick<ReefCluster, "control" | "stop" | "stores">,
+  name: string
+): Promise<Target> => {
   const stores = new Map<string, { connection: LightConnection; commands: CommandStream }>()
   let routes: ReadonlyArray<Route> = []
   let lanes: ReadonlyArray<Lane> = []

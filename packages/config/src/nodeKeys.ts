@@ -28,6 +28,10 @@ export const nodeKeys = {
       30_000,
       "A scheduler that has been silent for this long, and at least 3s, loses its seat to a standby; 0s means never."
     ),
+    stores: integer(
+      1,
+      "Stores on this machine. One uses about one core, and has its own storage.cache-size. Further ones are processes with the folders store-2, store-3, … and the next ports. Short: --stores."
+    ),
     storePort: port("storePort", 20_160, "The port of the store."),
     statusPort: port("statusPort", 20_180, "The store's port for /status, /metrics and /config.")
   },

@@ -4,6 +4,7 @@ import { ConfigProblems, type nodeKeys, type Values } from "@reefkv/config"
 import { Effect } from "effect"
 import { addressOf, parseAddress } from "./address.ts"
 import { expandHome } from "./expandHome.ts"
+import { storeNumberOf } from "./furtherStores.ts"
 import type { SchedulerValues } from "./schedulerProcess.ts"
 import type { StoreValues } from "./storeProcess.ts"
 
@@ -51,7 +52,9 @@ export const nodeParts = Effect.fnUntraced(function* (
     if (port < 0 || port > portMax) return yield* problem(`node.${key}: expected 0 to ${portMax}, found ${port}`)
   }
   const directory = expandHome(node.dataDir)
-  const other = entries.find((name) => name !== "scheduler" && name !== "store" && !isHarmless(name))
+  const other = entries.find(
+    (name) => name !== "scheduler" && name !== "store" && storeNumberOf(name) === undefined && !isHarmless(name)
+  )
   if (other !== undefined) {
     return yield* problem(
       `node.data-dir: ${directory} has "${other}", which no node wrote: give the node its own directory`

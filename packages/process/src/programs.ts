@@ -4,7 +4,9 @@ import { MemberServer } from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Layer } from "effect"
+import { Command } from "effect/cli"
 import { configCommand } from "./command.ts"
+import { furtherStoreArgument, receiveFurtherStore, runFurtherStore, tellNodeOfServing } from "./furtherStores.ts"
 import { keepMemoryTarget } from "./memoryTarget.ts"
 import { layerProcessLog } from "./processLog.ts"
 import { memberProcess, SchedulerServer, type SchedulerValues, schedulerProcess } from "./schedulerProcess.ts"
@@ -37,6 +39,16 @@ export const storeCommand = (env: Env) =>
     )
   )
 
+/** For `reefkv node --stores`, which starts it. */
+export const furtherStoreCommand = Command.make(furtherStoreArgument, {}, () =>
+  Effect.flatMap(receiveFurtherStore, ({ nodeAddress, values }) =>
+    Effect.andThen(tellNodeOfServing, serveStore(values)).pipe(
+      Effect.provide(storeProcess(values, nodeAddress)),
+      Effect.provide(layerProcessLog(values.log))
+    )
+  )
+)
+
 const announceScheduler = (server: SchedulerServer["Service"], dashboardFiles: DashboardOptions["files"]) => {
   const lines = [`scheduler of cluster ${server.clusterId} listening on ${server.advertiseAddress}`]
   if (dashboardFiles !== undefined) lines.push(`dashboard at ${server.url}/dashboard/`)
@@ -67,7 +79,7 @@ export const schedulerCommand = (env: Env, dashboardFiles?: DashboardOptions["fi
   )
 }
 
-/** If its store or its scheduler fails, the process ends. */
+/** If one of its stores or its scheduler fails, the process ends. */
 export const nodeCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]) =>
   configCommand(
     "node",
@@ -77,7 +89,7 @@ export const nodeCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]
     (values, adjustments) =>
       Effect.gen(function* () {
         yield* logAdjustments(adjustments)
-        const { address, clusterId, failed, store } = yield* startNodeWith(values, dashboardFiles)
+        const { address, clusterId, failed, store } = yield* startNodeWith(values, dashboardFiles, runFurtherStore)
         const lines = [`node of cluster ${clusterId} listening on ${address}`, storeLine(store)]
         const scheme = values.security.certPath === "" ? "http" : "https"
         if (dashboardFiles !== undefined) lines.push(`dashboard at ${scheme}://${address}/dashboard/`)
@@ -86,5 +98,5 @@ export const nodeCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]
         yield* keepMemoryTarget(values.storage.cacheBytes)
         return yield* failed
       }).pipe(Effect.scoped, Effect.provide(layerProcessLog(values.log))),
-    { "node.data-dir": "data", "node.host": "host", "node.peers": "peers" }
+    { "node.data-dir": "data", "node.host": "host", "node.peers": "peers", "node.stores": "stores" }
   )

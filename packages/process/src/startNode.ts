@@ -9,10 +9,12 @@ import { ConfigProblems, decodeConfig, nodeKeys } from "@reefkv/config"
 import { validateStoreConfig } from "@reefkv/core"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import type { ClusterId } from "@reefkv/wire"
-import { Context, Effect, FileSystem, Layer, type Scope } from "effect"
+import { Context, Effect, FileSystem, Layer, Scope } from "effect"
 import { adoptEmbedded } from "./adoptEmbedded.ts"
+import type { StartError } from "./command.ts"
 import { expandHome } from "./expandHome.ts"
 import { fileProblem } from "./fileProblem.ts"
+import { checkStores, type FurtherStore, furtherStoresOf, type runFurtherStore } from "./furtherStores.ts"
 import { startNodeMember } from "./nodeMember.ts"
 import { type NodeValues, nodeParts } from "./nodeParts.ts"
 import type { memberProcess } from "./schedulerProcess.ts"
@@ -38,7 +40,10 @@ export interface NodeOptions {
 }
 
 /** Each has a `message` for the operator, except a StoreConfigError, which has `problems`. */
-export type NodeError = KvError | Layer.Error<ReturnType<typeof memberProcess> | ReturnType<typeof storeProcess>>
+export type NodeError =
+  | KvError
+  | StartError
+  | Layer.Error<ReturnType<typeof memberProcess> | ReturnType<typeof storeProcess>>
 
 export interface RunningNode {
   readonly clusterId: ClusterId
@@ -80,22 +85,34 @@ const entriesOf = Effect.fnUntraced(function* (directory: string) {
   )
 }, Effect.provide(NodeFileSystem.layer))
 
-/** As `startNode`, from a decoded configuration. */
+const inNoProcess = (_: FurtherStore) => Effect.die("a node without processes has one store")
+
+/** As `startNode`, from a decoded configuration. Without `runStore` the node can have only one store. */
 export const startNodeWith = Effect.fnUntraced(function* (
   values: NodeValues,
-  dashboardFiles?: DashboardOptions["files"]
+  dashboardFiles?: DashboardOptions["files"],
+  runStore: typeof runFurtherStore = inNoProcess
 ): Effect.fn.Return<RunningNode, NodeError, Scope.Scope> {
   const directory = expandHome(values.node.dataDir)
   const entries = yield* entriesOf(directory)
   // Before the scheduler writes anything.
   yield* obeyRules("raftstore", values.raftstore, validateStoreConfig)
+  yield* checkStores(values, entries)
+  if (values.node.stores > 1 && runStore === inNoProcess) {
+    return yield* new ConfigProblems({ problems: ["node.stores: only the command `reefkv node` runs several stores"] })
+  }
   // An application may keep files of its own beside its database.
   const isOwn = (yield* adoptEmbedded(values)) || entries.includes(nodeMark)
   const parts = yield* nodeParts(values, isOwn ? [] : entries)
   const member = yield* startNodeMember(values, parts, dashboardFiles)
   // A store that has run serves its regions without a scheduler. A new one must not register where the node is refused.
   const starting = Effect.andThen(member.mayStartStore, Layer.build(storeProcess(parts.store, parts.address)))
-  const store = Context.get(yield* Effect.raceFirst(starting, member.failed), StoreServer)
+  const stores = yield* Scope.fork(yield* Effect.scope, "parallel")
+  const inOwnScope = <A, E>(start: Effect.Effect<A, E, Scope.Scope>) =>
+    Effect.flatMap(Scope.fork(stores), (scope) => Scope.provide(Effect.raceFirst(start, member.failed), scope))
+  const store = Context.get(yield* inOwnScope(starting), StoreServer)
+  const further = yield* furtherStoresOf(values, parts)
+  const ends = yield* Effect.forEach(further, (one) => inOwnScope(runStore(one)), { concurrency: further.length || 1 })
   // This runs first. The regions' new leaders need the scheduler, so it must have moved before them.
   yield* Effect.addFinalizer(() => member.retire)
   yield* markAsNode(directory)
@@ -104,6 +121,6 @@ export const startNodeWith = Effect.fnUntraced(function* (
     address: parts.address,
     endpoints: parts.store.pd.endpoints,
     store,
-    failed: Effect.raceFirst(Effect.andThen(store.stopped, Effect.never), member.failed)
+    failed: Effect.raceAllFirst([Effect.andThen(store.stopped, Effect.never), member.failed, ...ends])
   }
 })

@@ -1,0 +1,116 @@
+/**
+ * The stores of a node after its first. A store is one thread, so each is a process: this program again, which gets its settings in a
+ * message. It ends at once when the node's process is gone, so that a new start finds its directory and ports free.
+ */
+import { spawn } from "node:child_process"
+import { join } from "node:path"
+import { ConfigProblems } from "@reefkv/config"
+import { Deferred, Effect, type Scope } from "effect"
+import { addressOf, parseAddress } from "./address.ts"
+import { StartError } from "./command.ts"
+import { expandHome } from "./expandHome.ts"
+import type { NodeValues } from "./nodeParts.ts"
+import type { StoreValues } from "./storeProcess.ts"
+
+/** The only argument of such a process. */
+export const furtherStoreArgument = "store-of-node"
+export const storesMax = 64
+const portMax = 65_535
+
+export interface FurtherStore {
+  readonly values: StoreValues
+  /** Names its place, which the store of a wiped node takes over. */
+  readonly nodeAddress: string
+}
+
+/** The number of the store that has this folder of a node's directory. */
+export const storeNumberOf = (name: string): number | undefined =>
+  /^store-[1-9]\d*$/.test(name) ? Number(name.slice("store-".length)) : undefined
+
+/** `entries`: the names in the node's directory. */
+export const checkStores = (
+  { node }: NodeValues,
+  entries: ReadonlyArray<string>
+): Effect.Effect<void, ConfigProblems> => {
+  const refuse = (text: string) => Effect.fail(new ConfigProblems({ problems: [`node.stores: ${text}`] }))
+  const { statusPort, storePort, stores } = node
+  if (stores < 1 || stores > storesMax) return refuse(`expected 1 to ${storesMax}, found ${stores}`)
+  const overlap = storePort !== 0 && statusPort !== 0 && Math.abs(statusPort - storePort) < stores
+  if (stores > 1 && (overlap || Math.max(storePort, statusPort) + stores - 1 > portMax)) {
+    return refuse(
+      `${stores} ports each, from store-port ${storePort} and status-port ${statusPort} on, overlap or exceed ${portMax}`
+    )
+  }
+  const left = entries.find((name) => (storeNumberOf(name) ?? 0) > stores)
+  if (left === undefined) return Effect.void
+  return refuse(
+    `${stores} is too few, because ${expandHome(node.dataDir)} has the folder ${left}. To give that store up, run \`ctl store remove\` while it runs, and then delete its folder`
+  )
+}
+
+/** They differ from the first store in their folder and ports. The label `host` keeps the replicas of a region apart. */
+export const furtherStoresOf = Effect.fnUntraced(function* (
+  { node }: NodeValues,
+  { address, store }: { readonly address: string; readonly store: StoreValues }
+) {
+  const { host } = yield* parseAddress("node.host", address)
+  return Array.from({ length: node.stores - 1 }, (_, i): FurtherStore => {
+    const after = (port: number): string => addressOf(host, port === 0 ? 0 : port + i + 1)
+    const server = { ...store.server, addr: after(node.storePort), statusAddr: after(node.statusPort) }
+    const storage = { ...store.storage, dataDir: join(expandHome(node.dataDir), `store-${i + 2}`) }
+    return { values: { ...store, server, storage }, nodeAddress: `${address}#${i + 2}` }
+  })
+})
+
+/** The executable has its program inside. */
+const ownProgram = (): ReadonlyArray<string> =>
+  process.argv.slice(1, 2).filter((path) => !/^(\/\$bunfs\/|B:.~BUN)/.test(path))
+
+/** Returns when the store serves, with an effect that fails when it has ended. Closing the scope stops it gracefully. */
+export const runFurtherStore = Effect.fnUntraced(function* (
+  store: FurtherStore
+): Effect.fn.Return<Effect.Effect<never, StartError>, StartError, Scope.Scope> {
+  const serves = Deferred.makeUnsafe<void>()
+  const ended = Deferred.makeUnsafe<never, StartError>()
+  const end = (how: string): void => {
+    const message = `the store in ${store.values.storage.dataDir} ${how}`
+    Deferred.doneUnsafe(ended, Effect.fail(new StartError({ message })))
+  }
+  const start = Effect.sync(() => {
+    // In a process group of its own, because the node stops it after its scheduler, also after Ctrl-C.
+    const child = spawn(process.execPath, [...ownProgram(), furtherStoreArgument], {
+      stdio: ["ignore", "inherit", "inherit", "ipc"],
+      serialization: "advanced",
+      detached: true
+    })
+    child.on("message", (message) => {
+      if (message === "serves") Deferred.doneUnsafe(serves, Effect.void)
+      else child.send(store)
+    })
+    child.on("error", (error) => end(`has failed: ${error.message}`))
+    child.on("exit", (code, signal) => end(`has ended with ${signal ?? `exit code ${code}`}`))
+    return child
+  })
+  yield* Effect.acquireRelease(start, (child) =>
+    Effect.andThen(
+      Effect.sync(() => child.kill("SIGTERM")),
+      Effect.flip(Deferred.await(ended))
+    )
+  )
+  yield* Effect.raceFirst(Deferred.await(serves), Deferred.await(ended))
+  return Deferred.await(ended)
+})
+
+/** In the store's process: asks the node for the settings. */
+export const receiveFurtherStore: Effect.Effect<FurtherStore, StartError> = Effect.callback((resume) => {
+  if (process.send === undefined) {
+    return resume(
+      Effect.fail(new StartError({ message: `${furtherStoreArgument} is started by \`reefkv node --stores\`` }))
+    )
+  }
+  process.once("disconnect", () => process.kill(process.pid, "SIGKILL"))
+  process.once("message", (store: FurtherStore) => resume(Effect.succeed(store)))
+  process.send("asks")
+})
+
+export const tellNodeOfServing: Effect.Effect<void> = Effect.sync(() => void process.send?.("serves"))
