@@ -68,7 +68,12 @@ export const startCluster = (
   startReef({
     ...place,
     stores: 3,
-    schedulerFlags: { "schedule.gc-life-time": `${place.lifeMs}ms`, ...schedulerFlags }
+    // Splits by load would change the speed in the first tenths, on a machine whose cores the stores share.
+    schedulerFlags: {
+      "schedule.gc-life-time": `${place.lifeMs}ms`,
+      "schedule.hot-region-schedule-limit": "0",
+      ...schedulerFlags
+    }
   })
 
 export const pidsOf = ({ scheduler, stores }: ReefCluster): ReadonlyArray<number> => [

@@ -115,6 +115,9 @@ export const measureTenths = async (
       latencyMs: median(latencies.flat()),
       regions: await subject.regions()
     })
+    process.stderr.write(
+      `  ${name}: ${tenth} of ${tenths} after ${((performance.now() - beganMs) / 1_000).toFixed(0)} s\n`
+    )
   }
   return all
 }
