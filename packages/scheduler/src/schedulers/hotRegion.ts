@@ -25,6 +25,8 @@ const improvement = 0.8
 const shareMax = 1.25
 /** Both parts of a split must still be hot. */
 const splitLoadFactor = 2
+/** Each further region makes the batches of its stores smaller. So one with less than this share of a store's mean load stays whole. */
+const splitShareMin = 0.6
 const restMs = 20_000
 /** A split that its leader refuses must not reserve the region for long. */
 const splitTimeoutMs = 10_000
@@ -112,6 +114,7 @@ const split: Rule = (view, region, from, leading) => {
   if (loadOf(region) < splitLoadFactor * view.config.hotRegionKeyRate || !leading.includes(from)) return undefined
   const mean = leading.reduce((sum, storeId) => sum + view.leaderLoad(storeId), 0) / leading.length
   if (view.leaderLoad(from) <= shareMax * mean || quieter(view, region, from, leading).length > 0) return undefined
+  if (loadOf(region) < splitShareMin * mean) return undefined
   // After a split that failed. One that succeeded has changed the range.
   if (view.sinceOperatorMs(id, "hot", "timeout") < restMs) return undefined
   return planFor(region, {
