@@ -144,6 +144,19 @@ export const inTransactions: MutantsByName = {
     in: "commitKey",
     from: "if (commitTs < lock.minCommitTs) throw commitTsExpired(key, lock, commitTs)"
   },
+  "lost-prewrite-not-settled": {
+    what: "a client calls a transaction failed while an unanswered prewrite can still commit it",
+    workload: "scenario/txn/late-prewrite-after-a-refusal",
+    in: "makeCommit",
+    from: "small && (txn.hasLostAnswer || progress.mayHaveAllLocks)",
+    to: "false"
+  },
+  "collected-commit-counts-as-none": {
+    what: "a client takes a missing record for a rollback, although old versions were deleted",
+    workload: "scenario/txn/repeated-prewrite-of-a-collected-commit",
+    in: "settleSmall",
+    from: "yield* checkRecordsKept(parts, rolledBack, startTs, deadlineMs)"
+  },
   "commits-another-key-first": {
     what: "the client commits another key before the primary key, which decides for the clients that meet its locks",
     workload: "scenario/txn/client-killed-in-two-phases",
