@@ -4,6 +4,7 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { checkMerge } from "../src/checkers/merge.ts"
 import { Cluster } from "../src/cluster/Cluster.ts"
+import { planMerge } from "../src/operators/planMerge.ts"
 import { DecisionWorld, descOf, mib, words } from "./decisions.ts"
 import {
   bootstrap,
@@ -59,6 +60,14 @@ describe("the merge checker", () => {
       "remove peer on store 3",
       "merge into region 2"
     ])
+  })
+
+  test("takes no replica from the source if the target lacks one", () => {
+    const world = worldOf()
+    const source = world.region(quiet())
+    const target = world.region(quiet({}, { stores: [1, 2] }))
+    const decision = planMerge(world.view, source, target, { desc: "merge-region", kind: "merge", priority: 0 })
+    expect(decision).toEqual({ _tag: "Nothing", reason: "region 2 lacks a replica, so region 1 would lose one" })
   })
 
   test.each([

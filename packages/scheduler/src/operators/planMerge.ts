@@ -6,9 +6,10 @@ import { whyRangesCannotMerge } from "@reefkv/wire"
 import { abilitiesOf, whyStoresCannotMerge } from "../cluster/abilities.ts"
 import type { ClusterView } from "../cluster/ClusterView.ts"
 import { type Roles, rolesWithout } from "../cluster/locations.ts"
-import { isInJoint, type RegionInfo } from "../cluster/RegionInfo.ts"
+import { isInJoint, isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
 import { isDamagedPeer, saysDamaged } from "../cluster/StoreInfo.ts"
 import { isHealthy, whyNotAllAlive } from "../filters.ts"
+import { votersAmong } from "../replicaCounts.ts"
 import { type Decision, nothing, planFor } from "./Operator.ts"
 import { type PlanWords, planTarget } from "./plans.ts"
 
@@ -35,6 +36,8 @@ export const whyNotReadyToMerge = (view: ClusterView, region: RegionInfo): strin
   return isDamaged ? `region ${id} has a damaged replica` : undefined
 }
 
+const votersOf = ({ meta }: RegionInfo): number => meta.peers.filter(isVoter).length
+
 const areSame = (a: Roles, b: Roles): boolean => a.size === b.size && [...a].every(([id, role]) => b.get(id) === role)
 
 export const planMerge = (view: ClusterView, source: RegionInfo, target: RegionInfo, words: PlanWords): Decision => {
@@ -45,6 +48,12 @@ export const planMerge = (view: ClusterView, source: RegionInfo, target: RegionI
     whyNotReadyToMerge(view, source) ??
     whyNotReadyToMerge(view, target)
   if (refusal !== undefined) return nothing(refusal)
+  if (target.meta.peers.length < Math.min(source.meta.peers.length, view.config.maxReplicas)) {
+    return nothing(`region ${target.meta.id} lacks a replica, so region ${source.meta.id} would lose one`)
+  }
+  if (votersOf(target) < Math.min(votersOf(source), votersAmong(view.config.maxReplicas))) {
+    return nothing(`region ${target.meta.id} lacks a voter, so region ${source.meta.id} would lose one`)
+  }
   const roles = rolesWithout(target)
   const aligning = areSame(roles, rolesWithout(source)) ? undefined : planTarget(view, source, { roles }, words)
   if (aligning?._tag === "Nothing") return aligning
