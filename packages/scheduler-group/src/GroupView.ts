@@ -98,6 +98,12 @@ export class GroupView {
       .sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
+  /** Without a replica, as after its removal, the members may be only those that have greeted this one. */
+  toGreet(): ReadonlyArray<Member> {
+    const hasReplica = this.router?.region(regionId) !== undefined
+    return hasReplica ? this.members() : Array.from(this.known.values(), ({ member }) => member)
+  }
+
   /** As Raft on this member knows it. It may have been deposed. */
   leader(): Member | undefined {
     return this.member(this.router?.region(regionId)?.leaderPeerId ?? this.followedId)

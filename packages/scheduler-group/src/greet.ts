@@ -15,8 +15,7 @@ export const greetOthers = Effect.fnUntraced(function* (parts: {
 }): Effect.fn.Return<void, GroupError> {
   const { clusterId, initialMembers, links, view } = parts
   const { self } = view
-  const members = view.members()
-  const addresses = new Set([...members, ...initialMembers].map(({ address }) => address))
+  const addresses = new Set([...view.toGreet(), ...initialMembers].map(({ address }) => address))
   addresses.delete(self.address)
   const foreign: Array<{ readonly address: string; readonly clusterId: ClusterId }> = []
   let ownAnswers = 0
