@@ -92,15 +92,18 @@ export class Regions implements Checker {
     this.atScheduler.set(region.id, region)
   }
   onRegionHeartbeat({ region, term }: pdpb.RegionHeartbeatRequest): (() => void) | undefined {
-    return region === undefined ? undefined : () => this.onAccepted(region, term)
+    if (region === undefined) return undefined
+    const termBefore = this.termsAtScheduler.get(region.id) ?? 0
+    return () => this.onAccepted(region, term, termBefore)
   }
-  private onAccepted(region: metapb.Region, term: number): void {
+  /** Heartbeats that the scheduler handles at the same time can end in another order than it has judged them in. */
+  private onAccepted(region: metapb.Region, term: number, termBefore: number): void {
     const known = this.termsAtScheduler.get(region.id) ?? 0
-    if (term < known)
+    if (term < Math.min(known, termBefore))
       this.world.fail(
         `the scheduler accepted a heartbeat of ${formatRegion(region)} in term ${term} after one in term ${known}`
       )
-    this.termsAtScheduler.set(region.id, term)
+    this.termsAtScheduler.set(region.id, Math.max(known, term))
   }
   /** Also called for the regions in the scheduler's responses. */
   onSchedulerRegion(region: metapb.Region): void {

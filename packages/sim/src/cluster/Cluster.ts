@@ -2,7 +2,8 @@
 import type { RegionStatus, StoreEvent } from "@reefkv/core"
 import { defaultSchedulerConfig, type SchedulerEvent } from "@reefkv/scheduler"
 import { defaultStorageConfig } from "@reefkv/storage"
-import { formatRegion, hex, type metapb, type StoreId } from "@reefkv/wire"
+import { formatRegion, hex, metapb, type StoreId } from "@reefkv/wire"
+import { Effect } from "effect"
 import type { Checker } from "../checkers/Checker.ts"
 import { Elections } from "../checkers/Elections.ts"
 import { History } from "../checkers/History.ts"
@@ -79,7 +80,7 @@ export class Cluster {
       // The wall clocks of members differ from the start if their rates do.
       areClocksRight: () => this.scheduler.hosts.every(({ rate, wallSkewMs }) => rate === 1 && wallSkewMs === 0),
       clockRateMax: group === undefined ? 1 : 1 + options.clockDrift,
-      isTombstone: (storeId) => this.storeStates.isTombstone(storeId)
+      isTombstone: (storeId) => this.storeStates.isTombstone(storeId) || this.isSavedAsTombstone(storeId)
     })
     this.operators = new Operators(world, {
       maxReplicas: waits.maxReplicas,
@@ -238,6 +239,13 @@ export class Cluster {
       }
     }
     return lines.join("\n")
+  }
+
+  /** A removal has no event if its scheduler ended between the write and the answer. */
+  private isSavedAsTombstone(storeId: number): boolean {
+    const { service } = this.scheduler
+    const stores = service === undefined ? [] : Effect.runSync(service.stores)
+    return stores.some(({ store }) => store.id === storeId && store.state === metapb.StoreState.Tombstone)
   }
 
   private onRunning(store: SimStore): void {

@@ -253,7 +253,9 @@ export class KvClient {
     let sentMs = 0
     const run = ({ runner, stores }: SimClient) => {
       const send = (_call: unknown, { context, peer: leader, region }: CachedRegion, timeoutMs: number) => {
-        const peer = choose?.(region.peers) ?? leader
+        const chosen = choose?.(region.peers) ?? leader
+        // A store that was killed during its first start can have a replica, and has no known host.
+        const peer = stores.connected(chosen.storeId) === undefined ? leader : chosen
         storeId = peer.storeId
         sentMs = world.nowMs
         const message = body({ ...context, peer, replicaRead: choose !== undefined }, region)
