@@ -9,7 +9,7 @@ import { Deferred, Effect, type Scope } from "effect"
 import { addressOf, parseAddress } from "./address.ts"
 import { StartError } from "./command.ts"
 import { expandHome } from "./expandHome.ts"
-import type { NodeValues } from "./nodeParts.ts"
+import { type NodeValues, storeNumberOf } from "./nodeParts.ts"
 import type { StoreValues } from "./storeProcess.ts"
 
 /** The only argument of such a process. */
@@ -22,10 +22,6 @@ export interface FurtherStore {
   /** Names its place, which the store of a wiped node takes over. */
   readonly nodeAddress: string
 }
-
-/** The number of the store that has this folder of a node's directory. */
-export const storeNumberOf = (name: string): number | undefined =>
-  /^store-[1-9]\d*$/.test(name) ? Number(name.slice("store-".length)) : undefined
 
 /** `entries`: the names in the node's directory. */
 export const checkStores = (

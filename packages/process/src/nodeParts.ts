@@ -4,7 +4,6 @@ import { ConfigProblems, type nodeKeys, type Values } from "@reefkv/config"
 import { Effect } from "effect"
 import { addressOf, parseAddress } from "./address.ts"
 import { expandHome } from "./expandHome.ts"
-import { storeNumberOf } from "./furtherStores.ts"
 import type { SchedulerValues } from "./schedulerProcess.ts"
 import type { StoreValues } from "./storeProcess.ts"
 
@@ -14,6 +13,10 @@ const schedulerPort = 2379
 const portMax = 65_535
 /** Of a file system's root, and of a home directory. */
 const isHarmless = (name: string): boolean => name === "lost+found" || name.startsWith(".")
+
+/** The number of the store that has this folder of a node's directory. */
+export const storeNumberOf = (name: string): number | undefined =>
+  /^store-[1-9]\d*$/.test(name) ? Number(name.slice("store-".length)) : undefined
 
 const problem = (text: string) => new ConfigProblems({ problems: [text] })
 
