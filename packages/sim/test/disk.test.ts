@@ -16,7 +16,7 @@ import type { Workload } from "../src/Workload.ts"
 import { mix } from "../src/workloads/mix.ts"
 import { drawRotOptions, replaceStore, rot } from "../src/workloads/rot.ts"
 
-for (const seed of [6, 7]) {
+for (const seed of [7, 9]) {
   test(`corrupt data is found, never returned, and its replicas are replaced (seed ${seed})`, () => {
     const lines: Array<string> = []
     const { failure, counts } = runSeed(rot, seed, { echo: (line) => lines.push(line) })
