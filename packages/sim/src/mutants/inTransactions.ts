@@ -151,6 +151,13 @@ export const inTransactions: MutantsByName = {
     from: "small && (txn.hasLostAnswer || progress.mayHaveAllLocks)",
     to: "false"
   },
+  "second-round-not-settled": {
+    what: "a client calls a transaction failed although two rounds of prewrites may have locked all its keys",
+    workload: "scenario/txn/second-round-without-a-leader",
+    in: "makeCommit",
+    from: "txn.hasLostAnswer || progress.mayHaveAllLocks",
+    to: "txn.hasLostAnswer"
+  },
   "collected-commit-counts-as-none": {
     what: "a client takes a missing record for a rollback, although old versions were deleted",
     workload: "scenario/txn/repeated-prewrite-of-a-collected-commit",

@@ -85,6 +85,39 @@ export const lostAnswers: Scenarios = {
       s.assert(end === "committed", `a committed transaction has ended with "${end}"`)
     }
   },
+  "txn/second-round-without-a-leader": {
+    what: "a client does not call a transaction failed whose second round of prewrites can have added the last lock",
+    plot: (s) => {
+      const t = new Transacting(s)
+      const [left, right] = t.splitOverStores("m")
+      let isLocking = true
+      const untilFree = Effect.repeat(Effect.sleep(1), { while: () => isLocking })
+      const older = t.begin("an older lock", (client) =>
+        client.transaction((txn) => Effect.andThen(txn.lock(["z"]), untilFree))
+      )
+      s.forMs(100)
+      const process = t.process({ timeoutMs: 2_000 })
+      let isRefused = false
+      s.hand(({ from, label, to }) => {
+        if (from === right.host && to === process.host && label.endsWith("KvPrewrite answer")) isRefused = true
+        return "pass"
+      })
+      const writer = t.begin("a write", (client) => client.transaction(writeAll(["a", "z"]), once), process)
+      s.until("the first round has met the lock", () => isRefused)
+      s.kill(left)
+      isLocking = false
+      t.end("an older lock", older)
+      // Time for the second lock, but not for an election.
+      s.forMs(40)
+      s.isolate(right)
+      const end = endOf(s, writer)
+      s.heal()
+      s.start(left)
+      s.assert(end === "undetermined", `the write has ended with "${end}"`)
+      const [a, z] = t.read("a", "z")
+      s.assert(a === z, `the transaction has left "${a}" and "${z}"`)
+    }
+  },
   "txn/repeated-prewrite-of-a-collected-commit": {
     what: "a client does not call a transaction failed if the record of its commit may be deleted",
     plot: (s) => loseAnswerUntilCollected(s, ["k"], "KvPrewrite")
