@@ -4,6 +4,7 @@ import type { KvTransaction } from "@reefkv/client/facade"
 import { msOf, unpackKey } from "@reefkv/format"
 import { z } from "zod"
 import { type Consumer, collection, type Database, type Job, queue, unchecked } from "../src/index.ts"
+import { Acknowledger } from "../src/queues/Acknowledger.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
 const mail = queue("mail", { value: z.object({ to: z.string() }) })
@@ -389,6 +390,16 @@ test.each([
   consume(first, { attempts }, blocked)
   await world.clock.pause(60_000)
   expect([runs, await stored()]).toEqual([attempts === 1 ? ["first"] : ["first", "second"], []])
+})
+
+test("messages that end together with one that has moved are left for their own transactions", async () => {
+  for (const to of ["ada", "bob"]) await db.in(mail).send({ to })
+  const [[ada], [bob]] = await stored()
+  const acknowledger = new Acknowledger({ messages: mail.messages, transaction: db.transaction })
+  const deleteAll = (...keys) => Promise.all(keys.map((key) => acknowledger.delete(key)))
+  expect(await deleteAll(ada, ["dead", 0, ...bob.slice(2)])).toEqual([false, false])
+  expect(await stored()).toHaveLength(2)
+  expect([await deleteAll(ada, bob), await stored()]).toEqual([[true, true], []])
 })
 
 test("a message is deleted if the answer to the renewal of its lease was lost", async () => {

@@ -5,13 +5,16 @@ import type { MessageKey } from "./queue.ts"
 /** So many messages are taken or deleted in one transaction. With usual names its keys are few enough to commit in one round. */
 export const messagesAtOnce = 32
 
+/** Ends a transaction without a commit. Otherwise each message of it would be missed, and looked for among all that wait. */
+const someHaveMoved = new Error("a message is not under its key")
+
 interface Waiting {
   readonly key: MessageKey
   readonly resolve: (wereAllThere: boolean) => void
   readonly reject: (error: unknown) => void
 }
 
-export class Successes {
+export class Acknowledger {
   private readonly holder: Pick<Holder, "messages" | "transaction">
   /** At most the concurrency of the consumer. */
   private readonly waiting: Array<Waiting> = []
@@ -21,7 +24,7 @@ export class Successes {
     this.holder = holder
   }
 
-  /** False: this message, or another one of its transaction, was not under its key. */
+  /** False: this message, or another one of its transaction, was not under its key. Then none of them is deleted. */
   delete(key: MessageKey): Promise<boolean> {
     return new Promise((resolve, reject) => {
       this.waiting.push({ key, resolve, reject })
@@ -44,10 +47,16 @@ export class Successes {
   private async deleteGroup(group: ReadonlyArray<Waiting>): Promise<void> {
     const { messages, transaction } = this.holder
     try {
-      const count = await transaction((tx) => tx.in(messages).deleteMany(group.map(({ key }) => key)))
-      for (const { resolve } of group) resolve(count === group.length)
+      await transaction(async (tx) => {
+        const count = await tx.in(messages).deleteMany(group.map(({ key }) => key))
+        if (count < group.length) throw someHaveMoved
+      })
+      for (const { resolve } of group) resolve(true)
     } catch (error) {
-      for (const { reject } of group) reject(error)
+      for (const { reject, resolve } of group) {
+        if (error === someHaveMoved) resolve(false)
+        else reject(error)
+      }
     }
   }
 }

@@ -89,7 +89,7 @@ export class Held {
     throw errorIn(messages.name, "another consumer has taken the message", "conflict")
   }
 
-  /** `deleteWithOthers`: see `Successes.delete`. */
+  /** `deleteWithOthers`: see `Acknowledger.delete`. */
   async succeed(deleteWithOthers: (key: MessageKey) => Promise<boolean>): Promise<void> {
     if (!this.isDone && (await deleteWithOthers(this.key))) return
     const { messages, transaction } = this.holder

@@ -12,9 +12,9 @@ import { errorIn } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
 import { checkOptions } from "../common/options.ts"
 import { PageSize } from "../common/PageSize.ts"
+import { Acknowledger, messagesAtOnce } from "./Acknowledger.ts"
 import { Held, type Holder, retryMsMax, type Taken } from "./Held.ts"
 import { idOf, type Message, type MessageKey, messageValue, type Queue, type QueueTransaction } from "./queue.ts"
-import { messagesAtOnce, Successes } from "./Successes.ts"
 
 export interface ConsumeOptions {
   /** Messages that are processed at the same time. Default 1. */
@@ -109,7 +109,7 @@ export const consume = <Input, Output>(
   }
 
   const holder = { messages, leaseMs, clock, transaction, failed }
-  const successes = new Successes(holder)
+  const acknowledger = new Acknowledger(holder)
   const afterFailure = (
     [, , sent, number]: MessageKey,
     message: Message,
@@ -200,7 +200,7 @@ export const consume = <Input, Output>(
     const failure = error === undefined ? undefined : { ...message, error }
     try {
       await (failure === undefined
-        ? held.succeed((last) => successes.delete(last))
+        ? held.succeed((last) => acknowledger.delete(last))
         : held.move((nowMs) => afterFailure(key, failure, nowMs)))
     } catch (reason) {
       failed("ending a message of", reason)
