@@ -22,27 +22,28 @@ const logAdjustments = (adjustments: ReadonlyArray<Adjustment>) =>
 const storeLine = ({ address, clusterId, statusAddress, storeId }: StoreServer["Service"]): string =>
   `store ${storeId} of cluster ${clusterId} listening on ${address}${statusAddress === undefined ? "" : `, status on ${statusAddress}`}`
 
-const serveStore = Effect.fnUntraced(function* ({ security, server: { addr, statusAddr }, storage }: StoreValues) {
+const serveStore = Effect.fnUntraced(function* ({ storage }: StoreValues, announce: Effect.Effect<void>) {
   const server = yield* StoreServer
   yield* Console.log(terminalLine(storeLine(server)))
-  yield* tellReach(security, [addr, statusAddr])
+  yield* announce
   yield* keepMemoryTarget(storage.cacheBytes)
   yield* server.stopped
 }, Effect.scoped)
 
 /** One store. The process exits with an error if its disk or its Raft log fails. */
 export const storeCommand = (env: Env) =>
-  configCommand("store", "Run a store of a cluster", storeKeys, env, (values, adjustments) =>
-    logAdjustments(adjustments).pipe(
-      Effect.andThen(Effect.provide(serveStore(values), storeProcess(values))),
+  configCommand("store", "Run a store of a cluster", storeKeys, env, (values, adjustments) => {
+    const reach = Effect.suspend(() => tellReach(values.security, [values.server.addr, values.server.statusAddr]))
+    return logAdjustments(adjustments).pipe(
+      Effect.andThen(Effect.provide(serveStore(values, reach), storeProcess(values))),
       Effect.provide(layerProcessLog(values.log))
     )
-  )
+  })
 
-/** For `reefkv node --stores`, which starts it. */
+/** For `reefkv node --stores`, which starts it, and which tells who can connect. */
 export const furtherStoreCommand = Command.make(furtherStoreArgument, {}, () =>
   Effect.flatMap(receiveFurtherStore, ({ nodeAddress, values }) =>
-    Effect.andThen(tellNodeOfServing, serveStore(values)).pipe(
+    Effect.andThen(tellNodeOfServing, serveStore(values, Effect.void)).pipe(
       Effect.provide(storeProcess(values, nodeAddress)),
       Effect.provide(layerProcessLog(values.log))
     )
