@@ -108,6 +108,8 @@ export const kvSuite = (name: string, open: () => Promise<Opened>): void => {
       for await (const [key, value] of kv.scan({ reverse: true }).strings()) names.push(`${key}=${value}`)
       expect(names).toEqual(["country/c=C", "city/b=B", "city/a=A"])
       expect((await kv.scan({ limit: 2 }).toArray()).length).toBe(2)
+      expect((await Array.fromAsync(kv.scan({ prefix: "city/" }).pages())).flat()).toEqual(seen)
+      expect((await Array.fromAsync(kv.scan({ prefix: "town/" }).pages())).flat()).toEqual([])
     })
 
     test("a scan continues while its regions split, in both directions", async () => {

@@ -17,7 +17,7 @@ const addressesOf = (member: pdpb.Member | undefined): ReadonlyArray<string> =>
   (member?.clientUrls ?? []).map(addressOf).filter(isAddress)
 
 export class Members {
-  /** Undefined until a member has answered. From then on members of other clusters are ignored. */
+  /** Undefined until a member has named a leader. From then on members of other clusters are ignored. */
   clusterId: ClusterId | undefined
   /** True if the last list has other members, which can take the leader's place. */
   hasSeveral = false

@@ -63,9 +63,9 @@ export interface PdConnection {
   leader(deadlineMs?: number): Effect.Effect<PdLeader, NoLeader>
   /** A call to this leader has failed in a way that `isTransient`: the next caller searches. */
   lose(leader: PdLeader): void
-  /** Undefined until a member has answered, or `belongTo` is called. */
+  /** Undefined until a member has named a leader, or `belongTo` is called. */
   clusterId(): ClusterId | undefined
-  /** Accepts only members of this cluster. Without it, the first member that answers decides. */
+  /** Accepts only members of this cluster. Without it, the first member that names a leader decides. */
   belongTo(clusterId: ClusterId): void
   /** True if the group has several members: they elect another leader within seconds. */
   hasSeveral(): boolean

@@ -6,6 +6,7 @@ import { composeTimestamp, EMPTY, etcdserverpb, KEYSPACE_ID_NONE, pdpb, physical
 import { Effect, Exit, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import fc from "fast-check"
+import { reportIntervalMs } from "../src/gc/Collection.ts"
 import { TimestampRanges } from "../src/gc/TimestampRanges.ts"
 import { isRisk, makeScheduler, SAVED_SAFE_POINT_KEY } from "../src/index.ts"
 import { bootstrap, bytes, MemoryDisk, makeStore, refusalOf, run } from "./support.ts"
@@ -75,6 +76,10 @@ test("a new cluster keeps ten minutes, less what locks, reads and barriers hold"
     expect(yield* c.safePoint()).toBe(60)
     expect(yield* c.problems()).toEqual([])
   }))
+
+test("the stores of a large cluster report less often, but several times before they count as silent", () => {
+  expect([1, 10_000, 200_000, 5_000_000].map(reportIntervalMs)).toEqual([0, 1_000, 20_000, 30_000])
+})
 
 test.each([0, -1, 0.5])("a life time of %p is refused, and nothing changes", (gcLifeTimeMs) =>
   inCluster(function* ({ service }) {

@@ -32,6 +32,22 @@ test("no region is split while the load is even", () => {
   expect(descOf(balanceHotRegion(world.view))).toBe("nothing")
 })
 
+test("a region with a small share of the load is not split, also if its store has too much", () => {
+  const splitsAt = (load) =>
+    descOf(
+      balanceHotRegion(
+        worldOf(
+          three,
+          hot(three, load, divisible),
+          hot(three, 13_000 - load),
+          hot([2, 1, 3], 8_500),
+          hot([3, 1, 2], 8_500)
+        ).view
+      )
+    )
+  expect([5_900, 6_100].map(splitsAt)).toEqual(["nothing", "split-hot-region"])
+})
+
 test("hot leaders move to different quiet stores, and rest there", () => {
   const world = worldOf(three, hot(three, 1_000), hot(three, 1_000), hot(three, 1_000))
   for (const to of [2, 3]) {

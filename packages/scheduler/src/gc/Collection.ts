@@ -24,6 +24,8 @@ import { keyspacesEtcdPrefix, type Scopes } from "./Scopes.ts"
 const reportMsMax = 120_000
 /** The stores of a large cluster report less often, so that the scheduler gets no more ranges than this. */
 const reportedRegionsPerMs = 10
+export const reportIntervalMs = (regions: number): number =>
+  Math.min(reportMsMax / 4, Math.floor(regions / reportedRegionsPerMs))
 /** The time of a program's last move is written again when the written one is older. */
 const moverSaveMs = 3_600_000
 /** Each TiDB server keeps keys below it while it runs. */
@@ -115,7 +117,7 @@ export const makeCollection = (parts: Parts, tso: Tso, etcd: EtcdService, scopes
       yield* changing.withPermitsIfAvailable(1)(advance)
       const lifeTimeMs = mode() === "automatic" ? config().gcLifeTimeMs : 0
       return {
-        intervalMs: Math.min(reportMsMax / 4, Math.floor(cluster.regions.size / reportedRegionsPerMs)),
+        intervalMs: reportIntervalMs(cluster.regions.size),
         safePoints: scopes.safePoints(),
         isImmediate: members().every(({ meta }) => reportedMs.has(meta.id)),
         ...(isMoving() ? Holders.orders(tso.nowMs(), config()) : { lifeTimeMs, lockTs: 0n, rollbackTs: 0n })
