@@ -16,22 +16,20 @@ export interface Tenth {
   readonly done: number
   readonly seconds: number
   readonly perSecond: number
-  /** Means over the tenth: both rise and fall with each round of cleaning. */
+  /** Means over the tenth: they rise and fall with each round of cleaning. */
   readonly diskMb: number
   readonly memoryMb: number
-  /** Medians over the tenth. For a queue the latency is that of one message, from its sending to its processing. */
   readonly scanMs: number
+  /** The median over the tenth. For a queue it is that of one message, from its sending to its processing. */
   readonly latencyMs: number
   readonly regions: number | undefined
 }
 
 const tenths = 10
-/** A tenth is measured after each of so many parts. */
-const samples = 5
 const keysPerWrite = 10
 const writers = 16
 const valueBytes = 100
-const latencyProbes = 5
+const latencyProbes = 2
 
 const timed = async (run: () => Promise<void>): Promise<number> => {
   const startMs = performance.now()
@@ -41,6 +39,8 @@ const timed = async (run: () => Promise<void>): Promise<number> => {
 
 interface Load {
   readonly total: number
+  /** A tenth is measured after each of so many parts. */
+  readonly samples: number
   /** Returns latencies. */
   run(count: number): Promise<ReadonlyArray<number>>
   scan(): Promise<void>
@@ -62,6 +62,7 @@ const overwrites = async (subject: Subject, { keys, overwrites: total }: Sizes):
   await inParallel(groups, writers, write)
   return {
     total,
+    samples: 5,
     run: async (count) => {
       const latencies: Array<number> = []
       await inParallel(Math.ceil(count / keysPerWrite), writers, async () => void latencies.push(await timed(write)))
@@ -75,6 +76,8 @@ const messages = ({ queue }: Subject, { messages: total }: Sizes): Load => {
   if (queue === undefined) throw new Error("this system has no queues")
   return {
     total,
+    // A scan of the empty queue takes 1 ms after a round of cleaning, and 40 ms before it.
+    samples: 40,
     run: async (count) => {
       await queue.pass(count)
       const latencies: Array<number> = []
@@ -92,16 +95,16 @@ export const measureTenths = async (
   directory: string
 ): Promise<ReadonlyArray<Tenth>> => {
   const load = name === "overwrites" ? await overwrites(subject, sizes) : messages(subject, sizes)
+  const { samples } = load
   const part = Math.max(1, Math.round(load.total / tenths / samples))
   const beganMs = performance.now()
   const all: Array<Tenth> = []
   for (let tenth = 1; tenth <= tenths; tenth++) {
     const latencies: Array<ReadonlyArray<number>> = []
-    const scans: Array<number> = []
-    const sums = { runMs: 0, diskMb: 0, memoryMb: 0 }
+    const sums = { runMs: 0, scanMs: 0, diskMb: 0, memoryMb: 0 }
     for (let i = 0; i < samples; i++) {
       sums.runMs += await timed(async () => void latencies.push(await load.run(part)))
-      scans.push(await timed(load.scan))
+      sums.scanMs += await timed(load.scan)
       sums.diskMb += diskMb(directory)
       sums.memoryMb += memoryMb(subject.pids)
     }
@@ -111,7 +114,7 @@ export const measureTenths = async (
       perSecond: (samples * part * 1_000) / sums.runMs,
       diskMb: sums.diskMb / samples,
       memoryMb: sums.memoryMb / samples,
-      scanMs: median(scans),
+      scanMs: sums.scanMs / samples,
       latencyMs: median(latencies.flat()),
       regions: await subject.regions()
     })

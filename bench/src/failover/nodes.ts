@@ -56,6 +56,12 @@ export const startNodes = async (main: string, engine: Engine, directory: string
     return (await response.json()) as Answers[Path]
   }
 
+  /** Otherwise the victim may not lead any more when it gets its signal. */
+  const keepLeaders = async (): Promise<true | undefined> => {
+    const body = JSON.stringify({ "leader-schedule-limit": 0, "hot-region-schedule-limit": 0 })
+    return (await call("config", { method: "POST", body })).ok || undefined
+  }
+
   const tryVictim = async (leadsAll: boolean): Promise<number | undefined> => {
     const [health, leader, { stores }, { regions }] = await Promise.all([
       read("health"),
@@ -88,6 +94,7 @@ export const startNodes = async (main: string, engine: Engine, directory: string
     write: async (key) => (await client()).transaction((tx) => tx.put(key, key)),
     chooseVictim: async (leadsAll) => {
       await Promise.all(children.map((child) => untilServing(child)))
+      await until("no balancing of leaders", settleTimeoutMs, keepLeaders)
       return until("three whole nodes", settleTimeoutMs, () => tryVictim(leadsAll))
     },
     closeClient: async () => (await connecting)?.close()
