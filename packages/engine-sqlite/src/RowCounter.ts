@@ -2,14 +2,13 @@
 
 import type { ColumnFamily, KeyRange, Measured, SizeSource, Skipped } from "@reefkv/engine"
 import { isBytes } from "@reefkv/engine"
+import type { TableState } from "@reefkv/engine/table"
+import { deleted, Overlay } from "@reefkv/engine/table"
 import { compareBytes, successor } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
 import { keyAfter, rowSizes, rowSums } from "./statements/data.ts"
 import { prepareRows, type RowStatement } from "./statements/text.ts"
 import { mergeRows } from "./table/LayeredView.ts"
-import type { TableState } from "./table/MemTable.ts"
-import { Overlay } from "./table/Overlay.ts"
-import { deleted } from "./table/Writes.ts"
 
 type Sums = readonly [count: number, bytes: number | null, last: Uint8Array | null]
 type SizeRow = readonly [key: Uint8Array, bytes: number]

@@ -3,15 +3,15 @@ import { expect, test } from "bun:test"
 import { existsSync, truncateSync } from "node:fs"
 import { join } from "node:path"
 import { WriteBatch, type WriteOp } from "@reefkv/engine"
+import type { CursorRange, FamilyTable } from "@reefkv/engine/table"
+import { deleted } from "@reefkv/engine/table"
 import { bytes, dumpView, hex, NaiveState, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
 import fc from "fast-check"
 import { makeSqliteEngine } from "../src/index.ts"
 import { Journal, readJournal } from "../src/table/Journal.ts"
-import { type FamilyTable, MemTable } from "../src/table/MemTable.ts"
-import type { CursorRange } from "../src/table/SortedWrites.ts"
-import { deleted } from "../src/table/Writes.ts"
+import { NumberedTable } from "../src/table/NumberedTable.ts"
 import { newPath } from "./temporary.ts"
 
 const seed = 20261225
@@ -52,7 +52,7 @@ const linesOf = (table: FamilyTable, range: CursorRange, afterEach = () => {}): 
 test(`a state of a table agrees with a sorted array, also while writes follow (seed ${seed})`, () => {
   fc.assert(
     fc.property(batch, batch, key, key, fc.boolean(), (first, later, start, end, reverse) => {
-      const table = new MemTable(1, false)
+      const table = new NumberedTable(1, false)
       const twin = new NaiveState()
       const range = { start, end: end.length === 0 ? undefined : end, reverse }
       const compare = (state: FamilyTable, afterEach?: () => void) => {
@@ -101,7 +101,7 @@ const crashedWithTwoTables = Effect.gen(function* () {
   const pairId = String(db.prepare("SELECT value FROM store_info WHERE name = 'pair_id'").pluck().get())
   db.close()
   const journal = new Journal(path, pairId)
-  for (const table of [new MemTable(1, true), new MemTable(3, false)]) {
+  for (const table of [new NumberedTable(1, true), new NumberedTable(3, false)]) {
     for (const n of [table.firstBatch, table.firstBatch + 1]) {
       const ops = new WriteBatch().put("default", bytes(n), bytes(n)).takeOps()
       journal.append(table, ops)

@@ -9,7 +9,7 @@ import { Effect, Exit, Fiber } from "effect"
 import { writerStatements } from "../src/statements/data.ts"
 import { createFile, dataRole } from "../src/storeFile.ts"
 import { Journal, readJournal } from "../src/table/Journal.ts"
-import { MemTable } from "../src/table/MemTable.ts"
+import { NumberedTable } from "../src/table/NumberedTable.ts"
 import { OpsWriter } from "../src/table/opsCodec.ts"
 import { TableStack } from "../src/table/TableStack.ts"
 import { FileServant, type Work, type WorkerAnswer } from "../src/workerProtocol.ts"
@@ -127,7 +127,7 @@ test("a journal that is cut or changed at any byte has the first batches, each a
       const path = join(yield* temporaryDirectory, "data.db")
       const pairId = "a".repeat(32)
       const journal = new Journal(path, pairId)
-      const table = new MemTable(1, false)
+      const table = new NumberedTable(1, false)
       const batches = [put(1, 3), [], new WriteBatch().delete("lock", bytes(1)).deleteFrom("write", bytes()).takeOps()]
       for (const batch of batches) {
         journal.append(table, batch)

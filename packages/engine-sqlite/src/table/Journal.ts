@@ -17,7 +17,7 @@ import { Effect } from "effect"
 import { hasRecords, JournalFiles, journalPath, readJournalFiles, type Side } from "../journal/JournalFiles.ts"
 import type { RecordFile } from "../journal/RecordFile.ts"
 import { type JournalHead, RecordFormat } from "../journal/RecordFormat.ts"
-import type { MemTable } from "./MemTable.ts"
+import type { NumberedTable } from "./NumberedTable.ts"
 import { OpsWriter } from "./opsCodec.ts"
 
 export const format = new RecordFormat({
@@ -80,7 +80,7 @@ export class Journal {
   }
 
   /** Adds the next batch of `table`, which is written to the table afterwards. If it throws, nothing is added. */
-  append(table: MemTable, batch: ReadonlyArray<WriteOp>): void {
+  append(table: NumberedTable, batch: ReadonlyArray<WriteOp>): void {
     const { writer } = this
     format.begin(writer)
     for (let i = 0; i < batch.length; i++) writer.write(batch[i]!)
@@ -93,7 +93,7 @@ export class Journal {
     own.unsyncedBytes += writer.length
   }
   /** Empties the files of tables that are durable in the SQLite file: all but `tables`. Returns the bytes that this frees. */
-  keepOnly(tables: ReadonlyArray<MemTable>): number {
+  keepOnly(tables: ReadonlyArray<NumberedTable>): number {
     const before = this.sizeBytes
     for (const own of [this.even, this.odd]) {
       if (own.firstBatch === undefined || tables.some(({ firstBatch }) => firstBatch === own.firstBatch)) continue
@@ -113,7 +113,7 @@ export class Journal {
     return error === undefined ? Effect.andThen(sync(this.even, here), sync(this.odd, here)) : Effect.fail(error)
   }
   /** Makes the batches of one table durable, on the calling thread. After false, `failed` has the reason. */
-  syncTable({ isOdd }: MemTable): boolean {
+  syncTable({ isOdd }: NumberedTable): boolean {
     if (this.files.syncNames() !== undefined) return false
     return Effect.runSync(Effect.isSuccess(sync(isOdd ? this.odd : this.even, true)))
   }

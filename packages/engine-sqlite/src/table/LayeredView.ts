@@ -3,11 +3,10 @@
  * current tables; a snapshot has their states of one moment, and its own connection.
  */
 import type { ColumnFamily, ReadView, ScanOptions, Visit } from "@reefkv/engine"
+import type { TableState } from "@reefkv/engine/table"
+import { deleted, Overlay } from "@reefkv/engine/table"
 import { successor } from "@reefkv/engine/tree"
 import type { Row, SqliteView } from "../SqliteView.ts"
-import type { TableState } from "./MemTable.ts"
-import { Overlay } from "./Overlay.ts"
-import { deleted } from "./Writes.ts"
 
 const noValue = new Uint8Array(0)
 /** Rows that are read from the file at once. */

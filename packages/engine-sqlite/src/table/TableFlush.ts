@@ -3,11 +3,11 @@
  * (docs/sqlite-engine.md). Reads do not notice that, because the table hides its rows in the file until it is dropped.
  */
 import { allFamilies } from "@reefkv/engine"
+import { deleted } from "@reefkv/engine/table"
 import type { FileWorker } from "../FileWorker.ts"
 import { failureOf, type WorkerAnswer } from "../workerProtocol.ts"
-import type { MemTable } from "./MemTable.ts"
+import type { NumberedTable } from "./NumberedTable.ts"
 import { OpsWriter } from "./opsCodec.ts"
-import { deleted } from "./Writes.ts"
 
 /** A piece keeps the calling thread busy for about a millisecond, and the worker for ten. */
 const pieceBytes = 512 * 1024
@@ -18,7 +18,7 @@ const piecesPerPart = 2
 
 export interface TableFlushOptions {
   readonly worker: Pick<FileWorker, "request">
-  readonly table: MemTable
+  readonly table: NumberedTable
   /** Asked before the end of each part. After false the transaction goes on. */
   readonly mayCommitPart: () => boolean
   /** Called after each piece, with the share of the table that is written. */
@@ -36,7 +36,7 @@ interface Piece {
 }
 
 /** Each piece is valid until `piecesAhead` more are read. Its memory is shared with the worker, so sending it copies nothing. */
-function* piecesOf({ families }: MemTable): Generator<Piece> {
+function* piecesOf({ families }: NumberedTable): Generator<Piece> {
   const writers = Array.from(
     { length: piecesAhead },
     () => new OpsWriter(new SharedArrayBuffer(pieceBytes + pieceBytes / 8))

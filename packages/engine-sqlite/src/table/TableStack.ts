@@ -10,16 +10,16 @@
  *   full. From then on writes fail, and cause more attempts, until one succeeds.
  */
 import type { EngineError, WriteOp } from "@reefkv/engine"
+import type { TableState } from "@reefkv/engine/table"
+import { BlockPool, Writes } from "@reefkv/engine/table"
 import { Effect } from "effect"
 import type { FileWorker } from "../FileWorker.ts"
 import { WriteGate } from "../WriteGate.ts"
 import { failureOf } from "../workerProtocol.ts"
 import type { JournalTable } from "./Journal.ts"
-import { MemTable, type TableState } from "./MemTable.ts"
+import { NumberedTable } from "./NumberedTable.ts"
 import { readOps } from "./opsCodec.ts"
 import { flushTable } from "./TableFlush.ts"
-import { BlockPool } from "./ValueBlocks.ts"
-import { Writes } from "./Writes.ts"
 
 /**
  * Sizes of the newest table, in `tableBytes`, up to which writes are admitted while the frozen one is written: before its first
@@ -48,7 +48,7 @@ export interface TableStackOptions {
   /** Called when the frozen table is in the file, before it is dropped. */
   readonly onFlushed: () => void
   /** True if the file may have a part of this table without the rest. Default: never. */
-  readonly mayCommitPart?: (table: MemTable) => boolean
+  readonly mayCommitPart?: (table: NumberedTable) => boolean
   /** Called after each request that may have run a checkpoint. */
   readonly onCheckpointed: () => void
 }
@@ -58,14 +58,14 @@ type Done = (failure: EngineError | undefined) => void
 export class TableStack {
   private readonly options: TableStackOptions
   private readonly gate = new WriteGate(() => this.isOpen())
-  private active: MemTable
-  private frozen: MemTable | undefined
+  private active: NumberedTable
+  private frozen: NumberedTable | undefined
   /** The tables from the newest to the oldest. */
-  tables: ReadonlyArray<MemTable>
+  tables: ReadonlyArray<NumberedTable>
   /** The same tables, for reads. */
   states: ReadonlyArray<TableState>
   /** The number of open snapshots of each table that has any. */
-  private readonly readers = new Map<MemTable, number>()
+  private readonly readers = new Map<NumberedTable, number>()
   /** The memory of a dropped table, for the next one. */
   private spare: Writes | undefined
   private readonly pool: BlockPool
@@ -115,20 +115,20 @@ export class TableStack {
     return { states: tables.map((table) => table.state()), release }
   }
 
-  private newTable(firstBatch: number, isOdd: boolean): MemTable {
+  private newTable(firstBatch: number, isOdd: boolean): NumberedTable {
     const writes = this.spare ?? new Writes(this.pool)
     this.spare = undefined
-    return new MemTable(firstBatch, isOdd, writes)
+    return new NumberedTable(firstBatch, isOdd, writes)
   }
 
-  private recycle(table: MemTable): void {
+  private recycle(table: NumberedTable): void {
     if (this.readers.has(table) || this.tables.includes(table)) return
     table.writes.clear()
     this.spare = table.writes
   }
 
   /** The table that the next batch is written to. */
-  get newest(): MemTable {
+  get newest(): NumberedTable {
     return this.active
   }
 
@@ -185,7 +185,7 @@ export class TableStack {
     this.gate.letIn()
   }
 
-  private setTables(tables: ReadonlyArray<MemTable>): void {
+  private setTables(tables: ReadonlyArray<NumberedTable>): void {
     this.tables = tables
     this.states = tables.map(({ families }) => families)
   }

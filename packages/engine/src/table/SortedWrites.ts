@@ -2,7 +2,7 @@
  * The newest write of each key of one column family, in key order: a list of sorted leaves. Two levels are enough, because a table
  * has at most a few million keys. Keys are never removed, so reads of earlier states use the same leaves.
  */
-import { compareBytes } from "@reefkv/engine/tree"
+import { compareBytes } from "../tree/index.ts"
 import { noWrite, type Write, type Writes } from "./Writes.ts"
 
 const leafSizeMax = 128

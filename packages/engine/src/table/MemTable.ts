@@ -1,12 +1,13 @@
 /**
- * Writes that are not in the SQLite file yet, in memory: per column family the new values and deletions, in key order, and
- * the deleted ranges. Everything else is read from older tables and from the file.
+ * Writes that are not in the files of an engine yet, in memory: per column family the new values and deletions, in key order, and
+ * the deleted ranges. Everything else is read from older tables and from the files.
  *
- * A table is written to until it is full. Then it is frozen, written to the file, and dropped.
+ * A table is written to until it is full. Then it is frozen, written to the files, and dropped.
  */
-import { type ColumnFamily, perFamily, type WriteOp } from "@reefkv/engine"
-import { owned } from "@reefkv/engine/cache"
-import { compareBytes } from "@reefkv/engine/tree"
+import { type ColumnFamily, perFamily } from "../ColumnFamily.ts"
+import { owned } from "../cache/index.ts"
+import { compareBytes } from "../tree/index.ts"
+import type { WriteOp } from "../WriteBatch.ts"
 import { DeletedRanges } from "./DeletedRanges.ts"
 import { type CursorRange, SortedWrites, WriteCursor } from "./SortedWrites.ts"
 import { deleted, type Write, Writes, writeBytes } from "./Writes.ts"
@@ -46,26 +47,17 @@ export type TableState = Record<ColumnFamily, FamilyTable>
 export class MemTable {
   readonly writes: Writes
   readonly families: TableState
-  /** Number of the first batch; the batches of a table are numbered without gaps. */
-  readonly firstBatch: number
-  /** Tables use two journal files in turn. */
-  readonly isOdd: boolean
   batches = 0
   operations = 0
   /** Memory of all written operations, also of those that others have replaced. A table is full by this measure. */
   bytes = 0
 
   /** `writes`: the cleared memory of an earlier table. */
-  constructor(firstBatch: number, isOdd: boolean, writes = new Writes()) {
-    this.firstBatch = firstBatch
-    this.isOdd = isOdd
+  constructor(writes = new Writes()) {
     this.writes = writes
     this.families = perFamily(() => new FamilyTable(new SortedWrites(writes)))
   }
 
-  get lastBatch(): number {
-    return this.firstBatch + this.batches - 1
-  }
   get keys(): number {
     return Object.values(this.families).reduce((sum, { sorted }) => sum + sorted.count, 0)
   }

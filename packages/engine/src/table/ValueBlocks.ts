@@ -1,5 +1,5 @@
 /** The values of a table in memory, copied one after the other into large blocks. Later tables use the blocks again. */
-import { owned } from "@reefkv/engine/cache"
+import { owned } from "../cache/index.ts"
 
 const blockBytes = 256 * 1024
 /** A longer value stays an array of its own: it would leave much of a block unused, and each read would copy it. */

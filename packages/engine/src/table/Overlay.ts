@@ -1,8 +1,8 @@
 /**
  * What the tables in memory say about a key range: their entries, merged in key order, and whether they hide a row of the
- * SQLite file. A newer table hides what older ones have for the same key or in a range that it has deleted.
+ * engine's files. A newer table hides what older ones have for the same key or in a range that it has deleted.
  */
-import { compareBytes } from "@reefkv/engine/tree"
+import { compareBytes } from "../tree/index.ts"
 import type { DeletedRange } from "./DeletedRanges.ts"
 import type { FamilyTable } from "./MemTable.ts"
 import type { WriteCursor } from "./SortedWrites.ts"

@@ -1,0 +1,19 @@
+/** A table in memory, with the place of its batches in the journal. */
+import { MemTable, type Writes } from "@reefkv/engine/table"
+
+export class NumberedTable extends MemTable {
+  /** Number of the first batch; the batches of a table are numbered without gaps. */
+  readonly firstBatch: number
+  /** Tables use two journal files in turn. */
+  readonly isOdd: boolean
+
+  constructor(firstBatch: number, isOdd: boolean, writes?: Writes) {
+    super(writes)
+    this.firstBatch = firstBatch
+    this.isOdd = isOdd
+  }
+
+  get lastBatch(): number {
+    return this.firstBatch + this.batches - 1
+  }
+}

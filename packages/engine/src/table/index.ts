@@ -1,0 +1,6 @@
+/** Tables of recent writes in memory, which an engine keeps in front of its files. */
+export { FamilyTable, MemTable, type TableState } from "./MemTable.ts"
+export { Overlay } from "./Overlay.ts"
+export type { CursorRange } from "./SortedWrites.ts"
+export { BlockPool } from "./ValueBlocks.ts"
+export { deleted, Writes } from "./Writes.ts"
