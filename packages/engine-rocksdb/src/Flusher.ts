@@ -26,10 +26,6 @@ export class Flusher {
     this.threaded = threaded
   }
 
-  get busy(): boolean {
-    return this.running
-  }
-
   /** Covers every write that returned before. */
   readonly flush: Result = Effect.suspend(() => {
     if (this.threaded) {

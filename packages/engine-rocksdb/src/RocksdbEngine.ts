@@ -6,9 +6,9 @@
  *
  * - One family of RocksDB holds all column families (Rows.ts), so that a crash leaves them at the same batch.
  * - Range deletes are records, and the rows are deleted later (GoneRanges.ts, Sweeper.ts).
- * - A snapshot is taken by the next write (Snapshots.ts).
- * - While RocksDB delays writes, a write waits on one of its threads, and later writes wait for it in the order of their
- *   calls. The calling thread is never blocked by a stall.
+ * - Writes are collected in tables of our own, which RocksDB gets as a whole on one of its threads (Tables.ts). So the calling
+ *   thread is never blocked while RocksDB delays writes.
+ * - A snapshot is taken by the next commit (Snapshots.ts).
  * - After a failure of a background thread RocksDB refuses writes. Each write then tries once to continue, and fails with the
  *   cause if that remains.
  */
@@ -18,6 +18,7 @@ import { makeDirectory, syncDirectory } from "@reefkv/disk"
 import {
   type EngineError,
   type EngineService,
+  isBytes,
   type Reclaim,
   SizeEstimate,
   type WriteBatch,
@@ -25,24 +26,25 @@ import {
   writeDirectoryMarker
 } from "@reefkv/engine"
 import { CachedReads } from "@reefkv/engine/cache"
-import { Effect, Semaphore } from "effect"
+import type { MemTable } from "@reefkv/engine/table"
+import { Effect, Exit, Semaphore } from "effect"
 import type { Binding } from "./binding.ts"
 import { Flusher } from "./Flusher.ts"
-import { notePut } from "./GoneRanges.ts"
-import { type Gone, readGone, stageGone } from "./goneRecords.ts"
+import { readGone } from "./goneRecords.ts"
 import { kind } from "./kind.ts"
-import { Later } from "./Later.ts"
 import { sizeSource } from "./measure.ts"
 import { lowerMergePriority } from "./mergePriority.ts"
-import { defaults, type RocksdbOptions } from "./options.ts"
+import { defaults, type RocksdbOptions, tableShare } from "./options.ts"
 import { Reclaimer } from "./Reclaimer.ts"
-import { RocksdbView } from "./RocksdbView.ts"
-import { Rows, type Stage } from "./Rows.ts"
+import { RocksdbView, type State } from "./RocksdbView.ts"
+import { Rows } from "./Rows.ts"
 import { closedError, isDefect, toEngineError } from "./rocksdbError.ts"
 import { Snapshots } from "./Snapshots.ts"
-import { rangesOf, sweep } from "./Sweeper.ts"
-import { spaceOf } from "./spaces.ts"
+import { rangesOf } from "./Sweeper.ts"
 import { dataFolder } from "./storeDirectory.ts"
+import { TableCommit } from "./TableCommit.ts"
+import { isRangeDelete, type Result, Tables } from "./Tables.ts"
+import { TablesView } from "./TablesView.ts"
 
 export interface RocksdbEngineHandle extends EngineService {
   /** One step of giving disk space back. */
@@ -51,8 +53,6 @@ export interface RocksdbEngineHandle extends EngineService {
   readonly close: Effect.Effect<void>
 }
 
-/** A commit can meet a checkpoint that changes RocksDB's tables; then it is repeated, at most this often. */
-const commitsMax = 5
 /**
  * A sync is welcome when the table in memory has this share of its size, shortly before RocksDB writes it anyway. After every four
  * files RocksDB merges them with up to 256 MiB of older ones, however small they are.
@@ -74,7 +74,8 @@ export const openRocksdbEngine = (binding: Binding, options: RocksdbOptions): Ro
 class RocksdbEngineState {
   private readonly directory: string
   private readonly rows: Rows
-  private readonly latest: RocksdbView
+  private readonly tables: Tables
+  private readonly latest: TablesView
   private readonly cached: CachedReads
   private readonly snapshots: Snapshots
   private readonly sizes: SizeEstimate
@@ -82,16 +83,17 @@ class RocksdbEngineState {
   private readonly reclaimer: Reclaimer
   /** Held by a step of the reclaimer, and by the close. */
   private readonly turn = Semaphore.makeUnsafe(1)
-  private gone: Gone
+  /** Of RocksDB, without the tables. */
+  private state: State
   private unsynced = false
   /** What the writes since the last sync take in RocksDB's table in memory. */
   private unsyncedBytes = 0
   private readonly syncBytes: number
   private readonly threaded: boolean
   private closed = false
-  /** True while a write waits on a thread of RocksDB; `held` are the writes behind it. */
-  private waiting = false
-  private readonly held: Array<() => void> = []
+  private hasClosedFiles = false
+  /** Syncs that have begun and not ended. */
+  private syncs = 0
 
   constructor(binding: Binding, options: RocksdbOptions) {
     this.directory = options.directory
@@ -104,20 +106,28 @@ class RocksdbEngineState {
       writeBufferBytes
     })
     try {
-      this.gone = readGone(this.rows)
-      this.latest = new RocksdbView(this.rows, () => {
-        this.checkRead()
-        return this.snapshots.state
+      this.state = { gone: readGone(this.rows), pin: undefined }
+      this.tables = new Tables({
+        tableBytes: options.tableBytes ?? writeBufferBytes * tableShare,
+        commitOf: (table, sweeps, onEnd) => this.commitOf(table, sweeps, onEnd),
+        onWritten: (ops) => this.onWritten(ops),
+        hasSnapshots: () => this.snapshots.openSnapshots > 0
       })
+      const openTables = () => {
+        this.checkRead()
+        return this.tables.latest
+      }
+      this.latest = new TablesView(openTables, new RocksdbView(this.rows, () => this.state))
       this.cached = new CachedReads(this.latest, () => this.checkRead(), {
         versionBytes: options.versionCacheBytes ?? defaults.versionCacheBytes,
         rowBytes: options.rowCacheBytes ?? defaults.rowCacheBytes
       })
-      this.snapshots = new Snapshots(
-        this.rows,
-        () => this.gone,
-        () => this.closedRefusal()
-      )
+      this.snapshots = new Snapshots({
+        rows: this.rows,
+        latest: () => this.state,
+        tables: () => this.tables.state(),
+        refusal: () => this.closedRefusal()
+      })
       this.sizes = new SizeEstimate(sizeSource(this.latest), this.rows.isEmpty() ? 0 : this.rows.liveBytes(), {
         hasRawFamilies: true
       })
@@ -126,7 +136,9 @@ class RocksdbEngineState {
       this.reclaimer = new Reclaimer({
         rows: this.rows,
         sweep: () =>
-          rangesOf(this.gone) === 0 ? undefined : Effect.suspend(() => this.inTurn(() => this.writeNow(noOps))),
+          rangesOf(this.state.gone) > 0 || this.tables.deletesRanges
+            ? Effect.suspend(() => this.tables.commitAll({ sweeps: true }))
+            : undefined,
         sync: this.syncWrites
       })
     } catch (cause) {
@@ -180,120 +192,44 @@ class RocksdbEngineState {
     if (this.latest.scanning > 0 || this.cached.scanning > 0)
       throw new Error("Engine.write inside a scan of the latest state")
     const ops = batch.takeOps()
-    const written = this.inTurn(() => this.writeNow(ops))
-    return sync ? Effect.andThen(written, this.syncWrites) : written
-  }
-
-  /** Runs `write` now, or after the writes before it if one of them waits. */
-  private inTurn(write: () => Effect.Effect<void, EngineError>): Effect.Effect<void, EngineError> {
-    if (!this.waiting && this.held.length === 0) return write()
-    const result = new Later<EngineError>()
-    this.held.push(() => result.end(write()))
-    return result.wait
-  }
-
-  private writeNow(ops: ReadonlyArray<WriteOp>): Effect.Effect<void, EngineError> {
-    const refusal = this.closedRefusal()
-    if (refusal !== undefined) return Effect.fail(refusal)
+    // A table cannot take a part of a batch back.
+    if (!ops.every(hasBytes)) throw new TypeError("keys and values are bytes")
     try {
       if (this.rows.failure !== undefined) this.rows.resume()
-      if (this.threaded && this.rows.stalled) return this.writeLater(ops)
-      this.snapshots.beforeWrite()
-      for (let left = commitsMax; ; left--) {
-        const { gone, stage } = this.stage(ops)
-        try {
-          stage.commit()
-          this.onWritten(ops, gone)
-          return Effect.void
-        } catch (cause) {
-          stage.abort()
-          if (left === 1 || !isConflict(cause)) throw cause
-        }
-      }
     } catch (cause) {
       return this.failed(cause)
     }
+    const written = this.tables.write(ops)
+    return sync ? Effect.andThen(written, this.syncWrites) : written
   }
 
-  /** The same on a thread of RocksDB, which may wait there until RocksDB accepts the write. */
-  private writeLater(ops: ReadonlyArray<WriteOp>): Effect.Effect<void, EngineError> {
-    const result = new Later<EngineError>()
-    const end = (written: Effect.Effect<void, EngineError>) => {
-      this.snapshots.afterDelayedWrite()
-      this.waiting = false
-      result.end(written)
-      while (!this.waiting && this.held.length > 0) this.held.shift()!()
-    }
-    const attempt = (left: number): void => {
-      const { gone, stage } = this.stage(ops)
-      stage.commitLater((cause) => {
-        if (cause === undefined) {
-          this.onWritten(ops, gone)
-          end(Effect.void)
-          return
-        }
-        stage.abort()
-        if (left === 1 || !isConflict(cause)) end(this.failed(cause))
-        else attemptOrEnd(left - 1)
-      })
-    }
-    const attemptOrEnd = (left: number): void => {
-      try {
-        attempt(left)
-      } catch (cause) {
-        end(this.failed(cause))
-      }
-    }
-    this.snapshots.beforeDelayedWrite()
-    this.waiting = true
-    attemptOrEnd(commitsMax)
-    return result.wait
+  private commitOf(table: MemTable, sweeps: boolean, onEnd: (failure: Result | undefined) => void): TableCommit {
+    const { gone } = this.state
+    const { keepsUp, since } = this.reclaimer
+    const helpOps = keepsUp && rangesOf(gone) <= rangesMax ? 0 : table.operations
+    return new TableCommit({
+      rows: this.rows,
+      table,
+      gone,
+      sweepOps: helpOps + (sweeps ? sweepOps : 0),
+      swept: since,
+      threaded: this.threaded,
+      beforeCommit: () => this.snapshots.beforeCommit(),
+      onCommitted: (after) => {
+        this.state = { gone: after, pin: undefined }
+        if (after !== gone) this.unsynced = true
+        onEnd(undefined)
+      },
+      onFailed: (cause) => onEnd(this.failed(cause))
+    })
   }
 
-  /** Puts the operations into a stage, and returns the gone ranges after them. */
-  private stage(ops: ReadonlyArray<WriteOp>): { readonly stage: Stage; readonly gone: Gone } {
-    const stage = this.rows.stage()
-    try {
-      this.rows.setStamp(this.gone.number)
-      const { keepsUp, since } = this.reclaimer
-      let { gone } = this
-      if (ops === noOps) gone = sweep(this.rows, stage, gone, sweepOps, since)
-      else if (!keepsUp || rangesOf(gone) > rangesMax) gone = sweep(this.rows, stage, gone, ops.length, since)
-      for (let i = 0; i < ops.length; i++) gone = this.stageOp(stage, ops[i]!, gone)
-      if (gone !== this.gone) stageGone(stage, this.gone, gone)
-      return { stage, gone }
-    } catch (cause) {
-      stage.abort()
-      throw cause
-    }
-  }
-
-  private stageOp(stage: Stage, op: WriteOp, gone: Gone): Gone {
-    const space = spaceOf[op.cf]
-    const ranges = gone.families[op.cf]
-    if (op.type === "put") {
-      const range = ranges.list.length === 0 ? undefined : ranges.at(op.key)
-      if (range !== undefined) notePut(range, op.key)
-      stage.put(space, op.key, op.value)
-      return gone
-    }
-    if (op.type === "delete") {
-      stage.delete(space, op.key)
-      return gone
-    }
-    const number = gone.number + 1
-    this.rows.setStamp(number)
-    const end = op.type === "deleteRange" ? op.end : noEnd
-    return { number, families: { ...gone.families, [op.cf]: ranges.with(op.start, end, number) } }
-  }
-
-  private onWritten(ops: ReadonlyArray<WriteOp>, gone: Gone): void {
+  private onWritten(ops: ReadonlyArray<WriteOp>): void {
     const { since } = this.reclaimer
     const deletedBefore = this.sizes.deletedBytes
     this.sizes.note(ops)
     // Ranges count when they are swept, with their true size.
-    if (gone.number === this.gone.number) since.deletedBytes += this.sizes.deletedBytes - deletedBefore
-    this.gone = gone
+    if (!ops.some(isRangeDelete)) since.deletedBytes += this.sizes.deletedBytes - deletedBefore
     this.cached.onWrite(ops)
     for (const op of ops) {
       this.unsyncedBytes += rowBytes + (op.type === "put" ? op.key.length + op.value.length : 0)
@@ -313,21 +249,30 @@ class RocksdbEngineState {
   private sync(): Effect.Effect<void, EngineError> {
     const refusal = this.closedRefusal()
     if (refusal !== undefined) return Effect.fail(refusal)
-    if (!this.unsynced && !this.flusher.busy) return Effect.void
-    // This flush covers all writes up to now. Later writes need another one.
+    if (!this.unsynced && this.syncs === 0) return Effect.void
+    // This sync covers all writes up to now. Later writes need another one.
     this.unsynced = false
     this.unsyncedBytes = 0
-    return Effect.tapError(this.flusher.flush, () =>
+    this.syncs++
+    return Effect.onExit(this.afterCommits(this.flusher.flush), (exit) =>
       Effect.sync(() => {
-        this.unsynced = true
+        this.syncs--
+        if (Exit.isFailure(exit)) this.unsynced = true
       })
+    )
+  }
+
+  /** Runs `work` when RocksDB has all writes that have returned. */
+  private afterCommits(work: Result): Result {
+    return Effect.flatMap(this.tables.commitAll({ sweeps: false }), () =>
+      this.hasClosedFiles ? Effect.fail(closedError("engine", this.rows.path)) : work
     )
   }
 
   private copyTo(target: string): Effect.Effect<void, EngineError> {
     const refusal = this.closedRefusal()
     if (refusal !== undefined) return Effect.fail(refusal)
-    return Effect.callback<void, EngineError>((resume) => {
+    const copy = Effect.callback<void, EngineError>((resume) => {
       const fail = (cause: unknown) => resume(Effect.fail(toEngineError(cause, "copying the data", target)))
       try {
         makeDirectory(dirname(target))
@@ -348,6 +293,7 @@ class RocksdbEngineState {
         fail(cause)
       }
     })
+    return this.afterCommits(copy)
   }
 
   private stats() {
@@ -355,7 +301,7 @@ class RocksdbEngineState {
     const device = statfsSync(this.directory)
     return {
       kind,
-      sizeBytes: this.rows.sizeBytes(),
+      sizeBytes: this.rows.sizeBytes() + this.tables.bytes,
       reclaimableBytes: this.reclaimer.reclaimableBytes,
       reclaimedBytes: this.reclaimer.reclaimedBytes,
       capacityBytes: device.blocks * device.bsize,
@@ -366,32 +312,26 @@ class RocksdbEngineState {
 
   private close(): Effect.Effect<void> {
     if (this.closed) return Effect.void
-    return Effect.callback<void>((resume) => {
-      const close = () => {
-        this.closed = true
-        this.flusher.close(() => {
-          this.snapshots.close()
-          try {
-            this.rows.close()
-            resume(Effect.void)
-          } catch (cause) {
-            // As after a crash, only writes without a sync are lost.
-            resume(Effect.logWarning(toEngineError(cause, "closing", this.rows.path).message))
-          }
-        })
-      }
-      if (this.waiting) this.held.unshift(close)
-      else close()
-    })
+    this.closed = true
+    const closeFiles = Effect.callback<void, EngineError>((resume) =>
+      this.flusher.close(() => {
+        this.hasClosedFiles = true
+        this.snapshots.close()
+        resume(
+          Effect.try({
+            try: () => this.rows.close(),
+            catch: (cause) => toEngineError(cause, "closing", this.rows.path)
+          })
+        )
+      })
+    )
+    // As after a crash, only writes without a sync are lost.
+    const orWarn = Effect.catch((error: EngineError) => Effect.logWarning(error.message))
+    return Effect.ensuring(orWarn(this.tables.commitHeld()), orWarn(closeFiles))
   }
 }
 
-/** The write of a step that only sweeps. */
-const noOps: ReadonlyArray<WriteOp> = []
-const noEnd = new Uint8Array(0)
-
-const isConflict = (cause: unknown): boolean =>
-  typeof cause === "object" &&
-  cause !== null &&
-  "code" in cause &&
-  (cause.code === "ERR_TRY_AGAIN" || cause.code === "ERR_BUSY")
+const hasBytes = (op: WriteOp): boolean => {
+  if (op.type === "put") return isBytes(op.key) && isBytes(op.value)
+  return op.type === "delete" ? isBytes(op.key) : isBytes(op.start) && (op.type === "deleteFrom" || isBytes(op.end))
+}

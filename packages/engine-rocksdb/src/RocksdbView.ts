@@ -1,5 +1,5 @@
 /**
- * Reads of one state: the latest one, or that of a snapshot. RocksDB checks the checksum of each block that it reads, so a
+ * Reads of one state of RocksDB: the latest one, or that of a snapshot. RocksDB checks the checksum of each block that it reads, so a
  * changed byte on the disk is an error "corrupt" here, never another answer.
  */
 import type { ColumnFamily, ReadView, ScanOptions, Visit } from "@reefkv/engine"
@@ -8,7 +8,7 @@ import type { Gone } from "./goneRecords.ts"
 import type { Cursor, Pin, Rows } from "./Rows.ts"
 import { spaceOf } from "./spaces.ts"
 
-/** What a view reads. `pin` is set when the first write after the snapshot comes; until then the latest state is the same. */
+/** What a view reads. `pin` is set by the first commit after the snapshot; until then the latest state is the same. */
 export interface State {
   readonly gone: Gone
   readonly pin: Pin | undefined
@@ -22,8 +22,6 @@ export class RocksdbView implements ReadView {
   private readonly rows: Rows
   /** Throws if the view is closed. */
   private readonly state: () => State
-  /** Number of running scans. */
-  scanning = 0
 
   constructor(rows: Rows, state: () => State) {
     this.rows = rows
@@ -52,14 +50,9 @@ export class RocksdbView implements ReadView {
     if (!(limit >= 0)) throw new Error(`scan: limit ${limit}`)
     const state = this.state()
     if (limit === 0 || (end.length > 0 && compare(start, end) >= 0)) return
-    this.scanning++
-    try {
-      // After a jump the scan goes on between narrower bounds.
-      let left: ScanOptions | undefined = options
-      while (left !== undefined) left = this.scanPart(state, cf, left, visit)
-    } finally {
-      this.scanning--
-    }
+    // After a jump the scan goes on between narrower bounds.
+    let left: ScanOptions | undefined = options
+    while (left !== undefined) left = this.scanPart(state, cf, left, visit)
   }
 
   /** Returns what is left to scan after a jump over dead rows. */
@@ -95,7 +88,7 @@ export class RocksdbView implements ReadView {
 }
 
 /** The scan from `bound` on; undefined if nothing is there. */
-const between = (options: ScanOptions, bound: Uint8Array, limit: number): ScanOptions | undefined => {
+export const between = (options: ScanOptions, bound: Uint8Array, limit: number): ScanOptions | undefined => {
   if (bound.length === 0) return undefined
   const left = options.reverse === true ? { ...options, end: bound, limit } : { ...options, start: bound, limit }
   return left.end.length > 0 && compare(left.start, left.end) >= 0 ? undefined : left

@@ -1,38 +1,38 @@
 /**
- * Snapshots of an engine. A snapshot costs nothing until the next write: up to then the latest state is its state. The write
- * first makes RocksDB keep that state (a pin), once for all snapshots since the write before.
- *
- * A delayed write is applied at some time on a thread of RocksDB. Until its end is known here, all reads and new snapshots use
- * the state before it: they must not see its rows without its range deletes.
+ * Snapshots of an engine: the tables in memory as they are, and RocksDB's latest state until the next commit. That commit first makes
+ * RocksDB keep its state (a pin), once for all snapshots since the commit before. A snapshot that is taken during a commit has the
+ * whole table of that commit, so it reads the same before and after it.
  */
 import type { EngineError, ReadView } from "@reefkv/engine"
+import type { TableState } from "@reefkv/engine/table"
 import { Effect, type Scope } from "effect"
-import type { Gone } from "./goneRecords.ts"
 import { RocksdbView, type State } from "./RocksdbView.ts"
 import type { Pin, Rows } from "./Rows.ts"
 import { closedError } from "./rocksdbError.ts"
+import { TablesView } from "./TablesView.ts"
 
-interface Shared extends State {
-  readonly gone: Gone
-  pin: Pin | undefined
+interface Shared {
+  kept: (State & { readonly pin: Pin }) | undefined
   users: number
 }
 
+export interface SnapshotsParts {
+  readonly rows: Rows
+  readonly latest: () => State
+  readonly tables: () => ReadonlyArray<TableState>
+  /** An error if the engine is closed. */
+  readonly refusal: () => EngineError | undefined
+}
+
 export class Snapshots {
-  private readonly rows: Rows
-  private readonly gone: () => Gone
-  private readonly refusal: () => EngineError | undefined
-  /** The snapshots since the last write. */
+  private readonly parts: SnapshotsParts
+  /** The snapshots since the last commit. */
   private latest: Shared | undefined
   private readonly pinned = new Set<Shared>()
-  private beforeDelayed: Shared | undefined
   private open = 0
 
-  /** `gone` returns the gone ranges of the latest state; `refusal` an error if the engine is closed. */
-  constructor(rows: Rows, gone: () => Gone, refusal: () => EngineError | undefined) {
-    this.rows = rows
-    this.gone = gone
-    this.refusal = refusal
+  constructor(parts: SnapshotsParts) {
+    this.parts = parts
   }
 
   get openSnapshots(): number {
@@ -48,79 +48,45 @@ export class Snapshots {
   )
 
   private take() {
-    const refusal = this.refusal()
-    if (refusal !== undefined) return Effect.fail(refusal)
-    const shared = this.use()
+    const { latest, refusal, rows } = this.parts
+    const refused = refusal()
+    if (refused !== undefined) return Effect.fail(refused)
+    this.latest ??= { kept: undefined, users: 0 }
+    const shared = this.latest
+    shared.users++
     this.open++
-    const taken = {
-      shared,
-      released: false,
-      view: new RocksdbView(this.rows, () => {
-        const closed = this.refusal() ?? (taken.released ? closedError("snapshot", this.rows.path) : undefined)
-        if (closed !== undefined) throw closed
-        return shared
-      })
+    const tables = this.parts.tables()
+    const openTables = (): ReadonlyArray<TableState> => {
+      const closed = refusal() ?? (taken.released ? closedError("snapshot", rows.path) : undefined)
+      if (closed !== undefined) throw closed
+      return tables
     }
+    const view: ReadView = new TablesView(openTables, new RocksdbView(rows, () => shared.kept ?? latest()))
+    const taken = { shared, released: false, view }
     return Effect.succeed(taken)
   }
 
-  private use(): Shared {
-    this.latest ??= { gone: this.gone(), pin: undefined, users: 0 }
-    this.latest.users++
-    return this.latest
-  }
-
   private release(taken: { readonly shared: Shared; released: boolean }): void {
+    const { shared } = taken
     taken.released = true
     this.open--
-    this.drop(taken.shared)
-  }
-
-  private drop(shared: Shared): void {
     if (--shared.users > 0) return
     if (shared === this.latest) this.latest = undefined
-    if (this.pinned.delete(shared)) shared.pin!.release()
+    if (this.pinned.delete(shared)) shared.kept?.pin.release()
   }
 
-  private keep(shared: Shared): void {
-    shared.pin = this.rows.pin()
+  /** Called before each commit. Throws EngineError. */
+  beforeCommit(): void {
+    const shared = this.latest
+    if (shared === undefined) return
+    shared.kept = { gone: this.parts.latest().gone, pin: this.parts.rows.pin() }
     this.pinned.add(shared)
-  }
-
-  /** The state for reads of the latest state. */
-  get state(): State {
-    return this.beforeDelayed ?? { gone: this.gone(), pin: undefined }
-  }
-
-  /** Called before each write on the calling thread. Throws EngineError. */
-  beforeWrite(): void {
-    if (this.latest === undefined) return
-    this.keep(this.latest)
     this.latest = undefined
-  }
-
-  /** Called before a delayed write. Throws EngineError. */
-  beforeDelayedWrite(): void {
-    const shared = this.use()
-    try {
-      this.keep(shared)
-      this.beforeDelayed = shared
-    } catch (cause) {
-      this.drop(shared)
-      throw cause
-    }
-  }
-  /** Called at its end, also if it failed. */
-  afterDelayedWrite(): void {
-    const shared = this.beforeDelayed!
-    this.beforeDelayed = undefined
-    this.latest = undefined
-    this.drop(shared)
   }
 
   /** Releases all pins, before the files are closed. */
   close(): void {
-    for (const { pin } of this.pinned) pin!.release()
+    for (const { kept } of this.pinned) kept?.pin.release()
     this.pinned.clear()
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Deletes the dead rows of gone ranges, a few at a time: in steps of their own (Reclaimer.ts), or in the batch of each write
+ * Deletes the dead rows of gone ranges, a few at a time: in steps of their own (Reclaimer.ts), or in the commit of each table
  * while those do not keep up. So the work of a range delete is spread, and a crash in the middle needs no repair: the range begins at the first row that is not swept.
  */
 import { allFamilies, type ColumnFamily } from "@reefkv/engine"

@@ -13,6 +13,11 @@ engineConformance("rocksdb", {
   checkpoints: { newPath, open: (directory) => makeRocksdbEngine({ directory }) }
 })
 
+engineConformance("rocksdb with a table for each write", {
+  make: Effect.flatMap(newPath, (directory) => makeRocksdbEngine({ directory, tableBytes: 1 })),
+  runs: 0.3
+})
+
 engineConformance("mirror of memory and rocksdb", {
   make: Effect.gen(function* () {
     const memory = yield* Effect.acquireRelease(

@@ -27,7 +27,7 @@ const key = (n: number) => bytes(n >> 8, n & 255)
 const fill = (engine: EngineService, from: number, to: number) => {
   const batch = new WriteBatch()
   for (let n = from; n < to; n++) batch.put("default", key(n), key(n))
-  return engine.write(batch, noSync)
+  return engine.write(batch, { sync: true })
 }
 const scanned = (view: ReadView, reverse = false, keyOnly = false): Array<string> => {
   const found: Array<string> = []
@@ -75,7 +75,8 @@ test("a range delete leaves the rows to later writes, also after a start, until 
       expect(middle.rows).toBeGreaterThan(2000)
       yield* life((engine) =>
         Effect.gen(function* () {
-          for (let i = 0; i < 100; i++) yield* engine.write(new WriteBatch().put("raft", bytes(i), bytes()), noSync)
+          // Each operation sweeps two rows.
+          for (let i = 0; i < 1500; i++) yield* engine.write(new WriteBatch().put("raft", key(i), bytes()), noSync)
           expect(scanned(engine.latest).length).toBe(110)
         })
       )
@@ -103,6 +104,8 @@ test("scans jump over dead rows to the rows that were put since, in both directi
       for (const n of [2000, 2500, 1500]) {
         expected.add(n)
         yield* engine.write(new WriteBatch().put("default", key(n), bytes()), noSync)
+        check()
+        yield* engine.sync
         check()
       }
       for (const [from, to] of [

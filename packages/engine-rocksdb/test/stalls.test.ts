@@ -9,12 +9,13 @@ import { openRocksdbEngine } from "../src/RocksdbEngine.ts"
 import { type Faults, faultyBinding } from "./faultyBinding.ts"
 import { newPath } from "./temporary.ts"
 
-const open = Effect.fnUntraced(function* (faults: Faults, syncThread = true) {
-  const directory = yield* newPath
-  mkdirSync(directory)
+/** Each write fills a table. */
+const open = Effect.fnUntraced(function* (faults: Faults, syncThread = true, given?: string) {
+  const directory = given ?? (yield* newPath)
+  mkdirSync(directory, { recursive: true })
   const binding = yield* faultyBinding(faults)
   return yield* Effect.acquireRelease(
-    Effect.sync(() => openRocksdbEngine(binding, { directory, syncThread })),
+    Effect.sync(() => openRocksdbEngine(binding, { directory, syncThread, tableBytes: 1 })),
     ({ close }) => close
   )
 })
@@ -26,40 +27,52 @@ engineConformance("rocksdb while it delays writes", {
   runs: 0.5
 })
 
-test("reads and snapshots during a delayed write have the state before it", () =>
+test("reads and snapshots during a delayed commit have its whole table, and earlier snapshots nothing of it", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* open({ stalled: true, conflicts: 0, broken: undefined })
+      yield* engine.write(put(1), { sync: true })
+      const before = yield* engine.snapshot
+      yield* engine.write(new WriteBatch().deleteFrom("default", bytes()).put("default", bytes(2), bytes(2)), noSync)
+      const after = ["default 02 02", "raft 01 01"]
+      const during = yield* engine.snapshot
+      // RocksDB applies the table meanwhile, on its own thread.
+      for (let i = 0; i < 200; i++) expect([dumpView(engine.latest), dumpView(during)]).toEqual([after, after])
+      yield* engine.sync
+      const later = yield* engine.snapshot
+      yield* engine.write(put(3), { sync: true })
+      expect([dumpView(during), dumpView(later)]).toEqual([after, after])
+      expect(dumpView(before)).toEqual(["default 01 01", "raft 01 01"])
+    })
+  ))
+
+test("behind a delayed commit and a full table writes wait in their order, and the thread goes on", () =>
   runScoped(
     Effect.gen(function* () {
       const faults: Faults = { stalled: true, conflicts: 0, broken: undefined }
       const engine = yield* open(faults)
       yield* engine.write(put(1), noSync)
-      const batch = new WriteBatch().deleteFrom("default", bytes()).put("default", bytes(2), bytes(2))
-      const write = yield* Effect.forkChild(engine.write(batch, noSync), { startImmediately: true })
-      const before = ["default 01 01", "raft 01 01"]
-      const during = yield* engine.snapshot
-      // RocksDB applies the write meanwhile, on its own thread.
-      for (let i = 0; i < 200; i++) expect(dumpView(engine.latest)).toEqual(before)
-      expect(write.pollUnsafe()).toBeUndefined()
-      yield* Fiber.join(write)
-      expect(dumpView(during)).toEqual(before)
-      expect(dumpView(engine.latest)).toEqual(["default 02 02", "raft 01 01"])
-      expect(dumpView(yield* engine.snapshot)).toEqual(["default 02 02", "raft 01 01"])
+      // Only the first commit meets the delay.
+      faults.stalled = false
+      yield* engine.write(put(2), noSync)
+      const third = yield* Effect.forkChild(engine.write(put(3), noSync), { startImmediately: true })
+      const fourth = yield* Effect.forkChild(engine.write(put(4), noSync), { startImmediately: true })
+      expect([third.pollUnsafe(), fourth.pollUnsafe()]).toEqual([undefined, undefined])
+      expect(dumpView(engine.latest)).toEqual(["default 01 01", "default 02 02", "raft 01 02"])
+      yield* Fiber.join(fourth)
+      expect(dumpView(engine.latest).slice(2)).toEqual(["default 03 03", "default 04 04", "raft 01 04"])
     })
   ))
 
-test("while a delayed write waits, the thread goes on, and later writes keep their order", () =>
+test("a close waits for delayed commits, and for the writes behind them", () =>
   runScoped(
     Effect.gen(function* () {
-      const faults: Faults = { stalled: true, conflicts: 0, broken: undefined }
-      const engine = yield* open(faults)
-      const first = yield* Effect.forkChild(engine.write(put(1), noSync), { startImmediately: true })
-      // Only the first write meets the delay.
-      faults.stalled = false
-      const second = yield* Effect.forkChild(engine.write(put(2), noSync), { startImmediately: true })
-      const third = yield* Effect.forkChild(engine.write(put(3), noSync), { startImmediately: true })
-      expect([first, second, third].map((fiber) => fiber.pollUnsafe())).toEqual([undefined, undefined, undefined])
-      expect(dumpView(engine.latest)).toEqual([])
-      yield* Fiber.join(third)
-      expect(dumpView(engine.latest)).toEqual(["default 01 01", "default 02 02", "default 03 03", "raft 01 03"])
+      const directory = yield* newPath
+      const engine = yield* open({ stalled: true, conflicts: 0, broken: undefined }, true, directory)
+      for (const n of [1, 2, 3, 4]) yield* Effect.forkChild(engine.write(put(n), noSync), { startImmediately: true })
+      yield* engine.close
+      const again = yield* open({ stalled: false, conflicts: 0, broken: undefined }, true, directory)
+      expect(dumpView(again.latest).slice(3)).toEqual(["default 04 04", "raft 01 04"])
     })
   ))
 
@@ -93,21 +106,23 @@ for (const stalled of [false, true]) {
       Effect.gen(function* () {
         const faults: Faults = { stalled, conflicts: 0, broken: undefined }
         const engine = yield* open(faults)
-        yield* engine.write(put(1), noSync)
+        yield* engine.write(put(1), { sync: true })
         faults.conflicts = 3
         yield* engine.write(
           new WriteBatch()
             .put("default", bytes(5), bytes(5))
             .deleteFrom("default", bytes(0))
             .put("default", bytes(2), bytes(9)),
-          noSync
+          { sync: true }
         )
         expect(dumpView(engine.latest)).toEqual(["default 02 09", "raft 01 01"])
         faults.conflicts = 100
+        yield* engine.write(put(3), noSync)
+        expect(yield* failureReason(engine.sync)).toBe("io")
         expect(yield* failureReason(engine.write(new WriteBatch().deleteFrom("default", bytes()), noSync))).toBe("io")
         faults.conflicts = 0
-        yield* engine.write(put(3), noSync)
-        expect(dumpView(engine.latest)).toEqual(["default 02 09", "default 03 03", "raft 01 03"])
+        yield* engine.write(put(4), { sync: true })
+        expect(dumpView(engine.latest)).toEqual(["default 02 09", "default 03 03", "default 04 04", "raft 01 04"])
       })
     ))
 }

@@ -1,0 +1,169 @@
+/**
+ * The writes that RocksDB does not have yet. A row costs several times as much there as in a table of ours, and less if rows come in
+ * key order. So writes are collected, and RocksDB gets only the last one of each key.
+ *
+ *    active ── full, deletes a range, or is waited for ──▶ frozen ── TableCommit.ts ──▶ RocksDB
+ *
+ * One table is frozen at a time. If the active one is full meanwhile, writes wait in the order of their calls. A table whose commit
+ * has failed stays, and the next write or wait repeats the commit and fails with it.
+ */
+import type { EngineError, WriteOp } from "@reefkv/engine"
+import { BlockPool, MemTable, type TableState, Writes } from "@reefkv/engine/table"
+import { Effect } from "effect"
+import { Later } from "./Later.ts"
+import type { TableCommit } from "./TableCommit.ts"
+
+export type Result = Effect.Effect<void, EngineError>
+
+export interface TablesParts {
+  readonly tableBytes: number
+  /** The commit is not started. It calls `onEnd` once. */
+  readonly commitOf: (table: MemTable, sweeps: boolean, onEnd: (failure: Result | undefined) => void) => TableCommit
+  /** Called when reads see the operations. */
+  readonly onWritten: (ops: ReadonlyArray<WriteOp>) => void
+  /** If so, the memory of a committed table cannot be used again. */
+  readonly hasSnapshots: () => boolean
+}
+
+interface Table {
+  readonly memory: MemTable
+  readonly waiting: Array<Later<EngineError>>
+  deletesRanges: boolean
+  sweeps: boolean
+}
+
+/** Each operation stages so many rows of the frozen table, which is then ready before the next one is half full. */
+const rowsPerOp = 2
+
+export const isRangeDelete = ({ type }: WriteOp): boolean => type === "deleteRange" || type === "deleteFrom"
+
+export class Tables {
+  private readonly parts: TablesParts
+  private readonly pool: BlockPool
+  private spare: Writes | undefined
+  private active: Table
+  private frozen: Table | undefined
+  /** That of the frozen table, unless it has failed. */
+  private commit: TableCommit | undefined
+  /** At most one for each caller. */
+  private readonly held: Array<{ readonly ops: ReadonlyArray<WriteOp>; readonly result: Later<EngineError> }> = []
+  private fixed: ReadonlyArray<TableState> | undefined
+  /** From the newest to the oldest. */
+  latest: ReadonlyArray<TableState>
+
+  constructor(parts: TablesParts) {
+    this.parts = parts
+    this.pool = new BlockPool(parts.tableBytes)
+    this.active = this.newTable()
+    this.latest = [this.active.memory.families]
+  }
+
+  get bytes(): number {
+    return this.active.memory.bytes + (this.frozen?.memory.bytes ?? 0)
+  }
+  get deletesRanges(): boolean {
+    return this.active.deletesRanges || this.frozen?.deletesRanges === true
+  }
+
+  /** The tables as they are now, which later writes do not change. */
+  state(): ReadonlyArray<TableState> {
+    this.fixed ??= [this.active, this.frozen].flatMap((table) => table?.memory.state() ?? [])
+    return this.fixed
+  }
+
+  write(ops: ReadonlyArray<WriteOp>): Result {
+    if (this.held.length === 0 && this.hasRoom()) {
+      this.apply(ops)
+      this.commit?.advance(rowsPerOp * ops.length)
+      this.goOn()
+      return Effect.void
+    }
+    const result = new Later<EngineError>()
+    this.held.push({ ops, result })
+    this.goOn()
+    return result.wait
+  }
+
+  /** Ends when RocksDB has all writes that have returned. With `sweeps`, after a commit that sweeps too. */
+  commitAll({ sweeps }: { readonly sweeps: boolean }): Result {
+    this.active.sweeps ||= sweeps
+    const table = sweeps || !this.active.memory.isEmpty ? this.active : this.frozen
+    if (table === undefined) return Effect.void
+    const result = new Later<EngineError>()
+    table.waiting.push(result)
+    this.goOn()
+    return result.wait
+  }
+
+  /** Ends when RocksDB has the waiting writes too. No others may follow. */
+  commitHeld(): Result {
+    const committed = this.commitAll({ sweeps: false })
+    const isDone = () => this.held.length === 0 && this.active.memory.isEmpty && this.frozen === undefined
+    return Effect.flatMap(committed, () => (isDone() ? Effect.void : this.commitHeld()))
+  }
+
+  private hasRoom(): boolean {
+    return this.frozen === undefined || (this.commit !== undefined && this.active.memory.bytes < this.parts.tableBytes)
+  }
+
+  private apply(ops: ReadonlyArray<WriteOp>): void {
+    const { active } = this
+    active.memory.write(ops)
+    // Only RocksDB's ranges are swept.
+    active.deletesRanges ||= ops.some(isRangeDelete)
+    this.fixed = undefined
+    this.parts.onWritten(ops)
+  }
+
+  /** Starts a commit if one is due and none runs. */
+  private goOn(): void {
+    if (this.commit !== undefined) return
+    const { active } = this
+    if (this.frozen === undefined) {
+      if (!(active.memory.bytes >= this.parts.tableBytes || active.deletesRanges || active.waiting.length > 0)) return
+      this.active = this.newTable()
+      this.setFrozen(active)
+    } else if (this.held.length + this.frozen.waiting.length + active.waiting.length === 0) return
+    const table = this.frozen ?? active
+    this.commit = this.parts.commitOf(table.memory, table.sweeps, (failure) => {
+      this.commit = undefined
+      if (failure === undefined) this.onCommitted(table)
+      else this.onFailed(table, failure)
+    })
+    this.commit.start()
+  }
+
+  private onCommitted(table: Table): void {
+    this.setFrozen(undefined)
+    if (!this.parts.hasSnapshots()) {
+      this.spare = table.memory.writes
+      this.spare.clear()
+    }
+    this.goOn()
+    const ended = table.waiting
+    for (let next = this.held[0]; next !== undefined && this.hasRoom(); next = this.held[0]) {
+      this.held.shift()
+      this.apply(next.ops)
+      ended.push(next.result)
+      this.goOn()
+    }
+    for (const result of ended) result.end(Effect.void)
+  }
+
+  private onFailed(table: Table, failure: Result): void {
+    const writes = this.held.splice(0).map(({ result }) => result)
+    for (const result of [...table.waiting.splice(0), ...this.active.waiting.splice(0), ...writes]) result.end(failure)
+  }
+
+  private setFrozen(table: Table | undefined): void {
+    this.frozen = table
+    this.fixed = undefined
+    this.latest = [this.active, table].flatMap((one) => one?.memory.families ?? [])
+  }
+
+  private newTable(): Table {
+    const memory = new MemTable(this.spare ?? new Writes(this.pool))
+    this.spare = undefined
+    return { memory, waiting: [], deletesRanges: false, sweeps: false }
+  }
+}
