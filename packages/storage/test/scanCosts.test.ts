@@ -24,6 +24,28 @@ const rowsRead = async (world: TxnWorld, scan: () => Promise<unknown>): Promise<
   return rows
 }
 
+/** What a scan at 600 asks of the engine. */
+const walkAll = (world: TxnWorld, reverse: boolean) => {
+  const asked = { calls: 0, rows: 0 }
+  const { latest } = world.engine
+  const view = {
+    get: latest.get.bind(latest),
+    getMany: latest.getMany.bind(latest),
+    scan: (cf, options, visit) => {
+      asked.calls++
+      asked.rows += Math.min(options.limit, 128)
+      latest.scan(cf, options, visit)
+    }
+  }
+  const pairs = []
+  const all = { start: bytes(""), end: bytes("") }
+  const options = { reverse, keyOnly: false, limit: 1_000 }
+  const spans = new DeletedSpans().forScan(1, all.start, all.end, 600n)
+  const walk = new ScanWalk(readOf(undefined, 600n), all, options, new ReplyBudget(1e6), pairs, spans)
+  while (!walk.over) walk.step(view, 512)
+  return { ...asked, pairs: pairs.length }
+}
+
 for (const reverse of [false, true]) {
   const direction = reverse ? "backwards" : "forwards"
 
@@ -31,27 +53,21 @@ for (const reverse of [false, true]) {
     const world = await makeTxnWorld()
     for (let round = 1; round <= 40; round++) await write(world, round * 10, keysOf(200, 300), `${round}`)
     await write(world, 500, [...keysOf(0, 200), ...keysOf(300, 500)], "once")
-    const asked = { calls: 0, rows: 0 }
-    const { latest } = world.engine
-    const view = {
-      get: latest.get.bind(latest),
-      getMany: latest.getMany.bind(latest),
-      scan: (cf, options, visit) => {
-        asked.calls++
-        asked.rows += Math.min(options.limit, 128)
-        latest.scan(cf, options, visit)
-      }
-    }
-    const pairs = []
-    const all = { start: bytes(""), end: bytes("") }
-    const options = { reverse, keyOnly: false, limit: 1_000 }
-    const spans = new DeletedSpans().forScan(1, all.start, all.end, 600n)
-    const walk = new ScanWalk(readOf(undefined, 600n), all, options, new ReplyBudget(1e6), pairs, spans)
-    while (!walk.over) walk.step(view, 512)
-    expect(pairs).toHaveLength(500)
+    const asked = walkAll(world, reverse)
+    expect(asked.pairs).toBe(500)
     expect(asked.rows).toBeLessThan(1_200)
     expect(asked.calls).toBeLessThan(230)
     expect((await world.scan(205, { reverse }))[50]).toEndWith("=20")
+    await world.close()
+  })
+
+  test(`${direction}, a key with many versions among keys with a few does not make the scan seek each of them`, async () => {
+    const world = await makeTxnWorld()
+    const hot = [50, 150, 250].map(keyOf)
+    for (let round = 1; round <= 40; round++) await write(world, round * 10, round <= 3 ? keysOf(0, 300) : hot, "v")
+    const asked = walkAll(world, reverse)
+    expect(asked.pairs).toBe(300)
+    expect(asked.calls).toBeLessThan(20)
     await world.close()
   })
 

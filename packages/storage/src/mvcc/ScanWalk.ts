@@ -7,8 +7,9 @@
  *
  * A locked key gives a pair with an error in its place, as in TiKV, and the scan continues behind it.
  *
- * Engines read many rows with one call, which is wasted on keys with many versions. After such a key the walk seeks: it reads
- * two rows for each key, and more again when the keys have few versions. It jumps over ranges of deleted keys (DeletedSpans.ts).
+ * Engines read many rows with one call, which is wasted on keys with many versions. The walk seeks past such a key. While it meets
+ * more of them, it reads two rows for each key, and counts the versions of one ever less often. It jumps over ranges of deleted keys
+ * (DeletedSpans.ts).
  */
 import { type ReadView, versionBytes } from "@reefkv/engine"
 import {
@@ -33,10 +34,10 @@ import { checkNotNewer, type FoundValue, latestTs, type MvccRead, readLocked } f
 import { decodeWrite, isChange } from "./WriteRecord.ts"
 
 /** Reading more versions of a key takes longer than to seek past them. */
-const versionsMax = 8
+const versionsMax = 16
 /** Rows for each key while the walk seeks. The second one shows whether a key has a single version. */
 const seekRows = 2
-/** After so many seeks the walk counts the versions of a key again. */
+/** After so many seeks at most, the walk counts the versions of a key again. */
 const seeksMax = 32
 
 export interface ScanOptions {
@@ -78,9 +79,11 @@ export class ScanWalk implements Walk {
   /** The key has a version that is too new for the read. */
   private hasNewer = false
   private versions = 0
-  /** The most rows of the next read, and the seeks in a row. */
+  /** The most rows of the next read. */
   private rows = Number.POSITIVE_INFINITY
+  /** The keys in a row that were passed by a seek, and their number at which the walk counts versions again. */
   private seeks = 0
+  private countAt = 0
   /** The spans that lie ahead, the nearest one last. */
   private readonly spans: Array<Span>
   private readonly run: DeletedRun
@@ -124,8 +127,9 @@ export class ScanWalk implements Walk {
     }
     const isSeeking = isCut || (keys === 1 && limit <= seekRows && this.rows === seekRows)
     this.seeks = isSeeking ? this.seeks + 1 : 0
+    if (isCut) this.countAt = this.seeks + Math.min(this.seeks - 1, seeksMax)
     if (!isSeeking) this.rows *= 4
-    else this.rows = this.seeks % seeksMax === 0 ? versionsMax + 1 : seekRows
+    else this.rows = this.seeks >= this.countAt ? versionsMax + 1 : seekRows
     if (isSeeking || (!reverse && this.visible !== undefined)) this.passKey(reader)
     else if (reverse) this.end = last!
     else this.start = nextKey(last!)
