@@ -231,6 +231,27 @@ describe("the time of a store", () => {
     return { host, scheduler, start }
   })
 
+  test("is synced at a start only if its record is missing or wrong", () =>
+    run(
+      Effect.gen(function* () {
+        const host = yield* machine
+        const engine = makeMemoryEngine()
+        const timestamp = Effect.sync(() => composeTimestamp(host.trueMs(), 0))
+        const syncsAtStart = Effect.gen(function* () {
+          const syncs = []
+          const write = (batch, options) => {
+            syncs.push(options.sync)
+            return engine.write(batch, options)
+          }
+          yield* Effect.scoped(host.on(makeStoreTime({ ...engine, write }, timestamp)))
+          return syncs.includes(true)
+        })
+        expect([yield* syncsAtStart, yield* syncsAtStart]).toEqual([true, false])
+        host.skewMs = hour
+        expect([yield* syncsAtStart, yield* syncsAtStart]).toEqual([true, false])
+      })
+    ))
+
   test.each([
     ["its clock jumps ahead", hour, 0],
     ["its clock jumps back", -hour, 0],

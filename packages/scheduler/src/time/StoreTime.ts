@@ -78,7 +78,8 @@ export const makeStoreTime = Effect.fnUntraced(function* <E>(
   const clock = yield* Clock.Clock
   const { warn } = yield* MachineTime
   const wallMs = () => clock.currentTimeMillisUnsafe()
-  let saved = (yield* readRecord(engine)) ?? { atMs: 0, aheadOfClockMs: 0, aheadOfSchedulerMs: 0 }
+  const stored = yield* readRecord(engine)
+  let saved = stored ?? { atMs: 0, aheadOfClockMs: 0, aheadOfSchedulerMs: 0 }
   const isSetBack = wallMs() + saved.aheadOfClockMs < saved.atMs
   /** Added to the monotonic clock, it gives the scheduler's time. */
   let origin = Math.max(saved.atMs, wallMs() + saved.aheadOfClockMs) - saved.aheadOfSchedulerMs - monotonicMsOf(clock)
@@ -125,7 +126,9 @@ export const makeStoreTime = Effect.fnUntraced(function* <E>(
   const check = Effect.gen(function* () {
     const lastMs = answeredAtMs
     if (lastMs === undefined || hasJumped() || monotonicMsOf(clock) - lastMs >= askEveryMs) yield* ask
-    if (lastMs === undefined || hasJumped()) yield* Effect.andThen(save(true), warnOfGaps)
+    // After a crash a sync would wait for all that the store applies again, so a record that is still right gets none.
+    const isNews = hasJumped() || (lastMs === undefined && stored === undefined)
+    if (lastMs === undefined || isNews) yield* Effect.andThen(save(isNews), warnOfGaps)
     else if (time.nowMs() - saved.atMs >= saveEveryMs) yield* save(false)
   })
 
