@@ -107,8 +107,11 @@ class RocksdbEngineState {
     })
     try {
       this.state = { gone: readGone(this.rows), pin: undefined }
+      const tableBytes = options.tableBytes ?? writeBufferBytes * tableShare
       this.tables = new Tables({
-        tableBytes: options.tableBytes ?? writeBufferBytes * tableShare,
+        tableBytes,
+        // Room for what a store applies again after a crash, so that its first read does not wait for RocksDB.
+        firstBytes: this.rows.isEmpty() ? tableBytes : tableBytes / tableShare,
         commitOf: (table, sweeps, onEnd) => this.commitOf(table, sweeps, onEnd),
         onWritten: (ops) => this.onWritten(ops),
         hasSnapshots: () => this.snapshots.openSnapshots > 0

@@ -17,6 +17,8 @@ export type Result = Effect.Effect<void, EngineError>
 
 export interface TablesParts {
   readonly tableBytes: number
+  /** The size of a table until one has more than `tableBytes`. */
+  readonly firstBytes: number
   /** The commit is not started. It calls `onEnd` once. */
   readonly commitOf: (table: MemTable, sweeps: boolean, onEnd: (failure: Result | undefined) => void) => TableCommit
   /** Called when reads see the operations. */
@@ -40,6 +42,7 @@ export const isRangeDelete = ({ type }: WriteOp): boolean => type === "deleteRan
 export class Tables {
   private readonly parts: TablesParts
   private readonly pool: BlockPool
+  private bytesMax: number
   private spare: Writes | undefined
   private active: Table
   private frozen: Table | undefined
@@ -53,6 +56,7 @@ export class Tables {
 
   constructor(parts: TablesParts) {
     this.parts = parts
+    this.bytesMax = parts.firstBytes
     this.pool = new BlockPool(parts.tableBytes)
     this.active = this.newTable()
     this.latest = [this.active.memory.families]
@@ -103,7 +107,7 @@ export class Tables {
   }
 
   private hasRoom(): boolean {
-    return this.frozen === undefined || (this.commit !== undefined && this.active.memory.bytes < this.parts.tableBytes)
+    return this.frozen === undefined || (this.commit !== undefined && this.active.memory.bytes < this.bytesMax)
   }
 
   private apply(ops: ReadonlyArray<WriteOp>): void {
@@ -120,7 +124,8 @@ export class Tables {
     if (this.commit !== undefined) return
     const { active } = this
     if (this.frozen === undefined) {
-      if (!(active.memory.bytes >= this.parts.tableBytes || active.deletesRanges || active.waiting.length > 0)) return
+      if (!(active.memory.bytes >= this.bytesMax || active.deletesRanges || active.waiting.length > 0)) return
+      if (active.memory.bytes > this.parts.tableBytes) this.bytesMax = this.parts.tableBytes
       this.active = this.newTable()
       this.setFrozen(active)
     } else if (this.held.length + this.frozen.waiting.length + active.waiting.length === 0) return

@@ -6,6 +6,7 @@ import { bytes, dumpView, engineConformance, failureReason, runScoped } from "@r
 import { Effect, Fiber, Logger } from "effect"
 import { loadBinding } from "../src/binding.ts"
 import { openRocksdbEngine } from "../src/RocksdbEngine.ts"
+import { makeRocksdbEngine } from "../src/store.ts"
 import { type Faults, faultyBinding } from "./faultyBinding.ts"
 import { newPath } from "./temporary.ts"
 
@@ -73,6 +74,26 @@ test("a close waits for delayed commits, and for the writes behind them", () =>
       yield* engine.close
       const again = yield* open({ stalled: false, conflicts: 0, broken: undefined }, true, directory)
       expect(dumpView(again.latest).slice(3)).toEqual(["default 04 04", "raft 01 04"])
+    })
+  ))
+
+test("after a start the first table takes three times as much, and the next ones do not", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      const options = { directory, tableBytes: 10_000, syncThread: false }
+      yield* Effect.scoped(Effect.flatMap(makeRocksdbEngine(options), (engine) => engine.write(put(1), noSync)))
+      const faults: Faults = { stalled: false, conflicts: 0, broken: undefined }
+      const engine = openRocksdbEngine(yield* faultyBinding(faults), options)
+      const committedAt = []
+      for (let n = 1; n <= 50; n++) {
+        // A transaction takes this conflict, and is repeated.
+        faults.conflicts = 1
+        yield* engine.write(new WriteBatch().put("default", bytes(n), new Uint8Array(1_000)), noSync)
+        if (faults.conflicts === 0) committedAt.push(n)
+      }
+      expect(committedAt).toEqual([30, 40, 50])
+      yield* engine.close
     })
   ))
 
