@@ -114,6 +114,7 @@ class RocksdbEngineState {
         firstBytes: this.rows.isEmpty() ? tableBytes : tableBytes / tableShare,
         commitOf: (table, sweeps, onEnd) => this.commitOf(table, sweeps, onEnd),
         onWritten: (ops) => this.onWritten(ops),
+        isDelayed: () => this.rows.stalled,
         hasSnapshots: () => this.snapshots.openSnapshots > 0
       })
       const openTables = () => {

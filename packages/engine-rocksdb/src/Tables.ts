@@ -23,6 +23,8 @@ export interface TablesParts {
   readonly commitOf: (table: MemTable, sweeps: boolean, onEnd: (failure: Result | undefined) => void) => TableCommit
   /** Called when reads see the operations. */
   readonly onWritten: (ops: ReadonlyArray<WriteOp>) => void
+  /** True while RocksDB delays writes. */
+  readonly isDelayed: () => boolean
   /** If so, the memory of a committed table cannot be used again. */
   readonly hasSnapshots: () => boolean
 }
@@ -36,6 +38,8 @@ interface Table {
 
 /** Each operation stages so many rows of the frozen table, which is then ready before the next one is half full. */
 const rowsPerOp = 2
+/** RocksDB delays a commit in proportion to its size, and a write would wait for seconds behind a whole table. */
+const delayedShare = 1 / 32
 
 export const isRangeDelete = ({ type }: WriteOp): boolean => type === "deleteRange" || type === "deleteFrom"
 
@@ -125,7 +129,7 @@ export class Tables {
     const { active } = this
     if (this.frozen === undefined) {
       if (!(active.memory.bytes >= this.bytesMax || active.deletesRanges || active.waiting.length > 0)) return
-      if (active.memory.bytes > this.parts.tableBytes) this.bytesMax = this.parts.tableBytes
+      this.bytesMax = this.bytesAfter(active)
       this.active = this.newTable()
       this.setFrozen(active)
     } else if (this.held.length + this.frozen.waiting.length + active.waiting.length === 0) return
@@ -136,6 +140,12 @@ export class Tables {
       else this.onFailed(table, failure)
     })
     this.commit.start()
+  }
+
+  private bytesAfter({ memory }: Table): number {
+    const { isDelayed, tableBytes } = this.parts
+    if (isDelayed()) return tableBytes * delayedShare
+    return memory.bytes > tableBytes ? tableBytes : Math.max(tableBytes, this.bytesMax)
   }
 
   private onCommitted(table: Table): void {

@@ -77,7 +77,7 @@ test("a close waits for delayed commits, and for the writes behind them", () =>
     })
   ))
 
-test("after a start the first table takes three times as much, and the next ones do not", () =>
+test("after a start the first table takes three times as much, and tables are small while RocksDB delays writes", () =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* newPath
@@ -86,13 +86,14 @@ test("after a start the first table takes three times as much, and the next ones
       const faults: Faults = { stalled: false, conflicts: 0, broken: undefined }
       const engine = openRocksdbEngine(yield* faultyBinding(faults), options)
       const committedAt = []
-      for (let n = 1; n <= 50; n++) {
+      for (let n = 1; n <= 65; n++) {
+        faults.stalled = n >= 50 && n < 53
         // A transaction takes this conflict, and is repeated.
         faults.conflicts = 1
         yield* engine.write(new WriteBatch().put("default", bytes(n), new Uint8Array(1_000)), noSync)
         if (faults.conflicts === 0) committedAt.push(n)
       }
-      expect(committedAt).toEqual([30, 40, 50])
+      expect(committedAt).toEqual([30, 40, 50, 51, 52, 53, 63])
       yield* engine.close
     })
   ))
