@@ -5,6 +5,7 @@ import { GrpcCode, GrpcError } from "@reefkv/grpc"
 import { Clock, Effect, Fiber, type Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { makeNetworkClient } from "../src/index.ts"
+import { pdClientOver } from "../src/pd/PdClient.ts"
 import { neverSent } from "../src/routing/callErrors.ts"
 import { storeProblem } from "../src/unreachable.ts"
 import { clockOfSleeps, turn } from "./clock.ts"
@@ -99,6 +100,30 @@ test("a scheduler that advertises an address that refuses connections fails the 
       )
     })
   ))
+
+test("a last search without time for all members does not hide the one that has answered", async () => {
+  const error = new GrpcError({ code: GrpcCode.unavailable, message: "connect ECONNREFUSED b:1" })
+  const follower = { type: "follower", address: "a:1", leader: "b:1" }
+  const refused = { type: "failed", address: "b:1", error }
+  const searches = [
+    Effect.fail({ message: "", reports: [follower, { ...refused, namedBy: "a:1" }] }),
+    Effect.andThen(Effect.sleep(1_000), Effect.fail({ message: "", reports: [refused] }))
+  ]
+  const connection = {
+    times: { attemptMs: 1_000, patienceMs: 100 },
+    clusterId: () => undefined,
+    addresses: () => ["b:1", "a:1"],
+    hasSeveral: () => true,
+    leader: () => searches.shift()
+  }
+  const { message } = await run(
+    pdClientOver(connection, { timeoutMs: 1_000, refusedMs: 1_000 }).pipe(
+      Effect.provideService(Clock.Clock, clockOfSleeps()),
+      Effect.flip
+    )
+  )
+  expect([searches, message]).toEqual([[], expect.stringContaining("a:1 answers, but its leader at b:1")])
+})
 
 test("a host that is not known is named, and a write to it was not sent", () => {
   const error = new GrpcError({ code: GrpcCode.unavailable, message: "Name resolution failed for target dns:s1:20160" })

@@ -126,6 +126,7 @@ export const pdClientOver = Effect.fnUntraced(function* (
         })
       )
     })
+    let wasAnswered = false
     for (;;) {
       if (closed) return yield* new KvError({ reason: "closed", message: `the client is closed, ${what} was not sent` })
       if (monotonicMs(clock) >= deadlineMs) break
@@ -143,11 +144,19 @@ export const pdClientOver = Effect.fnUntraced(function* (
           yield* orNewToken(denial)
           continue
         }
+        // A search without time for all members has not heard the one that answered before.
+        const heard = found.failure.reports.filter(
+          (one) => one.type !== "failed" || one.error.code !== GrpcCode.deadlineExceeded
+        )
+        const isWhole = heard.length >= connection.addresses().length
+        if (isWhole) wasAnswered = !isRefused
+        const isCutShort = wasAnswered && !isWhole
         if (isRefused && monotonicMs(clock) >= endMs) {
+          if (isCutShort) break
           return yield* new KvError({ reason: "unavailable", message: `no scheduler (PD) was found: ${message}` })
         }
         // The last attempt often has too little time, which says less than the error before it.
-        if (!isLate || last === undefined) last = message
+        if (!(isLate || isCutShort) || last === undefined) last = message
       } else {
         const current = found.success
         const result = yield* Effect.result(
