@@ -56,6 +56,23 @@ describe("hosts", () => {
     expect(host.isUp).toBe(true)
   })
 
+  test("a sleep that is interrupted when it is due does not take the timer of a later one", () => {
+    for (let seed = 1; seed <= 200; seed++) {
+      const world = makeWorld(seed, 0.3)
+      const host = new Host(world, "h")
+      let woken = 0
+      const race = Effect.raceFirst(Effect.sleep(5), Effect.sleep(6))
+      const sleepTwice = Effect.all([Effect.sleep(7), Effect.yieldNow, Effect.sleep(10), Effect.sync(() => woken++)])
+      host.start(Effect.all([race, race, sleepTwice, sleepTwice], { concurrency: "unbounded" }), hooks)
+      world.run(1)
+      host.pause()
+      world.run(20)
+      host.resume()
+      world.run(100)
+      expect([seed, woken]).toEqual([seed, 2])
+    }
+  })
+
   test("a paused host runs its events after the resume", () => {
     const world = makeWorld()
     const host = new Host(world, "h")

@@ -8,7 +8,6 @@
  * Hosts share no state. They communicate only by events that belong to the receiving host.
  */
 import { type Cause, Clock, Context, Duration, Effect, Exit, Random, Scheduler, Scope } from "effect"
-import type { WorldEvent } from "./EventHeap.ts"
 import type { Rng } from "./Rng.ts"
 import type { World } from "./World.ts"
 
@@ -16,33 +15,6 @@ import type { World } from "./World.ts"
 const operationsMax = 2_048
 /** Wall time at the start of every run: 2026-01-01T00:00:00Z. */
 export const epochUnixMs = 1_767_225_600_000
-
-/** A fiber's sleep. The object is reused afterwards, because sleeps are the most frequent objects of a run. */
-class Sleep {
-  ms = 0
-  /** Run by the sleeping fiber, once. */
-  readonly effect: Effect.Effect<void>
-  private event: WorldEvent | undefined
-  private resume: ((effect: Effect.Effect<void>) => void) | undefined
-
-  constructor(host: Host, idle: Array<Sleep>) {
-    const wake = (): void => {
-      idle.push(this)
-      this.resume!(Effect.void)
-    }
-    const cancel = Effect.sync(() => {
-      // The event is already stalled, because the host was paused when it was due. Its `wake` then has no effect.
-      if (this.event?.run === undefined) return
-      this.event.run = undefined
-      idle.push(this)
-    })
-    this.effect = Effect.callback<void>((resume) => {
-      this.resume = resume
-      this.event = host.world.after(this.ms / host.rate, host, wake)
-      return cancel
-    })
-  }
-}
 
 export type HostPhase = "down" | "up" | "stopping"
 
@@ -70,7 +42,6 @@ export class Host {
   context: Context.Context<never> = Context.empty()
   private readonly random: Rng
   private stalled: Array<() => void> = []
-  private idleSleeps: Array<Sleep> = []
   private scope: Scope.Closeable | undefined
   /** A new piece begins with each jump and each change of the rate. */
   private readonly wall: Array<WallPiece>
@@ -216,7 +187,6 @@ export class Host {
     this.phase = "down"
     this.paused = false
     this.stalled = []
-    this.idleSleeps = []
     this.scope = undefined
   }
 
@@ -259,9 +229,12 @@ export class Host {
         const ms = Duration.toMillis(duration)
         if (ms <= 0) return Effect.yieldNow
         if (!Number.isFinite(ms)) return Effect.never
-        const sleep = this.idleSleeps.pop() ?? new Sleep(this, this.idleSleeps)
-        sleep.ms = ms
-        return sleep.effect
+        return Effect.callback<void>((resume) => {
+          const event = world.after(ms / this.rate, this, () => resume(Effect.void))
+          return Effect.sync(() => {
+            event.run = undefined
+          })
+        })
       }
     }
     const chance = {
