@@ -23,7 +23,7 @@ import { encodeWrite } from "../src/mvcc/WriteRecord.ts"
 import { MemoryRouter } from "../src/testing/index.ts"
 import { bytes, wholeRegion } from "./support/world.ts"
 
-const { KvGet, KvScan } = services.Tikv.methods
+const { KvGet, KvResolveLock, KvScan } = services.Tikv.methods
 const run = (body) => Effect.runPromise(Effect.provide(Effect.scoped(Effect.gen(body)), TestClock.layer()))
 const inKeyspace = (id, key) => concatBytes(keyspacePrefix("txn", id), bytes(key))
 
@@ -103,6 +103,26 @@ test("a region is not searched again until a safe point makes one of its records
       [3, 3],
       [6, 2]
     ])
+  }))
+
+test("a late request to resolve a lock succeeds and changes nothing, if its transaction began below the safe point", () =>
+  run(function* () {
+    const store = makeStore()
+    yield* store.versions(bytes("k"), [10, 20, 30])
+    const storage = yield* store.start({})
+    yield* store.setSafePoint(25)
+    const context = kvrpcpb.Context.create({ regionId: 1, regionEpoch: { confVer: 1, version: 1 } })
+    const isRefused = (startVersion, commitVersion) =>
+      Effect.callback((resume) => {
+        const request = KvResolveLock.request.create({ context, startVersion, commitVersion, keys: [bytes("k")] })
+        storage.run(commandOf(KvResolveLock), request, 0, (reply) =>
+          resume(Effect.succeed((reply.error ?? reply.regionError) !== undefined))
+        )
+      })
+    // The first version is collected. The second is not, but its primary key's may be, which looks like a rollback.
+    expect([yield* isRefused(9n, 10n), yield* isRefused(19n, 0n)]).toEqual([false, false])
+    expect([yield* isRefused(25n, 26n), yield* isRefused(29n, 0n)]).toEqual([true, true])
+    expect(store.count("write")).toBe(2)
   }))
 
 test("raw data of API V1 in the families of transactions is neither deleted nor taken for a lock", () =>
