@@ -98,7 +98,8 @@ class RocksdbEngineState {
   constructor(binding: Binding, options: RocksdbOptions) {
     this.directory = options.directory
     this.threaded = options.syncThread ?? defaults.syncThread
-    const writeBufferBytes = options.writeBufferBytes ?? defaults.writeBufferBytes
+    const bothTablesBytes = options.writeBufferBytes ?? defaults.writeBufferBytes
+    const writeBufferBytes = Math.ceil(bothTablesBytes * (1 - tableShare))
     this.syncBytes = writeBufferBytes * syncShare
     this.rows = new Rows(binding, {
       path: join(options.directory, dataFolder),
@@ -107,11 +108,11 @@ class RocksdbEngineState {
     })
     try {
       this.state = { gone: readGone(this.rows), pin: undefined }
-      const tableBytes = options.tableBytes ?? writeBufferBytes * tableShare
+      const tableBytes = options.tableBytes ?? bothTablesBytes * tableShare
       this.tables = new Tables({
         tableBytes,
         // Room for what a store applies again after a crash, so that its first read does not wait for RocksDB.
-        firstBytes: this.rows.isEmpty() ? tableBytes : tableBytes / tableShare,
+        firstBytes: this.rows.isEmpty() ? tableBytes : (tableBytes * (1 - tableShare)) / tableShare,
         commitOf: (table, sweeps, onEnd) => this.commitOf(table, sweeps, onEnd),
         onWritten: (ops) => this.onWritten(ops),
         isDelayed: () => this.rows.stalled,
@@ -331,7 +332,7 @@ class RocksdbEngineState {
     )
     // As after a crash, only writes without a sync are lost.
     const orWarn = Effect.catch((error: EngineError) => Effect.logWarning(error.message))
-    return Effect.ensuring(orWarn(this.tables.commitHeld()), orWarn(closeFiles))
+    return Effect.ensuring(orWarn(this.tables.drain()), orWarn(closeFiles))
   }
 }
 

@@ -83,12 +83,12 @@ export class Tables {
     if (this.held.length === 0 && this.hasRoom()) {
       this.apply(ops)
       this.commit?.advance(rowsPerOp * ops.length)
-      this.goOn()
+      this.commitIfDue()
       return Effect.void
     }
     const result = new Later<EngineError>()
     this.held.push({ ops, result })
-    this.goOn()
+    this.commitIfDue()
     return result.wait
   }
 
@@ -99,15 +99,15 @@ export class Tables {
     if (table === undefined) return Effect.void
     const result = new Later<EngineError>()
     table.waiting.push(result)
-    this.goOn()
+    this.commitIfDue()
     return result.wait
   }
 
   /** Ends when RocksDB has the waiting writes too. No others may follow. */
-  commitHeld(): Result {
+  drain(): Result {
     const committed = this.commitAll({ sweeps: false })
     const isDone = () => this.held.length === 0 && this.active.memory.isEmpty && this.frozen === undefined
-    return Effect.flatMap(committed, () => (isDone() ? Effect.void : this.commitHeld()))
+    return Effect.flatMap(committed, () => (isDone() ? Effect.void : this.drain()))
   }
 
   private hasRoom(): boolean {
@@ -123,13 +123,12 @@ export class Tables {
     this.parts.onWritten(ops)
   }
 
-  /** Starts a commit if one is due and none runs. */
-  private goOn(): void {
+  private commitIfDue(): void {
     if (this.commit !== undefined) return
     const { active } = this
     if (this.frozen === undefined) {
       if (!(active.memory.bytes >= this.bytesMax || active.deletesRanges || active.waiting.length > 0)) return
-      this.bytesMax = this.bytesAfter(active)
+      this.bytesMax = this.nextBytesMax(active)
       this.active = this.newTable()
       this.setFrozen(active)
     } else if (this.held.length + this.frozen.waiting.length + active.waiting.length === 0) return
@@ -142,7 +141,7 @@ export class Tables {
     this.commit.start()
   }
 
-  private bytesAfter({ memory }: Table): number {
+  private nextBytesMax({ memory }: Table): number {
     const { isDelayed, tableBytes } = this.parts
     if (isDelayed()) return tableBytes * delayedShare
     return memory.bytes > tableBytes ? tableBytes : Math.max(tableBytes, this.bytesMax)
@@ -154,13 +153,13 @@ export class Tables {
       this.spare = table.memory.writes
       this.spare.clear()
     }
-    this.goOn()
+    this.commitIfDue()
     const ended = table.waiting
     for (let next = this.held[0]; next !== undefined && this.hasRoom(); next = this.held[0]) {
       this.held.shift()
       this.apply(next.ops)
       ended.push(next.result)
-      this.goOn()
+      this.commitIfDue()
     }
     for (const result of ended) result.end(Effect.void)
   }

@@ -9,12 +9,12 @@ export interface RocksdbOptions {
    */
   readonly cacheBytes?: number
   /**
-   * A table in memory of this size is written to a file. Up to `writeBuffersMax` of them exist while files are written
-   * slower than data arrives. Default 36 MiB. With half of it, files are merged twice as often; after a crash a store
-   * applies up to this much of its raft log again.
+   * Memory for writes that are not in a file yet; up to `writeBuffersMax` times as much while files are written slower than
+   * data arrives. Default 48 MiB. With half of it, files are merged twice as often; after a crash a store applies up to
+   * this much of its raft log again.
    */
   readonly writeBufferBytes?: number
-  /** Writes are collected in a table of this size before RocksDB gets them (`Tables.ts`). Default: a third of `writeBufferBytes`. */
+  /** Writes are collected in a table of this size before RocksDB gets them (`Tables.ts`). Default: a quarter of `writeBufferBytes`. */
   readonly tableBytes?: number
   /** Memory for locks and versions that transactional reads need (`CachedReads`). Default 18 MiB. */
   readonly versionCacheBytes?: number
@@ -29,11 +29,11 @@ export interface RocksdbOptions {
 
 const mib = 1024 * 1024
 
-/** How a store divides its memory for caches and tables (`[storage] cache-size`). The raft log has a share of its own, and the rest is `tableBytes`. */
+/** How a store divides its memory for caches and tables (`[storage] cache-size`). The raft log has a share of its own. */
 export const sharesOf = (bytes: number) => ({
   cacheBytes: (bytes * 3) / 16,
   rowCacheBytes: bytes / 8,
-  writeBufferBytes: (bytes * 3) / 8,
+  writeBufferBytes: bytes / 2,
   versionCacheBytes: (bytes * 3) / 16
 })
 
@@ -43,8 +43,8 @@ export const defaults = {
   syncThread: true
 } as const
 
-/** Of `writeBufferBytes`. */
-export const tableShare = 1 / 3
+/** Of `writeBufferBytes`. RocksDB's own table has the rest. */
+export const tableShare = 1 / 4
 /** RocksDB stops writes when it has this many full tables in memory. */
 export const writeBuffersMax = 4
 /** Threads of RocksDB that write tables to files and merge files. */
