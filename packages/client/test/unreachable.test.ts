@@ -101,13 +101,18 @@ test("a scheduler that advertises an address that refuses connections fails the 
     })
   ))
 
-test("a last search without time for all members does not hide the one that has answered", async () => {
+const tooLate = new GrpcError({ code: GrpcCode.deadlineExceeded, message: "no answer in time" })
+
+test.each([
+  ["is not asked", []],
+  ["answers too late", [{ type: "failed", address: "a:1", error: tooLate }]]
+])("a last search in which a member %s does not hide its earlier answer", async (_, others) => {
   const error = new GrpcError({ code: GrpcCode.unavailable, message: "connect ECONNREFUSED b:1" })
   const follower = { type: "follower", address: "a:1", leader: "b:1" }
   const refused = { type: "failed", address: "b:1", error }
   const searches = [
     Effect.fail({ message: "", reports: [follower, { ...refused, namedBy: "a:1" }] }),
-    Effect.andThen(Effect.sleep(1_000), Effect.fail({ message: "", reports: [refused] }))
+    Effect.andThen(Effect.sleep(1_000), Effect.fail({ message: "", reports: [refused, ...others] }))
   ]
   const connection = {
     times: { attemptMs: 1_000, patienceMs: 100 },
