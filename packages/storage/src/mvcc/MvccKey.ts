@@ -1,4 +1,5 @@
 /** A transactional key in its two forms. */
+import { versionBytes } from "@reefkv/engine"
 import { encodeMemcomparable } from "@reefkv/wire"
 
 export interface MvccKey {
@@ -9,3 +10,10 @@ export interface MvccKey {
 }
 
 export const mvccKey = (user: Uint8Array): MvccKey => ({ user, stored: encodeMemcomparable(user) })
+
+/** From the end, where neighbouring keys differ. A call of the runtime would need a view of each row. */
+export const isVersionOf = (stored: Uint8Array, versioned: Uint8Array): boolean => {
+  if (versioned.length !== stored.length + versionBytes) return false
+  for (let at = stored.length - 1; at >= 0; at--) if (stored[at] !== versioned[at]) return false
+  return true
+}

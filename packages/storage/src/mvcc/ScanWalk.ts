@@ -11,7 +11,7 @@
  * more of them, it reads two rows for each key, and counts the versions of one ever less often. It jumps over ranges of deleted keys
  * (DeletedSpans.ts).
  */
-import { type ReadView, versionBytes } from "@reefkv/engine"
+import type { ReadView } from "@reefkv/engine"
 import {
   compareBytes,
   EMPTY,
@@ -28,7 +28,7 @@ import { DeletedRun } from "./DeletedRun.ts"
 import { afterVersions, type ScanSpans, type Span } from "./DeletedSpans.ts"
 import { orKeyError } from "./KeyFailure.ts"
 import { keyOf, LockCursor, type Locked } from "./LockCursor.ts"
-import type { MvccKey } from "./MvccKey.ts"
+import { isVersionOf, type MvccKey } from "./MvccKey.ts"
 import { MvccReader, type Version } from "./MvccReader.ts"
 import { checkNotNewer, type FoundValue, latestTs, type MvccRead, readLocked } from "./read.ts"
 import { decodeWrite, isChange } from "./WriteRecord.ts"
@@ -55,13 +55,6 @@ interface RowsRead {
   isCut: boolean
 }
 const nothingRead: Readonly<RowsRead> = { seen: 0, keys: 0, last: undefined, isCut: false }
-
-/** From the end, where neighbouring keys differ. A call of the runtime would need a view of each row. */
-const isVersionOf = (stored: Uint8Array, versioned: Uint8Array): boolean => {
-  if (versioned.length !== stored.length + versionBytes) return false
-  for (let at = stored.length - 1; at >= 0; at--) if (stored[at] !== versioned[at]) return false
-  return true
-}
 
 export class ScanWalk implements Walk {
   over: boolean

@@ -3,7 +3,7 @@ import { kvrpcpb, pairBytes, regionError, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
 import { mvccKey } from "../mvcc/MvccKey.ts"
-import { MvccReader } from "../mvcc/MvccReader.ts"
+import { readerOfKeys } from "../mvcc/PagedReader.ts"
 import { readKey, readOf } from "../mvcc/read.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
 import { failedPairs, refusalOfRead } from "./checks.ts"
@@ -24,7 +24,7 @@ export const kvBatchGet: Command<kvrpcpb.BatchGetRequest, kvrpcpb.BatchGetRespon
       readTs: version,
       keys: keys.map(({ stored }) => stored),
       reply: (view) => {
-        const reader = new MvccReader(view)
+        const reader = readerOfKeys(view, keys)
         const budget = new ReplyBudget(env.config.replyMaxBytes)
         const pairs: Array<kvrpcpb.KvPair> = []
         for (const key of keys) {

@@ -1,0 +1,89 @@
+/**
+ * A reader for many keys in ascending order. A seek costs as much as about ten rows of a scan, so keys that lie close together are
+ * read from pages of the write family. After a page with few of the keys it seeks each one, and tries pages ever less often.
+ */
+import type { ReadView } from "@reefkv/engine"
+import { compareBytes, EMPTY, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
+import { afterVersions } from "./DeletedSpans.ts"
+import { isVersionOf, type MvccKey } from "./MvccKey.ts"
+import { MvccReader, type Version } from "./MvccReader.ts"
+import { decodeWrite, isChange } from "./WriteRecord.ts"
+
+/** With fewer keys a page that was read in vain would matter. */
+const keysMin = 64
+const pageRowsMin = 16
+const pageRowsMax = 512
+/** A page with more rows for each key that it has answered was dearer than seeks. */
+const rowsPerKeyMax = 8
+
+/** The reader that suits these keys. */
+export const readerOfKeys = (view: ReadView, keys: ReadonlyArray<MvccKey>): MvccReader => {
+  if (keys.length < keysMin) return new MvccReader(view)
+  const highest = keys.reduce<Uint8Array>((max, { stored }) => (compareBytes(stored, max) > 0 ? stored : max), EMPTY)
+  return new PagedReader(view, afterVersions(highest))
+}
+
+class PagedReader extends MvccReader {
+  private readonly end: Uint8Array
+  private page: Array<readonly [versioned: Uint8Array, record: Uint8Array]> = []
+  /** The page has all rows from `from` to `end`. */
+  private isLast = false
+  /** The key that the page has answered last, and the first row at or after it. */
+  private from: Uint8Array = EMPTY
+  private at = 0
+  private answered = 0
+  private pageRows = pageRowsMin
+  /** Keys to seek before the next page, and their number after the next page in vain. */
+  private seeksLeft = 0
+  private seeksNext = pageRowsMin
+
+  constructor(view: ReadView, end: Uint8Array) {
+    super(view)
+    this.end = end
+  }
+
+  override newestChange(key: MvccKey, ts = TIMESTAMP_MAX): Version | undefined {
+    if (!this.moveTo(key.stored)) return super.newestChange(key, ts)
+    for (let at = this.at; ; at++) {
+      const row = this.page[at]
+      if (row === undefined && !this.isLast) return super.newestChange(key, ts)
+      if (row === undefined || !isVersionOf(key.stored, row[0])) return undefined
+      const commitTs = timestampOf(row[0])
+      const write = commitTs > ts ? undefined : decodeWrite(row[1])
+      if (write !== undefined && isChange(write)) return { commitTs, write }
+    }
+  }
+
+  /** False if the key is to be sought. */
+  private moveTo(stored: Uint8Array): boolean {
+    if (compareBytes(stored, this.from) < 0) return false
+    const { page } = this
+    while (this.at < page.length && compareBytes(page[this.at]![0], stored) < 0) this.at++
+    this.from = stored
+    if (this.at === page.length && !this.isLast) {
+      if (page.length > 0) this.dropPage()
+      if (this.seeksLeft-- > 0) return false
+      this.readPage(stored)
+    }
+    this.answered++
+    return true
+  }
+
+  private dropPage(): void {
+    const hasPaid = this.answered * rowsPerKeyMax > this.page.length
+    this.pageRows = hasPaid ? Math.min(this.pageRows * 2, pageRowsMax) : pageRowsMin
+    this.seeksLeft = hasPaid ? 0 : this.seeksNext
+    this.seeksNext = hasPaid ? pageRowsMin : this.seeksNext * 2
+    this.page = []
+    this.at = 0
+    this.answered = 0
+  }
+
+  private readPage(start: Uint8Array): void {
+    this.view.scan("write", { start, end: this.end, limit: this.pageRows }, (versioned, record) => {
+      this.page.push([versioned, record])
+      return true
+    })
+    this.isLast = this.page.length < this.pageRows
+  }
+}
