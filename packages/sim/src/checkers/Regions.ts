@@ -29,12 +29,18 @@ interface Epoch {
   readonly confVer: number
 }
 
+type Range = Pick<metapb.Region, "startKey" | "endKey">
+
+// Ranges are compared as bytes: formatting long keys for each event would cost more than the store's own work.
+const sameRange = (a: Range, b: Range): boolean => equalBytes(a.startKey, b.startKey) && equalBytes(a.endKey, b.endKey)
+const textOf = ({ startKey, endKey }: Range): string => formatRange(startKey, endKey)
+
 export class Regions implements Checker {
   splits = 0
   confChanges = 0
   /** Set by workloads that damage data: true for the stores that may report damaged peers. */
   mayBeDamaged: ((storeId: StoreId) => boolean) | undefined
-  private readonly rangeOfVersion = new Map<string, string>()
+  private readonly rangeOfVersion = new Map<string, Range>()
   private readonly peersOfEpoch = new Map<string, string>()
   /** Peers that their stores have destroyed. */
   private readonly gone = new Set<string>()
@@ -148,11 +154,12 @@ export class Regions implements Checker {
 
   private onRegion(region: metapb.Region): void {
     const { version, confVer } = epochOf(region)
-    this.same(
-      this.rangeOfVersion,
-      `region ${region.id} version ${version}`,
-      formatRange(region.startKey, region.endKey)
-    )
+    const name = `region ${region.id} version ${version}`
+    const range = this.rangeOfVersion.get(name)
+    if (range === undefined)
+      this.rangeOfVersion.set(name, { startKey: region.startKey.slice(), endKey: region.endKey.slice() })
+    else if (!sameRange(range, region))
+      this.world.fail(`${name} means two things: ${textOf(range)}, and ${textOf(region)}`)
     const peers = region.peers.map(formatPeer).sort().join(" ")
     this.same(this.peersOfEpoch, `region ${region.id} confVer ${confVer}`, peers)
     this.sameUse(region.id, "a region's")
@@ -199,8 +206,11 @@ export class Regions implements Checker {
     const before = this.rangeOfVersion.get(
       `region ${parentId} version ${epochOf(parent).version - (regions.length - 1)}`
     )
-    if (before !== undefined && before !== formatRange(regions[0]!.startKey, regions.at(-1)!.endKey)) {
-      this.world.fail(`region ${parentId} ${before} was split into ${text}`)
+    if (
+      before !== undefined &&
+      !sameRange(before, { startKey: regions[0]!.startKey, endKey: regions.at(-1)!.endKey })
+    ) {
+      this.world.fail(`region ${parentId} ${textOf(before)} was split into ${text}`)
     }
   }
 }

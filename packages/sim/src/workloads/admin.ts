@@ -1,7 +1,7 @@
 /** Random admin requests during the load: operators of the scheduler, and requests to leaders as a control tool sends them. */
 import type { AdminRequest } from "@reefkv/core"
 import type { OperatorRequest } from "@reefkv/scheduler"
-import { composeTimestamp, epochOf, type metapb, whyNotMergeable, whyRangesCannotMerge } from "@reefkv/wire"
+import { composeTimestamp, epochOf, equalBytes, type metapb, whyNotMergeable, whyRangesCannotMerge } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Cluster } from "../cluster/Cluster.ts"
 import type { Rng } from "../world/Rng.ts"
@@ -11,15 +11,24 @@ import type { AdminName, RunOptions } from "./options.ts"
 /** False for a conf change after which the cluster could not recover from the damage that the workload causes. */
 export type Permits = (region: metapb.Region, request: OperatorRequest) => boolean
 
+/** Chooses a key at which a region is split. */
+export type SplitKey = (rng: Rng) => Uint8Array
+
+/** Spares the reason for each pair that is apart, which is costly to format. */
+const touch = (a: metapb.Region, b: metapb.Region): boolean =>
+  equalBytes(a.endKey, b.startKey) || equalBytes(b.endKey, a.startKey)
+
 export class Admin {
   private readonly cluster: Cluster
   private readonly permits: Permits
+  private readonly splitKey: SplitKey
   private readonly rng: Rng
   private readonly timestamps: Rng
 
-  constructor(cluster: Cluster, permits: Permits = () => true) {
+  constructor(cluster: Cluster, permits: Permits = () => true, splitKey?: SplitKey) {
     this.cluster = cluster
     this.permits = permits
+    this.splitKey = splitKey ?? ((rng) => new TextEncoder().encode(keyName(rng.below(cluster.options.keys))))
     this.rng = cluster.world.rng("admin")
     this.timestamps = cluster.world.rng("timestamps")
   }
@@ -38,7 +47,7 @@ export class Admin {
     const regions = this.cluster.knownRegions()
     const pairs = regions.flatMap((source) =>
       regions.flatMap((target) =>
-        whyRangesCannotMerge(source, target, "V1") === undefined ? [{ source, target }] : []
+        touch(source, target) && whyRangesCannotMerge(source, target, "V1") === undefined ? [{ source, target }] : []
       )
     )
     if (pairs.length === 0) return
@@ -69,7 +78,7 @@ export class Admin {
     const { scheduler } = cluster
     const regionId = region.id
     const storeId = rng.pick(cluster.stores).storeId
-    const key = new TextEncoder().encode(keyName(rng.below(cluster.options.keys)))
+    const key = this.splitKey(rng)
     if (storeId === 0) return
     const peer = region.peers.find((one) => one.storeId === storeId)
     cluster.world.log(`admin ${what} region ${regionId} store ${storeId}`)

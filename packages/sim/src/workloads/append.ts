@@ -13,7 +13,7 @@ import { Lists, type Reading } from "./Lists.ts"
 import type { Acting } from "./load.ts"
 import { drawOptions, type RunOptions } from "./options.ts"
 import { TxnProcess } from "./TxnProcess.ts"
-import { trouble } from "./trouble.ts"
+import { type TroubleOptions, trouble } from "./trouble.ts"
 
 const settings = { timeoutMs: 2_500, attemptTimeoutMs: 400 }
 /** Share of runs in which transactions of several keys commit in two phases. */
@@ -57,33 +57,38 @@ export const append: Workload = {
   name: "append",
   what: "transactions that append to lists and read them, checked for snapshot isolation; some clients are killed",
   options: draw,
-  play: (run) => {
-    run.start()
-    const lists = new Lists(run.options.keys, run.rng.chance(longKeys))
-    const clients: Array<Appender> = []
-    run.cluster.network.hand = ({ from, label }) => {
-      clients.find((one) => one.isOn(from))?.onSend(label)
-      return "pass"
-    }
-    trouble(run, {
-      acting: (i) => {
-        const client = new Appender(run, lists, `c${i}`)
-        clients.push(client)
-        return client
-      }
-    })
-    run.nemesis.calm()
-    const busy = () => (clients.every(({ isIdle }) => isIdle) ? undefined : "an operation has not ended")
-    run.until("all clients are idle", busy, 2 * settings.timeoutMs)
-    const last = new Appender(run, lists, "last")
-    run.wait("all lists are read", (done: (read: boolean) => void) => last.readAll(done), lastReadMaxMs)
-    const history = lists.history()
-    for (const [outcome, records] of Map.groupBy(history, (one) => one.outcome)) {
-      run.world.log(`${records.length} transactions: ${outcome}`)
-    }
-    const anomaly = findAnomaly(history)
-    if (anomaly !== undefined) run.world.fail(`${anomaly.name}: ${anomaly.story}`)
+  play: (run) => appendDuring(run, (acting) => trouble(run, { acting }))
+}
+
+/** Starts the cluster, lets `disturb` run the clients, and checks what they have read. */
+export const appendDuring = (
+  run: Run,
+  disturb: (acting: NonNullable<TroubleOptions["acting"]>, lists: Lists) => void
+): void => {
+  run.start()
+  const lists = new Lists(run.options.keys, run.rng.chance(longKeys))
+  const clients: Array<Appender> = []
+  run.cluster.network.hand = ({ from, label }) => {
+    clients.find((one) => one.isOn(from))?.onSend(label)
+    return "pass"
   }
+  const acting = (i: number): Appender => {
+    const client = new Appender(run, lists, `c${i}`)
+    clients.push(client)
+    return client
+  }
+  disturb(acting, lists)
+  run.nemesis.calm()
+  const busy = () => (clients.every(({ isIdle }) => isIdle) ? undefined : "an operation has not ended")
+  run.until("all clients are idle", busy, 2 * settings.timeoutMs)
+  const last = new Appender(run, lists, "last")
+  run.wait("all lists are read", (done: (read: boolean) => void) => last.readAll(done), lastReadMaxMs)
+  const history = lists.history()
+  for (const [outcome, records] of Map.groupBy(history, (one) => one.outcome)) {
+    run.world.log(`${records.length} transactions: ${outcome}`)
+  }
+  const anomaly = findAnomaly(history)
+  if (anomaly !== undefined) run.world.fail(`${anomaly.name}: ${anomaly.story}`)
 }
 
 class Appender implements Acting {

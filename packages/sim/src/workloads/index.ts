@@ -9,6 +9,7 @@ import { group } from "./group/index.ts"
 import { lifecycle } from "./lifecycle.ts"
 import { mix, small } from "./mix.ts"
 import { raw } from "./raw.ts"
+import { reshape } from "./reshape.ts"
 import { rot } from "./rot.ts"
 import { scenarios } from "./scenarios/index.ts"
 import { membership } from "./scenarios/membership/aimed.ts"
@@ -29,6 +30,7 @@ export const workloads: ReadonlyArray<Workload> = [
   ttl,
   bank,
   append,
+  reshape,
   watch,
   dual,
   reads,

@@ -1,6 +1,6 @@
 /** Clients, admin requests, faults and requests for timestamps, all at once. The options set their intervals. */
 import type { Run } from "../Run.ts"
-import { Admin, type Permits } from "./admin.ts"
+import { Admin, type Permits, type SplitKey } from "./admin.ts"
 import { type Acting, beginLoad } from "./load.ts"
 
 /** Average interval of requests for timestamps. */
@@ -10,12 +10,13 @@ export interface TroubleOptions {
   /** Creates a client. The first one has number 1. */
   readonly acting?: (client: number) => Acting
   readonly permits?: Permits
+  readonly splitKey?: SplitKey
 }
 
 /** Runs until `stop` is called. */
 export const beginTrouble = (
   run: Run,
-  { acting = (i) => run.client(`c${i}`), permits }: TroubleOptions = {}
+  { acting = (i) => run.client(`c${i}`), permits, splitKey }: TroubleOptions = {}
 ): { readonly stop: () => void } => {
   const { world, nemesis, options, rng } = run
   const around = (ms: number): number => ms * (0.2 + 1.6 * rng.double())
@@ -24,7 +25,7 @@ export const beginTrouble = (
   let over = false
   const often = (everyMs: number, act: () => void): void =>
     world.repeat(() => (over ? undefined : around(everyMs)), act)
-  const admin = new Admin(run.cluster, permits)
+  const admin = new Admin(run.cluster, permits, splitKey)
   often(options.adminEveryMs, () => admin.act(options.admin))
   often(options.faultEveryMs, () => nemesis.act())
   const { groupTrouble, mergeEveryMs } = options
