@@ -19,6 +19,7 @@ import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { checkLeader, confirmLeaders } from "../src/gc/checkLeader.ts"
 import { commandOf, defaultStorageConfig, makeStorage } from "../src/index.ts"
+import { encodeLock } from "../src/mvcc/LockRecord.ts"
 import { encodeWrite } from "../src/mvcc/WriteRecord.ts"
 import { MemoryRouter } from "../src/testing/index.ts"
 import { bytes, wholeRegion } from "./support/world.ts"
@@ -123,6 +124,26 @@ test("a late request to resolve a lock succeeds and changes nothing, if its tran
     expect([yield* isRefused(9n, 10n), yield* isRefused(19n, 0n)]).toEqual([false, false])
     expect([yield* isRefused(25n, 26n), yield* isRefused(29n, 0n)]).toEqual([true, true])
     expect(store.count("write")).toBe(2)
+  }))
+
+test("a lock below the safe point is still resolved", () =>
+  run(function* () {
+    const store = makeStore()
+    const key = bytes("k")
+    const storage = yield* store.start({})
+    yield* store.setSafePoint(25)
+    const lock = { type: "put", primary: key, startTs: 19n, ttlMs: 1, shortValue: bytes("v") }
+    const zeros = { forUpdateTs: 0n, txnSize: 0n, minCommitTs: 0n }
+    yield* store.put("lock", [[encodeMemcomparable(key), encodeLock({ ...lock, ...zeros })]])
+    const context = kvrpcpb.Context.create({ regionId: 1, regionEpoch: { confVer: 1, version: 1 } })
+    const ask = (method, fields) =>
+      Effect.callback((resume) =>
+        storage.run(commandOf(method), method.request.create({ context, ...fields }), 0, (reply) =>
+          resume(Effect.succeed(reply))
+        )
+      )
+    yield* ask(KvResolveLock, { startVersion: 19n, commitVersion: 20n, keys: [key] })
+    expect(yield* ask(KvGet, { key, version: 30n })).toMatchObject({ error: undefined, value: bytes("v") })
   }))
 
 test("raw data of API V1 in the families of transactions is neither deleted nor taken for a lock", () =>

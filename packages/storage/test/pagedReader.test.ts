@@ -2,13 +2,16 @@
 import { expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
-import { appendTimestamp } from "@reefkv/wire"
+import { appendTimestamp, kvrpcpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import fc from "fast-check"
 import { mvccKey } from "../src/mvcc/MvccKey.ts"
 import { MvccReader } from "../src/mvcc/MvccReader.ts"
 import { readerOfKeys } from "../src/mvcc/PagedReader.ts"
+import { TxnMemory } from "../src/mvcc/TxnMemory.ts"
 import { encodeWrite } from "../src/mvcc/WriteRecord.ts"
+import { defaultStorageConfig } from "../src/StorageConfig.ts"
+import { kvBatchGet } from "../src/txn/batchGet.ts"
 import { bytes } from "./support/world.ts"
 
 const keyOf = (i) => mvccKey(bytes(`k${String(i).padStart(5, "0")}`))
@@ -28,6 +31,7 @@ const viewOf = (versions) => {
   const view = {
     calls: 0,
     rows: 0,
+    get: (cf, key) => engine.latest.get(cf, key),
     scan: (cf, options, visit) => {
       view.calls++
       engine.latest.scan(cf, options, (key, value) => {
@@ -70,6 +74,14 @@ const costOf = (step) => {
 
 test("a thousand neighbours take a few calls", () => {
   expect(costOf(1).calls).toBeLessThan(10)
+})
+
+test("KvBatchGet reads a thousand neighbours in a few calls", () => {
+  const view = viewOf(numbers(1_000).map(() => ["put"]))
+  const request = kvrpcpb.BatchGetRequest.create({ keys: numbers(1_000).map((i) => keyOf(i).user), version: 2n })
+  const env = { config: { ...defaultStorageConfig, apiVersion: "V1" }, txnMemory: new TxnMemory(false) }
+  expect(kvBatchGet.plan(request, env).reply(view).pairs).toHaveLength(1_000)
+  expect(view.calls).toBeLessThan(10)
 })
 
 test("a thousand keys that lie far apart take few more rows than that", () => {

@@ -1,6 +1,6 @@
 /**
- * A reader for many keys in ascending order. A seek costs as much as about ten rows of a scan, so keys that lie close together are
- * read from pages of the write family. After a page with few of the keys it seeks each one, and tries pages ever less often.
+ * A reader for many keys in ascending order. A seek costs as much as several rows of a scan, so keys that lie close together are
+ * read from pages of the write family. After a page with few of the keys it seeks each key, and doubles the wait for the next page.
  */
 import type { ReadView } from "@reefkv/engine"
 import { compareBytes, EMPTY, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
@@ -9,11 +9,11 @@ import { isVersionOf, type MvccKey } from "./MvccKey.ts"
 import { MvccReader, type Version } from "./MvccReader.ts"
 import { decodeWrite, isChange } from "./WriteRecord.ts"
 
-/** With fewer keys a page that was read in vain would matter. */
+/** With fewer keys, one useless page would be a large share of the work. */
 const keysMin = 64
 const pageRowsMin = 16
 const pageRowsMax = 512
-/** A page with more rows for each key that it has answered was dearer than seeks. */
+/** A page with more rows for each key that it has answered cost more than seeks. */
 const rowsPerKeyMax = 8
 
 /** The reader that suits these keys. */
@@ -33,7 +33,7 @@ class PagedReader extends MvccReader {
   private at = 0
   private answered = 0
   private pageRows = pageRowsMin
-  /** Keys to seek before the next page, and their number after the next page in vain. */
+  /** Keys to seek before the next page, and their number after the next useless page. */
   private seeksLeft = 0
   private seeksNext = pageRowsMin
 
@@ -54,7 +54,7 @@ class PagedReader extends MvccReader {
     }
   }
 
-  /** False if the key is to be sought. */
+  /** False if the key needs a seek. */
   private moveTo(stored: Uint8Array): boolean {
     if (compareBytes(stored, this.from) < 0) return false
     const { page } = this

@@ -20,7 +20,8 @@ const { ResolveLockResponse } = kvrpcpb
 
 /** `commitTs` 0n: the transaction was rolled back. */
 const resolveKey = (txn: MvccTxn, key: MvccKey, commitTs: bigint, { txnMemory }: Environment): void => {
-  // Another request has resolved the lock. Its record may be collected, and then the primary key may have told a wrong end.
+  // The lock is gone, so another request has resolved it. Below the safe point its commit record may be gone too, and so may that
+  // of the primary key, which the client then took for a rollback. So the request cannot be checked, and changes nothing.
   if (txn.startTs < txnMemory.safePoints.ofKeys([key.user]) && txn.lock(key)?.startTs !== txn.startTs) return
   if (commitTs === 0n) {
     rollbackKey(txn, key, { isProtected: false })
