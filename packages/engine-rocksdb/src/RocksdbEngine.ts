@@ -111,7 +111,7 @@ class RocksdbEngineState {
       const tableBytes = options.tableBytes ?? bothTablesBytes * tableShare
       this.tables = new Tables({
         tableBytes,
-        // Room for what a store applies again after a crash, so that its first read does not wait for RocksDB.
+        // As large as RocksDB's own table, which a store applies again after a crash. So its first read does not wait for RocksDB.
         firstBytes: this.rows.isEmpty() ? tableBytes : (tableBytes * (1 - tableShare)) / tableShare,
         commitOf: (table, sweeps, onEnd) => this.commitOf(table, sweeps, onEnd),
         onWritten: (ops) => this.onWritten(ops),
