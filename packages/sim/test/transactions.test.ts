@@ -5,6 +5,7 @@ import { runSeed } from "../src/index.ts"
 import { append } from "../src/workloads/append.ts"
 import { bank } from "../src/workloads/bank.ts"
 import { dual } from "../src/workloads/dual.ts"
+import { reshape } from "../src/workloads/reshape.ts"
 
 for (const workload of [bank, append, dual]) {
   for (const seed of workload === dual ? [1, 2] : [1, 2, 3, 5]) {
@@ -12,4 +13,12 @@ for (const workload of [bank, append, dual]) {
       expect(runSeed(workload, seed).failure).toBeUndefined()
     })
   }
+}
+
+for (const seed of [3, 5, 9]) {
+  test(`reshape seed ${seed} has its merges and splits`, () => {
+    const { counts, failure } = runSeed(reshape, seed)
+    expect(failure).toBeUndefined()
+    expect(Math.min(counts.merges, counts.splits)).toBeGreaterThanOrEqual(2)
+  })
 }
