@@ -264,7 +264,7 @@ export const inStores: MutantsByName = {
   },
   "empty-peer-believes-stale-scheduler": {
     what: "an uninitialised peer is destroyed because a scheduler with an older epoch does not list it",
-    workload: "membership",
+    workload: "scenario/new-peer-outlives-an-old-membership",
     in: "askMembersIfRemoved",
     from: "Math.max(peer.region.regionEpoch?.confVer ?? 0, peer.memberAtConfVer)",
     to: "(peer.region.regionEpoch?.confVer ?? 0)"

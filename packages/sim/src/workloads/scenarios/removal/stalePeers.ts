@@ -2,7 +2,7 @@
 import { metapb } from "@reefkv/wire"
 import type { SimStore } from "../../../cluster/SimStore.ts"
 import type { Scenarios } from "../calm.ts"
-import { change, peerOn, remove, type Steps } from "../steps.ts"
+import { addLearner, change, peerOn, remove, type Steps } from "../steps.ts"
 
 const { PeerRole } = metapb
 const impatient = { stalePeerCheckMs: 500 }
@@ -75,6 +75,29 @@ export const stalePeers: Scenarios = {
       s.heal()
       s.put("k", "2")
       untilGone(s, removed, region.id)
+    }
+  },
+  "new-peer-outlives-an-old-membership": {
+    what: "a new peer without data stays, although the scheduler and a member that it can reach do not know it yet",
+    options: { stores: 4, store: impatient },
+    plot: (s, { region: { id }, store: leader, followers: [behind, current], spares: [empty] }) => {
+      s.put("k", "1")
+      s.untilReplicated(id)
+      const { network, scheduler } = s.cluster
+      const learner = metapb.Peer.create({ id: s.newId(), storeId: empty.storeId, role: PeerRole.Learner })
+      network.partition([[leader.host], scheduler.hosts])
+      s.partition([leader, current], [behind])
+      const gate = s.wires.gate((_head, _from, to) => (to === empty ? "break" : undefined))
+      s.admin(leader, s.region("k"), change(addLearner(learner)))
+      s.until("the new peer exists without data", () => s.status(empty, id)?.region.peers.length === 0)
+      s.partition([leader, current], [empty])
+      s.forMs(3 * impatient.stalePeerCheckMs)
+      s.assert(s.knownRegion(id)?.region?.peers.length === 3, "the scheduler has learned of the new peer")
+      s.assert(s.status(behind, id)?.region.peers.length === 3, "the member has learned of the new peer")
+      s.assert(s.status(empty, id)?.peerId === learner.id, "the new peer was destroyed")
+      gate.end()
+      s.heal()
+      s.holds(empty, "k", "1")
     }
   },
   stale_peer_without_data: {
