@@ -299,7 +299,7 @@ export const inTransactions: MutantsByName = {
   },
   "repeated-prewrite-taken-as-new": {
     what: "a prewrite that arrives again after the commit fails, and the client runs the transaction again",
-    workload: "append",
+    workload: "scenario/txn/repeated-prewrite-at-a-new-leader",
     in: "prewrite",
     from: 'if (outcome.type === "committed") {',
     to: 'if (outcome.type === "committed" && txn.startTs === 0n) {'

@@ -39,8 +39,9 @@ export const repair: Scenarios = {
   },
   "found/learner-outlives-the-scheduler": {
     what: "a learner that replaces a lost replica is kept and promoted, although the scheduler restarts meanwhile",
-    options: { stores: 4, scheduler: downSoon },
-    plot: (s, { followers: [dead], spares: [spare] }) => {
+    // The restarted scheduler begins to plan when the dead store is disconnected, and counts it as down only later.
+    options: { stores: 4, scheduler: { ...downSoon, storeUnhealthyMs: 2_000 } },
+    plot: (s, { followers: [dead, other], spares: [spare] }) => {
       s.put("k", "1")
       const heldBack = s.wires.gate((_head, _from, to) => (to === spare ? "hold" : undefined))
       s.haltScheduling(false)
@@ -48,8 +49,10 @@ export const repair: Scenarios = {
       s.kill(dead)
       s.until("a learner is added that will replace it", () => peerOn(s.region("k"), spare) !== undefined, 15_000)
       const { id } = peerOn(s.region("k"), spare)!
+      // A new leader does not report the replica as down yet.
+      s.transferLeader("k", other)
       restartScheduler(s)
-      s.forMs(s.rng.between(500, 2_000))
+      s.forMs(s.rng.between(2_500, 3_000))
       s.assert(peerOn(s.region("k"), spare)?.id === id, "the learner was removed")
       heldBack.end()
       s.until("it has replaced the lost replica", () => peerOn(s.region("k"), dead) === undefined, 15_000)

@@ -48,8 +48,10 @@ export const snapshotLogs: Scenarios = {
         () => incoming.stateOf(region.id) === "applying" && peer.applyBacklog.length > 0
       )
       const { passes } = store.running!.handle.counters
-      s.forMs(50)
+      // The whole time: at first the loop waits for its own slow write.
+      s.until("the snapshot is applied", () => incoming.stateOf(region.id) !== "applying")
       const turns = store.running!.handle.counters.passes - passes
+      s.assert(turns > 0, "the loop had no turn while the snapshot was applied")
       s.assert(turns < 100, `the loop ran ${turns} times while it waited`)
       store.disk.disarm()
       s.holds(store, "k", "last")
