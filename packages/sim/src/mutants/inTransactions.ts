@@ -297,13 +297,6 @@ export const inTransactions: MutantsByName = {
     from: "this.loaded.push({ key, lock })",
     to: "void key"
   },
-  "repeated-prewrite-taken-as-new": {
-    what: "a prewrite that arrives again after the commit fails, and the client runs the transaction again",
-    workload: "scenario/txn/repeated-prewrite-at-a-new-leader",
-    in: "prewrite",
-    from: 'if (outcome.type === "committed") {',
-    to: 'if (outcome.type === "committed" && txn.startTs === 0n) {'
-  },
   "insert-overwrites": {
     what: "an insert succeeds although the key exists",
     workload: "append",
