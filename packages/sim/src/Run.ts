@@ -39,9 +39,19 @@ export class Run {
 
   /** Starts the scheduler and all stores with empty disks, and waits until the first region has its replicas. */
   start(): void {
-    this.cluster.start()
-    this.until("the cluster has started", () => whyNotSettled(this.cluster), startMaxMs)
-    this.world.log("started")
+    const { cluster, world } = this
+    const { faults } = cluster.network
+    const { loss } = faults
+    const lossEndsMs = world.nowMs + (loss > 0 ? startMaxMs : 0)
+    cluster.start()
+    // One lost chunk breaks a simulated snapshot, so a long one can fail again and again. Progress is only promised without loss.
+    const why = (): string | undefined => {
+      if (world.nowMs >= lossEndsMs) faults.loss = 0
+      return whyNotSettled(cluster)
+    }
+    this.until("the cluster has started", why, lossEndsMs - world.nowMs + startMaxMs)
+    faults.loss = loss
+    world.log("started")
   }
 
   /** A new client for one column family. `finish` waits for its operations. */

@@ -22,3 +22,12 @@ for (const seed of [3, 5, 9]) {
     expect(Math.min(counts.merges, counts.splits)).toBeGreaterThanOrEqual(2)
   })
 }
+
+test("a cluster starts when the loss ends that has broken every snapshot for a new member", () => {
+  let startedMs = 0
+  const echo = (line) => {
+    if (line.endsWith(" started")) startedMs = Number.parseFloat(line)
+  }
+  expect(runSeed(reshape, 1_051_752, { echo }).failure).toBeUndefined()
+  expect(startedMs).toBeGreaterThan(30_000)
+})
