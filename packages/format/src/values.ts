@@ -12,6 +12,7 @@ import { isBytes } from "@reefkv/wire"
 import * as cbor from "cbor-x/decode"
 import { Encoder } from "cbor-x/encode"
 import { Copier, type Limits, noLimits, tags } from "./Copier.ts"
+import { decodePlain, notPlain, plainBytesMax } from "./decodePlain.ts"
 
 // Records are an extension that only this library reads. A copy of bytes does not keep the whole received message alive.
 const options = { useRecords: false, mapsAsObjects: true, tagUint8Array: false, copyBuffers: true }
@@ -30,7 +31,7 @@ export const encodeExactly = (value: unknown, limits?: Limits): Uint8Array => {
 }
 
 /** The library makes a DataView for each new source, which takes longer than to decode a short value. Its results are copies. */
-const shortValue = new Uint8Array(1_024)
+const shortValue = new Uint8Array(plainBytesMax)
 // The library's types lack the second argument.
 const decodeUpTo: (source: Uint8Array, end: number) => unknown = encoder.decode.bind(encoder)
 
@@ -38,6 +39,8 @@ export const decodeValue = (bytes: Uint8Array): unknown => {
   try {
     const mayHaveMark = bytes.includes(byteOrderMark[0] as number)
     if (mayHaveMark || bytes.length > shortValue.length) return encoder.decode(sourceOf(bytes, mayHaveMark))
+    const plain = decodePlain(bytes)
+    if (plain !== notPlain) return plain
     shortValue.set(bytes)
     return decodeUpTo(shortValue, bytes.length)
   } catch (error) {
