@@ -9,19 +9,19 @@ import { leaderOf, type Served } from "./Dispatch.ts"
 import type { Peers } from "./Peers.ts"
 
 const SUCCESSOR_WAIT_MS = 1_000
-/** For clients and stores to find the new leader. */
-const FOLLOW_MS = 150
+/** For clients and stores to find the new leader. Its first answers are slow, because it runs their code for the first time. */
+const FOLLOW_MS = 500
 
 export const handOver = Effect.fnUntraced(function* (member: GroupMember<Served>, peers: Peers) {
   const leads = () => member.view.leader()?.id === member.view.self.id
   const hasLed = leads()
   yield* member.retire
   if (!hasLed || leads()) return
-  yield* Effect.gen(function* () {
+  const successorServes = Effect.gen(function* () {
     const channel = yield* peers.channelTo((yield* leaderOf(member)).address)
     // A leader answers when its term is open.
     yield* channel.unary(services.PD.methods.GetMembers, pdpb.GetMembersRequest.create())
-    yield* Effect.sleep(FOLLOW_MS)
-    // The successor may be stopping too. The node stops in any case.
-  }).pipe(Effect.timeout(SUCCESSOR_WAIT_MS), Effect.ignore)
+  })
+  // The successor may be stopping too. The node stops in any case.
+  yield* successorServes.pipe(Effect.timeout(SUCCESSOR_WAIT_MS), Effect.andThen(Effect.sleep(FOLLOW_MS)), Effect.ignore)
 })
