@@ -11,6 +11,7 @@ import { mix, small } from "./mix.ts"
 import { raw } from "./raw.ts"
 import { reshape } from "./reshape.ts"
 import { rot } from "./rot.ts"
+import { workloadsOf } from "./scenarios/calm.ts"
 import { scenarios } from "./scenarios/index.ts"
 import { membership } from "./scenarios/membership/aimed.ts"
 import { merges } from "./scenarios/merge/aimed.ts"
@@ -19,6 +20,7 @@ import { reads } from "./scenarios/serving/aimedReads.ts"
 import { swaps } from "./scenarios/serving/aimedSwaps.ts"
 import { snapshots } from "./scenarios/snapshots/aimed.ts"
 import { splits } from "./scenarios/splits/aimed.ts"
+import { longChurn } from "./scenarios/transactions/churn.ts"
 import { ttl } from "./ttl.ts"
 import { watch } from "./watch.ts"
 
@@ -43,7 +45,8 @@ export const workloads: ReadonlyArray<Workload> = [
   rot,
   group,
   ...scenarios,
-  ...genericWorkloads
+  ...genericWorkloads,
+  ...workloadsOf("aging", longChurn)
 ]
 
 /** The workload with this name, or all in a folder: `scenario` means every `scenario/…`. */

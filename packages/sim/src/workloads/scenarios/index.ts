@@ -42,6 +42,7 @@ import { earlyChildren } from "./splits/earlyChild.ts"
 import { splits } from "./splits/faults.ts"
 import { idsAndEpochs } from "./splits/idsAndEpochs.ts"
 import { cachedVersions } from "./transactions/cachedVersions.ts"
+import { churn } from "./transactions/churn.ts"
 import { collection } from "./transactions/collection.ts"
 import { commits } from "./transactions/commits.ts"
 import { transactions } from "./transactions/locks.ts"
@@ -83,6 +84,7 @@ const files = [
   transactions,
   cachedVersions,
   collection,
+  churn,
   commits,
   lostAnswers
 ]

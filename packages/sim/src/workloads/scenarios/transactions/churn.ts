@@ -1,0 +1,102 @@
+/**
+ * Live data of constant size, whose keys move on: each day writes a new range, deletes an old one, and overwrites a key. A day is a
+ * virtual second and a half. The life time of versions and the pause between a split and a merge are shorter still.
+ */
+import type { Transaction } from "@reefkv/client/parts"
+import { type ColumnFamily, columnFamilies, type ReadView } from "@reefkv/engine"
+import { makeMemoryEngine } from "@reefkv/engine-memory"
+import { EMPTY } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { RunningStore } from "../../../cluster/SimStore.ts"
+import type { Scenario, Scenarios } from "../calm.ts"
+import type { Steps } from "../steps.ts"
+import { Transacting, textOfValue } from "./transacting.ts"
+
+const dayMs = 1_500
+const week = 7
+const keptDays = 3
+const transactionsPerDay = 4
+const keysPerTransaction = 10
+const value = "x".repeat(100)
+
+const measures = ["regions", "dataBytes", "logEntries", "schedulerBytes", "recordBytes"] as const
+type Sizes = Readonly<Record<(typeof measures)[number], number>>
+/** The largest size of the last week may be so many times that of the first. */
+const growthMax = 1.5
+/** A store keeps a record of each region that has merged into another. */
+const tombstoneBytesMax = 200
+/** It has each safe point, up to `historyRevisionsMax`. A run ends before it reaches that bound. */
+const etcdHistory = "scheduler/etcd/revision/"
+
+const keysOf = (day: number, part: number): ReadonlyArray<string> =>
+  Array.from({ length: keysPerTransaction }, (_, i) => `day/${String(day).padStart(3, "0")}/${part}${i}`)
+
+const bytesIn = (view: ReadView, counts: (cf: ColumnFamily, key: Uint8Array) => boolean): number => {
+  let bytes = 0
+  for (const cf of columnFamilies) {
+    view.scan(cf, { start: EMPTY, end: EMPTY, limit: Number.MAX_SAFE_INTEGER }, (key, found) => {
+      if (counts(cf, key)) bytes += key.length + found.length
+    })
+  }
+  return bytes
+}
+
+const sizesOf = (s: Steps): Sizes => {
+  const { cluster } = s
+  const running = s.stores.flatMap((store) => store.running ?? [])
+  s.assert(running.length === s.stores.length, "a store has ended")
+  const largest = (size: (store: RunningStore) => number): number => Math.max(...running.map(size))
+  const scheduler = makeMemoryEngine({ disk: cluster.scheduler.disk.disk.fork() })
+  return {
+    regions: cluster.knownRegions().length,
+    dataBytes: largest(({ engine }) => bytesIn(engine.latest, (cf) => cf !== "raft")),
+    logEntries: largest(({ raftLog }) => raftLog.stats().entries),
+    schedulerBytes: bytesIn(scheduler.latest, (_, key) => !textOfValue(key).startsWith(etcdHistory)),
+    recordBytes: largest(({ engine }) => bytesIn(engine.latest, (cf) => cf === "raft"))
+  }
+}
+
+const churnFor = (days: number): Scenario => ({
+  what: `after ${days} days of new and deleted ranges, the regions and bytes are those of the first week, besides tombstones`,
+  options: {
+    store: { regionMaxBytes: 6_000, regionSplitBytes: 4_000, logGcThreshold: 10 },
+    // No region is hot, because a hot one is not merged.
+    scheduler: { gcLifeTimeMs: 500, splitMergeIntervalMs: 1_000, hotRegionKeyRate: 100_000 }
+  },
+  plot: (s) => {
+    s.haltScheduling(false)
+    const t = new Transacting(s)
+    const process = t.process()
+    const evenings = Array.from({ length: days }, (_, day) => {
+      const endMs = s.world.nowMs + dayMs
+      for (let part = 0; part < transactionsPerDay; part++) {
+        const write = (txn: Transaction) =>
+          Effect.sync(() => {
+            for (const key of keysOf(day, part)) txn.put(key, value)
+            if (day >= keptDays) for (const key of keysOf(day - keptDays, part)) txn.delete(key)
+            txn.put("today", String(day))
+          })
+        t.do(`the writes of day ${day}`, (client) => client.transaction(write), process)
+      }
+      s.forMs(Math.max(0, endMs - s.world.nowMs))
+      return sizesOf(s)
+    })
+    const merges = s.cluster.merges.committed
+    for (const name of measures) {
+      const first = Math.max(...evenings.slice(0, week).map((sizes) => sizes[name]))
+      const last = Math.max(...evenings.slice(-week).map((sizes) => sizes[name]))
+      const sizes = `${name}: ${first} in the first week, ${last} in the last, after ${merges} merges`
+      s.world.log(sizes)
+      s.assert(last <= first * growthMax + (name === "recordBytes" ? merges * tombstoneBytesMax : 0), sizes)
+    }
+    const lastDay = keysOf(days - 1, 0)
+    s.assert(
+      t.read(...lastDay).every((found) => found === value),
+      "live data is lost"
+    )
+  }
+})
+
+export const churn: Scenarios = { "gc/three-weeks-of-churn": churnFor(3 * week) }
+/** It takes too long for the tests of each change. */
+export const longChurn: Scenarios = { year: churnFor(365) }
