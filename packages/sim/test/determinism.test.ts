@@ -27,7 +27,7 @@ test("a seed gives the same run after another one, which differs, and in another
 const isTwice = (at: number): boolean =>
   process.env["REEFKV_SEED"] !== undefined || (at > 0 && (at < 5 || at % 12 === 0))
 
-// The year has the plot of a shorter scenario.
+// The year is too long to run twice. `gc/three-weeks-of-churn` has the same plot.
 for (const workload of workloads.filter(({ name }, at) => isTwice(at) && name !== "aging/year")) {
   test(`${workload.name}: the same seed gives the same run`, () => {
     const first = runSeed(workload, 1)

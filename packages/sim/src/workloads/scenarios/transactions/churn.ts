@@ -23,9 +23,9 @@ const measures = ["regions", "dataBytes", "logEntries", "schedulerBytes", "recor
 type Sizes = Readonly<Record<(typeof measures)[number], number>>
 /** The largest size of the last week may be so many times that of the first. */
 const growthMax = 1.5
-/** A store keeps a record of each region that has merged into another. */
+/** A store keeps a tombstone for each region that has merged into another. */
 const tombstoneBytesMax = 200
-/** It has each safe point, up to `historyRevisionsMax`. A run ends before it reaches that bound. */
+/** These keys are not counted: they grow with each safe point up to `historyRevisionsMax`, which a run does not reach. */
 const etcdHistory = "scheduler/etcd/revision/"
 
 const keysOf = (day: number, part: number): ReadonlyArray<string> =>
@@ -67,7 +67,7 @@ const churnFor = (days: number): Scenario => ({
     s.haltScheduling(false)
     const t = new Transacting(s)
     const process = t.process()
-    const evenings = Array.from({ length: days }, (_, day) => {
+    const dailySizes = Array.from({ length: days }, (_, day) => {
       const endMs = s.world.nowMs + dayMs
       for (let part = 0; part < transactionsPerDay; part++) {
         const write = (txn: Transaction) =>
@@ -83,17 +83,21 @@ const churnFor = (days: number): Scenario => ({
     })
     const merges = s.cluster.merges.committed
     for (const name of measures) {
-      const first = Math.max(...evenings.slice(0, week).map((sizes) => sizes[name]))
-      const last = Math.max(...evenings.slice(-week).map((sizes) => sizes[name]))
+      const first = Math.max(...dailySizes.slice(0, week).map((sizes) => sizes[name]))
+      const last = Math.max(...dailySizes.slice(-week).map((sizes) => sizes[name]))
       const sizes = `${name}: ${first} in the first week, ${last} in the last, after ${merges} merges`
       s.world.log(sizes)
       s.assert(last <= first * growthMax + (name === "recordBytes" ? merges * tombstoneBytesMax : 0), sizes)
     }
-    const lastDay = keysOf(days - 1, 0)
-    s.assert(
-      t.read(...lastDay).every((found) => found === value),
-      "live data is lost"
-    )
+    s.assert(merges >= days / 2, `only ${merges} merges in ${days} days`)
+    for (let day = days - keptDays - 1; day < days; day++) {
+      const wanted = day < days - keptDays ? "" : value
+      const keys = Array.from({ length: transactionsPerDay }, (_, part) => keysOf(day, part)).flat()
+      s.assert(
+        t.read(...keys).every((found) => found === wanted),
+        `the keys of day ${day} are wrong`
+      )
+    }
   }
 })
 
