@@ -1,7 +1,7 @@
 /**
- * Decodes what most rows are: short values of objects, arrays, text, bytes, numbers and dates. `cbor-x` makes each string and each name
- * of a property from its single characters, which would be a quarter of the time of a list. The library does all other values, and
- * reports damage. The tests compare both.
+ * Decodes what most rows are: short values of objects, arrays, text, bytes, numbers and dates. `cbor-x` builds each string and each
+ * property name character by character, which is slow for lists. The library decodes all other values from their start, and reports
+ * damage. The tests compare both. The terms are those of RFC 8949, section 3.
  */
 
 /** The result for a value that the library has to decode. */
@@ -10,10 +10,10 @@ export const notPlain: unique symbol = Symbol("notPlain")
 /** This also bounds the depth of the recursion. */
 export const plainBytesMax = 1_024
 
-/** The first three bits of an item. The one that is left out is a byte string. */
-const kinds = { positive: 0, negative: 1, text: 3, array: 4, map: 5 } as const
-/** First bytes that hold no number or length. */
-const heads = {
+/** The high three bits of an item's initial byte. */
+const majorTypes = { positive: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5 } as const
+/** The initial bytes that `special` decodes. */
+const initialBytes = {
   positive64: 0x1b,
   negative64: 0x3b,
   time: 0xc1,
@@ -23,7 +23,7 @@ const heads = {
   undefined: 0xf7,
   double: 0xfb
 } as const
-/** From this value on, the last five bits say that 1, 2 or 4 bytes follow. */
+/** From this value on, the low five bits say that 1, 2 or 4 bytes follow. */
 const argumentFollows = 24
 
 /** Decoding is synchronous, so one buffer is enough. The longest head may be read past the end. */
@@ -34,8 +34,10 @@ let end = 0
 /** All bytes as characters. A slice of this is quicker to make than a new string, and keeps at most `plainBytesMax` bytes alive. */
 let characters: string | undefined
 
-/** Recent names, by a hash of their bytes. */
-const names: Array<string> = Array.from({ length: 1_024 }, () => "")
+/** A power of two. */
+const namesMax = 1_024
+/** A cache of property names, by a hash of their bytes. A new name replaces the one with the same hash. */
+const names: Array<string> = Array.from({ length: namesMax }, () => "")
 
 export const decodePlain = (encoded: Uint8Array): unknown => {
   if (encoded.length > plainBytesMax) return notPlain
@@ -49,23 +51,27 @@ export const decodePlain = (encoded: Uint8Array): unknown => {
 
 const item = (): unknown => {
   if (at >= end) return notPlain
-  const head = bytes[at++] as number
-  const kind = head >> 5
-  const argument = kind > kinds.map ? -1 : argumentOf(head)
-  if (argument < 0) return special(head)
-  if (kind === kinds.positive) return argument
-  if (kind === kinds.negative) return -1 - argument
+  const initial = bytes[at++] as number
+  const majorType = initial >> 5
+  const argument = majorType > majorTypes.map ? -1 : argumentOf(initial)
+  if (argument < 0) return special(initial)
+  if (majorType === majorTypes.positive) return argument
+  if (majorType === majorTypes.negative) return -1 - argument
   if (argument > end - at) return notPlain
-  if (kind === kinds.text) return text(argument)
-  if (kind === kinds.map) return object(argument)
-  if (kind === kinds.array) return array(argument)
-  at += argument
-  return new Uint8Array(bytes.subarray(at - argument, at))
+  if (majorType === majorTypes.text) return text(argument)
+  if (majorType === majorTypes.map) return object(argument)
+  if (majorType === majorTypes.array) return array(argument)
+  return majorType === majorTypes.bytes ? byteString(argument) : notPlain
 }
 
-/** A number or a length. -1 if it has 64 bits, or is left open. */
-const argumentOf = (head: number): number => {
-  const bits = head & 0x1f
+const byteString = (length: number): Uint8Array => {
+  at += length
+  return new Uint8Array(bytes.subarray(at - length, at))
+}
+
+/** A number or a length. -1 if it has 64 bits, or for an indefinite length. */
+const argumentOf = (initial: number): number => {
+  const bits = initial & 0x1f
   if (bits < argumentFollows) return bits
   if (bits > argumentFollows + 2) return -1
   let argument = 0
@@ -73,24 +79,24 @@ const argumentOf = (head: number): number => {
   return argument
 }
 
-const special = (head: number): unknown => {
-  switch (head) {
-    case heads.false:
+const special = (initial: number): unknown => {
+  switch (initial) {
+    case initialBytes.false:
       return false
-    case heads.true:
+    case initialBytes.true:
       return true
-    case heads.null:
+    case initialBytes.null:
       return null
-    case heads.undefined:
+    case initialBytes.undefined:
       return undefined
-    case heads.double:
+    case initialBytes.double:
       at += 8
       return view.getFloat64(at - 8)
-    case heads.positive64:
-    case heads.negative64:
+    case initialBytes.positive64:
+    case initialBytes.negative64:
       at += 8
-      return head === heads.positive64 ? view.getBigUint64(at - 8) : -1n - view.getBigUint64(at - 8)
-    case heads.time: {
+      return initial === initialBytes.positive64 ? view.getBigUint64(at - 8) : -1n - view.getBigUint64(at - 8)
+    case initialBytes.time: {
       const seconds = item()
       return typeof seconds === "number" ? new Date(Math.round(seconds * 1_000)) : notPlain
     }
@@ -99,7 +105,7 @@ const special = (head: number): unknown => {
   }
 }
 
-/** Decoders differ in what they make of bytes that are no UTF-8. */
+/** Decoders differ in what they make of invalid UTF-8. */
 const utf8From = (start: number): string | typeof notPlain => {
   const found = bytes.toString("utf8", start, at)
   return found.includes("\ufffd") ? notPlain : found
@@ -117,20 +123,20 @@ const text = (length: number): string | typeof notPlain => {
 
 const name = (): string | typeof notPlain => {
   if (at >= end) return notPlain
-  const head = bytes[at++] as number
-  const length = head >> 5 === kinds.text ? argumentOf(head) : -1
+  const initial = bytes[at++] as number
+  const length = initial >> 5 === majorTypes.text ? argumentOf(initial) : -1
   if (length < 0 || length > end - at) return notPlain
   const start = at
   at += length
   let hash = 0
-  for (let i = start; i < at; i++) hash = (hash * 31 + (bytes[i] as number)) & (names.length - 1)
+  for (let i = start; i < at; i++) hash = (hash * 31 + (bytes[i] as number)) & (namesMax - 1)
   const known = names[hash] as string
   let same = 0
   while (same < length && known.charCodeAt(same) === bytes[start + same]) same++
   if (same === length && known.length === length) return known
   const found = utf8From(start)
   if (found === notPlain || found === "__proto__") return notPlain
-  // Only in ASCII is each character its byte.
+  // The comparison above works only for ASCII.
   if (found.length === length) names[hash] = found
   return found
 }

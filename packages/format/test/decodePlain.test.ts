@@ -43,7 +43,7 @@ test("plain values are decoded without the library", () => {
   )
 })
 
-test("changed and cut bytes give what the library gives, or are left to it", () => {
+test("damaged bytes are left to the library, or give the same value as there", () => {
   let decoded = 0
   const damage = fc.record({ at: fc.nat(), byte: fc.nat(255), cut: fc.constantFrom(0, 0, 0, 1, 5) })
   fc.assert(
@@ -70,8 +70,8 @@ test("other values are read by the library", () => {
   }
 })
 
-test("a name is not taken for an earlier one", () => {
-  // More names than are remembered. Some begin with others, and the characters of some are the bytes of others.
+test("the cache of names never returns another name", () => {
+  // More names than the cache holds. Some begin with others, and the characters of some are the bytes of others.
   for (let i = 0; i < 5_000; i++) {
     const word = String.fromCharCode(0x100 + i, 0x100 + ((i * i) % 997))
     for (const name of [Buffer.from(word).toString("latin1"), word, `${i}`.repeat(2), `${i}`, ""]) {
