@@ -9,7 +9,7 @@ import { leaderOf, type Served } from "./Dispatch.ts"
 import type { Peers } from "./Peers.ts"
 
 const SUCCESSOR_WAIT_MS = 1_000
-/** For clients and stores to find the new leader. Its first answers are slow, because it runs their code for the first time. */
+/** For clients and stores to find the new leader. Its code is still cold, so its first answers are slow. */
 const FOLLOW_MS = 500
 
 export const handOver = Effect.fnUntraced(function* (member: GroupMember<Served>, peers: Peers) {
