@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test"
 import { cpSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
+import { StoreEvents } from "@reefkv/core"
 import { filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
 import { startNode } from "@reefkv/process"
 import { awaitCondition, directoryBytes, fetchJson, makeWorkplace } from "@reefkv/process/testing"
@@ -19,7 +20,7 @@ const settings = {
   "raftstore.store-heartbeat-interval": "200ms"
 }
 
-const makeMachines = () => {
+const makeMachines = (observe = Effect.provide(Logger.layer([]))) => {
   const workplace = makeWorkplace()
   const scopes = new Map()
   const directoryOf = (machine) => join(workplace.directory, `${machine}`)
@@ -29,7 +30,7 @@ const makeMachines = () => {
     const before = scopes.get(machine)
     scopes.set(machine, scope)
     const options = { directory: directoryOf(machine), host: hostOf(machine), peers: peers.map(hostOf), settings }
-    const starting = startNode({ ...options, ...extra }).pipe(Scope.provide(scope), Effect.provide(Logger.layer([])))
+    const starting = startNode({ ...options, ...extra }).pipe(Scope.provide(scope), observe)
     const exit = await Effect.runPromise(Effect.exit(Effect.flatMap(Effect.forkIn(starting, scope), Fiber.join)))
     if (Exit.isSuccess(exit)) return exit.value
     await close(scope)
@@ -153,5 +154,24 @@ describe.skipIf(process.platform !== "linux")("nodes", () => {
     const [{ clusterId }] = await Promise.all([31, 32].map((machine) => start(machine, [31, 32], { tls })))
     await refuses("does not accept this certificate as a server's", 33, [31], { tls: filesIn(folder, "client") })
     expect((await start(33, [31], { tls })).clusterId).toBe(clusterId)
+  }, 120_000)
+
+  test("a node that leads the schedulers stops its store only when another one leads", async () => {
+    const steps = []
+    const logger = Logger.make(({ message }) => `${message}`.includes("leads the group") && steps.push("a new leader"))
+    const emit = ({ type }) => type === "StoreStopping" && steps.push("the store stops")
+    await using machines = makeMachines((node) =>
+      node.pipe(
+        Effect.provide(Logger.layer([logger])),
+        Effect.provideService(StoreEvents, { listening: () => true, emit })
+      )
+    )
+    const peers = [41, 42, 43]
+    await awaitReplicasOn(41, await Promise.all(peers.map((machine) => machines.start(machine, peers))))
+    await awaitVoters(41, peers)
+    const { name } = await api(41, "leader")
+    steps.length = 0
+    await machines.stop(peers.find((machine) => addressOf(machine) === name))
+    expect(steps).toEqual(["a new leader", "the store stops"])
   }, 120_000)
 })
