@@ -1,4 +1,5 @@
 /** All connections to `data.db`: for `latest`, for snapshots, and those of the worker threads. They end when the file is replaced. */
+import { fileIdentity } from "@reefkv/disk"
 import type { EngineError } from "@reefkv/engine"
 import type { Statement } from "better-sqlite3"
 import { FileWorker } from "./FileWorker.ts"
@@ -26,6 +27,8 @@ export class DataFile {
   /** Has a thread of its own, because a copy takes long, and SQLite does not copy inside a transaction. */
   copier: FileWorker
   private readonly owner: DataFileOwner
+  private readonly path: string
+  private readonly identity: ReturnType<typeof fileIdentity>
   private readonly makeWorker: () => FileWorker
   private readonly begin: Statement<[]>
   private readonly commit: Statement<[]>
@@ -35,6 +38,8 @@ export class DataFile {
   constructor(path: string, options: SqliteOptions, owner: DataFileOwner) {
     this.owner = owner
     this.opened = new OpenFile(path, dataRole, options.cacheBytes ?? defaults.cacheBytes)
+    this.path = path
+    this.identity = fileIdentity(path)
     const { db } = this.opened
     this.begin = db.prepare("BEGIN")
     this.commit = db.prepare("COMMIT")
@@ -83,6 +88,12 @@ export class DataFile {
     this.isReading = false
     this.view.onTransactionEnd()
     this.commit.run()
+  }
+
+  /** True if the path leads to no file, or to another file than the open one. */
+  isLost(): boolean {
+    const found = fileIdentity(this.path)
+    return found !== "unknown" && this.identity !== "unknown" && found !== this.identity
   }
 
   /** Calls `done` when the threads have closed their connections. A later request starts a new thread. */

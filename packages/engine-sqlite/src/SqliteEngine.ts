@@ -188,6 +188,7 @@ class SqliteEngineState {
       setReserve: (bytes) => {
         this.reclaimer.reserveBytes = bytes
       },
+      lostFile: () => (this.file.isLost() ? this.path : undefined),
       reclaim: this.inTurn(() => (this.closed ? Effect.succeed("idle") : this.reclaim())),
       close: Effect.suspend(() => this.close())
     }

@@ -131,6 +131,11 @@ export interface EngineService {
   readonly prefersLaterSync?: () => boolean
   /** For an engine that gives disk space back: that work must leave this much free, and hurries when little more is. */
   readonly setReserve?: (bytes: number) => void
+  /**
+   * For an engine with a data file: returns its path if something else has deleted, moved or replaced that file. Only the engine can
+   * tell, because it replaces the file itself when it gives disk space back.
+   */
+  readonly lostFile?: () => string | undefined
   /** In the latest state. Only for an engine in which that takes much less time than a scan. */
   readonly skip?: Skip
   approximateSize(range: KeyRange): RangeEstimate

@@ -83,6 +83,7 @@ const start = Effect.fnUntraced(function* (
   options: HostOptions
 ): Effect.fn.Return<HostedPart, EngineError | SchedulerError | StoreStartError | KvError, Scope.Scope> {
   const storeEngines = yield* Layer.build(engines.store)
+  const engine = Context.get(storeEngines, Engine)
   const clock = makeMovedClock(yield* Clock.Clock)
   const scheduler = yield* makeSingleStoreScheduler.pipe(
     Effect.provideService(Clock.Clock, clock),
@@ -95,7 +96,7 @@ const start = Effect.fnUntraced(function* (
     config: defaultStoreConfig,
     meta: metapb.Store.create({ address: "in-process:0", version: "8.5.0" }),
     apiVersion,
-    time: makeEmbeddedTime(Context.get(storeEngines, Engine), scheduler.time.nowMs),
+    time: makeEmbeddedTime(engine, scheduler.time.nowMs),
     storage: {
       cleanAtCloseMs: options.directory === undefined ? 0 : cleanAtCloseMs
     },
@@ -123,7 +124,7 @@ const start = Effect.fnUntraced(function* (
     Effect.catch(stopped, (error) => Effect.sync(() => damage.onStopped(embeddedMessage(error))))
   )
   if (options.directory !== undefined) {
-    yield* Effect.forkScoped(Effect.map(noticeDeletion(options.directory), (message) => damage.onStopped(message)))
+    yield* Effect.forkScoped(Effect.map(noticeDeletion(engine), (message) => damage.onStopped(message)))
   }
   // Otherwise the first calls after a crash would wait, against their timeouts.
   yield* scheduler.time.ready

@@ -72,9 +72,9 @@ export class DataReclaimer {
 
   /** Must not be interrupted, nor run twice at a time. */
   readonly step: Reclaim = Effect.suspend(() => {
-    const { isCopied, journal, path, tables } = this.parts
+    const { file, isCopied, journal, path, tables } = this.parts
     // Programs delete the directory of a store that is still open.
-    if (tables.isWriting || isCopied() || !existsSync(path)) return Effect.succeed("idle" as const)
+    if (tables.isWriting || isCopied() || file().isLost()) return Effect.succeed("idle" as const)
     this.reclaimedBytes += journal.keepOnly(tables.tables)
     const space = this.space()
     const { bavail, bsize } = statfsSync(dirname(path))
@@ -155,7 +155,8 @@ export class DataReclaimer {
       if (isInUse()) return "idle" as const
       yield* Effect.callback<void>((resume) => file().endThreads(() => resume(Effect.void)))
       const before = this.bytesOfFile()
-      if (isInUse()) return "idle" as const
+      // The draft must not overwrite a file that a user has put there meanwhile.
+      if (isInUse() || file().isLost()) return "idle" as const
       replaceFile()
       this.reclaimedBytes += Math.max(0, before - this.bytesOfFile())
       return "worked" as const

@@ -2,8 +2,9 @@
  * The directories that this thread has open. All `open` calls for one of them use one store, or one connection to its owner, which
  * closes with the last of them.
  */
-import { realpathSync, statSync } from "node:fs"
+import { realpathSync } from "node:fs"
 import { basename, dirname, join, resolve } from "node:path"
+import { fileIdentity } from "@reefkv/disk"
 import { Effect, Exit, Fiber, Scope } from "effect"
 import type { KvError } from "../../KvError.ts"
 import type { HostedPart, HostOptions } from "../Host.ts"
@@ -42,14 +43,8 @@ const realPath = (path: string): string => {
   }
 }
 
-/** The owner keeps this file open, so no other file gets its number. */
-const dataInode = (directory: string): bigint | undefined => {
-  try {
-    return statSync(join(directory, "store", "data.db"), { bigint: true }).ino
-  } catch {
-    return undefined
-  }
-}
+/** The owner keeps the lock file open. `data.db` cannot identify a store, because the engine replaces it to give disk space back. */
+const storeIdentity = (directory: string) => fileIdentity(join(directory, "store", "data.lock"))
 
 type Options = HostOptions & { readonly directory: string }
 
@@ -90,11 +85,11 @@ const makeEntry = Effect.fnUntraced(function* (first: Options, waitMs: number): 
     }
   }
   let isOpen = false
-  let inode: bigint | undefined
+  let identity: ReturnType<typeof storeIdentity> | undefined
   const opening = Effect.onExit(Scope.provide(openShared(options, waitMs), scope), () =>
     Effect.sync(() => {
       isOpen = true
-      inode = dataInode(first.directory)
+      identity = storeIdentity(first.directory)
     })
   )
   // It belongs to none of the users: the first one may give up while others wait.
@@ -103,7 +98,7 @@ const makeEntry = Effect.fnUntraced(function* (first: Options, waitMs: number): 
     users,
     opened: Fiber.join(fiber),
     close: Effect.andThen(Fiber.interrupt(fiber), Scope.close(scope, Exit.void)),
-    isCurrent: () => !isOpen || inode === dataInode(first.directory)
+    isCurrent: () => !isOpen || identity === storeIdentity(first.directory)
   }
 })
 
