@@ -71,6 +71,18 @@ const withoutAssert: BunPlugin = {
   }
 }
 
+/**
+ * We use the client of grpc-js alone. Its entry also exports a server, and two of its services load `.proto` files that the package
+ * does not have. Without them and the parser of these files, the library has half its size.
+ */
+const withoutGrpcServer: BunPlugin = {
+  name: "without the server of grpc-js",
+  setup: (build) => {
+    const unused = /@grpc\/(proto-loader\/build\/src\/index|grpc-js\/build\/src\/server(-\w+)?)\.js$/
+    build.onLoad({ filter: unused }, () => ({ contents: "module.exports = {}", loader: "js" }))
+  }
+}
+
 const packed = join(import.meta.dir, "packed")
 
 /** See `packed/sqlite.js`. */
@@ -134,7 +146,7 @@ export const bundle = async ({ entries, external, target, version }: BundleOptio
     splitting: true,
     sourcemap: "linked",
     external: [...external],
-    plugins: [withVersion(version), withoutNamespaceObjects, withoutAssert, withSqliteLoader]
+    plugins: [withVersion(version), withoutNamespaceObjects, withoutAssert, withoutGrpcServer, withSqliteLoader]
   })
   copyFileSync(join(packed, "sqlite.cjs"), join(target, "sqlite.cjs"))
   const names = [...new Bun.Glob("*.js").scanSync(target)]

@@ -1,18 +1,28 @@
-/** Makes a source map a fifth as large: it tells the line of each position, and not its column. */
+/**
+ * Makes a source map small. It tells the line of each position, and not its column. It leaves out libraries and generated codecs:
+ * a stack trace shows their functions by name, at their place in the package.
+ */
 import { decode, encode, type SourceMapSegment } from "@jridgewell/sourcemap-codec"
+
+const isWrittenHere = (path: string): boolean => path.startsWith("packages/") && !path.includes("/generated/")
 
 export const byLines = (text: string): string => {
   const map: { readonly mappings: string; readonly sources: ReadonlyArray<string> } = JSON.parse(text)
+  // The place of the build means nothing where the package is installed.
+  const paths = map.sources.map((path) => path.replace(/^.*\/(?=node_modules\/|packages\/[^/]+\/(src|scripts)\/)/, ""))
+  const sources = paths.filter(isWrittenHere)
+  const indexes = paths.map((path) => sources.indexOf(path))
+  // Node takes the last segment before a position, also from an earlier line. So a segment without a source ends what is mapped.
+  let isMapped = false
   const lines = decode(map.mappings).map((segments) =>
     segments.flatMap(([column, source, line], at): Array<SourceMapSegment> => {
+      const index = source === undefined ? -1 : (indexes[source] ?? -1)
+      const wasMapped = isMapped
+      isMapped = index >= 0
+      if (index < 0 || line === undefined) return wasMapped ? [[column]] : []
       const before = segments[at - 1]
-      if (before !== undefined && before[1] === source && before[2] === line) return []
-      return [source === undefined || line === undefined ? [column] : [column, source, line, 0]]
+      return before !== undefined && before[1] === source && before[2] === line ? [] : [[column, index, line, 0]]
     })
-  )
-  // The place of the build means nothing where the package is installed.
-  const sources = map.sources.map((path) =>
-    path.replace(/^.*\/(?=node_modules\/|packages\/[^/]+\/(src|scripts)\/)/, "")
   )
   return JSON.stringify({ ...map, sources, names: [], mappings: encode(lines) })
 }
