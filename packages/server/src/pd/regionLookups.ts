@@ -9,6 +9,7 @@
 import type { Call } from "@reefkv/grpc"
 import type { SchedulerError, SchedulerServiceShape } from "@reefkv/scheduler"
 import {
+  compareBytes,
   exactRegionId,
   hasRoundBounds,
   isMemcomparable,
@@ -53,6 +54,18 @@ const rounded = <Found extends pdpb.RegionResponse>(found: Found | undefined): F
   return found && region && { ...found, region }
 }
 
+type Bounds = Pick<pdpb.KeyRange, "startKey" | "endKey">
+
+const startsBeforeEnd = ({ startKey }: Bounds, { endKey }: Bounds): boolean =>
+  endKey.length === 0 || compareBytes(startKey, endKey) < 0
+
+/**
+ * Rounding can move the start of a region up to the end of the range that was asked for. PD never returns such a region, and client-go
+ * asks again for ever if the last region does not contain the end of its range.
+ */
+const overlapsAny = ({ region }: pdpb.Region, ranges: ReadonlyArray<Bounds>): boolean =>
+  region !== undefined && ranges.some((range) => startsBeforeEnd(region, range) && startsBeforeEnd(range, region))
+
 const roundedLookups = (scheduler: SchedulerServiceShape): RegionLookups => {
   /** With other versions a store does not know rounded regions. */
   const mustRound = (found: ReadonlyArray<pdpb.RegionResponse | undefined>) =>
@@ -66,13 +79,14 @@ const roundedLookups = (scheduler: SchedulerServiceShape): RegionLookups => {
 
   /** Clients take fewer regions than their limit as the end of the range, so those that are left out must not count. */
   const many = Effect.fnUntraced(function* (
+    ranges: ReadonlyArray<Bounds>,
     limit: number,
     scan: (limit: number) => Effect.Effect<ReadonlyArray<pdpb.Region>, SchedulerError>
   ) {
     for (let asked = limit; ; asked *= 2) {
       const found = yield* scan(asked)
       if (asked === limit && !(yield* mustRound(found))) return found
-      const kept = found.flatMap((region) => rounded(region) ?? [])
+      const kept = found.flatMap((region) => rounded(region) ?? []).filter((region) => overlapsAny(region, ranges))
       if (limit <= 0) return kept
       if (kept.length >= limit || found.length < asked) return kept.slice(0, limit)
     }
@@ -105,9 +119,10 @@ const roundedLookups = (scheduler: SchedulerServiceShape): RegionLookups => {
     getRegion: (key) => one(scheduler.getRegion(key)),
     getRegionById: (id) => one(scheduler.getRegionById(exactRegionId(id))),
     getPrevRegion,
-    scanRegions: (start, end, limit) => many(limit, (asked) => scheduler.scanRegions(start, end, asked)),
+    scanRegions: (startKey, endKey, limit) =>
+      many([{ startKey, endKey }], limit, (asked) => scheduler.scanRegions(startKey, endKey, asked)),
     batchScanRegions: (ranges, limit, options) =>
-      many(limit, (asked) => scheduler.batchScanRegions(ranges, asked, options)),
+      many(ranges, limit, (asked) => scheduler.batchScanRegions(ranges, asked, options)),
     queryRegion
   }
 }
