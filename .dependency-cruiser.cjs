@@ -79,8 +79,8 @@ module.exports = {
     only("sim", "packages/sim", ["client", "config", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "pd-client", "process", "scheduler", "scheduler-group", "server", "storage", "wire"]),
     only("ctl", "packages/ctl", ["checksum", "client", "core", "disk", "engine", "format", "grpc", "process", "storage", "wire"]),
     only("format", "packages/format", ["client", "wire"]),
-    only("reefkv", "packages/reefkv", ["client", "ctl", "format", "process", "wire"]),
-    only("server", "packages/server", ["core", "engine", "grpc", "pd-client", "scheduler", "scheduler-group", "storage", "wire"]),
+    only("reefkv", "packages/reefkv", ["client", "ctl", "disk", "format", "process", "wire"]),
+    only("server", "packages/server", ["core", "disk", "engine", "grpc", "pd-client", "scheduler", "scheduler-group", "storage", "wire"]),
     {
       name: "client-imports",
       comment: "the network client knows only the wire and its transport; src/embedded alone starts a store in process",

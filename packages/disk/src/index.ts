@@ -1,4 +1,5 @@
 export { codeOf } from "./codeOf.ts"
+export { DescriptorRoom, descriptorLimit } from "./DescriptorRoom.ts"
 export { type ByteRange, type DescriptorLock, lockDescriptor } from "./descriptorLock.ts"
 export { fileIdentity } from "./fileIdentity.ts"
 export { makeDirectory, renameFile, syncOutput, syncStandardOutput, writeWholeFile } from "./names.ts"

@@ -9,6 +9,7 @@
  */
 import { createServer, type Server as NetServer, Socket } from "node:net"
 import type { Duplex } from "node:stream"
+import { DescriptorRoom } from "@reefkv/disk"
 import { Effect, type Scope } from "effect"
 import type { Binding, Call } from "./Binding.ts"
 import { isOfDeno } from "./denoAgent.ts"
@@ -179,7 +180,10 @@ export const listenTcp = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Address, ListenError, Scope.Scope> {
   const listening = yield* Effect.acquireRelease(
     Effect.callback<NetServer, ListenError>((resume) => {
-      const net = createServer({ noDelay: true }, onConnection)
+      const room = new DescriptorRoom()
+      const net = createServer({ noDelay: true }, (socket) =>
+        room.admits(socket) ? onConnection(socket) : socket.destroy()
+      )
       net.once("error", (error: NodeJS.ErrnoException) => resume(Effect.fail(listenError(host, port, error))))
       net.listen({ host, port }, () => {
         net.removeAllListeners("error")

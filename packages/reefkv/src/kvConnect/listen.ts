@@ -2,6 +2,7 @@
 import { createServer as createHttp1, type IncomingMessage, type ServerResponse } from "node:http"
 import { createServer as createHttp2, type Http2ServerRequest, type Http2ServerResponse } from "node:http2"
 import { type AddressInfo, createServer, type Socket } from "node:net"
+import { DescriptorRoom } from "@reefkv/disk"
 
 export type Request = IncomingMessage | Http2ServerRequest
 export type Response = ServerResponse | Http2ServerResponse
@@ -23,7 +24,9 @@ export const listen = async (
   const http1 = createHttp1(onRequest)
   const http2 = createHttp2(onRequest)
   const sockets = new Set<Socket>()
+  const room = new DescriptorRoom()
   const server = createServer((socket) => {
+    if (!room.admits(socket)) return void socket.destroy()
     sockets.add(socket)
     socket.once("close", () => sockets.delete(socket))
     // After a reset by the client `close` follows.

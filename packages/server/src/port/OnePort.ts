@@ -9,6 +9,7 @@
  * after it, when open calls are answered.
  */
 import { createServer, type Server, type Socket } from "node:net"
+import { DescriptorRoom } from "@reefkv/disk"
 import { ListenError, Security, type Tls } from "@reefkv/grpc"
 import { Effect, type Scope } from "effect"
 import { PortAccess } from "../access/PortAccess.ts"
@@ -22,6 +23,8 @@ const HTTP_METHOD_BYTES_MAX = 16
 export const FIRST_BYTES_DEADLINE_MS = 10_000
 /** The most open connections of both protocols; above it a new one is closed at once. */
 export const CONNECTIONS_MAX = 16_384
+/** A port that refuses connections says so in the log this often. */
+const REFUSAL_LOG_INTERVAL_MS = 60_000
 
 const REFUSAL =
   "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: "
@@ -49,7 +52,7 @@ export interface PortCounters {
   silent: number
   /** No TLS on a port with TLS, or no valid certificate. */
   insecure: number
-  /** `connectionsMax` connections were open. */
+  /** `connectionsMax` connections were open, or the process had few file descriptors left. */
   overflow: number
 }
 
@@ -184,11 +187,13 @@ interface Listening {
 const open = (
   options: PortOptions,
   tls: Tls | undefined,
-  isCertificateOptional: boolean
+  isCertificateOptional: boolean,
+  onOverflow: (why: string) => void
 ): Effect.Effect<Listening, ListenError> =>
   Effect.callback((resume) => {
     const undecided = new Set<Socket>()
     const counters: PortCounters = { grpc: 0, http: 0, refused: 0, silent: 0, insecure: 0, overflow: 0 }
+    const room = new DescriptorRoom()
     let connections = 0
     const entrance =
       tls === undefined
@@ -210,9 +215,14 @@ const open = (
     server.on("connection", (socket) => {
       // After a reset by the client `close` follows and does the cleanup.
       socket.on("error", () => {})
-      if (connections >= (options.connectionsMax ?? CONNECTIONS_MAX)) {
+      const isFull = connections >= (options.connectionsMax ?? CONNECTIONS_MAX)
+      if (isFull || !room.admits(socket)) {
         counters.overflow++
         socket.destroy()
+        const limit = isFull
+          ? "which is the limit of a port"
+          : `and the process is near its limit of ${room.limit} open files (ulimit -n, or LimitNOFILE of systemd)`
+        onOverflow(`${connections} are open, ${limit}`)
         return
       }
       connections++
@@ -238,7 +248,19 @@ export const listen = (options: PortOptions): Effect.Effect<OnePort, ListenError
   Effect.acquireRelease(
     Effect.gen(function* () {
       const { clients } = yield* PortAccess
-      return yield* open(options, (yield* Security).tls, clients?.acceptsTokens ?? false)
+      const warn = Effect.runForkWith(yield* Effect.context())
+      let warnedMs = Number.NEGATIVE_INFINITY
+      const onOverflow = (why: string) => {
+        if (performance.now() - warnedMs < REFUSAL_LOG_INTERVAL_MS) return
+        warnedMs = performance.now()
+        const address = formatAddress(options.host, options.port)
+        warn(
+          Effect.logWarning(
+            `${address} refuses new connections: ${why}. Look for a client that leaves connections open`
+          )
+        )
+      }
+      return yield* open(options, (yield* Security).tls, clients?.acceptsTokens ?? false, onOverflow)
     }),
     ({ entrance, server, undecided }) =>
       Effect.sync(() => {
