@@ -1,0 +1,128 @@
+/**
+ * The stored form of a queue. A queue is a collection without indexes, and everything that it stores is one of its rows:
+ *
+ *    ("waiting", due, sent, number)     → Message     waits, is delayed, or runs; see `stateOf`
+ *    ("dead", 0, sent, number)          → Message     a dead letter
+ *    ("place", 0, sent, number)         → Place       the `due` of a message with `hasPlace`
+ *    ("id:" + id, 0, 0, 0)              → IdClaim     the message that has an id of the program
+ *    ("dead:" + id, 0, sent, number)    → true        a dead letter that has an id of the program
+ *    ("schedule:" + name, 0, 0, 0)      → Schedule
+ *    ("timer", time, sent, number)      → Timer       a schedule is due, or a kept id is free
+ *
+ * Times are milliseconds by the clock of the database. `sent` is the timestamp of the transaction that has sent the message, and
+ * `number` orders the messages of one transaction.
+ *
+ * Older packages share a queue with this one. They know only the first two kinds of rows, and take every row from "waiting" on for a
+ * message, so all other kinds must sort before it. They move and delete messages without the other rows, and copy the fields that they
+ * do not know. So a `Place`, an `IdClaim` and a `lease` are hints that a reader checks against the key of the message.
+ */
+
+export type QueueKey = [kind: string, timeMs: number, sent: bigint, number: number]
+
+/** The last parts of a message's key, which stay the same when it moves. */
+export type Serial = readonly [sent: bigint, number: number]
+
+export interface Message {
+  readonly value: unknown
+  /** How many migrations the value has behind it; absent if none. */
+  readonly version?: number
+  /** The attempts that count towards a dead letter. Older packages add 1 when they take the message, this one when it has failed. */
+  readonly attempts: number
+  /** Why the last counted attempt has failed. */
+  readonly error?: string
+  /** The attempts that lost their lease while other jobs could have been the cause. */
+  readonly interrupted?: number
+  /** Its last attempt lost the lease, so the next one runs alone in its process. */
+  readonly isSuspect?: true
+  readonly lease?: MessageLease
+  /** The id that the program gave it. */
+  readonly id?: string
+  readonly hasPlace?: true
+  /** The schedule that has sent it, and the time for which it did. */
+  readonly occurrence?: { readonly name: string; readonly atMs: number }
+}
+
+export interface MessageLease {
+  /** The lease is void unless this is the time in the message's key. */
+  readonly endMs: number
+  /** The timestamp of the transaction that took the message. */
+  readonly taken: bigint
+  /** The job has begun, and no other job runs in its process. */
+  readonly isAlone?: true
+}
+
+export interface Place {
+  readonly dueMs: number
+}
+
+export interface IdClaim {
+  readonly serial: Serial
+  /** How long the id is refused after its message is done. */
+  readonly keepMs?: number
+  /** The message is done, and the id is refused until this time. */
+  readonly untilMs?: number
+}
+
+export interface Schedule extends Pick<Message, "value" | "version"> {
+  readonly cron: string
+  readonly timeZone: string
+  /** The first occurrence that was not sent yet. With `serial` it is the key of the schedule's timer. */
+  readonly nextMs: number
+  readonly serial: Serial
+}
+
+export type Timer = { readonly schedule: string } | { readonly id: string }
+
+const idPrefix = "id:"
+const schedulePrefix = "schedule:"
+
+export const queueKeys = {
+  waiting: (dueMs: number, serial: Serial): QueueKey => ["waiting", dueMs, ...serial],
+  dead: (serial: Serial): QueueKey => ["dead", 0, ...serial],
+  place: (serial: Serial): QueueKey => ["place", 0, ...serial],
+  id: (id: string): QueueKey => [idPrefix + id, 0, 0n, 0],
+  deadId: (id: string, serial: Serial): QueueKey => [`dead:${id}`, 0, ...serial],
+  schedule: (name: string): QueueKey => [schedulePrefix + name, 0, 0n, 0],
+  timer: (atMs: number, serial: Serial): QueueKey => ["timer", atMs, ...serial]
+}
+
+/** The keys of all schedules. A semicolon is the character after a colon. */
+export const allSchedules: { readonly from: [string]; readonly to: [string] } = {
+  from: [schedulePrefix],
+  to: ["schedule;"]
+}
+
+export const scheduleNameOf = ([kind]: QueueKey): string => kind.slice(schedulePrefix.length)
+
+export const serialOf = ([, , sent, number]: QueueKey): Serial => [sent, number]
+
+/** The id of a message to which the program gave none. */
+export const generatedId = ([sent, number]: Serial): string => `${sent}-${number}`
+
+export const messageId = (key: QueueKey, message: Message): string => message.id ?? generatedId(serialOf(key))
+
+/** The attempts that have ended, as programs see them. */
+export const attemptsOf = ({ attempts, interrupted = 0 }: Message): number => attempts + interrupted
+
+/**
+ * Whether a consumer took the message and has not given it back. Then the time in its key is the end of the lease. Older packages store
+ * no lease: their first attempt shows as an attempt without an error, and later ones cannot be told from the wait for a retry.
+ */
+export const isTaken = ([, dueMs]: QueueKey, { attempts, error, lease }: Message): boolean =>
+  lease?.endMs === dueMs || (attempts > 0 && error === undefined)
+
+export type MessageState = "waiting" | "delayed" | "running" | "dead"
+
+/** For a row of the kind "waiting" or "dead". A message whose lease has ended waits, and one before a retry is delayed. */
+export const stateOf = (key: QueueKey, message: Message, nowMs: number): MessageState => {
+  if (key[0] === "dead") return "dead"
+  if (key[1] <= nowMs) return "waiting"
+  return isTaken(key, message) ? "running" : "delayed"
+}
+
+/** Whether a stored shape is that of a queue. A collection can have the same one, so check the first row with `isQueueKey` too. */
+export const isQueueShape = (shape: Record<"index" | "key" | "unique", ReadonlyArray<string>>): boolean =>
+  shape.key.join() === "string,number,bigint,number" && shape.index.length + shape.unique.length === 0
+
+export const isQueueKey = ([kind]: ReadonlyArray<unknown>): boolean =>
+  typeof kind === "string" && /^(?:(?:waiting|dead|place|timer)$|(?:id|dead|schedule):)/.test(kind)
