@@ -109,6 +109,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   const { tsoWindowMsMax = Number.POSITIVE_INFINITY } = options
   const tso = yield* makeTso(log, clock, persisted, () => Math.min(config.tsoSaveIntervalMs, tsoWindowMsMax))
   yield* Effect.addFinalizer(() => tso.close)
+  yield* Effect.forkScoped(tso.saveEarly)
   const runTimer = yield* FiberSet.makeRuntime<never, void, never>()
   const ownEtcd = makeEtcd({
     log,

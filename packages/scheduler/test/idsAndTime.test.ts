@@ -123,6 +123,32 @@ describe("timestamps", () => {
       })
     ))
 
+  test("the next window is saved before this one is used up, so a slow disk delays no caller", () =>
+    run(
+      Effect.gen(function* () {
+        const log = makeCommandLog(makeMemoryEngine({ disk: new MemoryDisk() }))
+        let saves = 0
+        const slow = {
+          ...log,
+          write: (...args) =>
+            Effect.delay(
+              Effect.map(log.write(...args), () => void saves++),
+              300
+            )
+        }
+        const tso = yield* makeTso(slow, yield* Clock.Clock, yield* log.load, () => 1_000)
+        yield* Effect.forkScoped(tso.saveEarly)
+        yield* TestClock.adjust(1_000)
+        yield* Effect.forkChild(tso.next(1))
+        yield* TestClock.adjust(300)
+        for (let ms = 0; ms < 5_000; ms += 10) {
+          expect(tso.nextUnsafe(1)?.physical).toBeLessThan((yield* log.load).tsoWindowMs)
+          yield* TestClock.adjust(10)
+        }
+        expect(saves).toBeWithin(8, 13)
+      })
+    ))
+
   test("TSORace · Tso: batches of many callers never overlap", () =>
     run(
       Effect.gen(function* () {

@@ -7,9 +7,10 @@
  *   `close` lowers the limit to the present. After a crash the first caller waits until the time has reached the limit;
  *   starting there at once would shorten every TTL by the rest of the window.
  * - The window below the limit grows with the age of the process. So one that crashes again and again waits little.
+ * - When half of the window is used, `saveEarly` saves the next limit, so that callers do not wait for the disk.
  * - Counter full: the caller waits for one millisecond. If the time is still the same, `physical` rises by one.
  */
-import { type Clock, Effect, Semaphore } from "effect"
+import { type Clock, Effect, Latch, Semaphore } from "effect"
 import type { CommandLog, Persisted } from "../persist.ts"
 import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
 import type { Timestamp } from "../SchedulerService.ts"
@@ -43,6 +44,8 @@ export interface Tso {
   readonly ready: Effect.Effect<void>
   /** Saves and reports a jump of the clock. `next` does that too. */
   readonly checkClock: Effect.Effect<void, SchedulerError>
+  /** Saves each next limit before callers need it. Without this fiber the first caller beyond the limit saves it. */
+  readonly saveEarly: Effect.Effect<never>
   /** Ends the allocation, and gives back the rest of the window. */
   readonly close: Effect.Effect<void>
 }
@@ -64,6 +67,9 @@ export const makeTso = Effect.fnUntraced(function* (
   let physical = startLimit
   let logical = 0
   let saved = startLimit
+  /** The middle of the saved window. */
+  let saveFromMs = startLimit
+  const isHalfUsed = Latch.makeUnsafe(false)
   let savedAheadMs = persisted.time?.aheadMs ?? 0
   let warnedAheadMs = 0
   // After `close` the limit is one millisecond ahead, which is not worth a wait.
@@ -84,15 +90,28 @@ export const makeTso = Effect.fnUntraced(function* (
     ({ type: "tsoWindow", untilMs, time: { atMs: nowMs(), aheadMs: Math.round(time.aheadMs) } }) as const
 
   const save = Effect.fnUntraced(function* () {
-    if (isClosed || (physical < saved && !isGapUnsaved())) return
+    if (isClosed || (physical < saveFromMs && !isGapUnsaved())) return
     const windowMs = Math.min(saveAheadMs(), Math.max(windowMsMin, Math.floor(monotonicMsOf(clock) - startedMs)))
     const limit = limitAt(Math.max(saved, Math.max(physical, nowMs()) + windowMs))
     yield* log.write([limit], { sync: true })
     saved = limit.untilMs
+    saveFromMs = saved - windowMs / 2
     savedAheadMs = limit.time.aheadMs
     yield* warnOfGap
   })
   const saveIfDue = saving.withPermit(Effect.suspend(save))
+
+  const saveEarly = Effect.forever(
+    Effect.gen(function* () {
+      yield* isHalfUsed.await
+      // The caller that reaches the limit saves it again, and gets the error.
+      yield* Effect.catch(saveIfDue, ({ message }) => {
+        saveFromMs = saved
+        return Effect.logDebug(`the next limit of timestamps was not saved early: ${message}`)
+      })
+      isHalfUsed.closeUnsafe()
+    })
+  )
 
   const ready = Effect.suspend(() =>
     isEarly
@@ -113,6 +132,7 @@ export const makeTso = Effect.fnUntraced(function* (
     }
     if (isEarly || isClosed || isGapUnsaved()) return undefined
     if (physical >= saved || !isValid(count) || logical + count >= logicalEnd) return undefined
+    if (physical >= saveFromMs) isHalfUsed.openUnsafe()
     logical += count
     return { physical, logical }
   }
@@ -126,6 +146,7 @@ export const makeTso = Effect.fnUntraced(function* (
     physicalMs: () => Math.max(physical, nowMs()),
     aheadMs: () => nowMs() - Math.floor(wallMs()),
     ready,
+    saveEarly,
     checkClock: Effect.suspend(() => {
       nowMs()
       return isGapUnsaved() ? saveIfDue : Effect.void
