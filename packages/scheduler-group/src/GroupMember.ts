@@ -23,7 +23,9 @@ import { type ClusterId, grouppb } from "@reefkv/wire"
 import { Cause, Clock, Context, Deferred, Effect, Random, type Scope } from "effect"
 import { checkSeat } from "./admit.ts"
 import { listOf } from "./askPeers.ts"
+import { clockProblems, readClocks } from "./clocks.ts"
 import { discover } from "./discover.ts"
+import { GroupClock } from "./GroupClock.ts"
 import {
   GroupError,
   type GroupLinks,
@@ -112,7 +114,7 @@ const notLeader = () => schedulerError("unavailable", "not leader")
 export const makeGroupMember = Effect.fnUntraced(function* <A>(
   options: GroupMemberOptions<A>
 ): Effect.fn.Return<GroupMember<A>, GroupError | SchedulerError, Engine | RaftLog> {
-  const { initialMembers, links, node, seat, tsoWindowMsMax = defaultTsoWindowMsMax } = options
+  const { initialMembers, node, seat, tsoWindowMsMax = defaultTsoWindowMsMax } = options
   const engine = yield* Engine
   const engines = yield* Effect.context<Engine | RaftLog>().pipe(Effect.map(Context.pick(Engine, RaftLog)))
   const clock = yield* Clock.Clock
@@ -126,6 +128,9 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
   const id = identity?.self.id ?? 1 + Math.floor((yield* Random.next) * 2 ** idBits)
   const self: Member = { id, name: seat.name, address: seat.address }
   const view = new GroupView(self, nowMs)
+  const others = () => view.members().filter((member) => member.id !== id)
+  const groupClock = new GroupClock(clock, () => others().map((member) => member.id))
+  const links = groupClock.reading(options.links)
   const failure = Deferred.makeUnsafe<never, MemberError>()
   const clusterId = (): ClusterId => BigInt(identity?.group?.clusterId ?? standby.clusterId() ?? 0)
   let isRetired = false
@@ -166,15 +171,18 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
           foreign: false
         }))
       }
+      yield* readClocks(groupClock, others(), links, { clusterId: clusterId(), sender: self })
       if (identity?.mayLackWrites === true) {
-        yield* skipLostWindows(log, clock.currentTimeMillisUnsafe())
+        yield* skipLostWindows(log, groupClock.nowMs())
         yield* saveMayLackWrites(false)
       }
       const roster = readRoster(engine) ?? emptyRoster
       view.onRoster(roster)
       const own = makeMembership({ clusterId: clusterId(), router, view, links, write, roster, seating: node })
       membership = own
-      const scheduler = yield* makeScheduler({ config: options.config ?? {}, log, tsoWindowMsMax })
+      const scheduler = yield* makeScheduler({ config: options.config ?? {}, log, tsoWindowMsMax }).pipe(
+        Effect.provideService(Clock.Clock, groupClock.asClock())
+      )
       yield* own.tend.pipe(
         Effect.catch(({ message }) => Effect.logDebug(`the group's members: ${message}`)),
         Effect.andThen(Effect.sleep(tendIntervalMs)),
@@ -184,6 +192,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       const problems = Effect.map(scheduler.problems, (all) => [
         ...all.filter(({ severity }) => severity === "critical"),
         ...view.problems(),
+        ...clockProblems(groupClock, view),
         ...all.filter(({ severity }) => severity !== "critical")
       ])
       return yield* options.serve({ ...scheduler, problems })
@@ -303,7 +312,8 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
         founders: group?.isFounder === true ? [...group.members] : [],
         members: [...view.members()],
         removed: [...view.roster.removed],
-        leaderAddress: view.leader()?.address ?? ""
+        leaderAddress: view.leader()?.address ?? "",
+        ...groupClock.report()
       })
     },
     join: ({ clusterId: theirs, member, seats }) =>

@@ -20,6 +20,7 @@ export const problemSeverities = {
   "history-kept": "warning",
   "safe-point-stands": "warning",
   "clock-set": "warning",
+  "wrong-clock": "warning",
   "scheduling-halted": "warning",
   "schedulers-on-one-machine": "warning",
   "replicas-on-one-machine": "warning"

@@ -146,6 +146,10 @@ export interface HelloResponse {
   leaderAddress: string
   /** It is stopping, and must not be given the leadership. */
   isRetired: boolean
+  /** The wall clock of its machine, in Unix milliseconds. 0 from earlier releases. */
+  clockMs: number
+  /** The time on which most members have agreed, as it knows it; otherwise 0. */
+  agreedClockMs: number
 }
 
 function makeHelloResponse(partial: Partial<HelloResponse> = {}): HelloResponse {
@@ -159,11 +163,21 @@ function makeHelloResponse(partial: Partial<HelloResponse> = {}): HelloResponse 
     members: partial.members ?? [],
     removed: partial.removed ?? [],
     leaderAddress: partial.leaderAddress ?? "",
-    isRetired: partial.isRetired ?? false
+    isRetired: partial.isRetired ?? false,
+    clockMs: partial.clockMs ?? 0,
+    agreedClockMs: partial.agreedClockMs ?? 0
   }
 }
 
 export function writeHelloResponse(m: HelloResponse, w: Writer): void {
+  if (m.agreedClockMs !== 0) {
+    w.uint53(m.agreedClockMs)
+    w.tag(96)
+  }
+  if (m.clockMs !== 0) {
+    w.uint53(m.clockMs)
+    w.tag(88)
+  }
   if (m.isRetired) {
     w.bool(m.isRetired)
     w.tag(80)
@@ -225,7 +239,9 @@ export function readHelloResponse(r: Reader, end: number): HelloResponse {
     members: [],
     removed: [],
     leaderAddress: "",
-    isRetired: false
+    isRetired: false,
+    clockMs: 0,
+    agreedClockMs: 0
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -272,8 +288,14 @@ export function readHelloResponse(r: Reader, end: number): HelloResponse {
       case 80:
         m.isRetired = r.bool()
         break
+      case 88:
+        m.clockMs = r.uint53()
+        break
+      case 96:
+        m.agreedClockMs = r.uint53()
+        break
       default:
-        r.unknown(tag, "grouppb.HelloResponse", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
+        r.unknown(tag, "grouppb.HelloResponse", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
     }
   }
   return m

@@ -1,0 +1,54 @@
+/** What a leader does with the clocks of the members: it reads them before its term, and reports those that are wrong. */
+import { gapText, type Problem } from "@reefkv/scheduler"
+import type { grouppb } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { GroupClock } from "./GroupClock.ts"
+import { type GroupLinks, helloTimeoutMs, type Member } from "./GroupLinks.ts"
+import type { GroupView } from "./GroupView.ts"
+
+/** A majority has just elected this member, so it answers unless the network loses much. */
+const readClocksMsMax = 5_000
+const retryMs = 20
+
+/** Returns at once, unless this member was elected before its greetings were answered. */
+export const readClocks = (
+  clock: GroupClock,
+  others: ReadonlyArray<Member>,
+  links: GroupLinks,
+  request: grouppb.HelloRequest
+): Effect.Effect<void> => {
+  const askUntilInformed = Effect.fnUntraced(function* ({ address }: Member) {
+    for (;;) {
+      yield* Effect.result(links.hello(address, request, helloTimeoutMs))
+      if (clock.isInformed()) return
+      yield* Effect.sleep(retryMs)
+    }
+  })
+  return Effect.suspend(() =>
+    clock.isInformed()
+      ? Effect.void
+      : Effect.timeoutOrElse(Effect.raceAll(others.map(askUntilInformed)), {
+          duration: readClocksMsMax,
+          orElse: () => Effect.logWarning("too few members have told their time, so this leader trusts its own clock")
+        })
+  )
+}
+
+export const clockProblems = (clock: GroupClock, view: GroupView): ReadonlyArray<Problem> =>
+  view.members().flatMap(({ address, id, name }): ReadonlyArray<Problem> => {
+    const aheadMs = clock.aheadMs(id === view.self.id ? undefined : id)
+    if (aheadMs === 0) return []
+    const member = name === address ? name : `${name} (${address})`
+    return [
+      {
+        kind: "wrong-clock",
+        severity: "warning",
+        count: 1,
+        text: `the clock of scheduler ${member} is ${gapText(aheadMs)} the other clocks`,
+        advice:
+          "Set that clock, and keep it right with NTP. Until then the cluster takes its time from the other machines.",
+        storeIds: [],
+        regionIds: []
+      }
+    ]
+  })
