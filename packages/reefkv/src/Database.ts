@@ -32,7 +32,9 @@ interface Counters {
 
 /** All reads see the data at the start of the transaction, and its own writes. */
 export interface DatabaseTransaction extends Counters {
-  in<K extends Key, I, O, F extends IndexFields>(collection: Collection<K, I, O, F>): Table<K, I, O, F>
+  in<K extends Key, I, O, F extends IndexFields, U extends F = F>(
+    collection: Collection<K, I, O, F, U>
+  ): Table<K, I, O, F, U>
   in<I, O>(queue: Queue<I, O>): QueueSender<I>
   /** The start of the transaction, by the clock of the cluster. */
   timestamp(): Promise<bigint>
@@ -49,7 +51,9 @@ export interface QueueAccess<Input, Output> extends QueueSender<Input>, DeadLett
 }
 
 export interface DatabaseSnapshot {
-  in<K extends Key, I, O, F extends IndexFields>(collection: Collection<K, I, O, F>): TableReader<K, O, F>
+  in<K extends Key, I, O, F extends IndexFields, U extends F = F>(
+    collection: Collection<K, I, O, F, U>
+  ): TableReader<K, O, F, U>
   total(key: Key): Promise<bigint>
   /** For `snapshot({ timestamp })`, in this or another process. */
   timestamp(): Promise<bigint>
@@ -73,7 +77,9 @@ export interface Backups {
 
 export interface Database extends Counters, Backups, AsyncDisposable {
   /** Each write is a transaction of its own, each read sees the newest data. */
-  in<K extends Key, I, O, F extends IndexFields>(collection: Collection<K, I, O, F>): LiveTable<K, I, O, F>
+  in<K extends Key, I, O, F extends IndexFields, U extends F = F>(
+    collection: Collection<K, I, O, F, U>
+  ): LiveTable<K, I, O, F, U>
   in<I, O>(queue: Queue<I, O>): QueueAccess<I, O>
   /**
    * Runs `body` and writes what it has changed, all or nothing. After a conflict with another transaction it runs `body`

@@ -16,10 +16,9 @@ export {
   type Collection,
   type CollectionOptions,
   collection,
-  type IndexableField,
-  type IndexOn,
   unchecked
 } from "./collections/Collection.ts"
+export type { IndexableField, IndexOn } from "./collections/IndexOn.ts"
 export type {
   FindOptions,
   IndexListOptions,

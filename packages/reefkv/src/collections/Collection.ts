@@ -4,28 +4,26 @@ import { type KeyOf, type KeyPart, type KeyPartType, type Limits, shown, typeNam
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { errorIn } from "../common/errors.ts"
 import type { Migration } from "../schemas/upgraded.ts"
-import { type IndexFields, nameOf } from "./indexEntries.ts"
-
-/** The fields of a value that can have an index. Rows without the field are not in the index. */
-export type IndexableField<Value> = {
-  [Field in keyof Value & string]: Value[Field] extends KeyPart | Date | null | undefined ? Field : never
-}[keyof Value & string]
-
-/** One field, or several: `["user", "createdAt"]`. Rows that lack a later field come first, and never collide in a unique index. */
-export type IndexOn<Value> =
-  | IndexableField<Value>
-  | readonly [IndexableField<Value>, IndexableField<Value>, ...ReadonlyArray<IndexableField<Value>>]
+import { checkIndexes } from "./checkIndexes.ts"
+import type { IndexOn } from "./IndexOn.ts"
+import type { IndexFields } from "./indexEntries.ts"
 
 /**
  * Made by `collection`, used by `in`. `Input` is what the schema takes and `Output` what it gives, which is stored;
- * `Field` has the names of the fields with an index.
+ * `Field` has the names of the fields with an index, and `Unique` those with a unique one.
  */
-export interface Collection<Key extends ReadonlyArray<KeyPart>, Input, Output, Field extends IndexFields> {
+export interface Collection<
+  Key extends ReadonlyArray<KeyPart>,
+  Input,
+  Output,
+  Field extends IndexFields,
+  Unique extends IndexFields = Field
+> {
   readonly name: string
   /** The types of the key's parts, by name. */
   readonly keyTypes: ReadonlyArray<string>
   readonly schema: StandardSchemaV1<Input, Output>
-  readonly unique: ReadonlyArray<Field>
+  readonly unique: ReadonlyArray<Unique>
   readonly index: ReadonlyArray<Field>
   readonly migrations: ReadonlyArray<Migration>
   /** Of the values, if they are not the usual ones. */
@@ -55,6 +53,9 @@ export interface CollectionOptions<
   /**
    * Fields to find rows by: `["email", ["user", "createdAt"]]` are two indexes, the second one on two fields. On a cluster, add an index
    * on a date or on several fields only when the package of each program that writes the collection has `listBy`.
+   *
+   * `"address.city"` is a nested field, `"tags[]"` each element of an array or a Set, `"items[].sku"` a field of each element. A row
+   * can have 1,000 different values in one index. Programs whose package lacks `getBy` cannot write a collection with such an index.
    */
   readonly index?: ReadonlyArray<Index>
   /**
@@ -81,7 +82,8 @@ export const collection = <
   KeyOf<Types>,
   StandardSchemaV1.InferInput<Schema>,
   StandardSchemaV1.InferOutput<Schema>,
-  Unique | Index
+  Unique | Index,
+  Unique
 > => {
   const wrong = (problem: string) => errorIn(`collection ${shown(name)}`, problem)
   if (typeof name !== "string" || name === "") throw wrong("the name must be a string that is not empty")
@@ -103,16 +105,7 @@ export const collection = <
   if (typeof value?.["~standard"]?.validate !== "function") {
     throw wrong("value must be a Standard Schema, for example of zod; unchecked() takes any value")
   }
-  if (!Array.isArray(unique) || !Array.isArray(index))
-    throw wrong('unique and index are arrays of fields, like ["email"]')
-  const indexes: ReadonlyArray<IndexFields> = [...unique, ...index]
-  for (const fields of indexes) {
-    if (!Array.isArray(fields)) continue
-    const isRight = new Set(fields).size === fields.length && fields.every((field) => typeof field === "string")
-    if (!isRight || fields.length < 2)
-      throw wrong('an index on several fields names different ones, like ["user", "at"]')
-  }
-  if (new Set(indexes.map(nameOf)).size < indexes.length) throw wrong("a field has one index at most")
+  checkIndexes({ name, schema: value }, unique, index)
   if (!Array.isArray(migrations) || !Array.from(migrations).every((one) => typeof one === "function")) {
     throw wrong("migrations is an array of functions, each from a stored value to that of the next version")
   }

@@ -2,6 +2,7 @@
 import type { SignalOptions } from "@reefkv/client/facade"
 import type { KeyPart, PrefixOf } from "@reefkv/format"
 import type { Duration } from "../common/duration.ts"
+import type { PathLike, ValueAt } from "./IndexOn.ts"
 import type { IndexFields } from "./indexEntries.ts"
 
 export interface KeyRange<Key extends ReadonlyArray<KeyPart>> {
@@ -36,9 +37,12 @@ export interface IndexListOptions<Bound> extends FindOptions {
 }
 
 /** The values of the fields, or of the first ones: `[] | [string] | [string, Date]`. */
-export type ValuesOf<Value, Fields> = Fields extends readonly [infer First extends keyof Value, ...infer Rest]
-  ? readonly [] | readonly [Exclude<Value[First], undefined>, ...ValuesOf<Value, Rest>]
+export type ValuesOf<Value, Fields> = Fields extends readonly [infer First, ...infer Rest]
+  ? readonly [] | readonly [Exclude<ValueAt<Value, First>, undefined>, ...ValuesOf<Value, Rest>]
   : readonly []
+
+/** A value for each of the fields. */
+type AllValuesOf<Value, Fields> = { readonly [I in keyof Fields]: NonNullable<ValueAt<Value, Fields[I]>> }
 
 /** Rows in the order of their keys or of an index, read during the iteration. Each iteration reads anew. */
 export interface List<Key, Value> extends AsyncIterable<readonly [key: Key, value: Value]> {
@@ -49,7 +53,12 @@ export interface List<Key, Value> extends AsyncIterable<readonly [key: Key, valu
   readonly cursor: string | undefined
 }
 
-export interface TableReader<Key extends ReadonlyArray<KeyPart>, Output, Field extends IndexFields> {
+export interface TableReader<
+  Key extends ReadonlyArray<KeyPart>,
+  Output,
+  Field extends IndexFields,
+  Unique extends IndexFields = Field
+> {
   /** `get("ada", 1)` and `get(["ada", 1])` are the same. */
   get(...key: Key): Promise<Output | undefined>
   get(key: Key): Promise<Output | undefined>
@@ -58,18 +67,35 @@ export interface TableReader<Key extends ReadonlyArray<KeyPart>, Output, Field e
   list(options?: ListOptions<Key>): List<Key, Output>
   /** The same as `list(range).count()`. */
   count(range?: KeyRange<Key>): Promise<number>
-  /** The rows whose indexed field has this value, in the order of their keys. */
-  by<F extends Field & keyof Output>(field: F, value: NonNullable<Output[F]>, options?: FindOptions): List<Key, Output>
+  /** The key and the value of the one row that has this value in a unique field: `getBy("email", "ada@x.org")`. */
+  getBy<F extends Unique & string>(
+    field: F,
+    value: NonNullable<ValueAt<Output, F>>
+  ): Promise<readonly [key: Key, value: Output] | undefined>
+  /** By a unique index on several fields, with a value for each: `getBy(["team", "name"], [7, "Ada"])`. */
+  getBy<const F extends Extract<Unique, ReadonlyArray<string>>>(
+    fields: F,
+    values: AllValuesOf<Output, F>
+  ): Promise<readonly [key: Key, value: Output] | undefined>
+  /** The rows whose indexed field has this value, in the order of their keys. `by("tags[]", "x")` gives those with this element. */
+  by<F extends Field & (keyof Output | PathLike)>(
+    field: F,
+    value: NonNullable<ValueAt<Output, F>>,
+    options?: FindOptions
+  ): List<Key, Output>
   /** By an index on several fields, with values for all or for the first ones: `by(["user", "createdAt"], ["ada"])`. */
   by<const F extends Extract<Field, ReadonlyArray<string>>>(
     fields: F,
     values: ValuesOf<Output, F>,
     options?: FindOptions
   ): List<Key, Output>
-  /** Rows in the order of an indexed field, then of their keys. The newest 20: `listBy("createdAt", { reverse: true, limit: 20 })`. */
-  listBy<F extends Field & keyof Output>(
+  /**
+   * Rows in the order of an indexed field, then of their keys. The newest 20: `listBy("createdAt", { reverse: true, limit: 20 })`.
+   * An index on an array gives each row once, at the place of its lowest element between `from` and `to`, also with `reverse`.
+   */
+  listBy<F extends Field & (keyof Output | PathLike)>(
     field: F,
-    options?: IndexListOptions<NonNullable<Output[F]>>
+    options?: IndexListOptions<NonNullable<ValueAt<Output, F>>>
   ): List<Key, Output>
   /** The same for several fields: `listBy(["user", "createdAt"], { prefix: ["ada"], from: ["ada", monday] })`. */
   listBy<const F extends Extract<Field, ReadonlyArray<string>>>(
@@ -101,8 +127,13 @@ export interface RowWatch<Key, Value> extends AsyncIterable<RowChange<Key, Value
  * Every write checks the value with the schema, stores what the schema gives, and changes the indexes, all in one
  * transaction. Rejects with CollectionError and KvError.
  */
-export interface Table<Key extends ReadonlyArray<KeyPart>, Input, Output, Field extends IndexFields>
-  extends TableReader<Key, Output, Field> {
+export interface Table<
+  Key extends ReadonlyArray<KeyPart>,
+  Input,
+  Output,
+  Field extends IndexFields,
+  Unique extends IndexFields = Field
+> extends TableReader<Key, Output, Field, Unique> {
   put(key: Key, value: Input, options?: PutOptions): Promise<void>
   /** A put that rejects with `exists` if there is a row with this key. */
   insert(key: Key, value: Input, options?: PutOptions): Promise<void>
@@ -131,8 +162,13 @@ export interface Table<Key extends ReadonlyArray<KeyPart>, Input, Output, Field 
 }
 
 /** A table outside of a transaction. */
-export interface LiveTable<Key extends ReadonlyArray<KeyPart>, Input, Output, Field extends IndexFields>
-  extends Table<Key, Input, Output, Field> {
+export interface LiveTable<
+  Key extends ReadonlyArray<KeyPart>,
+  Input,
+  Output,
+  Field extends IndexFields,
+  Unique extends IndexFields = Field
+> extends Table<Key, Input, Output, Field, Unique> {
   /**
    * Goes on after the loss of connections and stores. Rejects with the reason `too-old` if `since` is too long ago. The change of
    * a row that expires is its deletion, about a minute later.

@@ -6,13 +6,13 @@
  * conflict and runs again.
  */
 import type { ByteStore, KvSnapshot } from "@reefkv/client/facade"
-import { decodeValue, keyBytesMax, later, msOf, unpackKey } from "@reefkv/format"
+import { decodeValue, isLiteralInShape, later, msOf, unpackKey } from "@reefkv/format"
 import type { Lifetime } from "../common/Background.ts"
-import { CollectionError, tooLong } from "../common/errors.ts"
+import { CollectionError } from "../common/errors.ts"
 import { forEachRow } from "./forEachRow.ts"
-import { entryOf } from "./indexEntries.ts"
+import { entriesOf } from "./indexEntries.ts"
 import { type AddedIndex, changeShape, readShape, type StoredShape, targetOf } from "./shapes.ts"
-import { claimEntry } from "./writeRow.ts"
+import { claimEntries } from "./writeRow.ts"
 
 /**
  * Rejects with CollectionError if the rows do not fit an index, for example because two of them have the same value in a unique
@@ -75,15 +75,11 @@ const fill = async (
   signal: AbortSignal
 ): Promise<void> => {
   const target = targetOf(collection, shape)
+  const index = { field, isUnique, isLiteral: isLiteralInShape(shape, field) }
   await forEachRow(store, collection, signal, async (txn, packed, row) => {
     const parts = unpackKey(packed, shape.key)
-    const entry = entryOf(collection, { field, isUnique }, decodeValue(row.encoded), packed, parts)
-    if (entry === undefined) return
-    if (entry.length > keyBytesMax) {
-      const problem = `${field} has an index: ${tooLong("its entry", entry.length, keyBytesMax)}`
-      throw new CollectionError("invalid-value", problem, { collection, key: parts, field })
-    }
-    if (isUnique) await claimEntry(txn, target, entry, packed, field)
-    txn.put(entry, packed)
+    const entries = entriesOf(collection, index, decodeValue(row.encoded), packed, parts)
+    if (isUnique) await claimEntries(txn, target, index, entries, packed)
+    for (const entry of entries) txn.put(entry, packed)
   })
 }

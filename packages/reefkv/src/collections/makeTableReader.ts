@@ -1,6 +1,6 @@
 /** Reads the rows of a collection. */
 import type { FoundNow, KvSnapshot } from "@reefkv/client/facade"
-import { decodeRow, type KeyPart, rowsOf } from "@reefkv/format"
+import { decodeRow, type KeyPart, rowsOf, unpackKey } from "@reefkv/format"
 import { checkOptions } from "../common/options.ts"
 import { hasExpired, rowIn, scanRows } from "../common/storedRows.ts"
 import type { Collection } from "./Collection.ts"
@@ -8,7 +8,7 @@ import type { IndexFields } from "./indexEntries.ts"
 import { listOf } from "./listOf.ts"
 import { readValue } from "./readValue.ts"
 import { checkIterable, keyIn, rangeOf, rowKey } from "./rowKeys.ts"
-import { type Search, searchIndex, searchOf } from "./searchIndex.ts"
+import { type Search, searchIndex, searchOf, uniqueSearchOf } from "./searchIndex.ts"
 import type { Shapes } from "./shapes.ts"
 import type { FindOptions, IndexListOptions, TableReader } from "./Table.ts"
 
@@ -74,6 +74,17 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
     count: async (range = {}) => {
       checkOptions(name, range, ["from", "prefix", "to"])
       return list(range).count()
+    },
+    getBy: async (fields: IndexFields, value: unknown) => {
+      const search = uniqueSearchOf(definition, fields, value)
+      await shapes.check(definition)
+      for await (const [first] of searchIndex(shapes, reader(), search, 1)) {
+        if (first === undefined) continue
+        const [key, row] = first
+        const parts: Key = unpackKey(key, definition.keyTypes, rows.length)
+        return [parts as K, (await readValue(definition, row, key)) as O] as const
+      }
+      return undefined
     },
     by: (fields: IndexFields, value: unknown, options: FindOptions = {}) => {
       checkOptions(name, options, ["cursor", "limit", "reverse"])

@@ -8,7 +8,7 @@ import type { Lifetime } from "../common/Background.ts"
 import { encoded } from "../schemas/validated.ts"
 import { outlastLease } from "./fillIndexes.ts"
 import { forEachRow } from "./forEachRow.ts"
-import { entryOf } from "./indexEntries.ts"
+import { areSameEntries, entriesOf } from "./indexEntries.ts"
 import { readValue } from "./readValue.ts"
 import { type AnyCollection, changeShape, isFreshIn, needsOf, readShape, type Shapes } from "./shapes.ts"
 import { writeRow } from "./writeRow.ts"
@@ -35,10 +35,9 @@ export const refreshIndexes = async (
       const { limit, target } = await shapes.current(collection, migrations.length)
       const stored = decodeValue(row.encoded)
       const value = await readValue(definition, row, join(rows, packed))
-      const isSame = target.indexes.every((index) => {
-        const [before, after] = [stored, value].map((one) => entryOf(collection, index, one, packed) ?? Buffer.of())
-        return Buffer.compare(before as Uint8Array, after as Uint8Array) === 0
-      })
+      const isSame = target.indexes.every((index) =>
+        areSameEntries(entriesOf(collection, index, stored, packed), entriesOf(collection, index, value, packed))
+      )
       if (isSame) return
       txn.limitCommit(limit)
       const next = encoded(value, { collection, key: unpackKey(packed, keyTypes) })

@@ -1,14 +1,32 @@
 /**
  * Finds rows by an index. The place of a row in an index is the values of its fields, then its key. That is its entry, except in a
  * unique index, whose entries end before the key. Ranges and cursors are made of places.
+ *
+ * In an index on an array a row has a place for each element. A search finds the row once, at the lowest of its places in the range
+ * of the search. That depends on the row and the range alone, so all pages of a list agree on it, in both directions.
  */
 import type { KvSnapshot } from "@reefkv/client/facade"
-import { indexOf, join, type Range, restOf, rowsOf, shown, tupleLength, tuplesWith } from "@reefkv/format"
-import { partOfBytes } from "@reefkv/wire"
+import {
+  decodeValue,
+  entryStart,
+  indexOf,
+  isLiteralInShape,
+  join,
+  pathsOfIndex,
+  placesOf,
+  type Range,
+  type Row,
+  restOf,
+  rowsOf,
+  shown,
+  tupleLength,
+  tuplesWith
+} from "@reefkv/format"
+import { mapKey, partOfBytes } from "@reefkv/wire"
 import { errorIn } from "../common/errors.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { rowIn, scanRows } from "../common/storedRows.ts"
-import { entryOf, entryStart, fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
+import { fieldsOf, type IndexFields, indexing, nameOf } from "./indexEntries.ts"
 import { bytesOfCursor, type Listed } from "./listOf.ts"
 import { readValue } from "./readValue.ts"
 import type { AnyCollection, Shapes } from "./shapes.ts"
@@ -18,10 +36,15 @@ import type { FindOptions } from "./Table.ts"
 const pageMax = 128
 /** Without the index, each pass through all rows finds this many. */
 const sortedMax = 8_192
+/** A search in an index on an array remembers the lowest place of so many rows, to read each of them once. */
+const rememberedMax = 8_192
 
 export interface Search {
   readonly definition: AnyCollection
   readonly name: string
+  /** The range of all pages. */
+  readonly all: Range
+  /** What is left of it after the cursor. */
   readonly range: Range
   readonly reverse: boolean
 }
@@ -37,19 +60,42 @@ export const searchOf = (
   { cursor, reverse = false }: FindOptions
 ): Search => {
   const { name: collection } = definition
-  const names = [...definition.unique, ...definition.index].map(nameOf)
-  const isNamed =
-    typeof fields === "string" || (Array.isArray(fields) && fields.every((one) => typeof one === "string"))
-  const name = isNamed ? nameOf(fields) : shown(fields)
-  if (!names.includes(name)) throw errorIn(collection, `${name} has no index; there are ${names.join(", ") || "none"}`)
+  const name = nameAmong(definition, [...definition.unique, ...definition.index], fields, "index")
   const all = rangeOf(collection, name, wanted)
-  if (cursor === undefined) return { definition, name, range: all, reverse }
+  if (cursor === undefined) return { definition, name, all, range: all, reverse }
   const place = bytesOfCursor(collection, cursor)
   const last = join(indexOf(collection, name), place)
   if (tupleLength(place) !== fieldsOf(name).length + definition.keyTypes.length || !isIn(all, last)) {
     throw errorIn(collection, "the cursor belongs to another list")
   }
-  return { definition, name, range: restOf(all, last, reverse), reverse }
+  return { definition, name, all, range: restOf(all, last, reverse), reverse }
+}
+
+/** Checks the arguments of `getBy`. */
+export const uniqueSearchOf = (definition: AnyCollection, fields: IndexFields, value: unknown): Search => {
+  const name = nameAmong(definition, definition.unique, fields, "unique index")
+  const { length } = fieldsOf(name)
+  const isComplete =
+    Array.isArray(value) && value.length === length && !value.includes(undefined) && !value.includes(null)
+  // Several rows can lack a field, also in a unique index.
+  if (length > 1 && !isComplete) {
+    throw errorIn(definition.name, `getBy needs an array with a value for each field of ${name}`)
+  }
+  return searchOf(definition, fields, { value }, {})
+}
+
+const nameAmong = (
+  { name: collection }: AnyCollection,
+  indexes: ReadonlyArray<IndexFields>,
+  fields: IndexFields,
+  kind: "index" | "unique index"
+): string => {
+  const names = indexes.map(nameOf)
+  const isNamed =
+    typeof fields === "string" || (Array.isArray(fields) && fields.every((one) => typeof one === "string"))
+  const name = isNamed ? nameOf(fields) : shown(fields)
+  if (names.includes(name)) return name
+  throw errorIn(collection, `${name} has no ${kind}; there are ${names.join(", ") || "none"}`)
 }
 
 const rangeOf = (collection: string, name: string, wanted: { readonly value: unknown } | Bounds): Range => {
@@ -62,7 +108,7 @@ const rangeOf = (collection: string, name: string, wanted: { readonly value: unk
     if (values.length > 0 && (values[0] === undefined || values[0] === null)) {
       throw errorIn(collection, `rows without ${fieldsOf(name)[0]} are not in its index`)
     }
-    return entryStart(collection, name, values)
+    return indexing({ collection }, () => entryStart(collection, name, values))
   }
   if ("value" in wanted) return tuplesWith(startOf(wanted.value))
   const { from, prefix, to } = wanted
@@ -77,6 +123,17 @@ const isIn = ({ end, start }: Range, place: Uint8Array): boolean =>
 /** `entry` is where the next page begins. */
 type Hit = { readonly entry: Uint8Array; readonly place: Uint8Array; readonly packed: Uint8Array }
 
+const nowhere = new Uint8Array()
+
+/** The place at which a search finds a row with this value and key, if it does. */
+type LowestPlace = (value: unknown, packed: Uint8Array) => Uint8Array | undefined
+
+const lowestPlaceIn = async (shapes: Shapes, { all, definition, name }: Search): Promise<LowestPlace> => {
+  const shape = pathsOfIndex(name).length === 0 ? undefined : await shapes.find(definition.name)
+  const index = { field: name, isLiteral: shape !== undefined && isLiteralInShape(shape.stored, name) }
+  return (value, packed) => placesOf(definition.name, index, value, packed).find((place) => isIn(all, place))
+}
+
 export const searchIndex = async function* (
   shapes: Shapes,
   reader: KvSnapshot,
@@ -87,6 +144,21 @@ export const searchIndex = async function* (
   const rows = rowsOf(definition.name)
   const placeStart = indexOf(definition.name, name).length
   const isReady = await shapes.isReady(definition, name, reader)
+  const lowestPlace = await lowestPlaceIn(shapes, search)
+  // An index on plain fields has one entry for each row, and `hitsInRows` gives each row once.
+  const lowest = isReady && pathsOfIndex(name).length > 0 ? new Map<string, Uint8Array>() : undefined
+  const isOtherPlace = ({ packed, place }: Hit): boolean => {
+    const known = lowest?.get(mapKey(packed))
+    return known !== undefined && Buffer.compare(known, place) !== 0
+  }
+  /** False also for an entry that a deleted row with the same key has left; see pathsInShape.ts. */
+  const isLowestPlace = (hit: Hit, row: Row): boolean => {
+    if (lowest === undefined) return true
+    if (lowest.size >= rememberedMax) lowest.clear()
+    const id = mapKey(hit.packed)
+    if (!lowest.has(id)) lowest.set(id, lowestPlace(decodeValue(row.encoded), hit.packed) ?? nowhere)
+    return !isOtherPlace(hit)
+  }
   const atOnce = new PageSize(pageMax)
   let { range } = search
   let wanted = limit
@@ -94,17 +166,23 @@ export const searchIndex = async function* (
   while (wanted > 0) {
     // Expired rows take the places of others. The more there were, the more will probably follow.
     const size = Math.min(wanted + skipped, isReady ? pageMax : sortedMax)
-    const page = await (isReady ? hitsInIndex : hitsInRows)(reader, { ...search, range }, size)
+    const page = await (isReady
+      ? hitsInIndex(reader, { ...search, range }, size)
+      : hitsInRows(reader, { ...search, range }, size, lowestPlace))
     // The entry of a unique index is before its place, so a reverse search meets the row of its cursor again.
     for (const left = page.filter(({ place }) => isIn(search.range, place)); left.length > 0; ) {
-      const hits = left.splice(0, atOnce.rows).map(({ packed, place }) => ({ key: join(rows, packed), place }))
+      const next = left.splice(0, atOnce.rows)
+      const hits = next.filter((hit) => !isOtherPlace(hit)).map((hit) => ({ ...hit, key: join(rows, hit.packed) }))
+      skipped += next.length - hits.length
+      if (hits.length === 0) continue
       const values = await reader.getMany(hits.map(({ key }) => key))
       atOnce.cut(values, (bytes) => bytes?.length ?? 0)
       const found: Array<Listed> = []
-      for (const [i, { key, place }] of hits.entries()) {
+      for (const [i, hit] of hits.entries()) {
+        const { key, place } = hit
         // The row can be gone too: a transaction reads newer values of the keys that it has locked.
         const row = await rowIn(values[i], reader)
-        if (row === undefined) skipped += 1
+        if (row === undefined || !isLowestPlace(hit, row)) skipped += 1
         else if (found.push([key, row, partOfBytes(place, placeStart)]) === wanted) break
       }
       wanted -= found.length
@@ -130,8 +208,13 @@ const hitsInIndex = async (reader: KvSnapshot, search: Search, limit: number): P
 }
 
 /** The same from all rows, as long as the index is not ready. */
-const hitsInRows = async (reader: KvSnapshot, search: Search, limit: number): Promise<ReadonlyArray<Hit>> => {
-  const { definition, name: field, range, reverse } = search
+const hitsInRows = async (
+  reader: KvSnapshot,
+  search: Search,
+  limit: number,
+  lowestPlace: LowestPlace
+): Promise<ReadonlyArray<Hit>> => {
+  const { definition, range, reverse } = search
   const rows = rowsOf(definition.name)
   const first = (hits: Array<Hit>) =>
     hits.sort((a, b) => (reverse ? -1 : 1) * Buffer.compare(a.place, b.place)).slice(0, limit)
@@ -140,7 +223,7 @@ const hitsInRows = async (reader: KvSnapshot, search: Search, limit: number): Pr
     for (const [key, row] of page) {
       const packed = key.subarray(rows.length)
       const value = await readValue(definition, row, key)
-      const entry = entryOf(definition.name, { field, isUnique: false }, value, packed)
+      const entry = lowestPlace(value, packed)
       if (entry === undefined || !isIn(range, entry)) continue
       if (hits.push({ entry, place: entry, packed }) >= 2 * limit) hits = first(hits)
     }

@@ -12,12 +12,23 @@
  * of a deleted row behind.
  */
 import type { ByteStore, CommitLimit, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
-import { decodeValue, encodeValue, type KeyPart, later, shapeKey } from "@reefkv/format"
+import {
+  decodeValue,
+  encodeValue,
+  isLiteralInShape,
+  type KeyPart,
+  later,
+  shapeKey,
+  type WithLiterals,
+  withoutPathGuards,
+  withPathGuards
+} from "@reefkv/format"
 import type { Clock } from "../common/Clock.ts"
 import { CollectionError } from "../common/errors.ts"
 import { newerVersion } from "../schemas/upgraded.ts"
-import { fieldsWithDefaults } from "../schemas/withDefaults.ts"
 import type { Collection } from "./Collection.ts"
+import { checkAddedIndexes, literalFieldsIn } from "./checkIndexes.ts"
+import { indexedWithDefaults } from "./indexDefaults.ts"
 import { fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
 import type { Target } from "./writeRow.ts"
 
@@ -37,7 +48,7 @@ export interface Freshness {
   readonly hasDefault: boolean
 }
 
-export interface StoredShape {
+export interface StoredShape extends WithLiterals {
   readonly version: 1
   readonly key: ReadonlyArray<string>
   /** Whole indexes. */
@@ -65,7 +76,7 @@ export interface Shape {
 
 export const readShape = async (reader: KvSnapshot, collection: string): Promise<StoredShape | undefined> => {
   const bytes = await reader.get(shapeKey(collection))
-  return bytes === undefined ? undefined : { ...unchanged, ...(decodeValue(bytes) as StoredShape) }
+  return bytes === undefined ? undefined : withoutPathGuards({ ...unchanged, ...(decodeValue(bytes) as StoredShape) })
 }
 
 /** Changes the shape if it is still `before`. Returns false otherwise. */
@@ -83,9 +94,9 @@ export const changeShape = (
   })
 
 const writeShape = (txn: KvTransaction, collection: string, shape: StoredShape): void =>
-  txn.put(shapeKey(collection), encodeValue(shape))
+  txn.put(shapeKey(collection), encodeValue(withPathGuards(shape)))
 
-export const targetOf = (collection: string, { adding, index, key, unique }: StoredShape): Target => ({
+export const targetOf = (collection: string, { adding, index, key, literal = [], unique }: StoredShape): Target => ({
   collection,
   keyTypes: key,
   indexes: [
@@ -97,7 +108,7 @@ export const targetOf = (collection: string, { adding, index, key, unique }: Sto
       isAddedTo: state === "writes",
       isWhole: false
     }))
-  ]
+  ].map((one) => ({ ...one, isLiteral: isLiteralInShape({ literal }, one.field) }))
 })
 
 const isWholeIn = (shape: StoredShape | undefined, field: string): boolean =>
@@ -119,7 +130,7 @@ export const needsOf = (definition: AnyCollection): Promise<ReadonlyArray<Freshn
   const known = needs.get(definition)
   if (known !== undefined) return known
   const names = [...definition.unique, ...definition.index].map(nameOf)
-  const found = fieldsWithDefaults(definition.schema, names.flatMap(fieldsOf)).then((defaults) =>
+  const found = indexedWithDefaults(definition.schema, names.flatMap(fieldsOf)).then((defaults) =>
     names.map((field) => ({
       field,
       migrations: definition.migrations.length,
@@ -231,11 +242,14 @@ export class Shapes {
       const missing = found === undefined ? [] : missingIn(found, definition)
       // Another process has added it in the meantime.
       if (found !== undefined && hasAll(found, definition)) return found
+      const names = found === undefined ? [...unique, ...index] : missing.map(({ field }) => field)
+      checkAddedIndexes(definition, names)
+      const literal = [...(found?.literal ?? []), ...literalFieldsIn(definition.schema, names)]
       const shape: StoredShape =
         found === undefined
           ? { version: 1, key: keyTypes, unique, index, adding: [], migrations, fresh, changes: 0 }
           : { ...found, adding: [...found.adding, ...missing], migrations, changes: found.changes + 1 }
-      writeShape(txn, name, shape)
+      writeShape(txn, name, { ...shape, literal })
       return shape
     })
     this.known.delete(name)

@@ -3,7 +3,7 @@ import type { KvTransaction } from "@reefkv/client/facade"
 import { decodeValue, join, rowsOf } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
 import { PageSize } from "../common/PageSize.ts"
-import { entryOf } from "./indexEntries.ts"
+import { entriesOf } from "./indexEntries.ts"
 import type { RowStore, Target } from "./writeRow.ts"
 
 /** The most rows that one request reads. */
@@ -30,7 +30,7 @@ export const writeMany = async <Write extends RowWrite>(
   const unique = indexes.filter(({ isUnique }) => isUnique)
   const keysOf = ({ encoded, packed }: Write): Array<Uint8Array> => {
     const value = unique.length > 0 && encoded !== undefined ? decodeValue(encoded) : undefined
-    const entries = unique.flatMap((index) => entryOf(collection, index, value, packed) ?? [])
+    const entries = unique.flatMap((index) => entriesOf(collection, index, value, packed))
     return readsRows ? [join(rows, packed), ...entries] : entries
   }
   type Known = Map<string, readonly [key: Uint8Array, value: Uint8Array | undefined]>

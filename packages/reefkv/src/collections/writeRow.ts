@@ -15,7 +15,7 @@ import {
 import { CollectionError, tooLong } from "../common/errors.ts"
 import { hasExpired } from "../common/storedRows.ts"
 import { checkSize } from "../schemas/validated.ts"
-import { entryOf, fieldsOf, type Index } from "./indexEntries.ts"
+import { entriesNotIn, entriesOf, fieldsOf, type Index } from "./indexEntries.ts"
 
 /** What the write of a row needs of its transaction. */
 export interface RowStore {
@@ -69,19 +69,16 @@ export const writeRow = async (
   const previousValue = indexes.length > 0 && previous && decodeValue(previous.encoded)
   const nextValue = indexes.length > 0 && next && decodeValue(next.encoded)
   for (const index of indexes) {
-    const before = previous && entryOf(collection, index, previousValue, packed)
-    const after = next && entryOf(collection, index, nextValue, packed, index.isAddedTo ? key() : undefined)
-    if (before !== undefined && after !== undefined && Buffer.compare(before, after) === 0) continue
+    const before = previous === undefined ? [] : entriesOf(collection, index, previousValue, packed)
+    const after =
+      next === undefined ? [] : entriesOf(collection, index, nextValue, packed, index.isAddedTo ? key() : undefined)
+    const gone = entriesNotIn(before, after)
     // Until a unique index is whole, rows from before it can have the same value, and the entry may be that of another one.
-    const mayBeShared = index.isUnique && !index.isWhole
-    if (before !== undefined && !(mayBeShared && (await otherHolder(txn, before, packed)))) removed.push(before)
-    if (after === undefined || !index.isAddedTo) continue
-    if (after.length > keyBytesMax) {
-      const problem = `${index.field} has an index: ${tooLong("its entry", after.length, keyBytesMax)}`
-      throw new CollectionError("invalid-value", problem, { collection, key: key(), field: index.field })
-    }
-    if (index.isUnique) await claimEntry(txn, target, after, packed, index.field)
-    added.push(after)
+    const holders = index.isUnique && !index.isWhole ? await otherHolders(txn, gone, packed) : []
+    removed.push(...gone.filter((_, i) => holders[i] === undefined))
+    const fresh = index.isAddedTo ? entriesNotIn(after, before) : []
+    if (index.isUnique && fresh.length > 0) await claimEntries(txn, target, index, fresh, packed)
+    added.push(...fresh)
   }
   const value = next && encodeRow(next)
   if (value !== undefined && value !== next?.encoded) checkSize(value, { collection, key: key() })
@@ -94,27 +91,37 @@ export const writeRow = async (
   else txn.put(row, value)
 }
 
-/** Throws if another row has the entry of a unique index. An expired row is deleted and does not count. */
-export const claimEntry = async (
+/** Throws if another row has one of the entries of a unique index. An expired row is deleted and does not count. */
+export const claimEntries = async (
   txn: RowStore,
   target: Target,
-  entry: Uint8Array,
-  packed: Uint8Array,
-  field: string
+  index: Index,
+  entries: ReadonlyArray<Uint8Array>,
+  packed: Uint8Array
 ): Promise<void> => {
   const { collection, keyTypes } = target
-  const holder = await otherHolder(txn, entry, packed)
-  if (holder === undefined) return
-  const row = await findRow(txn, collection, holder)
-  if (row?.isExpired === true) return writeRow(txn, target, holder, row, undefined)
-  const problem = `the row ${describeKey(unpackKey(holder, keyTypes))} has the same ${fieldsOf(field).join(" and ")}`
-  throw new CollectionError("taken", problem, { collection, key: unpackKey(packed, keyTypes), field })
+  const { field } = index
+  const holders = await otherHolders(txn, entries, packed)
+  for (const [i, entry] of entries.entries()) {
+    const holder = holders[i]
+    // The row is gone if it has expired and had an earlier one of the entries too.
+    const row = holder && (await findRow(txn, collection, holder))
+    if (holder === undefined || row === undefined) continue
+    if (row.isExpired) {
+      await writeRow(txn, target, holder, row, undefined)
+      continue
+    }
+    // A program that knows no paths can have deleted an earlier row with that key, and left its entry; see pathsInShape.ts.
+    if (entriesNotIn([entry], entriesOf(collection, index, decodeValue(row.encoded), holder)).length > 0) continue
+    const problem = `the row ${describeKey(unpackKey(holder, keyTypes))} has the same ${fieldsOf(field).join(" and ")}`
+    throw new CollectionError("taken", problem, { collection, key: unpackKey(packed, keyTypes), field })
+  }
 }
 
-/** The key of the row that has the entry, unless that is `packed`. */
-const otherHolder = async (txn: RowStore, entry: Uint8Array, packed: Uint8Array) => {
-  const holder = await txn.get(entry)
-  return holder === undefined || Buffer.compare(holder, packed) === 0 ? undefined : holder
+/** For each entry the key of the row that has it, unless that is `packed`. */
+const otherHolders = async (txn: RowStore, entries: ReadonlyArray<Uint8Array>, packed: Uint8Array) => {
+  const holders = await Promise.all(entries.map((entry) => txn.get(entry)))
+  return holders.map((holder) => (holder === undefined || Buffer.compare(holder, packed) === 0 ? undefined : holder))
 }
 
 const expiryOf = ({ collection }: Target, packed: Uint8Array, { expiresMs }: Row): ReadonlyArray<Uint8Array> =>

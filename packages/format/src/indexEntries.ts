@@ -1,0 +1,150 @@
+/**
+ * The index entries of rows. The place of a row in an index is the values of its fields, then its key. That is its entry, except in
+ * a unique index, whose entries end before the key. A row has one entry for each different element if the index names an array.
+ */
+import { isBytes, mapKey } from "@reefkv/wire"
+import { kindOf } from "./Copier.ts"
+import { eachElement, fieldsOfIndex, stepsOf, Unindexable, valuesAt } from "./indexPaths.ts"
+import { type KeyPart, packKey, problemOf } from "./key.ts"
+import { indexOf, join, keyBytesMax } from "./layout.ts"
+
+export interface Index {
+  /** Its stored name; see `indexNameOf`. */
+  readonly field: string
+  readonly isUnique: boolean
+  /** Its fields are names of properties, also those with a dot or brackets; see pathsInShape.ts. */
+  readonly isLiteral?: boolean
+}
+
+/** The most entries of one row in one index. Each of them is a key in the transaction that writes the row. */
+export const entriesPerRowMax = 1_000
+
+interface Field {
+  readonly name: string
+  /** Only a path has them. */
+  readonly steps: ReadonlyArray<string> | undefined
+}
+
+/** Each write needs the fields of each index, so the names are parsed once. The cache is emptied when it has this many. */
+const parsedMax = 1_024
+const parsed = new Map<string, ReadonlyArray<Field>>()
+
+const fieldsIn = (index: string): ReadonlyArray<Field> => {
+  let fields = parsed.get(index)
+  if (fields === undefined) {
+    fields = fieldsOfIndex(index).map((name) => {
+      const steps = stepsOf(name)
+      return { name, steps: steps?.length === 1 ? undefined : steps }
+    })
+    if (parsed.size >= parsedMax) parsed.clear()
+    parsed.set(index, fields)
+  }
+  return fields
+}
+
+/** The null of the tuple layer, which sorts before all other parts. */
+const absent = Uint8Array.of(0)
+
+/** A date is ordered as its milliseconds. */
+const partOf = (field: string, value: unknown): Uint8Array => {
+  if (value === undefined || value === null) return absent
+  const kind = typeof value === "object" && !isBytes(value) ? kindOf(value) : undefined
+  if (kind !== undefined && kind !== "Date") {
+    const advice = kind === "Array" || kind === "Set" ? `. An index on its elements is ${field}${eachElement}` : ""
+    const problem = `this ${kind} has no order; an index takes numbers, strings, bigints, booleans, dates and bytes`
+    throw new Unindexable(field, problem + advice)
+  }
+  const part = kind === "Date" ? (value as Date).getTime() : value
+  const problem = kind === "Date" && Number.isNaN(part) ? "an invalid date has no order" : problemOf(part)
+  if (problem !== undefined) throw new Unindexable(field, problem)
+  return packKey([part as KeyPart])
+}
+
+/**
+ * What the entries with these values in their first fields begin with; `tuplesWith` makes their range of it. Throws Unindexable if
+ * a value cannot be ordered.
+ */
+export const entryStart = (collection: string, name: string, values: ReadonlyArray<unknown>): Uint8Array =>
+  values.reduce<Uint8Array>(
+    (entry, value, i) => join(entry, partOf(fieldsIn(name)[i]?.name ?? name, value)),
+    indexOf(collection, name)
+  )
+
+const distinctParts = (field: string, values: ReadonlyArray<unknown>): ReadonlyArray<Uint8Array> => {
+  if (values.length <= 1) return [partOf(field, values[0])]
+  const parts = new Map<string, Uint8Array>()
+  for (const value of values) {
+    const part = partOf(field, value)
+    if (parts.set(mapKey(part), part).size > entriesPerRowMax) {
+      throw new Unindexable(field, `a row can have ${entriesPerRowMax} different values in it at most`)
+    }
+  }
+  return [...parts.values()].sort(Buffer.compare)
+}
+
+/** The values of each entry of the row, packed and in ascending order. `isComplete`: the row has all fields. */
+const startsOf = (collection: string, { field: name, isLiteral = false }: Omit<Index, "isUnique">, row: unknown) => {
+  const fields = fieldsIn(name)
+  let tuples: ReadonlyArray<ReadonlyArray<Uint8Array>> = [[]]
+  let isComplete = true
+  for (const [i, field] of fields.entries()) {
+    // A field that is named twice has the same element at both places.
+    const first = fields.findIndex((one) => one.name === field.name)
+    if (first < i) {
+      tuples = tuples.map((tuple) => [...tuple, tuple[first] ?? absent])
+      continue
+    }
+    const values = valuesAt(row, field.name, isLiteral ? undefined : field.steps)
+    if (values.length === 0 && i === 0) return { starts: [], isComplete: false }
+    isComplete &&= values.length > 0
+    const parts = distinctParts(field.name, values)
+    if (tuples.length > 1 && parts.length > 1) throw new Unindexable(name, "it can have one array at most")
+    const longer: Array<ReadonlyArray<Uint8Array>> = []
+    for (const tuple of tuples) for (const part of parts) longer.push([...tuple, part])
+    tuples = longer
+  }
+  const head = indexOf(collection, name)
+  return { starts: tuples.map((tuple) => tuple.reduce(join, head)), isComplete }
+}
+
+/**
+ * The keys of the entries of a row that is to be written, in ascending order. `packed` is the row's key. A row that lacks the first
+ * field has none. As in SQL, rows that lack another field are not the same for a unique index; an empty array counts as lacking.
+ * Throws Unindexable if the row does not fit the index.
+ */
+export const newEntriesOf = (
+  collection: string,
+  index: Index,
+  row: unknown,
+  packed: Uint8Array
+): ReadonlyArray<Uint8Array> => {
+  const { isComplete, starts } = startsOf(collection, index, row)
+  const entries = index.isUnique && isComplete ? starts : starts.map((start) => join(start, packed))
+  for (const { length } of entries) {
+    if (length <= keyBytesMax) continue
+    throw new Unindexable(index.field, `its entry takes ${length} bytes, and the limit is ${keyBytesMax}`)
+  }
+  return entries
+}
+
+/** The same for a stored row. It can be older than the index; if it does not fit, it has no entries. */
+export const storedEntriesOf: typeof newEntriesOf = (collection, index, row, packed) =>
+  unlessUnindexable(() => newEntriesOf(collection, index, row, packed))
+
+/** The places of a stored row in the index, in ascending order. */
+export const placesOf = (
+  collection: string,
+  index: Omit<Index, "isUnique">,
+  row: unknown,
+  packed: Uint8Array
+): ReadonlyArray<Uint8Array> =>
+  unlessUnindexable(() => startsOf(collection, index, row).starts.map((start) => join(start, packed)))
+
+const unlessUnindexable = (make: () => ReadonlyArray<Uint8Array>): ReadonlyArray<Uint8Array> => {
+  try {
+    return make()
+  } catch (error) {
+    if (error instanceof Unindexable) return []
+    throw error
+  }
+}

@@ -1,0 +1,84 @@
+/** The names of indexes, and the values that they name in a row: `email`, `address.city`, `tags[]`, `items[].sku`. */
+import { kindOf } from "./Copier.ts"
+
+/** A field, or several: rows are in the order of the first one, then of the second. Each field can be a path. */
+export type IndexFields = string | ReadonlyArray<string>
+
+/** The stored name of an index: its field, or its fields as a JSON array. */
+export const indexNameOf = (fields: IndexFields): string =>
+  Array.isArray(fields) ? JSON.stringify(fields) : String(fields)
+
+export const fieldsOfIndex = (name: string): ReadonlyArray<string> =>
+  /^\[".*","/s.test(name) ? JSON.parse(name) : [name]
+
+/** The step `[]` of a path. Every other step is the name of a property. */
+export const eachElement = "[]"
+
+/** The name of a property, then any number of `[]`. A name can have a word in brackets, as those of forms do: `price[usd]`. */
+const segment = /^([^[\]]+(?:\[\p{L}[^[\]]*\])*)((?:\[\])*)$/u
+
+/** `items[].sku` has the steps `items`, `[]` and `sku`. Undefined if the field is not written as a path is. */
+export const stepsOf = (field: string): ReadonlyArray<string> | undefined => {
+  const steps: Array<string> = []
+  for (const part of field.split(".")) {
+    const [, name, brackets = ""] = segment.exec(part) ?? []
+    if (name === undefined) return undefined
+    steps.push(name)
+    for (let at = 0; at < brackets.length; at += eachElement.length) steps.push(eachElement)
+  }
+  return steps
+}
+
+/** Those fields of the index that have more than one step. */
+export const pathsOfIndex = (name: string): ReadonlyArray<string> =>
+  fieldsOfIndex(name).filter((field) => (stepsOf(field)?.length ?? 0) > 1)
+
+export const hasElements = (field: string): boolean => stepsOf(field)?.includes(eachElement) === true
+
+/** A value has no place in an index. */
+export class Unindexable extends Error {
+  readonly field: string
+
+  constructor(field: string, problem: string) {
+    super(`${field} has an index: ${problem}`)
+    this.field = field
+  }
+}
+
+/** A field of the row itself. The `size` of a map is one; what every object inherits is not. */
+const fieldOf = (row: object, field: string): unknown =>
+  field in Object.prototype && !Object.hasOwn(row, field) ? undefined : Reflect.get(row, field)
+
+/**
+ * The values of a field, without null and undefined. `steps` are those of the field, if it is a path. A property that has the whole
+ * path as its name comes first. Throws Unindexable if an array is where the path has no `[]`, or the other way round.
+ */
+export const valuesAt = (row: unknown, field: string, steps?: ReadonlyArray<string>): ReadonlyArray<unknown> => {
+  if (typeof row !== "object" || row === null) return []
+  if (steps === undefined || Object.hasOwn(row, field)) {
+    const value = fieldOf(row, field)
+    return value === undefined || value === null ? [] : [value]
+  }
+  const values: Array<unknown> = []
+  const collect = (value: unknown, at: number): void => {
+    if (value === undefined || value === null) return
+    const step = steps[at]
+    if (step === undefined) return void values.push(value)
+    const kind = typeof value === "object" ? kindOf(value) : typeof value
+    const isList = kind === "Array" || kind === "Set"
+    if (step === eachElement) {
+      if (!isList)
+        throw new Unindexable(field, `${pathOf(steps, at)} must be an array or a Set, this is of type ${kind}`)
+      for (const element of value as Iterable<unknown>) collect(element, at + 1)
+    } else if (at > 0 && (isList || kind === "Map")) {
+      const advice = isList ? `its elements are ${pathOf(steps, at)}[]` : "a path cannot name its entries"
+      throw new Unindexable(field, `${pathOf(steps, at)} is of type ${kind}; ${advice}`)
+    } else if (typeof value === "object" && Object.hasOwn(value, step)) collect(Reflect.get(value, step), at + 1)
+  }
+  collect(row, 0)
+  return values
+}
+
+/** The path of the first steps, for messages. */
+export const pathOf = (steps: ReadonlyArray<string>, length: number): string =>
+  steps.slice(0, length).join(".").replaceAll(`.${eachElement}`, eachElement)

@@ -1,0 +1,87 @@
+/** Checks the options `unique` and `index` of a collection. */
+import { eachElement, hasElements, pathOf, pathsOfIndex, shown, stepsOf } from "@reefkv/format"
+import { errorIn } from "../common/errors.ts"
+import type { Schema } from "../schemas/parts.ts"
+import { fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
+import { outlineOf } from "./schemaOutline.ts"
+
+interface Definition {
+  readonly name: string
+  readonly schema: Schema
+}
+
+const refusal = (collection: string, problem: string) => errorIn(`collection ${shown(collection)}`, problem)
+
+/** Throws KvError for what is wrong whatever the store has. */
+export const checkIndexes = (
+  { name, schema }: Definition,
+  unique: ReadonlyArray<IndexFields>,
+  index: ReadonlyArray<IndexFields>
+): void => {
+  if (!Array.isArray(unique) || !Array.isArray(index)) {
+    throw refusal(name, 'unique and index are arrays of fields, like ["email"]')
+  }
+  const indexes: ReadonlyArray<IndexFields> = [...unique, ...index]
+  for (const fields of indexes) {
+    if (!Array.isArray(fields)) continue
+    const isRight = new Set(fields).size === fields.length && fields.every((field) => typeof field === "string")
+    if (!isRight || fields.length < 2) {
+      throw refusal(name, 'an index on several fields names different ones, like ["user", "at"]')
+    }
+  }
+  if (new Set(indexes.map(nameOf)).size < indexes.length) throw refusal(name, "a field has one index at most")
+  const withPaths = indexes.map(nameOf).filter((one) => fieldsOf(one).some((field) => stepsOf(field)?.length !== 1))
+  // If the schema does not show its fields, each text can be the name of one, and the store can have an index on it.
+  if (withPaths.length > 0 && outlineOf(schema).type === "object") checkAddedIndexes({ name, schema }, withPaths)
+}
+
+/** Throws KvError if one of the indexes, which the store does not have yet, names what a row cannot have. */
+export const checkAddedIndexes = ({ name, schema }: Definition, added: ReadonlyArray<string>): void => {
+  for (const fields of added.map(fieldsOf)) {
+    for (const field of fields) {
+      const problem = problemOfField(schema, field)
+      if (problem !== undefined) throw refusal(name, `the index on ${shown(field)} is wrong: ${problem}`)
+    }
+    const arrays = [...new Set(fields)].filter((field) => hasElements(field) && !isProperty(schema, field))
+    if (arrays.length > 1) {
+      throw refusal(name, `an index on several fields can have one array at most, this has ${arrays.join(" and ")}`)
+    }
+  }
+}
+
+/** The fields of the indexes that look like paths, and that the schema shows to be names of properties. */
+export const literalFieldsIn = (schema: Schema, indexes: ReadonlyArray<string>): ReadonlyArray<string> =>
+  indexes.flatMap(pathsOfIndex).filter((field) => isProperty(schema, field))
+
+const isProperty = (schema: Schema, field: string): boolean => {
+  const outline = outlineOf(schema)
+  return outline.type === "object" && outline.fields.has(field)
+}
+
+const problemOfField = (schema: Schema, field: string): string | undefined => {
+  const steps = isProperty(schema, field) ? [field] : stepsOf(field)
+  if (steps === undefined) {
+    return 'a path has names with dots between them, and [] after the name of an array, like "address.city" or "items[].sku"'
+  }
+  if (steps.includes("__proto__")) return "a stored value cannot have a property __proto__"
+  let outline = outlineOf(schema)
+  for (const [at, step] of steps.entries()) {
+    // A row that is no object can have fields that its schema does not list, such as `length`.
+    if (outline.type === "unknown" || (at === 0 && outline.type !== "object")) return undefined
+    const parent = at === 0 ? "the schema" : pathOf(steps, at)
+    if (outline.type === "array") {
+      if (step !== eachElement) return `${parent} is an array; its elements are ${parent}[]`
+      outline = outlineOf(outline.element)
+    } else if (step === eachElement) return `${parent} is no array`
+    else if (outline.type === "ordered") return `${parent} has no fields`
+    else {
+      const next = outline.fields.get(step)
+      if (next === undefined && outline.isOpen) return undefined
+      if (next === undefined)
+        return `${parent} has no field ${step}; there are ${[...outline.fields.keys()].join(", ") || "none"}`
+      outline = outlineOf(next)
+    }
+  }
+  if (outline.type === "array") return `it is an array; an index on its elements is ${shown(field + eachElement)}`
+  return outline.type === "object" ? "it is an object, which has no order; name one of its fields" : undefined
+}
