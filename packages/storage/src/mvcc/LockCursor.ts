@@ -1,6 +1,6 @@
 /** The locks of a range that block a read, in the order of a scan. */
 import type { ReadView } from "@reefkv/engine"
-import { decodeMemcomparable, type KeyRange, nextKey } from "@reefkv/wire"
+import { compareBytes, decodeMemcomparable, type KeyRange, nextKey } from "@reefkv/wire"
 import type { LockRecord } from "./LockRecord.ts"
 import type { MvccKey } from "./MvccKey.ts"
 import type { MvccReader } from "./MvccReader.ts"
@@ -9,6 +9,8 @@ import { decodeStoredLock } from "./SharedLocks.ts"
 
 /** Locks that are read at once. */
 const locksAtOnce = 64
+/** The most reads of `preload`. */
+const preloadsMax = 16
 
 export interface Locked {
   readonly key: MvccKey
@@ -34,12 +36,30 @@ export class LockCursor {
     this.isExhausted = !read.checksLocks
   }
 
-  peek({ view }: MvccReader): Locked | undefined {
-    while (this.at === this.loaded.length && !this.isExhausted) this.load(view)
+  /** Reads up to the first lock that blocks, unless very many others come before it. */
+  preload({ view }: MvccReader): void {
+    for (let i = 0; i < preloadsMax && this.needsLoad(); i++) this.load(view)
+  }
+
+  /**
+   * The next lock that blocks. It can be undefined if there is none up to and including the stored key `until`. Without this bound,
+   * each page of a scan would read all locks of a large transaction that it ignores.
+   */
+  peek({ view }: MvccReader, until: Uint8Array | undefined): Locked | undefined {
+    while (this.needsLoad() && (until === undefined || !this.hasPassed(until))) this.load(view)
     return this.loaded[this.at]
   }
   next(): void {
     this.at++
+  }
+
+  private needsLoad(): boolean {
+    return this.at === this.loaded.length && !this.isExhausted
+  }
+
+  private hasPassed(stored: Uint8Array): boolean {
+    if (this.reverse) return this.end.length > 0 && compareBytes(this.end, stored) <= 0
+    return compareBytes(this.start, stored) > 0
   }
 
   private load(view: ReadView): void {

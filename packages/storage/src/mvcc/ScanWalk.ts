@@ -106,7 +106,7 @@ export class ScanWalk implements Walk {
     const { reverse } = this.options
     const reader = new MvccReader(view)
     // The first step has the latest state, whose locks are in memory.
-    this.locks.peek(reader)
+    this.locks.preload(reader)
     const span = this.spans.at(-1)
     const start = reverse && span !== undefined ? span.end : this.start
     const end = !reverse && span !== undefined ? span.start : this.end
@@ -205,7 +205,7 @@ export class ScanWalk implements Walk {
     if (isDeleted && !hasNewer) this.run.onDeleted(current, visible?.commitTs ?? 0n)
     else this.run.end()
     if (!this.addLocked(reader, current)) return false
-    const locked = this.locks.peek(reader)
+    const locked = this.locks.peek(reader, current)
     if (locked !== undefined && compareBytes(locked.key.stored, current) === 0) {
       this.locks.next()
       return this.addLock(reader, locked)
@@ -224,7 +224,7 @@ export class ScanWalk implements Walk {
   /** Adds the locked keys before `until`, or all that are left. */
   private addLocked(reader: MvccReader, until: Uint8Array | undefined): boolean {
     for (;;) {
-      const locked = this.locks.peek(reader)
+      const locked = this.locks.peek(reader, until)
       if (locked === undefined) return true
       if (until !== undefined) {
         const order = compareBytes(locked.key.stored, until)
