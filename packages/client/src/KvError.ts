@@ -3,20 +3,21 @@ import { fromHex, isOverLimit, PERMISSION_DENIED } from "@reefkv/wire"
 import { Data, Equal, Hash } from "effect"
 
 /**
- * - `invalid-argument`: an argument is wrong; nothing was sent.
+ * - `invalid-argument`: an argument is wrong, or the call is made in a wrong place; it has written nothing.
  * - `refused`: a store or the scheduler rejected the request, and would reject it again; nothing was changed by it.
  * - `denied`: this client is not known, or has no right for the request; nothing was changed by it.
  * - `unavailable`: no endpoint could be reached, or too many calls are open; nothing was changed.
  * - `deadline`: the time is over, and this call has changed nothing.
- * - `undetermined`: a write was sent, but its answer was lost: it may have been applied, or may be applied later.
+ * - `undetermined`: a write was sent, but its answer was lost: it may have been applied, or may be applied later. Or a call that
+ *   is not atomic has failed after a part of its writes.
  * - `closed`: the client was closed; nothing was changed. (A write that was already sent fails as `undetermined`.)
  * - `conflict`: other transactions have changed or locked the same keys, until the time or the attempts were over. Nothing was
  *   changed.
  * - `too-old`: a watch should begin at a revision whose changes the stores have deleted since. Read the data again.
  * - `exists`: a key that a transaction inserts exists already; nothing was changed.
  *
- * Calls with many keys (batches, range deletes) are not atomic: after any of these errors a part of them may have been
- * applied.
+ * Calls with many keys (batches, range deletes) are not atomic: after `refused` and `denied` a part of them may have
+ * been applied too, and then the message says so.
  */
 export type KvErrorReason =
   | "invalid-argument"

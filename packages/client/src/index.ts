@@ -35,6 +35,8 @@ export type {
   WatchOptions,
   WriteOptions
 } from "./options.ts"
+export { partlyWritten } from "./partlyWritten.ts"
 export { RawClient, type RawClientService, type RegionDescription } from "./raw/RawClient.ts"
 export type { Retried } from "./routing/Retries.ts"
+export { isInsideTransaction, ownTransaction } from "./txn/runBody.ts"
 export { type Snapshot, type Transaction, TxnClient, type TxnClientService } from "./txn/TxnClient.ts"

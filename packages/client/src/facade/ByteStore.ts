@@ -62,6 +62,10 @@ export interface CommitLimit {
 
 /** Reads see the writes of the transaction itself. All methods fail after its end. */
 export interface KvTransaction extends KvSnapshot {
+  /** Aborted if the time is over or the client is closed while the function runs. Its reason is the error of the call. */
+  readonly signal: AbortSignal
+  /** Announces a large write, so that the default time limit grows. A `timeoutMs` of the call or of the client stays as it is. */
+  allowTimeFor(keys: number, bytes: number): void
   /** Writes happen at the end of the transaction, all or none. */
   put(key: Bytes, value: Bytes): void
   /** A put of a new key: if the key exists, the transaction fails with the reason `exists`. */

@@ -3,6 +3,7 @@ import { toText } from "../Bytes.ts"
 import { invalidArgument, KvError } from "../KvError.ts"
 import type { Clients } from "../makeClients.ts"
 import type { RawClientService } from "../raw/RawClient.ts"
+import { ownTransaction } from "../txn/runBody.ts"
 import type { TxnClientService } from "../txn/TxnClient.ts"
 import type { ByteStore } from "./ByteStore.ts"
 import { checkOptions, optionNames as names, wrongOptions } from "./checkOptions.ts"
@@ -33,7 +34,8 @@ export const makeKv = ({ raw: client, txn: txnClient }: Clients, close: () => Pr
     client,
     txnClient,
     transaction: (body, options) =>
-      refused("transaction", options, names.transaction) ?? hold(runTransaction(txnClient, body, options)),
+      (options === ownTransaction ? undefined : refused("transaction", options, names.transaction)) ??
+      hold(runTransaction(txnClient, body, options)),
     collectGarbage: async (options) => {
       checkOptions("collectGarbage", options, names.garbage)
       return run(txnClient.collectGarbage(options))

@@ -44,6 +44,12 @@ class PromisedTransaction implements KvTransaction {
     this.reads ??= snapshotOf(this.txn)
     return this.reads
   }
+  get signal(): AbortSignal {
+    return this.txn.signal
+  }
+  get allowTimeFor(): KvTransaction["allowTimeFor"] {
+    return this.txn.allowTimeFor
+  }
   get get(): KvTransaction["get"] {
     return this.snapshot.get
   }

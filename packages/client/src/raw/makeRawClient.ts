@@ -7,6 +7,7 @@ import { type Bytes, own, toKey, toValue } from "../Bytes.ts"
 import { blockCommand, blockOf } from "../backup/blocks.ts"
 import { invalidArgument, KvError } from "../KvError.ts"
 import type { CallOptions, PutOptions, ScanOptions, WriteOptions } from "../options.ts"
+import { partlyWritten } from "../partlyWritten.ts"
 import type { Range } from "../routing/keys.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
@@ -115,9 +116,16 @@ export const rawClientOver = (routing: Routing): RawClientService => {
           throw invalidArgument('deleteRange needs a start, an end or a prefix; { start: "" } stands for every key')
         }
         const deadlineMs = deadline(options)
+        let hasDeleted = false
         return overRegions(rangeOf(range), (rest) => {
           const command = deleteRangeCommand(codec, rest, how(options))
-          return Effect.map(runner.runUntil(command, deadlineMs), ({ region }) => region)
+          return Effect.mapBoth(runner.runUntil(command, deadlineMs), {
+            onSuccess: ({ region }) => {
+              hasDeleted = true
+              return region
+            },
+            onFailure: (error) => (hasDeleted ? partlyWritten(error, "the keys before it were deleted") : error)
+          })
         })
       }),
 

@@ -3,7 +3,8 @@
  * nothing. Only the stores know their limits, so the items that exceed the default ones are sent first.
  */
 import { Effect } from "effect"
-import { KvError, nothingWritten } from "../KvError.ts"
+import type { KvError } from "../KvError.ts"
+import { partlyWritten } from "../partlyWritten.ts"
 import type { RegionReply } from "../routing/Command.ts"
 import type { KeyItem } from "../routing/keys.ts"
 import { type Batch, type BatchRunner, runBatch } from "../routing/runBatch.ts"
@@ -23,27 +24,29 @@ const largest = <Item>(items: ReadonlyArray<Item>, bytesOf: (item: Item) => numb
   return found
 }
 
-/** The store's refusal is about one request of the call. */
-const partly = (error: KvError): KvError =>
-  error.message.endsWith(nothingWritten)
-    ? new KvError({
-        reason: error.reason,
-        message: `${error.message.slice(0, -nothingWritten.length)}; other entries of the call may have been written`
-      })
-    : error
-
 export const writeBatch = <Reply extends RegionReply, Item extends KeyItem>(
   parts: BatchRunner,
   { deadlineMs, items, make }: Pick<Batch<Reply, Item>, "deadlineMs" | "items" | "make">
 ): Effect.Effect<void, KvError> => {
+  // An error is about one request. Others may have been answered before it, or were on their way.
+  let mayHaveWritten = false
+  const onWritten = (): undefined => {
+    mayHaveWritten = true
+  }
+  const makeNoted: typeof make = (group) => {
+    const { command, taken } = make(group)
+    return { command: { ...command, onUncertain: onWritten }, taken }
+  }
   const run = (some: ReadonlyArray<Item>) =>
-    runBatch(parts, { items: some, deadlineMs, make, onReply: () => undefined, shrink: false })
+    runBatch(parts, { items: some, deadlineMs, make: makeNoted, onReply: onWritten, shrink: false })
   if (items.length <= 1) return run(items)
   const [first, ...others] = [
     ...largest(items, ({ value }) => value?.length ?? 0, usualValueBytesMax),
     ...largest(items, ({ key }) => key.length, usualKeyBytesMax)
   ]
   // All items, so that a later entry of the same key still replaces an earlier one.
-  const all = Effect.mapError(others.length === 0 ? run(items) : Effect.andThen(run(others), run(items)), partly)
-  return first === undefined ? all : Effect.andThen(run([first]), all)
+  const all = others.length === 0 ? run(items) : Effect.andThen(run(others), run(items))
+  return Effect.mapError(first === undefined ? all : Effect.andThen(run([first]), all), (error) =>
+    mayHaveWritten ? partlyWritten(error, "other entries of the call may have been written") : error
+  )
 }

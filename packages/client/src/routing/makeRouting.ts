@@ -89,6 +89,8 @@ export interface Routing {
   readonly pd: PdClient
   readonly codec: KeyCodec
   readonly settings: ClientOptions
+  /** The program has not chosen `settings.timeoutMs`, so large calls may take longer. */
+  readonly hasDefaultTimeout: boolean
   readonly cache: RegionCache
   readonly locator: Locator
   readonly stores: Stores
@@ -150,6 +152,7 @@ export const makeRouting = Effect.fnUntraced(function* (
       pd,
       codec,
       settings,
+      hasDefaultTimeout: parts.options.timeoutMs === undefined,
       cache,
       locator,
       stores,

@@ -2,59 +2,84 @@
  * One attempt of a transaction, from its start until it commits or is given up.
  *
  *   open ── reads, writes into the buffer, locks ──▶ ended ──▶ commit (commit.ts), or the locks are removed
+ *     └── the time is over, or the client is closed ──▶ abandoned: the locks are removed, and the call fails at once
  *
  * The first key that is locked is the primary key. While the transaction holds locks, it sends heartbeats to it, so that they
  * do not expire.
  */
 import { type kvrpcpb, mapKey } from "@reefkv/wire"
 import { Effect, type Fiber, Stream } from "effect"
-import { keyItems } from "../arguments.ts"
+import { countOf, keyItems } from "../arguments.ts"
 import { checkedKey, own, toKey, toValue } from "../Bytes.ts"
-import { invalidArgument, type KvError } from "../KvError.ts"
+import { invalidArgument, KvError, nothingWritten } from "../KvError.ts"
 import { Backoff } from "../routing/backoff.ts"
 import type { KeyItem } from "../routing/keys.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import { heartBeatCommand, pessimisticLockCommand, unlockCommand, type Writing } from "./commands.ts"
 import { type Held, type Holder, holdEveryMs, someKey } from "./Holds.ts"
+import type { Nesting, Run } from "./Nesting.ts"
 import { ReadTimestamp } from "./ReadTimestamp.ts"
+import type { RunningBody } from "./RunningBodies.ts"
 import { SnapshotReads } from "./SnapshotReads.ts"
+import type { TimeLimit } from "./TimeLimit.ts"
 import type { CommitLimit, Transaction } from "./TxnClient.ts"
 import { conflictAt, isAboutRequest, refusalOf, type TxnParts } from "./TxnParts.ts"
 import { WriteBuffer } from "./WriteBuffer.ts"
 
 /** How long other transactions wait for the locks of a client that has stopped. */
 const lockTtlMs = 3_000
+/** The heartbeats of a large transaction wait behind its own requests, so its locks last longer, up to this time. */
+const lockTtlMsMax = 10_000
 /** Often enough that a slow heartbeat still arrives in time. */
 const heartBeatMs = 1_000
+/** A request that the body waits for fails at the deadline too. Its error names the cause, so it gets this time to arrive first. */
+const graceMs = 10
+/** A body that awaits only calls that need no request lets no timer ring. So every so many calls read the clock. */
+const callsPerCheck = 256
 
-export class OpenTransaction implements Transaction, Holder {
+export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   readonly writes = new WriteBuffer()
+  readonly nesting: Nesting
+  innerKeys: Run["innerKeys"]
+  isOpen = true
+  /** Why the client has given the transaction up while its body was running. */
+  abandoned: KvError | undefined
   commitLimits: ReadonlyArray<CommitLimit> = []
-  readonly deadlineMs: number
   /** Set when the transaction cannot commit any more because of another one. It has to start again. */
   conflict: KvError | undefined
-  private readonly parts: TxnParts
+  readonly parts: TxnParts
   private readonly clearLocks: ClearLocks
   private snapshotReads: SnapshotReads | undefined
-  private isOpen = true
+  private readonly time: TimeLimit
+  private onAbandoned: ((error: KvError) => void) | undefined
+  private aborter: AbortController | undefined
+  private calls = 0
+  private announcedKeys = 0
+  private announcedBytes = 0
+  private lockTtlMs = lockTtlMs
   private readonly start: ReadTimestamp
   private primary: Uint8Array | undefined
   private forUpdateTs = 0n
   private lastRead: Uint8Array = someKey
   private heartBeats: Fiber.Fiber<void> | undefined
 
-  constructor(parts: TxnParts, clearLocks: ClearLocks, deadlineMs: number) {
+  constructor(parts: TxnParts, clearLocks: ClearLocks, time: TimeLimit, nesting: Nesting) {
     this.parts = parts
     this.clearLocks = clearLocks
-    this.deadlineMs = deadlineMs
-    this.start = new ReadTimestamp(parts, () => deadlineMs)
-    parts.holds.add(this)
+    this.time = time
+    this.nesting = nesting
+    this.start = new ReadTimestamp(parts, () => time.deadlineMs)
+  }
+
+  get deadlineMs(): number {
+    return this.time.deadlineMs
+  }
+  get startTs(): bigint | undefined {
+    return this.start.known
   }
 
   held(nowMs: number): Held | undefined {
     const { known: ts, knownSinceMs } = this.start
-    // A body that never ends holds nothing after its deadline.
-    if (nowMs > this.deadlineMs) this.parts.holds.delete(this)
     return ts === undefined || nowMs - knownSinceMs < holdEveryMs / 2 ? undefined : { ts, key: this.lastRead }
   }
 
@@ -66,7 +91,21 @@ export class OpenTransaction implements Transaction, Holder {
   // ---- for the body of the transaction. Getters, so that a transaction creates only the functions that it uses
 
   get timestamp(): Transaction["timestamp"] {
-    return this.start.take
+    return this.abandoned === undefined ? this.start.take : Effect.fail(this.abandoned)
+  }
+  get signal(): AbortSignal {
+    this.aborter ??= new AbortController()
+    if (this.abandoned !== undefined) this.aborter.abort(this.abandoned)
+    return this.aborter.signal
+  }
+  get allowTimeFor(): Transaction["allowTimeFor"] {
+    return (keys, bytes) => {
+      this.checkOpen()
+      this.announcedKeys += countOf("keys", keys)
+      this.announcedBytes += countOf("bytes", bytes)
+      this.time.allowFor(this.announcedKeys, this.announcedBytes)
+      this.keepLocksFor(this.announcedKeys, this.announcedBytes)
+    }
   }
   get get(): Transaction["get"] {
     return (key) =>
@@ -108,16 +147,7 @@ export class OpenTransaction implements Transaction, Holder {
       })
   }
   get scan(): Transaction["scan"] {
-    return (options = {}) => {
-      const { keysOnly = false, reverse = false } = options
-      return Stream.unwrap(
-        this.started(() =>
-          Effect.succeed(
-            this.reads.scan(options, ({ entries, read }) => this.writes.merge(entries, read, { keysOnly, reverse }))
-          )
-        )
-      )
-    }
+    return (options = {}) => Stream.unwrap(this.started(() => Effect.succeed(this.reads.scan(options, this.writes))))
   }
   get put(): Transaction["put"] {
     return (key, value) => {
@@ -168,10 +198,56 @@ export class OpenTransaction implements Transaction, Holder {
 
   // ---- for the client
 
+  /** Call it before the body. `onAbandoned` is called at most once, before `end`, and possibly at once. */
+  begin(onAbandoned: (error: KvError) => void): void {
+    this.onAbandoned = onAbandoned
+    this.parts.holds.add(this)
+    this.parts.bodies.add(this)
+  }
+
   /** Later calls fail. */
   end(): void {
     this.isOpen = false
     this.parts.holds.delete(this)
+    this.parts.bodies.delete(this)
+  }
+
+  get dueMs(): number {
+    return this.deadlineMs + graceMs
+  }
+  onDue(): void {
+    const limitMs = Math.round(this.deadlineMs - this.time.startMs)
+    const message = `transaction: its function has not ended within ${limitMs} ms${nothingWritten}. Shorten it, or raise timeoutMs`
+    this.abandon(new KvError({ reason: "deadline", message }))
+  }
+
+  /** Ends the transaction although its body is still running. */
+  abandon(error: KvError): void {
+    if (!this.isOpen) return
+    this.abandoned = error
+    this.end()
+    this.unlock()
+    this.aborter?.abort(error)
+    this.onAbandoned?.(error)
+  }
+
+  /** Before the commit of so much. The default time limit and the life time of the locks grow with it. */
+  prepareFor(keys: number, bytes: number): void {
+    this.time.allowFor(keys, bytes)
+    this.keepLocksFor(keys, bytes)
+  }
+  private keepLocksFor(keys: number, bytes: number): void {
+    const extraMs = 1_000 * Math.floor(keys / 20_000 + bytes / 2 ** 23)
+    this.lockTtlMs = Math.max(this.lockTtlMs, Math.min(lockTtlMsMax, lockTtlMs + extraMs))
+  }
+
+  /** Waits before another attempt to get past the lock of a running transaction. Fails if waiting is of no use. */
+  waitFor({ key: stored, lockVersion }: kvrpcpb.LockInfo, backoff: Backoff): Effect.Effect<void, KvError> {
+    const { codec, runner } = this.parts.routing
+    const key = codec.decodeKey(stored)
+    const mistake = this.nesting.checkWait(key, lockVersion, runner.nowMs() - this.time.startMs)
+    if (mistake !== undefined) return Effect.fail(mistake)
+    return this.parts.pause(backoff, this.deadlineMs, () => conflictAt(key, "stayed locked by another transaction"))
   }
 
   /** What the requests of this transaction have in common. `primary` is used if no key was locked before. */
@@ -181,7 +257,7 @@ export class OpenTransaction implements Transaction, Holder {
       startTs,
       primary: this.primary ?? primary,
       // The store counts from the start of the transaction.
-      lockTtlMs: elapsedMs + lockTtlMs,
+      lockTtlMs: elapsedMs + this.lockTtlMs,
       forUpdateTs: this.forUpdateTs
     }
   }
@@ -202,7 +278,7 @@ export class OpenTransaction implements Transaction, Holder {
     const { codec, runner } = this.parts.routing
     const beat = Effect.suspend(() =>
       // If one is lost, the next one follows. If the lock is gone, the commit finds out.
-      Effect.ignore(runner.run(heartBeatCommand(codec, this.writing(startTs, primary)), heartBeatMs))
+      Effect.ignore(runner.run(heartBeatCommand(codec, this.writing(startTs, primary)), this.lockTtlMs / 3))
     )
     this.heartBeats ??= this.parts.routing.fork(Effect.forever(Effect.andThen(Effect.sleep(heartBeatMs), beat)))
   }
@@ -214,8 +290,11 @@ export class OpenTransaction implements Transaction, Holder {
   /** Removes the locks that were taken before the commit. No caller waits for it. */
   unlock(): void {
     this.stopHeartBeats()
+    this.unlockKeys(this.writes.lockedKeys)
+  }
+
+  private unlockKeys(items: ReadonlyArray<KeyItem>): void {
     const startTs = this.start.known
-    const items = this.writes.lockedKeys
     if (startTs === undefined || items.length === 0) return
     const { codec, runner, settings } = this.parts.routing
     const deadlineMs = runner.nowMs() + settings.timeoutMs
@@ -233,6 +312,7 @@ export class OpenTransaction implements Transaction, Holder {
       if (this.forUpdateTs === 0n) this.forUpdateTs = startTs
       const backoff = new Backoff()
       for (let left = items; left.length > 0; ) {
+        if (!this.isOpen) return yield* this.endedError()
         const primary = (left[0] as KeyItem).key
         const failed: Array<KeyItem> = []
         const errors: Array<kvrpcpb.KeyError> = []
@@ -251,6 +331,7 @@ export class OpenTransaction implements Transaction, Holder {
           // The values of all keys may not fit into one reply.
           { shrink: true }
         )
+        if (!this.isOpen) return yield* this.endedError()
         if (this.primary !== undefined) this.startHeartBeats(startTs, this.primary)
         left = failed
         if (errors.length > 0) yield* this.afterLockErrors(errors, backoff)
@@ -259,6 +340,11 @@ export class OpenTransaction implements Transaction, Holder {
   }
 
   private onLocked(keys: ReadonlyArray<KeyItem>, response: kvrpcpb.PessimisticLockResponse): void {
+    if (!this.isOpen) {
+      // The answer came after the end of the body, so neither the commit nor `unlock` covers these locks.
+      this.unlockKeys(keys.filter(({ key }) => !this.writes.isLocked(key)))
+      return
+    }
     const { notFounds, results, values } = response
     for (const [i, { key }] of keys.entries()) {
       this.primary ??= key
@@ -295,9 +381,7 @@ export class OpenTransaction implements Transaction, Holder {
       const locks = errors.flatMap(({ locked }) => locked ?? [])
       if (locks.length === 0) return
       const { held } = yield* this.clearLocks(locks, 0n, this.deadlineMs)
-      if (held === undefined) return
-      const stillLocked = () => conflictAt(codec.decodeKey(held.key), "stayed locked by another transaction")
-      yield* this.parts.pause(backoff, this.deadlineMs, stillLocked)
+      if (held !== undefined) yield* this.waitFor(held, backoff)
     })
   }
 
@@ -308,6 +392,10 @@ export class OpenTransaction implements Transaction, Holder {
     })
   }
   private checkOpen(): void {
-    if (!this.isOpen) throw invalidArgument("the transaction has ended; is an `await` missing in its body?")
+    if (++this.calls % callsPerCheck === 0 && this.parts.routing.runner.nowMs() >= this.dueMs) this.onDue()
+    if (!this.isOpen) throw this.endedError()
+  }
+  private endedError(): KvError {
+    return this.abandoned ?? invalidArgument("the transaction has ended; is an `await` missing in its body?")
   }
 }

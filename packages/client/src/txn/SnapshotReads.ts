@@ -15,20 +15,12 @@ import type { ClearLocks } from "./clearLocks.ts"
 import { batchGetCommand, getCommand, getRequest, type ReadPoint, reading, scanCommand } from "./commands.ts"
 import type { ReadTimestamp } from "./ReadTimestamp.ts"
 import { refusalOf, type TxnParts } from "./TxnParts.ts"
+import type { WriteBuffer } from "./WriteBuffer.ts"
 
 /** Entries per request of a scan. */
 const pageEntries = 512
 
-export interface Page {
-  readonly entries: ReadonlyArray<Entry>
-  /** The part of the range that was read, and what is left of it. */
-  readonly read: Range
-  readonly rest: Range | undefined
-}
-
-/** What the caller adds to the pages of a scan: the writes of its transaction. */
-export type ChangePage = (page: Page) => ReadonlyArray<Entry>
-
+const noEntries: ScanPage = { entries: [], rest: undefined }
 const absent: FoundNow = { value: undefined }
 const nothing = (): void => {}
 
@@ -143,22 +135,33 @@ export class SnapshotReads {
     })
   }
 
-  scan(options: TxnScanOptions, change: ChangePage = ({ entries }) => entries): Stream.Stream<Entry, KvError> {
+  /** With `writes`, the entries are those that their transaction sees. */
+  scan(options: TxnScanOptions, writes?: WriteBuffer): Stream.Stream<Entry, KvError> {
     return Stream.unwrap(
       this.parts.routing.runner.started(() => {
         const wanted = limitOf(options.limit)
         const { keysOnly = false, reverse = false } = options
-        const first = { range: rangeOf(options), left: wanted, size: pageEntries }
+        const first = { range: rangeOf(options), left: wanted, size: pageEntries, hidden: 0 }
         const ahead = new ReadAhead(this.parts.routing.locator, reverse, (part, limit) =>
           this.page(part, limit, reverse, keysOnly)
         )
         return Effect.succeed(
-          Stream.paginate(first, ({ left, range, size }) => {
+          Stream.paginate(first, ({ hidden, left, range, size }) => {
             if (range === undefined || left === 0) return Effect.succeed([[], Option.none()] as const)
-            const read = (limit: number) => ahead.page(range, limit)
-            return Effect.map(readSized(Math.min(left, size), pageEntries, read), ({ nextSize, page }) => {
-              const entries = change({ ...page, read: readOf(range, page.rest, reverse) }).slice(0, left)
-              const next = { range: page.rest, left: left - entries.length, size: nextSize }
+            const unread = writes === undefined ? range : writes.unread(range, reverse)
+            const read = (limit: number) =>
+              unread === undefined ? Effect.succeed(noEntries) : ahead.page(unread, limit)
+            // Entries that the transaction has deleted take the places of others. The more there were, the more will probably follow.
+            return Effect.map(readSized(Math.min(left + hidden, size), pageEntries, read), ({ nextSize, page }) => {
+              const entries =
+                writes?.merge(page.entries, readOf(range, page.rest, reverse), { keysOnly, limit: left, reverse }) ??
+                page.entries.slice(0, left)
+              const next = {
+                range: page.rest,
+                left: left - entries.length,
+                size: nextSize,
+                hidden: hidden + Math.max(0, page.entries.length - entries.length)
+              }
               return [entries, next.range === undefined || next.left === 0 ? Option.none() : Option.some(next)]
             })
           })

@@ -45,8 +45,12 @@ export interface CommitLimit {
   readonly renew: Effect.Effect<bigint, KvError>
 }
 
-/** Reads see the writes of the transaction itself. All methods fail with `invalid-argument` after its end. */
+/** Reads see the writes of the transaction itself. All methods fail after its end. */
 export interface Transaction extends Snapshot {
+  /** Aborted if the time is over or the client is closed while the body runs. Its reason is the error of the call. */
+  readonly signal: AbortSignal
+  /** Announces a large write, so that the default time limit grows. A `timeoutMs` of the call or of the client stays as it is. */
+  readonly allowTimeFor: (keys: number, bytes: number) => void
   /** Writes stay in this process until the transaction commits. */
   readonly put: (key: Bytes, value: Bytes) => void
   /** A put of a new key: if the key exists at the commit, the transaction fails with `exists`. */
@@ -66,7 +70,7 @@ export interface Transaction extends Snapshot {
 export interface TxnClientService {
   /**
    * Runs `body` and commits what it wrote. After a conflict with another transaction it runs `body` again, so `body` should have
-   * no other effects. If `body` fails or is interrupted, nothing is written.
+   * no other effects. If `body` fails or is interrupted, nothing is written. At `timeoutMs` a running `body` is interrupted.
    *
    * Fails with `conflict` if there is no time or attempt left. After `undetermined` the transaction may have committed, or may
    * commit later.

@@ -10,11 +10,15 @@ import type { Routing } from "../routing/makeRouting.ts"
 import { runBatch } from "../routing/runBatch.ts"
 import { Holds } from "./Holds.ts"
 import { KeyTurns } from "./KeyTurns.ts"
+import { RunningBodies } from "./RunningBodies.ts"
 
 export class TxnParts {
   readonly routing: Routing
   readonly holds: Holds
+  readonly bodies: RunningBodies
   readonly turns = new KeyTurns()
+  /** The start timestamps of this client's transactions whose locks it is committing or rolling back in the background. */
+  readonly finishing = new Set<bigint>()
   /** Runs work that no call waits for. Closing the client waits for it, but not long. */
   readonly finish: (effect: Effect.Effect<void>) => void
   private readonly random: (typeof Random.Random)["Service"]
@@ -22,6 +26,7 @@ export class TxnParts {
   constructor(routing: Routing, random: (typeof Random.Random)["Service"], finish: TxnParts["finish"]) {
     this.routing = routing
     this.holds = new Holds(routing)
+    this.bodies = new RunningBodies(routing)
     this.random = random
     this.finish = finish
   }
@@ -34,6 +39,13 @@ export class TxnParts {
       // The deadline is by the client's clock, and a call with a promise runs in a fiber that has another one.
       return runner.nowMs() + waitMs < deadlineMs ? runner.clock.sleep(Duration.millis(waitMs)) : Effect.fail(error())
     })
+  }
+
+  /** The result of `work`, or that of `orElse` at the deadline. */
+  until<A, E>(deadlineMs: number, work: Effect.Effect<A, E>, orElse: () => Effect.Effect<A, E>): Effect.Effect<A, E> {
+    const { runner } = this.routing
+    const over = runner.clock.sleep(Duration.millis(Math.max(1, deadlineMs - runner.nowMs())))
+    return Effect.raceFirst(work, Effect.flatMap(over, orElse))
   }
 
   timestamp(deadlineMs: number): Effect.Effect<bigint, KvError> {

@@ -1,9 +1,11 @@
 /** What a transaction will write, by key, until it commits. */
 
-import { compareBytes, mapKey } from "@reefkv/wire"
+import { mapKey } from "@reefkv/wire"
 import { own } from "../Bytes.ts"
 import type { Entry } from "../options.ts"
 import type { KeyItem, Range } from "../routing/keys.ts"
+import { endId, nextId, ReplacedRanges } from "./ReplacedRanges.ts"
+import { SortedIds } from "./SortedIds.ts"
 
 export interface Mutation extends KeyItem {
   /** `lock`: the key stays as it is, and no other transaction may change it meanwhile. */
@@ -18,23 +20,26 @@ export interface Mutation extends KeyItem {
 export class WriteBuffer {
   private readonly items = new Map<string, Mutation>()
   /** Keys that are locked, with their values at that time; undefined for a key that does not exist. */
-  private readonly locked = new Map<string, Known & { readonly key: Uint8Array }>()
-  /** The ids of both maps in key order, from the first scan on. */
-  private sorted: Array<string> | undefined
+  private readonly locked = new Map<string, Known>()
+  /** The ids of both maps that have a value, from the first scan on. Ids have the order of their keys. */
+  private present: SortedIds | undefined
+  private replaced: ReplacedRanges | undefined
+  /** The result of `mutations`, until the next change. */
+  private ordered: ReadonlyArray<Mutation> | undefined
 
   set(op: "put" | "insert" | "delete", key: Uint8Array, value?: Uint8Array): void {
     const id = mapKey(key)
-    this.keepSorted(id)
     const before = this.items.get(id)
     const isLocked = before?.isLocked ?? this.locked.has(id)
     const kept = op === "put" && before?.op === "insert" ? before.op : op
     this.items.set(id, value === undefined ? { key, op: kept, isLocked } : { key, op: kept, isLocked, value })
+    this.onChange(id)
   }
 
   setLocked(key: Uint8Array, value: Uint8Array | undefined): void {
     const id = mapKey(key)
-    this.keepSorted(id)
     this.locked.set(id, { key, value })
+    this.onChange(id)
   }
   isLocked(key: Uint8Array): boolean {
     return this.locked.has(mapKey(key))
@@ -43,11 +48,14 @@ export class WriteBuffer {
     return [...this.locked.values()].map(({ key }) => ({ key }))
   }
 
+  /** True if the commit fails after another transaction has written the key. */
+  canConflict(key: Uint8Array): boolean {
+    return this.items.get(mapKey(key))?.isLocked === false
+  }
+
   /** What the transaction knows about the key without a read of the snapshot. */
   find(key: Uint8Array): Known | undefined {
-    const id = mapKey(key)
-    const written = this.items.get(id)
-    return written === undefined ? this.locked.get(id) : { value: written.value }
+    return this.known(mapKey(key))
   }
 
   /** An insert of a locked key that exists. Stores do not look for it: they check inserts only of keys that were not locked. */
@@ -60,56 +68,91 @@ export class WriteBuffer {
 
   /** All mutations in key order, with those keys that are only locked. */
   mutations(): ReadonlyArray<Mutation> {
-    const all = [...this.items.values()]
-    if (this.locked.size > 0) {
-      for (const [id, { key }] of this.locked) if (!this.items.has(id)) all.push({ key, op: "lock", isLocked: true })
+    // Strings compare much faster than arrays of bytes.
+    this.ordered ??= this.ids()
+      .sort()
+      .map((id) => this.items.get(id) ?? { key: (this.locked.get(id) as Known).key, op: "lock", isLocked: true })
+    return this.ordered
+  }
+
+  /** The part of the range that a scan must read from the snapshot next; undefined if the buffer has all of it. */
+  unread(range: Range, reverse: boolean): Range | undefined {
+    return this.replaced === undefined ? range : this.replaced.skip(range, reverse)
+  }
+
+  /**
+   * `entries` are all that the snapshot has in `range`, apart from what `unread` has left out. Returns the first `limit` entries that
+   * the transaction sees there.
+   */
+  merge(entries: ReadonlyArray<Entry>, range: Range, options: MergeOptions): ReadonlyArray<Entry> {
+    const { keysOnly, limit, reverse } = options
+    if (this.items.size === 0 && this.locked.size === 0) return entries.slice(0, limit)
+    this.present ??= new SortedIds(this.ids().filter((id) => this.known(id)?.value !== undefined))
+    const ownIds = this.present.between(mapKey(range.start), endId(range), limit, reverse)
+    const kept = reverse ? this.notReplaced(entries.toReversed(), range).reverse() : this.notReplaced(entries, range)
+    const merged: Array<Entry> = []
+    for (let [i, j] = [0, 0]; merged.length < limit; ) {
+      const [id, stored] = [ownIds[i], kept[j]]
+      if (id !== undefined && (stored === undefined || id < stored.id !== reverse)) {
+        const { key, value } = this.known(id) as Known
+        merged.push([own(key), keysOnly ? new Uint8Array() : own(value as Uint8Array)])
+        i++
+      } else if (stored !== undefined) {
+        merged.push(stored.entry)
+        j++
+      } else break
     }
-    return all.length < 2 ? all : all.sort((a, b) => compareBytes(a.key, b.key))
+    return merged
   }
 
-  /** `entries` are all that the snapshot has in `range`. Returns what the transaction sees there. */
-  merge(entries: ReadonlyArray<Entry>, range: Range, { keysOnly, reverse }: MergeOptions): ReadonlyArray<Entry> {
-    const known = this.idsIn(range).flatMap((id) => this.items.get(id) ?? this.locked.get(id) ?? [])
-    if (known.length === 0) return entries
-    const merged = new Map(entries.map((entry) => [mapKey(entry[0]), entry]))
-    for (const { key, value } of known) {
-      if (value === undefined) merged.delete(mapKey(key))
-      else merged.set(mapKey(key), [own(key), keysOnly ? new Uint8Array() : own(value)])
+  /** The entries whose keys are not in the buffer. Remembers the ranges of the others. */
+  private notReplaced(ascending: ReadonlyArray<Entry>, range: Range) {
+    const kept: Array<{ readonly id: string; readonly entry: Entry }> = []
+    let hasReplaced = false
+    const endGap = (end: string): void => {
+      if (!hasReplaced) return
+      hasReplaced = false
+      const last = kept.at(-1)
+      this.replaced ??= new ReplacedRanges()
+      this.replaced.add(last === undefined ? mapKey(range.start) : nextId(last.id), end)
     }
-    const order = reverse ? -1 : 1
-    return [...merged.values()].sort((a, b) => order * compareBytes(a[0], b[0]))
+    for (const entry of ascending) {
+      const id = mapKey(entry[0])
+      if (this.known(id) !== undefined) hasReplaced = true
+      else {
+        endGap(id)
+        kept.push({ id, entry })
+      }
+    }
+    endGap(endId(range))
+    return kept
   }
 
-  private idsIn({ end, start }: Range): ReadonlyArray<string> {
-    this.sorted ??= [...new Set([...this.items.keys(), ...this.locked.keys()])].sort()
-    const { sorted } = this
-    return sorted.slice(placeOf(sorted, mapKey(start)), end.length === 0 ? undefined : placeOf(sorted, mapKey(end)))
+  private known(id: string): Known | undefined {
+    return this.items.get(id) ?? this.locked.get(id)
   }
 
-  private keepSorted(id: string): void {
-    if (this.sorted === undefined) return
-    const at = placeOf(this.sorted, id)
-    if (this.sorted[at] !== id) this.sorted.splice(at, 0, id)
+  private ids(): Array<string> {
+    const ids = [...this.items.keys()]
+    for (const id of this.locked.keys()) if (!this.items.has(id)) ids.push(id)
+    return ids
   }
-}
 
-/** The position of the first id that is not less than this one. Ids have the order of their keys. */
-const placeOf = (sorted: ReadonlyArray<string>, id: string): number => {
-  let low = 0
-  let high = sorted.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if ((sorted[middle] as string) < id) low = middle + 1
-    else high = middle
+  private onChange(id: string): void {
+    this.ordered = undefined
+    if (this.present === undefined) return
+    if (this.known(id)?.value === undefined) this.present.delete(id)
+    else this.present.add(id)
   }
-  return low
 }
 
 interface Known {
+  readonly key: Uint8Array
   readonly value?: Uint8Array | undefined
 }
 
 export interface MergeOptions {
   readonly reverse: boolean
   readonly keysOnly: boolean
+  readonly limit: number
 }

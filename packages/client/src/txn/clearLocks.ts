@@ -10,16 +10,24 @@
  *
  * A client that may only read cannot remove the locks of transactions that have ended. It tells the stores how they have ended, and
  * reads past the locks.
+ *
+ * A large transaction can leave hundreds of thousands of locks. They are removed region by region (RegionSweeps.ts), in the
+ * background. Readers do not wait for that: they read past the locks too. Writers wait only if they need many of the keys.
  */
 import { kvrpcpb, physicalMsOf, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type KvError, reasonOfText } from "../KvError.ts"
 import type { KeyItem } from "../routing/keys.ts"
 import { checkSecondaryLocksCommand, checkTxnStatusCommand, resolveLocksCommand, unlockCommand } from "./commands.ts"
+import { RegionSweeps } from "./RegionSweeps.ts"
 import { refusalOf, type TxnParts } from "./TxnParts.ts"
 
 /** Transactions whose end is remembered; the oldest are forgotten first. A transaction that stopped can leave many locks. */
 const endsMax = 2_048
+/** The locks of a transaction with more keys are removed region by region. */
+const fewLocksMax = 64
+/** A writer removes up to this many locks by their keys, which takes one request for each region. */
+const removedByKeyMax = 512
 
 export interface Cleared {
   /** Transactions that will commit after the reader's timestamp. */
@@ -30,7 +38,10 @@ export interface Cleared {
   readonly held: kvrpcpb.LockInfo | undefined
 }
 
-type TxnState = { readonly type: "ended"; readonly commitTs: bigint } | { readonly type: "ignored" | "held" }
+type TxnState =
+  | { readonly type: "ended"; readonly commitTs: bigint }
+  /** `leftover`: the transaction does not need this pessimistic lock, but may need its others. */
+  | { readonly type: "ignored" | "held" | "leftover" }
 
 /** `readerTs` 0n: the caller wants to write, so it can ignore no lock. */
 export type ClearLocks = (
@@ -45,14 +56,10 @@ export const makeClearLocks = (parts: TxnParts): ClearLocks => {
   const { codec, runner } = parts.routing
   /** Commit timestamps by start timestamp; 0n: rolled back. An end never changes. */
   const ends = new Map<bigint, bigint>()
-  const remember = (startTs: bigint, commitTs: bigint): void => {
-    ends.set(startTs, commitTs)
-    if (ends.size <= endsMax) return
-    for (const oldest of ends.keys()) {
-      ends.delete(oldest)
-      return
-    }
-  }
+  const remember = (startTs: bigint, commitTs: bigint): void => setBounded(ends, startTs, commitTs)
+  /** How many locks of each ended transaction were met. A pessimistic lock does not have the size of its transaction. */
+  const met = new Map<bigint, number>()
+  const sweeps = new RegionSweeps(parts)
 
   const stateOf = Effect.fnUntraced(function* (
     lock: kvrpcpb.LockInfo,
@@ -64,7 +71,7 @@ export const makeClearLocks = (parts: TxnParts): ClearLocks => {
     if (known !== undefined) return { type: "ended", commitTs: known }
     // For the store, every lock has expired at the highest timestamp.
     const currentTs = isForced ? TIMESTAMP_MAX : yield* parts.timestamp(deadlineMs)
-    const isPessimistic = lock.lockType === kvrpcpb.Op.PessimisticLock
+    const isPessimistic = !isPrewritten(lock)
     let forceSyncCommit = false
     for (;;) {
       const ask = checkTxnStatusCommand(codec, lock, {
@@ -79,7 +86,7 @@ export const makeClearLocks = (parts: TxnParts): ClearLocks => {
       const { error, lockInfo: primary } = status
       if (error?.txnNotFound !== undefined) return { type: "held" }
       // The transaction has chosen another primary key since, and this pessimistic lock is a leftover.
-      if (error?.primaryMismatch !== undefined && isPessimistic) return { type: "ended", commitTs: 0n }
+      if (error?.primaryMismatch !== undefined && isPessimistic) return { type: "leftover" }
       // Only a client that may write the primary key can force the transaction out of async commit. This one waits for it.
       if (forceSyncCommit && error !== undefined && reasonOfText(error.abort) === "denied") return { type: "held" }
       if (error !== undefined) return yield* refusalOf(error)
@@ -158,24 +165,59 @@ export const makeClearLocks = (parts: TxnParts): ClearLocks => {
       )
     )
 
+  /** Removes locks of a transaction that has ended. False if they may still be there, which only a reader can accept. */
+  const clearEnded = Effect.fnUntraced(function* (
+    locks: ReadonlyArray<kvrpcpb.LockInfo>,
+    lock: kvrpcpb.LockInfo,
+    commitTs: bigint,
+    isReader: boolean,
+    deadlineMs: number
+  ): Effect.fn.Return<boolean, KvError> {
+    const count = (met.get(lock.lockVersion) ?? 0) + locks.length
+    setBounded(met, lock.lockVersion, count)
+    if (Math.max(count, Number(lock.txnSize)) > fewLocksMax) {
+      const isOwn = parts.finishing.has(lock.lockVersion)
+      const swept = isOwn
+        ? Effect.succeed(false)
+        : sweeps.start(isPrewritten(lock) ? locks.filter(isPrewritten) : locks, commitTs)
+      if (isReader) return false
+      // Older versions of TiKV ignore a pessimistic rollback without keys.
+      if (locks.length > removedByKeyMax && isPrewritten(lock)) {
+        if (yield* parts.until(deadlineMs, swept, () => Effect.succeed(false))) return true
+      }
+    }
+    return yield* isReader
+      ? mayRemove(locks, commitTs, deadlineMs)
+      : Effect.as(remove(locks, commitTs, deadlineMs), true)
+  })
+
   return Effect.fnUntraced(function* (locks, readerTs, deadlineMs, isForced = false) {
     const ignored: Array<bigint> = []
     const committed: Array<bigint> = []
     let held: kvrpcpb.LockInfo | undefined
     for (const ofTxn of Map.groupBy(locks, ({ lockVersion }) => lockVersion).values()) {
-      const first = ofTxn[0] as kvrpcpb.LockInfo
-      const state = yield* stateOf(first, readerTs, deadlineMs, isForced)
+      // Only a prewritten lock is certain to name the primary key that decides.
+      const lock = ofTxn.find(isPrewritten) ?? (ofTxn[0] as kvrpcpb.LockInfo)
+      const state = yield* stateOf(lock, readerTs, deadlineMs, isForced)
       if (state.type === "ended") {
-        if (readerTs === 0n) yield* remove(ofTxn, state.commitTs, deadlineMs)
-        else if (!(yield* mayRemove(ofTxn, state.commitTs, deadlineMs))) {
-          const isSeen = state.commitTs !== 0n && state.commitTs <= readerTs
-          ;(isSeen ? committed : ignored).push(first.lockVersion)
-        }
-      } else if (state.type === "ignored") ignored.push(first.lockVersion)
-      else held ??= first
+        if (yield* clearEnded(ofTxn, lock, state.commitTs, readerTs !== 0n, deadlineMs)) continue
+        const isSeen = state.commitTs !== 0n && state.commitTs <= readerTs
+        ;(isSeen ? committed : ignored).push(lock.lockVersion)
+      } else if (state.type === "leftover") yield* remove(ofTxn, 0n, deadlineMs)
+      else if (state.type === "ignored") ignored.push(lock.lockVersion)
+      else held ??= lock
     }
     return { ignored, committed, held }
   })
+}
+
+const isPrewritten = ({ lockType }: kvrpcpb.LockInfo): boolean => lockType !== kvrpcpb.Op.PessimisticLock
+
+const setBounded = <Value>(byStartTs: Map<bigint, Value>, startTs: bigint, value: Value): void => {
+  byStartTs.set(startTs, value)
+  if (byStartTs.size <= endsMax) return
+  const [oldest] = byStartTs.keys()
+  byStartTs.delete(oldest as bigint)
 }
 
 const isExpired = (startTs: bigint, ttlMs: number, currentTs: bigint): boolean =>

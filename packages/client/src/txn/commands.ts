@@ -61,7 +61,7 @@ interface Kind {
 }
 
 /**
- * For commands that take or remove pessimistic locks, or end another transaction. They commit nothing of the caller, so a lost answer
+ * For commands that take, keep or remove locks, or end another transaction. They commit nothing of the caller, so a lost answer
  * does not make its call `undetermined`.
  */
 const onLocks: Kind = { write: false }
@@ -243,7 +243,7 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
         })
       }
     },
-    txn.isSmall ? noteLostAnswer(txn) : undefined
+    txn.isSmall ? noteLostAnswer(txn) : onLocks
   )
 
 export const commitCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, txn: Prewriting, commitVersion: bigint) =>
@@ -317,15 +317,20 @@ export const unlockCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, st
   )
 
 export const heartBeatCommand = (codec: KeyCodec, { lockTtlMs, primary, startTs }: Writing) =>
-  commandFor("txnHeartBeat", primary, ({ context }) => ({
-    case: "txnHeartBeat",
-    value: kvrpcpb.TxnHeartBeatRequest.create({
-      context,
-      primaryLock: codec.encodeKey(primary),
-      startVersion: startTs,
-      adviseLockTtl: lockTtlMs
-    })
-  }))
+  commandFor(
+    "txnHeartBeat",
+    primary,
+    ({ context }) => ({
+      case: "txnHeartBeat",
+      value: kvrpcpb.TxnHeartBeatRequest.create({
+        context,
+        primaryLock: codec.encodeKey(primary),
+        startVersion: startTs,
+        adviseLockTtl: lockTtlMs
+      })
+    }),
+    onLocks
+  )
 
 // ---- locks of other transactions
 
@@ -381,6 +386,30 @@ export const scanLockCommand = (codec: KeyCodec, range: Range, maxVersion: bigin
       return { case: "scanLock", value }
     },
     { write: false }
+  )
+
+/** As `resolveLocksCommand`, for all locks of the transaction in the region of `key`. */
+export const resolveRegionCommand = (key: Uint8Array, startVersion: bigint, commitVersion: bigint) =>
+  commandFor(
+    "resolveLock",
+    key,
+    ({ context }) => ({
+      case: "resolveLock",
+      value: kvrpcpb.ResolveLockRequest.create({ context, startVersion, commitVersion })
+    }),
+    onLocks
+  )
+
+/** As `unlockCommand`, for all pessimistic locks of the transaction in the region of `key`. */
+export const unlockRegionCommand = (key: Uint8Array, startVersion: bigint) =>
+  commandFor(
+    "pessimisticRollback",
+    key,
+    ({ context }) => ({
+      case: "pessimisticRollback",
+      value: kvrpcpb.PessimisticRollbackRequest.create({ context, startVersion, forUpdateTs: TIMESTAMP_MAX })
+    }),
+    onLocks
   )
 
 /** `commitVersion` 0n: the transaction was rolled back. */

@@ -14,14 +14,15 @@
 import { hex, type kvrpcpb, printable } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 
-import { KvError } from "../KvError.ts"
+import { KvError, nothingWritten } from "../KvError.ts"
 import { Backoff } from "../routing/backoff.ts"
-import type { KeyItem } from "../routing/keys.ts"
+import { type KeyItem, sizeOf } from "../routing/keys.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import { commitCommand, heartBeatCommand, type Prewriting, prewriteCommand, rollbackCommand } from "./commands.ts"
 import { type Begun, isSmall, makePrewriting, PrewriteRound } from "./commitAtOnce.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
 import { checkRecordsKept, settleSmall, undetermined } from "./settleCommit.ts"
+import { timeForWrites } from "./TimeLimit.ts"
 import { conflictAt, isAboutRequest, refusalOf, type TxnParts } from "./TxnParts.ts"
 import type { Mutation } from "./WriteBuffer.ts"
 
@@ -35,14 +36,20 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
   const { codec, runner, settings } = parts.routing
 
   /** The transaction is decided. Locks that stay are removed by the transactions that meet them. */
-  const finish = (work: (deadlineMs: number) => Effect.Effect<void, KvError>): void =>
-    parts.finish(Effect.ignore(Effect.suspend(() => work(runner.nowMs() + settings.timeoutMs))))
-
-  const commitInBackground = (items: ReadonlyArray<KeyItem>, txn: Prewriting, commitTs: bigint): void => {
-    if (items.length > 0) {
-      finish((deadlineMs) => parts.each(items, deadlineMs, (group) => commitCommand(codec, group, txn, commitTs)))
-    }
+  const finish = (
+    { startTs }: Prewriting,
+    items: ReadonlyArray<KeyItem>,
+    work: (deadlineMs: number) => Effect.Effect<void, KvError>
+  ): void => {
+    if (items.length === 0) return
+    const deadlineMs = runner.nowMs() + settings.timeoutMs + timeForWrites(items.length, 0)
+    parts.finishing.add(startTs)
+    const done = Effect.sync(() => void parts.finishing.delete(startTs))
+    parts.finish(Effect.ensuring(Effect.ignore(work(deadlineMs)), done))
   }
+
+  const commitInBackground = (items: ReadonlyArray<KeyItem>, txn: Prewriting, commitTs: bigint): void =>
+    finish(txn, items, (until) => parts.each(items, until, (group) => commitCommand(codec, group, txn, commitTs)))
 
   /** The reason why another attempt of the prewrite cannot succeed. */
   const endOf = (error: kvrpcpb.KeyError, txn: Prewriting): KvError | undefined => {
@@ -115,10 +122,13 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
       const { held } = yield* clearLocks(locks, 0n, deadlineMs)
       if (held === undefined) continue
       open.startHeartBeats(txn.startTs, txn.primary)
-      const stillLocked = () => conflictAt(codec.decodeKey(held.key), "stayed locked by another transaction")
-      yield* parts.pause(backoff, deadlineMs, stillLocked)
+      yield* open.waitFor(held, backoff)
     }
   })
+
+  /** The renewal of a limit can be a function of the program, which may never end. */
+  const inTime = (renew: Effect.Effect<bigint, KvError>, deadlineMs: number) =>
+    parts.until(deadlineMs, renew, () => Effect.fail(timeIsOver()))
 
   const commitPrimary = Effect.fnUntraced(function* (
     txn: Prewriting,
@@ -128,10 +138,11 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
       const commitTs = yield* parts.timestamp(deadlineMs)
       for (const { renew, timestamp } of commitLimits) {
         // Without the commit nothing was written, so a failed renewal is no more than a reason to run again.
-        const limit = timestamp >= commitTs ? timestamp : yield* Effect.catch(renew, Effect.succeed)
+        const limit = timestamp >= commitTs ? timestamp : yield* Effect.catch(inTime(renew, deadlineMs), Effect.succeed)
         if (typeof limit !== "bigint") return limit
         if (limit < commitTs) return conflictAt(undefined, "relies on something that has changed before the commit")
       }
+      if (!txn.hasLostAnswer && runner.nowMs() >= deadlineMs) return yield* timeIsOver()
       const { command } = commitCommand(codec, [{ key: txn.primary }], txn, commitTs)
       const { error } = (yield* runner.runUntil(command, deadlineMs)).reply.value
       if (error === undefined) return commitTs
@@ -156,7 +167,7 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
   ): Effect.fn.Return<KvError | undefined, KvError> {
     const txn = open.writing(yield* open.timestamp, key)
     const ask = heartBeatCommand(codec, { ...txn, lockTtlMs: 0 })
-    const { error } = (yield* Effect.mapError(runner.runUntil(ask, open.deadlineMs), notCommitted)).reply.value
+    const { error } = (yield* runner.runUntil(ask, open.deadlineMs)).reply.value
     if (error === undefined) return undefined
     return error.txnNotFound === undefined ? yield* refusalOf(error) : conflictAt(txn.primary, "has lost its lock")
   })
@@ -192,20 +203,26 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
     if (begun === undefined && runner.nowMs() >= open.deadlineMs) {
       // A prewrite would get no time for its answer, and the caller could not tell whether it has committed.
       open.unlock()
-      const message = "transaction: its time was over before the commit; nothing was written. Raise timeoutMs"
-      return yield* new KvError({ reason: "deadline", message })
+      return yield* timeIsOver()
     }
     const existing = open.writes.insertOfExisting()
     if (existing !== undefined) {
       open.unlock()
       return yield* existsAlready(existing.key)
     }
-    const txn = begun?.txn ?? (yield* prepared(open, mutations))
+    if (!isSmall(mutations))
+      open.prepareFor(
+        mutations.length,
+        mutations.reduce((sum, one) => sum + sizeOf(one), 0)
+      )
+    const txn = begun?.txn ?? (yield* Effect.onError(prepared(open, mutations), () => Effect.sync(() => open.unlock())))
     const { isSmall: small, startTs } = txn
+    // The prewrite of many keys can take longer than their locks last.
+    if (!small) open.startHeartBeats(startTs, txn.primary)
     const progress: Progress = { locked: new Set(), mayHaveAllLocks: false }
     const rollBack = (items: ReadonlyArray<KeyItem>): void => {
       open.unlock()
-      if (items.length > 0) finish((until) => parts.each(items, until, (some) => rollbackCommand(codec, some, startTs)))
+      finish(txn, items, (until) => parts.each(items, until, (some) => rollbackCommand(codec, some, startTs)))
     }
     const result = yield* Effect.result(prewritten(open, txn, progress, begun))
     const { commitTs, failure, hasLocks } = Result.getOrElse(result, failed)
@@ -238,6 +255,12 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
     const committed = yield* Effect.ensuring(
       Effect.flatMap(settled, (ts) => (ts === 0n ? commitPrimary(txn, open) : Effect.succeed(ts))),
       Effect.sync(() => open.stopHeartBeats())
+    ).pipe(
+      Effect.mapError((error) => {
+        // Without a lost answer no store has committed the primary key, so other transactions need not wait for these locks.
+        if (error.reason !== "undetermined" && !txn.hasLostAnswer) rollBack(mutations)
+        return error
+      })
     )
     if (typeof committed !== "bigint") {
       rollBack(mutations)
@@ -258,6 +281,16 @@ const existsAlready = (key: Uint8Array): KvError => {
   return new KvError({ reason: "exists", message, keyHex: hex(key) })
 }
 
-/** Without the second phase a prewrite changes nothing, even if its answer was lost. */
-const notCommitted = (error: KvError): KvError =>
-  error.reason === "undetermined" ? new KvError({ reason: "deadline", message: error.message }) : error
+/** A request to commit would get no time for its answer. */
+const timeIsOver = (): KvError =>
+  new KvError({
+    reason: "deadline",
+    message: `transaction: its time was over before the commit${nothingWritten}. Raise timeoutMs`
+  })
+
+/** For the failed prewrite of a transaction that cannot commit any more. The error of a request does not know that. */
+const notCommitted = (error: KvError): KvError => {
+  const { cause, keyHex, message, reason } = error
+  if (keyHex !== undefined || message.includes(nothingWritten)) return error
+  return new KvError({ reason, message: `${message}${nothingWritten}`, cause })
+}

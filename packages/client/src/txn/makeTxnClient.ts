@@ -1,5 +1,5 @@
 /**
- * Runs transactions: the body, then the commit, and both again after a conflict.
+ * Runs transactions: the body (runBody.ts), then the commit, and both again after a conflict.
  *
  *   body ─▶ commit ─▶ done
  *    ▲  └─────┴─▶ conflict ─▶ remove the locks, pause, wait for the turn (RetryTurns.ts) ─┐
@@ -18,19 +18,31 @@ import { makeClearLocks } from "./clearLocks.ts"
 import { collectGarbage } from "./collectGarbage.ts"
 import { makeCommit } from "./commit.ts"
 import { type Begun, commitAtOnce } from "./commitAtOnce.ts"
+import { Nesting } from "./Nesting.ts"
 import { OpenTransaction } from "./OpenTransaction.ts"
 import { ReadTimestamp } from "./ReadTimestamp.ts"
 import { RetryTurns } from "./RetryTurns.ts"
+import {
+  CallingTransaction,
+  callingTransaction,
+  ownTransaction,
+  runAsyncBody,
+  runEffectBody,
+  Thrown
+} from "./runBody.ts"
 import { SnapshotReads } from "./SnapshotReads.ts"
 import { ownSafePoints } from "./safePoints.ts"
-import type { Transaction, TxnClientService } from "./TxnClient.ts"
+import { TimeLimit } from "./TimeLimit.ts"
+import type { TxnClientService } from "./TxnClient.ts"
 import { TxnParts } from "./TxnParts.ts"
 
 /** How long closing the client waits for the second phase of its last transactions. */
 const finishMsMax = 1_000
 
-interface Limits {
-  readonly deadlineMs: number
+/** What the attempts of one transaction share. */
+interface Call {
+  readonly time: TimeLimit
+  readonly nesting: Nesting
   readonly attemptsMax: number
 }
 
@@ -39,22 +51,6 @@ interface Attempt<A, E> {
   readonly open: OpenTransaction
   readonly exit: Exit.Exit<A, E>
   readonly begun: Begun | undefined
-}
-
-/** An error of a body, as opposed to one of the client. */
-class Thrown {
-  readonly error: unknown
-  constructor(error: unknown) {
-    this.error = error
-  }
-}
-
-const exitOf = async <A>(body: () => A | Promise<A>): Promise<Exit.Exit<A, Thrown>> => {
-  try {
-    return Exit.succeed(await body())
-  } catch (error) {
-    return Exit.fail(new Thrown(error))
-  }
 }
 
 /** The routing must be for transactional keys. */
@@ -67,6 +63,8 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   yield* Effect.addFinalizer(() => Effect.timeoutOption(FiberSet.awaitEmpty(unfinished), finishMsMax))
   const random = yield* Random.Random
   const parts = new TxnParts(routing, random, (effect) => void run(effect))
+  // This finalizer runs before the one above, which then waits for the removal of the locks.
+  yield* Effect.addFinalizer(() => Effect.sync(() => parts.bodies.close()))
   yield* Effect.forkScoped(parts.holds.run())
   const clearLocks = makeClearLocks(parts)
   const commit = makeCommit(parts, clearLocks)
@@ -93,8 +91,8 @@ export const makeTxnClient = Effect.fnUntraced(function* (
 
   const attempts = Effect.fnUntraced(function* <A, E, R>(
     restore: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>,
-    body: (txn: Transaction) => Effect.Effect<A, E, R>,
-    { attemptsMax, deadlineMs }: Limits,
+    runBody: (open: OpenTransaction) => Effect.Effect<A, E, R>,
+    { attemptsMax, nesting, time }: Call,
     /** An attempt whose body has ended. */
     ended?: Attempt<A, E>
   ): Effect.fn.Return<A, E | KvError, R> {
@@ -106,58 +104,86 @@ export const makeTxnClient = Effect.fnUntraced(function* (
       const turn = retries.take(conflict.keyHex, (end) => {
         endTurn = end
       })
-      return Effect.timeoutOrElse(turn, { duration: deadlineMs - runner.nowMs(), orElse: () => Effect.fail(conflict) })
+      return Effect.timeoutOrElse(turn, {
+        duration: time.deadlineMs - runner.nowMs(),
+        orElse: () => Effect.fail(conflict)
+      })
     }
     const all = Effect.gen(function* () {
       for (let attempt = 1; ; attempt++) {
-        const open = known?.open ?? new OpenTransaction(parts, clearLocks, deadlineMs)
-        const exit = known?.exit ?? (yield* Effect.exit(restore(Effect.suspend(() => body(open)))))
+        const open = known?.open ?? new OpenTransaction(parts, clearLocks, time, nesting)
+        const exit = known?.exit ?? (yield* Effect.exit(restore(runBody(open))))
         open.end()
+        if (open.abandoned !== undefined) return yield* open.abandoned
         let { conflict } = open
         if (conflict === undefined) {
           if (Exit.isFailure(exit)) {
             open.unlock()
             return yield* exit
           }
+          const mistake = known?.begun === undefined ? nesting.checkCommit(open.writes) : undefined
+          if (mistake !== undefined) {
+            open.unlock()
+            return yield* mistake
+          }
           conflict = yield* known === undefined ? end(open) : commit(open, known.begun)
-          if (conflict === undefined) return exit.value
+          if (conflict === undefined) {
+            nesting.onCommitted(open.writes)
+            return exit.value
+          }
         } else open.unlock()
         endTurn?.()
         known = undefined
         const error = conflict
         if (attempt === attemptsMax) return yield* error
-        yield* restore(parts.pause(backoff, deadlineMs, () => error))
+        yield* restore(parts.pause(backoff, time.deadlineMs, () => error))
+        const repeated = nesting.checkRerun(open)
+        if (repeated !== undefined) return yield* repeated
         yield* restore(turnAfter(error))
       }
     })
     return yield* Effect.ensuring(
       all,
-      Effect.sync(() => endTurn?.())
+      Effect.sync(() => {
+        endTurn?.()
+        nesting.end()
+      })
     )
   })
 
-  const limitsOf = (options: TransactionOptions = {}): Limits => ({
-    deadlineMs: runner.nowMs() + timeoutOf(options, settings.timeoutMs),
-    attemptsMax: countOf("attempts", options.attempts ?? Number.MAX_SAFE_INTEGER, 1)
+  const callOf = (options: TransactionOptions | undefined, outer: OpenTransaction | undefined): Call => ({
+    time: new TimeLimit(
+      runner.nowMs(),
+      timeoutOf(options, settings.timeoutMs),
+      routing.hasDefaultTimeout && options?.timeoutMs === undefined
+    ),
+    // The same key in another client can belong to another store.
+    nesting: new Nesting(outer?.isOpen === true && outer.parts === parts ? outer : undefined),
+    attemptsMax: countOf("attempts", options?.attempts ?? Number.MAX_SAFE_INTEGER, 1)
   })
 
   const transactionAsync: TxnClientService["transactionAsync"] = async (body, options) => {
     runner.check()
-    const limits = limitsOf(options)
-    const open = new OpenTransaction(parts, clearLocks, limits.deadlineMs)
-    const exit = await exitOf(() => body(open))
-    open.end()
+    const call = callOf(options, callingTransaction())
+    const { nesting } = call
+    const open = new OpenTransaction(parts, clearLocks, call.time, nesting)
+    const exit = await runAsyncBody(open, body, options !== ownTransaction)
     let begun: Begun | undefined
-    if (Exit.isSuccess(exit) && open.conflict === undefined) {
+    if (Exit.isSuccess(exit) && open.conflict === undefined && nesting.checkCommit(open.writes) === undefined) {
       const answer = await new Promise<Begun | "committed" | undefined>((resolve) =>
         commitAtOnce(parts, open, open.writes.mutations(), () => resolve("committed"), resolve)
       )
-      if (answer === "committed") return exit.value
+      if (answer === "committed") {
+        nesting.onCommitted(open.writes)
+        nesting.end()
+        return exit.value
+      }
       begun = answer
     }
-    const inFiber = (txn: Transaction) => Effect.flatten(Effect.promise(() => exitOf(() => body(txn))))
+    // A fiber runs in the context of whichever call has resumed it, so each further run needs its own.
+    const inFiber = (next: OpenTransaction) => Effect.flatten(Effect.promise(() => runAsyncBody(next, body, true)))
     const rest = await Effect.runPromiseExit(
-      Effect.uninterruptibleMask((restore) => attempts(restore, inFiber, limits, { open, exit, begun })),
+      Effect.uninterruptibleMask((restore) => attempts(restore, inFiber, call, { open, exit, begun })),
       routing.runOptions
     )
     if (Exit.isSuccess(rest)) return rest.value
@@ -170,8 +196,8 @@ export const makeTxnClient = Effect.fnUntraced(function* (
     transaction: (body, options) =>
       Effect.uninterruptibleMask((restore) =>
         Effect.flatMap(
-          runner.started(() => Effect.succeed(limitsOf(options))),
-          (limits) => attempts(restore, body, limits)
+          CallingTransaction.use((outer) => runner.started(() => Effect.succeed(callOf(options, outer)))),
+          (call) => attempts(restore, (open) => runEffectBody(open, body), call)
         )
       ),
     snapshot: (options = {}) => {

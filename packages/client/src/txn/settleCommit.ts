@@ -3,13 +3,16 @@
  * its way, or the record of its commit can be deleted as an old version by now.
  */
 import { Effect } from "effect"
-import { KvError } from "../KvError.ts"
+import { KvError, nothingWritten } from "../KvError.ts"
 import { mayBeApplied } from "../routing/callErrors.ts"
 import { checkSecondaryLocksCommand, getCommand, type Prewriting, plainRead } from "./commands.ts"
 import { refusalOf, type TxnParts } from "./TxnParts.ts"
 
-export const undetermined = ({ message }: KvError): KvError =>
-  new KvError({ reason: "undetermined", message: `transaction: its end is not known (${message}); ${mayBeApplied}` })
+export const undetermined = ({ message }: KvError): KvError => {
+  // The failed request has written nothing, but an earlier one may have.
+  const why = message.replace(nothingWritten, "").replace(`; ${mayBeApplied}`, "")
+  return new KvError({ reason: "undetermined", message: `transaction: its end is not known (${why}); ${mayBeApplied}` })
+}
 
 /** Fails unless the region of `key` still has all records since `startTs`. Only then does a missing one prove something. */
 export const checkRecordsKept = (

@@ -1,0 +1,74 @@
+/** A set of strings in order. It is divided into chunks, so that an insert moves few entries however many there are. */
+
+const chunkMax = 512
+
+export class SortedIds {
+  /** None is empty. */
+  private readonly chunks: Array<Array<string>> = []
+
+  /** The ids must be distinct. */
+  constructor(ids: Array<string> = []) {
+    ids.sort()
+    for (let at = 0; at < ids.length; at += chunkMax) this.chunks.push(ids.slice(at, at + chunkMax))
+  }
+
+  add(id: string): void {
+    const index = this.chunkOf(id)
+    const chunk = this.chunks[index]
+    if (chunk === undefined) {
+      this.chunks.push([id])
+      return
+    }
+    const at = placeOf(chunk, id)
+    if (chunk[at] !== id) chunk.splice(at, 0, id)
+    if (chunk.length > chunkMax) this.chunks.splice(index + 1, 0, chunk.splice(chunkMax / 2))
+  }
+
+  delete(id: string): void {
+    const index = this.chunkOf(id)
+    const chunk = this.chunks[index] ?? []
+    const at = placeOf(chunk, id)
+    if (chunk[at] !== id) return
+    chunk.splice(at, 1)
+    if (chunk.length === 0) this.chunks.splice(index, 1)
+  }
+
+  /** The first `limit` ids of `[start, end)`; with `reverse` the last ones, in descending order. */
+  between(start: string, end: string, limit: number, reverse = false): Array<string> {
+    const found: Array<string> = []
+    const bound = reverse ? end : start
+    const first = this.chunkOf(bound)
+    const step = reverse ? -1 : 1
+    for (let index = first; index >= 0 && index < this.chunks.length; index += step) {
+      const chunk = this.chunks[index] as Array<string>
+      const place = index === first ? placeOf(chunk, bound) : reverse ? chunk.length : 0
+      for (let at = reverse ? place - 1 : place; at >= 0 && at < chunk.length; at += step) {
+        const id = chunk[at] as string
+        if (id < start || id >= end || found.length >= limit) return found
+        found.push(id)
+      }
+    }
+    return found
+  }
+
+  /** The first chunk whose last id is not less than this one, or else the last chunk. */
+  private chunkOf(id: string): number {
+    const { chunks } = this
+    return firstNotBelow(Math.max(0, chunks.length - 1), (at) => (chunks[at]?.at(-1) as string) < id)
+  }
+}
+
+/** The position of the first id that is not less than this one. */
+const placeOf = (sorted: ReadonlyArray<string>, id: string): number =>
+  firstNotBelow(sorted.length, (at) => (sorted[at] as string) < id)
+
+const firstNotBelow = (length: number, isBelow: (at: number) => boolean): number => {
+  let low = 0
+  let high = length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (isBelow(middle)) low = middle + 1
+    else high = middle
+  }
+  return low
+}

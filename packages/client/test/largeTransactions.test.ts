@@ -1,0 +1,255 @@
+/** Work that must not grow with the size of a transaction, counted in requests and entries. */
+import { describe, expect, spyOn, test } from "bun:test"
+import { Effect, Exit, Scope, Stream } from "effect"
+import { TestClock } from "effect/testing"
+import { toText } from "../src/Bytes.ts"
+import { makeEmbeddedClient } from "../src/embedded/index.ts"
+import { clientsOfPart, type StorePart } from "../src/embedded/StorePart.ts"
+import { makeKv } from "../src/facade/Kv.ts"
+import type { KvTransaction } from "../src/index.ts"
+import type { BatchedRequest, Lane } from "../src/store/BatchLane.ts"
+import { WriteBuffer } from "../src/txn/WriteBuffer.ts"
+import { advancing } from "./clock.ts"
+
+const keyOf = (i: number): string => `k${String(i).padStart(5, "0")}`
+const keys = (count: number) => Array.from({ length: count }, (_, i) => keyOf(i))
+
+/** False: the request is not sent, unless the function calls `send` later. */
+type Passes = (request: BatchedRequest, send: () => void) => boolean
+
+/** The store, with a function that sees each request. */
+const through = (part: StorePart, passes: Passes): StorePart => {
+  const replacing = <T extends object>(target: T, members: Partial<T>): T =>
+    new Proxy(target, {
+      get: (_, name) => {
+        const member = Reflect.get(name in members ? members : target, name)
+        return typeof member === "function" ? member.bind(target) : member
+      }
+    })
+  const laneOf = (lane: Lane) =>
+    replacing(lane, {
+      send: (ticket) => void (passes(ticket.request, () => lane.send(ticket)) && lane.send(ticket)),
+      // A dropped raw write counts as still queued, and every other request as sent.
+      withdraw: (ticket) => ticket.request.case !== "rawBatchPut"
+    })
+  const connected: StorePart["stores"]["connected"] = (id) => {
+    const connection = part.stores.connected(id)
+    return connection && replacing(connection, { lane: () => laneOf(connection.lane()) })
+  }
+  return { ...part, stores: replacing(part.stores, { connected }) }
+}
+
+const setUp = Effect.gen(function* () {
+  const part = (yield* makeEmbeddedClient({})).embedded.parts.at(-1) as StorePart
+  return Effect.fnUntraced(function* (passes: Passes = () => true) {
+    const requests: Array<BatchedRequest> = []
+    const scope = yield* Scope.fork(yield* Effect.scope)
+    const seen = through(part, (request, send) => requests.push(request) > 0 && passes(request, send))
+    const clients = yield* Scope.provide(clientsOfPart(seen, {}), scope)
+    const count = (name: BatchedRequest["case"]) => requests.filter((request) => request.case === name).length
+    const kill = advancing(Scope.close(scope, Exit.void))
+    return { ...clients, kv: makeKv(clients, async () => {}), count, requests, kill }
+  })
+})
+type NewClient = Effect.Success<typeof setUp>
+type Client = Effect.Success<ReturnType<NewClient>>
+
+const run = (body: (client: NewClient) => Effect.Effect<unknown, unknown, Scope.Scope>) =>
+  Effect.flatMap(setUp, body).pipe(Effect.scoped, advancing, Effect.provide(TestClock.layer()), Effect.runPromise)
+const putAll = (client: Client, count: number, value: string) =>
+  client.txn.transaction((txn) => Effect.sync(() => keys(count).map((key) => txn.put(key, value))))
+const until = (holds: () => boolean) => Effect.repeat(Effect.sleep(10), { until: holds })
+
+describe("limited scans in a transaction", () => {
+  const first = async (txn: KvTransaction, reverse: boolean, limit = 1) =>
+    (await txn.scan({ limit, reverse }).toArray()).map(([key]) => toText(key))
+  const inTransaction = (stored: number, body: (txn: KvTransaction, client: Client) => Promise<void>) =>
+    Effect.gen(function* () {
+      const client = yield* (yield* setUp)()
+      yield* putAll(client, stored, "stored")
+      yield* Effect.promise(() => client.kv.transaction((txn) => body(txn, client)))
+    }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise)
+
+  test.each([false, true])("look at few of its own writes and deletes, reverse: %p", (reverse) =>
+    inTransaction(0, async (txn) => {
+      for (const key of keys(3_000)) txn.put(key, "own")
+      await first(txn, reverse)
+      for (const key of [...keys(1_000), ...keys(3_000).slice(2_000)]) txn.delete(key)
+      const lookUps = spyOn(WriteBuffer.prototype as unknown as { known: () => unknown }, "known")
+      expect(await first(txn, reverse, 2)).toEqual((reverse ? [1_999, 1_998] : [1_000, 1_001]).map(keyOf))
+      expect(lookUps).toHaveBeenCalledTimes(2)
+      lookUps.mockRestore()
+    })
+  )
+
+  test.each([false, true])("do not read deleted entries again, reverse: %p", (reverse) =>
+    inTransaction(600, async (txn, { count }) => {
+      const order = reverse ? keys(600).reverse() : keys(600)
+      for (const key of order.slice(0, 500)) txn.delete(key)
+      for (const key of order.slice(500)) {
+        expect(await first(txn, reverse)).toEqual([key])
+        txn.delete(key)
+      }
+      expect(count("scan")).toBeWithin(100, 220)
+    })
+  )
+
+  test("agree with a plain map", () =>
+    inTransaction(60, async (txn) => {
+      let seed = 1
+      const random = (below: number) => {
+        seed = (seed * 48_271) % 2_147_483_647
+        return seed % below
+      }
+      const model = new Map(keys(60).map((key) => [key, "stored"]))
+      for (let step = 0; step < 600; step++) {
+        const key = `${keyOf(random(70))}${["", "", "\0", "x"][random(4)]}`
+        const action = random(8)
+        if (action < 5) {
+          txn.delete(key)
+          model.delete(key)
+        } else if (action < 7) {
+          txn.put(key, `${step}`)
+          model.set(key, `${step}`)
+        } else await txn.lock([key])
+        const [start, end] = [random(3) === 0 ? "" : keyOf(random(70)), random(3) === 0 ? "" : keyOf(random(70))]
+        const [reverse, limit] = [random(2) === 0, 1 + random(8)]
+        const all = [...model.keys()].filter((one) => one >= start && (end === "" || one < end)).sort()
+        const expected = (reverse ? all.reverse() : all).slice(0, limit).map((one) => [one, model.get(one)])
+        expect(await Array.fromAsync(txn.scan({ start, end, reverse, limit }).strings())).toEqual(expected as never)
+      }
+    }))
+})
+
+describe("the locks of a large transaction whose client has stopped", () => {
+  const size = 3_000
+  const values = (entries: Iterable<Uint8Array | undefined>) => Array.from(entries, (one) => one && toText(one))
+  const scanned = (reverse: boolean) => (client: Client) =>
+    Effect.map(Stream.runCollect(client.txn.snapshot().scan({ reverse })), (all) =>
+      values(all.map(([, value]) => value))
+    )
+  const reads = {
+    get: ({ txn }: Client) =>
+      Effect.map(
+        Effect.forEach(keys(size).slice(-100), (key) => txn.snapshot().get(key)),
+        values
+      ),
+    getMany: ({ txn }: Client) => Effect.map(txn.snapshot().batchGet(keys(size)), values),
+    scan: scanned(false),
+    "reverse scan": scanned(true)
+  }
+
+  /** Leaves a lock on each key. With `isCommitted`, on each but the primary key. */
+  const leaveLocks = Effect.fnUntraced(function* (newClient: NewClient, isCommitted: boolean) {
+    const writer = yield* newClient()
+    yield* putAll(writer, size, "old")
+    yield* writer.kill
+    let commits = 0
+    const dying = yield* newClient(({ case: name }) => name !== "commit" || (++commits === 1 && isCommitted))
+    yield* Effect.forkScoped(Effect.exit(putAll(dying, size, "new")))
+    yield* until(() => commits > (isCommitted ? 1 : 0))
+    yield* dying.kill
+    yield* TestClock.adjust(5_000)
+  })
+  const expectNoLocks = Effect.fnUntraced(function* (newClient: NewClient) {
+    yield* Effect.sleep(1_000)
+    const other = yield* newClient()
+    yield* reads.getMany(other)
+    expect(other.count("checkTxnStatus")).toBe(0)
+  })
+
+  for (const isCommitted of [false, true]) {
+    test.each(Object.entries(reads))(`%s removes them with one request, committed: ${isCommitted}`, (name, read) =>
+      run(
+        Effect.fnUntraced(function* (newClient) {
+          yield* leaveLocks(newClient, isCommitted)
+          const client = yield* newClient()
+          expect(yield* read(client)).toEqual(Array(name === "get" ? 100 : size).fill(isCommitted ? "new" : "old"))
+          expect([client.count("checkTxnStatus"), client.count("resolveLock")]).toEqual([1, 1])
+          yield* expectNoLocks(newClient)
+        })
+      )
+    )
+  }
+
+  const others = {
+    "a writer of all keys": (client: Client) => putAll(client, size, "mine"),
+    "a writer of two keys": (client: Client) => putAll(client, 2, "mine"),
+    "a backup": ({ txn }: Client) =>
+      Effect.flatMap(txn.snapshot().timestamp, (ts) =>
+        txn.readBlock({ start: new Uint8Array(), end: new Uint8Array() }, ts)
+      ),
+    "a watch": Effect.fnUntraced(function* ({ txn }: Client) {
+      const since = yield* txn.snapshot().timestamp
+      yield* txn.transaction((one) => Effect.sync(() => one.put("z", "")))
+      yield* Stream.runHead(txn.watch({ since }))
+    })
+  }
+  test.each(Object.entries(others))("%s removes them with two requests at most", (_, call) =>
+    run(
+      Effect.fnUntraced(function* (newClient) {
+        yield* leaveLocks(newClient, false)
+        const client = yield* newClient()
+        yield* call(client) as Effect.Effect<unknown, unknown>
+        expect(client.count("resolveLock")).toBeWithin(1, 3)
+        yield* expectNoLocks(newClient)
+      })
+    )
+  )
+})
+
+test("the locks of a large transaction stay alive during a slow prewrite", () =>
+  run(
+    Effect.fnUntraced(function* (newClient) {
+      let prewrites = 0
+      let sendLast = () => {}
+      const writer = yield* newClient(({ case: name }, send) => {
+        if (name !== "prewrite" || ++prewrites !== 2) return true
+        sendLast = send
+        return false
+      })
+      const reader = yield* newClient()
+      const read = Effect.delay(reader.txn.snapshot().get(keyOf(1)), 4_500).pipe(
+        Effect.ensuring(Effect.sync(() => sendLast()))
+      )
+      const large = writer.txn.transaction((txn) => Effect.sync(() => keys(600).map((key) => txn.put(key, "v"))), {
+        attempts: 1
+      })
+      const [, before] = yield* Effect.all([large, read], { concurrency: 2 })
+      expect(before).toBeUndefined()
+      expect(reader.count("checkTxnStatus")).toBe(1)
+    })
+  ))
+
+describe("an error agrees with the data", () => {
+  test("a large transaction whose prewrite gets no answer has written nothing", () =>
+    run(
+      Effect.fnUntraced(function* (newClient) {
+        const client = yield* newClient(({ case: name }) => name !== "prewrite")
+        const puts = client.txn.transaction((txn) => Effect.sync(() => keys(600).map((key) => txn.put(key, "v"))), {
+          timeoutMs: 500
+        })
+        const { message, reason } = yield* Effect.flip(puts)
+        expect(reason).toBe("deadline")
+        expect(message).toEndWith("nothing was written")
+        expect(message).not.toContain("may have been applied")
+      })
+    ))
+
+  test("a raw putMany that has written a part is undetermined", () =>
+    run(
+      Effect.fnUntraced(function* (newClient) {
+        let puts = 0
+        const { raw } = yield* newClient(({ case: name }) => name !== "rawBatchPut" || ++puts === 1)
+        const { message, reason } = yield* Effect.flip(
+          raw.batchPut(
+            keys(600).map((key) => [key, "v"] as const),
+            { timeoutMs: 500 }
+          )
+        )
+        expect(yield* raw.get(keyOf(0))).toBeDefined()
+        expect(reason).toBe("undetermined")
+        expect(message).toEndWith("other entries of the call may have been written")
+      })
+    ))
+})
