@@ -20,6 +20,18 @@ export const noLimits: Limits = { depthMax: Number.POSITIVE_INFINITY, bytesMax: 
 /** The library needs quadratic time for a bigint, and Bun has none above 2^20 bits. */
 const bigintBitsMax = 2 ** 18
 
+/** A smaller part is visited again at each occurrence, which costs less than to remember it. */
+export const sharedBytesMin = 16
+/** Most values end before so many bytes, and need no map of their parts. */
+export const untrackedBytesMax = 4_096
+
+/** A part that was copied before. `height` is the number of its levels. */
+interface Copied {
+  readonly copy: unknown
+  readonly bytes: number
+  readonly height: number
+}
+
 /** See values.ts. */
 export const tags = { object: 27, buffer: 64, arrayBuffer: 55_799 }
 
@@ -28,6 +40,9 @@ const { Tag } = cbor as unknown as typeof import("cbor-x")
 
 /** The message begins with the path of the part. */
 export class Unstorable extends Error {}
+
+export const tooLarge = ({ bytesMax }: Limits): string =>
+  `the value takes more than the limit of ${bytesMax} bytes. Divide it into several rows`
 
 const typedArrays = new Map<string, new (buffer: ArrayBufferLike, offset: number, length: number) => object>(
   [
@@ -56,6 +71,10 @@ export class Copier {
   private readonly parents: Array<object> = []
   /** At most the size of the encoding so far. A small value that has the same part many times can stand for terabytes. */
   private bytes = 0
+  /** A part that occurs again is counted again, but its copy is shared. So the work is bounded by the size of the value in memory. */
+  private copied: Map<object, Copied> | undefined
+  /** The most parents that a part of the current object has had. */
+  private deepest = 0
 
   constructor(limits = valueLimits) {
     this.limits = limits
@@ -69,15 +88,20 @@ export class Copier {
         return value.isWellFormed() ? value : this.refuse("the string has a lone surrogate; toWellFormed() replaces it")
       case "number":
         if (Object.is(value, -0)) this.hasNegativeZero = true
+        // CBOR has these as doubles.
+        if (!Number.isInteger(value) || Math.abs(value) > 2 ** 32) this.bytes += 8
         return value
       case "bigint":
-        if (BigInt.asIntN(bigintBitsMax, value) === value) return value
-        return this.refuse(`the bigint has more than ${bigintBitsMax} bits`)
+        this.bytes += 8
+        if (BigInt.asIntN(64, value) === value) return value
+        if (BigInt.asIntN(bigintBitsMax, value) !== value) this.refuse(`the bigint has more than ${bigintBitsMax} bits`)
+        this.bytes += Math.max(0, Math.floor(value.toString(16).length / 2) - 9)
+        return value
       case "function":
       case "symbol":
         return this.refuse(`a ${typeof value} cannot be stored`)
       case "object":
-        return value === null ? null : this.object(value)
+        return value === null ? null : this.shared(value)
       default:
         return value
     }
@@ -88,13 +112,29 @@ export class Copier {
   }
 
   private part(name: unknown, value: unknown): unknown {
-    const { bytesMax } = this.limits
-    if (this.bytes > bytesMax) {
-      this.refuse(`the value takes more than the limit of ${bytesMax} bytes. Divide it into several rows`, [])
-    }
+    if (this.bytes > this.limits.bytesMax) this.refuse(tooLarge(this.limits), [])
     this.path.push(name)
     const copy = this.copy(value)
     this.path.pop()
+    return copy
+  }
+
+  private shared(value: object): unknown {
+    const { bytes, deepest } = this
+    const depth = this.parents.length
+    const known = this.copied?.get(value)
+    if (known !== undefined && depth + known.height <= this.limits.depthMax) {
+      this.bytes += known.bytes
+      this.deepest = Math.max(deepest, depth + known.height)
+      return known.copy
+    }
+    this.deepest = depth
+    const copy = this.object(value)
+    if (this.bytes >= untrackedBytesMax && this.bytes - bytes >= sharedBytesMin) {
+      this.copied ??= new Map()
+      this.copied.set(value, { copy, bytes: this.bytes - bytes, height: this.deepest - depth })
+    }
+    this.deepest = Math.max(deepest, this.deepest)
     return copy
   }
 
@@ -115,7 +155,7 @@ export class Copier {
     const leaf = isLiteral ? undefined : this.leaf(value, kind)
     if (leaf !== undefined) return leaf
     if (parents.length === limits.depthMax) this.refuse(`values can be nested ${limits.depthMax} levels deep at most`)
-    parents.push(value)
+    this.deepest = parents.push(value)
     const copy = isLiteral ? this.properties(value) : this.container(value, kind)
     parents.pop()
     return copy

@@ -1,5 +1,6 @@
 /** The bytes of collections. `@reefkv/format/browse` shows them to people. */
-export * from "./Copier.ts"
+export { Copier, kindOf, type Limits, noLimits, tags, tooLarge, Unstorable, valueLimits } from "./Copier.ts"
+export * from "./expansion.ts"
 export * from "./indexEntries.ts"
 export * from "./indexPaths.ts"
 export * from "./key.ts"

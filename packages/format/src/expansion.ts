@@ -1,0 +1,58 @@
+/**
+ * A small value that has the same part many times can stand for terabytes. A schema would visit every occurrence, so such a value
+ * must be found before its schema runs. The Copier cannot do that, because the input of a schema need not be storable.
+ */
+import { sharedBytesMin, untrackedBytesMax, valueLimits } from "./Copier.ts"
+
+/** True if the repetitions of shared parts alone take more than a value may. False for a cycle, which the Copier reports. */
+export const expandsBeyond = (value: unknown): boolean => {
+  if (typeof value !== "object" || value === null) return false
+  const expansion = new Expansion()
+  expansion.visit(value)
+  return !expansion.hasCycle && expansion.repeatedBytes > valueLimits.bytesMax
+}
+
+class Expansion {
+  repeatedBytes = 0
+  hasCycle = false
+  private readonly parents: Array<object> = []
+  /** At most the size of the encoding so far. */
+  private bytes = 0
+  private sizes: Map<object, number> | undefined
+
+  visit(value: unknown): void {
+    this.bytes += typeof value === "string" ? 1 + value.length : 1
+    if (typeof value !== "object" || value === null || this.hasCycle) return
+    const known = this.sizes?.get(value)
+    if (known !== undefined) {
+      this.repeatedBytes += known
+      // The sum of the parents must not lose its small terms, as it would near 2^53.
+      this.bytes += Math.min(known, 2 ** 30)
+      return
+    }
+    if (this.parents.length > valueLimits.depthMax) {
+      this.hasCycle = new Set(this.parents).size < this.parents.length
+      return
+    }
+    const before = this.bytes
+    this.parents.push(value)
+    this.visitParts(value)
+    this.parents.pop()
+    if (this.bytes < untrackedBytesMax || this.bytes - before < sharedBytesMin) return
+    this.sizes ??= new Map()
+    this.sizes.set(value, this.bytes - before)
+  }
+
+  private visitParts(value: object): void {
+    if (Array.isArray(value) || value instanceof Set || value instanceof Map) {
+      // Unlike an iterator, `forEach` leaves out the holes of an array.
+      value.forEach((part: unknown, key: unknown) => {
+        if (value instanceof Map) this.visit(key)
+        this.visit(part)
+      })
+    } else if (!ArrayBuffer.isView(value)) {
+      // Getters are not called: they may have effects, and the schema may not want them.
+      for (const name of Object.keys(value)) this.visit(Object.getOwnPropertyDescriptor(value, name)?.value)
+    }
+  }
+}
