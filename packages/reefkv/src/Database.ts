@@ -1,5 +1,5 @@
 /** A database: collections and counters, in transactions or without, and the bytes below them. */
-import { hold } from "@reefkv/client"
+import { hold, isInsideTransaction } from "@reefkv/client"
 import type { ByteStore, KvTransaction, SnapshotOptions, TransactionOptions } from "@reefkv/client/facade"
 import { describeKey, type KeyPart } from "@reefkv/format"
 import type { Collection } from "./collections/Collection.ts"
@@ -32,6 +32,8 @@ interface Counters {
 
 /** All reads see the data at the start of the transaction, and its own writes. */
 export interface DatabaseTransaction extends Counters {
+  /** Aborted if the time is over or the database is closed while the function runs. Pass it to `fetch` and other slow calls. */
+  readonly signal: AbortSignal
   in<K extends Key, I, O, F extends IndexFields, U extends F = F>(
     collection: Collection<K, I, O, F, U>
   ): Table<K, I, O, F, U>
@@ -141,7 +143,7 @@ export const makeDatabase = (
   const transactionOf = (txn: KvTransaction): DatabaseTransaction => {
     const inOrder = makeSequence()
     const write = <A>(change: (txn: KvTransaction) => Promise<A>) => inOrder(() => change(txn))
-    const access = { shapes, reader: () => txn, getNow: txn.getNow, write }
+    const access = { shapes, reader: () => txn, getNow: txn.getNow, write, isAtomic: true }
     const tx: DatabaseTransaction = {
       in: <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>) => {
         expiry()
@@ -151,7 +153,10 @@ export const makeDatabase = (
       },
       add: (key, amount) => write(() => add(txn, key, amount)),
       total: (key) => total(txn, key),
-      timestamp: txn.timestamp
+      timestamp: txn.timestamp,
+      get signal() {
+        return txn.signal
+      }
     }
     return tx
   }
@@ -182,9 +187,11 @@ export const makeDatabase = (
       return (isQueue(definition) ? queueOf(definition) : liveTableOf(definition)) as LiveTable<K, I, O, F> &
         QueueAccess<I, O>
     },
-    add: (key, amount) => adder.add(key, amount),
+    // Inside a transaction the call may wait for that transaction's lock. It must not share this fate with other callers.
+    add: (key, amount) => (isInsideTransaction() ? transaction((tx) => tx.add(key, amount)) : adder.add(key, amount)),
     total: (key) => total(store.snapshot(), key),
-    transaction,
+    // With options it does not count as one of the package's own transactions.
+    transaction: (body, options = {}) => transaction(body, options),
     snapshot: (options) => {
       const snapshot = store.snapshot(options)
       return {

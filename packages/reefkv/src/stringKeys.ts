@@ -3,6 +3,7 @@
 import { encodeValue } from "@reefkv/format"
 import type { Collection } from "./collections/Collection.ts"
 import type { TableReader } from "./collections/Table.ts"
+import { afterDeletes } from "./common/errors.ts"
 import { pageBytesMax } from "./common/PageSize.ts"
 import type { Database } from "./Database.ts"
 
@@ -30,20 +31,27 @@ export const deletePrefix = async <Value>(
   prefix: string,
   isWanted?: IsWanted
 ): Promise<void> => {
-  const deletePage = (keys: ReadonlyArray<string>) =>
-    db.transaction(async (tx) => {
+  let count = 0
+  const deletePage = async (keys: ReadonlyArray<string>) => {
+    await db.transaction(async (tx) => {
       for (const key of keys) await tx.in(definition).delete(key)
     })
+    count += keys.length
+  }
   let page: Array<string> = []
   let bytes = 0
-  for await (const [[key], value] of rowsWithPrefix(db.in(definition), prefix, isWanted)) {
-    page.push(key)
-    // A deletion reads its row.
-    bytes += key.length + encodeValue(value).length
-    if (page.length < deletedAtOnce && bytes < pageBytesMax) continue
-    await deletePage(page)
-    page = []
-    bytes = 0
+  try {
+    for await (const [[key], value] of rowsWithPrefix(db.in(definition), prefix, isWanted)) {
+      page.push(key)
+      // A deletion reads its row.
+      bytes += key.length + encodeValue(value).length
+      if (page.length < deletedAtOnce && bytes < pageBytesMax) continue
+      await deletePage(page)
+      page = []
+      bytes = 0
+    }
+    if (page.length > 0) await deletePage(page)
+  } catch (error) {
+    throw afterDeletes(error, count)
   }
-  if (page.length > 0) await deletePage(page)
 }

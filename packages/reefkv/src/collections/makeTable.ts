@@ -2,13 +2,13 @@
 import type { KvTransaction } from "@reefkv/client/facade"
 import { join, type KeyPart, msOf, type Range, rowsOf, unpackKey } from "@reefkv/format"
 import { millisOf } from "../common/duration.ts"
-import { CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
+import { afterDeletes, CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
 import { checkOptions } from "../common/options.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { hasExpired, readPage } from "../common/storedRows.ts"
 import { isUnchecked } from "../schemas/parts.ts"
 import { updated } from "../schemas/updated.ts"
-import { encoded, validated } from "../schemas/validated.ts"
+import { encoded, inTime, validated } from "../schemas/validated.ts"
 import type { Collection } from "./Collection.ts"
 import type { IndexFields } from "./indexEntries.ts"
 import { makeTableReader, type ReadAccess } from "./makeTableReader.ts"
@@ -21,6 +21,8 @@ import { findRow, type RowStore, type Target, writeRow } from "./writeRow.ts"
 export interface WriteAccess extends ReadAccess {
   /** Runs `body` in the open transaction, or in one of its own. */
   readonly write: <A>(body: (txn: KvTransaction) => Promise<A>) => Promise<A>
+  /** All calls of `write` are in one transaction. */
+  readonly isAtomic?: boolean
 }
 
 type Key = ReadonlyArray<KeyPart>
@@ -44,9 +46,18 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     if (value !== undefined) return encoded(value, details, limits)
     throw new CollectionError("invalid-value", "undefined cannot be stored; use delete", details)
   }
+  const wait = <A>(checking: Promise<A>, count = 1): Promise<A> => {
+    if (access.isAtomic === true) return checking
+    const transaction = (body: () => Promise<A>) =>
+      access.write((txn) => {
+        txn.allowTimeFor(count, 0)
+        return body()
+      })
+    return inTime(transaction, checking)
+  }
   const encodeInput = (key: Key, value: unknown): Promise<Uint8Array> => {
     const details = { collection, key }
-    return validated(schema, value, details, (output) => encode(output, details))
+    return validated(schema, value, details, (output) => encode(output, details), wait)
   }
 
   const write = async <A>(body: (txn: KvTransaction, target: Target) => Promise<A>): Promise<A> => {
@@ -81,18 +92,29 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     const call = `${mode}Many`
     const ttlMs = ttlOf(collection, options)
     let bytes = 0
+    let isAsync = false
+    const onAsync = <A>(checking: Promise<A>): Promise<A> => {
+      isAsync = true
+      return checking
+    }
     const encoding = listed(collection, call, given, "[key, value]").map(async (pair) => {
       if (!Array.isArray(pair) || pair.length !== 2) throw errorIn(collection, `${call}: a row is [key, value]`)
       const packed = packedKey(rows, definition, pair[0])
       const details = { collection, key: pair[0] }
-      return validated(schema, pair[1], details, (output) => {
-        const encoded = bytes > manyBytesMax ? undefined : encode(output, details)
-        bytes += packed.length + (encoded?.length ?? 0)
-        if (encoded !== undefined && bytes <= manyBytesMax) return { packed, encoded }
-        throw errorIn(collection, `${call} takes ${manyBytesMax} bytes at most; divide the rows into several calls`)
-      })
+      return validated(
+        schema,
+        pair[1],
+        details,
+        (output) => {
+          const encoded = bytes > manyBytesMax ? undefined : encode(output, details)
+          bytes += packed.length + (encoded?.length ?? 0)
+          if (encoded !== undefined && bytes <= manyBytesMax) return { packed, encoded }
+          throw errorIn(collection, `${call} takes ${manyBytesMax} bytes at most; divide the rows into several calls`)
+        },
+        onAsync
+      )
     })
-    const writes = await Promise.all(encoding)
+    const writes = await (isAsync ? wait(Promise.all(encoding), encoding.length) : Promise.all(encoding))
     await write((txn, target) =>
       writeMany(txn, target, writes, { readsRows: readsRows(mode, target) }, (store, row) =>
         putRow(store, target, mode, row, ttlMs)
@@ -145,7 +167,10 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       let count = 0
       for (let rest: Range | undefined = rangeOf(definition, keys); rest !== undefined; ) {
         const range: Range = rest
-        const cleared = await write((txn, target) => clearPage(txn, target, range, size))
+        const cleared = await write((txn, target) => clearPage(txn, target, range, size)).catch((error: unknown) => {
+          // In a transaction of the program, the earlier steps are not committed yet.
+          throw access.isAtomic === true ? error : afterDeletes(error, count)
+        })
         count += cleared.count
         rest = cleared.rest
       }

@@ -1,7 +1,8 @@
 /** Changes of the rows of a collection. */
 import { checkSignal, endedBy } from "@reefkv/client"
 import type { ByteStore } from "@reefkv/client/facade"
-import { decodeRow, join, type KeyPart, packKey, rowsOf, tuplesWith, unpackKey } from "@reefkv/format"
+import { decodeRow, join, type KeyPart, keyBytesMax, packKey, rowsOf, tuplesWith, unpackKey } from "@reefkv/format"
+import { CollectionError, tooLong } from "../common/errors.ts"
 import { checkOptions } from "../common/options.ts"
 import type { Collection } from "./Collection.ts"
 import type { IndexFields } from "./indexEntries.ts"
@@ -20,7 +21,11 @@ export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends Inde
   const { prefix = [], signal, since } = options
   checkSignal(name, signal)
   const rows = rowsOf(name)
-  const range = tuplesWith(join(rows, packKey(checkedKey(definition, prefix, "prefix"))))
+  const start = join(rows, packKey(checkedKey(definition, prefix, "prefix")))
+  if (start.length > keyBytesMax) {
+    throw new CollectionError("invalid-key", tooLong("the prefix", start.length, keyBytesMax), { collection: name })
+  }
+  const range = tuplesWith(start)
   const changes = store.watch({ ...range, ...(since === undefined ? {} : { since }) })
   // The collection's types hold for everything that was written through it.
   const changeOf = async (

@@ -46,12 +46,20 @@ export const writeMany = async <Write extends RowWrite>(
     delete: (key) => void written.set(mapKey(key), [key, undefined]),
     timestamp: () => (timestamp ??= txn.timestamp())
   }
+  // Each row can have an expiry and an entry in each index.
+  const keysOfRow = 2 + indexes.length
+  const bytes = writes.reduce((sum, { encoded, packed }) => sum + keysOfRow * packed.length + (encoded?.length ?? 0), 0)
+  txn.allowTimeFor(keysOfRow * writes.length, bytes)
   const size = new PageSize(pageRowsMax)
   for (let at = 0; at < writes.length; ) {
     const page = writes.slice(at, at + size.rows)
     at += page.length
     const keys = page.flatMap(keysOf)
     const values = keys.length === 0 ? [] : await txn.getMany(keys)
+    txn.allowTimeFor(
+      0,
+      values.reduce((sum, value) => sum + (value?.length ?? 0), 0)
+    )
     read.clear()
     for (const [i, key] of keys.entries()) read.set(mapKey(key), [key, values[i]])
     size.cut(page, ({ packed }) => packed.length + (read.get(mapKey(join(rows, packed)))?.[1]?.length ?? 0))

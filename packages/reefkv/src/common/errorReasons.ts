@@ -11,7 +11,7 @@ export interface ReasonFacts {
 
 export const kvErrorReasons: Readonly<Record<KvErrorReason, ReasonFacts>> = {
   "invalid-argument": {
-    meaning: "An argument or option is wrong, and nothing was sent.",
+    meaning: "An argument or option is wrong, or a write through `db` conflicts with the transaction around it.",
     mayBeWritten: false,
     retry: "No. Correct the call."
   },
@@ -36,7 +36,8 @@ export const kvErrorReasons: Readonly<Record<KvErrorReason, ReasonFacts>> = {
     retry: "Yes. A large call may need a larger `timeoutMs`."
   },
   undetermined: {
-    meaning: "A write was sent, but its answer was lost. It may have been applied, or may be applied later.",
+    meaning:
+      "A write was sent, but its answer was lost. It may have been applied, or may be applied later. Or a call that is not atomic, such as `clear`, has failed after a part of its writes.",
     mayBeWritten: true,
     retry: "Only if writing twice does no harm. Otherwise read first."
   },

@@ -2,12 +2,15 @@
  * The two errors of this package: `KvError` if the store could not do what was asked, `CollectionError` if the data or the
  * arguments do not fit a collection.
  */
-import { KvError as ClientError } from "@reefkv/client"
+import { KvError as ClientError, partlyWritten } from "@reefkv/client"
 import { describeKey, type KeyPart } from "@reefkv/format"
 import { terminalLine } from "@reefkv/wire"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 
-/** Only after `undetermined` a write may have happened. */
+/**
+ * Only after `undetermined` a write may have happened. A call that is not atomic (`clear`, `raw.putMany`, `raw.deleteMany`,
+ * `raw.deleteRange`) can also be `refused` or `denied` after a part of its writes, and then its message says so.
+ */
 export type KvErrorReason =
   | "invalid-argument"
   | "refused"
@@ -89,6 +92,15 @@ export class CollectionError extends Error {
 /** `where` names the collection or the call. Both can have text of the program. */
 export const errorIn = (where: string, problem: string, reason: KvErrorReason = "invalid-argument"): KvError =>
   new KvError({ reason, message: terminalLine(`${where}: ${problem}`) })
+
+/** The error of a `clear` whose earlier steps have deleted rows. */
+export const afterDeletes = (error: unknown, count: number): unknown => {
+  if (count === 0) return error
+  const deleted = `${count} rows were deleted before that; call clear again for the others`
+  if (error instanceof ClientError) return partlyWritten(error, deleted)
+  if (error instanceof CollectionError) error.message += `; ${deleted}`
+  return error
+}
 
 export const tooLong = (what: string, bytes: number, most: number): string =>
   `${what} takes ${bytes} bytes, and the limit is ${most}`

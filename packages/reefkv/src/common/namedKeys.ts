@@ -1,13 +1,13 @@
 /** Errors about a stored key name it as the program does: `users[1]`, not its bytes. */
-import { KvError } from "@reefkv/client"
+import { KvError, ownTransaction } from "@reefkv/client"
 import type { ByteStore } from "@reefkv/client/facade"
 import { describeStored } from "@reefkv/format"
 import { printable, terminalLine } from "@reefkv/wire"
 
-/** The store, whose transactions reject with such errors. */
+/** The store, whose transactions reject with such errors. Those without options are the package's own: see `ownTransaction`. */
 export const withNamedKeys = (store: ByteStore): ByteStore => ({
   ...store,
-  transaction: (body, options) =>
+  transaction: (body, options = ownTransaction) =>
     store.transaction(body, options).catch((error: unknown) => {
       throw named(error)
     })

@@ -17,7 +17,7 @@ import { type Duration, millisOf } from "../common/duration.ts"
 import { CollectionError, errorIn, KvError } from "../common/errors.ts"
 import { checkOptions } from "../common/options.ts"
 import { type Migration, upgraded } from "../schemas/upgraded.ts"
-import { encoded, validated } from "../schemas/validated.ts"
+import { encoded, inTime, validated } from "../schemas/validated.ts"
 
 export interface Message {
   readonly value: unknown
@@ -111,8 +111,12 @@ export const makeSender = <Input, Output>(
     const delayMs = millisOf(`${name}: delay`, options.delay ?? "0s", 0)
     const number = sentByProcess++
     const details = { collection: name }
-    const checked = await validated(schema, value, details, (output) =>
-      decodeValue(encoded(output, details, messageLimits))
+    const checked = await validated(
+      schema,
+      value,
+      details,
+      (output) => decodeValue(encoded(output, details, messageLimits)),
+      (checking) => inTime(write, checking)
     )
     const message = { value: checked, attempts: 0, ...(migrations.length === 0 ? {} : { version: migrations.length }) }
     return write(async (tx) => {

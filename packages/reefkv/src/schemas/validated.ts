@@ -1,26 +1,41 @@
 /** Checks a value of a program with the schema of its collection or queue, and encodes it. */
 
-import { Copier, encodeExactly, type Limits, shownPath, textOf, Unstorable, valueLimits } from "@reefkv/format"
+import {
+  Copier,
+  encodeExactly,
+  expandsBeyond,
+  type Limits,
+  shownPath,
+  textOf,
+  tooLarge,
+  Unstorable,
+  valueLimits
+} from "@reefkv/format"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { CollectionError, type CollectionErrorDetails, tooLong } from "../common/errors.ts"
+import { isUnchecked } from "./parts.ts"
 
 /** The error has all of them in `issues`. */
 const issuesShownMax = 10
 
 /**
  * Returns what `use` makes of the output of the schema. Unless the schema is asynchronous, `use` is called before this function
- * returns: the program may change the value afterwards.
+ * returns: the program may change the value afterwards. `wait` gets the result of an asynchronous schema; see `inTime`.
  */
 export const validated = async <Output, A>(
   schema: StandardSchemaV1<unknown, Output>,
   value: unknown,
   details: CollectionErrorDetails,
-  use: (output: Output) => A
+  use: (output: Output) => A,
+  wait: <B>(checking: Promise<B>) => Promise<B> = (checking) => checking
 ): Promise<A> => {
+  if (!isUnchecked(schema) && refusing(details, () => expandsBeyond(value))) {
+    throw new CollectionError("invalid-value", tooLarge(valueLimits), details)
+  }
   let result: StandardSchemaV1.Result<Output>
   try {
     const checking = schema["~standard"].validate(value)
-    result = "then" in checking ? await checking : checking
+    result = "then" in checking ? await wait(checking) : checking
   } catch (error) {
     if (!(error instanceof RangeError && /call stack/i.test(error.message))) throw error
     // A recursive schema overflows the stack at a cycle, and can do so below the limit of the depth.
@@ -35,6 +50,13 @@ export const validated = async <Output, A>(
   })
   if (issues.length > issuesShownMax) where.push(`${issues.length - issuesShownMax} more`)
   throw new CollectionError("invalid-value", where.join("; "), { ...details, issues })
+}
+
+/** An asynchronous schema may never answer. A transaction that only waits for it gives it the time limit, and ends with `close`. */
+export const inTime = <A>(transaction: (body: () => Promise<A>) => Promise<A>, checking: Promise<A>): Promise<A> => {
+  // The transaction may begin later, and reports the rejection then.
+  checking.catch(() => {})
+  return transaction(() => checking)
 }
 
 export const pathOf = ({ path = [] }: StandardSchemaV1.Issue): Array<PropertyKey> =>
