@@ -1,40 +1,148 @@
-/** Collections as the dashboard shows them, of a cluster or of a directory. */
-import type { KvError, TxnClientService } from "@reefkv/client"
-import { cellsOf, countMax, listCollections, rowsIn, type StoredRow, valueText } from "@reefkv/format/browse"
-import type { Collections, RowsPage } from "@reefkv/server/dashboard"
+/** Collections and queues as the dashboard shows them, of a cluster or of a directory. */
+import type { KvError, Snapshot, TxnClientService } from "@reefkv/client"
+import { msOf, shown } from "@reefkv/format"
+import {
+  cellsOf,
+  countMax,
+  listCollections,
+  messageAt,
+  messagesIn,
+  queueSummary,
+  rowAt,
+  type StoredMessage,
+  type StoredRow,
+  scanRows,
+  sourceInFull,
+  sourceLine,
+  timeText,
+  valueText
+} from "@reefkv/format/browse"
+import type { Collections, MessageRow, MessagesRequest, RowsPage, RowsRequest } from "@reefkv/server/dashboard"
 import { fromHex, hex } from "@reefkv/wire"
-import { Effect, type Scope, Stream } from "effect"
+import { Effect, type Scope } from "effect"
+import { readPage } from "./pages.ts"
 
-const pageRows = 50
 /** If the rows of a page have more fields, each value is shown as a whole. */
 const columnsMax = 24
+const previewCharsMax = 200
 
-const pageOf = (found: ReadonlyArray<StoredRow>): RowsPage => {
-  const shown = found.slice(0, pageRows)
-  const fields = shown.map(({ value }) => new Map(cellsOf(value)))
-  const names = [...new Set(fields.flatMap((one) => [...one.keys()]))]
-  const isWide = names.length > columnsMax
-  const last = found.length > pageRows ? shown.at(-1) : undefined
-  return {
-    columns: isWide ? [""] : names,
-    rows: shown.map(({ expiresMs, key, value }, at) => ({
-      key: key.map(valueText).join(", "),
-      cells: isWide ? [valueText(value)] : names.map((name) => fields[at]?.get(name) ?? ""),
-      ...(Number.isFinite(expiresMs) ? { expires: new Date(expiresMs).toISOString() } : {})
-    })),
-    ...(last === undefined ? {} : { next: hex(last.storedKey) })
-  }
+const preview = (value: unknown): string => sourceLine(value, previewCharsMax)
+
+/** A field with the time as text, or no field if there is no such time. */
+const timeField = <Name extends string>(name: Name, ms: number): { [name in Name]?: string } => {
+  const text = timeText(ms)
+  return text === undefined ? {} : ({ [name]: text } as Record<Name, string>)
 }
 
-/** `client` runs for each request. */
-export const collectionsOver = (client: Effect.Effect<TxnClientService, KvError, Scope.Scope>): Collections => ({
-  list: Effect.flatMap(client, (txn) => listCollections(txn.snapshot())).pipe(
-    Effect.map((found) => found.map((one) => ({ ...one, hasMore: one.rows === countMax }))),
-    Effect.scoped
-  ),
-  rows: ({ after, collection, prefix, reverse }) =>
-    Effect.flatMap(client, (txn) => {
-      const rows = rowsIn(txn.snapshot(), collection, { prefix, reverse, after: after ? fromHex(after) : undefined })
-      return Effect.map(Stream.runCollect(Stream.take(rows, pageRows + 1)), pageOf)
-    }).pipe(Effect.scoped)
+const notFound = (message: string) => Effect.fail({ reason: "not-found", message })
+
+const tableRow = ({ expiresMs, id, isDamaged, key, value }: StoredRow) => ({
+  heading: {
+    key: key.map(valueText).join(", "),
+    id,
+    keyText: sourceLine(key),
+    ...timeField("expires", expiresMs),
+    ...(isDamaged ? { isDamaged } : {})
+  },
+  cells: new Map(cellsOf(value)),
+  previews: new Map(cellsOf(value, preview)),
+  whole: { cells: [valueText(value)], previews: [preview(value)] }
 })
+
+const rowsPage = Effect.fnUntraced(function* (
+  reads: Snapshot,
+  request: RowsRequest
+): Effect.fn.Return<RowsPage, KvError> {
+  const nowMs = msOf(yield* reads.timestamp)
+  const page = yield* readPage(
+    request,
+    (paging) => scanRows(reads, request.collection, { ...request, ...paging }),
+    (row) => (row.expiresMs > nowMs ? tableRow(row) : undefined)
+  )
+  const names = [...new Set(page.shown.flatMap(({ cells }) => [...cells.keys()]))]
+  const isWide = names.length > columnsMax
+  const inColumns = (texts: ReadonlyMap<string, string>) => names.map((name) => texts.get(name) ?? "")
+  return {
+    columns: isWide ? [""] : names,
+    rows: page.shown.map(({ cells, heading, previews, whole }) => ({
+      ...heading,
+      ...(isWide ? whole : { cells: inColumns(cells), previews: inColumns(previews) })
+    })),
+    ...page.links,
+    ...(page.skipped === 0 ? {} : { expired: page.skipped })
+  }
+})
+
+const rowDetail = Effect.fnUntraced(function* (reads: Snapshot, collection: string, id: string) {
+  const row = yield* rowAt(reads, collection, id)
+  if (row === undefined) return yield* notFound(`there is no such row in ${collection}; it may be deleted or expired`)
+  const { bytes, expiresMs, isDamaged, key, searches, value, version } = row
+  return {
+    key: key.map((part) => sourceLine(part)),
+    value: sourceInFull(value),
+    isDamaged,
+    ...timeField("expires", expiresMs),
+    version,
+    bytes,
+    searches
+  }
+})
+
+const messageRow = ({
+  attempts,
+  dueMs,
+  error,
+  id,
+  isDamaged,
+  position,
+  sentMs,
+  state,
+  value
+}: StoredMessage): MessageRow => ({
+  id,
+  state,
+  ...timeField("sent", sentMs),
+  ...timeField("due", dueMs),
+  attempts,
+  ...(error === undefined ? {} : { error }),
+  preview: preview(value),
+  isDamaged,
+  position: hex(position)
+})
+
+const messagesPage = Effect.fnUntraced(function* (reads: Snapshot, request: MessagesRequest) {
+  const { queue, state } = request
+  const summary = yield* queueSummary(reads, queue, preview)
+  const page = yield* readPage(
+    request,
+    (paging) => messagesIn(reads, queue, state, paging),
+    (message) => (message.state === state ? messageRow(message) : undefined)
+  )
+  const schedules = summary.schedules.map(({ nextMs, ...schedule }) => ({ ...schedule, ...timeField("next", nextMs) }))
+  return { ...summary, schedules, messages: page.shown, ...page.links }
+})
+
+const messageDetail = Effect.fnUntraced(function* (reads: Snapshot, queue: string, id: string, position?: string) {
+  const message = yield* messageAt(reads, queue, id, position === undefined ? undefined : fromHex(position))
+  if (message === undefined) {
+    return yield* notFound(`there is no message ${shown(id)} in ${queue}; it may be done, cancelled or discarded`)
+  }
+  return { ...messageRow(message), value: sourceInFull(message.value), version: message.version }
+})
+
+/** `client` runs for each request. */
+export const collectionsOver = (
+  client: Effect.Effect<TxnClientService, KvError, Scope.Scope>
+): Required<Collections> => {
+  const read = <A, E>(use: (reads: Snapshot) => Effect.Effect<A, E>) =>
+    Effect.scoped(Effect.flatMap(client, (txn) => use(txn.snapshot())))
+  return {
+    list: Effect.map(read(listCollections), (found) =>
+      found.map((one) => ({ ...one, hasMore: one.rows === countMax }))
+    ),
+    rows: (request) => read((reads) => rowsPage(reads, request)),
+    row: (collection, id) => read((reads) => rowDetail(reads, collection, id)),
+    messages: (request) => read((reads) => messagesPage(reads, request)),
+    message: (queue, id, position) => read((reads) => messageDetail(reads, queue, id, position))
+  }
+}

@@ -91,6 +91,8 @@ export const virtualStore = async () => {
   }
   return {
     store,
+    /** The client below `store`, as the tools have it. */
+    txn: clients.txn,
     clock,
     /** Lets time pass in which no timer rings, as if the process computed without a pause. */
     block,

@@ -28,10 +28,13 @@ export const jsonOf = (value: unknown): unknown => {
 }
 
 /** The fields of a plain object, for the columns of a table. Any other value is one cell with the empty name. */
-export const cellsOf = (value: unknown): ReadonlyArray<readonly [name: string, text: string]> =>
+export const cellsOf = (
+  value: unknown,
+  textOf: (part: unknown) => string = valueText
+): ReadonlyArray<readonly [name: string, text: string]> =>
   typeof value === "object" && value !== null && kindOf(value) === "Object"
-    ? Object.entries(value).map(([name, part]) => [name, valueText(part)])
-    : [["", valueText(value)]]
+    ? Object.entries(value).map(([name, part]) => [name, textOf(part)])
+    : [["", textOf(value)]]
 
 /** A part of a key from the command line. Undefined if the text is not of that type. */
 export const parsePart = (text: string, type: string): KeyPart | undefined => {
@@ -48,3 +51,6 @@ export const parsePart = (text: string, type: string): KeyPart | undefined => {
       return text
   }
 }
+
+/** ISO 8601. Undefined for Infinity, and for any other number that is no date. */
+export const timeText = (ms: number): string | undefined => new Date(ms).toJSON() ?? undefined

@@ -1,4 +1,26 @@
-/** What the dashboard's API says of collections. Keys and values are text for people. */
+/**
+ * What the dashboard's API says of collections and queues. Keys and values are text for people, and times are ISO 8601. A scheduler
+ * of an earlier release leaves out the optional fields.
+ */
+
+export interface IndexRow {
+  /** For the parameter `index`. */
+  readonly name: string
+  readonly fields: ReadonlyArray<string>
+  readonly isUnique: boolean
+  /** Older rows are still being added, so a search can miss them. */
+  readonly isFilling: boolean
+}
+
+export type MessageState = "waiting" | "delayed" | "running" | "dead"
+
+export interface Count {
+  readonly count: number
+  /** There are more than `count`. */
+  readonly hasMore: boolean
+  /** Not all messages were read, so there can be more than `count`. */
+  readonly isPartial: boolean
+}
 
 /** `GET /dashboard/api/collections` has an array of them. */
 export interface CollectionRow {
@@ -7,31 +29,132 @@ export interface CollectionRow {
   readonly key: ReadonlyArray<string>
   readonly unique: ReadonlyArray<string>
   readonly index: ReadonlyArray<string>
+  /** With expired rows that are not deleted yet. */
   readonly rows: number
   /** The rows were not counted to their end. */
   readonly hasMore: boolean
+  /** All that can be searched. */
+  readonly indexes?: ReadonlyArray<IndexRow>
+  /** Only a queue has it. */
+  readonly queue?: Readonly<Record<MessageState, Count>>
 }
 
-export interface RowsRequest {
-  readonly collection: string
-  /** The first parts of the key. */
-  readonly prefix: ReadonlyArray<string>
+/** Which page is wanted. With neither, it is the first. */
+export interface PageRequest {
   /** `next` of the page before. */
   readonly after: string | undefined
+  /** `previous` of the page after. */
+  readonly before?: string | undefined
   readonly reverse: boolean
 }
 
+export interface PageLinks {
+  /** Absent on the last page. */
+  readonly next?: string
+  /** Absent on the first page. */
+  readonly previous?: string
+}
+
+export interface RowsRequest extends PageRequest {
+  readonly collection: string
+  /** The first parts of the key. */
+  readonly prefix: ReadonlyArray<string>
+  /** The same as one text: `["ada", 7]`, `ada` or `ad*`. */
+  readonly find?: string | undefined
+  /** The name of an index. The rows are in its order. */
+  readonly index?: string | undefined
+  /** The values of the first fields of the index. */
+  readonly values?: ReadonlyArray<string>
+}
+
 /** `GET /dashboard/api/rows`. */
-export interface RowsPage {
+export interface RowsPage extends PageLinks {
   /** The fields of the values. The empty name stands for a value that is no object. */
   readonly columns: ReadonlyArray<string>
   readonly rows: ReadonlyArray<{
     readonly key: string
     /** One for each column; empty if the row lacks the field. */
     readonly cells: ReadonlyArray<string>
-    /** ISO 8601; absent if the row does not expire. */
+    /** Absent if the row does not expire. */
     readonly expires?: string
+    /** For `GET /dashboard/api/row`. */
+    readonly id?: string
+    /** The key as a program writes it: `["ada", 7]`. */
+    readonly keyText?: string
+    /** The beginnings of the cells, as a program writes them. */
+    readonly previews?: ReadonlyArray<string>
+    /** The value cannot be decoded, and is shown as its bytes. */
+    readonly isDamaged?: boolean
   }>
-  /** Absent on the last page. */
+  /** How many expired rows were left out of this page. */
+  readonly expired?: number
+}
+
+/** A value on several lines, as a program writes it. */
+export interface FullValue {
+  readonly text: string
+  /** The value is longer than `charsMax` characters, and the text is its beginning. */
+  readonly isCut: boolean
+  readonly charsMax: number
+}
+
+/** `GET /dashboard/api/row`. */
+export interface RowDetail {
+  /** Each part as a program writes it. */
+  readonly key: ReadonlyArray<string>
+  readonly value: FullValue
+  readonly isDamaged: boolean
+  readonly expires?: string
+  /** How many migrations the value has behind it. */
+  readonly version: number
+  readonly bytes: number
+  /** The searches that find this row, and others with the same values. */
+  readonly searches: ReadonlyArray<{ readonly index: string; readonly values: ReadonlyArray<string> }>
+}
+
+export interface MessagesRequest extends PageRequest {
+  readonly queue: string
+  readonly state: MessageState
+}
+
+export interface MessageRow {
+  readonly id: string
+  readonly state: MessageState
+  readonly sent?: string
+  /** When the message is or was due. For a running one, the end of its lease. A dead letter has none. */
+  readonly due?: string
+  readonly attempts: number
+  /** Why the last attempt has failed. */
+  readonly error?: string
+  /** The beginning of the value. */
+  readonly preview: string
+  /** The message cannot be decoded, and is shown as its bytes. */
+  readonly isDamaged: boolean
+  /** The stored key, for the parameter `position`. It changes when a consumer takes the message. */
+  readonly position: string
+}
+
+export interface ScheduleRow {
+  readonly name: string
+  readonly cron: string
+  readonly timeZone: string
+  /** Absent if the expression has no further occurrence. */
   readonly next?: string
+  /** The beginning of the value that is sent. */
+  readonly preview: string
+}
+
+/** `GET /dashboard/api/messages`. */
+export interface MessagesPage extends PageLinks {
+  readonly messages: ReadonlyArray<MessageRow>
+  readonly counts: Readonly<Record<MessageState, Count>>
+  readonly schedules: ReadonlyArray<ScheduleRow>
+  readonly hasMoreSchedules: boolean
+}
+
+/** `GET /dashboard/api/message`. */
+export interface MessageDetail extends MessageRow {
+  readonly value: FullValue
+  /** How many migrations the value has behind it. */
+  readonly version: number
 }

@@ -1,40 +1,124 @@
 /** The dashboard's routes for collections. The process reads them: this package knows neither clients nor their formats. */
 import { Effect } from "effect"
-import type { CollectionRow, RowsPage, RowsRequest } from "../contract/collections.ts"
+import type {
+  CollectionRow,
+  MessageDetail,
+  MessageState,
+  MessagesPage,
+  MessagesRequest,
+  PageRequest,
+  RowDetail,
+  RowsPage,
+  RowsRequest
+} from "../contract/collections.ts"
 import { HttpRefusal, type Route, refuse } from "../port/Routes.ts"
 import { compact } from "./compact.ts"
 
 export interface BrowseFailure {
   readonly message: string
+  /** `invalid-argument` is answered with status 400, `not-found` with 404, and all others with 502. */
   readonly reason?: string
 }
 
 export interface Collections {
   readonly list: Effect.Effect<ReadonlyArray<CollectionRow>, BrowseFailure>
   readonly rows: (request: RowsRequest) => Effect.Effect<RowsPage, BrowseFailure>
+  readonly row?: (collection: string, id: string) => Effect.Effect<RowDetail, BrowseFailure>
+  readonly messages?: (request: MessagesRequest) => Effect.Effect<MessagesPage, BrowseFailure>
+  readonly message?: (queue: string, id: string, position?: string) => Effect.Effect<MessageDetail, BrowseFailure>
 }
 
+const statusOf = ({ reason }: BrowseFailure): number =>
+  reason === "invalid-argument" ? 400 : reason === "not-found" ? 404 : 502
+
 const refusalOf = (error: BrowseFailure): HttpRefusal =>
-  error instanceof HttpRefusal ? error : new HttpRefusal(error.reason === "invalid-argument" ? 400 : 502, error.message)
+  error instanceof HttpRefusal ? error : new HttpRefusal(statusOf(error), error.message)
+
+const states: ReadonlyArray<MessageState> = ["waiting", "delayed", "running", "dead"]
+
+const required = (query: URLSearchParams, name: string): Effect.Effect<string, HttpRefusal> => {
+  const value = query.get(name)
+  return value === null ? refuse(400, `the parameter ${name} is missing`) : Effect.succeed(value)
+}
+
+/** A parameter that repeats a stored key of an earlier response. */
+const position = (query: URLSearchParams, name: string, source: string) => {
+  const value = query.get(name) || undefined
+  return /^([0-9a-f]{2})*$/i.test(value ?? "") ? Effect.succeed(value) : refuse(400, `${name} must be ${source}`)
+}
+
+const pageRequest = Effect.fnUntraced(function* (query: URLSearchParams): Effect.fn.Return<PageRequest, HttpRefusal> {
+  const after = yield* position(query, "after", "`next` of the page before")
+  const before = yield* position(query, "before", "`previous` of the page after")
+  if (after !== undefined && before !== undefined) return yield* refuse(400, "give either after or before")
+  return { after, before, reverse: query.has("reverse") }
+})
 
 export const collectionRoutes = (collections: Effect.Effect<Collections, BrowseFailure>): ReadonlyArray<Route> => {
-  const answer = <A>(read: (found: Collections) => Effect.Effect<A, BrowseFailure>) =>
-    Effect.mapBoth(Effect.flatMap(collections, read), { onSuccess: (value) => compact(value), onFailure: refusalOf })
+  const unsupported: Effect.Effect<never, BrowseFailure> = refuse(
+    501,
+    "this scheduler's client reads only pages of rows"
+  )
+  const answer = <A>(read: (found: Collections) => Effect.Effect<A, BrowseFailure> | undefined) =>
+    Effect.mapBoth(
+      Effect.flatMap(collections, (found) => read(found) ?? unsupported),
+      { onSuccess: (value) => compact(value), onFailure: refusalOf }
+    )
   return [
     /** The collections, queues and counters that programs have written with the package `reefkv`. */
     { method: "GET", path: "/dashboard/api/collections", handler: () => answer(({ list }) => list) },
-    /** A page of the rows of `collection`: those that begin with the parts `key`, `after` a page, or in `reverse`. */
+    /**
+     * A page of the rows of `collection`, `after` or `before` another page, or in `reverse`. Their keys begin with the parts `key` or
+     * with the text `find`; or the fields of an `index` have each `value`.
+     */
     {
       method: "GET",
       path: "/dashboard/api/rows",
-      handler: ({ query }) => {
-        const [collection, after] = [query.get("collection"), query.get("after") ?? undefined]
-        if (collection === null) return refuse(400, "the parameter collection is missing")
-        if (!/^([0-9a-f]{2})*$/i.test(after ?? "")) return refuse(400, "after must be `next` of the page before")
-        return answer(({ rows }) =>
-          rows({ collection, prefix: query.getAll("key"), after, reverse: query.has("reverse") })
-        )
-      }
+      handler: Effect.fnUntraced(function* ({ query }) {
+        const request: RowsRequest = {
+          collection: yield* required(query, "collection"),
+          prefix: query.getAll("key"),
+          find: query.get("find") ?? undefined,
+          index: query.get("index") ?? undefined,
+          values: query.getAll("value"),
+          ...(yield* pageRequest(query))
+        }
+        return yield* answer(({ rows }) => rows(request))
+      })
+    },
+    /** One row of `collection` in full. Its `id` is its key, such as `["ada", 7]`. */
+    {
+      method: "GET",
+      path: "/dashboard/api/row",
+      handler: Effect.fnUntraced(function* ({ query }) {
+        const [collection, id] = [yield* required(query, "collection"), yield* required(query, "id")]
+        return yield* answer(({ row }) => row?.(collection, id))
+      })
+    },
+    /** The counts and schedules of `queue`, and a page of its messages in one `state`: `waiting`, `delayed`, `running` or `dead`. */
+    {
+      method: "GET",
+      path: "/dashboard/api/messages",
+      handler: Effect.fnUntraced(function* ({ query }) {
+        const queue = yield* required(query, "queue")
+        const asked = query.get("state") ?? "waiting"
+        const state = states.find((one) => one === asked)
+        if (state === undefined) {
+          return yield* refuse(400, `state must be one of ${states.join(", ")}, found ${JSON.stringify(asked)}`)
+        }
+        const page = yield* pageRequest(query)
+        return yield* answer(({ messages }) => messages?.({ queue, state, ...page }))
+      })
+    },
+    /** The message or dead letter of `queue` with this `id`, in full. Its last known `position` saves a search. */
+    {
+      method: "GET",
+      path: "/dashboard/api/message",
+      handler: Effect.fnUntraced(function* ({ query }) {
+        const [queue, id] = [yield* required(query, "queue"), yield* required(query, "id")]
+        const known = yield* position(query, "position", "that of a message")
+        return yield* answer(({ message }) => message?.(queue, id, known))
+      })
     }
   ]
 }

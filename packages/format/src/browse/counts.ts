@@ -1,0 +1,66 @@
+/** Counts rows and messages, up to a bound: the store keeps no counts, so each one is a scan. */
+import type { KvError } from "@reefkv/client"
+import { Effect, Stream } from "effect"
+import { packKey } from "../key.ts"
+import { join, type Range, rowsOf, tuplesWith } from "../layout.ts"
+import type { MessageState } from "../messages.ts"
+import type { Reads } from "./ranges.ts"
+import { storedMessage } from "./storedMessage.ts"
+
+/** Rows are counted up to it. */
+export const countMax = 10_000
+/** Only the value of a message says whether it runs or is delayed. A count reads at most this many bytes of values. */
+const countedBytesMax = 8 * 2 ** 20
+
+export interface Count {
+  readonly count: number
+  /** There are more than `count`. */
+  readonly hasMore: boolean
+  /** Not all messages were read, so there can be more than `count`. */
+  readonly isPartial: boolean
+}
+
+export type QueueCounts = Readonly<Record<MessageState, Count>>
+
+export const countKeys = (reads: Reads, range: Range, limit = countMax): Effect.Effect<number, KvError> =>
+  Stream.runCount(reads.scan({ ...range, limit, keysOnly: true }))
+
+/** Running and delayed messages share their range: the time in the key is the end of a lease, or when the message is due. */
+export const rangeOfState = (queue: string, state: MessageState, nowMs: number): Range => {
+  const keyOf = (...parts: ReadonlyArray<string | number>) => join(rowsOf(queue), packKey(parts))
+  if (state === "dead") return tuplesWith(keyOf("dead"))
+  const { end, start } = tuplesWith(keyOf("waiting"))
+  const now = tuplesWith(keyOf("waiting", nowMs)).end
+  return state === "waiting" ? { start, end: now } : { start: now, end }
+}
+
+const countOf = (found: number, isComplete: boolean): Count => ({
+  count: Math.min(found, countMax),
+  hasMore: found > countMax,
+  isPartial: found > countMax || !isComplete
+})
+
+export const countMessages = Effect.fnUntraced(function* (
+  reads: Reads,
+  queue: string,
+  nowMs: number
+): Effect.fn.Return<QueueCounts, KvError> {
+  const byKeys = (state: MessageState) =>
+    Effect.map(countKeys(reads, rangeOfState(queue, state, nowMs), countMax + 1), (found) => countOf(found, true))
+  let [running, delayed, bytesRead] = [0, 0, 0]
+  const isWithinBounds = () => running + delayed <= countMax && bytesRead <= countedBytesMax
+  yield* Stream.runForEachWhile(reads.scan(rangeOfState(queue, "delayed", nowMs)), ([key, bytes]) =>
+    Effect.sync(() => {
+      if (storedMessage(queue, key, bytes, nowMs).state === "running") running++
+      else delayed++
+      bytesRead += bytes.length
+      return isWithinBounds()
+    })
+  )
+  return {
+    waiting: yield* byKeys("waiting"),
+    delayed: countOf(delayed, isWithinBounds()),
+    running: countOf(running, isWithinBounds()),
+    dead: yield* byKeys("dead")
+  }
+})

@@ -1,0 +1,151 @@
+/** Reads the messages, dead letters and schedules of a queue. */
+import type { KvError } from "@reefkv/client"
+import { Effect, Option, Stream } from "effect"
+import { type KeyPart, packKey, problemOf } from "../key.ts"
+import { join, keyBytesMax, rowsOf, tuplesWith } from "../layout.ts"
+import { allSchedules, generatedId, type MessageState, queueKeys, type Serial, scheduleNameOf } from "../messages.ts"
+import { shown, textOf } from "../shown.ts"
+import { msOf } from "../timestamps.ts"
+import { collectionNamed, isQueue } from "./collections.ts"
+import { countMessages, rangeOfState } from "./counts.ts"
+import { firstKeyIn, isIn, isPositionIn, type Paging, type Reads, scanRanges, valueAt } from "./ranges.ts"
+import { fieldsIn, queueKeyIn, type StoredMessage, serialIn, storedMessage } from "./storedMessage.ts"
+import { packedIn } from "./storedRow.ts"
+import { invalid } from "./typedInput.ts"
+
+const schedulesMax = 200
+/** A message whose place is not stored is searched among this many, from the first that is due. */
+const searchedMax = 100_000
+
+const keyIn = (queue: string, key: ReadonlyArray<KeyPart>): Uint8Array => join(rowsOf(queue), packKey(key))
+
+/** Returns the time of the database. */
+const checkQueue = Effect.fnUntraced(function* (reads: Reads, name: string) {
+  if (yield* isQueue(reads, name, yield* collectionNamed(reads, name))) return msOf(yield* reads.timestamp)
+  return yield* invalid(`${shown(name)} is a collection, not a queue`)
+})
+
+/** The counts of a queue, and its schedules in the order of their names. `preview` makes a text of a value, which can be large. */
+export const queueSummary = Effect.fnUntraced(function* (
+  reads: Reads,
+  queue: string,
+  preview: (value: unknown) => string
+) {
+  const nowMs = yield* checkQueue(reads, queue)
+  const range = { start: keyIn(queue, allSchedules.from), end: keyIn(queue, allSchedules.to) }
+  const schedules = yield* reads.scan({ ...range, limit: schedulesMax + 1 }).pipe(
+    Stream.map(([storedKey, bytes]) => {
+      const key = queueKeyIn(queue, storedKey)
+      const { cron, nextMs, timeZone, value } = fieldsIn(bytes)
+      const isDamaged = typeof cron !== "string"
+      return {
+        name: key === undefined ? shown(storedKey) : scheduleNameOf(key),
+        cron: isDamaged ? "cannot be decoded" : cron,
+        timeZone: textOf(timeZone ?? ""),
+        nextMs: typeof nextMs === "number" ? nextMs : Number.NaN,
+        preview: preview(isDamaged ? bytes : value)
+      }
+    }),
+    Stream.runCollect
+  )
+  return {
+    counts: yield* countMessages(reads, queue, nowMs),
+    schedules: schedules.slice(0, schedulesMax),
+    hasMoreSchedules: schedules.length > schedulesMax
+  }
+})
+
+/**
+ * The messages in the range of a state, in the order in which they are due; dead letters in the order in which they were sent.
+ * Running and delayed messages share a range, so the caller gets both, and decides how many of the others it passes.
+ */
+export const messagesIn = (
+  reads: Reads,
+  queue: string,
+  state: MessageState,
+  paging: Paging = {}
+): Stream.Stream<StoredMessage, KvError> =>
+  Stream.unwrap(
+    Effect.gen(function* () {
+      const nowMs = yield* checkQueue(reads, queue)
+      // The ranges move with the time, so an earlier page can end outside of them.
+      if (paging.after !== undefined && !isPositionIn(rowsOf(queue), paging.after)) {
+        return yield* invalid(`the page does not begin at a message of ${queue}`)
+      }
+      const entries = scanRanges(reads, [rangeOfState(queue, state, nowMs)], paging)
+      return Stream.map(entries, ([key, bytes]) => storedMessage(queue, key, bytes, nowMs))
+    })
+  )
+
+const asSerial = (value: unknown): Serial | undefined => {
+  const [sent, number] = Array.isArray(value) ? value : []
+  return problemOf(sent, "bigint") === undefined && problemOf(number, "number") === undefined
+    ? [sent, number]
+    : undefined
+}
+
+/** Which messages the id can stand for: it is one that the program gave, or the queue made it. */
+const serialsOf = Effect.fnUntraced(function* (reads: Reads, queue: string, id: string) {
+  const [, sent, number] = /^(\d{1,20})-(\d{1,16})$/.exec(id) ?? []
+  const claim = fieldsIn(yield* valueAt(reads, keyIn(queue, queueKeys.id(id))))
+  const [kind] = queueKeys.deadId(id, [0n, 0])
+  const letters = keyIn(queue, [kind])
+  const letter = letters.length > keyBytesMax ? undefined : yield* firstKeyIn(reads, tuplesWith(letters))
+  return [
+    asSerial(claim["serial"]),
+    letter && serialIn(queue, letter),
+    sent === undefined ? undefined : asSerial([BigInt(sent), Number(number)])
+  ]
+})
+
+const searchWaiting = Effect.fnUntraced(function* (reads: Reads, queue: string, serial: Serial) {
+  const ending = Buffer.from(packKey(serial))
+  let searched = 0
+  const found = yield* reads
+    .scan({ ...tuplesWith(keyIn(queue, ["waiting"])), keysOnly: true, limit: searchedMax })
+    .pipe(
+      Stream.filter(([key]) => {
+        searched++
+        return ending.equals(key.subarray(-ending.length))
+      }),
+      Stream.runHead
+    )
+  if (Option.isSome(found) || searched < searchedMax) return Option.getOrUndefined(found)?.[0]
+  const limit = searchedMax.toLocaleString("en")
+  return yield* invalid(
+    `the message ${generatedId(serial)} is not among the first ${limit} of ${queue}, and no more are searched`
+  )
+})
+
+/**
+ * The message or dead letter with this id, wherever it has moved. `position` is its last known key. Undefined if the message is done,
+ * cancelled or discarded.
+ */
+export const messageAt = Effect.fnUntraced(function* (
+  reads: Reads,
+  queue: string,
+  id: string,
+  position?: Uint8Array
+): Effect.fn.Return<StoredMessage | undefined, KvError> {
+  const nowMs = yield* checkQueue(reads, queue)
+  const ranges = (["waiting", "delayed", "dead"] as const).map((state) => rangeOfState(queue, state, nowMs))
+  const at = Effect.fnUntraced(function* (key: Uint8Array | undefined) {
+    if (key === undefined || !ranges.some((range) => isIn(range, key))) return undefined
+    const bytes = yield* valueAt(reads, key)
+    const message = bytes && storedMessage(queue, key, bytes, nowMs)
+    return message?.id === id ? message : undefined
+  })
+  const unmoved = yield* at(position ?? packedIn(rowsOf(queue), id))
+  if (unmoved !== undefined) return unmoved
+  const serials = [position && serialIn(queue, position), ...(yield* serialsOf(reads, queue, id))]
+  const distinct = new Map(serials.flatMap((serial) => (serial === undefined ? [] : [[generatedId(serial), serial]])))
+  for (const serial of distinct.values()) {
+    const { dueMs } = fieldsIn(yield* valueAt(reads, keyIn(queue, queueKeys.place(serial))))
+    const message =
+      (yield* at(keyIn(queue, queueKeys.dead(serial)))) ??
+      (yield* at(typeof dueMs === "number" ? keyIn(queue, queueKeys.waiting(dueMs, serial)) : undefined)) ??
+      (yield* at(yield* searchWaiting(reads, queue, serial)))
+    if (message !== undefined) return message
+  }
+  return undefined
+})

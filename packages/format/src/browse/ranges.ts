@@ -1,0 +1,72 @@
+/** The ranges of stored keys that typed parts stand for, and a scan of several ranges that can go on after a key. */
+import type { KvError, Snapshot } from "@reefkv/client"
+import { compareBytes } from "@reefkv/wire"
+import { Effect, Stream } from "effect"
+import { join, keyBytesMax, type Range, restOf, tuplesWith } from "../layout.ts"
+import { invalid, type Meaning } from "./typedInput.ts"
+
+export type Reads = Pick<Snapshot, "get" | "scan" | "timestamp">
+
+export interface Paging {
+  /** The `position` of the last row of the page before. */
+  readonly after?: Uint8Array | undefined
+  readonly reverse?: boolean
+}
+
+/** A search follows at most this many combinations of meanings that have rows. */
+const combinationsMax = 64
+
+export const isIn = ({ end, start }: Range, key: Uint8Array): boolean =>
+  compareBytes(key, start) >= 0 && compareBytes(key, end) < 0
+
+/** A key that the store would refuse has no value. */
+export const valueAt = (reads: Reads, key: Uint8Array): Effect.Effect<Uint8Array | undefined, KvError> =>
+  key.length > keyBytesMax ? Effect.undefined : reads.get(key)
+
+/** Whether a page can begin after this key, among the tuples that begin with `head`. */
+export const isPositionIn = (head: Uint8Array, key: Uint8Array): boolean =>
+  key.length <= keyBytesMax && isIn(tuplesWith(head), key)
+
+export const firstKeyIn = (reads: Reads, range: Range): Effect.Effect<Uint8Array | undefined, KvError> =>
+  Effect.map(Stream.runCollect(reads.scan({ ...range, limit: 1, keysOnly: true })), (found) => found[0]?.[0])
+
+/** The ascending ranges of the tuples that begin with `head`, and go on with one meaning of each part. */
+export const rangesOf = Effect.fnUntraced(function* (
+  reads: Reads,
+  head: Uint8Array,
+  parts: ReadonlyArray<ReadonlyArray<Meaning>>
+): Effect.fn.Return<ReadonlyArray<Range>, KvError> {
+  const last = parts.at(-1)
+  if (last === undefined) return head.length > keyBytesMax ? [] : [tuplesWith(head)]
+  let starts = [head]
+  for (const meanings of parts.slice(0, -1)) {
+    const exact = meanings.flatMap((one) => (one.exact === undefined ? [] : [one.exact]))
+    if (exact.length === 0) return yield* invalid("only the last value of a search can end with *")
+    const longer = starts.flatMap((start) => exact.map((part) => join(start, part)))
+    // Otherwise the combinations would multiply with each part.
+    starts = yield* Effect.filter(
+      longer.filter((start) => start.length <= keyBytesMax),
+      (start) => Effect.map(firstKeyIn(reads, tuplesWith(start)), (key) => key !== undefined)
+    )
+    if (starts.length > combinationsMax) return yield* invalid("the search has too many meanings; put texts in quotes")
+  }
+  return starts
+    .flatMap((start) => last.map(({ range }) => ({ start: join(start, range.start), end: join(start, range.end) })))
+    .filter(({ start }) => start.length <= keyBytesMax)
+    .sort((a, b) => compareBytes(a.start, b.start))
+})
+
+export const scanRanges = (
+  reads: Reads,
+  ranges: ReadonlyArray<Range>,
+  { after, reverse = false }: Paging
+): ReturnType<Reads["scan"]> => {
+  const left = ranges.flatMap((range) => {
+    if (after === undefined) return [range]
+    if (isIn(range, after)) return [restOf(range, after, reverse)]
+    return compareBytes(after, range.start) < 0 === reverse ? [] : [range]
+  })
+  return Stream.flatMap(Stream.fromIterable(reverse ? left.toReversed() : left), (range) =>
+    reads.scan({ ...range, reverse })
+  )
+}

@@ -1,0 +1,189 @@
+/** Finds the rows of a collection by their key, by its first parts, or by an index. */
+import type { KvError } from "@reefkv/client"
+import { compareBytes } from "@reefkv/wire"
+import { Effect, Stream } from "effect"
+import { placesOf } from "../indexEntries.ts"
+import { hasElements, stepsOf, Unindexable, valuesAt } from "../indexPaths.ts"
+import { packKey, problemOf } from "../key.ts"
+import { indexOf, join } from "../layout.ts"
+import { shown } from "../shown.ts"
+import { msOf } from "../timestamps.ts"
+import { collectionNamed, indexNamed, type StoredIndex } from "./collections.ts"
+import { parsePart } from "./forPeople.ts"
+import { isIn, isPositionIn, type Paging, type Reads, rangesOf, scanRanges, valueAt } from "./ranges.ts"
+import { sourceLine } from "./sourceText.ts"
+import { packedIn, type RowSpace, type StoredRow, storedRow } from "./storedRow.ts"
+import { invalid, meaningsOf, typedKey, typedValue } from "./typedInput.ts"
+
+export interface RowsOptions extends Paging {
+  /** The first parts of the key, as people type them. */
+  readonly prefix?: ReadonlyArray<string>
+  /** The same as one text: `["ada", 7]`, `ada` or `ad*`. */
+  readonly find?: string | undefined
+  /** The name of an index, or its fields with commas. The rows are in its order. */
+  readonly index?: string | undefined
+  /** The values of the first fields of the index, as people type them. */
+  readonly values?: ReadonlyArray<string>
+}
+
+/** A search by an index reads this many rows at the same time. */
+const rowsAtOnce = 16
+
+const wrongPart = (name: string, types: ReadonlyArray<string>, at: number, text: string): KvError =>
+  invalid(`the key of ${name} is [${types.join(", ")}], so its part ${at + 1} cannot be ${shown(text)}`)
+
+const prefixOf = (name: string, types: ReadonlyArray<string>, texts: ReadonlyArray<string>) =>
+  Effect.forEach(texts, (text, at) => {
+    const part = parsePart(text, types[at] ?? "string")
+    return part !== undefined && (at < types.length || types.length === 0)
+      ? Effect.succeed(part)
+      : Effect.fail(wrongPart(name, types, at, text))
+  })
+
+/** The meanings of each part of a typed key. */
+const partsOf = (name: string, types: ReadonlyArray<string>, input: string) =>
+  Effect.flatMap(typedKey(input, types), (parts) =>
+    Effect.forEach(parts, (typed, at) => {
+      const meanings = at < types.length || types.length === 0 ? meaningsOf(typed, types[at]) : []
+      return meanings.length > 0 ? Effect.succeed(meanings) : Effect.fail(wrongPart(name, types, at, typed.text))
+    })
+  )
+
+const checkPage = (name: string, head: Uint8Array, { after }: Paging): Effect.Effect<void, KvError> =>
+  after === undefined || isPositionIn(head, after)
+    ? Effect.void
+    : Effect.fail(invalid(`the page does not begin at a row of ${name}`))
+
+const byKey = Effect.fnUntraced(function* (reads: Reads, name: string, space: RowSpace, options: RowsOptions) {
+  const { find = "", prefix = [] } = options
+  if (find !== "" && prefix.length > 0) return yield* invalid("give the key either in parts or as one text")
+  const head = join(space.head, packKey(yield* prefixOf(name, space.key, prefix)))
+  yield* checkPage(name, head, options)
+  const ranges = yield* rangesOf(reads, head, yield* partsOf(name, space.key, find))
+  return Stream.map(scanRanges(reads, ranges, options), ([key, bytes]) => storedRow(space, key, bytes))
+})
+
+const byIndex = Effect.fnUntraced(function* (reads: Reads, name: string, space: RowSpace, options: RowsOptions) {
+  const { find = "", index: wanted = "", prefix = [], values = [] } = options
+  const index = yield* indexNamed(reads, name, wanted)
+  const { fields } = index
+  if (find !== "" || prefix.length > 0) return yield* invalid("search either by the key or by an index")
+  if (values.length > fields.length) {
+    return yield* invalid(`the index has only ${fields.join(", ")}, and the search has ${values.length} values`)
+  }
+  const empty = values.findIndex((text) => text.trim() === "")
+  if (empty >= 0) {
+    return yield* invalid(
+      `the search needs a value for ${fields[empty]}; write an empty text as "", and no value as null`
+    )
+  }
+  const head = indexOf(name, index.name)
+  yield* checkPage(name, head, options)
+  const ranges = yield* rangesOf(
+    reads,
+    head,
+    values.map((text) => meaningsOf(typedValue(text)))
+  )
+  // An index on an array has an entry for each element. As for programs, the row is at the lowest of them that the search covers.
+  const isRepeated = ({ position, storedKey, value }: StoredRow): boolean =>
+    fields.some(hasElements) &&
+    placesOf(name, { field: index.name }, value, storedKey.subarray(space.head.length)).some(
+      (place) => compareBytes(place, position) < 0 && ranges.some((range) => isIn(range, place))
+    )
+  return scanRanges(reads, ranges, options).pipe(
+    Stream.mapEffect(
+      ([entry, packed]) => {
+        const key = join(space.head, packed)
+        // An entry that another program has written can lack its row.
+        return Effect.map(valueAt(reads, key), (bytes) => bytes && storedRow(space, key, bytes, entry))
+      },
+      { concurrency: rowsAtOnce }
+    ),
+    Stream.filter((row): row is StoredRow => row !== undefined && !isRepeated(row))
+  )
+})
+
+/** In the order of their keys, or of the index. Expired rows that are not deleted yet are among them. */
+export const scanRows = (reads: Reads, name: string, options: RowsOptions = {}): Stream.Stream<StoredRow, KvError> =>
+  Stream.unwrap(
+    Effect.flatMap(collectionNamed(reads, name), (collection) => {
+      if (options.index !== undefined) return byIndex(reads, name, collection, options)
+      if (options.values?.length) return Effect.fail(invalid("a search for values needs an index"))
+      return byKey(reads, name, collection, options)
+    })
+  )
+
+/** The same without those that have expired. */
+export const rowsIn = (reads: Reads, name: string, options: RowsOptions = {}): Stream.Stream<StoredRow, KvError> =>
+  Stream.unwrap(
+    Effect.map(reads.timestamp, (now) =>
+      Stream.filter(scanRows(reads, name, options), ({ expiresMs }) => expiresMs > msOf(now))
+    )
+  )
+
+export interface Search {
+  readonly index: string
+  readonly values: ReadonlyArray<string>
+}
+
+/** An index on the elements of an array gives a row at most this many searches. */
+const searchesPerIndexMax = 10
+/** A search is part of a URL. */
+const valueCharsMax = 200
+
+/** The values of a field as people type them; only those that an index can have. */
+const typedValuesAt = (row: unknown, field: string): ReadonlyArray<string> => {
+  try {
+    const steps = stepsOf(field)
+    const texts = valuesAt(row, field, steps?.length === 1 ? undefined : steps).flatMap((value) => {
+      if (value instanceof Date) return value.toJSON() ?? []
+      return problemOf(value) === undefined ? sourceLine(value, valueCharsMax) : []
+    })
+    return [...new Set(texts)].filter((text) => !text.endsWith("…"))
+  } catch (error) {
+    if (error instanceof Unindexable) return []
+    throw error
+  }
+}
+
+/** The searches that find other rows with the values of this one. They end before the first field that the row lacks. */
+const searchesFor = (row: unknown, { fields, isUnique, name }: StoredIndex): ReadonlyArray<Search> => {
+  let found: ReadonlyArray<ReadonlyArray<string>> = [[]]
+  // No other row has all values of a unique index.
+  for (const field of isUnique ? fields.slice(0, -1) : fields) {
+    const texts = typedValuesAt(row, field).slice(0, searchesPerIndexMax)
+    if (texts.length === 0) break
+    found = found.flatMap((values) => texts.map((text) => [...values, text])).slice(0, searchesPerIndexMax)
+  }
+  return found.filter((values) => values.length > 0).map((values) => ({ index: name, values }))
+}
+
+const keyNamed = Effect.fnUntraced(function* (name: string, { head, key: types }: RowSpace, id: string) {
+  const parts = yield* partsOf(name, types, id)
+  if (parts.length < types.length) {
+    return yield* invalid(`the key of ${name} is [${types.join(", ")}], so ${shown(id)} lacks a part`)
+  }
+  let key = head
+  for (const meanings of parts) {
+    // A counter's key has no types. Then the text means what it means to a program: 7 is a number, and 7n a bigint.
+    const { exact } = meanings.find(({ type }) => type !== "string") ?? meanings[0] ?? {}
+    if (exact === undefined) return yield* invalid(`${shown(id)} names no single row; put a text with * in quotes`)
+    key = join(key, exact)
+  }
+  return key
+})
+
+/** The row with this key, such as `["ada", 7]`, or with this `id`. Undefined if there is none, or if it has expired. */
+export const rowAt = Effect.fnUntraced(function* (
+  reads: Reads,
+  name: string,
+  id: string
+): Effect.fn.Return<(StoredRow & { readonly searches: ReadonlyArray<Search> }) | undefined, KvError> {
+  const collection = yield* collectionNamed(reads, name)
+  const key = packedIn(collection.head, id) ?? (yield* keyNamed(name, collection, id))
+  const bytes = yield* valueAt(reads, key)
+  const row = bytes && storedRow(collection, key, bytes)
+  if (row === undefined || row.expiresMs <= msOf(yield* reads.timestamp)) return undefined
+  const searches = row.isDamaged ? [] : collection.indexes.flatMap((index) => searchesFor(row.value, index))
+  return { ...row, searches }
+})

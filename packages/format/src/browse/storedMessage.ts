@@ -1,0 +1,84 @@
+/** Decodes the messages of queues. A damaged one keeps its place in the list, with what its key says. */
+import { compareBytes, hex } from "@reefkv/wire"
+import { packKey, unpackKey } from "../key.ts"
+import { decodeRow, join, rowsOf } from "../layout.ts"
+import {
+  attemptsOf,
+  type Message,
+  type MessageState,
+  messageId,
+  type QueueKey,
+  type Serial,
+  serialOf,
+  stateOf
+} from "../messages.ts"
+import { msOf } from "../timestamps.ts"
+import { decodeValue } from "../values.ts"
+import { packedIdStart, unlessForeign } from "./storedRow.ts"
+
+export interface StoredMessage {
+  /** Its stored key. */
+  readonly position: Uint8Array
+  readonly id: string
+  readonly state: MessageState
+  /** NaN if the key is damaged. */
+  readonly sentMs: number
+  /** When it is or was due, or when its lease ends. NaN for a dead letter, and if the key is damaged. */
+  readonly dueMs: number
+  readonly attempts: number
+  readonly error: string | undefined
+  readonly value: unknown
+  readonly version: number
+  /** The row is no message, so `value` has the stored bytes. */
+  readonly isDamaged: boolean
+}
+
+const keyTypes = ["string", "number", "bigint", "number"]
+
+/** Undefined if the stored key is not one of this queue. */
+export const queueKeyIn = (queue: string, storedKey: Uint8Array): QueueKey | undefined => {
+  const head = rowsOf(queue)
+  if (compareBytes(storedKey.subarray(0, head.length), head) !== 0) return undefined
+  const key = unlessForeign(() => unpackKey(storedKey, keyTypes, head.length))
+  return key?.map((part) => typeof part).join() === keyTypes.join() ? (key as QueueKey) : undefined
+}
+
+export const serialIn = (queue: string, storedKey: Uint8Array): Serial | undefined => {
+  const key = queueKeyIn(queue, storedKey)
+  return key && serialOf(key)
+}
+
+/** The fields of any row of a queue; none if it is damaged. */
+export const fieldsIn = (bytes: Uint8Array | undefined): Readonly<Record<string, unknown>> => ({
+  ...(bytes && unlessForeign(() => Object(decodeValue(decodeRow(bytes).encoded))))
+})
+
+const messageIn = (bytes: Uint8Array): Message | undefined => {
+  const fields = fieldsIn(bytes)
+  const has = (name: string, type: string) => fields[name] === undefined || typeof fields[name] === type
+  const isMessage =
+    typeof fields["attempts"] === "number" &&
+    has("interrupted", "number") &&
+    has("version", "number") &&
+    has("error", "string") &&
+    has("id", "string")
+  return isMessage ? (fields as unknown as Message) : undefined
+}
+
+export const storedMessage = (queue: string, position: Uint8Array, bytes: Uint8Array, nowMs: number): StoredMessage => {
+  const key = queueKeyIn(queue, position)
+  const decoded = key && messageIn(bytes)
+  const message = decoded ?? { value: bytes, attempts: 0 }
+  const { error, value, version = 0 } = message
+  const common = { position, attempts: attemptsOf(message), error, value, version, isDamaged: decoded === undefined }
+  if (key !== undefined) {
+    const state = stateOf(key, message, nowMs)
+    const dueMs = state === "dead" ? Number.NaN : key[1]
+    return { ...common, id: messageId(key, message), state, sentMs: msOf(key[2]), dueMs }
+  }
+  const isBefore = (...parts: ReadonlyArray<string | number>) =>
+    compareBytes(position, join(rowsOf(queue), packKey(parts))) < 0
+  const state = isBefore("waiting") ? "dead" : isBefore("waiting", nowMs + 1) ? "waiting" : "delayed"
+  const id = `${packedIdStart}${hex(position.subarray(rowsOf(queue).length))}`
+  return { ...common, id, state, sentMs: Number.NaN, dueMs: Number.NaN }
+}
