@@ -43,7 +43,7 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     element.filter({ hasText: text }).first().waitFor()
   const heading = (name: string): Locator => page.getByRole("heading", { name, exact: true })
 
-  test("shows the rows of a collection as text, page by page", async () => {
+  test("shows the rows that a scheduler of an earlier release answers with, page by page", async () => {
     const users = { name: "users", key: ["number"], unique: ["email"], index: [], rows: 2, hasMore: false }
     await page.route("**/api/collections", (route) => route.fulfill({ json: [users] }), { times: 1 })
     const pageOf = (url: string) =>
@@ -53,7 +53,7 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     await page.route("**/api/rows?*", (route) => route.fulfill({ json: pageOf(route.request().url()) }), { times: 2 })
     await start("small", "#collections")
     await says(page.getByRole("cell"), "'<b>Ada</b>'")
-    await page.getByRole("button", { name: "Next" }).click()
+    await page.getByRole("link", { name: "Next" }).click()
     await says(page.getByRole("cell"), "'Bob'")
     expect(complaints).toEqual([])
   })

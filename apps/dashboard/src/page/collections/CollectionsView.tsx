@@ -1,33 +1,97 @@
-/** The collections that programs have written, and the rows of one of them. */
-import { useState } from "react"
+/** The collections and queues that programs have written, and the one that the address names. */
+import type { CollectionRow } from "@reefkv/server/dashboard"
+import { useEffect, useState } from "react"
 import { whole } from "../parts/format.ts"
 import { api } from "../state/api.ts"
+import { useHash } from "../state/route.ts"
+import { MessageView } from "./MessageView.tsx"
+import { Pending } from "./parts.tsx"
+import { listLink, type Place, placeOf } from "./place.ts"
+import { QueueView } from "./QueueView.tsx"
 import { Rows } from "./Rows.tsx"
-import { useAnswer } from "./useAnswer.ts"
+import { RowView } from "./RowView.tsx"
+import { RefreshContext, useAnswer } from "./useAnswer.ts"
 
-export const CollectionsView = () => {
-  const { error, value: collections } = useAnswer(api.collections)
-  const [chosen, choose] = useState<string>()
-  const open = collections?.find(({ name }) => name === chosen) ?? collections?.[0]
+const Size = ({ collection: { hasMore, queue, rows } }: { readonly collection: CollectionRow }) => {
+  const short = (count: number, isMore: boolean) => `${whole(count)}${isMore ? "+" : ""}`
+  if (queue === undefined) return <small>{short(rows, hasMore)}</small>
+  const { dead, waiting } = queue
+  return (
+    <small>
+      {short(waiting.count, waiting.hasMore)} waiting
+      {dead.count > 0 && <span className="bad">, {short(dead.count, dead.hasMore)} dead</span>}
+    </small>
+  )
+}
+
+const Group = (props: {
+  readonly title: string
+  readonly members: ReadonlyArray<CollectionRow>
+  readonly open: string | undefined
+}) =>
+  props.members.length > 0 && (
+    <section aria-label={props.title}>
+      <h2>{props.title}</h2>
+      <ul>
+        {props.members.map((one) => (
+          <li key={one.name}>
+            <a href={listLink(one.name)} aria-current={one.name === props.open ? "page" : undefined}>
+              <bdi>{one.name}</bdi> <Size collection={one} />
+            </a>
+          </li>
+        ))}
+      </ul>
+    </section>
+  )
+
+const Open = ({ collection, noun, query }: Place & { readonly collection: CollectionRow }) => {
+  const { name, queue } = collection
+  if (noun === "row") return <RowView collection={collection} query={query} />
+  if (noun === "message") return <MessageView name={name} query={query} />
+  if (noun !== "") return <Pending error={`the address has "${noun}" where "row" or "message" belongs`} />
+  return queue === undefined ? <Rows collection={collection} query={query} /> : <QueueView name={name} query={query} />
+}
+
+const Browser = ({ onRefresh }: { readonly onRefresh: () => void }) => {
+  const hash = useHash()
+  const place = placeOf(hash)
+  const answer = useAnswer(api.collections)
+  // biome-ignore lint/correctness/useExhaustiveDependencies: a link at the end of a long page leads to the top of the next
+  useEffect(() => void scrollTo(0, 0), [hash])
+  const all = answer.value ?? []
+  const collections = all.filter(({ queue }) => queue === undefined)
+  const queues = all.filter(({ queue }) => queue !== undefined)
+  const open = place.name === undefined ? (collections[0] ?? queues[0]) : all.find(({ name }) => name === place.name)
   return (
     <div className="collections">
-      <section aria-labelledby="collections">
-        <h2 id="collections">Collections</h2>
-        {error !== undefined && <p className="refusal">{error}</p>}
-        {collections?.length === 0 && (
-          <p className="empty">There are none yet. A collection appears with its first row.</p>
+      <div className="names">
+        <Group title="Collections" members={collections} open={open?.name} />
+        <Group title="Queues" members={queues} open={open?.name} />
+      </div>
+      <section className="open">
+        <button type="button" className="refresh" onClick={onRefresh}>
+          Refresh
+        </button>
+        <Pending {...answer} />
+        {open !== undefined ? (
+          <Open key={open.name} collection={open} {...place} />
+        ) : place.name !== undefined ? (
+          answer.value && <Pending error={`there is no collection or queue ${JSON.stringify(place.name)}`} />
+        ) : (
+          answer.value && (
+            <p className="empty">There are no collections yet. A collection appears with its first row.</p>
+          )
         )}
-        <ul>
-          {collections?.map(({ hasMore, name, rows }) => (
-            <li key={name}>
-              <button type="button" aria-pressed={name === open?.name} onClick={() => choose(name)}>
-                <span>{name}</span> <small>{`${whole(rows)}${hasMore ? "+" : ""}`}</small>
-              </button>
-            </li>
-          ))}
-        </ul>
       </section>
-      {open && <Rows key={open.name} collection={open} />}
     </div>
+  )
+}
+
+export const CollectionsView = () => {
+  const [refreshes, setRefreshes] = useState(0)
+  return (
+    <RefreshContext value={refreshes}>
+      <Browser onRefresh={() => setRefreshes(refreshes + 1)} />
+    </RefreshContext>
   )
 }

@@ -1,44 +1,45 @@
+/** A page of the rows of a collection: all of them, or those of a search. */
 import type { CollectionRow, RowsPage } from "@reefkv/server/dashboard"
-import { type SubmitEvent, useCallback, useState } from "react"
+import { counted } from "../parts/format.ts"
 import { api } from "../state/api.ts"
+import { Pages, Pending, Time } from "./parts.tsx"
+import { listLink, queryWith, rowLink } from "./place.ts"
+import { SearchForm } from "./SearchForm.tsx"
 import { useAnswer } from "./useAnswer.ts"
 
-interface Search {
-  readonly prefix: ReadonlyArray<string>
-  readonly reverse: boolean
-  /** Where each page after the first begins, up to the one that is shown. */
-  readonly pages: ReadonlyArray<string>
-}
-
-const Table = ({ columns, rows }: RowsPage) => {
+const Table = ({ columns, name, rows }: RowsPage & { readonly name: string }) => {
   const hasExpiries = rows.some(({ expires }) => expires !== undefined)
-  if (rows.length === 0) return <p className="empty">No rows.</p>
   return (
     <div className="scroll">
       <table>
         <thead>
           <tr>
             <th scope="col">Key</th>
-            {columns.map((name) => (
-              <th key={name} scope="col">
-                {name === "" ? "Value" : name}
+            {columns.map((column) => (
+              <th key={column} scope="col">
+                {column === "" ? "Value" : column}
               </th>
             ))}
             {hasExpiries && <th scope="col">Expires</th>}
           </tr>
         </thead>
         <tbody>
-          {rows.map(({ cells, expires, key }) => (
-            <tr key={key}>
+          {rows.map(({ cells, expires, id, isDamaged, key, keyText = key, previews = cells }) => (
+            <tr key={id ?? key}>
               <th scope="row">
-                <code>{key}</code>
+                <code title={keyText}>{id === undefined ? keyText : <a href={rowLink(name, id)}>{keyText}</a>}</code>
+                {isDamaged && <small className="bad">cannot be decoded</small>}
               </th>
-              {columns.map((name, at) => (
-                <td key={name}>
-                  <code>{cells[at]}</code>
+              {columns.map((column, at) => (
+                <td key={column}>
+                  <code title={previews[at]}>{previews[at]}</code>
                 </td>
               ))}
-              {hasExpiries && <td>{expires && new Date(expires).toLocaleString()}</td>}
+              {hasExpiries && (
+                <td>
+                  <Time iso={expires} />
+                </td>
+              )}
             </tr>
           ))}
         </tbody>
@@ -47,48 +48,39 @@ const Table = ({ columns, rows }: RowsPage) => {
   )
 }
 
-export const Rows = ({ collection: { index, key, name, unique } }: { readonly collection: CollectionRow }) => {
-  const [search, setSearch] = useState<Search>({ prefix: [], reverse: false, pages: [] })
-  const ask = useCallback(() => api.rows({ ...search, collection: name, after: search.pages.at(-1) }), [name, search])
-  const { error, value: page } = useAnswer(ask)
-  const find = (event: SubmitEvent<HTMLFormElement>): void => {
-    event.preventDefault()
-    const form = new FormData(event.currentTarget)
-    const parts = form.getAll("part").map(String)
-    setSearch({ prefix: parts.slice(0, parts.findLastIndex(Boolean) + 1), reverse: form.has("reverse"), pages: [] })
-  }
-  const indexes = [...unique.map((field) => `${field} (unique)`), ...index]
-  const { pages } = search
-  const next = page?.next
+export const Rows = ({
+  collection,
+  query
+}: {
+  readonly collection: CollectionRow
+  readonly query: URLSearchParams
+}) => {
+  const { indexes, name } = collection
+  const answer = useAnswer(api.rows, queryWith({ collection: name }, query))
+  const page = answer.value
+  const isSearch = query.has("find") || query.has("index")
+  const index = indexes?.find((one) => one.name === query.get("index"))
   return (
-    <section aria-labelledby="rows">
-      <h2 id="rows">{name}</h2>
-      {indexes.length > 0 && <p className="empty">Indexes: {indexes.join(", ")}</p>}
-      <form onSubmit={find}>
-        {key
-          .map((type, at) => ({ type, label: `Key part ${at + 1}` }))
-          .map(({ label, type }) => (
-            <input key={label} name="part" aria-label={label} placeholder={type} size={12} autoComplete="off" />
-          ))}
-        <label>
-          <input type="checkbox" name="reverse" /> Last first
-        </label>
-        <button type="submit">Show</button>
-      </form>
-      {error !== undefined && <p className="refusal">{error}</p>}
-      {page && <Table {...page} />}
-      <p className="pages">
-        {pages.length > 0 && (
-          <button type="button" onClick={() => setSearch({ ...search, pages: pages.slice(0, -1) })}>
-            Previous
-          </button>
-        )}
-        {next !== undefined && next !== pages.at(-1) && (
-          <button type="button" onClick={() => setSearch({ ...search, pages: [...pages, next] })}>
-            Next
-          </button>
-        )}
-      </p>
-    </section>
+    <>
+      <h2>{isSearch ? <a href={listLink(name)}>{name}</a> : name}</h2>
+      <SearchForm collection={collection} query={query} />
+      {index?.isFilling && (
+        <p className="notice">
+          This index is still being filled, so the search can miss older rows. A running program that defines the index
+          fills it.
+        </p>
+      )}
+      <Pending {...answer} />
+      {page?.rows.length === 0 && (
+        <p className="empty">
+          {page.next !== undefined ? "No rows on this page." : isSearch ? "No row matches." : "No rows."}
+        </p>
+      )}
+      {page !== undefined && page.rows.length > 0 && <Table name={name} {...page} />}
+      {page?.expired !== undefined && (
+        <p className="empty">Not shown: {counted(page.expired, "expired row")} that a program has yet to delete.</p>
+      )}
+      <Pages name={name} query={query} page={page} />
+    </>
   )
 }

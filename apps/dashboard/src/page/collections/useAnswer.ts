@@ -1,4 +1,4 @@
-import { useEffect, useState } from "react"
+import { createContext, use, useEffect, useState } from "react"
 import { messageOf } from "../state/api.ts"
 
 export interface Answer<A> {
@@ -6,18 +6,26 @@ export interface Answer<A> {
   readonly error?: string
 }
 
-/** Asks again when `ask` changes. The last answer stays until then, and one that comes too late is dropped. */
-export const useAnswer = <A>(ask: () => Promise<A>): Answer<A> => {
-  const [answer, setAnswer] = useState<Answer<A>>({})
+/** Grows when the user asks for current data. */
+export const RefreshContext = createContext(0)
+
+/**
+ * Asks again when the query changes, and after a refresh. During a refresh the last answer stays. The answer to another query is never
+ * returned, because it would be shown under the wrong heading.
+ */
+export const useAnswer = <A>(ask: (query: string) => Promise<A>, query = ""): Answer<A> => {
+  const refreshes = use(RefreshContext)
+  const [last, setLast] = useState<Answer<A> & { readonly query: string }>()
+  // biome-ignore lint/correctness/useExhaustiveDependencies: a refresh repeats the same request
   useEffect(() => {
     let isWanted = true
-    ask().then(
-      (value) => isWanted && setAnswer({ value }),
-      (error: unknown) => isWanted && setAnswer({ error: messageOf(error) })
+    ask(query).then(
+      (value) => isWanted && setLast({ query, value }),
+      (error: unknown) => isWanted && setLast({ query, error: messageOf(error) })
     )
     return () => {
       isWanted = false
     }
-  }, [ask])
-  return answer
+  }, [ask, query, refreshes])
+  return last?.query === query ? last : {}
 }

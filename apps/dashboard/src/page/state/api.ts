@@ -5,10 +5,12 @@ import type {
   Heat,
   KeyReply,
   KeyRequest,
+  MessageDetail,
+  MessagesPage,
   Refusal,
   RegionDetail,
-  RowsPage,
-  RowsRequest
+  RowDetail,
+  RowsPage
 } from "@reefkv/server/dashboard"
 
 const request = async <A>(path: string, body?: unknown): Promise<A> => {
@@ -27,12 +29,10 @@ export const api = {
   heat: (of: "reads" | "writes", minutes: number) => request<Heat>(`heat?of=${of}&minutes=${minutes}`),
   keys: (body: KeyRequest) => request<KeyReply>("keys", body),
   collections: () => request<ReadonlyArray<CollectionRow>>("collections"),
-  rows: ({ after, collection, prefix, reverse }: RowsRequest) => {
-    const query = new URLSearchParams([["collection", collection], ...prefix.map((part) => ["key", part])])
-    if (after !== undefined) query.set("after", after)
-    if (reverse) query.set("reverse", "")
-    return request<RowsPage>(`rows?${query}`)
-  },
+  rows: (query: string) => request<RowsPage>(`rows?${query}`),
+  row: (query: string) => request<RowDetail>(`row?${query}`),
+  messages: (query: string) => request<MessagesPage>(`messages?${query}`),
+  message: (query: string) => request<MessageDetail>(`message?${query}`),
   act: (body: Action) => request<{ readonly text: string }>("actions", body)
 }
 

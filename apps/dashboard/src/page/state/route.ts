@@ -35,6 +35,8 @@ const current = (): Route => {
 
 export const useRoute = (): Route => useSyncExternalStore(subscribe, current)
 
+export const useHash = (): string => useSyncExternalStore(subscribe, () => location.hash)
+
 export const open = (hash: string): void => {
   location.hash = hash
 }

@@ -1,0 +1,141 @@
+/** A queue: how many messages are in each state, a page of those in one state, and its schedules. */
+import type { MessageRow, MessageState, MessagesPage } from "@reefkv/server/dashboard"
+import type { SubmitEvent } from "react"
+import { api } from "../state/api.ts"
+import { open } from "../state/route.ts"
+import { messageStates } from "./messageStates.ts"
+import { countText, Pages, Pending, Time } from "./parts.tsx"
+import { listLink, messageLink, queryWith } from "./place.ts"
+import { useAnswer } from "./useAnswer.ts"
+
+const Messages = (props: {
+  readonly name: string
+  readonly state: MessageState
+  readonly messages: ReadonlyArray<MessageRow>
+}) => {
+  const { messages, name, state } = props
+  const hasErrors = messages.some(({ error }) => error !== undefined)
+  return (
+    <div className="scroll">
+      <table>
+        <thead>
+          <tr>
+            <th scope="col">Id</th>
+            {hasErrors && <th scope="col">Last error</th>}
+            <th scope="col">Attempts</th>
+            <th scope="col">{messageStates[state].time}</th>
+            <th scope="col">Value</th>
+          </tr>
+        </thead>
+        <tbody>
+          {messages.map(({ attempts, due, error, id, isDamaged, position, preview, sent }) => (
+            <tr key={position}>
+              <th scope="row">
+                <code>
+                  <a href={messageLink(name, id, position)}>{id}</a>
+                </code>
+                {isDamaged && <small className="bad">cannot be decoded</small>}
+              </th>
+              {hasErrors && (
+                <td>
+                  <span className="error" title={error}>
+                    {error}
+                  </span>
+                </td>
+              )}
+              <td>{attempts}</td>
+              <td>
+                <Time iso={due ?? sent} />
+              </td>
+              <td>
+                <code title={preview}>{preview}</code>
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  )
+}
+
+const Schedules = ({ hasMoreSchedules, schedules }: MessagesPage) =>
+  schedules.length > 0 && (
+    <>
+      <h3>{hasMoreSchedules ? `The first ${schedules.length} schedules` : "Schedules"}</h3>
+      <div className="scroll">
+        <table>
+          <thead>
+            <tr>
+              {["Name", "Cron", "Time zone", "Next", "Value"].map((title) => (
+                <th key={title} scope="col">
+                  {title}
+                </th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {schedules.map(({ cron, name, next, preview, timeZone }) => (
+              <tr key={name}>
+                <th scope="row">
+                  <code>{name}</code>
+                </th>
+                <td>
+                  <code>{cron}</code>
+                </td>
+                <td>{timeZone}</td>
+                <td>{next === undefined ? "never" : <Time iso={next} />}</td>
+                <td>
+                  <code title={preview}>{preview}</code>
+                </td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+    </>
+  )
+
+export const QueueView = ({ name, query }: { readonly name: string; readonly query: URLSearchParams }) => {
+  const answer = useAnswer(api.messages, queryWith({ queue: name }, query))
+  const page = answer.value
+  const states = Object.keys(messageStates) as ReadonlyArray<MessageState>
+  const state = states.find((one) => one === (query.get("state") ?? "waiting"))
+  const isReversed = query.has("reverse")
+  const find = (event: SubmitEvent<HTMLFormElement>): void => {
+    event.preventDefault()
+    open(messageLink(name, String(new FormData(event.currentTarget).get("id")).trim()))
+  }
+  return (
+    <>
+      <h2>{name}</h2>
+      <ul className="states">
+        {states.map((one) => (
+          <li key={one}>
+            <a href={listLink(name, { state: one })} aria-current={one === state ? "page" : undefined}>
+              {messageStates[one].title}{" "}
+              <b className={one === "dead" && page?.counts.dead.count ? "bad" : undefined}>
+                {page ? countText(page.counts[one]) : "…"}
+              </b>
+            </a>
+          </li>
+        ))}
+      </ul>
+      {page && <Schedules {...page} />}
+      {state && <h3>{messageStates[state].title}</h3>}
+      {state && <p className="hint">{messageStates[state].meaning}</p>}
+      <form onSubmit={find}>
+        <input name="id" aria-label="Id of a message" placeholder="id of a message" required autoComplete="off" />
+        <button type="submit">Open</button>
+        <a href={listLink(name, { state, reverse: isReversed ? undefined : "" })}>
+          {isReversed ? "Show the first ones first" : "Show the last ones first"}
+        </a>
+      </form>
+      <Pending {...answer} />
+      {page?.messages.length === 0 && (
+        <p className="empty">{page.next === undefined ? "There are none." : "There are none on this page."}</p>
+      )}
+      {state && page && page.messages.length > 0 && <Messages name={name} state={state} messages={page.messages} />}
+      <Pages name={name} query={query} page={page} />
+    </>
+  )
+}

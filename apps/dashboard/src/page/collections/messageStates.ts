@@ -1,0 +1,21 @@
+import type { MessageState } from "@reefkv/server/dashboard"
+
+/** `time` names the time that matters in the state. */
+export const messageStates: Readonly<Record<MessageState, { title: string; time: string; meaning: string }>> = {
+  waiting: { title: "Waiting", time: "Due since", meaning: "These messages are due, and no consumer has taken them." },
+  delayed: {
+    title: "Delayed",
+    time: "Due",
+    meaning: "These messages were sent for a later time, or wait for their next attempt."
+  },
+  running: {
+    title: "Running",
+    time: "Lease ends",
+    meaning: "A consumer has taken these messages. If it stops, they are due again when the lease ends."
+  },
+  dead: {
+    title: "Dead letters",
+    time: "Sent",
+    meaning: "All attempts have failed. They stay until a program calls resend(id) or discard(id) on the queue."
+  }
+}

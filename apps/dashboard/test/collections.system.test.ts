@@ -1,0 +1,133 @@
+/** The page of collections in a real browser, with the real server and a database that a program has filled. */
+import { afterAll, beforeAll, describe, expect, test } from "bun:test"
+import { mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import type { Browser, Page } from "playwright-core"
+import { type RealProcess, spawnProcess } from "../../../packages/process/src/testing/index.ts"
+import { collection, type Database, open, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
+import { dashboardFiles } from "../src/assets.ts"
+import { chromiumPath, laptop, launch, phone } from "./browser.ts"
+
+const waitMs = 15_000
+const oddName = "a/b?c#d %<i>"
+
+const fillShop = async (db) => {
+  const orders = collection("orders", { key: [String, Number], value: unchecked(), index: [["state", "total"]] })
+  const order = (at) => ({ state: at % 2 ? "paid" : "new", total: at % 10, note: "<b>bold</b> ".repeat(40) })
+  await db.in(orders).putMany(Array.from({ length: 120 }, (_, at) => [["ada", at], order(at)]))
+  await db.in(collection(oddName, { key: [String], value: unchecked() })).put(["&id=#?"], "x".repeat(300_000))
+  const emails = db.in(queue("emails", { value: unchecked() }))
+  const id = await emails.send({ to: "ada" })
+  const { promise, resolve } = Promise.withResolvers()
+  const fail = () => {
+    resolve()
+    throw new Error("no mailbox <ada>")
+  }
+  const consumer = emails.consume(fail, { attempts: 1 })
+  await promise
+  await consumer.stop()
+  return id
+}
+
+describe.skipIf(chromiumPath === undefined)("the page of collections", () => {
+  const directory = mkdtempSync(join(tmpdir(), "reefkv-page-"))
+  const errors = []
+  let db: Database
+  let dashboard: RealProcess
+  let browser: Browser
+  let page: Page
+  let url: string
+  let letterId: string
+
+  beforeAll(async () => {
+    db = await open(directory)
+    letterId = await fillShop(db)
+    const main = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
+    dashboard = spawnProcess({ name: "reefkv", main, args: ["dashboard", directory] })
+    ;[url] = await dashboard.waitForLine(/http:\S+/)
+    browser = await launch()
+    page = await browser.newPage({ viewport: laptop })
+    page.setDefaultTimeout(waitMs)
+    page.on("pageerror", (error) => errors.push(error.message))
+    // The command has the files of the page only in a built package.
+    const files = await dashboardFiles()
+    await page.route(/\/dashboard\/[^/]+$/, (route) => {
+      const { body, type } = files.get(route.request().url().split("/").at(-1)) ?? files.get("index.html")
+      return route.fulfill({ body: Buffer.from(body), contentType: type })
+    })
+  })
+  afterAll(async () => {
+    await browser?.close()
+    await dashboard?.stop()
+    await db?.close()
+    rmSync(directory, { recursive: true })
+  })
+
+  const link = (name) => page.getByRole("link", { name, exact: typeof name === "string" })
+  const shows = (text) => page.locator("main").getByText(text).first().waitFor()
+
+  test("a search, its pages and a row can be reloaded and gone back from", async () => {
+    await page.goto(url)
+    await link(/^orders/).click()
+    await page.getByRole("combobox").selectOption({ label: "By state, total" })
+    await page.getByRole("textbox", { name: "state" }).fill("paid")
+    await page.keyboard.press("Enter")
+    await link('["ada", 0]').waitFor({ state: "detached" })
+    await link("Next").click()
+    await page.reload()
+    await link('["ada", 119]').click()
+    await page.reload()
+    await shows('note: "<b>bold</b>')
+    await link('state, total "paid", 9').click()
+    await link('["ada", 9]').waitFor()
+    expect(await page.locator("tbody tr").count()).toBe(12)
+    await page.goBack()
+    await page.goBack()
+    await link("Previous").click()
+    await link('["ada", 1]').waitFor()
+    expect(await page.getByRole("textbox", { name: "state" }).inputValue()).toBe("paid")
+    expect(errors).toEqual([])
+  })
+
+  test("names and keys with the signs of a URL lead to their row, which states its bound", async () => {
+    await page.goto(url)
+    await link(/^a\/b/).click()
+    await link('["&id=#?"]').click()
+    await shows("These are the first 200,000 characters")
+  })
+
+  test("a dead letter has its error, and says how to resend it", async () => {
+    await page.goto(url)
+    await page.getByRole("region", { name: "Queues" }).getByRole("link", { name: "emails 0 waiting, 1 dead" }).click()
+    await link("Dead letters 1").click()
+    await link(letterId).click()
+    await shows(`resend("${letterId}")`)
+    await shows("no mailbox <ada>")
+  })
+
+  test("nonsense in the address gets a message, and every view fits on a phone", async () => {
+    await page.setViewportSize(phone)
+    const views = {
+      "%zz": 'There is no collection or queue "%zz"',
+      "orders/rows": 'where "row" or "message" belongs',
+      "orders/row": "The parameter id is missing",
+      "orders?after=zz": "After must be",
+      "orders?find=ada,x": 'part 2 cannot be "x"',
+      "emails?state=gone": "State must be one of",
+      "emails/message?id=1-1": "There is no message",
+      "orders?find=ada": '["ada", 3]',
+      "orders/row?id=ada,3": "total: 3",
+      "emails?state=dead": "no mailbox"
+    }
+    for (const [path, text] of Object.entries(views)) {
+      await page.goto(`${url}#collections/${path}`)
+      await shows(text)
+      expect([path, await page.evaluate(() => document.documentElement.scrollWidth > innerWidth)]).toEqual([
+        path,
+        false
+      ])
+    }
+    expect(errors).toEqual([])
+  })
+})
