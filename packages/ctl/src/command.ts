@@ -3,7 +3,7 @@ import { Shell, version } from "@reefkv/process"
 import { Command, Completions } from "effect/cli"
 import { backup, restore } from "./commands/backup.ts"
 import { certs } from "./commands/certs.ts"
-import { collections, rows } from "./commands/collections.ts"
+import { collections, row, rows } from "./commands/collections.ts"
 import { config } from "./commands/config.ts"
 import { consistencyCheck } from "./commands/consistencyCheck.ts"
 import { exportLines } from "./commands/export.ts"
@@ -56,7 +56,7 @@ const groups = [
   { group: "Set up", commands: [certs, token] },
   {
     group: "Data",
-    commands: [collections, rows, backup, restore, exportLines, importLines, get, put, remove, scan, versions]
+    commands: [collections, rows, row, backup, restore, exportLines, importLines, get, put, remove, scan, versions]
   }
 ] as const
 

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { spawnProcess } from "@reefkv/process/testing"
-import { collection, connect, open, unchecked } from "../src/index.ts"
+import { collection, connect, open, queue, unchecked } from "../src/index.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-tools-"))
 const directory = join(root, "app.db")
@@ -39,6 +39,18 @@ test("ctl shows collections and rows", async () => {
   expect(await inDirectory("--json", "rows", "(counters)")).toBe('0 {"key":["visits"],"value":"7"}')
 })
 
+test("ctl searches by an index, shows one row in full, and tells queues apart", async () => {
+  expect(await inDirectory("rows", "orders", "--index", "state", "paid*")).toMatch(/^0 \['ada', 1\]\t[^\n]*$/)
+  expect(await inDirectory("row", "orders", "ada", "1")).toMatch(
+    /^0 key +\["ada", 1\]\nexpires +never\nversion +0\n.*state: "paid\\u001b\[2J",.*cents: 5n/s
+  )
+  await using jobs = await open(join(root, "jobs.db"))
+  await jobs.in(queue("emails", { value: unchecked() })).send("hello", { delay: "1h" })
+  expect(await ctl("--data", join(root, "jobs.db"), "collections")).toMatch(
+    /queue\nemails .* 0 waiting, 1 delayed, 0 running, 0 dead$/
+  )
+})
+
 test("ctl names what is wrong, and creates no directory", async () => {
   expect(await inDirectory("rows", "order")).toBe(
     '1 error: there is no collection "order"; there are orders, (counters)'
@@ -70,6 +82,8 @@ test("a backup by ctl is restored into a directory and into a cluster, whose das
     { rows: 61 },
     { rows: 1 }
   ])
+  const row = await fetch(`http://${pd}/dashboard/api/row?collection=orders&id=bob,7`)
+  expect(await row.json()).toMatchObject({ key: ['"bob"', "7"], value: { text: '{ state: "new" }' } })
   await cluster.stop()
 })
 
@@ -78,7 +92,7 @@ test("the dashboard of a directory has the rows in pages, for its own origin onl
   const [url] = await dashboard.waitForLine(/http:\S+/)
   const get = (path, headers = {}) => fetch(new URL(path, url), { headers })
   const first = await (await get("api/rows?collection=orders")).json()
-  expect([first.columns, first.rows.length, first.rows[1]]).toEqual([
+  expect([first.columns, first.rows.length, first.rows[1]]).toMatchObject([
     ["state", "at", "cents"],
     50,
     { key: "'bob', 0", cells: ["'new'", "", ""] }
@@ -86,6 +100,8 @@ test("the dashboard of a directory has the rows in pages, for its own origin onl
   const second = await (await get(`api/rows?collection=orders&after=${first.next}`)).json()
   expect([second.rows.length, second.next]).toEqual([11, undefined])
   expect((await get("api/rows?collection=orders&after=00")).status).toBe(400)
-  expect((await get("api/collections", { origin: "http://other.test" })).status).toBe(403)
+  for (const path of ["collections", "row?collection=orders&id=bob,7", "messages?queue=q", "message?queue=q&id=1-1"]) {
+    expect((await get(`api/${path}`, { origin: "http://other.test" })).status).toBe(403)
+  }
   expect((await dashboard.stop()).code).toBe(0)
 })

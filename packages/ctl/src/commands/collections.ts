@@ -1,8 +1,22 @@
-/** `collections`, `rows <collection>`: what programs have written with the package `reefkv`, in a form for people. */
-import { countMax, jsonOf, listCollections, rowsIn, valueText } from "@reefkv/format/browse"
+/** `collections`, `rows <collection>`, `row <collection> <key>`: what programs have written with the package `reefkv`, in a form for people. */
+import {
+  type CollectionInfo,
+  countMax,
+  indexNamed,
+  jsonOf,
+  listCollections,
+  rowAt,
+  rowsIn,
+  type StoredRow,
+  sourceInFull,
+  sourceLine,
+  timeText,
+  valueText
+} from "@reefkv/format/browse"
 import { terminalLine } from "@reefkv/wire"
-import { Console, Effect, Stream } from "effect"
+import { Console, Effect, Option, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { CtlError } from "../CtlError.ts"
 import { txnClient } from "../client.ts"
 import { countFlag } from "../countFlag.ts"
 import { print, printData, printJson, root } from "../root.ts"
@@ -10,47 +24,76 @@ import { table } from "../table.ts"
 
 const rowsLimit = 100
 
+const messagesText = (queue: NonNullable<CollectionInfo["queue"]>): string =>
+  Object.entries(queue)
+    .map(([state, { count, isPartial }]) => `${count.toLocaleString("en")}${isPartial ? "+" : ""} ${state}`)
+    .join(", ")
+
+const collectionName = Argument.String("collection").pipe(Argument.withDescription("Its name"))
+
+const rowJson = ({ expiresMs, key, value }: StoredRow) => ({
+  key: jsonOf(key),
+  value: jsonOf(value),
+  expires: timeText(expiresMs)
+})
+
 export const collections = Command.make(
   "collections",
   {},
   Effect.fnUntraced(function* () {
     const found = yield* listCollections((yield* txnClient).snapshot())
-    const lines = found.map(({ index, key, name, rows, unique }) => [
+    const hasQueues = found.some(({ queue }) => queue !== undefined)
+    const lines = found.map(({ index, key, name, queue, rows, unique }) => [
       name,
       `${rows.toLocaleString("en")}${rows === countMax ? "+" : ""}`,
       key.join(", "),
-      [...unique.map((field) => `${field} (unique)`), ...index].join(", ")
+      [...unique.map((field) => `${field} (unique)`), ...index].join(", "),
+      ...(hasQueues ? [queue === undefined ? "" : messagesText(queue)] : [])
     ])
     yield* print(found, () =>
       found.length === 0
         ? "there are no collections"
-        : table(["name", "rows", "key", "indexes"], lines, new Set(["rows"]))
+        : table(["name", "rows", "key", "indexes", ...(hasQueues ? ["queue"] : [])], lines, new Set(["rows"]))
     )
   }, Effect.scoped)
 ).pipe(
-  Command.withDescription("The collections, queues and counters, with their keys and indexes"),
+  Command.withDescription("The collections, queues and counters, with their keys, indexes and messages"),
   Command.withExamples([{ command: "ctl --data app.db collections", description: "Also while the program runs" }])
 )
 
 export const rows = Command.make(
   "rows",
   {
-    collection: Argument.String("collection").pipe(Argument.withDescription("Its name")),
+    collection: collectionName,
     prefix: Argument.String("key").pipe(
-      Argument.withDescription("The key, or its first parts; bytes as 0x…"),
+      Argument.withDescription("The key, or its first parts; bytes as 0x…. With --index, the values of its fields"),
       Argument.variadic()
+    ),
+    index: Flag.String("index").pipe(
+      Flag.withDescription("Search by the index on this field, or on these fields with commas"),
+      Flag.optional
     ),
     limit: countFlag("limit", 0).pipe(Flag.withDescription("The most rows to print"), Flag.withDefault(rowsLimit)),
     reverse: Flag.Boolean("reverse").pipe(Flag.withDescription("In descending order"), Flag.withDefault(false))
   },
-  Effect.fnUntraced(function* ({ collection, limit, prefix, reverse }) {
+  Effect.fnUntraced(function* ({ collection, index: chosen, limit, prefix, reverse }) {
     const { json } = yield* root
-    const found = rowsIn((yield* txnClient).snapshot(), collection, { prefix, reverse })
+    const reads = (yield* txnClient).snapshot()
+    const index = Option.getOrUndefined(chosen)
+    if (index !== undefined && (yield* indexNamed(reads, collection, index)).isFilling) {
+      yield* Console.error("note: this index is still being filled, so the search can miss older rows")
+    }
+    const found = rowsIn(
+      reads,
+      collection,
+      index === undefined ? { prefix, reverse } : { index, values: prefix, reverse }
+    )
     let seen = 0
-    yield* Stream.runForEach(Stream.take(found, limit + 1), ({ expiresMs, key, value }) => {
+    yield* Stream.runForEach(Stream.take(found, limit + 1), (one) => {
       if (++seen > limit) return Console.error("note: there are more rows; raise --limit")
-      const expires = Number.isFinite(expiresMs) ? new Date(expiresMs).toISOString() : undefined
-      if (json) return printJson(JSON.stringify({ key: jsonOf(key), value: jsonOf(value), expires }))
+      if (json) return printJson(JSON.stringify(rowJson(one)))
+      const { expiresMs, key, value } = one
+      const expires = timeText(expiresMs)
       const cells = [`[${key.map(valueText).join(", ")}]`, valueText(value), ...(expires ? [`expires ${expires}`] : [])]
       return printData(cells.map(terminalLine).join("\t"))
     })
@@ -59,6 +102,41 @@ export const rows = Command.make(
   Command.withDescription("The rows of a collection as they are stored; one JSON object a line with --json"),
   Command.withExamples([
     { command: "ctl --data app.db rows users", description: "The first hundred rows" },
-    { command: "ctl --data app.db rows orders ada --reverse", description: 'Those whose key begins with "ada"' }
+    { command: "ctl --data app.db rows orders ada --reverse", description: 'Those whose key begins with "ada"' },
+    { command: "ctl --data app.db rows orders --index state paid", description: 'Those whose state is "paid"' }
+  ])
+)
+
+const rowText = ({ bytes, expiresMs, isDamaged, key, value, version }: StoredRow): string => {
+  const { charsMax, isCut, text } = sourceInFull(value)
+  return [
+    `key      ${sourceLine(key)}`,
+    `expires  ${timeText(expiresMs) ?? "never"}`,
+    `version  ${version}`,
+    `bytes    ${bytes}${isDamaged ? ", which cannot be decoded" : ""}`,
+    text,
+    ...(isCut ? [`These are the first ${charsMax.toLocaleString("en")} characters; --json prints all.`] : [])
+  ].join("\n")
+}
+
+export const row = Command.make(
+  "row",
+  {
+    collection: collectionName,
+    key: Argument.String("key").pipe(
+      Argument.withDescription('Its parts, or the key as a program writes it: ["ada", 7]'),
+      Argument.variadic({ min: 1 })
+    )
+  },
+  Effect.fnUntraced(function* ({ collection, key }) {
+    const id = key.length === 1 ? key.join() : sourceLine(key)
+    const found = yield* rowAt((yield* txnClient).snapshot(), collection, id)
+    if (found === undefined) return yield* new CtlError({ message: `there is no row ${id} in ${collection}` })
+    yield* print({ ...rowJson(found), version: found.version }, () => rowText(found))
+  }, Effect.scoped)
+).pipe(
+  Command.withDescription("One row in full, with its expiry and version"),
+  Command.withExamples([
+    { command: "ctl --data app.db row orders ada 7", description: 'The row with the key ["ada", 7]' }
   ])
 )
