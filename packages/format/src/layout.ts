@@ -4,12 +4,14 @@
  *
  *    (name, 0, ...key)                 → value                  a row; see `encodeRow`
  *    (name, 1, field, field's value)   → (...key)               a unique field
- *    (name, 1, field, value, ...key)   → (...key)               an indexed field; indexEntries.ts has several fields
+ *    (name, 1, field, value, ...key)   → (...key)               an indexed field; indexEntries.ts has several fields and arrays
  *    (name, 2)                         → the shape              shapes.ts
  *    ("", 0, ...key)                   → a bigint               a counter
  *    ("", 1, ...key)                   → { token, until }       a lock
  *    ("", 2, time, name, ...key)       → (...key)               the row may expire at this time
  *    ("", 3, name)                     → { token, until }       the lock of the process that fills indexes
+ *    ("", 4, ...key)                   → a time                 the counter expires at this time
+ *    ("", 5, time, ...key)             → null                   the same, in the order of the times
  */
 
 import { type KeyPart, packKey, unpackKey } from "./key.ts"
@@ -25,6 +27,8 @@ const counters = 0n
 const locks = 1n
 const expiries = 2n
 const fillers = 3n
+const counterExpiries = 4n
+const countersDue = 5n
 
 export interface Range {
   readonly start: Uint8Array
@@ -77,6 +81,26 @@ export const expiriesBetween = (fromMs: number, toMs: number): Range => ({
 /** The collection of an expiry. `parts` is the unpacked key. */
 export const collectionIn = (parts: ReadonlyArray<KeyPart>): string => String(parts[3])
 
+const counterHead = allCounters()
+const counterExpiryHead = packKey([common, counterExpiries])
+const counterDueHeadLength = packKey([common, countersDue, 0]).length
+
+/** `counter` is a `counterKey`, here and below. */
+export const counterExpiryKey = (counter: Uint8Array): Uint8Array =>
+  join(counterExpiryHead, counter.subarray(counterHead.length))
+
+/** These are apart from the expiries of rows, among which older programs delete each entry that names no row. */
+export const counterDueKey = (expiresMs: number, counter: Uint8Array): Uint8Array =>
+  join(packKey([common, countersDue, expiresMs]), counter.subarray(counterHead.length))
+/** How much longer a `counterDueKey` is than the key of its counter. */
+export const counterDueExtraBytes = counterDueHeadLength - counterHead.length
+export const counterOfDue = (due: Uint8Array): Uint8Array => join(counterHead, due.subarray(counterDueHeadLength))
+/** Both times are included. */
+export const countersDueBetween = (fromMs: number, toMs: number): Range => ({
+  start: packKey([common, countersDue, fromMs]),
+  end: join(packKey([common, countersDue, toMs]), afterParts)
+})
+
 /** What a stored key belongs to, for messages; undefined if it is the key of another program. */
 export const describeStored = (stored: Uint8Array): string | undefined => {
   let parts: ReadonlyArray<KeyPart>
@@ -88,7 +112,8 @@ export const describeStored = (stored: Uint8Array): string | undefined => {
   const [collection, kind, ...rest] = parts
   if (typeof collection !== "string" || typeof kind !== "bigint") return undefined
   if (collection === common) {
-    if (kind === counters) return `counter${describeKey(rest)}`
+    if (kind === counters || kind === counterExpiries) return `counter${describeKey(rest)}`
+    if (kind === countersDue) return `counter${describeKey(rest.slice(1))}`
     return kind === locks ? `lock${describeKey(rest)}` : undefined
   }
   if (kind === rows) return `${collection}${describeKey(rest)}`

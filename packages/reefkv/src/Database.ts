@@ -17,7 +17,7 @@ import { KvError } from "./common/errors.ts"
 import type { OnEvent } from "./common/events.ts"
 import { withNamedKeys } from "./common/namedKeys.ts"
 import { storedKey } from "./common/storedKey.ts"
-import { Adder, add, total } from "./counters.ts"
+import { Adder, type AddOptions, add, expiresIn, total } from "./counters.ts"
 import { type Lease, type LockOptions, withLock } from "./lock.ts"
 import { type ConsumeOptions, type Consumer, consume, type Job } from "./queues/consume.ts"
 import { type DeadLetters, isQueue, makeDeadLetters, makeSender, type Queue, type QueueSender } from "./queues/queue.ts"
@@ -26,8 +26,10 @@ type Key = ReadonlyArray<KeyPart>
 
 interface Counters {
   /** Adds to the counter, which begins at 0, and returns the sum. Other transactions that add to it wait for this one. */
-  add(key: Key, amount: bigint): Promise<bigint>
+  add(key: Key, amount: bigint, options?: AddOptions): Promise<bigint>
   total(key: Key): Promise<bigint>
+  /** The milliseconds until the counter expires, by the clock of the store. Undefined if it has no ttl or does not exist. */
+  expiresIn(key: Key): Promise<number | undefined>
 }
 
 /** All reads see the data at the start of the transaction, and its own writes. */
@@ -57,6 +59,7 @@ export interface DatabaseSnapshot {
     collection: Collection<K, I, O, F, U>
   ): TableReader<K, O, F, U>
   total(key: Key): Promise<bigint>
+  expiresIn(key: Key): Promise<number | undefined>
   /** For `snapshot({ timestamp })`, in this or another process. */
   timestamp(): Promise<bigint>
 }
@@ -151,7 +154,11 @@ export const makeDatabase = (
           isQueue(definition) ? makeSender(definition, (body) => body(tx)) : makeTable(access, definition)
         ) as Table<K, I, O, F> & QueueSender<I>
       },
-      add: (key, amount) => write(() => add(txn, key, amount)),
+      add: (key, amount, options) => {
+        if (options !== undefined) expiry()
+        return write(() => add(txn, key, amount, options))
+      },
+      expiresIn: (key) => expiresIn(txn, key),
       total: (key) => total(txn, key),
       timestamp: txn.timestamp,
       get signal() {
@@ -187,9 +194,13 @@ export const makeDatabase = (
       return (isQueue(definition) ? queueOf(definition) : liveTableOf(definition)) as LiveTable<K, I, O, F> &
         QueueAccess<I, O>
     },
-    // Inside a transaction the call may wait for that transaction's lock. It must not share this fate with other callers.
-    add: (key, amount) => (isInsideTransaction() ? transaction((tx) => tx.add(key, amount)) : adder.add(key, amount)),
+    add: (key, amount, options) => {
+      if (options !== undefined) expiry()
+      // Inside a transaction the call may wait for that transaction's lock. It must not share this fate with other callers.
+      return isInsideTransaction() ? transaction((tx) => tx.add(key, amount, options)) : adder.add(key, amount, options)
+    },
     total: (key) => total(store.snapshot(), key),
+    expiresIn: (key) => expiresIn(store.snapshot(), key),
     // With options it does not count as one of the package's own transactions.
     transaction: (body, options = {}) => transaction(body, options),
     snapshot: (options) => {
@@ -197,6 +208,7 @@ export const makeDatabase = (
       return {
         in: (collection) => makeTableReader({ shapes, reader: () => snapshot, getNow: snapshot.getNow }, collection),
         total: (key) => total(snapshot, key),
+        expiresIn: (key) => expiresIn(snapshot, key),
         timestamp: snapshot.timestamp
       }
     },

@@ -1,28 +1,43 @@
-/** Counters: a bigint for each key. */
+/** Counters: a bigint for each key, which can expire. */
 import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
-import { decodeValue, encodeValue, type KeyPart } from "@reefkv/format"
-import { CollectionError, KvError } from "./common/errors.ts"
+import { counterDueExtraBytes, type KeyPart, keyBytesMax } from "@reefkv/format"
+import { type Duration, millisOf } from "./common/duration.ts"
+import { CollectionError, KvError, tooLong } from "./common/errors.ts"
+import { checkOptions } from "./common/options.ts"
 import { storedKey } from "./common/storedKey.ts"
+import { type Change, canExpire, changeCounter, readCounter } from "./storedCounter.ts"
 
 type Key = ReadonlyArray<KeyPart>
 
-const checked = (key: Key, amount: bigint): Uint8Array => {
-  const packed = storedKey(key, "counter")
-  if (typeof amount === "bigint") return packed
-  const problem = `an amount is a bigint, this is ${typeof amount}`
-  throw new CollectionError("invalid-value", problem, { collection: "counter", key })
+export interface AddOptions {
+  /**
+   * If this call creates the counter, it expires after so long: `"30s"`, `"5m"`. Then it is 0, and the next `add` creates it anew. The
+   * time of a counter that exists does not change, and one that was created without a ttl never expires.
+   */
+  readonly ttl?: Duration
 }
 
-export const add = async (txn: KvTransaction, key: Key, amount: bigint): Promise<bigint> => {
-  const packed = checked(key, amount)
-  // Without the lock, transactions that add at the same time would run again and again.
-  const sum = totalIn(await txn.getForUpdate(packed)) + amount
-  txn.put(packed, encodeValue(sum))
-  return sum
+const checked = (key: Key, amount: bigint, options: AddOptions | undefined): Change => {
+  const packed = storedKey(key, "counter")
+  if (typeof amount !== "bigint") {
+    const problem = `an amount is a bigint, this is ${typeof amount}`
+    throw new CollectionError("invalid-value", problem, { collection: "counter", key })
+  }
+  if (options !== undefined) checkOptions("add", options, ["ttl"])
+  const ttlMs = options?.ttl === undefined ? undefined : millisOf("add: ttl", options.ttl)
+  if (ttlMs !== undefined && !canExpire(packed)) {
+    const problem = tooLong("with a ttl the key", packed.length + counterDueExtraBytes, keyBytesMax)
+    throw new CollectionError("invalid-key", problem, { collection: "counter" })
+  }
+  return { packed, amount, ttlMs, mayExpire: ttlMs !== undefined }
 }
+
+export const add = async (txn: KvTransaction, key: Key, amount: bigint, options?: AddOptions): Promise<bigint> =>
+  // Without the lock, transactions that add at the same time would run again and again.
+  (await changeCounter(txn, txn.getForUpdate, checked(key, amount, options))) + amount
 
 interface Addition {
-  readonly amount: bigint
+  readonly change: Change
   readonly resolve: (sum: bigint) => void
   readonly reject: (error: unknown) => void
 }
@@ -41,8 +56,9 @@ export class Adder {
     this.store = store
   }
 
-  async add(key: Key, amount: bigint): Promise<bigint> {
-    const packed = checked(key, amount)
+  async add(key: Key, amount: bigint, options?: AddOptions): Promise<bigint> {
+    const change = checked(key, amount, options)
+    const { packed } = change
     if (this.open >= additionsMax) {
       const message = `add: ${additionsMax} calls are open already; wait for some of them`
       throw new KvError({ reason: "unavailable", message })
@@ -50,7 +66,7 @@ export class Adder {
     this.open += 1
     const id = Buffer.from(packed).toString("latin1")
     return new Promise<bigint>((resolve, reject) => {
-      const addition = { amount, resolve, reject }
+      const addition = { change, resolve, reject }
       const waiting = this.waiting.get(id)
       if (waiting === undefined) void this.write(id, packed, [addition])
       else waiting.push(addition)
@@ -64,8 +80,8 @@ export class Adder {
       this.waiting.set(id, [])
       try {
         let sum = await this.writeSum(packed, additions)
-        for (const { amount, resolve } of additions) {
-          sum += amount
+        for (const { change, resolve } of additions) {
+          sum += change.amount
           resolve(sum)
         }
       } catch (error) {
@@ -75,26 +91,22 @@ export class Adder {
     this.waiting.delete(id)
   }
 
-  /** Returns what the counter was before. */
+  /** Returns what the counter was before. All additions happen at one timestamp, so only the first one can create the counter. */
   private writeSum(packed: Uint8Array, additions: ReadonlyArray<Addition>): Promise<bigint> {
-    const amount = additions.reduce((sum, addition) => sum + addition.amount, 0n)
-    let isFirst = true
-    return this.store.transaction(async (txn) => {
-      // Only if another process writes the counter at the same time, a lock is worth its request.
-      const before = totalIn(await (isFirst ? txn.get(packed) : txn.getForUpdate(packed)))
-      isFirst = false
-      txn.put(packed, encodeValue(before + amount))
-      return before
-    })
+    const together: Change = {
+      packed,
+      amount: additions.reduce((sum, { change }) => sum + change.amount, 0n),
+      ttlMs: additions[0]?.change.ttlMs,
+      mayExpire: additions.some(({ change }) => change.mayExpire)
+    }
+    let attempts = 0
+    // Only if another process writes the counter at the same time, a lock is worth its request.
+    return this.store.transaction((txn) => changeCounter(txn, attempts++ === 0 ? txn.get : txn.getForUpdate, together))
   }
 }
 
 export const total = async (reader: KvSnapshot, key: Key): Promise<bigint> =>
-  totalIn(await reader.get(storedKey(key, "counter")))
+  (await readCounter(reader, storedKey(key, "counter"))).total
 
-const totalIn = (bytes: Uint8Array | undefined): bigint => {
-  if (bytes === undefined) return 0n
-  const found = decodeValue(bytes)
-  if (typeof found !== "bigint") throw new Error(`a counter holds ${typeof found} instead of a bigint`)
-  return found
-}
+export const expiresIn = async (reader: KvSnapshot, key: Key): Promise<number | undefined> =>
+  (await readCounter(reader, storedKey(key, "counter"))).leftMs

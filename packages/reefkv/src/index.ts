@@ -37,6 +37,7 @@ export type {
 export type { Duration } from "./common/duration.ts"
 export { CollectionError, type CollectionErrorReason, KvError, type KvErrorReason } from "./common/errors.ts"
 export type { DatabaseEvent } from "./common/events.ts"
+export type { AddOptions } from "./counters.ts"
 export type { Backups, Database, DatabaseSnapshot, DatabaseTransaction, QueueAccess } from "./Database.ts"
 export type { Lease, LockOptions } from "./lock.ts"
 export { type ConnectOptions, connect, type OpenOptions, open, type TlsOptions } from "./open.ts"

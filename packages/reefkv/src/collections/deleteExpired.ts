@@ -1,9 +1,10 @@
-/** Deletes rows that have expired. They are not returned any more, but still use space. */
+/** Deletes rows and counters that have expired. They are not returned any more, but still use space. */
 import type { ByteStore } from "@reefkv/client/facade"
 import { collectionIn, expiriesBetween, msOf, restOf, unpackKey } from "@reefkv/format"
 import type { Lifetime } from "../common/Background.ts"
 import type { OnEvent } from "../common/events.ts"
 import { pageBytesMax } from "../common/PageSize.ts"
+import { deleteExpiredCounters } from "../storedCounter.ts"
 import type { Shapes } from "./shapes.ts"
 import { findRow, writeRow } from "./writeRow.ts"
 
@@ -61,12 +62,23 @@ export const deleteAtIntervals = async (
   onEvent: OnEvent,
   isEmbedded: boolean
 ): Promise<void> => {
-  let doneMs = 0
+  const sweepOf = (work: string, deleteFrom: (fromMs: number, isEnded: () => boolean) => Promise<number>) => ({
+    work,
+    deleteFrom,
+    doneMs: 0
+  })
+  // Each has its own progress, so that the failure of one does not hold up the other.
+  const sweeps = [
+    sweepOf("deleting expired rows", (fromMs, isEnded) => deleteExpired(store, shapes, fromMs, isEnded)),
+    sweepOf("deleting expired counters", (fromMs, isEnded) => deleteExpiredCounters(store, fromMs, isEnded))
+  ]
   const run = async (isEnded: () => boolean): Promise<void> => {
-    try {
-      doneMs = await deleteExpired(store, shapes, Math.max(0, doneMs - overlapMs), isEnded)
-    } catch (error) {
-      if (!signal.aborted) onEvent({ type: "failed", work: "deleting expired rows", error })
+    for (const sweep of sweeps) {
+      try {
+        sweep.doneMs = await sweep.deleteFrom(Math.max(0, sweep.doneMs - overlapMs), isEnded)
+      } catch (error) {
+        if (!signal.aborted) onEvent({ type: "failed", work: sweep.work, error })
+      }
     }
   }
   for (let pauseMs = firstMs; ; pauseMs = intervalMs) {
@@ -76,5 +88,5 @@ export const deleteAtIntervals = async (
     await run(() => signal.aborted)
   }
   const endMs = clock.nowMs() + atCloseMs
-  if (isEmbedded && doneMs === 0) await run(() => clock.nowMs() >= endMs)
+  if (isEmbedded && sweeps.some(({ doneMs }) => doneMs === 0)) await run(() => clock.nowMs() >= endMs)
 }

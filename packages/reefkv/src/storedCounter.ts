@@ -1,0 +1,120 @@
+/**
+ * The keys of a counter. One that expires has its time in a second key, because programs that know no ttl read the counter's value as
+ * a bigint and write a plain one back. Its value has a mark, which tells an `add` without a ttl to look for the time. Such a program
+ * drops the mark, so reads and each `add` with a ttl look for the time in any case.
+ */
+import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import {
+  counterDueExtraBytes,
+  counterDueKey,
+  counterExpiryKey,
+  counterOfDue,
+  countersDueBetween,
+  decodeValue,
+  encodeValue,
+  join,
+  keyBytesMax,
+  msOf,
+  type Range,
+  restOf
+} from "@reefkv/format"
+
+/** Tag 55799 of CBOR, which has no meaning of its own (RFC 8949, 3.4.6). */
+const mark = Uint8Array.of(0xd9, 0xd9, 0xf7)
+const never = Number.POSITIVE_INFINITY
+
+/** The most counters that one transaction deletes. */
+const pageCounters = 64
+
+/** False for a key so long that the keys of its expiry would be too long. */
+export const canExpire = (packed: Uint8Array): boolean => packed.length + counterDueExtraBytes <= keyBytesMax
+
+const totalIn = (bytes: Uint8Array): bigint => {
+  const found = decodeValue(bytes)
+  if (typeof found !== "bigint") throw new Error(`a counter holds ${typeof found} instead of a bigint`)
+  return found
+}
+
+const expiryIn = (bytes: Uint8Array | undefined): number => (bytes === undefined ? never : Number(decodeValue(bytes)))
+
+export interface Counter {
+  readonly total: bigint
+  /** Undefined if the counter does not expire. */
+  readonly leftMs: number | undefined
+}
+
+const absent: Counter = { total: 0n, leftMs: undefined }
+
+/** Like a row, a counter expires at the timestamp of its reader. */
+export const readCounter = async (reader: KvSnapshot, packed: Uint8Array): Promise<Counter> => {
+  const [value, expiry] = await reader.getMany(canExpire(packed) ? [packed, counterExpiryKey(packed)] : [packed])
+  if (value === undefined) return absent
+  const leftMs = expiry === undefined ? undefined : expiryIn(expiry) - msOf(await reader.timestamp())
+  return leftMs !== undefined && leftMs <= 0 ? absent : { total: totalIn(value), leftMs }
+}
+
+export interface Change {
+  readonly packed: Uint8Array
+  readonly amount: bigint
+  /** Of the counter, if this change creates it. */
+  readonly ttlMs: number | undefined
+  /** Whether the caller expects a counter that expires. */
+  readonly mayExpire: boolean
+}
+
+/**
+ * Returns what the counter was before. `read` is `get` or `getForUpdate` of the transaction. Each write of the time also writes the
+ * counter, so the lock or the conflict of that key covers both.
+ */
+export const changeCounter = async (
+  txn: KvTransaction,
+  read: KvTransaction["get"],
+  { amount, mayExpire, packed, ttlMs }: Change
+): Promise<bigint> => {
+  const value = await read(packed)
+  const hasTime = value !== undefined && (mayExpire || value[0] === mark[0])
+  let expiresMs = hasTime ? expiryIn(await read(counterExpiryKey(packed))) : never
+  const isExpired = expiresMs !== never && expiresMs <= msOf(await txn.timestamp())
+  const isNew = value === undefined || isExpired
+  const before = isNew ? 0n : totalIn(value)
+  const previousMs = expiresMs
+  if (isNew) expiresMs = ttlMs === undefined ? never : msOf(await txn.timestamp()) + Math.ceil(ttlMs)
+  if (isExpired) {
+    txn.delete(counterExpiryKey(packed))
+    txn.delete(counterDueKey(previousMs, packed))
+  }
+  if (isNew && expiresMs !== never) {
+    txn.put(counterExpiryKey(packed), encodeValue(expiresMs))
+    // A value cannot be empty.
+    txn.put(counterDueKey(expiresMs, packed), encodeValue(null))
+  }
+  const sum = encodeValue(before + amount)
+  txn.put(packed, expiresMs === never ? sum : join(mark, sum))
+  return before
+}
+
+/** Deletes the counters that have expired since `fromMs`, in small transactions. Returns the time up to which it has done so. */
+export const deleteExpiredCounters = async (
+  store: ByteStore,
+  fromMs: number,
+  isEnded: () => boolean
+): Promise<number> => {
+  const snapshot = store.snapshot()
+  const untilMs = msOf(await snapshot.timestamp())
+  let range: Range = countersDueBetween(fromMs, untilMs)
+  if ((await snapshot.scan({ ...range, limit: 1 }).toArray()).length === 0) return untilMs
+  do {
+    const last = await store.transaction(async (txn) => {
+      // An `add` that begins a counter anew deletes its entry, so all counters of the page have expired.
+      const page = await txn.scan({ ...range, limit: pageCounters }).toArray()
+      for (const [entry] of page) {
+        const packed = counterOfDue(entry)
+        for (const key of [packed, counterExpiryKey(packed), entry]) txn.delete(key)
+      }
+      return page.length < pageCounters ? undefined : page.at(-1)?.[0]
+    })
+    if (last === undefined) return untilMs
+    range = restOf(range, last)
+  } while (!isEnded())
+  return fromMs
+}
