@@ -6,6 +6,7 @@
  *    (name, 1, field, field's value)   → (...key)               a unique field
  *    (name, 1, field, value, ...key)   → (...key)               an indexed field; indexEntries.ts has several fields and arrays
  *    (name, 2)                         → the shape              shapes.ts
+ *    (name, 2, 0)                      → nothing                deleted to cause a conflict; uniqueAcrossVersions.ts
  *    ("", 0, ...key)                   → a bigint               a counter
  *    ("", 1, ...key)                   → { token, until }       a lock
  *    ("", 2, time, name, ...key)       → (...key)               the row may expire at this time
@@ -63,6 +64,8 @@ export const rowsOf = (collection: string): Uint8Array => packKey([collection, r
 export const indexOf = (collection: string, name: string): Uint8Array => packKey([collection, indexes, name])
 
 export const shapeKey = (collection: string): Uint8Array => packKey([collection, shape])
+
+export const uniqueCheckKey = (collection: string): Uint8Array => packKey([collection, shape, 0n])
 
 /** What the keys of all counters begin with. */
 export const allCounters = (): Uint8Array => packKey([common, counters])

@@ -21,6 +21,7 @@ import { Adder, type AddOptions, add, expiresIn, total } from "./counters.ts"
 import { type Lease, type LockOptions, withLock } from "./lock.ts"
 import { type ConsumeOptions, type Consumer, consume, type Job } from "./queues/consume.ts"
 import { type DeadLetters, isQueue, makeDeadLetters, makeSender, type Queue, type QueueSender } from "./queues/queue.ts"
+import { makeSchemaChanges, type SchemaChanges } from "./SchemaChanges.ts"
 
 type Key = ReadonlyArray<KeyPart>
 
@@ -80,7 +81,7 @@ export interface Backups {
   restore(folder: string, options?: { readonly progressDir?: string }): Promise<{ readonly keys: number }>
 }
 
-export interface Database extends Counters, Backups, AsyncDisposable {
+export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposable {
   /** Each write is a transaction of its own, each read sees the newest data. */
   in<K extends Key, I, O, F extends IndexFields, U extends F = F>(
     collection: Collection<K, I, O, F, U>
@@ -93,8 +94,6 @@ export interface Database extends Counters, Backups, AsyncDisposable {
   transaction<A>(body: (tx: DatabaseTransaction) => A | Promise<A>, options?: TransactionOptions): Promise<A>
   /** The data of this moment, or of an earlier timestamp. */
   snapshot(options?: SnapshotOptions): DatabaseSnapshot
-  /** Ends when all indexes of the collection are filled. Rejects with CollectionError if the rows do not fit one of them. */
-  indexed<K extends Key, I, O, F extends IndexFields>(collection: Collection<K, I, O, F>): Promise<void>
   /**
    * Runs `body` while no other process or call has the lock with this key. If this process stops, the lock is free after `ttl`.
    * Returns what `body` returns. For work that lasts longer than a transaction; counters and changes of rows need no lock.
@@ -132,8 +131,9 @@ export const makeDatabase = (
 ): Database => {
   const store = withNamedKeys(raw)
   const background = new Background(clock)
-  const indexer = new Indexer(store, leaseMs, background, onEvent)
-  const shapes: Shapes = new Shapes(store, clock, leaseMs, (definition) => indexer.fillInBackground(shapes, definition))
+  const shapes = new Shapes(store, clock, leaseMs, (definition) => indexer.fillInBackground(definition), onEvent)
+  const work = { store, shapes, leaseMs, clock, signal: background.signal }
+  const indexer: Indexer = new Indexer(work, background, onEvent)
   const expiry = once(() => background.run(() => deleteAtIntervals(store, shapes, background, onEvent, isEmbedded)))
   const processed = new Set<string>()
   const adder = new Adder(store)
@@ -212,7 +212,7 @@ export const makeDatabase = (
         timestamp: snapshot.timestamp
       }
     },
-    indexed: (collection) => hold(indexer.whole(shapes, collection)),
+    ...makeSchemaChanges(work, indexer),
     lock: async (key, options, body) => {
       const packed = storedKey(key, "lock")
       const locking = withLock(store, packed, describeKey(key), options, background, body)

@@ -18,6 +18,7 @@ export {
   collection,
   unchecked
 } from "./collections/Collection.ts"
+export type { DowngradeOptions } from "./collections/changeVersion.ts"
 export type { IndexableField, IndexOn } from "./collections/IndexOn.ts"
 export type {
   FindOptions,
@@ -50,4 +51,4 @@ export {
   queue,
   type SendOptions
 } from "./queues/queue.ts"
-export type { Migration } from "./schemas/upgraded.ts"
+export type { Migration, ReversibleMigration } from "./schemas/upgraded.ts"

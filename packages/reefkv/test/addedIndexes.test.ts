@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
 import { indexOf, join, packKey, tuplesWith, unpackKey } from "@reefkv/format"
-import { changeShape, readShape } from "../src/collections/shapes.ts"
+import { changeShape, readShape } from "../src/collections/storedShape.ts"
 import { type Collection, CollectionError, collection, type Database, unchecked } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
@@ -166,10 +166,4 @@ test.each([
   await newer.in(after).delete(2)
   await newer.indexed(after)
   expect(await entries("email")).toEqual(["ada@x.org → 1", "eve@x.org → 3"])
-})
-
-test("an index cannot become unique, or stop being so", async () => {
-  await newer.in(after).put([1], { email: "ada@x.org" })
-  const other = collection("users", { key: [Number], value, index: ["email"] })
-  await expect(newer.in(other).get(1)).rejects.toThrow("the stored index of email is unique")
 })

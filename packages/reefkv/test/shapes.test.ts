@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test"
 import { open as openStore } from "@reefkv/client"
-import { readShape, Shapes } from "../src/collections/shapes.ts"
+import { Shapes } from "../src/collections/shapes.ts"
+import { readShape } from "../src/collections/storedShape.ts"
 import { realClock } from "../src/common/Clock.ts"
 import { makeDatabase } from "../src/Database.ts"
 import { collection, unchecked } from "../src/index.ts"
@@ -43,8 +44,14 @@ test("a renewed limit is not that of a read which began before the commit", asyn
     const timestamp = async () => (await Promise.all([real.timestamp(), held]))[0]
     return { ...real, timestamp }
   }
-  const shapes = new Shapes({ ...store, snapshot }, realClock, 0, () => {})
-  await shapes.check(collection("rows", { key: [Number], value: unchecked<string>() }))
+  const shapes = new Shapes(
+    { ...store, snapshot },
+    realClock,
+    0,
+    () => {},
+    () => {}
+  )
+  await shapes.forWrite(collection("rows", { key: [Number], value: unchecked<string>() }))
   const { limit } = await shapes.current("rows")
   const { promise, resolve } = Promise.withResolvers<void>()
   held = promise

@@ -33,7 +33,19 @@ afterEach(() => world.close())
 const after = async (ms: number) => db.snapshot({ timestamp: later(await store.snapshot().timestamp(), ms) })
 /** Ends when a row that was written before with a TTL of 1 ms has expired. */
 const expired = () => world.clock.pause(2)
-const sweep = () => deleteExpired(store, new Shapes(store, world.clock, 100, () => {}), 0, () => false)
+const sweep = () =>
+  deleteExpired(
+    store,
+    new Shapes(
+      store,
+      world.clock,
+      100,
+      () => {},
+      () => {}
+    ),
+    0,
+    () => false
+  )
 const storedKeys = async () => (await store.snapshot().scan().toArray()).length
 const expiries = async () => (await store.snapshot().scan(expiriesBetween(0, 1e15)).toArray()).length
 

@@ -3,7 +3,7 @@
 import { type KeyOf, type KeyPart, type KeyPartType, type Limits, shown, typeName } from "@reefkv/format"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { errorIn } from "../common/errors.ts"
-import type { Migration } from "../schemas/upgraded.ts"
+import { isMigration, type Migrations } from "../schemas/upgraded.ts"
 import { checkIndexes } from "./checkIndexes.ts"
 import type { IndexOn } from "./IndexOn.ts"
 import type { IndexFields } from "./indexEntries.ts"
@@ -25,7 +25,7 @@ export interface Collection<
   readonly schema: StandardSchemaV1<Input, Output>
   readonly unique: ReadonlyArray<Unique>
   readonly index: ReadonlyArray<Field>
-  readonly migrations: ReadonlyArray<Migration>
+  readonly migrations: Migrations
   /** Of the values, if they are not the usual ones. */
   readonly limits?: Limits
   /** Exists in the type alone. */
@@ -61,15 +61,17 @@ export interface CollectionOptions<
   /**
    * For changes of the schema that old rows do not fit, such as a renamed field: append a function that makes the new stored value
    * of the old one. A row is read through those that were appended after it was written, so none can be removed, and each must give
-   * the same result every time. Programs with fewer migrations are refused with `other-shape` from then on.
+   * the same result every time. Programs with fewer migrations are refused with `other-shape` from the first write on.
+   *
+   * Append `{ up, down }` instead, and rows are written in the old form until `db.upgrade`, so the older program works beside this one.
    *
    * A field that is optional or has a default needs none, and older programs go on. A read adds the defaults that a row lacks. An
    * index of such a field has the rows from before; one that an older program writes later is in it after its next update.
    */
-  readonly migrations?: ReadonlyArray<Migration>
+  readonly migrations?: Migrations
 }
 
-/** Defines a collection. The store has it from the first use on, and refuses later definitions with other keys or indexes. */
+/** Defines a collection. The store has it from the first write on, and refuses later definitions with other keys. */
 export const collection = <
   const Types extends readonly [KeyPartType, ...ReadonlyArray<KeyPartType>],
   Schema extends StandardSchemaV1,
@@ -106,8 +108,10 @@ export const collection = <
     throw wrong("value must be a Standard Schema, for example of zod; unchecked() takes any value")
   }
   checkIndexes({ name, schema: value }, unique, index)
-  if (!Array.isArray(migrations) || !Array.from(migrations).every((one) => typeof one === "function")) {
-    throw wrong("migrations is an array of functions, each from a stored value to that of the next version")
+  if (!Array.isArray(migrations) || !Array.from(migrations).every(isMigration)) {
+    throw wrong(
+      "migrations is an array of functions, each from a stored value to that of the next version, or of { up, down, keeps }"
+    )
   }
   type Input = StandardSchemaV1.InferInput<Schema>
   type Output = StandardSchemaV1.InferOutput<Schema>

@@ -1,55 +1,94 @@
-/** Fills added indexes in the background: in one process of a cluster at a time, and once for each definition. */
-import type { ByteStore } from "@reefkv/client/facade"
-import { fillerKey } from "@reefkv/format"
+/** Fills added indexes and removes dropped ones: in one process of a cluster at a time, and once for each definition. */
+import { fillerKey, shown } from "@reefkv/format"
 import type { Background } from "../common/Background.ts"
-import { CollectionError } from "../common/errors.ts"
+import { CollectionError, errorIn } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
 import { withLock } from "../lock.ts"
 import { fillIndexes } from "./fillIndexes.ts"
+import { type AnyCollection, isComplete, needsOf } from "./fitShape.ts"
+import { type IndexFields, nameOf } from "./indexEntries.ts"
 import { refreshIndexes } from "./refreshIndexes.ts"
-import { type AnyCollection, isReadyIn, needsOf, readShape, type Shapes } from "./shapes.ts"
+import { removeDropped } from "./removeIndexes.ts"
+import type { ShapeWork } from "./ShapeWork.ts"
+import { shared } from "./shapes.ts"
+import { type IndexKind, indexesIn, isDroppedIn, updateShape } from "./storedShape.ts"
+import { declaredNameOf } from "./twinIndex.ts"
 
 const retryMs = 10_000
 
 export class Indexer {
-  private readonly store: ByteStore
-  private readonly leaseMs: number
+  private readonly work: ShapeWork
   private readonly background: Background
   private readonly onEvent: OnEvent
   private readonly running = new Map<AnyCollection, Promise<void>>()
 
-  constructor(store: ByteStore, leaseMs: number, background: Background, onEvent: OnEvent) {
-    this.store = store
-    this.leaseMs = leaseMs
+  constructor(work: ShapeWork, background: Background, onEvent: OnEvent) {
+    this.work = work
     this.background = background
     this.onEvent = onEvent
   }
 
-  /** Ends when all indexes of the definition are ready. */
-  async whole(shapes: Shapes, definition: AnyCollection): Promise<void> {
+  /** Ends when the indexes of the definition are ready, also those that were dropped. */
+  async indexed(definition: AnyCollection): Promise<void> {
+    const { shapes, store } = this.work
     await shapes.check(definition)
+    const needs = await needsOf(definition)
+    await updateShape(store, definition.name, ({ dropped = [] }) => {
+      const others = dropped.filter((one) => !needs.some((need) => isSameKind(need, one)))
+      return others.length === dropped.length ? undefined : { dropped: others }
+    })
+    await shapes.forWrite(definition)
+    await this.complete(definition)
+  }
+
+  /** Ends when no work on the indexes of the definition is left. */
+  async complete(definition: AnyCollection): Promise<void> {
+    const { shapes } = this.work
+    const needs = await needsOf(definition)
     for (;;) {
-      const shape = await readShape(this.store.snapshot(), definition.name)
-      if ((await needsOf(definition)).every((need) => isReadyIn(shape, need))) return
-      await this.fill(shapes, definition)
+      shapes.forget(definition.name)
+      if (isComplete(await shapes.declare(definition), needs)) return
+      await shared(this.running, definition, () => this.fill(definition))
     }
   }
 
-  private fill(shapes: Shapes, definition: AnyCollection): Promise<void> {
-    const running = this.running.get(definition)
-    if (running !== undefined) return running
-    const filling = this.fillAlone(shapes, definition).finally(() => this.running.delete(definition))
-    this.running.set(definition, filling)
-    return filling
+  /** Removes what is stored for the fields and the definition does not declare. Returns false if there is nothing. */
+  async drop(definition: AnyCollection, fields: IndexFields): Promise<boolean> {
+    const { shapes, store } = this.work
+    const { name: collection } = definition
+    if (![fields].flat().every((one) => typeof one === "string")) {
+      throw errorIn(collection, `dropIndex needs a field or an array of fields, this is ${shown(fields)}`)
+    }
+    const field = nameOf(fields.length === 1 ? (fields[0] as string) : fields)
+    const declared = (await needsOf(definition)).find((need) => need.field === field)
+    if (declared?.unique === true) {
+      throw errorIn(
+        collection,
+        `dropIndex: the definition declares ${field} unique; remove it there, or move it to index`
+      )
+    }
+    await shapes.check(definition)
+    const kinds = (declared === undefined ? [true, false] : [true]).map((unique) => ({ field, unique }))
+    const isFound = await updateShape(store, collection, (shape) => {
+      const stored = indexesIn(shape).map((one) => ({ ...one, field: declaredNameOf(one.field) }))
+      const found = kinds.filter((kind) => stored.some((one) => isSameKind(one, kind)))
+      if (found.length === 0) return undefined
+      const others = (shape.dropped ?? []).filter((one) => declared === undefined || !isSameKind(one, declared))
+      return { dropped: [...others, ...found.filter((kind) => !isDroppedIn(shape, kind))] }
+    })
+    if (!isFound) return false
+    await this.alone(collection, (work) => removeDropped(work, collection))
+    if (declared !== undefined) await this.complete(definition)
+    return true
   }
 
-  fillInBackground(shapes: Shapes, definition: AnyCollection): void {
+  fillInBackground(definition: AnyCollection): void {
     const { name: collection } = definition
     const { clock, signal } = this.background
     this.background.run(async () => {
       while (!signal.aborted) {
         try {
-          await this.fill(shapes, definition)
+          await this.complete(definition)
           this.onEvent({ type: "indexes-filled", collection })
           return
         } catch (error) {
@@ -62,15 +101,30 @@ export class Indexer {
     })
   }
 
-  private fillAlone(shapes: Shapes, definition: AnyCollection): Promise<void> {
-    const { background, leaseMs, store } = this
-    const { name: collection } = definition
+  /** Runs `body` while no other process changes the indexes or the version of the collection. */
+  alone(collection: string, body: (work: ShapeWork) => Promise<void>): Promise<void> {
+    const { background, work } = this
     const name = `of the indexes of ${collection}`
-    return withLock(store, fillerKey(collection), name, { ttl: "10s", wait: "7d" }, background, async ({ signal }) => {
-      const lifetime = { clock: background.clock, signal }
-      // First, because a row may fit an added index only after its migrations.
-      await refreshIndexes(store, shapes, definition, leaseMs, lifetime)
-      await fillIndexes(store, collection, leaseMs, lifetime)
+    return withLock(work.store, fillerKey(collection), name, { ttl: "10s", wait: "7d" }, background, ({ signal }) =>
+      body({ ...work, signal })
+    )
+  }
+
+  private fill(definition: AnyCollection): Promise<void> {
+    const { name: collection } = definition
+    return this.alone(collection, async (work) => {
+      await removeDropped(work, collection)
+      // The process that had the lock before may have removed an index that this definition needs.
+      work.shapes.forget(collection)
+      await work.shapes.declare(definition)
+      // Before the filling, because a row may fit an added index only after its migrations.
+      await refreshIndexes(work, definition)
+      const needs = await needsOf(definition)
+      for (const { error, field, unique } of await fillIndexes(work, collection)) {
+        if (needs.some((need) => isSameKind(need, { field: declaredNameOf(field), unique }))) throw error
+      }
     })
   }
 }
+
+const isSameKind = (a: IndexKind, b: IndexKind): boolean => a.field === b.field && a.unique === b.unique

@@ -5,65 +5,52 @@
  * If a row leaves the index while its entry is being added, its writer changes the same entry, so one of the two transactions has a
  * conflict and runs again.
  */
-import type { ByteStore, KvSnapshot } from "@reefkv/client/facade"
-import { decodeValue, isLiteralInShape, later, msOf, unpackKey } from "@reefkv/format"
-import type { Lifetime } from "../common/Background.ts"
+import type { ByteStore } from "@reefkv/client/facade"
+import { decodeValue, isLiteralInShape, unpackKey } from "@reefkv/format"
 import { CollectionError } from "../common/errors.ts"
 import { forEachRow } from "./forEachRow.ts"
 import { entriesOf } from "./indexEntries.ts"
-import { type AddedIndex, changeShape, readShape, type StoredShape, targetOf } from "./shapes.ts"
+import { removeIndexes } from "./removeIndexes.ts"
+import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
+import {
+  type AddedIndex,
+  changeShape,
+  isDroppedIn,
+  readShape,
+  type StoredShape,
+  targetOf,
+  withState
+} from "./storedShape.ts"
 import { claimEntries } from "./writeRow.ts"
 
-/**
- * Rejects with CollectionError if the rows do not fit an index, for example because two of them have the same value in a unique
- * field. Writes then do not add to this index any more, so they are not refused because of it. The others are filled first.
- */
-export const fillIndexes = async (
-  store: ByteStore,
-  collection: string,
-  leaseMs: number,
-  lifetime: Lifetime
-): Promise<void> => {
-  const { signal } = lifetime
-  const failed = new Map<string, CollectionError>()
-  for (;;) {
-    const snapshot = store.snapshot()
-    const shape = await readShape(snapshot, collection)
-    const added = shape?.adding.find(({ field }) => !failed.has(field))
-    if (shape === undefined || added === undefined) break
-    await outlastLease(store, snapshot, leaseMs, lifetime)
-    const others = shape.adding.filter((one) => one !== added)
-    if (added.state === "deletes") {
-      await changeShape(store, collection, shape, { adding: [{ ...added, state: "writes" }, ...others] })
-      continue
-    }
-    try {
-      await fill(store, collection, shape, added, signal)
-    } catch (error) {
-      if (!(error instanceof CollectionError)) throw error
-      failed.set(added.field, error)
-      await changeShape(store, collection, shape, { adding: [...others, { ...added, state: "deletes" }] })
-      continue
-    }
-    const list = added.unique ? "unique" : "index"
-    await changeShape(store, collection, shape, { adding: others, [list]: [...shape[list], added.field] })
-  }
-  for (const error of failed.values()) throw error
+export interface RefusedIndex extends AddedIndex {
+  readonly error: CollectionError
 }
 
-/** Ends when no transaction can commit any more that relies on an earlier shape than that of the snapshot. */
-export const outlastLease = async (
-  store: ByteStore,
-  snapshot: KvSnapshot,
-  leaseMs: number,
-  { clock, signal }: Lifetime
-): Promise<void> => {
-  const end = later(await snapshot.timestamp(), leaseMs)
+/**
+ * Returns the indexes that the rows do not fit, for example because two of them have the same value in a unique field. Such an index is
+ * removed with its entries, so no write is refused because of it.
+ */
+export const fillIndexes = async (work: ShapeWork, collection: string): Promise<ReadonlyArray<RefusedIndex>> => {
+  const { signal, store } = work
+  const refused = new Map<string, RefusedIndex>()
   for (;;) {
-    signal.throwIfAborted()
-    const now = await store.snapshot().timestamp()
-    if (now > end) return
-    await clock.pause(msOf(end) - msOf(now) + 1, signal)
+    const shape = await readShape(store.snapshot(), collection)
+    const added = shape?.adding.find((one) => !refused.has(one.field) && !isDroppedIn(shape, one))
+    if (shape === undefined || added === undefined) return [...refused.values()]
+    await outlastLease(work)
+    try {
+      if (added.state === "writes") await fill(store, collection, shape, added, signal)
+    } catch (error) {
+      if (!(error instanceof CollectionError)) throw error
+      refused.set(added.field, { ...added, error })
+      await changeShape(store, collection, shape, withState(shape, added, "deletes"))
+      await removeIndexes(work, collection, ({ adding }, { field }) =>
+        adding.some((one) => one.field === field && field === added.field)
+      )
+      continue
+    }
+    await changeShape(store, collection, shape, withState(shape, added, added.state === "writes" ? "whole" : "writes"))
   }
 }
 
@@ -81,5 +68,6 @@ const fill = async (
     const entries = entriesOf(collection, index, decodeValue(row.encoded), packed, parts)
     if (isUnique) await claimEntries(txn, target, index, entries, packed)
     for (const entry of entries) txn.put(entry, packed)
+    return entries.length
   })
 }

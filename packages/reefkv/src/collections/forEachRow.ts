@@ -3,20 +3,22 @@
  * conflict, so rows that change all the time do not stop the work.
  */
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
-import { type Range, type Row, rowsOf, tuplesWith } from "@reefkv/format"
+import { type Range, type Row, restOf, rowsOf, tuplesWith } from "@reefkv/format"
 import { KvError } from "../common/errors.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { hasExpired, readPage } from "../common/storedRows.ts"
 
 /** The most rows in one transaction. */
 const pageRowsMax = 128
+/** A row can have many entries in an index on an array, so a page also ends after this many written keys. */
+const pageKeysMax = 4_096
 
-/** `visit` gets the rows that have not expired, and can get one again after a conflict. */
+/** `visit` gets the rows that have not expired, and can get one again after a conflict. It can return how many keys it has written. */
 export const forEachRow = async (
   store: ByteStore,
   collection: string,
   signal: AbortSignal,
-  visit: (txn: KvTransaction, packed: Uint8Array, row: Row) => Promise<void>
+  visit: (txn: KvTransaction, packed: Uint8Array, row: Row) => Promise<unknown>
 ): Promise<void> => {
   const prefix = rowsOf(collection)
   const size = new PageSize(pageRowsMax)
@@ -28,8 +30,12 @@ export const forEachRow = async (
     const visitPage = async (txn: KvTransaction) => {
       size.rows = asked
       const page = await readPage(txn, range, size)
+      let keys = 0
       for (const [key, row] of page.rows) {
-        if (!(await hasExpired(row, txn))) await visit(txn, key.subarray(prefix.length), row)
+        if (await hasExpired(row, txn)) continue
+        const written = await visit(txn, key.subarray(prefix.length), row)
+        keys += typeof written === "number" ? written : 0
+        if (keys >= pageKeysMax) return restOf(range, key)
       }
       return page.rest
     }

@@ -6,15 +6,19 @@ import { afterDeletes, CollectionError, type CollectionErrorDetails, errorIn } f
 import { checkOptions } from "../common/options.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { hasExpired, readPage } from "../common/storedRows.ts"
+import { updatedKeepingUnknowns } from "../schemas/keepingUnknowns.ts"
 import { isUnchecked } from "../schemas/parts.ts"
-import { updated } from "../schemas/updated.ts"
 import { encoded, inTime, validated } from "../schemas/validated.ts"
 import type { Collection } from "./Collection.ts"
 import type { IndexFields } from "./indexEntries.ts"
+import { inWrittenForm } from "./inWrittenForm.ts"
 import { makeTableReader, type ReadAccess } from "./makeTableReader.ts"
 import { readValue } from "./readValue.ts"
 import { checkIterable, keyIn, packedKey, rangeOf } from "./rowKeys.ts"
+import type { Shape } from "./shapes.ts"
 import type { PutOptions, Table } from "./Table.ts"
+import { hasSeveralForms } from "./uniqueAcrossVersions.ts"
+import { withWayOut } from "./withWayOut.ts"
 import { writeMany } from "./writeMany.ts"
 import { findRow, type RowStore, type Target, writeRow } from "./writeRow.ts"
 
@@ -40,7 +44,6 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   definition: Collection<K, I, O, F>
 ): Table<K, I, O, F> => {
   const { limits, name: collection, schema } = definition
-  const version = definition.migrations.length
   const rows = rowsOf(collection)
   const encode = (value: unknown, details: CollectionErrorDetails): Uint8Array => {
     if (value !== undefined) return encoded(value, details, limits)
@@ -60,18 +63,22 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     return validated(schema, value, details, (output) => encode(output, details), wait)
   }
 
-  const write = async <A>(body: (txn: KvTransaction, target: Target) => Promise<A>): Promise<A> => {
-    await access.shapes.check(definition)
+  const write = async <A>(body: (txn: KvTransaction, shape: Shape) => Promise<A>): Promise<A> => {
+    await access.shapes.beforeWrite(definition)
     return access.write(async (txn) => {
-      const { limit, target } = await access.shapes.current(collection, version)
-      txn.limitCommit(limit)
-      return body(txn, target)
+      const shape = await access.shapes.forWrite(definition)
+      txn.limitCommit(shape.limit)
+      try {
+        return await body(txn, shape)
+      } catch (error) {
+        throw withWayOut(error, definition)
+      }
     })
   }
 
   const putRow = async (
     txn: RowStore,
-    target: Target,
+    { target, version }: Shape,
     mode: Mode,
     { encoded, packed }: { readonly packed: Uint8Array; readonly encoded: Uint8Array },
     ttlMs: number | undefined
@@ -86,7 +93,12 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   const putOne = async (mode: Mode, key: Key, value: unknown, options: PutOptions | undefined): Promise<void> => {
     const ttlMs = ttlOf(collection, options)
     const row = { packed: packedKey(rows, definition, key), encoded: await encodeInput(key, value) }
-    await write((txn, target) => putRow(txn, target, mode, row, ttlMs))
+    await write(async (txn, shape) => {
+      const [written = row] = hasSeveralForms(definition, shape)
+        ? await inWrittenForm(txn, definition, shape, [row])
+        : []
+      await putRow(txn, shape, mode, written, ttlMs)
+    })
   }
   const putMany = async (mode: Mode, given: Iterable<unknown>, options: PutOptions | undefined): Promise<void> => {
     const call = `${mode}Many`
@@ -115,11 +127,13 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       )
     })
     const writes = await (isAsync ? wait(Promise.all(encoding), encoding.length) : Promise.all(encoding))
-    await write((txn, target) =>
-      writeMany(txn, target, writes, { readsRows: readsRows(mode, target) }, (store, row) =>
-        putRow(store, target, mode, row, ttlMs)
+    await write(async (txn, shape) => {
+      const { target } = shape
+      const written = hasSeveralForms(definition, shape) ? await inWrittenForm(txn, definition, shape, writes) : writes
+      await writeMany(txn, target, written, { readsRows: readsRows(mode, target) }, (store, row) =>
+        putRow(store, shape, mode, row, ttlMs)
       )
-    )
+    })
   }
 
   return {
@@ -132,24 +146,34 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       if (typeof change !== "function") throw errorIn(collection, "update needs a function that returns the new value")
       const packed = packedKey(rows, definition, key)
       const details = { collection, key }
-      return write(async (txn, target) => {
+      return write(async (txn, shape) => {
         const previous = await findRow(txn, collection, packed)
         if (previous === undefined || previous.isExpired) return undefined
+        const hasForms = hasSeveralForms(definition, shape)
+        // `change` can change its argument.
+        const before = hasForms ? await readValue(definition, previous, join(rows, packed)) : undefined
         const stored = (await readValue(definition, previous, join(rows, packed))) as O
-        const next = isUnchecked(schema) ? change(stored) : await updated(schema, stored, change, details)
-        const row = { encoded: encode(next, details), expiresMs: previous.expiresMs, version }
-        await writeRow(txn, target, packed, previous, row)
+        const next = isUnchecked(schema)
+          ? change(stored)
+          : await updatedKeepingUnknowns(schema, stored, change, details)
+        const row = { packed, encoded: encode(next, details), before }
+        const [{ encoded } = row] = hasForms ? await inWrittenForm(txn, definition, shape, [row], previous) : []
+        await writeRow(txn, shape.target, packed, previous, {
+          encoded,
+          expiresMs: previous.expiresMs,
+          version: shape.version
+        })
         return next as O
       })
     },
     delete: async (...args: ReadonlyArray<unknown>) => {
       const packed = packedKey(rows, definition, keyIn(args))
-      return write((txn, target) => deleteRow(txn, target, packed))
+      return write((txn, { target }) => deleteRow(txn, target, packed))
     },
     deleteMany: async (keys) => {
       const all = listed(collection, "deleteMany", keys, "keys")
       const writes = all.map((key) => ({ packed: packedKey(rows, definition, key) }))
-      return write(async (txn, target) => {
+      return write(async (txn, { target }) => {
         let count = 0
         await writeMany(txn, target, writes, { readsRows: true }, async (store, { packed }) => {
           if (await deleteRow(store, target, packed)) count += 1
@@ -167,10 +191,12 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       let count = 0
       for (let rest: Range | undefined = rangeOf(definition, keys); rest !== undefined; ) {
         const range: Range = rest
-        const cleared = await write((txn, target) => clearPage(txn, target, range, size)).catch((error: unknown) => {
-          // In a transaction of the program, the earlier steps are not committed yet.
-          throw access.isAtomic === true ? error : afterDeletes(error, count)
-        })
+        const cleared = await write((txn, { target }) => clearPage(txn, target, range, size)).catch(
+          (error: unknown) => {
+            // In a transaction of the program, the earlier steps are not committed yet.
+            throw access.isAtomic === true ? error : afterDeletes(error, count)
+          }
+        )
         count += cleared.count
         rest = cleared.rest
       }

@@ -143,7 +143,8 @@ export const searchIndex = async function* (
   const { definition, name, reverse } = search
   const rows = rowsOf(definition.name)
   const placeStart = indexOf(definition.name, name).length
-  const isReady = await shapes.isReady(definition, name, reader)
+  const index = await shapes.readyIndex(definition, name, reader)
+  const isReady = index !== undefined
   const lowestPlace = await lowestPlaceIn(shapes, search)
   // An index on plain fields has one entry for each row, and `hitsInRows` gives each row once.
   const lowest = isReady && pathsOfIndex(name).length > 0 ? new Map<string, Uint8Array>() : undefined
@@ -167,7 +168,7 @@ export const searchIndex = async function* (
     // Expired rows take the places of others. The more there were, the more will probably follow.
     const size = Math.min(wanted + skipped, isReady ? pageMax : sortedMax)
     const page = await (isReady
-      ? hitsInIndex(reader, { ...search, range }, size)
+      ? hitsInIndex(reader, { ...search, range }, size, index.isUnique)
       : hitsInRows(reader, { ...search, range }, size, lowestPlace))
     // The entry of a unique index is before its place, so a reverse search meets the row of its cursor again.
     for (const left = page.filter(({ place }) => isIn(search.range, place)); left.length > 0; ) {
@@ -195,9 +196,14 @@ export const searchIndex = async function* (
   }
 }
 
-const hitsInIndex = async (reader: KvSnapshot, search: Search, limit: number): Promise<ReadonlyArray<Hit>> => {
+/** `isUnique` is the kind of the stored index, which need not be the one that the definition declares. */
+const hitsInIndex = async (
+  reader: KvSnapshot,
+  search: Search,
+  limit: number,
+  isUnique: boolean
+): Promise<ReadonlyArray<Hit>> => {
   const { definition, name, range, reverse } = search
-  const isUnique = definition.unique.some((fields) => nameOf(fields) === name)
   const start = indexOf(definition.name, name).length
   const { length } = fieldsOf(name)
   const entries = await reader.scan({ ...range, reverse, limit }).toArray()

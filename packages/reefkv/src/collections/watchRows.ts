@@ -41,11 +41,17 @@ export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends Inde
     const iterator = changes[Symbol.asyncIterator]()
     return {
       next: async () => {
-        await shapes.check(definition)
-        const next = await iterator.next()
-        if (next.done === true) return next
-        const { key, revision, value } = next.value
-        return { done: false, value: await changeOf(key, value, revision) }
+        try {
+          await shapes.check(definition)
+          const next = await iterator.next()
+          if (next.done === true) return next
+          const { key, revision, value } = next.value
+          return { done: false, value: await changeOf(key, value, revision) }
+        } catch (error) {
+          // A loop does not call `return` after an error, and a further `next` would skip the change that could not be read.
+          await iterator.return?.()
+          throw error
+        }
       },
       // Not a generator, whose `return` would wait for the next change.
       return: async () => {

@@ -16,6 +16,7 @@ import { CollectionError, tooLong } from "../common/errors.ts"
 import { hasExpired } from "../common/storedRows.ts"
 import { checkSize } from "../schemas/validated.ts"
 import { entriesNotIn, entriesOf, fieldsOf, type Index } from "./indexEntries.ts"
+import { declaredNameOf } from "./twinIndex.ts"
 
 /** What the write of a row needs of its transaction. */
 export interface RowStore {
@@ -100,7 +101,7 @@ export const claimEntries = async (
   packed: Uint8Array
 ): Promise<void> => {
   const { collection, keyTypes } = target
-  const { field } = index
+  const field = declaredNameOf(index.field)
   const holders = await otherHolders(txn, entries, packed)
   for (const [i, entry] of entries.entries()) {
     const holder = holders[i]

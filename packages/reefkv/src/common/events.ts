@@ -9,6 +9,8 @@ export type DatabaseEvent =
   | { readonly type: "indexes-filled"; readonly collection: string }
   /** The rows do not fit an added index. Searches read all rows instead. After a correction, `indexed` fills it. */
   | { readonly type: "index-refused"; readonly collection: string; readonly error: CollectionError }
+  /** A declared index is not used until the program acts: it was dropped, or it waits for `upgrade`. Searches may read all rows. */
+  | { readonly type: "index-unused"; readonly collection: string; readonly field: string; readonly message: string }
   /** Files of an embedded database are damaged. Calls that need them fail with the same reason. */
   | { readonly type: "damaged"; readonly message: string }
   /** The clock of an embedded database's machine was set. TTLs, delays and leases do not follow the jump. */
@@ -32,6 +34,7 @@ export const warn: OnEvent = (event) => {
   if (event.type === "index-refused") {
     print(`an index is not used, because the rows do not fit it: ${event.error.message}`)
   }
+  if (event.type === "index-unused") print(`${event.collection}: ${event.message}`)
   if (event.type === "damaged") print(`the data is damaged: ${event.message}`)
   if (event.type === "clock-set" || event.type === "location" || event.type === "node-waits") print(event.message)
   if (event.type === "node-log" && event.level === "error") print(event.message)

@@ -16,7 +16,7 @@ import type { Table } from "../collections/Table.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { CollectionError, errorIn, KvError } from "../common/errors.ts"
 import { checkOptions } from "../common/options.ts"
-import { type Migration, upgraded } from "../schemas/upgraded.ts"
+import { type Migrations, upgraded } from "../schemas/upgraded.ts"
 import { encoded, inTime, validated } from "../schemas/validated.ts"
 
 export interface Message {
@@ -36,7 +36,7 @@ export type MessageTable = Table<MessageKey, Message, Message, never>
 export interface Queue<Input, Output> {
   readonly name: string
   readonly schema: StandardSchemaV1<Input, Output>
-  readonly migrations: ReadonlyArray<Migration>
+  readonly migrations: Migrations
   readonly messages: Messages
 }
 
@@ -44,7 +44,7 @@ export interface QueueOptions<Schema extends StandardSchemaV1> {
   /** A schema of zod, valibot, arktype, Effect or another library of the Standard Schema. `unchecked<T>()` takes any value. */
   readonly value: Schema
   /** As for a collection. For a consumer with fewer migrations than the sender, the message is a failed attempt. */
-  readonly migrations?: ReadonlyArray<Migration>
+  readonly migrations?: Migrations
 }
 
 /** Defines a queue. Its name must not be that of a collection. */

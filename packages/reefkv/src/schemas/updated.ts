@@ -7,14 +7,12 @@
  * the schema on the stored value: a computed field stays as it is.
  */
 
-import { copyOf, encodeExactly, shownPath } from "@reefkv/format"
+import { copyOf, shownPath } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
+import { contentOf, isEqual, orElse } from "./compare.ts"
 import { mayTransform, type Schema } from "./parts.ts"
 import { pathOf, validated } from "./validated.ts"
 import { type Fields, isFields, tried } from "./withDefaults.ts"
-
-// An import of `node:util` makes Node load its streams and threads too, which slows the start.
-const { isDeepStrictEqual: isEqual } = process.getBuiltinModule("node:util")
 
 /** The same part of five values. */
 interface Sides {
@@ -57,15 +55,6 @@ export const updated = async (
   if (merge.unclear === undefined) return merged
   const problem = `the schema would compute ${shownPath(merge.unclear) || "the value"} from parts that it has transformed before. Return its input for these parts too`
   throw new CollectionError("invalid-value", problem, details)
-}
-
-/** The input of a schema need not be storable: it may turn a URL into text. */
-const orElse = <A>(encode: () => A, otherwise: A): A => {
-  try {
-    return encode()
-  } catch {
-    return otherwise
-  }
 }
 
 /** Where a transform has changed the type, the stored value is no input. These parts are taken from `given`. */
@@ -166,9 +155,8 @@ const nearMax = 32
 
 /** For each element its place in the stored array, which the program may have sorted, filtered or extended. Undefined: it is new. */
 const originsOf = (given: ReadonlyArray<unknown>, stored: ReadonlyArray<unknown>): Array<number | undefined> => {
-  const idOf = (element: unknown) => orElse(() => Buffer.from(encodeExactly(element)).toString("latin1"), "")
-  const places = Map.groupBy([...stored.keys()].reverse(), (i) => idOf(stored[i]))
-  const equal = Array.from(given, (element) => places.get(idOf(element))?.pop())
+  const places = Map.groupBy([...stored.keys()].reverse(), (i) => contentOf(stored[i]))
+  const equal = Array.from(given, (element) => places.get(contentOf(element))?.pop())
   const left = [...places.values()].flat().sort((a, b) => a - b)
   let changed = 0
   return equal.map((place, i) => {

@@ -8,11 +8,33 @@ import { withDefaults } from "./withDefaults.ts"
 /** Makes of a stored value of one version that of the next. Give the parameter the type that the values had then. */
 export type Migration = (value: never) => unknown
 
+/** A migration with a way back. Until `db.upgrade`, values are stored in the old form, so older programs can still use them. */
+export interface ReversibleMigration {
+  readonly up: Migration
+  /** Makes of a value of the next version one that `up` turns into that same value. */
+  readonly down: Migration
+  /** The fields that both functions leave as they are. Only their indexes can be used while the old form is stored. */
+  readonly keeps?: ReadonlyArray<string>
+}
+
+export type Migrations = ReadonlyArray<Migration | ReversibleMigration>
+
 export interface Versioned {
   readonly schema: Schema
-  /** The version of a value is the number of migrations that its definition had when it was written. */
-  readonly migrations: ReadonlyArray<Migration>
+  /** The version of a value is the number of migrations that it has behind it. */
+  readonly migrations: Migrations
 }
+
+export const isMigration = (given: unknown): boolean => {
+  if (typeof given !== "object" || given === null) return typeof given === "function"
+  const { down, keeps = [], up, ...others } = given as ReversibleMigration
+  const areFields = Array.isArray(keeps) && keeps.every((field) => typeof field === "string")
+  return typeof up === "function" && typeof down === "function" && areFields && Object.keys(others).length === 0
+}
+
+/** The oldest version in which values can be written: the one after the last migration that has no way back. */
+export const oldestVersionOf = (migrations: Migrations): number =>
+  migrations.findLastIndex((one) => typeof one === "function") + 1
 
 /** May change `stored`. Returns a promise only if the schema is asynchronous. */
 export const upgraded = (
@@ -22,20 +44,36 @@ export const upgraded = (
   details: () => CollectionErrorDetails
 ): unknown => {
   if (version > migrations.length) throw newerVersion(version, migrations.length, details())
-  let value = stored
-  for (let i = version; i < migrations.length; i++) {
+  return withDefaults(schema, migrated(migrations, stored, version, migrations.length, details))
+}
+
+/** Takes a value from one version to another, in either direction. May change `given`. */
+export const migrated = (
+  migrations: Migrations,
+  given: unknown,
+  from: number,
+  to: number,
+  details: () => CollectionErrorDetails
+): unknown => {
+  let value = given
+  const isUp = from < to
+  for (let version = from; version !== to; version += isUp ? 1 : -1) {
+    const number = isUp ? version + 1 : version
+    const migration = migrations[number - 1]
+    const step = typeof migration === "object" ? migration[isUp ? "up" : "down"] : isUp ? migration : undefined
     try {
-      value = migrations[i]?.(value as never)
+      if (step === undefined) throw new TypeError("it is missing")
+      value = step(value as never)
       if (value === undefined || value instanceof Promise) throw new TypeError("it must return the new value at once")
     } catch (cause) {
-      const error = new CollectionError("invalid-value", `migration ${i + 1} has failed: ${textOf(cause)}`, details())
-      throw Object.assign(error, { cause })
+      const problem = `${isUp ? "" : "down of "}migration ${number} has failed: ${textOf(cause)}`
+      throw Object.assign(new CollectionError("invalid-value", problem, details()), { cause })
     }
   }
-  return withDefaults(schema, value)
+  return value
 }
 
 export const newerVersion = (stored: number, known: number, details: CollectionErrorDetails): CollectionError => {
-  const problem = `a program with ${stored} migrations has used it, and this one has ${known}. Run the newer program; migrations cannot be removed`
+  const problem = `a program with ${stored} migrations has used it, and this one has ${known}. Run the newer program, or call db.downgrade in it first`
   return new CollectionError("other-shape", problem, details)
 }

@@ -63,6 +63,12 @@ export const tried = (schema: Schema, input: unknown): Result | Promise<Result> 
   }
 }
 
+/** Gives `value` the fields of `other` that it lacks, at any depth, and returns it. */
+export const withAbsent = (value: unknown, other: unknown): unknown => {
+  addAbsent(value, other)
+  return value
+}
+
 const addAbsent = (value: unknown, output: unknown): void => {
   if (value === output) return
   if (Array.isArray(value) && Array.isArray(output) && value.length === output.length) {

@@ -1,0 +1,136 @@
+/** Compares a definition with the stored shape: whether it may use the collection, and what a write by it adds. */
+import { type KeyPart, stepsOf } from "@reefkv/format"
+import { CollectionError } from "../common/errors.ts"
+import { newerVersion, oldestVersionOf } from "../schemas/upgraded.ts"
+import type { Collection } from "./Collection.ts"
+import { checkAddedIndexes, literalFieldsIn } from "./checkIndexes.ts"
+import { indexedWithDefaults } from "./indexDefaults.ts"
+import { fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
+import {
+  type AddedIndex,
+  type Freshness,
+  type IndexKind,
+  indexesIn,
+  indexIn,
+  isDroppedIn,
+  type ShapeChange,
+  type StoredShape,
+  writtenVersionOf
+} from "./storedShape.ts"
+import { twinOf } from "./twinIndex.ts"
+
+// biome-ignore lint/suspicious/noExplicitAny: only the stored shape matters here, not the types of the rows
+export type AnyCollection = Collection<ReadonlyArray<KeyPart>, any, any, IndexFields>
+
+/** An index of a definition. `migrations` is the oldest version in which its fields have the values of the newest. */
+export interface Need extends Freshness, IndexKind {}
+
+const needs = new WeakMap<AnyCollection, Promise<ReadonlyArray<Need>>>()
+
+export const needsOf = (definition: AnyCollection): Promise<ReadonlyArray<Need>> => {
+  const known = needs.get(definition)
+  if (known !== undefined) return known
+  const names = [...definition.unique, ...definition.index].map(nameOf)
+  const found = indexedWithDefaults(definition.schema, names.flatMap(fieldsOf)).then((defaults) =>
+    names.map((field, i) => ({
+      field,
+      unique: i < definition.unique.length,
+      migrations:
+        definition.migrations.findLastIndex(
+          (one) =>
+            typeof one === "function" ||
+            !fieldsOf(field).every((name) => one.keeps?.some((kept) => kept === name || kept === stepsOf(name)?.[0]))
+        ) + 1,
+      hasDefault: fieldsOf(field).some((one) => defaults.includes(one))
+    }))
+  )
+  needs.set(definition, found)
+  return found
+}
+
+/** Throws if the definition cannot use a collection with this shape. */
+export const checkFit = (stored: StoredShape, { keyTypes, migrations, name: collection }: AnyCollection): void => {
+  if (stored.key.join() !== keyTypes.join()) {
+    const problem = `its keys are stored as [${stored.key.join(", ")}], and defined as [${keyTypes.join(", ")}]`
+    throw new CollectionError("other-shape", `${problem}. Copy the rows to a collection with a new name`, {
+      collection
+    })
+  }
+  if (stored.migrations > migrations.length) throw newerVersion(stored.migrations, migrations.length, { collection })
+}
+
+/** Without the indexes that were dropped, and those on fields that the written form does not have yet. */
+export const dueIn = (shape: StoredShape, all: ReadonlyArray<Need>): ReadonlyArray<Need> =>
+  all.filter((need) => need.migrations <= writtenVersionOf(shape) && !isDroppedIn(shape, need))
+
+export const isFreshIn = (shape: StoredShape, need: Freshness): boolean => {
+  const { hasDefault = false, migrations = 0 } = shape.fresh.find(({ field }) => field === need.field) ?? {}
+  return migrations >= need.migrations && (hasDefault || !need.hasDefault)
+}
+
+/** Whether searches can use the stored index with the name of the need, whichever kind it has. */
+export const isReadyIn = (shape: StoredShape, need: Need): boolean =>
+  indexIn(shape, need.field)?.state === "whole" && isFreshIn(shape, need)
+
+/** Whether no work on indexes is left for a definition. */
+export const isComplete = (shape: StoredShape, all: ReadonlyArray<Need>): boolean =>
+  !indexesIn(shape).some((index) => isDroppedIn(shape, index)) &&
+  dueIn(shape, all).every(
+    (need) =>
+      isReadyIn(shape, need) && (!need.unique || [need.field, twinOf(need.field)].some((n) => shape.unique.includes(n)))
+  )
+
+/** A new collection has the oldest form that the definition can write, so that an older program can come back. */
+export const firstShapeOf = (definition: AnyCollection, all: ReadonlyArray<Need>): StoredShape => {
+  const migrations = oldestVersionOf(definition.migrations)
+  const due = all.filter((need) => need.migrations <= migrations)
+  return {
+    version: 1,
+    key: definition.keyTypes,
+    unique: due.filter(({ unique }) => unique).map(({ field }) => field),
+    index: due.filter(({ unique }) => !unique).map(({ field }) => field),
+    adding: [],
+    literal: literalsFor(definition, due),
+    migrations,
+    fresh: due.filter((need) => need.migrations > 0 || need.hasDefault).map(({ unique: _, ...fresh }) => fresh),
+    changes: 0
+  }
+}
+
+/** What must change before the definition writes, or undefined. Nothing is ever taken away: another version may need it. */
+export const additionsTo = (
+  stored: StoredShape,
+  definition: AnyCollection,
+  all: ReadonlyArray<Need>
+): ShapeChange | undefined => {
+  checkFit(stored, definition)
+  const oldest = oldestVersionOf(definition.migrations)
+  const isBehind = writtenVersionOf(stored) < oldest
+  const { downgradingTo: _, ...settled } = stored
+  const shape = isBehind ? { ...settled, migrations: Math.max(stored.migrations, oldest) } : stored
+  const missing = missingIn(shape, dueIn(shape, all))
+  if (!isBehind && missing.length === 0) return undefined
+  return { migrations: shape.migrations, downgradingTo: shape.downgradingTo, ...withAdded(shape, definition, missing) }
+}
+
+export const withAdded = (
+  shape: StoredShape,
+  definition: AnyCollection,
+  added: ReadonlyArray<AddedIndex>
+): ShapeChange => ({
+  adding: [...shape.adding, ...added],
+  literal: [...(shape.literal ?? []), ...literalsFor(definition, added)]
+})
+
+/** Throws KvError if one of the indexes names what a row cannot have. */
+const literalsFor = (definition: AnyCollection, added: ReadonlyArray<IndexKind>): ReadonlyArray<string> => {
+  const names = added.map(({ field }) => field)
+  checkAddedIndexes(definition, names)
+  return literalFieldsIn(definition.schema, names)
+}
+
+export const missingIn = (shape: StoredShape, wanted: ReadonlyArray<IndexKind>): ReadonlyArray<AddedIndex> =>
+  wanted.flatMap(({ field: name, unique }) => {
+    const field = unique && indexIn(shape, name)?.unique === false ? twinOf(name) : name
+    return indexIn(shape, field) === undefined ? [{ field, unique, state: "deletes" as const }] : []
+  })

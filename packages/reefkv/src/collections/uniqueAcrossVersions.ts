@@ -1,0 +1,118 @@
+/**
+ * Keeps a unique field unique while rows are stored in a form from before a migration that may change the field. Index entries are made
+ * of the stored form, where the field can have another name, or be missing.
+ *
+ * If a stored unique index holds the same values in that form, as after a renaming, it decides. Otherwise all rows are read.
+ */
+import type { KvTransaction } from "@reefkv/client/facade"
+import {
+  copyOf,
+  decodeValue,
+  describeKey,
+  indexOf,
+  isLiteralInShape,
+  rowsOf,
+  tuplesWith,
+  uniqueCheckKey,
+  unpackKey
+} from "@reefkv/format"
+import { mapKey } from "@reefkv/wire"
+import { CollectionError } from "../common/errors.ts"
+import { scanRows } from "../common/storedRows.ts"
+import { orElse } from "../schemas/compare.ts"
+import { migrated, oldestVersionOf } from "../schemas/upgraded.ts"
+import { type AnyCollection, needsOf } from "./fitShape.ts"
+import { areSameEntries, entriesOf, fieldsOf } from "./indexEntries.ts"
+import { readValue } from "./readValue.ts"
+import type { Shape } from "./shapes.ts"
+import { isDroppedIn } from "./storedShape.ts"
+import { declaredNameOf } from "./twinIndex.ts"
+import { findRow } from "./writeRow.ts"
+
+export interface NewRow {
+  readonly packed: Uint8Array
+  /** In the newest form, as is `before`. */
+  readonly encoded: Uint8Array
+  /** The value that an update replaces. */
+  readonly before?: unknown
+}
+
+const oldestStoredIn = ({ stored, version }: Shape): number => Math.min(version, stored.upgradingFrom ?? version)
+
+export const hasSeveralForms = (definition: AnyCollection, shape: Shape): boolean =>
+  Math.max(oldestStoredIn(shape), oldestVersionOf(definition.migrations)) < definition.migrations.length
+
+/** Throws CollectionError if another row has the value of a unique field. Call it before the rows are written. */
+export const checkUniqueAcrossVersions = async (
+  txn: KvTransaction,
+  definition: AnyCollection,
+  shape: Shape,
+  rows: ReadonlyArray<NewRow>
+): Promise<void> => {
+  const { keyTypes, migrations, name: collection } = definition
+  const { stored } = shape
+  const oldest = Math.max(oldestStoredIn(shape), oldestVersionOf(migrations))
+  const needs = await needsOf(definition)
+  const written = new Set(rows.map(({ packed }) => mapKey(packed)))
+  const entriesIn = (field: string, value: unknown, packed: Uint8Array) =>
+    entriesOf(collection, { field, isUnique: true, isLiteral: isLiteralInShape(stored, field) }, value, packed)
+  const valuesIn = (field: string, value: unknown, packed: Uint8Array) =>
+    entriesIn(field, value, packed).map((entry) => entry.subarray(indexOf(collection, field).length))
+
+  for (const need of needs) {
+    if (!need.unique || need.migrations <= oldest || isDroppedIn(stored, need)) continue
+    const { field } = need
+    const taken = (packed: Uint8Array, holder: Uint8Array) => {
+      const problem = `the row ${describeKey(unpackKey(holder, keyTypes))} has the same ${fieldsOf(field).join(" and ")}`
+      return new CollectionError("taken", problem, { collection, key: unpackKey(packed, keyTypes), field })
+    }
+    // An index of another field of the definition can have the same value by chance.
+    const candidates = stored.unique.filter((name) =>
+      needs.every((other) => other === need || other.field !== declaredNameOf(name))
+    )
+    /** Whether stored indexes answer for the rows of each version. */
+    const isDecided = async (packed: Uint8Array, value: unknown, values: ReadonlyArray<Uint8Array>) => {
+      for (let version = oldest; version <= stored.migrations; version++) {
+        const down = () => migrated(migrations, copyOf(value), migrations.length, version, () => ({ collection }))
+        const form = orElse(down, undefined)
+        const same = (name: string) => areSameEntries(valuesIn(declaredNameOf(name), form, packed), values)
+        const name = candidates.find(same) ?? candidates.find((one) => isSameField(one, form, packed))
+        if (name === undefined) return false
+        for (const holder of await txn.getMany([...entriesIn(name, form, packed)])) {
+          if (holder === undefined || written.has(mapKey(holder))) continue
+          if ((await findRow(txn, collection, holder))?.isExpired === false) throw taken(packed, holder)
+        }
+      }
+      return true
+    }
+    const isSameField = (name: string, form: unknown, packed: Uint8Array) =>
+      declaredNameOf(name) === field && entriesIn(name, form, packed).length > 0
+
+    /** The rows by the values that must be looked for. */
+    const open = new Map<string, Uint8Array>()
+    for (const { before, encoded, packed } of rows) {
+      const value = decodeValue(encoded)
+      const values = valuesIn(field, value, packed)
+      if (areSameEntries(values, valuesIn(field, before, packed)) || (await isDecided(packed, value, values))) continue
+      for (const id of values.map(mapKey)) {
+        const holder = open.get(id)
+        if (holder !== undefined && Buffer.compare(holder, packed) !== 0) throw taken(packed, holder)
+        open.set(id, packed)
+      }
+    }
+    if (open.size === 0) continue
+    // Two transactions that read all rows do not see each other's, so one of them must have a conflict.
+    txn.delete(uniqueCheckKey(collection))
+    const prefix = rowsOf(collection)
+    for await (const page of scanRows(txn, tuplesWith(prefix), undefined)) {
+      for (const [key, row] of page) {
+        const holder = key.subarray(prefix.length)
+        if (written.has(mapKey(holder))) continue
+        for (const one of valuesIn(field, await readValue(definition, row, key), holder)) {
+          const packed = open.get(mapKey(one))
+          if (packed !== undefined) throw taken(packed, holder)
+        }
+      }
+    }
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * The form in which messages are sent, for migrations that have a way back. Each message carries its own version, so senders of any
+ * version are welcome, and the shape only says which one the newer of them use.
+ */
+import { decodeValue } from "@reefkv/format"
+import { forEachRow } from "../collections/forEachRow.ts"
+import { outlastLease, type ShapeWork } from "../collections/ShapeWork.ts"
+import type { AnyCollection, Shapes } from "../collections/shapes.ts"
+import { updateShape } from "../collections/storedShape.ts"
+import { writeRow } from "../collections/writeRow.ts"
+import { olderForm } from "../schemas/olderForm.ts"
+import { oldestVersionOf, upgraded, type Versioned } from "../schemas/upgraded.ts"
+import { encoded } from "../schemas/validated.ts"
+
+interface VersionedQueue extends Versioned {
+  readonly name: string
+  readonly messages: AnyCollection
+}
+
+interface MessageForm {
+  readonly value: unknown
+  /** Absent if it is 0. */
+  readonly version?: number
+}
+
+/** What to store for an output of the queue's schema. Throws CollectionError if the old form cannot hold it. */
+export const messageForm = async (shapes: Shapes, queue: VersionedQueue, output: unknown): Promise<MessageForm> => {
+  const { length: newest } = queue.migrations
+  const oldest = oldestVersionOf(queue.migrations)
+  const agreed = oldest === newest ? newest : ((await shapes.find(queue.name))?.stored.messageVersion ?? 0)
+  return formOf(queue, output, Math.min(Math.max(agreed, oldest), newest))
+}
+
+const formOf = async (queue: VersionedQueue, output: unknown, version: number): Promise<MessageForm> => {
+  const isNewest = version === queue.migrations.length
+  const value = isNewest ? output : await olderForm(queue, output, version, { collection: queue.name })
+  return version === 0 ? { value } : { value, version }
+}
+
+export const upgradeQueue = (work: ShapeWork, queue: VersionedQueue): Promise<void> =>
+  sendAs(work, queue, (version) => Math.max(version, queue.migrations.length))
+
+/** Also rewrites the stored messages and dead letters. */
+export const downgradeQueue = async (work: ShapeWork, queue: VersionedQueue, target: number): Promise<void> => {
+  const { messages, name: collection } = queue
+  await sendAs(work, queue, (version) => Math.min(version, target))
+  await forEachRow(work.store, collection, work.signal, async (txn, packed, row) => {
+    const { version = 0, ...message } = decodeValue(row.encoded) as MessageForm
+    if (version <= target) return
+    const output = await upgraded(queue, message.value, version, () => ({ collection }))
+    const next = encoded({ ...message, ...(await formOf(queue, output, target)) }, { collection }, messages.limits)
+    const shape = await work.shapes.forWrite(messages)
+    txn.limitCommit(shape.limit)
+    await writeRow(txn, shape.target, packed, row, { ...row, encoded: next })
+  })
+}
+
+const sendAs = async (work: ShapeWork, queue: VersionedQueue, change: (version: number) => number): Promise<void> => {
+  await work.shapes.forWrite(queue.messages)
+  await updateShape(work.store, queue.name, ({ messageVersion = 0 }) =>
+    change(messageVersion) === messageVersion ? undefined : { messageVersion: change(messageVersion) }
+  )
+  await outlastLease(work)
+}

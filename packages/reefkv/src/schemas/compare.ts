@@ -1,0 +1,19 @@
+/** Compares values by their content. */
+
+import { encodeExactly } from "@reefkv/format"
+
+// An import of `node:util` makes Node load its streams and threads too, which slows the start.
+export const isEqual: (a: unknown, b: unknown) => boolean = process.getBuiltinModule("node:util").isDeepStrictEqual
+
+/** The input of a schema need not be storable: it may turn a URL into text. */
+export const orElse = <A>(encode: () => A, otherwise: A): A => {
+  try {
+    return encode()
+  } catch {
+    return otherwise
+  }
+}
+
+/** A text for maps that values with the same encoding share. It is empty if the value cannot be stored. */
+export const contentOf = (value: unknown): string =>
+  orElse(() => Buffer.from(encodeExactly(value)).toString("latin1"), "")
