@@ -157,7 +157,7 @@ test("a transactional client of TiKV gets only bounds that it can decode, withou
   expect(await keysOf(real.kv.snapshot().scan())).toEqual(names.slice(1))
 })
 
-test("a raw client of TiKV whose first key looks transactional cannot scan with rounded bounds", async () => {
+test("a raw client of TiKV whose first key looks transactional cannot scan or delete a range with rounded bounds", async () => {
   await using real = await cutAtRawKeys()
   const pd = await real.foreign()
   const key = encodeMemcomparable(bytes("n"))
@@ -170,8 +170,10 @@ test("a raw client of TiKV whose first key looks transactional cannot scan with 
   })
   const refusals = [
     await real.store(Tikv.methods.RawScan, { context, startKey: key, limit: 10 }),
+    await real.store(Tikv.methods.RawDeleteRange, { context, startKey: key, endKey: bytes("session:a") }),
     await real.store(Tikv.methods.RawGet, { context, key: bytes("session:a5") })
   ]
+  expect(await keysOf(real.kv.scan())).toEqual(names)
   await pd(PD.methods.GetRegion, { regionKey: bytes("a") })
   const exact = (await pd(PD.methods.GetRegion, { regionKey: key })).region
   expect(keyText(exact.endKey)).toBe("session:a1")

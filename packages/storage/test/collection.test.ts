@@ -24,15 +24,25 @@ import { encodeWrite } from "../src/mvcc/WriteRecord.ts"
 import { MemoryRouter } from "../src/testing/index.ts"
 import { bytes, wholeRegion } from "./support/world.ts"
 
-const { KvGet, KvResolveLock, KvScan } = services.Tikv.methods
+const { KvGet, KvPrewrite, KvResolveLock, KvScan } = services.Tikv.methods
 const run = (body) => Effect.runPromise(Effect.provide(Effect.scoped(Effect.gen(body)), TestClock.layer()))
 const inKeyspace = (id, key) => concatBytes(keyspacePrefix("txn", id), bytes(key))
+
+const askOf = (storage) => (method, fields) =>
+  Effect.callback((resume) => {
+    const context = kvrpcpb.Context.create({ regionId: 1, regionEpoch: { confVer: 1, version: 1 } })
+    const request = method.request.create({ context, ...fields })
+    storage.run(commandOf(method), request, 0, (reply) => resume(Effect.succeed(reply)))
+  })
 
 const makeStore = () => {
   const engine = makeMemoryEngine({ disk: new MemoryDisk() })
   const store = {
     points: [{ keyspaceId: KEYSPACE_ID_NONE, ts: 0n }],
     reports: [],
+    /** The scheduler's timestamp, and the one up to which it wants locks to be resolved. */
+    nowTs: 1_000_000n << 18n,
+    lockTs: 0n,
     put: (cf, pairs) => {
       const batch = new WriteBatch()
       for (const [key, value] of pairs) batch.put(cf, key, value)
@@ -59,12 +69,18 @@ const makeStore = () => {
         router: new MemoryRouter(engine, [wholeRegion()], { storeId: 1, raftEntryMaxBytes: 1 << 20 }),
         engine,
         scheduler: {
-          timestamp: Effect.succeed(1_000_000n << 18n),
+          timestamp: Effect.sync(() => store.nowTs),
           gcSafePoint: Effect.die("a scheduler that gives orders is not asked"),
           reportResolved: (_store, _ts, report) =>
             Effect.sync(() => {
               store.reports.push(report)
-              return { safePoints: store.points, isImmediate: true, lifeTimeMs: 0, lockTs: 0n, rollbackTs: 0n }
+              return {
+                safePoints: store.points,
+                isImmediate: true,
+                lifeTimeMs: 0,
+                lockTs: store.lockTs,
+                rollbackTs: 0n
+              }
             })
         }
       })
@@ -135,15 +151,42 @@ test("a lock below the safe point is still resolved", () =>
     const lock = { type: "put", primary: key, startTs: 19n, ttlMs: 1, shortValue: bytes("v") }
     const zeros = { forUpdateTs: 0n, txnSize: 0n, minCommitTs: 0n }
     yield* store.put("lock", [[encodeMemcomparable(key), encodeLock({ ...lock, ...zeros })]])
-    const context = kvrpcpb.Context.create({ regionId: 1, regionEpoch: { confVer: 1, version: 1 } })
-    const ask = (method, fields) =>
-      Effect.callback((resume) =>
-        storage.run(commandOf(method), method.request.create({ context, ...fields }), 0, (reply) =>
-          resume(Effect.succeed(reply))
-        )
-      )
+    const ask = askOf(storage)
     yield* ask(KvResolveLock, { startVersion: 19n, commitVersion: 20n, keys: [key] })
     expect(yield* ask(KvGet, { key, version: 30n })).toMatchObject({ error: undefined, value: bytes("v") })
+  }))
+
+test("an abandoned async commit gets the highest minCommitTs of its locks, so that no read that was served changes", () =>
+  run(function* () {
+    const store = makeStore()
+    const keys = ["a", "b", "c"].map(bytes)
+    const lockOf = (i, minCommitTs) => {
+      const lock = { type: "put", primary: keys[0], startTs: 10n, ttlMs: 1, shortValue: bytes("v"), minCommitTs }
+      const secondaries = i === 0 ? keys.slice(1) : []
+      return [encodeMemcomparable(keys[i]), encodeLock({ ...lock, secondaries, forUpdateTs: 0n, txnSize: 0n })]
+    }
+    // The key b was read at 39 before its lock was written.
+    yield* store.put("lock", [lockOf(0, 20n), lockOf(1, 40n), lockOf(2, 30n)])
+    store.lockTs = 10n
+    const ask = askOf(yield* store.start({}))
+    yield* TestClock.adjust("3 seconds")
+    expect(store.count("lock")).toBe(0)
+    const countAt = (version) => Effect.map(ask(KvScan, { version, limit: 10 }), ({ pairs }) => pairs.length)
+    expect([yield* countAt(39n), yield* countAt(40n)]).toEqual([0, 3])
+  }))
+
+test("a commit in one phase is above the resolved timestamp that an idle region has reported", () =>
+  run(function* () {
+    const store = makeStore()
+    const ask = askOf(yield* store.start({}))
+    yield* TestClock.adjust("3 seconds")
+    const startVersion = store.nowTs
+    store.nowTs += 1_000n
+    yield* TestClock.adjust("3 seconds")
+    expect(store.reports.at(-1).ranges).toMatchObject([{ resolvedTs: store.nowTs }])
+    const mutations = [kvrpcpb.Mutation.create({ key: bytes("k"), value: bytes("v") })]
+    const reply = yield* ask(KvPrewrite, { startVersion, mutations, primaryLock: bytes("k"), tryOnePc: true })
+    expect(reply.onePcCommitTs).toBeGreaterThan(store.nowTs)
   }))
 
 test("raw data of API V1 in the families of transactions is neither deleted nor taken for a lock", () =>
