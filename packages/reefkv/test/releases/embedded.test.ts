@@ -8,6 +8,7 @@ import { directoryBytes } from "@reefkv/process/testing"
 import { Effect } from "effect"
 import * as reefkv from "../../src/index.ts"
 import { archivesOf, hasTransactions, pairsIn, unpack } from "./archives.ts"
+import { expectAged } from "./expectAged.ts"
 import { centurySeconds, definitions, rawPairs, txnPairs, users } from "./sample.ts"
 
 const archives = archivesOf("embedded")
@@ -61,6 +62,16 @@ test.each(archives.filter(hasTransactions))("%s has its rows, indexes, messages 
     await table.put([users.length], added)
   }
 })
+
+test.each(archivesOf("aged"))(
+  "%s, with merged regions and a file that has shrunk, has all its data",
+  async (archive) => {
+    using files = await unpack(archive)
+    await using db = await reefkv.open(join(files.directory, "store"))
+    expect(await pairsIn(db.raw)).toEqual(rawPairs)
+    await expectAged(db)
+  }
+)
 
 test("a directory of the first release opens by each entrance, and takes collections beside its raw keys", async () => {
   using files = await unpack("306224a8/embedded-killed")

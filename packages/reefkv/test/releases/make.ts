@@ -4,15 +4,22 @@
  *
  * `--opened-by CHECKOUT` also keeps the embedded directory as it is after that later release has tried to open it.
  */
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 import { parseArgs } from "node:util"
+import { writeAged } from "./agedSample.ts"
+import { firstPort, nodes } from "./nodeAddresses.ts"
 import { splitKey, writeCollections, writeRaw, writeTxn } from "./sample.ts"
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,
-  options: { "opened-by": { type: "string" }, embedded: { type: "string" }, end: { type: "string" } }
+  options: {
+    "opened-by": { type: "string" },
+    embedded: { type: "string" },
+    aged: { type: "string" },
+    end: { type: "string" }
+  }
 })
 if (positionals.length !== 1) throw new Error("usage: make.ts CHECKOUT [--opened-by CHECKOUT]")
 const checkout = resolve(positionals[0]!)
@@ -21,8 +28,10 @@ const load = (path: string, root = checkout) => import(join(root, "packages", pa
 const client = await load("client/src/index.ts")
 const { Effect } = await import(Bun.resolveSync("effect", join(checkout, "packages/client")))
 const hasTransactions = has("packages/reefkv")
-/** The files keep these addresses, and tests may dial them. So they are below the ports that systems give out. */
-const firstPort = 21_990
+/** The release that has nodes also has merges, migrations, and files that shrink. */
+const hasNodes = has("packages/process/src/startNode.ts")
+const { awaitCondition, awaitReplicated, flagArgs, spawnProcess, startCluster } =
+  await load("process/src/testing/index.ts")
 
 const run = (...command: Array<string>): string => {
   const { exitCode, signalCode, stderr, stdout } = Bun.spawnSync(command)
@@ -52,6 +61,47 @@ if (values.embedded !== undefined) {
   process.exit(0)
 }
 
+/** The file is replaced by a smaller copy and then written anew, and regions merge. Then the application writes. */
+const writeAgedEmbedded = async (directory: string) => {
+  const file = () => statSync(join(directory, "store/data.db"))
+  const fill = async (kv, prefix: string, mib: number) => {
+    for (let i = 0; i < mib; i++) await kv.put(`${prefix}${i}`, new Uint8Array(1 << 20))
+  }
+  const session = async (use) => {
+    await using kv = await client.open(directory)
+    await use(kv)
+  }
+  await session(async (kv) => {
+    await Effect.runPromise(kv.client.splitRegions([splitKey, "y", "z"]))
+    await writeRaw(kv)
+    await fill(kv, "bulk/kept/", 10)
+    await fill(kv, "bulk/old/", 70)
+  })
+  await session(async (kv) => {
+    const { ino } = file()
+    await kv.deleteRange({ prefix: "bulk/old/" })
+    await awaitCondition("data.db is replaced", () => file().ino !== ino || undefined)
+  })
+  await session(async (kv) => {
+    await kv.deleteRange({ prefix: "bulk/" })
+    await awaitCondition("data.db is small", () => file().size < 1 << 20 || undefined)
+  })
+  await session((kv) =>
+    awaitCondition("the empty region is merged", async () => {
+      return (await Effect.runPromise(kv.client.regions())).length === 3 || undefined
+    })
+  )
+  const reefkv = await load("reefkv/src/index.ts")
+  const db = await reefkv.open(directory)
+  await writeAged(db, reefkv)
+  if (values.end === "killed") process.kill(process.pid, "SIGKILL")
+  await db.close()
+}
+if (values.aged !== undefined) {
+  await writeAgedEmbedded(values.aged)
+  process.exit(0)
+}
+
 const commitOf = (root: string) => run("git", "-C", root, "rev-parse", "--short=8", "HEAD").trim()
 const folder = join(import.meta.dir, commitOf(checkout))
 mkdirSync(folder, { recursive: true })
@@ -77,6 +127,12 @@ for (const end of ["closed", "killed"]) {
     write(directory)
     pack(directory)
   })
+  if (hasNodes) {
+    await archive(`aged-${end}`, async (directory, pack) => {
+      run(process.execPath, import.meta.path, checkout, "--aged", join(directory, "store"), "--end", end)
+      pack(directory)
+    })
+  }
   const later = values["opened-by"]
   if (later === undefined) continue
   await archive(`embedded-${end}-opened-by-${commitOf(later)}`, async (directory, pack) => {
@@ -90,7 +146,6 @@ for (const end of ["closed", "killed"]) {
   })
 }
 
-const { awaitReplicated, startCluster } = await load("process/src/testing/index.ts")
 const startThree = async (engine: string) => {
   const address = (offset: number) => `127.0.0.1:${firstPort + offset}`
   const storeFlags = { "storage.api-version": hasTransactions ? "v2" : "v1ttl" }
@@ -130,6 +185,39 @@ if (has("packages/ctl/src/backup")) {
     ctl("backup", join(directory, "whole"))
     writeFileSync(join(directory, "txn.jsonl"), ctl("export"))
     writeFileSync(join(directory, "raw.jsonl"), ctl("export", "--raw"))
+    pack(directory)
+  })
+}
+
+for (const end of hasNodes ? ["stopped", "killed"] : []) {
+  await archive(`nodes-${end}`, async (directory, pack) => {
+    const main = join(checkout, "packages/reefkv/src/cli/reefkv.ts")
+    const endpoints = nodes.map(({ host }) => host)
+    const started = nodes.map(({ folder, host, peers, statusPort, storePort }) => {
+      const flags = {
+        data: join(directory, folder),
+        host,
+        peers: peers.join(),
+        "node.store-port": `${storePort}`,
+        "node.status-port": `${statusPort}`
+      }
+      return spawnProcess({ name: folder, main, args: ["node", ...flagArgs(flags)] })
+    })
+    const ctl = (...args: Array<string>) => run(process.execPath, main, "ctl", "--pd", endpoints.join(), ...args)
+    const untilWell = () => awaitCondition("the cluster is well", () => ctl("status"), 120_000)
+    await untilWell()
+    const kv = await client.connect(endpoints)
+    await Effect.runPromise(kv.client.splitRegions([splitKey, "txn/030"]))
+    await writeRaw(kv)
+    await writeTxn(kv)
+    await untilWell()
+    const [, source, target] = await Effect.runPromise(kv.client.regions())
+    ctl("merge", `${source.id}`, `${target.id}`)
+    const reefkv = await load("reefkv/src/index.ts")
+    const db = await reefkv.connect(endpoints)
+    await writeAged(db, reefkv)
+    await Promise.all([db.close(), kv.close()])
+    await Promise.all(started.map((node) => (end === "killed" ? node.kill() : node.stop())))
     pack(directory)
   })
 }

@@ -1,0 +1,35 @@
+import { expect } from "bun:test"
+import * as reefkv from "../../src/index.ts"
+import { agedDefinitions, people } from "./agedSample.ts"
+
+const defined = agedDefinitions(reefkv)
+const valuesOf = async (list) => (await list.toArray()).map(([, value]) => value)
+
+/** Reads what `writeAged` has written, and works off its messages. */
+export const expectAged = async (db) => {
+  const table = db.in(defined.people)
+  expect(await table.list().toArray()).toEqual(people.map((person, i) => [[i], person]))
+  expect(await valuesOf(table.listBy("joined"))).toEqual(people.toReversed())
+  expect(await valuesOf(table.by(["team", "joined"], ["red"]))).toEqual(
+    people.filter(({ team }) => team === "red").toReversed()
+  )
+  expect(await table.put([99], people[0]).catch((error) => error)).toMatchObject({ reason: "taken", field: "login" })
+  expect(await table.update([0], (person) => ({ ...person, team: "green" }))).toEqual({ ...people[0], team: "green" })
+  expect(await table.by(["team", "joined"], ["green"]).count()).toBe(1)
+
+  const letters = db.in(defined.letters)
+  const dead = await Array.fromAsync(letters.dead())
+  expect(dead).toMatchObject([
+    { value: { recipient: "dead" }, attempts: 1, error: expect.stringContaining("no such mailbox") }
+  ])
+  expect(await letters.resend(dead[0].id)).toBe(true)
+  const attempts = {}
+  const all = Promise.withResolvers<void>()
+  const consumer = letters.consume(({ attempt, value }) => {
+    attempts[value.recipient] = attempt
+    if (Object.keys(attempts).length === 3) all.resolve()
+  })
+  await all.promise
+  await consumer.stop()
+  expect(attempts).toEqual({ running: 2, waiting: 1, dead: 1 })
+}
