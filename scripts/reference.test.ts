@@ -46,6 +46,22 @@ test("exports are found through renames, stars and namespaces, with types and in
   expect(exportNames(project.entries)).toEqual(names.map((name) => `reefkv ${name}`))
 })
 
+test("the strings of a union and the fields of its objects are public names", () => {
+  const text = `export type Reason = "late" | "closed"; export type Change = { key: string } & ({ type: "put" } | { type: "delete" })`
+  using project = entriesWith({ "index.ts": text })
+  const names = [
+    "Reason",
+    "Reason=late",
+    "Reason=closed",
+    "Change",
+    "Change#key",
+    "Change#type",
+    "Change#type=put",
+    "Change#type=delete"
+  ]
+  expect(new Set(exportNames(project.entries))).toEqual(new Set(names.map((name) => `reefkv ${name}`)))
+})
+
 test("the page of the API has signatures and docstrings, also of types that are not exported, and no bodies", () => {
   using project = entriesWith({ ...files, "index.ts": `export { type Db, start } from "./db.ts"` })
   const page = apiPage(project.entries)

@@ -7,6 +7,7 @@ import type {
   FunctionDeclaration,
   ModuleItem,
   TsInterfaceDeclaration,
+  TsType,
   TsTypeAliasDeclaration,
   TsTypeElement,
   VariableDeclarator
@@ -146,3 +147,28 @@ export const memberNamesOf = (declaration: Declaration): ReadonlyArray<string> =
   ...ownMembersOf(declaration).flatMap((one) => ("key" in one && one.key.type === "Identifier" ? [one.key.value] : [])),
   ...parentsOf(declaration).flatMap(memberNamesOf)
 ]
+
+/** The strings of a union, and the fields of its objects. `type: "put"` gives `#type` and `#type=put`. */
+const variantsIn = (type: TsType | undefined): ReadonlyArray<string> => {
+  switch (type?.type) {
+    case "TsUnionType":
+    case "TsIntersectionType":
+      return type.types.flatMap(variantsIn)
+    case "TsParenthesizedType":
+      return variantsIn(type.typeAnnotation)
+    case "TsLiteralType":
+      return type.literal.type === "StringLiteral" ? [`=${type.literal.value}`] : []
+    case "TsTypeLiteral":
+      return type.members.flatMap((one) => {
+        if (one.type !== "TsPropertySignature" || one.key.type !== "Identifier") return []
+        const field = `#${one.key.value}`
+        return [field, ...variantsIn(one.typeAnnotation?.typeAnnotation).map((inner) => field + inner)]
+      })
+    default:
+      return []
+  }
+}
+
+/** What programs compare with or read in a type alias, such as the reasons of errors and the types of events. Each is a suffix of its name. */
+export const variantsOf = ({ node }: Declaration): ReadonlyArray<string> =>
+  node.type === "TsTypeAliasDeclaration" ? variantsIn(node.typeAnnotation) : []

@@ -2,17 +2,18 @@
  * The names that programs, scripts and monitoring of users rely on. scripts/publicNames has a list of each kind, which only
  * grows: a program that was written against a release must keep working.
  */
-import { type Entry, exportsOf, memberNamesOf, resolve } from "./declarations.ts"
+import { type Entry, exportsOf, memberNamesOf, resolve, variantsOf } from "./declarations.ts"
 import type { CommandDoc } from "./observe.ts"
 
-/** The packages for applications. Methods and options of their types are recorded too. */
+/** The packages for applications. Methods, options, reasons of errors and types of events are recorded too. */
 const withMembers = /^(reefkv|@reefkv\/client)($|\/(?!parts))/
 
 export const exportNames = (entries: ReadonlyArray<Entry>): ReadonlyArray<string> =>
   entries.flatMap(({ source, specifier }) =>
     exportsOf(source).flatMap((name) => {
-      const members = withMembers.test(specifier) ? resolve(source, name).flatMap(memberNamesOf) : []
-      return [name, ...members.map((member) => `${name}#${member}`)].map((one) => `${specifier} ${one}`)
+      const declarations = withMembers.test(specifier) ? resolve(source, name) : []
+      const members = declarations.flatMap(memberNamesOf).map((member) => `#${member}`)
+      return ["", ...members, ...declarations.flatMap(variantsOf)].map((suffix) => `${specifier} ${name}${suffix}`)
     })
   )
 
