@@ -137,6 +137,20 @@ describe("a row", () => {
     expect(await refusal(browse.row("orders", "ada, 1"))).toContain("expired")
   })
 
+  test("of the counters expires too", async () => {
+    await db.add(["hits", "ada"], 1n, { ttl: "1s" })
+    await db.add(["hits", "bob"], 2n, { ttl: "1h" })
+    await db.add(["visits"], 3n)
+    await db.close()
+    await world.clock.pause(2_000)
+    const page = await run(rows("(counters)", { reverse: true }))
+    expect(page.rows.map(({ expires, previews }) => [previews[0], expires?.slice(0, 16)])).toEqual([
+      ["3n", undefined],
+      ["2n", "2027-01-01T01:00"]
+    ])
+    expect(await refusal(browse.row("(counters)", "hits, ada"))).toContain("expired")
+  })
+
   test("that is damaged or foreign is shown as bytes, and can be opened", async () => {
     await db.in(orders).put(["ada", 1], { code: 1 })
     await putRaw(

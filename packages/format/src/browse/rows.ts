@@ -5,10 +5,11 @@ import { Effect, Stream } from "effect"
 import { placesOf } from "../indexEntries.ts"
 import { hasElements, stepsOf, Unindexable, valuesAt } from "../indexPaths.ts"
 import { packKey, problemOf } from "../key.ts"
-import { indexOf, join } from "../layout.ts"
+import { allCounters, indexOf, join, type Range } from "../layout.ts"
 import { shown } from "../shown.ts"
 import { msOf } from "../timestamps.ts"
 import { collectionNamed, indexNamed, type StoredIndex } from "./collections.ts"
+import { withExpiries } from "./counterExpiries.ts"
 import { parsePart } from "./forPeople.ts"
 import { isIn, isPositionIn, type Paging, type Reads, rangesOf, scanRanges, valueAt } from "./ranges.ts"
 import { sourceLine } from "./sourceText.ts"
@@ -49,6 +50,8 @@ const partsOf = (name: string, types: ReadonlyArray<string>, input: string) =>
     })
   )
 
+const isCounters = ({ head }: RowSpace): boolean => compareBytes(head, allCounters()) === 0
+
 const checkPage = (name: string, head: Uint8Array, { after }: Paging): Effect.Effect<void, KvError> =>
   after === undefined || isPositionIn(head, after)
     ? Effect.void
@@ -60,7 +63,12 @@ const byKey = Effect.fnUntraced(function* (reads: Reads, name: string, space: Ro
   const head = join(space.head, packKey(yield* prefixOf(name, space.key, prefix)))
   yield* checkPage(name, head, options)
   const ranges = yield* rangesOf(reads, head, yield* partsOf(name, space.key, find))
-  return Stream.map(scanRanges(reads, ranges, options), ([key, bytes]) => storedRow(space, key, bytes))
+  const rowsOfRange = (range: Range) => {
+    const rows = Stream.map(scanRanges(reads, [range], options), ([key, bytes]) => storedRow(space, key, bytes))
+    if (!isCounters(space)) return rows
+    return Stream.flattenIterable(Stream.mapEffect(Stream.chunks(rows), (some) => withExpiries(reads, some)))
+  }
+  return Stream.flatMap(Stream.fromIterable(options.reverse ? ranges.toReversed() : ranges), rowsOfRange)
 })
 
 const byIndex = Effect.fnUntraced(function* (reads: Reads, name: string, space: RowSpace, options: RowsOptions) {
@@ -182,7 +190,8 @@ export const rowAt = Effect.fnUntraced(function* (
   const collection = yield* collectionNamed(reads, name)
   const key = packedIn(collection.head, id) ?? (yield* keyNamed(name, collection, id))
   const bytes = yield* valueAt(reads, key)
-  const row = bytes && storedRow(collection, key, bytes)
+  const stored = bytes === undefined ? [] : [storedRow(collection, key, bytes)]
+  const [row] = isCounters(collection) ? yield* withExpiries(reads, stored) : stored
   if (row === undefined || row.expiresMs <= msOf(yield* reads.timestamp)) return undefined
   const searches = row.isDamaged ? [] : collection.indexes.flatMap((index) => searchesFor(row.value, index))
   return { ...row, searches }

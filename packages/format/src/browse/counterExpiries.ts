@@ -1,0 +1,24 @@
+/** The time at which a counter expires is in a key of its own, and these keys are in the order of the counters. */
+import type { KvError } from "@reefkv/client"
+import { compareBytes, hex, nextKey } from "@reefkv/wire"
+import { Effect, Stream } from "effect"
+import { counterExpiryKey } from "../layout.ts"
+import { decodeValue } from "../values.ts"
+import type { Reads } from "./ranges.ts"
+import { type StoredRow, unlessForeign } from "./storedRow.ts"
+
+/** `counters` are neighbours, so that one scan finds all their times. */
+export const withExpiries = Effect.fnUntraced(function* (
+  reads: Reads,
+  counters: ReadonlyArray<StoredRow>
+): Effect.fn.Return<ReadonlyArray<StoredRow>, KvError> {
+  const keys = counters.map(({ storedKey }) => counterExpiryKey(storedKey)).sort(compareBytes)
+  const [start, last] = [keys[0], keys.at(-1)]
+  if (start === undefined || last === undefined) return counters
+  const found = yield* Stream.runCollect(reads.scan({ start, end: nextKey(last) }))
+  const times = new Map(found.map(([key, bytes]) => [hex(key), unlessForeign(() => Number(decodeValue(bytes)))]))
+  return counters.map((counter) => {
+    const expiresMs = times.get(hex(counterExpiryKey(counter.storedKey)))
+    return expiresMs === undefined || Number.isNaN(expiresMs) ? counter : { ...counter, expiresMs }
+  })
+})
