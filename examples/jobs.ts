@@ -15,15 +15,22 @@ interface Invoice {
 }
 const invoices = collection("invoices", { key: [Number], value: unchecked<Invoice>(), index: ["status"] })
 const payments = queue("payments", { value: unchecked<{ invoice: number }>() })
+const reports = queue("reports", { value: unchecked<string>() })
 
-const db = await open(process.argv[2] ?? ":memory:")
+const db = await open(process.argv[2] ?? ":memory:", {
+  // Without `onEvent`, failed jobs are warnings of the process.
+  onEvent: (event) => {
+    if (event.type === "job-failed") console.log(`${event.id}, attempt ${event.attempt}: ${event.error}`)
+    else if (event.type !== "job-dead") console.error(event)
+  }
+})
 
 /** The job is sent if the invoice is stored, and only then. */
 const send = (customer: string, cents: number): Promise<void> =>
   db.transaction(async (tx) => {
     const id = Number(await tx.add(["invoices"], 1n))
     await tx.in(invoices).insert([id], { customer, cents, status: "open" })
-    await tx.in(payments).send({ invoice: id })
+    await tx.in(payments).send({ invoice: id }, { id: `invoice ${id}` })
   })
 
 /** A bank that is busy at first, and has no account of Eve. A real one gets `job.id`, to recognise a repeated request. */
@@ -36,13 +43,8 @@ const worker = db.in(payments).consume(
   async (job) => {
     const id = job.value.invoice
     const { cents = 0, customer = "" } = (await db.in(invoices).get(id)) ?? {}
-    try {
-      await charge(customer, job.attempt)
-    } catch (error) {
-      console.log(`${customer}, attempt ${job.attempt}: ${(error as Error).message}`)
-      // The job is tried again later.
-      throw error
-    }
+    // If it throws, the job is tried again later.
+    await charge(customer, job.attempt)
     await db.transaction(async (tx) => {
       await tx.in(invoices).update([id], (invoice) => ({ ...invoice, status: "paid" }))
       await tx.add(["income"], BigInt(cents))
@@ -51,8 +53,12 @@ const worker = db.in(payments).consume(
     })
     console.log(`${customer} has paid ${cents}`)
   },
-  { concurrency: 2, attempts: 3, retry: "100ms" }
+  { concurrency: 2, attempts: 3, retry: "100ms", timeout: "30s" }
 )
+
+// Each start stores the same schedule, and each minute one of all running processes prints the report.
+await db.in(reports).repeat("each minute", "payments", { cron: "* * * * *" })
+db.in(reports).consume(async ({ value }) => console.log(value, await db.in(payments).counts()))
 
 process.once("SIGINT", async () => {
   await worker.stop()

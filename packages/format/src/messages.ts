@@ -7,7 +7,8 @@
  *    ("id:" + id, 0, 0, 0)              → IdClaim     the message that has an id of the program
  *    ("dead:" + id, 0, sent, number)    → true        a dead letter that has an id of the program
  *    ("schedule:" + name, 0, 0, 0)      → Schedule
- *    ("timer", time, sent, number)      → Timer       a schedule is due, or a kept id is free
+ *    ("timer", next, sent, number)      → name        when a schedule is due
+ *    ("kept", until, sent, number)      → id          when the IdClaim of a message that is done can be deleted
  *
  * Times are milliseconds by the clock of the database. `sent` is the timestamp of the transaction that has sent the message, and
  * `number` orders the messages of one transaction.
@@ -37,6 +38,8 @@ export interface Message {
   readonly lease?: MessageLease
   /** The id that the program gave it. */
   readonly id?: string
+  /** How long that id is refused after the message is done. */
+  readonly keepMs?: number
   readonly hasPlace?: true
   /** The schedule that has sent it, and the time for which it did. */
   readonly occurrence?: { readonly name: string; readonly atMs: number }
@@ -57,7 +60,7 @@ export interface Place {
 
 export interface IdClaim {
   readonly serial: Serial
-  /** How long the id is refused after its message is done. */
+  /** A copy of the message's, for the case that an older package deletes the message. */
   readonly keepMs?: number
   /** The message is done, and the id is refused until this time. */
   readonly untilMs?: number
@@ -71,8 +74,6 @@ export interface Schedule extends Pick<Message, "value" | "version"> {
   readonly serial: Serial
 }
 
-export type Timer = { readonly schedule: string } | { readonly id: string }
-
 const idPrefix = "id:"
 const schedulePrefix = "schedule:"
 
@@ -83,7 +84,8 @@ export const queueKeys = {
   id: (id: string): QueueKey => [idPrefix + id, 0, 0n, 0],
   deadId: (id: string, serial: Serial): QueueKey => [`dead:${id}`, 0, ...serial],
   schedule: (name: string): QueueKey => [schedulePrefix + name, 0, 0n, 0],
-  timer: (atMs: number, serial: Serial): QueueKey => ["timer", atMs, ...serial]
+  timer: (atMs: number, serial: Serial): QueueKey => ["timer", atMs, ...serial],
+  kept: (untilMs: number, serial: Serial): QueueKey => ["kept", untilMs, ...serial]
 }
 
 /** The keys of all schedules. A semicolon is the character after a colon. */
@@ -125,4 +127,4 @@ export const isQueueShape = (shape: Record<"index" | "key" | "unique", ReadonlyA
   shape.key.join() === "string,number,bigint,number" && shape.index.length + shape.unique.length === 0
 
 export const isQueueKey = ([kind]: ReadonlyArray<unknown>): boolean =>
-  typeof kind === "string" && /^(?:(?:waiting|dead|place|timer)$|(?:id|dead|schedule):)/.test(kind)
+  typeof kind === "string" && /^(?:(?:waiting|dead|place|timer|kept)$|(?:id|dead|schedule):)/.test(kind)

@@ -16,11 +16,13 @@ import { type Clock, realClock } from "./common/Clock.ts"
 import { KvError } from "./common/errors.ts"
 import type { OnEvent } from "./common/events.ts"
 import { withNamedKeys } from "./common/namedKeys.ts"
+import { makeSequence } from "./common/sequence.ts"
 import { storedKey } from "./common/storedKey.ts"
 import { Adder, type AddOptions, add, expiresIn, total } from "./counters.ts"
 import { type Lease, type LockOptions, withLock } from "./lock.ts"
-import { type ConsumeOptions, type Consumer, consume, type Job } from "./queues/consume.ts"
-import { type DeadLetters, isQueue, makeDeadLetters, makeSender, type Queue, type QueueSender } from "./queues/queue.ts"
+import { type QueueAccess, Queues } from "./queues/Queues.ts"
+import { isQueue, type Queue } from "./queues/queue.ts"
+import type { QueueWriter } from "./queues/send.ts"
 import { makeSchemaChanges, type SchemaChanges } from "./SchemaChanges.ts"
 
 type Key = ReadonlyArray<KeyPart>
@@ -40,19 +42,9 @@ export interface DatabaseTransaction extends Counters {
   in<K extends Key, I, O, F extends IndexFields, U extends F = F>(
     collection: Collection<K, I, O, F, U>
   ): Table<K, I, O, F, U>
-  in<I, O>(queue: Queue<I, O>): QueueSender<I>
+  in<I, O>(queue: Queue<I, O>): QueueWriter<I>
   /** The start of the transaction, by the clock of the cluster. */
   timestamp(): Promise<bigint>
-}
-
-/** Sends messages, and gives them to functions. */
-export interface QueueAccess<Input, Output> extends QueueSender<Input>, DeadLetters<Output> {
-  /**
-   * Calls `handle` for each message, until `stop`. When it has returned, the message is deleted; if it throws, the message is tried
-   * again later. Each message is processed at least once. It can be more than once, if this process stops before the message was
-   * deleted. One consumer without `concurrency` gets messages in the order in which they are due.
-   */
-  consume(handle: (job: Job<Output>) => unknown, options?: ConsumeOptions): Consumer
 }
 
 export interface DatabaseSnapshot {
@@ -135,24 +127,29 @@ export const makeDatabase = (
   const work = { store, shapes, leaseMs, clock, signal: background.signal }
   const indexer: Indexer = new Indexer(work, background, onEvent)
   const expiry = once(() => background.run(() => deleteAtIntervals(store, shapes, background, onEvent, isEmbedded)))
-  const processed = new Set<string>()
   const adder = new Adder(store)
   const tables = { shapes, reader: () => store.snapshot(), getNow: newestNow, write: store.transaction }
   const close = async (): Promise<void> => {
+    await hold(queues.close())
     await hold(background.close())
     await store.close()
   }
 
   const transactionOf = (txn: KvTransaction): DatabaseTransaction => {
+    // A write reads the row and its index entries first, so a write that starts meanwhile would not see it.
     const inOrder = makeSequence()
     const write = <A>(change: (txn: KvTransaction) => Promise<A>) => inOrder(() => change(txn))
     const access = { shapes, reader: () => txn, getNow: txn.getNow, write, isAtomic: true }
     const tx: DatabaseTransaction = {
       in: <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>) => {
         expiry()
-        return (
-          isQueue(definition) ? makeSender(definition, (body) => body(tx)) : makeTable(access, definition)
-        ) as Table<K, I, O, F> & QueueSender<I>
+        return (isQueue(definition) ? queues.writer(definition, tx) : makeTable(access, definition)) as Table<
+          K,
+          I,
+          O,
+          F
+        > &
+          QueueWriter<I>
       },
       add: (key, amount, options) => {
         if (options !== undefined) expiry()
@@ -175,23 +172,28 @@ export const makeDatabase = (
     return store.transaction((txn) => body(transactionOf(txn)), options)
   }
 
+  const snapshotOf: Database["snapshot"] = (options) => {
+    const snapshot = store.snapshot(options)
+    return {
+      in: (collection) => makeTableReader({ shapes, reader: () => snapshot, getNow: snapshot.getNow }, collection),
+      total: (key) => total(snapshot, key),
+      expiresIn: (key) => expiresIn(snapshot, key),
+      timestamp: snapshot.timestamp
+    }
+  }
+  const queues: Queues = new Queues({ store, shapes, background, onEvent, transaction, snapshot: snapshotOf })
+
   const liveTableOf = <K extends Key, I, O, F extends IndexFields>(
     definition: Collection<K, I, O, F>
   ): LiveTable<K, I, O, F> => ({
     ...makeTable(tables, definition),
     watch: (options) => watchRows({ shapes, store }, definition, options)
   })
-  const queueOf = <I, O>(queue: Queue<I, O>): QueueAccess<I, O> => ({
-    ...makeSender(queue, transaction),
-    ...makeDeadLetters(queue, makeTable(tables, queue.messages), transaction),
-    consume: (handle, options) =>
-      consume({ store, background, onEvent, transaction, processed }, queue, handle, options)
-  })
 
   return {
     in: <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>) => {
       expiry()
-      return (isQueue(definition) ? queueOf(definition) : liveTableOf(definition)) as LiveTable<K, I, O, F> &
+      return (isQueue(definition) ? queues.access(definition) : liveTableOf(definition)) as LiveTable<K, I, O, F> &
         QueueAccess<I, O>
     },
     add: (key, amount, options) => {
@@ -203,15 +205,7 @@ export const makeDatabase = (
     expiresIn: (key) => expiresIn(store.snapshot(), key),
     // With options it does not count as one of the package's own transactions.
     transaction: (body, options = {}) => transaction(body, options),
-    snapshot: (options) => {
-      const snapshot = store.snapshot(options)
-      return {
-        in: (collection) => makeTableReader({ shapes, reader: () => snapshot, getNow: snapshot.getNow }, collection),
-        total: (key) => total(snapshot, key),
-        expiresIn: (key) => expiresIn(snapshot, key),
-        timestamp: snapshot.timestamp
-      }
-    },
+    snapshot: snapshotOf,
     ...makeSchemaChanges(work, indexer),
     lock: async (key, options, body) => {
       const packed = storedKey(key, "lock")
@@ -240,18 +234,5 @@ const once = (start: () => void): (() => void) => {
   return () => {
     if (!isStarted) start()
     isStarted = true
-  }
-}
-
-/**
- * Runs tasks one after the other. A write reads the row and its index entries first, so a write that starts meanwhile would
- * not see it.
- */
-const makeSequence = () => {
-  let last: Promise<unknown> = Promise.resolve()
-  return <A>(task: () => Promise<A>): Promise<A> => {
-    const result = last.then(task, task)
-    last = result
-    return result
   }
 }

@@ -39,16 +39,15 @@ export type { Duration } from "./common/duration.ts"
 export { CollectionError, type CollectionErrorReason, KvError, type KvErrorReason } from "./common/errors.ts"
 export type { DatabaseEvent } from "./common/events.ts"
 export type { AddOptions } from "./counters.ts"
-export type { Backups, Database, DatabaseSnapshot, DatabaseTransaction, QueueAccess } from "./Database.ts"
+export type { Backups, Database, DatabaseSnapshot, DatabaseTransaction } from "./Database.ts"
 export type { Lease, LockOptions } from "./lock.ts"
 export { type ConnectOptions, connect, type OpenOptions, open, type TlsOptions } from "./open.ts"
-export type { ConsumeOptions, Consumer, Job } from "./queues/consume.ts"
-export {
-  type DeadLetter,
-  type Queue,
-  type QueueOptions,
-  type QueueSender,
-  queue,
-  type SendOptions
-} from "./queues/queue.ts"
+export type { Job } from "./queues/Attempt.ts"
+export type { ConsumeOptions, Consumer } from "./queues/consume.ts"
+export type { QueueCounts } from "./queues/counts.ts"
+export type { DeadLetter } from "./queues/deadLetters.ts"
+export type { QueueAccess } from "./queues/Queues.ts"
+export { type Queue, type QueueOptions, queue } from "./queues/queue.ts"
+export type { RepeatingJob, RepeatOptions } from "./queues/schedules.ts"
+export type { QueueSender, QueueWriter, SendOptions } from "./queues/send.ts"
 export type { Migration, ReversibleMigration } from "./schemas/upgraded.ts"

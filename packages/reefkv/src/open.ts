@@ -5,7 +5,7 @@ import { connect as connectStore, open as openStore } from "@reefkv/client"
 import type { ClusterOptions } from "./cluster/ClusterOptions.ts"
 import { makeRealClock } from "./common/Clock.ts"
 import { errorIn } from "./common/errors.ts"
-import { type OnEvent, warn } from "./common/events.ts"
+import { makeWarn, type OnEvent } from "./common/events.ts"
 import { checkOptions } from "./common/options.ts"
 import { type Database, makeDatabase } from "./Database.ts"
 import { embeddedOf } from "./embeddedOf.ts"
@@ -93,7 +93,7 @@ const optionsOf = ([first, second]: OpenArguments): OpenOptions => {
 export const open = async (...args: OpenArguments): Promise<Database> => {
   const [given] = args
   const { cluster, ...options } = optionsOf(args)
-  const { directory, onEvent = warn, ...others } = options
+  const { directory, onEvent = makeWarn(), ...others } = options
   if (cluster !== undefined) {
     const { openNode } = await import("./cluster/openNode.ts")
     return makeDatabase(await openNode({ ...options, cluster, onEvent }), { leaseMs: clusterLeaseMs, onEvent })
@@ -152,6 +152,6 @@ export const connect = async (
     "token",
     "tracing"
   ])
-  const { onEvent = warn, ...storeOptions } = options
+  const { onEvent = makeWarn(), ...storeOptions } = options
   return makeDatabase(await connectStore(endpoints, storeOptions), { leaseMs: clusterLeaseMs, onEvent })
 }

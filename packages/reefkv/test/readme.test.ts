@@ -1,12 +1,19 @@
-/** Runs the examples of README.md. Each must print what its `// →` comments contain, or pass as a test. */
+/** Runs the examples of README.md and of the guide for jobs. Each must print what its `// →` comments contain, or pass as a test. */
 import { expect, spyOn, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
-const readme = readFileSync(join(import.meta.dir, "../README.md"), "utf8")
-const examples = [...readme.matchAll(/^```ts\n(.*?)^```$/gms)].map((match) => match[1] as string)
+const examplesIn = (path: string) =>
+  Array.from(
+    readFileSync(join(import.meta.dir, path), "utf8").matchAll(/^```ts\n(.*?)^```$/gms),
+    (match) => match[1] as string
+  )
+const ofReadme = examplesIn("../README.md")
+const ofJobs = examplesIn("../../../docs/guide/jobs.md")
+const examples = [...ofReadme, ...ofJobs]
 
-test("there are examples", () => expect(examples).toHaveLength(9))
+test("there are examples", () => expect(ofReadme).toHaveLength(9))
+test("the guide for jobs has examples", () => expect(ofJobs).toHaveLength(4))
 
 const runAsTest = async (file: string): Promise<void> => {
   const child = Bun.spawn([process.execPath, "test", file], { stdout: "ignore", stderr: "pipe" })

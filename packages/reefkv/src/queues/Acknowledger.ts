@@ -1,6 +1,7 @@
 /** Deletes the messages of one consumer whose functions have returned. Those that end at about the same time share a transaction. */
+import type { Message, QueueKey } from "@reefkv/format"
 import type { Holder } from "./Held.ts"
-import type { MessageKey } from "./queue.ts"
+import { QueueRows, type Stored } from "./QueueRows.ts"
 
 /** So many messages are taken or deleted in one transaction. With usual names its keys are few enough to commit in one round. */
 export const messagesAtOnce = 32
@@ -9,7 +10,8 @@ export const messagesAtOnce = 32
 const someHaveMoved = new Error("a message is not under its key")
 
 interface Waiting {
-  readonly key: MessageKey
+  readonly key: QueueKey
+  readonly message: Message | undefined
   readonly resolve: (wereAllThere: boolean) => void
   readonly reject: (error: unknown) => void
 }
@@ -24,10 +26,13 @@ export class Acknowledger {
     this.holder = holder
   }
 
-  /** False: this message, or another one of its transaction, was not under its key. Then none of them is deleted. */
-  delete(key: MessageKey): Promise<boolean> {
+  /**
+   * False: this message, or another one of its transaction, was not under its key. Then none of them is deleted.
+   * `message` is needed if it has a place or an id.
+   */
+  delete(key: QueueKey, message?: Message): Promise<boolean> {
     return new Promise((resolve, reject) => {
-      this.waiting.push({ key, resolve, reject })
+      this.waiting.push({ key, message, resolve, reject })
       if (this.isDeleting) return
       this.isDeleting = true
       void Promise.resolve().then(() => this.deleteAll())
@@ -48,8 +53,13 @@ export class Acknowledger {
     const { messages, transaction } = this.holder
     try {
       await transaction(async (tx) => {
-        const count = await tx.in(messages).deleteMany(group.map(({ key }) => key))
+        const rows = new QueueRows(tx, messages)
+        const count = await rows.messages.deleteMany(group.map(({ key }) => key))
         if (count < group.length) throw someHaveMoved
+        const known = group.flatMap(
+          ({ key, message }): Array<Stored> => (message === undefined ? [] : [[key, message]])
+        )
+        await rows.forget(known, "done")
       })
       for (const { resolve } of group) resolve(true)
     } catch (error) {

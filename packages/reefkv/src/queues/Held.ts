@@ -5,73 +5,71 @@
  * all the same, wherever the message is by then. Otherwise the processes would take it from each other until it is a dead letter.
  */
 
-import { msOf } from "@reefkv/format"
+import { later, type Message, type MessageLease, type QueueKey, queueKeys, type Serial, serialOf } from "@reefkv/format"
 import type { Clock } from "../common/Clock.ts"
-import { errorIn } from "../common/errors.ts"
+import { errorIn, type KvError } from "../common/errors.ts"
 import { Renewals } from "../common/Renewals.ts"
-import type { Message, MessageKey, Messages, MessageTable, QueueTransaction } from "./queue.ts"
+import { makeSequence } from "../common/sequence.ts"
+import { QueueRows, type Stored, without } from "./QueueRows.ts"
+import type { Messages, QueueTransaction, Transact } from "./queue.ts"
 
 export const retryMsMax = 3_600_000
 /** How many of its latest keys a message is looked for under. */
 const keysMax = 8
 
 export interface Taken {
-  readonly key: MessageKey
-  readonly message: Message
-  /** When the lease ends, by the clock of the database. */
+  readonly key: QueueKey
+  readonly message: Message & { readonly lease: MessageLease }
+  /** When the lease ends, by the clock of this process. */
   readonly endMs: number
+  /** When the message was due before it was taken. */
+  readonly dueMs: number
 }
 
 export interface Holder {
   readonly messages: Messages
   readonly leaseMs: number
   readonly clock: Clock
-  readonly transaction: <A>(body: (tx: QueueTransaction) => Promise<A>, options?: { timeoutMs?: number }) => Promise<A>
+  readonly transaction: Transact
   readonly failed: (work: string, error: unknown) => void
 }
-
-type Next = (nowMs: number) => readonly [MessageKey, Message]
 
 export class Held {
   private readonly holder: Holder
   private readonly taken: Taken
-  private readonly losing = new AbortController()
+  private readonly serial: Serial
+  /** Called when another consumer has the message, or may get it because the store does not answer. */
+  private readonly onLost: (reason: KvError) => void
+  /** A renewal must see the key that the one before it has written. */
+  private readonly inOrder = makeSequence()
+  /** What the next renewal writes. */
+  private message: Taken["message"]
   /** The key of the last renewal that is known to have committed. */
-  private key: MessageKey
+  private key: QueueKey
   /** Newest first. A transaction sees the key of its start, which can be older than `key`, or be committed but not reported. */
-  private keys: ReadonlyArray<MessageKey>
+  private keys: ReadonlyArray<QueueKey>
   private isDone = false
 
-  constructor(holder: Holder, taken: Taken) {
+  constructor(holder: Holder, taken: Taken, onLost: (reason: KvError) => void) {
     this.holder = holder
     this.taken = taken
+    this.serial = serialOf(taken.key)
+    this.onLost = onLost
+    this.message = taken.message
     this.key = taken.key
     this.keys = [taken.key]
   }
 
-  /** Aborted when another consumer has the message, or may get it because the store does not answer. */
-  get lost(): AbortSignal {
-    return this.losing.signal
-  }
-
   async renewUntil(signal: AbortSignal): Promise<void> {
     const { clock, failed, leaseMs, messages } = this.holder
-    const [, , sent, number] = this.key
-    const lose = () => this.losing.abort(errorIn(messages.name, "the lease of the message has ended", "deadline"))
-    const extended: Next = (nowMs) => {
-      const leased: MessageKey = ["waiting", nowMs + leaseMs, sent, number]
-      this.keys = [leased, ...this.keys].slice(0, keysMax)
-      return [leased, this.taken.message]
-    }
+    const lose = () => this.onLost(errorIn(messages.name, "the lease of the message has ended", "deadline"))
     const lease = new Renewals(clock, leaseMs, this.taken.endMs)
     // Also after the lease is over: a function that goes on should keep its message if it can.
     for (;;) {
       await lease.untilDue(signal)
       if (signal.aborted) return
       try {
-        const next = await this.move(extended, { timeoutMs: lease.begin() })
-        if (next === undefined) return this.isDone ? undefined : lose()
-        this.key = next
+        if (!(await this.renew({ timeoutMs: lease.begin() }))) return this.isDone ? undefined : lose()
         lease.renewed()
       } catch (error) {
         failed("renewing the lease of a message of", error)
@@ -80,58 +78,116 @@ export class Held {
     }
   }
 
+  /**
+   * Stores that the job of a suspect runs, and whether a lost lease is its fault from now on. Returns false if another consumer has taken
+   * the message.
+   */
+  markRunning(company: "alone" | "with others"): Promise<boolean> {
+    const { endMs, taken } = this.message.lease
+    this.message =
+      company === "alone"
+        ? { ...this.message, lease: { endMs, taken, isAlone: true } }
+        : { ...without(this.message, "isSuspect"), lease: { endMs, taken } }
+    return this.renew()
+  }
+
   /** Deletes the message in a transaction of the program. Only one transaction can, so only one has its other writes. */
   async done(tx: Pick<QueueTransaction, "in">): Promise<void> {
     this.isDone = true
-    const { messages } = this.holder
-    const table = tx.in(messages)
-    if ((await this.deleteOwn(table)) || (await this.deleteAnywhere(table))) return
+    const { clock, leaseMs, messages } = this.holder
+    const { endMs, message } = this.taken
+    // The program need not pass a transaction with `timestamp`, so the time is that of the take plus what has passed since.
+    const timestamp = async () => later(message.lease.taken, clock.nowMs() - (endMs - leaseMs))
+    const rows = new QueueRows({ in: (definition) => tx.in(definition), timestamp }, messages)
+    if ((await this.finishOwn(rows)) || (await this.finishAnywhere(rows))) return
     throw errorIn(messages.name, "another consumer has taken the message", "conflict")
   }
 
   /** `deleteWithOthers`: see `Acknowledger.delete`. */
-  async succeed(deleteWithOthers: (key: MessageKey) => Promise<boolean>): Promise<void> {
-    if (!this.isDone && (await deleteWithOthers(this.key))) return
+  async succeed(deleteWithOthers: (key: QueueKey, message: Message) => Promise<boolean>): Promise<void> {
+    if (!this.isDone && (await deleteWithOthers(this.key, this.message))) return
     const { messages, transaction } = this.holder
     await transaction(async (tx) => {
-      const table = tx.in(messages)
+      const rows = new QueueRows(tx, messages)
       // After `done` the message is nearly always gone, and each search would read all that wait.
-      return (await this.deleteOwn(table)) || this.isDone || this.deleteAnywhere(table)
+      return (await this.finishOwn(rows)) || this.isDone || this.finishAnywhere(rows)
     })
   }
 
-  /** Replaces the message, and returns its new key. Undefined: another consumer has taken it. */
-  move(to: Next, options: { timeoutMs?: number } = {}): Promise<MessageKey | undefined> {
+  /** Ends the lease, and lets the message wait until the time that `dueMsAt` returns. */
+  release(message: Message, dueMsAt: (nowMs: number) => number): Promise<boolean> {
+    return this.move(async (rows) => {
+      const key = queueKeys.waiting(dueMsAt(await rows.nowMs()), this.serial)
+      await rows.put([[key, { ...without(message, "lease"), hasPlace: true }]])
+    })
+  }
+
+  /** Makes the message a dead letter. Returns false if another consumer has taken it. */
+  kill(message: Message): Promise<boolean> {
+    return this.move((rows) => rows.putDead([this.key, { ...message, hasPlace: true }]))
+  }
+
+  private renew(options: { timeoutMs?: number } = {}): Promise<boolean> {
+    return this.inOrder(async () => {
+      let key = this.key
+      const isHeld = await this.move(async (rows) => {
+        const endMs = (await rows.nowMs()) + this.holder.leaseMs
+        key = queueKeys.waiting(endMs, this.serial)
+        this.keys = [key, ...this.keys].slice(0, keysMax)
+        this.message = { ...this.message, hasPlace: true, lease: { ...this.message.lease, endMs } }
+        await rows.put([[key, this.message]])
+      }, options)
+      if (isHeld) this.key = key
+      return isHeld
+    })
+  }
+
+  /** Deletes the message, and lets `write` replace it. Returns false if another consumer has taken it. */
+  private move(write: (rows: QueueRows) => Promise<void>, options: { timeoutMs?: number } = {}): Promise<boolean> {
     const { messages, transaction } = this.holder
     return transaction(async (tx) => {
-      const table = tx.in(messages)
-      if (!(await this.deleteOwn(table))) return undefined
-      const next = to(msOf(await tx.timestamp()))
-      await table.put(...next)
-      return next[0]
+      const rows = new QueueRows(tx, messages)
+      if (!(await this.deleteOwn(rows))) return false
+      await write(rows)
+      return true
     }, options)
   }
 
-  private async deleteOwn(table: MessageTable): Promise<boolean> {
-    const { key: last, keys } = this
-    if (await table.delete(...last)) return true
+  private async deleteOwn({ messages }: QueueRows): Promise<boolean> {
+    const { key: last, keys, message } = this
+    if (await messages.delete(...last)) return true
     for (const key of keys) {
-      // The lease of another consumer can end at the same time as one that this consumer could not commit.
-      if (key !== last && (await table.get(...key))?.attempts === this.taken.message.attempts)
-        return table.delete(...key)
+      // The lease of another consumer can end at the same time as one that this consumer could not commit. An older package copies the
+      // lease, but counts an attempt.
+      const found = key === last ? undefined : await messages.get(...key)
+      if (found?.lease?.taken === message.lease.taken && found.attempts === message.attempts)
+        return messages.delete(...key)
     }
     return false
   }
 
-  private async deleteAnywhere(table: MessageTable): Promise<boolean> {
+  private async finishOwn(rows: QueueRows): Promise<boolean> {
+    if (!(await this.deleteOwn(rows))) return false
+    await rows.forget([[this.key, this.message]], "done")
+    return true
+  }
+
+  private async finishAnywhere(rows: QueueRows): Promise<boolean> {
+    if ((await rows.deleteDead(this.serial)) !== undefined) return true
+    const found = (await rows.find(this.serial)) ?? (await this.search(rows))
+    if (found === undefined) return false
+    await rows.messages.delete(...found[0])
+    await rows.forget([found], "done")
+    return true
+  }
+
+  /** A consumer of an older package takes the message after the lease, and moves it by a lease or by the time until the next attempt. */
+  private search(rows: QueueRows): Promise<Stored | undefined> {
     const { clock, leaseMs } = this.holder
-    const [, firstDueMs, sent, number] = this.taken.key
-    if (await table.delete("dead", 0, sent, number)) return true
-    // Other consumers take it after the lease, and move it by a lease or by the time until the next attempt.
-    const toMs = firstDueMs + (clock.nowMs() - this.taken.endMs) + leaseMs + retryMsMax
-    for await (const [key] of table.list({ from: ["waiting", firstDueMs], to: ["waiting", toMs] })) {
-      if (key[2] === sent && key[3] === number) return table.delete(...key)
-    }
-    return false
+    const [, fromMs] = this.taken.key
+    return rows.search(this.serial, {
+      fromMs,
+      toMs: fromMs + (clock.nowMs() - this.taken.endMs) + leaseMs + retryMsMax
+    })
   }
 }

@@ -1,0 +1,210 @@
+/**
+ * One attempt at a message that a consumer has taken. It ends in one of three ways:
+ *
+ *    done          the function has returned: the message is deleted
+ *    failed        the function has thrown, or its time is over: the attempt counts, and is reported
+ *    handed back   the consumer stops: the message is due again, as if it had not been taken
+ */
+import { attemptsOf, type Message, messageId, textOf } from "@reefkv/format"
+import type { Lifetime } from "../common/Background.ts"
+import { errorIn, type KvError } from "../common/errors.ts"
+import type { OnEvent } from "../common/events.ts"
+import type { Acknowledger } from "./Acknowledger.ts"
+import { Held, type Holder, retryMsMax, type Taken } from "./Held.ts"
+import type { Isolation } from "./Isolation.ts"
+import { without } from "./QueueRows.ts"
+import { messageValue, type Queue, type QueueTransaction } from "./queue.ts"
+import { overlapMs } from "./Taker.ts"
+
+export interface Job<Value> {
+  readonly id: string
+  readonly value: Value
+  /** 1 for the first attempt. It also counts attempts during which a process died, so it can exceed the option `attempts`. */
+  readonly attempt: number
+  /** For a message that `repeat` has sent: the name of the schedule, and the time for which it was sent. */
+  readonly occurrence?: { readonly name: string; readonly at: Date }
+  /** Aborted after `timeout` or `stopTimeout`, or when the lease could not be renewed. Another consumer may get the message then. */
+  readonly signal: AbortSignal
+  /**
+   * Removes the message in a transaction. So the other writes of this transaction happen exactly once, also if the process stops
+   * before the function has returned. The transaction runs again if the lease was renewed meanwhile, so it must take less than a
+   * third of the lease. Rejects after `timeout`, and after a stop has handed the message back.
+   */
+  done(tx: Pick<QueueTransaction, "in">): Promise<void>
+}
+
+/** What the attempts of one consumer share. */
+export interface Worker<Output> extends Holder {
+  readonly queue: Queue<unknown, Output>
+  readonly handle: (job: Job<Output>) => unknown
+  readonly attemptsMax: number
+  readonly retryMs: number
+  readonly timeoutMs: number | undefined
+  readonly acknowledger: Acknowledger
+  readonly isolation: Isolation
+  readonly onEvent: OnEvent
+  readonly background: Lifetime
+  /** Aborted when the consumer begins no more jobs. */
+  readonly stopped: AbortSignal
+}
+
+type Outcome = { readonly type: "done" | "handed back" } | { readonly type: "failed"; readonly error: unknown }
+
+const errorLengthMax = 1_000
+/** How long a function may clean up after a stop has aborted its signal. Its message stays leased, so that no second run overlaps. */
+export const windDownMs = 500
+/**
+ * How long other jobs are held back before a suspect runs, and again while it runs. Jobs can wait for each other, so there must be a bound.
+ * It doubles with each lost lease that could not be blamed, so a message that kills its process late is found out too.
+ */
+const patienceMs = 300_000
+const patienceDoublingsMax = 10
+
+export class Attempt<Output> {
+  private readonly worker: Worker<Output>
+  private readonly taken: Taken
+  private readonly held: Held
+  private readonly aborting = new AbortController()
+  private readonly finished = new AbortController()
+  /** The first outcome counts. The function can go on after it. */
+  private readonly outcome = Promise.withResolvers<Outcome>()
+  private isAlone = false
+  private isInterrupted = false
+  /** Why the message no longer belongs to the function. */
+  private refusal: KvError | undefined
+
+  constructor(worker: Worker<Output>, taken: Taken) {
+    this.worker = worker
+    this.taken = taken
+    this.held = new Held(worker, taken, (reason) => this.aborting.abort(reason))
+  }
+
+  /** Enters the isolation before it returns. Ends when the outcome is stored, and never rejects. */
+  async run(): Promise<void> {
+    const { background, failed, isolation } = this.worker
+    const ended = AbortSignal.any([this.finished.signal, background.signal])
+    const renewing = this.held.renewUntil(ended)
+    let mayBegin = true
+    if (this.taken.message.isSuspect) mayBegin = await this.awaitTurn()
+    else isolation.enter()
+    const sharing = this.isAlone ? this.shareLater(ended) : undefined
+    if (mayBegin && !this.worker.stopped.aborted) void this.call(ended)
+    else this.outcome.resolve({ type: "handed back" })
+    const outcome = await this.outcome.promise
+    this.finished.abort()
+    await renewing
+    await sharing
+    try {
+      await this.store(outcome)
+    } catch (error) {
+      failed("ending a message of", error)
+    }
+    // Only now: until its outcome is stored, the death of the process would be blamed on a job that has run alone.
+    if (this.isAlone) isolation.endAlone()
+    isolation.leave()
+  }
+
+  /**
+   * Aborts the signal, and hands the message back. What the function does from now on is no result: a return can mean that it has seen
+   * the signal and left its work undone.
+   */
+  async interrupt(reason: KvError): Promise<void> {
+    if (this.finished.signal.aborted) return
+    this.isInterrupted = true
+    this.aborting.abort(reason)
+    await this.worker.clock.pause(windDownMs, this.finished.signal)
+    this.refusal ??= reason
+    this.outcome.resolve({ type: "handed back" })
+  }
+
+  private get patienceMs(): number {
+    const { interrupted = 1 } = this.taken.message
+    return patienceMs * 2 ** Math.min(patienceDoublingsMax, interrupted - 1)
+  }
+
+  /** Returns whether the job of a suspect may begin. */
+  private async awaitTurn(): Promise<boolean> {
+    const { isolation, stopped } = this.worker
+    this.isAlone = await isolation.enterAlone(this.patienceMs, stopped)
+    return !stopped.aborted && this.mark(this.isAlone ? "alone" : "with others")
+  }
+
+  private async shareLater(ended: AbortSignal): Promise<void> {
+    await this.worker.clock.pause(this.patienceMs, ended)
+    if (ended.aborted) return
+    await this.mark("with others")
+    this.isAlone = false
+    this.worker.isolation.endAlone()
+  }
+
+  private mark(company: "alone" | "with others"): Promise<boolean> {
+    return this.held.markRunning(company).catch((error: unknown) => {
+      this.worker.failed("renewing the lease of a message of", error)
+      return false
+    })
+  }
+
+  private async call(ended: AbortSignal): Promise<void> {
+    const { background, handle, queue, timeoutMs } = this.worker
+    const { key, message } = this.taken
+    const { occurrence } = message
+    if (timeoutMs !== undefined) void this.limitTime(timeoutMs, ended)
+    let outcome: Outcome = { type: "done" }
+    try {
+      await handle({
+        id: messageId(key, message),
+        value: await messageValue(queue, message),
+        attempt: attemptsOf(message) + 1,
+        ...(occurrence && { occurrence: { name: occurrence.name, at: new Date(occurrence.atMs) } }),
+        signal: AbortSignal.any([this.aborting.signal, background.signal]),
+        done: (tx) => (this.refusal === undefined ? this.held.done(tx) : Promise.reject(this.refusal))
+      })
+    } catch (error) {
+      outcome = { type: "failed", error }
+    }
+    this.outcome.resolve(this.isInterrupted ? { type: "handed back" } : outcome)
+  }
+
+  private async limitTime(timeoutMs: number, ended: AbortSignal): Promise<void> {
+    await this.worker.clock.pause(timeoutMs, ended)
+    if (ended.aborted || this.isInterrupted) return
+    const error = errorIn(
+      this.worker.queue.name,
+      `the job has not ended within its timeout of ${timeoutMs} ms`,
+      "deadline"
+    )
+    this.refusal = error
+    this.outcome.resolve({ type: "failed", error })
+    this.aborting.abort(error)
+  }
+
+  private async store(outcome: Outcome): Promise<void> {
+    const { held, taken, worker } = this
+    if (outcome.type === "failed") return this.fail(outcome.error)
+    if (outcome.type === "done") return held.succeed((key, message) => worker.acknowledger.delete(key, message))
+    // The message keeps its place in the order, as far back as other consumers look.
+    await held.release(taken.message, (nowMs) => Math.max(taken.dueMs, nowMs - overlapMs / 2))
+  }
+
+  private async fail(error: unknown): Promise<void> {
+    const { attemptsMax, onEvent, queue, retryMs } = this.worker
+    const { key, message: before } = this.taken
+    const message: Message = {
+      ...without(before, "isSuspect"),
+      attempts: before.attempts + 1,
+      // Half of a surrogate pair could not be stored.
+      error: textOf(error).slice(0, errorLengthMax).toWellFormed()
+    }
+    const failure = { queue: queue.name, id: messageId(key, message), attempt: attemptsOf(message), error }
+    const waitMs = Math.min(retryMsMax, retryMs * 2 ** before.attempts)
+    let isDead = false
+    try {
+      if (message.attempts >= attemptsMax) isDead = await this.held.kill(message)
+      else await this.held.release(message, (nowMs) => nowMs + waitMs)
+    } finally {
+      // A listener sees the stored outcome, and learns of the error also if the store does not answer.
+      onEvent({ type: "job-failed", ...failure })
+    }
+    if (isDead) onEvent({ type: "job-dead", ...failure })
+  }
+}

@@ -1,0 +1,28 @@
+/** What the queues of a database need of it. */
+import type { ByteStore } from "@reefkv/client/facade"
+import type { QueueKey } from "@reefkv/format"
+import type { Collection } from "../collections/Collection.ts"
+import type { Shapes } from "../collections/shapes.ts"
+import type { TableReader } from "../collections/Table.ts"
+import type { Background } from "../common/Background.ts"
+import type { OnEvent } from "../common/events.ts"
+import type { Transact } from "./queue.ts"
+
+export interface QueueSnapshot {
+  in<Value>(rows: Collection<QueueKey, Value, Value, never>): TableReader<QueueKey, Value, never>
+  timestamp(): Promise<bigint>
+}
+
+export interface QueueHost {
+  readonly store: ByteStore
+  readonly shapes: Shapes
+  readonly background: Background
+  readonly onEvent: OnEvent
+  readonly transaction: Transact
+  readonly snapshot: () => QueueSnapshot
+}
+
+/** Reports an error of the store in background work. While the database closes, such errors are expected. */
+export const reportFailure = ({ background, onEvent }: QueueHost, work: string, error: unknown): void => {
+  if (!background.signal.aborted) onEvent({ type: "failed", work, error })
+}

@@ -1,0 +1,168 @@
+/**
+ * The rows of one queue in one transaction. It keeps the rows that lead from an id to a message in step with the message.
+ *
+ * A message that is sent for now and done at its first attempt has no such rows: its generated id tells its first key. Every other
+ * message gets a `Place` when it is written.
+ */
+import {
+  attemptsOf,
+  type IdClaim,
+  type Message,
+  msOf,
+  type Place,
+  type QueueKey,
+  queueKeys,
+  type Schedule,
+  type Serial,
+  serialOf
+} from "@reefkv/format"
+import type { Table } from "../collections/Table.ts"
+import type { Messages, QueueTransaction } from "./queue.ts"
+
+export type Stored = readonly [key: QueueKey, message: Message]
+
+type Rows<Value> = Table<QueueKey, Value, Value, never>
+
+/** How far ahead a message is searched that an older package has moved by a lease or a retry. */
+const movedMsMax = 86_400_000
+
+export const isSame = (a: Serial, b: Serial): boolean => a[0] === b[0] && a[1] === b[1]
+
+/** An id of the program, like "2027-1", can look like a generated one. Its timestamp would be in 1970. */
+const earliestSentMs = Date.UTC(1971, 0)
+
+/** Undefined if the id was not generated. */
+export const serialIn = (id: string): Serial | undefined => {
+  const [, sent, number] = /^([1-9]\d{0,19})-(0|[1-9]\d{0,14})$/.exec(id) ?? []
+  return sent === undefined || msOf(BigInt(sent)) < earliestSentMs ? undefined : [BigInt(sent), Number(number)]
+}
+
+/** A copy that keeps all other fields, also those of a newer package. */
+export const without = (message: Message, ...fields: Array<Exclude<keyof Message, "attempts" | "value">>): Message => {
+  const copy = { ...message }
+  for (const field of fields) delete copy[field]
+  return copy
+}
+
+export class QueueRows {
+  readonly messages: Rows<Message>
+  readonly places: Rows<Place>
+  readonly claims: Rows<IdClaim>
+  readonly schedules: Rows<Schedule>
+  /** The rows of the kinds "timer" and "kept". */
+  readonly names: Rows<string>
+  readonly deadIds: Rows<true>
+  readonly timestamp: () => Promise<bigint>
+
+  constructor(tx: QueueTransaction, messages: Messages) {
+    this.messages = tx.in(messages)
+    // All are one table. The first part of a key decides the type of its value, which the type of a table cannot say.
+    const table: unknown = this.messages
+    this.places = table as Rows<Place>
+    this.claims = table as Rows<IdClaim>
+    this.schedules = table as Rows<Schedule>
+    this.names = table as Rows<string>
+    this.deadIds = table as Rows<true>
+    this.timestamp = () => tx.timestamp()
+  }
+
+  async nowMs(): Promise<number> {
+    return msOf(await this.timestamp())
+  }
+
+  /** Writes waiting messages, and the places of those with `hasPlace`. Their earlier keys must be deleted. */
+  async put(all: ReadonlyArray<Stored>): Promise<void> {
+    const places = all
+      .filter(([, { hasPlace }]) => hasPlace)
+      .map(([key]): [QueueKey, Place] => [queueKeys.place(serialOf(key)), { dueMs: key[1] }])
+    if (all.length > 0) await this.messages.putMany(all)
+    if (places.length > 0) await this.places.putMany(places)
+  }
+
+  /** Writes a new message with its place and its id, which must not be in use. */
+  async add(key: QueueKey, message: Message): Promise<void> {
+    await this.put([[key, { ...message, hasPlace: true }]])
+    const { id, keepMs } = message
+    if (id === undefined) return
+    // Two transactions that send the same id both write this row, so one of them runs again and sees the other's message.
+    await this.claims.put(queueKeys.id(id), { serial: serialOf(key), ...(keepMs === undefined ? {} : { keepMs }) })
+  }
+
+  /** Writes a dead letter, and frees its id. Its earlier key must be deleted. */
+  async putDead([key, message]: Stored): Promise<void> {
+    const serial = serialOf(key)
+    const letter = without(message, "hasPlace", "interrupted", "isSuspect", "lease")
+    await this.forget([[key, message]], "dropped")
+    await this.messages.put(queueKeys.dead(serial), { ...letter, attempts: attemptsOf(message) })
+    if (message.id !== undefined) await this.deadIds.put(queueKeys.deadId(message.id, serial), true)
+  }
+
+  /** Deletes a dead letter, and returns it. */
+  async deleteDead(serial: Serial): Promise<Message | undefined> {
+    const key = queueKeys.dead(serial)
+    const letter = await this.messages.get(...key)
+    if (letter === undefined) return undefined
+    await this.messages.delete(...key)
+    if (letter.id !== undefined) await this.deadIds.delete(...queueKeys.deadId(letter.id, serial))
+    // An older package leaves the place and the id of a dead letter behind.
+    await this.forget([[key, letter]], "dropped")
+    return letter
+  }
+
+  /** Deletes the places and ids of messages that were deleted. An id with `keepId` stays for its time if the message is done. */
+  async forget(all: ReadonlyArray<Stored>, end: "done" | "dropped"): Promise<void> {
+    const deleted = all.filter(([, { hasPlace }]) => hasPlace).map(([key]) => queueKeys.place(serialOf(key)))
+    const named = all.flatMap(([key, { id }]) => (id === undefined ? [] : [{ id, serial: serialOf(key) }]))
+    const claims = named.length === 0 ? [] : await this.claims.getMany(named.map(({ id }) => queueKeys.id(id)))
+    for (const [i, { id, serial }] of named.entries()) {
+      const claim = claims[i]
+      // An older package can resend a dead letter while a later message has its id.
+      if (claim === undefined || !isSame(claim.serial, serial)) continue
+      if (end === "dropped" || claim.keepMs === undefined) {
+        deleted.push(queueKeys.id(id))
+        continue
+      }
+      const untilMs = (await this.nowMs()) + claim.keepMs
+      await this.claims.put(queueKeys.id(id), { ...claim, untilMs })
+      await this.names.put(queueKeys.kept(untilMs, serial), id)
+    }
+    if (deleted.length > 0) await this.messages.deleteMany(deleted)
+  }
+
+  /** Finds a message that is not dead by its place, or else under the key with which it was sent. */
+  async find(serial: Serial): Promise<Stored | undefined> {
+    const place = await this.places.get(...queueKeys.place(serial))
+    const key = queueKeys.waiting(place?.dueMs ?? msOf(serial[0]), serial)
+    const message = await this.messages.get(...key)
+    if (message !== undefined) return [key, message]
+    // A place without its message means that an older package has taken it.
+    return place && this.search(serial, { fromMs: place.dueMs, toMs: (await this.nowMs()) + movedMsMax })
+  }
+
+  /** Reads the messages that are due in a range of time, until it finds this one. */
+  async search(
+    serial: Serial,
+    { fromMs, toMs, ...limit }: { readonly fromMs: number; readonly toMs: number; readonly limit?: number }
+  ): Promise<Stored | undefined> {
+    for await (const row of this.messages.list({ from: ["waiting", fromMs], to: ["waiting", toMs], ...limit })) {
+      if (isSame(serialOf(row[0]), serial)) return row
+    }
+    return undefined
+  }
+
+  /** Whether a message with this id waits or runs, or is done and has kept the id. */
+  async isInUse(id: string): Promise<boolean> {
+    const claim = await this.claims.get(...queueKeys.id(id))
+    if (claim === undefined) return false
+    const { keepMs, serial, untilMs } = claim
+    if (untilMs !== undefined) return (await this.nowMs()) < untilMs
+    if ((await this.find(serial)) !== undefined) return true
+    // An older package has ended the message. When it did is unknown, so the id is kept from the time when the message was due.
+    const place = await this.places.get(...queueKeys.place(serial))
+    const isDead = (await this.messages.get(...queueKeys.dead(serial))) !== undefined
+    if (!isDead && place !== undefined && keepMs !== undefined && (await this.nowMs()) < place.dueMs + keepMs)
+      return true
+    await this.places.delete(...queueKeys.place(serial))
+    return false
+  }
+}

@@ -1,0 +1,135 @@
+/** The queues of one database: what their senders and consumers share, and their end when the database closes. */
+import { textOf } from "@reefkv/format"
+import { type OnEvent, print } from "../common/events.ts"
+import { makeSequence, type Sequence } from "../common/sequence.ts"
+import { type Job, windDownMs } from "./Attempt.ts"
+import { type ConsumeOptions, type Consumer, type ConsumerHost, consume } from "./consume.ts"
+import { countMessages, type QueueCounts } from "./counts.ts"
+import { type DeadLetters, makeDeadLetters } from "./deadLetters.ts"
+import { Isolation } from "./Isolation.ts"
+import type { QueueHost } from "./QueueHost.ts"
+import type { Messages, Queue, QueueTransaction } from "./queue.ts"
+import { makeSchedules, type ScheduleHost, type Schedules } from "./schedules.ts"
+import { firstNumber, makeWriter, type QueueWriter } from "./send.ts"
+import { runTimers } from "./timers.ts"
+
+/** Sends messages, and gives them to functions. */
+export interface QueueAccess<Input, Output> extends QueueWriter<Input>, DeadLetters<Output>, Schedules<Input, Output> {
+  /**
+   * Calls `handle` for each message, until `stop`. When it has returned, the message is deleted; if it throws, the message is tried
+   * again later. Each message is processed at least once. It can be more than once, if this process stops before the message was
+   * deleted. One consumer without `concurrency` gets messages in the order in which they are due.
+   */
+  consume(handle: (job: Job<Output>) => unknown, options?: ConsumeOptions): Consumer
+  /** How many messages are in each state, at one moment. It reads all of them. */
+  counts(): Promise<QueueCounts>
+}
+
+/** How long running jobs may go on after `close`. */
+const closeGraceMs = 1_000
+/** How long `close` then waits for the store to take their messages back. After that their leases end by themselves. */
+const handBackMsMax = 3_000
+
+interface Timers {
+  readonly ending: AbortController
+  /** The timers run until all of these are aborted. Each has a copy to listen on, because Node warns of many listeners on one signal. */
+  readonly users: Map<AbortSignal, AbortSignal>
+}
+
+export class Queues {
+  private readonly host: ConsumerHost & ScheduleHost
+  private readonly closing = new AbortController()
+  private readonly interrupting = new AbortController()
+  private readonly consumers = new Set<Promise<void>>()
+  /** By the name of the queue. */
+  private readonly timers = new Map<string, Timers>()
+  private readonly sequences = new WeakMap<QueueTransaction, Sequence>()
+
+  constructor(host: QueueHost) {
+    let number = firstNumber
+    this.host = {
+      ...host,
+      onEvent: guarded(host.onEvent),
+      processed: new Set(),
+      isolation: new Isolation(host.background.clock),
+      closing: this.closing.signal,
+      interrupting: this.interrupting.signal,
+      nextNumber: () => number++
+    }
+  }
+
+  /** For `db.in(queue)`. */
+  access<Input, Output>(queue: Queue<Input, Output>): QueueAccess<Input, Output> {
+    const { host } = this
+    const { nextNumber, shapes, snapshot, transaction } = host
+    return {
+      ...makeWriter(queue, { nextNumber, shapes, write: transaction, writeInOrder: transaction }),
+      ...makeDeadLetters(host, queue),
+      ...makeSchedules(host, queue, () => this.runTimersUntil(queue.messages, host.closing)),
+      counts: async () => countMessages(snapshot(), queue.messages),
+      consume: (handle, options) => {
+        const { consumer, ended, stopped } = consume(host, queue, handle, options)
+        this.consumers.add(ended)
+        void ended.finally(() => this.consumers.delete(ended))
+        this.runTimersUntil(queue.messages, stopped)
+        return consumer
+      }
+    }
+  }
+
+  /** For `tx.in(queue)`. */
+  writer<Input, Output>(queue: Queue<Input, Output>, tx: QueueTransaction): QueueWriter<Input> {
+    return makeWriter(queue, {
+      nextNumber: this.host.nextNumber,
+      shapes: this.host.shapes,
+      write: (body) => body(tx),
+      writeInOrder: (body) => {
+        const inOrder = this.sequences.get(tx) ?? makeSequence()
+        this.sequences.set(tx, inOrder)
+        return inOrder(() => body(tx))
+      }
+    })
+  }
+
+  /** Stops all consumers. The database must work until this has ended, because jobs finish and messages are handed back. */
+  async close(): Promise<void> {
+    this.closing.abort()
+    if (this.consumers.size === 0) return
+    const { clock } = this.host.background
+    const allEnded = new AbortController()
+    void Promise.allSettled(this.consumers).then(() => allEnded.abort())
+    await clock.pause(closeGraceMs, allEnded.signal)
+    this.interrupting.abort()
+    await clock.pause(windDownMs + handBackMsMax, allEnded.signal)
+  }
+
+  private runTimersUntil(messages: Messages, signal: AbortSignal): void {
+    const { name } = messages
+    const known = this.timers.get(name)
+    if (signal.aborted || known?.users.has(signal)) return
+    const { ending, users } = known ?? { ending: new AbortController(), users: new Map<AbortSignal, AbortSignal>() }
+    const leave = (): void => {
+      users.delete(signal)
+      if (users.size > 0) return
+      this.timers.delete(name)
+      ending.abort()
+    }
+    const copy = AbortSignal.any([signal])
+    users.set(signal, copy)
+    copy.addEventListener("abort", leave, { once: true })
+    if (known !== undefined) return
+    this.timers.set(name, { ending, users })
+    this.host.background.run(() => runTimers(this.host, messages, ending.signal))
+  }
+}
+
+/** A listener that throws must not stop a consumer, or leave its messages leased. */
+const guarded =
+  (onEvent: OnEvent): OnEvent =>
+  (event) => {
+    try {
+      onEvent(event)
+    } catch (error) {
+      print(`onEvent has thrown for the event ${event.type}: ${textOf(error)}`)
+    }
+  }

@@ -1,0 +1,122 @@
+/**
+ * Jobs that repeat. A schedule stores its first occurrence that was not sent. The transaction that sends it also advances the schedule, so
+ * of all processes that try, one commits. timers.ts starts these transactions.
+ */
+import { allSchedules, queueKeys, type Schedule, type Serial, scheduleNameOf, shown } from "@reefkv/format"
+import { checkOptions } from "../common/options.ts"
+import { dueOccurrences, parseCron } from "./cron.ts"
+import type { QueueHost } from "./QueueHost.ts"
+import { QueueRows } from "./QueueRows.ts"
+import { checkName, listedValue, type Queue, storedValue } from "./queue.ts"
+
+export interface RepeatOptions {
+  /** Minute, hour, day, month and weekday, with an optional second before them: `"30 6 * * 1-5"`. Also `"@daily"` and the like. */
+  readonly cron: string
+  /** An IANA name like `"Europe/Berlin"`. Default `"UTC"`. */
+  readonly timeZone?: string
+}
+
+/** A schedule of a queue. */
+export interface RepeatingJob<Value> {
+  readonly name: string
+  /** As it was stored, if it cannot be migrated. */
+  readonly value: Value
+  readonly cron: string
+  readonly timeZone: string
+  /** The first occurrence that was not sent yet. It is in the past while no process sends occurrences. */
+  readonly next: Date
+}
+
+export interface Schedules<Input, Output> {
+  /**
+   * Stores or replaces the schedule with this name. Each process may call it at each start. The value is sent once for each occurrence,
+   * while a process consumes the queue or has called `repeat`. Of the occurrences during a downtime, only the latest is sent.
+   */
+  repeat(name: string, value: Input, options: RepeatOptions): Promise<void>
+  /** Deletes a schedule. What it has sent stays in the queue. Returns false if there is none with this name. */
+  stopRepeating(name: string): Promise<boolean>
+  /** All schedules, in the order of their names. */
+  repeating(): Promise<Array<RepeatingJob<Output>>>
+}
+
+export interface ScheduleHost extends QueueHost {
+  readonly nextNumber: () => number
+}
+
+const whereOf = (queue: string, name: string): string => `${queue}: the schedule ${shown(name)}`
+
+/** `onRepeat` is called when a schedule was stored. */
+export const makeSchedules = <Input, Output>(
+  host: ScheduleHost,
+  queue: Queue<Input, Output>,
+  onRepeat: () => void
+): Schedules<Input, Output> => ({
+  repeat: async (name, value, options) => {
+    checkName(queue.name, "the name of a schedule", name)
+    const where = whereOf(queue.name, name)
+    checkOptions(where, options, ["cron", "timeZone"])
+    const { cron, timeZone = "UTC" } = options
+    const stored = await storedValue({ shapes: host.shapes, write: host.transaction }, queue, value)
+    const nextAfter = await parseCron(where, { cron, timeZone })
+    await host.transaction(async (tx) => {
+      const rows = new QueueRows(tx, queue.messages)
+      let before = await rows.schedules.get(...queueKeys.schedule(name))
+      const isSameTime = before?.cron === cron && before.timeZone === timeZone
+      // What is due by the old expression is not lost.
+      if (!isSameTime) before = await sendDue(host, queue.name, rows, name)
+      const nextMs = isSameTime && before !== undefined ? before.nextMs : nextAfter(await rows.nowMs())
+      const serial: Serial = before?.serial ?? [await rows.timestamp(), host.nextNumber()]
+      await replace(rows, name, before, { ...stored, cron, timeZone, nextMs, serial })
+    })
+    onRepeat()
+  },
+  stopRepeating: async (name) => {
+    checkName(queue.name, "the name of a schedule", name)
+    return host.transaction(async (tx) => {
+      const rows = new QueueRows(tx, queue.messages)
+      const schedule = await rows.schedules.get(...queueKeys.schedule(name))
+      if (schedule === undefined) return false
+      await rows.schedules.deleteMany([queueKeys.schedule(name), queueKeys.timer(schedule.nextMs, schedule.serial)])
+      return true
+    })
+  },
+  repeating: async () => {
+    const all = await host.transaction((tx) => new QueueRows(tx, queue.messages).schedules.list(allSchedules).toArray())
+    return Promise.all(
+      all.map(async ([key, schedule]) => {
+        const { cron, nextMs, timeZone } = schedule
+        const value = await listedValue(queue, schedule)
+        return { name: scheduleNameOf(key), value, cron, timeZone, next: new Date(nextMs) }
+      })
+    )
+  }
+})
+
+/** Sends the occurrences of a schedule that are due, and advances it. Returns the schedule as it is stored afterwards. */
+export const sendDue = async (
+  { nextNumber }: ScheduleHost,
+  queue: string,
+  rows: QueueRows,
+  name: string
+): Promise<Schedule | undefined> => {
+  const schedule = await rows.schedules.get(...queueKeys.schedule(name))
+  const nowMs = await rows.nowMs()
+  if (schedule === undefined || schedule.nextMs > nowMs) return schedule
+  const { due, nextMs } = dueOccurrences(await parseCron(whereOf(queue, name), schedule), schedule.nextMs, nowMs)
+  const { value, version } = schedule
+  const message = { value, ...(version === undefined ? {} : { version }), attempts: 0 }
+  const sent = await rows.timestamp()
+  await rows.put(
+    due.map((atMs) => [queueKeys.waiting(nowMs, [sent, nextNumber()]), { ...message, occurrence: { name, atMs } }])
+  )
+  const advanced = { ...schedule, nextMs }
+  await replace(rows, name, schedule, advanced)
+  return advanced
+}
+
+const replace = async (rows: QueueRows, name: string, before: Schedule | undefined, after: Schedule): Promise<void> => {
+  await rows.schedules.put(queueKeys.schedule(name), after)
+  if (before?.nextMs === after.nextMs) return
+  if (before !== undefined) await rows.names.delete(...queueKeys.timer(before.nextMs, before.serial))
+  await rows.names.put(queueKeys.timer(after.nextMs, after.serial), name)
+}

@@ -1,0 +1,110 @@
+/** Sends messages and cancels them, in a transaction of the program or in one of their own. */
+import { generatedId, type Message, msOf, queueKeys, type Serial, shown, stateOf } from "@reefkv/format"
+import type { Shapes } from "../collections/shapes.ts"
+import { type Duration, millisOf } from "../common/duration.ts"
+import { errorIn } from "../common/errors.ts"
+import { checkOptions } from "../common/options.ts"
+import { QueueRows, type Stored, serialIn } from "./QueueRows.ts"
+import { checkName, type Queue, storedValue, type Transact } from "./queue.ts"
+
+export interface SendOptions {
+  /** How long consumers do not see the message: `"10s"`. */
+  readonly delay?: Duration
+  /** When consumers see the message, by the clock of the database. A time in the past means now. */
+  readonly at?: Date
+  /** While a message with this id waits or runs, `send` does nothing and returns the id. A dead letter does not count. 512 bytes at most. */
+  readonly id?: string
+  /** How long the `id` is still refused after the message is done. */
+  readonly keepId?: Duration
+}
+
+/** In a transaction the message is sent with its other writes, or not at all. */
+export interface QueueSender<Input> {
+  /** Returns the id of the message. */
+  send(value: Input, options?: SendOptions): Promise<string>
+}
+
+/** What a transaction can do with a queue. */
+export interface QueueWriter<Input> extends QueueSender<Input> {
+  /** Deletes a message that waits or is delayed. Returns false if it is running, done, dead or unknown; a running job goes on. */
+  cancel(id: string): Promise<boolean>
+}
+
+export interface SenderHost {
+  readonly shapes: Shapes
+  readonly write: Transact
+  /** The same for calls that read an id before they write it. In one transaction they must run one after the other. */
+  readonly writeInOrder: Transact
+  /** Gives the messages of one transaction their order. It counts from `firstNumber`. */
+  readonly nextNumber: () => number
+}
+
+/** Older packages count from 0. So an id tells whether its sender would have stored the place of a delayed message. */
+export const firstNumber = 1_000_000_000
+
+/** How many messages `cancel` reads to find one that has moved without a place. */
+const searchedMax = 64
+
+export const makeWriter = <Input, Output>(
+  queue: Queue<Input, Output>,
+  { nextNumber, shapes, write, writeInOrder }: SenderHost
+): QueueWriter<Input> => ({
+  send: async (value, options = {}) => {
+    const { atMs, delayMs, fields } = checked(queue.name, options)
+    const { id } = fields
+    const number = nextNumber()
+    const message: Message = { ...(await storedValue({ shapes, write }, queue, value)), attempts: 0, ...fields }
+    return (id === undefined ? write : writeInOrder)(async (tx) => {
+      const serial: Serial = [await tx.timestamp(), number]
+      const sentMs = msOf(serial[0])
+      // Consumers do not look far into the past.
+      const key = queueKeys.waiting(Math.max(sentMs + delayMs, atMs), serial)
+      if (id === undefined && key[1] === sentMs) {
+        await tx.in(queue.messages).put(key, message)
+        return generatedId(serial)
+      }
+      const rows = new QueueRows(tx, queue.messages)
+      if (id !== undefined && (await rows.isInUse(id))) return id
+      await rows.add(key, message)
+      return id ?? generatedId(serial)
+    })
+  },
+  cancel: async (id) => {
+    checkName(queue.name, "the id", id)
+    return writeInOrder(async (tx) => {
+      const rows = new QueueRows(tx, queue.messages)
+      const found = await findById(rows, id)
+      if (found === undefined || stateOf(...found, await rows.nowMs()) === "running") return false
+      await rows.messages.delete(...found[0])
+      await rows.forget([found], "dropped")
+      return true
+    })
+  }
+})
+
+const findById = async (rows: QueueRows, id: string): Promise<Stored | undefined> => {
+  const claim = await rows.claims.get(...queueKeys.id(id))
+  if (claim !== undefined) return rows.find(claim.serial)
+  const serial = serialIn(id)
+  if (serial === undefined) return undefined
+  // A first lease has no place, because that would cost each message two more writes. Nor has what an older package wrote.
+  const range = { fromMs: msOf(serial[0]), toMs: Number.POSITIVE_INFINITY }
+  const isOfOlderSender = serial[1] < firstNumber
+  return (await rows.find(serial)) ?? rows.search(serial, isOfOlderSender ? range : { ...range, limit: searchedMax })
+}
+
+const checked = (name: string, options: SendOptions) => {
+  checkOptions(name, options, ["at", "delay", "id", "keepId"])
+  const { at, delay, id, keepId } = options
+  if (at !== undefined && delay !== undefined) throw errorIn(name, "a message has at or delay, not both")
+  // `instanceof` would refuse the dates of a test runner's sandbox.
+  const atMs = Object.prototype.toString.call(at) === "[object Date]" ? Number(at) : Number.NaN
+  if (at !== undefined && Number.isNaN(atMs)) throw errorIn(name, `at must be a valid Date, this is ${shown(at)}`)
+  if (id !== undefined) checkName(name, "the id", id)
+  else if (keepId !== undefined) throw errorIn(name, "keepId needs an id")
+  const fields: Pick<Message, "id" | "keepMs"> = {
+    ...(id === undefined ? {} : { id }),
+    ...(keepId === undefined ? {} : { keepMs: millisOf(`${name}: keepId`, keepId) })
+  }
+  return { atMs: at === undefined ? 0 : atMs, delayMs: millisOf(`${name}: delay`, delay ?? "0s", 0), fields }
+}

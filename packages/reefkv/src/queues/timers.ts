@@ -1,0 +1,109 @@
+/** The work of a queue that comes with time: it sends the occurrences of schedules, and deletes the ids whose `keepId` is over. */
+import { join, msOf, packKey, type QueueKey, queueKeys, rowsOf } from "@reefkv/format"
+import type { Collection } from "../collections/Collection.ts"
+import { changesUnder } from "../common/changes.ts"
+import { reportFailure } from "./QueueHost.ts"
+import { QueueRows } from "./QueueRows.ts"
+import type { Messages } from "./queue.ts"
+import { type ScheduleHost, sendDue } from "./schedules.ts"
+import { overlapMs } from "./Taker.ts"
+
+/** The most rows that one step reads. */
+const pageRows = 64
+/** A kept id is free when its time is over, so its deletion only gives back space. */
+const keptIntervalMs = 60_000
+/** After an error. */
+const pauseMs = 5_000
+
+type Names = Collection<QueueKey, string, string, never>
+
+/** Runs until the signal. Any number of processes may run it for one queue. */
+export const runTimers = async (host: ScheduleHost, messages: Messages, signal: AbortSignal): Promise<void> => {
+  await Promise.all([sendOccurrences(host, messages, signal), deleteKeptIds(host, messages, signal)])
+}
+
+const sendOccurrences = async (host: ScheduleHost, messages: Messages, signal: AbortSignal): Promise<void> => {
+  const { clock } = host.background
+  const { name: queue } = messages
+  // The values of the rows that are read here are names; see `QueueRows`.
+  const names = messages as unknown as Names
+  const changes = changesUnder(host.store, join(rowsOf(queue), packKey(["timer"])), { clock, signal })
+  let lookedAtAllMs = Number.NEGATIVE_INFINITY
+  /** A scan passes the remains of deleted timers, so it begins at the very first one only at intervals. */
+  let fromMs = 0
+
+  const send = (name: string): Promise<boolean> =>
+    host
+      .transaction((tx) => sendDue(host, queue, new QueueRows(tx, messages), name))
+      .then(
+        () => true,
+        (error: unknown) => {
+          // The other schedules go on: this one may have a time zone that only a newer runtime knows.
+          reportFailure(host, `sending a repeating job of ${queue}`, error)
+          return false
+        }
+      )
+
+  /** Returns the time until the next schedule is due. */
+  const step = async (): Promise<number> => {
+    const snapshot = host.snapshot()
+    const table = snapshot.in(names)
+    const nowMs = msOf(await snapshot.timestamp())
+    const startMs = clock.nowMs()
+    const looksAtAll = nowMs - lookedAtAllMs > overlapMs
+    let from: [string, number] | QueueKey = ["timer", looksAtAll ? 0 : fromMs]
+    let firstFailedMs = nowMs
+    let next: QueueKey | undefined
+    do {
+      const page: Array<readonly [QueueKey, string]> = await table
+        .list({ from, to: ["timer", Number.POSITIVE_INFINITY], limit: pageRows + 1 })
+        .toArray()
+      const due = page.slice(0, pageRows).filter(([[, atMs]]) => atMs <= nowMs)
+      await Promise.all(
+        due.map(async ([[, atMs], name]) => {
+          if (!(await send(name))) firstFailedMs = Math.min(firstFailedMs, atMs)
+        })
+      )
+      next = page[due.length]?.[0]
+      from = next ?? from
+    } while (next !== undefined && next[1] <= nowMs && !signal.aborted)
+    fromMs = firstFailedMs - overlapMs
+    if (looksAtAll) lookedAtAllMs = nowMs
+    return (next?.[1] ?? Number.POSITIVE_INFINITY) - nowMs - (clock.nowMs() - startMs)
+  }
+
+  while (!signal.aborted) {
+    try {
+      const nextMs = await step()
+      if (nextMs > 0) await changes.next(nextMs)
+    } catch (error) {
+      reportFailure(host, `reading the schedules of ${queue}`, error)
+      await clock.pause(pauseMs, signal)
+    }
+  }
+}
+
+const deleteKeptIds = async (host: ScheduleHost, messages: Messages, signal: AbortSignal): Promise<void> => {
+  /** Returns the key from which to go on. */
+  const deletePage = (from: [string] | QueueKey): Promise<QueueKey | undefined> =>
+    host.transaction(async (tx) => {
+      const rows = new QueueRows(tx, messages)
+      const page = await rows.names.list({ from, to: ["kept", await rows.nowMs()], limit: pageRows }).toArray()
+      if (page.length === 0) return undefined
+      const claims = await rows.claims.getMany(page.map(([, id]) => queueKeys.id(id)))
+      // A later message can have the id by now.
+      const over = page.filter(([[, untilMs]], i) => claims[i]?.untilMs === untilMs)
+      await rows.names.deleteMany([...page.map(([key]) => key), ...over.map(([, id]) => queueKeys.id(id))])
+      return page.at(-1)?.[0]
+    })
+  for (;;) {
+    await host.background.clock.pause(keptIntervalMs, signal)
+    if (signal.aborted) return
+    try {
+      let from = await deletePage(["kept"])
+      while (from !== undefined && !signal.aborted) from = await deletePage(from)
+    } catch (error) {
+      reportFailure(host, `deleting the kept ids of ${messages.name}`, error)
+    }
+  }
+}

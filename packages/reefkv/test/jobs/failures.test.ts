@@ -1,0 +1,223 @@
+import { expect, spyOn, test } from "bun:test"
+import { makeWarn } from "../../src/common/events.ts"
+import { queue, unchecked } from "../../src/index.ts"
+import { aborted, jobWorld, never, none, work } from "./jobWorld.ts"
+
+const { events, failures, pause, rows, start, world } = jobWorld()
+const other = queue("other", { value: unchecked<string>() })
+
+test("each failed attempt is reported with the error itself, and the last one as a dead letter", async () => {
+  const { jobs } = start()
+  const error = new TypeError("a typo")
+  const id = await jobs.send("a")
+  jobs.consume(() => Promise.reject(error), { attempts: 2 })
+  await pause(2_000)
+  expect(failures()).toEqual([`job-failed ${id} 1`, `job-failed ${id} 2`, `job-dead ${id} 2`])
+  for (const event of events) expect(event.queue === "work" && event.error).toBe(error)
+  expect(await rows()).toEqual(["dead"])
+})
+
+test("a migration that throws is a failed attempt, and a message of a newer program is none", async () => {
+  const { db, jobs } = start()
+  const broken = queue("work", { value: unchecked(), migrations: [() => JSON.parse("{")] })
+  const id = await jobs.send("old")
+  const first = db.in(broken).consume(() => {}, { attempts: 1 })
+  await pause(100)
+  await first.stop()
+  expect(failures()).toEqual([`job-failed ${id} 1`, `job-dead ${id} 1`])
+
+  events.length = 0
+  const got = []
+  await db.in(broken).send("new")
+  await jobs.send("behind it")
+  jobs.consume(({ value }) => got.push(`older: ${value}`), { attempts: 1 })
+  await pause(10_000)
+  expect(events.splice(0).map(({ error }) => error.message)).toEqual([
+    expect.stringContaining("waits for a newer consumer")
+  ])
+  await db.close()
+  start()
+    .db.in(broken)
+    .consume(({ attempt, value }) => got.push(`newer: ${value} ${attempt}`))
+  await pause(2_000)
+  expect(got).toEqual(["older: behind it", "newer: new 1"])
+})
+
+test("a million failures are a few warnings, and do not hide those of another queue", () => {
+  const printed = []
+  using _ = spyOn(process, "emitWarning").mockImplementation((text) => void printed.push(text))
+  let nowMs = 0
+  const warn = makeWarn(() => nowMs)
+  const failure = {
+    type: "job-failed",
+    queue: "mails",
+    id: "7",
+    attempt: 1,
+    error: new Error("a\x1b[2J typo")
+  } as const
+  for (let i = 0; i < 1_000_000; i++) warn(failure)
+  warn({ ...failure, type: "job-dead", queue: "other" })
+  nowMs = 600_000
+  warn(failure)
+  expect(printed).toHaveLength(9)
+  expect(printed[0]).toMatch(/^reefkv: mails: the job "7" has failed in attempt 1: Error: a.* typo$/)
+  expect(printed[6]).toContain('other: the job "7" is a dead letter')
+  expect(printed[7]).toBe("reefkv: mails: failed attempts: 999995 more were not printed")
+  expect(printed.join()).not.toContain("\x1b")
+})
+
+test("a listener that throws stops no consumer", async () => {
+  using warning = spyOn(process, "emitWarning").mockImplementation(() => {})
+  const jobs = world()
+    .process({ onEvent: () => JSON.parse("{") })
+    .in(work)
+  for (const value of ["a", "b"]) await jobs.send(value)
+  jobs.consume(() => Promise.reject("no"), { attempts: 1 })
+  await pause(100)
+  expect([await jobs.counts(), warning.mock.calls.length]).toEqual([{ ...none, dead: 2 }, 4])
+})
+
+test("after its timeout a job has failed: the signal is aborted, the slot is free, and done is refused", async () => {
+  const { db, jobs } = start()
+  const got = []
+  await jobs.send("slow", { id: "slow" })
+  await jobs.send("next")
+  const handle = async (job) => {
+    if (job.value === "next") return got.push("next")
+    await aborted(job.signal)
+    got.push(job.signal.reason.reason, await db.transaction(job.done).catch(String))
+    await never()
+  }
+  jobs.consume(handle, { timeout: "45s", attempts: 1 })
+  await pause(44_000)
+  expect([got, await jobs.counts()]).toEqual([[], { ...none, waiting: 1, running: 1 }])
+  await pause(2_000)
+  expect(got.toSorted()).toEqual([expect.stringContaining("within its timeout of 45000 ms"), "deadline", "next"])
+  expect([failures(), await jobs.counts()]).toEqual([["job-failed slow 1", "job-dead slow 1"], { ...none, dead: 1 }])
+})
+
+test.each([1, 3])("a message that kills its process takes no others with it, with %d attempts", async (attempts) => {
+  const { db, jobs } = start()
+  for (const value of ["a", "poison", "b"]) await jobs.send(value, { id: value })
+  await db.in(other).send("c")
+  const done = []
+  let deaths = 0
+  const supervise = () => {
+    const { db, isDead, kill } = start()
+    const handle = async ({ value }) => {
+      await pause(value === "poison" ? 50 : 200)
+      if (isDead()) return
+      if (value !== "poison") return done.push(value)
+      deaths += 1
+      kill()
+      supervise()
+    }
+    for (const one of [work, other]) db.in(one).consume(handle, { attempts, concurrency: 4, lease: "1s" })
+  }
+  supervise()
+  await pause(10_000)
+  expect([done.toSorted(), deaths]).toEqual([["a", "b", "c"], attempts + 1])
+  const blamed = Array.from({ length: attempts }, (_, i) => `job-failed poison ${i + 2}`)
+  expect(failures()).toEqual([...blamed, `job-dead poison ${attempts + 1}`])
+  expect(await Array.fromAsync(jobs.dead())).toMatchObject([
+    { id: "poison", error: expect.stringContaining("ran alone") }
+  ])
+  expect(await rows()).toEqual(["dead", "dead:poison"])
+})
+
+/** Leaves a message whose process has died. */
+const loseLease = async (value: string) => {
+  const { jobs, kill } = start()
+  await jobs.send(value)
+  jobs.consume(never, { lease: "1s" })
+  await pause(10)
+  kill()
+}
+
+test("a suspect waits for the jobs of other queues, holds them back, and is not blamed for a death while it waits", async () => {
+  await loseLease("suspect")
+  const first = start()
+  await first.db.in(other).send("long")
+  first.db.in(other).consume(never, { lease: "1h" })
+  const log = []
+  const handle = async ({ attempt, value }) => {
+    log.push(`${value} ${attempt}`)
+    await pause(2_000)
+    log.push("end")
+  }
+  first.jobs.consume(handle, { attempts: 1, lease: "1s" })
+  await pause(3_000)
+  first.kill()
+  expect(log).toEqual([])
+
+  const { db, jobs } = start()
+  await db.in(other).send("before")
+  await db.in(other).send("after", { delay: "1500ms" })
+  jobs.consume(handle, { attempts: 1 })
+  db.in(other).consume(handle, { concurrency: 5 })
+  await pause(7_000)
+  expect([log, failures()]).toEqual([["before 1", "end", "suspect 2", "end", "after 1", "end"], []])
+})
+
+test("a job that never ends keeps a suspect waiting for five minutes only", async () => {
+  await loseLease("suspect")
+  const { db, jobs } = start()
+  await db.in(other).send("for ever")
+  db.in(other).consume(never, { lease: "1h" })
+  const got = []
+  jobs.consume(({ value }) => got.push(value), { lease: "1h" })
+  await pause(299_000)
+  expect(got).toEqual([])
+  await pause(3_000)
+  expect([got, await rows()]).toEqual([["suspect"], []])
+})
+
+test("a suspect that waits for another job lets it run after five minutes, and is not blamed from then on", async () => {
+  await loseLease("suspect")
+  await pause(1_000)
+  const { db, jobs, kill } = start()
+  const got = []
+  jobs.consume(never, { attempts: 1, lease: "1m" })
+  await db.in(other).send("needed", { delay: "1s" })
+  db.in(other).consume(({ value }) => got.push(value))
+  await pause(299_000)
+  expect(got).toEqual([])
+  await pause(2_000)
+  kill()
+  start().jobs.consume(({ attempt, value }) => got.push(`${value} ${attempt}`), { attempts: 1 })
+  await pause(61_000)
+  expect([got, failures()]).toEqual([["needed", "suspect 3"], []])
+})
+
+test.each([
+  ["stop", 5_000],
+  ["close", 1_000]
+])("%s lets a short job finish, and hands the others back without an attempt", async (how, graceMs) => {
+  const { db, jobs } = start()
+  const handlers = {
+    short: () => pause(500),
+    returns: aborted,
+    throws: (signal) => aborted(signal).then(() => signal.throwIfAborted()),
+    ignores: never
+  }
+  for (const value of Object.keys(handlers)) await jobs.send(value)
+  const consumer = jobs.consume(({ signal, value }) => handlers[value](signal), { attempts: 1, concurrency: 4 })
+  await pause(10)
+  const startMs = world().clock.nowMs()
+  await (how === "stop" ? consumer.stop() : db.close())
+  expect(world().clock.nowMs() - startMs).toBeWithin(graceMs, graceMs + 600)
+  const next = start().jobs
+  expect(await next.counts()).toEqual({ ...none, waiting: 3 })
+  const got = []
+  next.consume(({ attempt, value }) => got.push(`${value} ${attempt}`), { attempts: 1 })
+  await pause(10)
+  expect([got, failures(), await rows()]).toEqual([["returns 1", "throws 1", "ignores 1"], [], []])
+})
+
+test("messages that are being taken during a stop go back without a start", async () => {
+  const { jobs } = start()
+  await jobs.send("a")
+  const got = []
+  await jobs.consume(({ value }) => got.push(value)).stop()
+  expect([got, await jobs.counts()]).toEqual([[], { ...none, waiting: 1 }])
+})

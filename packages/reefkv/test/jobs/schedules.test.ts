@@ -1,0 +1,120 @@
+import { expect, test } from "bun:test"
+import { dueOccurrences, parseCron } from "../../src/queues/cron.ts"
+import { jobWorld, none, work } from "./jobWorld.ts"
+
+const { events, pause, rows, start, world } = jobWorld()
+
+/** The virtual time begins at midnight. */
+const collect = (jobs, got = []) => {
+  jobs.consume(({ occurrence, value }) => got.push(`${value} ${occurrence.at.toISOString().slice(11, 19)}`))
+  return got
+}
+
+test("each occurrence is sent once, while processes start, call repeat and die", async () => {
+  const got = []
+  const running = []
+  for (let i = 0; i < 9; i++) {
+    const one = start()
+    await one.jobs.repeat("tick", "a", { cron: "*/2 * * * * *" })
+    collect(one.jobs, got)
+    if (running.push(one) > 3) running.shift().kill()
+    await pause(1_100)
+  }
+  expect(got).toEqual(["02", "04", "06", "08"].map((second) => `a 00:00:${second}`))
+})
+
+test("a running consumer sends the occurrences of a schedule whose process has ended, on time", async () => {
+  const got = collect(start().jobs)
+  await pause(100)
+  const { db, jobs } = start()
+  await jobs.repeat("tick", "a", { cron: "* * * * * *" })
+  await db.close()
+  await pause(1_000)
+  expect(got).toEqual(["a 00:00:01"])
+})
+
+test.each([
+  [35_000, ["00:00:10", "00:00:20", "00:00:30"]],
+  [400 * 86_400_000 + 3_605_000, ["01:00:00"]]
+])("after %d ms without a process, repeat loses nothing that is due, and sends no flood", async (downMs, times) => {
+  const first = start()
+  await first.jobs.repeat("tick", "a", { cron: "*/10 * * * * *" })
+  await first.db.close()
+  world().block(downMs)
+  const { jobs } = start()
+  await jobs.repeat("tick", "a", { cron: "*/10 * * * * *" })
+  const got = collect(jobs)
+  await pause(100)
+  expect(got).toEqual(times.map((time) => `a ${time}`))
+})
+
+test("a schedule is replaced, listed and stopped", async () => {
+  const first = start()
+  await first.jobs.repeat("tick", "old", { cron: "5 * * * * *" })
+  await first.db.close()
+  await pause(6_000)
+  const { jobs } = start()
+  await jobs.repeat("tick", "new", { cron: "*/5 * * * * *" })
+  await jobs.repeat("day", "b", { cron: "0 9 * * *", timeZone: "Asia/Kolkata" })
+  expect(await jobs.repeating()).toEqual([
+    { name: "day", value: "b", cron: "0 9 * * *", timeZone: "Asia/Kolkata", next: new Date("2027-01-01T03:30Z") },
+    { name: "tick", value: "new", cron: "*/5 * * * * *", timeZone: "UTC", next: new Date("2027-01-01T00:00:10Z") }
+  ])
+  const got = collect(jobs)
+  await pause(5_000)
+  const stopped = [await jobs.stopRepeating("tick"), await jobs.stopRepeating("tick"), await jobs.stopRepeating("day")]
+  await pause(10_000)
+  expect([got, stopped, await rows()]).toEqual([["old 00:00:05", "new 00:00:10"], [true, false, true], []])
+})
+
+test("many schedules are due at once without a consumer, and one that cannot be read stops no other", async () => {
+  const { db, jobs } = start()
+  for (let i = 0; i < 70; i++) await jobs.repeat(`s${i}`, "a", { cron: "2 * * * * *" })
+  await db.in(work.messages).update(["schedule:s0", 0, 0n, 0], (one) => ({ ...one, timeZone: "Mars/Olympus" }))
+  await pause(2_100)
+  expect(await jobs.counts()).toEqual({ ...none, waiting: 69 })
+  expect(String(events.splice(0)[0].error)).toContain("Mars/Olympus")
+})
+
+test.each([
+  ["30 2 * * *", "Europe/Berlin", "2027-03-27T12:00Z", ["28T01:00", "29T00:30"]],
+  ["30 2 * * *", "Europe/Berlin", "2027-10-30T12:00Z", ["31T00:30", "01T01:30"]],
+  ["30 2,14 * * *", "Europe/Berlin", "2027-10-30T23:00Z", ["31T00:30", "31T13:30"]],
+  ["*/30 * * * *", "Europe/Berlin", "2027-03-28T00:15Z", ["28T00:30", "28T01:00", "28T01:30"]],
+  ["0/30 * * * *", "Europe/Berlin", "2027-10-31T00:15Z", ["31T00:30", "31T01:00", "31T01:30", "31T02:00"]],
+  ["@daily", "America/Santiago", "2027-09-04T12:00Z", ["05T04:00", "06T03:00"]],
+  ["45 1 * * *", "Australia/Lord_Howe", "2027-04-03T12:00Z", ["03T14:45", "04T15:15"]]
+])("summer time: %s in %s from %s", async (cron, timeZone, from, times) => {
+  const nextAfter = await parseCron("test", { cron, timeZone })
+  const all = [nextAfter(Date.parse(from))]
+  while (all.length < times.length) all.push(nextAfter(all.at(-1)))
+  expect(all.map((ms) => new Date(ms).toISOString().slice(8, 16))).toEqual(times)
+  // A process that starts at any moment of the change comes to the same times.
+  const weekBefore = nextAfter(all[0] - 7 * 86_400_000)
+  for (let ms = all[0]; ms < Math.min(all.at(-1), all[0] + 7_200_000); ms += 1_199_999) {
+    const expected = { due: [all.findLast((one) => one <= ms)], nextMs: all.find((one) => one > ms) }
+    expect(dueOccurrences(nextAfter, weekBefore, ms)).toEqual(expected)
+  }
+})
+
+test.each([
+  [{ cron: "61 * * * *" }, 'the cron expression "61 * * * *" is wrong: Invalid value for minute: 61'],
+  [{ cron: "* * *" }, "it needs five fields"],
+  [{ cron: "0 0 0 1 1 * 2030" }, "it needs five fields"],
+  [{ cron: "0 0 30 2 *" }, '"0 0 30 2 *" never occurs'],
+  [{ cron: "2030-01-01T00:00:00" }, "cron must be an expression"],
+  [{}, "cron must be an expression"],
+  [
+    { cron: "@daily", timeZone: "Europe/Berlim" },
+    'timeZone must be an IANA name like "Europe/Berlin", this is "Europe/Berlim"'
+  ],
+  [{ cron: "@daily", timeZone: "" }, "timeZone must be an IANA name"],
+  [{ cron: "@daily", tz: "UTC" }, "unknown option tz"]
+])("%j is refused, and the schedule stays as it was", async (options, message) => {
+  const { jobs } = start()
+  await jobs.repeat("tick", "a", { cron: "@hourly" })
+  const before = await jobs.repeating()
+  const error = await jobs.repeat("tick", "b", options).catch((reason) => reason)
+  expect([error.reason, error.message]).toEqual(["invalid-argument", expect.stringContaining(message)])
+  expect(await jobs.repeating()).toEqual(before)
+})
