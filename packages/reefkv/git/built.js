@@ -4,16 +4,21 @@
  * npm builds it during the installation, through `prepare.js`. Bun runs no script of a dependency unless it is added with
  * `--trust`; without that, the first import builds it. These files are JavaScript, since they run before anything is built.
  */
-import { spawnSync } from "node:child_process"
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
-import { createRequire } from "node:module"
-import { tmpdir } from "node:os"
-import { join, relative, sep } from "node:path"
-import { fileURLToPath } from "node:url"
+import { builtin, moduleUrl } from "./runtime.js"
 
-export const root = fileURLToPath(new URL("../../..", import.meta.url))
+// A framework bundles this module until the package is built.
+const { spawnSync } = builtin("node:child_process")
+const { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } =
+  builtin("node:fs")
+const { createRequire } = builtin("node:module")
+const { tmpdir } = builtin("node:os")
+const { dirname, join, relative, sep } = builtin("node:path")
+const { fileURLToPath } = builtin("node:url")
+
+const here = dirname(fileURLToPath(moduleUrl()))
+export const root = join(here, "../../..", sep)
 const dist = join(root, "dist")
-const entries = fileURLToPath(new URL("generated", import.meta.url))
+const entries = join(here, "generated")
 
 /** The command of the Bun that the lock file was written by. npx fetches it if the machine has another one, or none. */
 const bunCommand = () => {
@@ -68,6 +73,11 @@ export const build = () => {
 
 /** The path of a module, given that of its source in `packages/reefkv`. A clone runs from its sources, which may change. */
 export const pathOf = (source) => {
+  if (!existsSync(join(here, "built.js"))) {
+    throw new Error(
+      "reefkv was installed from git and bundled before it was built. Run `bunx reefkv --version`, which builds it, and bundle again. `bun add --trust` and npm build it during the installation."
+    )
+  }
   if (!root.split(sep).includes("node_modules")) return join(root, "packages/reefkv", source)
   if (!existsSync(dist)) {
     console.error("reefkv: building the package, once. `bun add --trust` does that during the installation.")
@@ -81,4 +91,4 @@ export const pathOf = (source) => {
   return join(dist, source.replace(/^.*\/|ts$/g, "").concat("js"))
 }
 
-export const load = (source) => createRequire(import.meta.url)(pathOf(source))
+export const load = (source) => createRequire(moduleUrl())(pathOf(source))

@@ -27,6 +27,9 @@ const versionIn = (folder: string, name: string): string => {
   return JSON.parse(readFileSync(path, "utf8")).version
 }
 
+/** Matches comments too, so that words in them are not taken for an import. */
+const commentOrImport = /\/\*[\s\S]*?\*\/|((?:from|import\()\s*")([^"]+)"/g
+
 /** Emits the declarations of the workspace, and copies those that the entry needs. */
 const buildDeclarations = (): void => {
   const emitted = join(target, "emitted")
@@ -46,7 +49,8 @@ const buildDeclarations = (): void => {
     done.add(path)
     const to = join(target, "types", path.replace(/\.ts$/, ".d.ts"))
     const text = readFileSync(join(emitted, path.replace(/\.ts$/, ".d.ts")), "utf8")
-    const linked = text.replace(/((?:from|import\()\s*")([^"]+)"/g, (_, before: string, name: string) => {
+    const linked = text.replace(commentOrImport, (all, before: string, name: string | undefined) => {
+      if (name === undefined) return all
       const found = name.startsWith(".") ? join(dirname(path), name) : packagePaths.get(name)
       if (found === undefined) {
         if (name !== "@standard-schema/spec")
@@ -71,6 +75,15 @@ const buildDashboard = (): void => {
   if (exitCode !== 0) throw new Error(`the dashboard cannot be built:\n${stderr}`)
 }
 
+/**
+ * The conditions of bundlers that build for an edge runtime or a browser. jest and vitest with jsdom set `browser` too, but not
+ * `module`. A window of Electron that has Node sets `node`.
+ */
+const withoutServer = (module: string) => {
+  const unsupported = "./unsupported.cjs"
+  return { "edge-light": unsupported, browser: { module: { node: module, default: unsupported } } }
+}
+
 const writeManifest = (): void => {
   const published = {
     name: manifest.name,
@@ -86,7 +99,7 @@ const writeManifest = (): void => {
         const types = `./types/reefkv/src/${moduleOf(source)}.d.ts`
         const module = `./${moduleOf(source)}.js`
         // All that can `require` a module get it, so that a program has each class once.
-        const modules = { bun: module, deno: module, "module-sync": module, module }
+        const modules = { bun: module, deno: module, ...withoutServer(module), "module-sync": module, module }
         return [name, { types, ...modules, require: `./${moduleOf(source)}.cjs`, default: module }]
       })
     ),
@@ -110,12 +123,8 @@ const writeManifest = (): void => {
 if (existsSync(target)) rmSync(target, { recursive: true })
 mkdirSync(target, { recursive: true })
 await bundle({
-  entries: [
-    ...entries.map(([, source]) => join(home, source)),
-    join(home, command),
-    join(home, "src/cluster/nodeWorker.ts"),
-    join(workspace, "packages/engine-sqlite/src/checkpointWorker.ts")
-  ],
+  entries: [...entries.map(([, source]) => join(home, source)), join(home, command)],
+  workers: [join(home, "src/cluster/nodeWorker.ts"), join(workspace, "packages/engine-sqlite/src/checkpointWorker.ts")],
   target,
   version,
   external: [rocksdb]

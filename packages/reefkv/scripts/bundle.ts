@@ -3,14 +3,16 @@
  * made to load fast:
  *
  *    sources ─▶ Bun: chunks, and what no entry needs is left out ─▶ parentheses around functions that run first (runAtStart.ts)
- *            ─▶ esbuild: short lines, without comments and indentation
+ *            ─▶ calls that a program's bundler does not follow (forBundlers.ts) ─▶ esbuild: short lines, without comments and indentation
  */
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
-import { join, resolve } from "node:path"
+import { basename, join, resolve } from "node:path"
 import type { BunPlugin } from "bun"
 import { transform } from "esbuild"
 import { byLines } from "./byLines.ts"
+import { withRuntime } from "./forBundlers.ts"
 import { markFunctionsAtStart } from "./runAtStart.ts"
+import { writeTraced } from "./traced.ts"
 
 const workspace = resolve(import.meta.dir, "../../..")
 
@@ -94,25 +96,11 @@ const withSqliteLoader: BunPlugin = {
   }
 }
 
-/** In a program's bundle as CommonJS, `import.meta` is empty. The statement stays on its line. */
-const withUrlInCommonJs = (code: string): string =>
-  code.replaceAll(
-    "import.meta.url",
-    '(import.meta.url ?? process.getBuiltinModule("node:url").pathToFileURL(__filename).href)'
-  )
-
-/** An import of `node:fs` loads its streams and promises too, this does not. The statement stays on its line. */
-const withFastFs = (code: string): string =>
-  code.replace(
-    /^import \{([^}]*)\} from "node:fs";$/gm,
-    (_, names: string) => `const {${names.replaceAll(" as ", ": ")}} = process.getBuiltinModule("node:fs");`
-  )
-
 /** Not longer, because for an uncaught error Node prints the whole line. For the same reason names are kept. */
 const lineLengthMax = 160
 
 const shorten = async (path: string): Promise<void> => {
-  const code = withUrlInCommonJs(withFastFs(readFileSync(path, "utf8"))).replace(/^\/\/# \w+=.*$/gm, "")
+  const code = withRuntime(readFileSync(path, "utf8").replace(/^\/\/# \w+=.*$/gm, ""))
   const mapFromSources = readFileSync(`${path}.map`).toString("base64")
   const short = await transform(`${code}\n//# sourceMappingURL=data:application/json;base64,${mapFromSources}`, {
     format: "esm",
@@ -131,14 +119,16 @@ const shorten = async (path: string): Promise<void> => {
 export interface BundleOptions {
   /** Paths of modules. Each becomes a file with the same name. */
   readonly entries: ReadonlyArray<string>
+  /** Like `entries`, for the programs of threads. */
+  readonly workers: ReadonlyArray<string>
   readonly target: string
   readonly version: string
   readonly external: ReadonlyArray<string>
 }
 
-export const bundle = async ({ entries, external, target, version }: BundleOptions): Promise<void> => {
+export const bundle = async ({ entries, external, target, version, workers }: BundleOptions): Promise<void> => {
   await Bun.build({
-    entrypoints: [...entries],
+    entrypoints: [...entries, ...workers],
     outdir: target,
     naming: { entry: "[name].js", chunk: "[name]-[hash].js" },
     target: "node",
@@ -150,6 +140,10 @@ export const bundle = async ({ entries, external, target, version }: BundleOptio
   })
   copyFileSync(join(packed, "sqlite.cjs"), join(target, "sqlite.cjs"))
   const names = [...new Bun.Glob("*.js").scanSync(target)]
+  // They are in `git`, because an installation from git needs them before it is built.
+  for (const name of ["runtime.js", "unsupported.cjs"])
+    copyFileSync(join(import.meta.dir, "../git", name), join(target, name))
+  writeTraced(target, [...workers.map((path) => `${basename(path, ".ts")}.js`), "runtime.js"])
   markFunctionsAtStart(target, names)
-  for (const name of names) await shorten(join(target, name))
+  await Promise.all(names.map((name) => shorten(join(target, name))))
 }

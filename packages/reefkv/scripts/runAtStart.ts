@@ -85,7 +85,7 @@ export const markFunctionsAtStart = (directory: string, names: ReadonlyArray<str
       })
       writeFileSync(join(copy, name), insert(code, notes))
     }
-    copyFileSync(join(directory, "sqlite.cjs"), join(copy, "sqlite.cjs"))
+    for (const name of new Bun.Glob("*.cjs").scanSync(directory)) copyFileSync(join(directory, name), join(copy, name))
     writeFileSync(join(copy, "start.js"), program)
     mkdirSync(join(copy, "node_modules"))
     const sqlite = Bun.resolveSync("better-sqlite3/package.json", resolve(import.meta.dir, "../../engine-sqlite"))

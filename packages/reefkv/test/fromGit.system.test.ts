@@ -3,12 +3,11 @@ import { afterAll, beforeAll, expect, test } from "bun:test"
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { pathToFileURL } from "node:url"
+import { build } from "esbuild"
+import { writeRepository } from "./installable.ts"
 
 const installTimeoutMs = 300_000
-const workspace = join(import.meta.dir, "../../..")
 const root = mkdtempSync(join(tmpdir(), "reefkv-git-"))
-const repository = join(root, "repository")
 afterAll(() => rmSync(root, { recursive: true, force: true }), installTimeoutMs)
 
 const run = async (cwd, ...command) => {
@@ -18,20 +17,9 @@ const run = async (cwd, ...command) => {
   return { out, err }
 }
 
-// A commit of the files as they are now, so that changes are tested before they are committed.
-beforeAll(async () => {
-  await run(root, "git", "init", "--quiet", "--bare", repository)
-  const git = [
-    "git",
-    `--git-dir=${repository}`,
-    "--work-tree=.",
-    "-c",
-    "user.name=test",
-    "-c",
-    "user.email=test@example.com"
-  ]
-  await run(workspace, ...git, "add", "--all")
-  await run(workspace, ...git, "commit", "--quiet", "--no-gpg-sign", "--message", "all files")
+let url: string
+beforeAll(() => {
+  url = writeRepository(root)
 }, installTimeoutMs)
 
 const program = `
@@ -44,17 +32,36 @@ const program = `
   console.log(before, await db.total(["runs"]), typeof keyvStore, typeof driver)
   await db.close()`
 
+/** Bundles the program, and returns what the bundle prints when it runs. */
+const bundleAndRun = async (user, platform) => {
+  const outfile = join(user, `${platform}.mjs`)
+  await build({
+    entryPoints: [join(user, "app.js")],
+    bundle: true,
+    format: "esm",
+    platform,
+    outfile,
+    logLevel: "silent"
+  })
+  const { stderr, stdout } = Bun.spawnSync([process.execPath, outfile, ":memory:"], { cwd: user })
+  return `${stdout}${stderr}`
+}
+
 /** Returns what the first program wrote to its standard error. */
 const installAndUse = async (name, hasSqlite, ...install) => {
   const user = join(root, name)
   mkdirSync(user)
   writeFileSync(join(user, "package.json"), '{ "type": "module" }')
   writeFileSync(join(user, "app.js"), program)
-  await run(user, ...install, `git+${pathToFileURL(repository)}`)
+  await run(user, ...install, url)
   const app = [process.execPath, "app.js", hasSqlite ? "app.db" : ":memory:"]
+  expect(await bundleAndRun(user, "browser")).toContain("error: reefkv runs on a server")
+  if (name === "bun")
+    expect(await bundleAndRun(user, "node")).toContain("error: reefkv was installed from git and bundled before")
   const first = await run(user, ...app)
   expect(first.out).toBe("0n 1n function function\n")
   expect(await run(user, ...app)).toEqual({ out: `${hasSqlite ? "1n 2n" : "0n 1n"} function function\n`, err: "" })
+  expect(await bundleAndRun(user, "node")).toBe("0n 1n function function\n")
 
   const page = 'console.log((await fetch("http://" + process.env.REEFKV_PD + "/dashboard/")).status)'
   const start = [process.execPath, "node_modules/.bin/reefkv", "start", "--port", "0"]

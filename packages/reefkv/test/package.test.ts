@@ -24,6 +24,7 @@ import { delimiter, join } from "node:path"
 import { freeAddresses } from "@reefkv/process/testing"
 import { Effect } from "effect"
 import { makeRealCluster } from "../../client/test/RealCluster.ts"
+import { run, writeTarball } from "./installable.ts"
 
 const oldestNode = 22
 const answerTimeoutMs = 30_000
@@ -33,12 +34,6 @@ const installedBytesMax = 40_000_000
 const root = mkdtempSync(join(tmpdir(), "reefkv-package-"))
 const user = join(root, "user")
 afterAll(() => rmSync(root, { recursive: true, force: true }), installTimeoutMs)
-
-const run = (command: ReadonlyArray<string>, cwd: string, env: Record<string, string> = {}): string => {
-  const { exitCode, stderr, stdout } = Bun.spawnSync([...command], { cwd, env: { ...process.env, ...env } })
-  if (exitCode !== 0) throw new Error(`${command.join(" ")} failed:\n${stdout}\n${stderr}`)
-  return stdout.toString()
-}
 
 const hasTools = process.env["CI"] !== undefined && process.platform === "linux" && process.arch === "x64"
 const whyNoTools = "runs with CI=1 on Linux x64, which installs it"
@@ -62,12 +57,10 @@ const nodes = present([
 const isOld = (version: string): boolean => !Bun.semver.satisfies(version, `^${oldestNode}.14.0 || >=23.6.0`)
 const denos = present([Bun.which("deno"), hasTools ? tool("deno/deno") : undefined])
 
-const built = join(root, "package")
+const built = join(user, "node_modules/reefkv")
 beforeAll(() => {
-  run([process.execPath, join(import.meta.dir, "../scripts/build.ts"), built], root)
-  run([process.execPath, "pm", "pack", "--quiet", "--filename", join(root, "reefkv.tgz")], built)
   cpSync(join(import.meta.dir, "runtimes"), user, { recursive: true })
-  const dependencies = { reefkv: `file:${join(root, "reefkv.tgz")}` }
+  const dependencies = { reefkv: `file:${writeTarball(root)}` }
   rmSync(join(user, "bun.lock"))
   writeFileSync(join(user, "package.json"), JSON.stringify({ name: "user", type: "module", dependencies }))
   run([process.execPath, "install"], user)
@@ -248,6 +241,23 @@ withTools("bundles of esbuild with its defaults, as a module and as CommonJS", a
   rmSync(join(user, "counter.db"), { recursive: true, force: true })
   expect(await outputOf([node22], "bundle/counter.mjs")).toBe("start 1\n")
   expect(await outputOf([node22], "bundle/counter.cjs")).toBe("start 2\n")
+})
+
+withTools("a bundle cannot be a node of a cluster, and the error says what to do", () => {
+  esbuild("node.mjs", "--format=esm", "--outfile=bundle/node.mjs")
+  const command = [node22, "bundle/node.mjs", mkdtempSync(join(root, "store-")), ...freeAddresses(1)]
+  expect(() => run(command, user)).toThrow(/^KvError: open: .* keep the package reefkv out of the bundle/m)
+})
+
+withTools("each entry can be bundled for a browser or an edge runtime, and says there that it needs a server", () => {
+  const { exports } = JSON.parse(readFileSync(join(built, "package.json"), "utf8"))
+  for (const entry of Object.keys(exports)) {
+    writeFileSync(join(user, "client.mjs"), `import { any } from "${join("reefkv", entry)}"\nconsole.log(any)`)
+    for (const target of ["--platform=browser", "--conditions=edge-light"]) {
+      run([tool(".bin/esbuild"), "client.mjs", "--bundle", target, "--outfile=bundle/client.js"], user)
+      expect(() => run([node22, "bundle/client.js"], user)).toThrow(/^Error: reefkv runs on a server/m)
+    }
+  }
 })
 
 withTools("Vite: the development server loads the application again, and its build runs", () => {

@@ -3,3 +3,6 @@ try {
 } catch {
   // Perhaps this is a bundler's copy. The module that imports this one tries the installed library, and fails with its error.
 }
+
+// See scripts/traced.ts. Turbopack would leave out an import that has no effect.
+exports.traced = require("./traced.cjs")

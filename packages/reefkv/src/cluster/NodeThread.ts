@@ -18,7 +18,7 @@ const findProgram = (): URL => {
   const base: unknown = import.meta.url
   const found = programs.map((name) => URL.parse(name, String(base))).find((url) => url !== null && existsSync(url))
   if (found) return found
-  const problem = `a node runs in a thread, whose program nodeWorker.js is not beside ${base}: keep the package reefkv out of the bundle, as an external`
+  const problem = `a node runs in a thread, whose program nodeWorker.js is not beside ${base}: keep the package reefkv out of the bundle, as an external (in Next.js: serverExternalPackages: ["reefkv"])`
   throw errorIn("open", problem, "refused")
 }
 

@@ -1,0 +1,42 @@
+/**
+ * Writes `traced.cjs`. It names the files that the package loads by their path, for the tools that copy a program's files to its
+ * server: those of Next.js, Nitro and Vercel. These tools read its calls of `path.join`, and nothing runs them. Unlike an import,
+ * such a call does not make a bundler copy the code, and is no error if an optional library is absent.
+ */
+import { readFileSync, writeFileSync } from "node:fs"
+import { join, posix } from "node:path"
+
+const transpiler = new Bun.Transpiler({ loader: "js" })
+
+/** Turbopack copies a named file without those that it imports. */
+const withImports = (directory: string, programs: ReadonlyArray<string>): ReadonlySet<string> => {
+  const names = new Set(programs)
+  for (const name of names) {
+    if (!name.endsWith(".js")) continue
+    for (const { path } of transpiler.scanImports(readFileSync(join(directory, name), "utf8"))) {
+      if (path.startsWith("./")) names.add(posix.basename(path))
+    }
+  }
+  return names
+}
+
+const lockLibrary = [
+  "fs-native-extensions/package.json",
+  ...["x64", "arm64"].map((arch) => `fs-native-extensions/prebuilds/linux-${arch}/fs-native-extensions.node`)
+]
+
+/** `programs`: the modules of the directory that run as threads. */
+export const writeTraced = (directory: string, programs: ReadonlyArray<string>): void => {
+  // An installation from git has the package one folder deeper.
+  const beside = ["better-sqlite3/package.json", ...lockLibrary].flatMap((path) => [`../${path}`, `../../${path}`])
+  const paths = ["package.json", "traced.cjs", "dashboard", ...withImports(directory, programs), ...beside]
+  // Next.js with webpack reads only the bundle, in which `__dirname` is another folder and `require` has this name.
+  const inBundle = lockLibrary.map(
+    (path) => `__non_webpack_require__("path").join(process.cwd(), "node_modules/${path}")`
+  )
+  const calls = [...paths.map((path) => `require("node:path").join(__dirname, "${path}")`), ...inBundle]
+  // The function returns the paths, because Turbopack skips a call whose result is not used.
+  const code = `// Tools that copy a program's files to its server read this list. Nothing calls it.
+module.exports = () => [\n  ${calls.join(",\n  ")}\n]\n`
+  writeFileSync(join(directory, "traced.cjs"), code)
+}
