@@ -10,6 +10,7 @@ export type Tier = "quick" | "system" | "hunt"
  */
 const patient: ReadonlyArray<string> = [
   "packages/reefkv/test/{fromGit.system,package}.test.ts",
+  "packages/reefkv/test/frameworks/recipes.test.ts",
   "packages/sim/test/{determinism,mutants}.test.ts",
   "scripts/typeErrors.system.test.ts"
 ]
@@ -29,7 +30,11 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "packages/reefkv/test/{executable,guides,readme,secureGuide,start}.test.ts",
     "scripts/release.test.ts"
   ],
-  hunt: ["packages/reefkv/test/releases/toGroup.test.ts", "packages/sim/test/random.test.ts"]
+  hunt: [
+    "packages/reefkv/test/frameworks/{builds,deploy}.test.ts",
+    "packages/reefkv/test/releases/toGroup.test.ts",
+    "packages/sim/test/random.test.ts"
+  ]
 }
 
 export const root = join(import.meta.dir, "..")

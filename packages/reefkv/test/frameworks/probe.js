@@ -1,0 +1,47 @@
+/** Runs in the server of a recipe, and tries the parts of the package that the recipe does not use. It imports each entry. */
+import { open, queue, unchecked } from "reefkv"
+import { keyvStore } from "reefkv/keyv"
+import { serveKvConnect } from "reefkv/kv-connect"
+import { advanceClock } from "reefkv/testing"
+import driver from "reefkv/unstorage"
+import { database } from "./database"
+
+const answers = {
+  entries: () => [keyvStore, serveKvConnect, advanceClock, driver].map((one) => typeof one).join(" "),
+
+  /** The messages that no consumer has finished. */
+  messages: async () => {
+    const { dead, running, waiting } = await (await database()).in(queue("welcomes", { value: unchecked() })).counts()
+    return dead + running + waiting
+  },
+
+  /** Writes so much that the store starts a thread for its file. */
+  thread: async ({ directory }) => {
+    const outcome = Promise.withResolvers()
+    const observe = (worker) => {
+      worker.once("message", () => outcome.resolve("answered"))
+      worker.once("error", (error) => outcome.resolve(error.message))
+    }
+    process.once("worker", observe)
+    const db = await open(directory)
+    for (let i = 0; i < 200; i++) await db.raw.put(`${i}`, new Uint8Array(100_000).fill(i))
+    await db.close()
+    process.off("worker", observe)
+    return Promise.race([outcome.promise, "none was started"])
+  },
+
+  node: async ({ directory, host }) => {
+    const db = await open(directory, { cluster: { host, peers: host }, onEvent: () => {} })
+    const page = await (await fetch(`http://${host}/dashboard/`)).text()
+    await db.close()
+    return page.includes("<html") ? "dashboard" : page
+  }
+}
+
+export const probe = async (request) => {
+  try {
+    return { answer: await answers[request.question](request) }
+  } catch (error) {
+    return { answer: `error: ${error.message}` }
+  }
+}
