@@ -235,6 +235,26 @@ describe("a search by an index", () => {
     expect(await Promise.all(searches.map((one) => found("users", one)))).toEqual([["[1]"], ["[1]"], ["[1]", "[2]"]])
   })
 
+  test("lists an index once after it has become unique, and not while it is being removed", async () => {
+    const users = (indexes) => collection("users", { key: [Number], value: unchecked(), ...indexes })
+    await db.in(users({ index: ["phone", "zip"] })).put([1], { phone: "1", zip: 1 })
+    const later = users({ unique: ["phone"] })
+    await db.indexed(later)
+    let isDropped = false
+    const dropping = db.dropIndex(later, "zip").finally(() => {
+      isDropped = true
+    })
+    const seen = new Set()
+    while (!isDropped) {
+      const [{ indexes }] = await run(browse.list)
+      seen.add(indexes.map(({ isFilling, isUnique, name }) => [name, isUnique, isFilling].join(" ")).join(", "))
+      await world.clock.pause(40)
+    }
+    await dropping
+    expect([...seen]).toEqual(["phone true false, zip false false", "phone true false"])
+    expect(await found("users", { index: "phone", values: ["1"] })).toEqual(["[1]"])
+  })
+
   test("says while the index is being filled", async () => {
     const before = collection("users", { key: [Number], value: unchecked() })
     await db.in(before).put([1], { zip: 1 })
@@ -280,6 +300,31 @@ describe("a queue", () => {
     resolve()
     await consumer.stop()
     expect(await refusal(browse.message("emails", slow))).toContain("may be done")
+  })
+
+  test("lists its schedules, and finds messages by the ids that the program gave them", async () => {
+    const sender = db.in(emails)
+    await sender.send("fails", { id: "receipt/7" })
+    const consumer = sender.consume(() => Promise.reject(new Error("no mailbox")), { attempts: 1 })
+    await world.clock.pause(1_000)
+    await consumer.stop()
+    await sender.send("waits", { id: "receipt/8" })
+    await sender.repeat("digest", { kind: "daily" }, { cron: "0 9 * * *", timeZone: "Europe/Berlin" })
+    expect(await messages("waiting")).toMatchObject({
+      messages: [{ id: "receipt/8" }],
+      counts: { waiting: { count: 1 }, delayed: { count: 0 }, dead: { count: 1 } },
+      schedules: [
+        {
+          name: "digest",
+          cron: "0 9 * * *",
+          timeZone: "Europe/Berlin",
+          next: "2027-01-01T08:00:00.000Z",
+          preview: '{ kind: "daily" }'
+        }
+      ]
+    })
+    expect(await run(browse.message("emails", "receipt/7"))).toMatchObject({ state: "dead" })
+    expect(await run(browse.message("emails", "receipt/8"))).toMatchObject({ state: "waiting" })
   })
 
   test("counts within its bounds, and says so", async () => {

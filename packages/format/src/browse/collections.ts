@@ -60,8 +60,8 @@ const namedIn = (value: unknown) =>
   })
 
 /**
- * A plain index becomes unique by a second index, whose name repeats the first field. Programs know both as one, so only the first in
- * `stored` is listed. Either of them can serve a search.
+ * A plain index becomes unique by a twin, whose name repeats the first field. Programs know both as one index, and search the plain one.
+ * `stored` has the whole unique indexes first, then the whole plain ones, then those that are being filled.
  */
 const withoutTwins = (stored: ReadonlyArray<StoredIndex>): ReadonlyArray<StoredIndex> => {
   const byFields = new Map<string, StoredIndex>()
@@ -69,7 +69,9 @@ const withoutTwins = (stored: ReadonlyArray<StoredIndex>): ReadonlyArray<StoredI
     const isTwin = index.fields.length > 1 && index.fields[0] === index.fields.at(-1)
     const fields = isTwin ? index.fields.slice(0, -1) : index.fields
     const name = JSON.stringify(fields)
-    if (!byFields.has(name)) byFields.set(name, { ...index, fields })
+    const known = byFields.get(name)
+    if (known === undefined) byFields.set(name, { ...index, fields })
+    else if (!index.isFilling) byFields.set(name, { ...known, name: index.name })
   }
   return [...byFields.values()]
 }
