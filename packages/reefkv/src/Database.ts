@@ -156,7 +156,7 @@ export const makeDatabase = (
         return write(() => add(txn, key, amount, options))
       },
       expiresIn: (key) => expiresIn(txn, key),
-      total: (key) => total(txn, key),
+      total: (key) => total(() => txn, txn.getNow, key),
       timestamp: txn.timestamp,
       get signal() {
         return txn.signal
@@ -176,7 +176,7 @@ export const makeDatabase = (
     const snapshot = store.snapshot(options)
     return {
       in: (collection) => makeTableReader({ shapes, reader: () => snapshot, getNow: snapshot.getNow }, collection),
-      total: (key) => total(snapshot, key),
+      total: (key) => total(() => snapshot, snapshot.getNow, key),
       expiresIn: (key) => expiresIn(snapshot, key),
       timestamp: snapshot.timestamp
     }
@@ -201,7 +201,7 @@ export const makeDatabase = (
       // Inside a transaction the call may wait for that transaction's lock. It must not share this fate with other callers.
       return isInsideTransaction() ? transaction((tx) => tx.add(key, amount, options)) : adder.add(key, amount, options)
     },
-    total: (key) => total(store.snapshot(), key),
+    total: (key) => total(() => store.snapshot(), newestNow, key),
     expiresIn: (key) => expiresIn(store.snapshot(), key),
     // With options it does not count as one of the package's own transactions.
     transaction: (body, options = {}) => transaction(body, options),

@@ -1,11 +1,12 @@
 /** Counters: a bigint for each key, which can expire. */
 import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { counterDueExtraBytes, type KeyPart, keyBytesMax } from "@reefkv/format"
+import type { GetNow } from "./collections/makeTableReader.ts"
 import { type Duration, millisOf } from "./common/duration.ts"
 import { CollectionError, KvError, tooLong } from "./common/errors.ts"
 import { checkOptions } from "./common/options.ts"
 import { storedKey } from "./common/storedKey.ts"
-import { type Change, canExpire, changeCounter, readCounter } from "./storedCounter.ts"
+import { type Change, canExpire, changeCounter, plainTotalNow, readCounter } from "./storedCounter.ts"
 
 type Key = ReadonlyArray<KeyPart>
 
@@ -105,8 +106,11 @@ export class Adder {
   }
 }
 
-export const total = async (reader: KvSnapshot, key: Key): Promise<bigint> =>
-  (await readCounter(reader, storedKey(key, "counter"))).total
+/** `getNow` reads the same as `reader()`. */
+export const total = async (reader: () => KvSnapshot, getNow: GetNow, key: Key): Promise<bigint> => {
+  const packed = storedKey(key, "counter")
+  return plainTotalNow(getNow, packed) ?? (await readCounter(reader(), packed)).total
+}
 
 export const expiresIn = async (reader: KvSnapshot, key: Key): Promise<number | undefined> =>
   (await readCounter(reader, storedKey(key, "counter"))).leftMs

@@ -18,6 +18,7 @@ import {
   type Range,
   restOf
 } from "@reefkv/format"
+import type { GetNow } from "./collections/makeTableReader.ts"
 
 /** Tag 55799 of CBOR, which has no meaning of its own (RFC 8949, 3.4.6). */
 const mark = Uint8Array.of(0xd9, 0xd9, 0xf7)
@@ -51,6 +52,14 @@ export const readCounter = async (reader: KvSnapshot, packed: Uint8Array): Promi
   if (value === undefined) return absent
   const leftMs = expiry === undefined ? undefined : expiryIn(expiry) - msOf(await reader.timestamp())
   return leftMs !== undefined && leftMs <= 0 ? absent : { total: totalIn(value), leftMs }
+}
+
+/** The total of a counter that does not expire, if the store can tell it within the call. That takes a fraction of `readCounter`. */
+export const plainTotalNow = (getNow: GetNow, packed: Uint8Array): bigint | undefined => {
+  const counter = getNow(packed)
+  if (counter?.value === undefined) return counter && 0n
+  const expiry = canExpire(packed) ? getNow(counterExpiryKey(packed)) : undefined
+  return expiry !== undefined && expiry.value === undefined ? totalIn(counter.value) : undefined
 }
 
 export interface Change {
