@@ -8,27 +8,38 @@ type Closed = Date | RegExp | ArrayBuffer | ArrayBufferView | ReadonlyMap<unknow
 
 type Elements<Element> = ReadonlyArray<Element> | ReadonlySet<Element>
 
-/** The compiler knows paths of up to six steps, where `[]` is a step too. A recursive type has no end without this bound. */
-type StepsMax = 6
+/**
+ * The compiler lists and checks the paths with up to three names. Each further name multiplies their number by that of the nested
+ * objects, and a recursive type has no end.
+ */
+type NamesMax = 3
+/** Longer paths are checked at run time. A search has the type of their values all the same. */
+type LongPath = `${string}.${string}.${string}.${string}`
+/** Of arrays directly in arrays. */
+type ArraysMax = 3
+
+type Count = ReadonlyArray<0>
 
 /** What can follow a path that has led to `Value`: nothing, `[]…` or `.name…`. */
-type Tails<Value, Steps extends ReadonlyArray<0>> = 0 extends 1 & Value
+type Tails<Value, Names extends Count, Arrays extends Count = []> = 0 extends 1 & Value
   ? ""
   : Value extends null | undefined
     ? never
     : Value extends Ordered
       ? ""
-      : Steps["length"] extends StepsMax
-        ? never
-        : Value extends Elements<infer Element>
-          ? `[]${Tails<Element, [...Steps, 0]>}`
-          : `.${Paths<Value, Steps>}`
+      : Value extends Elements<infer Element>
+        ? Arrays["length"] extends ArraysMax
+          ? never
+          : `[]${Tails<Element, Names, [...Arrays, 0]>}`
+        : Names["length"] extends NamesMax
+          ? never
+          : `.${Paths<Value, Names>}`
 
 /** All paths into an object, or into each member of a union. */
-type Paths<Value, Steps extends ReadonlyArray<0>> = Value extends Closed | Elements<unknown>
+type Paths<Value, Names extends Count> = Value extends Closed | Elements<unknown>
   ? never
   : Value extends object
-    ? { [Name in keyof Value & string]: `${Name}${Tails<Value[Name], [...Steps, 0]>}` }[keyof Value & string]
+    ? { [Name in keyof Value & string]: `${Name}${Tails<Value[Name], [...Names, 0]>}` }[keyof Value & string]
     : never
 
 /** The fields of a value that can have an index. Rows without the field are not in the index. */
@@ -40,7 +51,7 @@ export type IndexableField<Value> = {
 export type PathLike = `${string}.${string}` | `${string}[]`
 
 /** A field, or a path to a nested field or to the elements of an array or a Set: `address.city`, `tags[]`, `items[].sku`. */
-export type IndexPath<Value> = IndexableField<Value> | Extract<Paths<Value, []>, PathLike>
+export type IndexPath<Value> = IndexableField<Value> | Extract<Paths<Value, []>, PathLike> | LongPath
 
 /**
  * One field or path, or several: `["user", "createdAt"]`, of which at most one has `[]`. Rows that lack a later field come first, and

@@ -77,9 +77,11 @@ export interface TableReader<
     fields: F,
     values: AllValuesOf<Output, F>
   ): Promise<readonly [key: Key, value: Output] | undefined>
-  /** The rows whose indexed field has this value, in the order of their keys. `by("tags[]", "x")` gives those with this element. */
-  by<F extends Field & (keyof Output | PathLike)>(
-    field: F,
+  /** The rows whose indexed field has this value, in the order of their keys. */
+  by<F extends Field & keyof Output>(field: F, value: NonNullable<Output[F]>, options?: FindOptions): List<Key, Output>
+  /** The same for a path: `by("address.city", "Oslo")`. `by("tags[]", "x")` gives each row with this element once. */
+  by<F extends Field & PathLike>(
+    path: F,
     value: NonNullable<ValueAt<Output, F>>,
     options?: FindOptions
   ): List<Key, Output>
@@ -89,12 +91,14 @@ export interface TableReader<
     values: ValuesOf<Output, F>,
     options?: FindOptions
   ): List<Key, Output>
-  /**
-   * Rows in the order of an indexed field, then of their keys. The newest 20: `listBy("createdAt", { reverse: true, limit: 20 })`.
-   * An index on an array gives each row once, at the place of its lowest element between `from` and `to`, also with `reverse`.
-   */
-  listBy<F extends Field & (keyof Output | PathLike)>(
+  /** Rows in the order of an indexed field, then of their keys. The newest 20: `listBy("createdAt", { reverse: true, limit: 20 })`. */
+  listBy<F extends Field & keyof Output>(
     field: F,
+    options?: IndexListOptions<NonNullable<Output[F]>>
+  ): List<Key, Output>
+  /** The same for a path. An index on an array gives each row once, at its lowest element between `from` and `to`, also with `reverse`. */
+  listBy<F extends Field & PathLike>(
+    path: F,
     options?: IndexListOptions<NonNullable<ValueAt<Output, F>>>
   ): List<Key, Output>
   /** The same for several fields: `listBy(["user", "createdAt"], { prefix: ["ada"], from: ["ada", monday] })`. */
