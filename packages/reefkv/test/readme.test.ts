@@ -12,8 +12,8 @@ const ofReadme = examplesIn("../README.md")
 const ofJobs = examplesIn("../../../docs/guide/jobs.md")
 const examples = [...ofReadme, ...ofJobs]
 
-test("there are examples", () => expect(ofReadme).toHaveLength(9))
-test("the guide for jobs has examples", () => expect(ofJobs).toHaveLength(4))
+test("there are examples", () => expect(ofReadme).toHaveLength(11))
+test("the guide for jobs has examples", () => expect(ofJobs).toHaveLength(11))
 
 const runAsTest = async (file: string): Promise<void> => {
   const child = Bun.spawn([process.execPath, "test", file], { stdout: "ignore", stderr: "pipe" })
