@@ -20,7 +20,8 @@ const withImports = (directory: string, programs: ReadonlyArray<string>): Readon
   return names
 }
 
-const lockLibrary = [
+const libraries = [
+  "better-sqlite3/package.json",
   "fs-native-extensions/package.json",
   ...["x64", "arm64"].map((arch) => `fs-native-extensions/prebuilds/linux-${arch}/fs-native-extensions.node`)
 ]
@@ -28,13 +29,9 @@ const lockLibrary = [
 /** `programs`: the modules of the directory that run as threads. */
 export const writeTraced = (directory: string, programs: ReadonlyArray<string>): void => {
   // An installation from git has the package one folder deeper.
-  const beside = ["better-sqlite3/package.json", ...lockLibrary].flatMap((path) => [`../${path}`, `../../${path}`])
+  const beside = libraries.flatMap((path) => [`../${path}`, `../../${path}`])
   const paths = ["package.json", "traced.cjs", "dashboard", ...withImports(directory, programs), ...beside]
-  // Next.js with webpack reads only the bundle, in which `__dirname` is another folder and `require` has this name.
-  const inBundle = lockLibrary.map(
-    (path) => `__non_webpack_require__("path").join(process.cwd(), "node_modules/${path}")`
-  )
-  const calls = [...paths.map((path) => `require("node:path").join(__dirname, "${path}")`), ...inBundle]
+  const calls = paths.map((path) => `require("node:path").join(__dirname, "${path}")`)
   // The function returns the paths, because Turbopack skips a call whose result is not used.
   const code = `// Tools that copy a program's files to its server read this list. Nothing calls it.
 module.exports = () => [\n  ${calls.join(",\n  ")}\n]\n`

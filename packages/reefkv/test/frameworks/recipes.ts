@@ -9,7 +9,7 @@ import { call, type Files, type Server, type Workshop } from "./Workshop.ts"
 const guide = new Reader("frameworks.md")
 
 /** The first line of a block names its file. */
-const filesOf = (chapter: string): Files =>
+export const filesOf = (chapter: string): Files =>
   Object.fromEntries(guide.blocks(chapter).map(({ text }) => [/^\/\/ (\S+)\n/.exec(text)?.[1], text]))
 
 /** The files of a chapter, the shared module at `database`, and beside it `mail.ts` and `probe.js`. */
@@ -104,6 +104,7 @@ export const livesThroughRestart = async (
 
   const second = await workshop.serve(command, env)
   expect(await call(second, "/api/users?email=ada@x.org")).toEqual({ user: { name: "Ada" } })
+  expect(await ask(workshop, second, "messages")).toBe(0)
   await whileRunning(second)
   second.process.signal("SIGTERM")
   await expectClosed(second)
