@@ -51,7 +51,7 @@ const insert = (code: string, insertions: ReadonlyArray<Insertion>): string => {
   return changed + code.slice(from)
 }
 
-/** Runs in a process of its own. `called` is a global of the copies. */
+/** Runs in a process of its own. The copies write `globalThis.called`, because a module can have its own `called`. */
 const program = `
   globalThis.called = new Set()
   const { collection, open, unchecked } = await import("./index.js")
@@ -75,7 +75,7 @@ export const markFunctionsAtStart = (directory: string, names: ReadonlyArray<str
   try {
     for (const { code, functions, name } of modules) {
       const notes = functions.flatMap(({ body, start }): ReadonlyArray<Insertion> => {
-        const note = `called.add("${name}:${start}")`
+        const note = `globalThis.called.add("${name}:${start}")`
         return body.isBlock
           ? [[body.start + 1, `${note};`]]
           : [
