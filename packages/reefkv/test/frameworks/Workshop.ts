@@ -46,11 +46,16 @@ export class Workshop {
 
   /** `install` gives the arguments of `bun add`. It gets a folder for the package. */
   constructor(install = (folder: string) => [writeTarball(folder)]) {
-    for (const name of ["package.json", "bun.lock"]) cpSync(join(import.meta.dir, name), join(this.folder, name))
-    run([process.execPath, "install", "--frozen-lockfile"], this.folder)
-    run([process.execPath, "add", ...install(this.root)], this.folder)
-    mkdirSync(dirname(this.node))
-    renameSync(join(this.folder, "node_modules/node24/bin/node"), this.node)
+    try {
+      for (const name of ["package.json", "bun.lock"]) cpSync(join(import.meta.dir, name), join(this.folder, name))
+      run([process.execPath, "install", "--frozen-lockfile"], this.folder)
+      run([process.execPath, "add", ...install(this.root)], this.folder)
+      mkdirSync(dirname(this.node))
+      renameSync(join(this.folder, "node_modules/node24/bin/node"), this.node)
+    } catch (error) {
+      rmSync(this.root, { recursive: true, force: true })
+      throw error
+    }
   }
 
   /** Starts a new application with these files. The one before is deleted, so its output cannot depend on it any more. */
