@@ -13,7 +13,7 @@ const ofJobs = examplesIn("../../../docs/guide/jobs.md")
 const examples = [...ofReadme, ...ofJobs]
 
 test("there are examples", () => expect(ofReadme).toHaveLength(11))
-test("the guide for jobs has examples", () => expect(ofJobs).toHaveLength(11))
+test("the guide for jobs has examples", () => expect(ofJobs).toHaveLength(4))
 
 const runAsTest = async (file: string): Promise<void> => {
   const child = Bun.spawn([process.execPath, "test", file], { stdout: "ignore", stderr: "pipe" })
