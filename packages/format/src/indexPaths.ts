@@ -31,7 +31,10 @@ export const stepsOf = (field: string): ReadonlyArray<string> | undefined => {
 
 /** Those fields of the index that have more than one step. */
 export const pathsOfIndex = (name: string): ReadonlyArray<string> =>
-  fieldsOfIndex(name).filter((field) => (stepsOf(field)?.length ?? 0) > 1)
+  // Each search asks, and most names have neither sign.
+  !name.includes(".") && !name.includes(eachElement)
+    ? []
+    : fieldsOfIndex(name).filter((field) => (stepsOf(field)?.length ?? 0) > 1)
 
 export const hasElements = (field: string): boolean => stepsOf(field)?.includes(eachElement) === true
 

@@ -196,6 +196,15 @@ test("no two rows share an element of a unique index, unless one has expired", a
   expect([await ids(table.listBy("items[].sku")), await entryCount("items[].sku")]).toEqual([[2], 2])
 })
 
+test("a plain index on an array becomes unique", async () => {
+  const unique = collection("orders", { key, value, unique: ["tags[]"] })
+  const plain = db.in(collection("orders", { key, value, index: ["tags[]"] }))
+  await plain.put([1], { tags: ["a", "b", "a"] })
+  await db.indexed(unique)
+  await expect(db.in(unique).put([2], { tags: ["c", "b"] })).rejects.toMatchObject({ reason: "taken" })
+  expect((await db.in(unique).getBy("tags[]", "b"))?.[0]).toEqual([1])
+})
+
 test("a row has a bounded number of entries", async () => {
   const tags = Array.from({ length: entriesPerRowMax }, (_, i) => String(i))
   const table = db.in(collection("orders", { key, value, index: ["tags[]"] }))

@@ -1,32 +1,28 @@
 /**
  * Finds rows by an index. The place of a row in an index is the values of its fields, then its key. That is its entry, except in a
  * unique index, whose entries end before the key. Ranges and cursors are made of places.
- *
- * In an index on an array a row has a place for each element. A search finds the row once, at the lowest of its places in the range
- * of the search. That depends on the row and the range alone, so all pages of a list agree on it, in both directions.
  */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import {
-  decodeValue,
   entryStart,
   indexOf,
   isLiteralInShape,
   join,
   pathsOfIndex,
-  placesOf,
   type Range,
-  type Row,
   restOf,
   rowsOf,
   shown,
   tupleLength,
   tuplesWith
 } from "@reefkv/format"
-import { mapKey, partOfBytes } from "@reefkv/wire"
+import { partOfBytes } from "@reefkv/wire"
 import { errorIn } from "../common/errors.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { rowIn, scanRows } from "../common/storedRows.ts"
+import { literalFieldsIn } from "./checkIndexes.ts"
 import { fieldsOf, type IndexFields, indexing, nameOf } from "./indexEntries.ts"
+import { isIn, LowestPlaces, type Placed } from "./LowestPlaces.ts"
 import { bytesOfCursor, type Listed } from "./listOf.ts"
 import { readValue } from "./readValue.ts"
 import type { AnyCollection, Shapes } from "./shapes.ts"
@@ -36,8 +32,6 @@ import type { FindOptions } from "./Table.ts"
 const pageMax = 128
 /** Without the index, each pass through all rows finds this many. */
 const sortedMax = 8_192
-/** A search in an index on an array remembers the lowest place of so many rows, to read each of them once. */
-const rememberedMax = 8_192
 
 export interface Search {
   readonly definition: AnyCollection
@@ -117,22 +111,22 @@ const rangeOf = (collection: string, name: string, wanted: { readonly value: unk
   return { start: Buffer.compare(first, start) > 0 ? first : start, end: Buffer.compare(after, end) < 0 ? after : end }
 }
 
-const isIn = ({ end, start }: Range, place: Uint8Array): boolean =>
-  Buffer.compare(place, start) >= 0 && Buffer.compare(place, end) < 0
-
 /** `entry` is where the next page begins. */
-type Hit = { readonly entry: Uint8Array; readonly place: Uint8Array; readonly packed: Uint8Array }
+type Hit = Placed & { readonly entry: Uint8Array }
 
-const nowhere = new Uint8Array()
-
-/** The place at which a search finds a row with this value and key, if it does. */
-type LowestPlace = (value: unknown, packed: Uint8Array) => Uint8Array | undefined
-
-const lowestPlaceIn = async (shapes: Shapes, { all, definition, name }: Search): Promise<LowestPlace> => {
-  const shape = pathsOfIndex(name).length === 0 ? undefined : await shapes.find(definition.name)
-  const index = { field: name, isLiteral: shape !== undefined && isLiteralInShape(shape.stored, name) }
-  return (value, packed) => placesOf(definition.name, index, value, packed).find((place) => isIn(all, place))
+/**
+ * Whether the fields of the index are names of properties although they look like paths. A program that knew no paths has stored such
+ * an index. If it has no entries, that program may have meant a path, which only the rows can answer: `isUsable` is false.
+ */
+const meaningOf = async (shapes: Shapes, reader: KvSnapshot, { definition, name }: Search) => {
+  const shape = await shapes.find(definition.name)
+  if (shape === undefined || !isLiteralInShape(shape.stored, name)) return asPaths
+  const isUsable =
+    literalFieldsIn(definition.schema, [name]).length > 0 ||
+    (await reader.scan({ ...tuplesWith(indexOf(definition.name, name)), limit: 1 }).toArray()).length > 0
+  return { isLiteral: isUsable, isUsable }
 }
+const asPaths = { isLiteral: false, isUsable: true }
 
 export const searchIndex = async function* (
   shapes: Shapes,
@@ -143,23 +137,13 @@ export const searchIndex = async function* (
   const { definition, name, reverse } = search
   const rows = rowsOf(definition.name)
   const placeStart = indexOf(definition.name, name).length
+  const hasPaths = pathsOfIndex(name).length > 0
+  const { isLiteral, isUsable } = hasPaths ? await meaningOf(shapes, reader, search) : asPaths
   const index = await shapes.readyIndex(definition, name, reader)
-  const isReady = index !== undefined
-  const lowestPlace = await lowestPlaceIn(shapes, search)
+  const isReady = index !== undefined && isUsable
+  const lowest = new LowestPlaces(definition.name, { field: name, isLiteral }, search.all)
   // An index on plain fields has one entry for each row, and `hitsInRows` gives each row once.
-  const lowest = isReady && pathsOfIndex(name).length > 0 ? new Map<string, Uint8Array>() : undefined
-  const isOtherPlace = ({ packed, place }: Hit): boolean => {
-    const known = lowest?.get(mapKey(packed))
-    return known !== undefined && Buffer.compare(known, place) !== 0
-  }
-  /** False also for an entry that a deleted row with the same key has left; see pathsInShape.ts. */
-  const isLowestPlace = (hit: Hit, row: Row): boolean => {
-    if (lowest === undefined) return true
-    if (lowest.size >= rememberedMax) lowest.clear()
-    const id = mapKey(hit.packed)
-    if (!lowest.has(id)) lowest.set(id, lowestPlace(decodeValue(row.encoded), hit.packed) ?? nowhere)
-    return !isOtherPlace(hit)
-  }
+  const mayRepeat = isReady && hasPaths
   const atOnce = new PageSize(pageMax)
   let { range } = search
   let wanted = limit
@@ -169,11 +153,13 @@ export const searchIndex = async function* (
     const size = Math.min(wanted + skipped, isReady ? pageMax : sortedMax)
     const page = await (isReady
       ? hitsInIndex(reader, { ...search, range }, size, index.isUnique)
-      : hitsInRows(reader, { ...search, range }, size, lowestPlace))
+      : hitsInRows(reader, { ...search, range }, size, lowest))
     // The entry of a unique index is before its place, so a reverse search meets the row of its cursor again.
     for (const left = page.filter(({ place }) => isIn(search.range, place)); left.length > 0; ) {
       const next = left.splice(0, atOnce.rows)
-      const hits = next.filter((hit) => !isOtherPlace(hit)).map((hit) => ({ ...hit, key: join(rows, hit.packed) }))
+      const hits = next
+        .filter((hit) => !lowest.isKnownElsewhere(hit))
+        .map((hit) => ({ ...hit, key: join(rows, hit.packed) }))
       skipped += next.length - hits.length
       if (hits.length === 0) continue
       const values = await reader.getMany(hits.map(({ key }) => key))
@@ -183,7 +169,7 @@ export const searchIndex = async function* (
         const { key, place } = hit
         // The row can be gone too: a transaction reads newer values of the keys that it has locked.
         const row = await rowIn(values[i], reader)
-        if (row === undefined || !isLowestPlace(hit, row)) skipped += 1
+        if (row === undefined || (mayRepeat && !lowest.isLowest(hit, row))) skipped += 1
         else if (found.push([key, row, partOfBytes(place, placeStart)]) === wanted) break
       }
       wanted -= found.length
@@ -218,7 +204,7 @@ const hitsInRows = async (
   reader: KvSnapshot,
   search: Search,
   limit: number,
-  lowestPlace: LowestPlace
+  lowest: LowestPlaces
 ): Promise<ReadonlyArray<Hit>> => {
   const { definition, range, reverse } = search
   const rows = rowsOf(definition.name)
@@ -229,7 +215,7 @@ const hitsInRows = async (
     for (const [key, row] of page) {
       const packed = key.subarray(rows.length)
       const value = await readValue(definition, row, key)
-      const entry = lowestPlace(value, packed)
+      const entry = lowest.of(value, packed)
       if (entry === undefined || !isIn(range, entry)) continue
       if (hits.push({ entry, place: entry, packed }) >= 2 * limit) hits = first(hits)
     }
