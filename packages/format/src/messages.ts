@@ -13,7 +13,7 @@
  * Times are milliseconds by the clock of the database. `sent` is the timestamp of the transaction that has sent the message, and
  * `number` orders the messages of one transaction.
  *
- * Older packages share a queue with this one. They know only the first two kinds of rows, and take every row from "waiting" on for a
+ * Older packages share a queue with this one. They know only the first two kinds of rows, and take every row from `waiting` on for a
  * message, so all other kinds must sort before it. They move and delete messages without the other rows, and copy the fields that they
  * do not know. So a `Place`, an `IdClaim` and a `lease` are hints that a reader checks against the key of the message.
  */
