@@ -57,11 +57,17 @@ export const restOf = ({ end, start }: Range, last: Uint8Array, reverse = false)
 /** The limit of TiKV's stores for a whole tuple, with the name of the collection. */
 export const keyBytesMax = 4_092
 
+// Each written row needs these several times, and a tuple with a bigint is packed much more slowly than one without.
+const rowsPart = packKey([rows])
+const indexesPart = packKey([indexes])
+const allExpiries = packKey([common, expiries])
+
 /** What the keys of all rows begin with. */
-export const rowsOf = (collection: string): Uint8Array => packKey([collection, rows])
+export const rowsOf = (collection: string): Uint8Array => join(packKey([collection]), rowsPart)
 
 /** What all entries of an index begin with. */
-export const indexOf = (collection: string, name: string): Uint8Array => packKey([collection, indexes, name])
+export const indexOf = (collection: string, name: string): Uint8Array =>
+  join(join(packKey([collection]), indexesPart), packKey([name]))
 
 export const shapeKey = (collection: string): Uint8Array => packKey([collection, shape])
 
@@ -75,7 +81,7 @@ export const lockKey = (key: ReadonlyArray<KeyPart>): Uint8Array => packKey([com
 export const fillerKey = (collection: string): Uint8Array => packKey([common, fillers, collection])
 
 export const expiryKey = (expiresMs: number, collection: string, packed: Uint8Array): Uint8Array =>
-  join(packKey([common, expiries, expiresMs, collection]), packed)
+  join(join(allExpiries, packKey([expiresMs, collection])), packed)
 /** Both times are included. */
 export const expiriesBetween = (fromMs: number, toMs: number): Range => ({
   start: packKey([common, expiries, fromMs]),

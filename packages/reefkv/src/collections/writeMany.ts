@@ -39,7 +39,8 @@ export const writeMany = async <Write extends RowWrite>(
   let timestamp: Promise<bigint> | undefined
   const store: RowStore = {
     get: async (key) => {
-      const known = written.get(mapKey(key)) ?? read.get(mapKey(key))
+      const id = mapKey(key)
+      const known = written.get(id) ?? read.get(id)
       return known === undefined ? txn.get(key) : known[1]
     },
     put: (key, value) => void written.set(mapKey(key), [key, value]),
@@ -56,10 +57,8 @@ export const writeMany = async <Write extends RowWrite>(
     at += page.length
     const keys = page.flatMap(keysOf)
     const values = keys.length === 0 ? [] : await txn.getMany(keys)
-    txn.allowTimeFor(
-      0,
-      values.reduce((sum, value) => sum + (value?.length ?? 0), 0)
-    )
+    const bytesRead = values.reduce((sum, value) => sum + (value?.length ?? 0), 0)
+    txn.allowTimeFor(0, bytesRead)
     read.clear()
     for (const [i, key] of keys.entries()) read.set(mapKey(key), [key, values[i]])
     size.cut(page, ({ packed }) => packed.length + (read.get(mapKey(join(rows, packed)))?.[1]?.length ?? 0))

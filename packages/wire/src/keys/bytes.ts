@@ -95,8 +95,12 @@ const { latin1Slice } = Buffer.prototype as unknown as {
 
 /** The key as text with one character for each byte, for use in a Map or Set. */
 export function mapKey(key: Uint8Array): string {
-  return latin1Slice.call(key, 0, key.length)
+  if (key.length > shortKey.length) return latin1Slice.call(key, 0, key.length)
+  shortKey.set(key)
+  return latin1Slice.call(shortKey, 0, key.length)
 }
+/** V8 keeps arrays up to this size in its heap, and gives each its own buffer when native code reads it. A copy is faster. */
+const shortKey = new Uint8Array(64)
 
 // One word of 64 bits and the same memory as two of 32. A DataView over the array itself would need `bytes.buffer`.
 const word = new BigUint64Array(1)
