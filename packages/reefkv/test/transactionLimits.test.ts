@@ -273,9 +273,11 @@ test("a clear that fails after its first step says what it has deleted", async (
 })
 
 describe("bad input", () => {
-  test("a watch prefix that is longer than a key", () => {
+  test("a watch prefix that is longer than a key", async () => {
     const watch = () => db.in(accounts).watch({ prefix: ["x".repeat(5_000)] })
     expect(watch).toThrow(/the prefix takes 50\d\d bytes, and the limit is 4092/)
+    const raw = Array.fromAsync(db.raw.watch({ prefix: "x".repeat(5_000) }))
+    expect(await failure(raw)).toMatchObject({ reason: "invalid-argument", message: expect.stringContaining("prefix") })
   })
 
   test.each([40, 300])("a value whose shared parts double %d times is refused after few visits", async (levels) => {

@@ -6,11 +6,10 @@ import { Effect } from "effect"
 import type { KvError } from "../KvError.ts"
 import { partlyWritten } from "../partlyWritten.ts"
 import type { RegionReply } from "../routing/Command.ts"
-import type { KeyItem } from "../routing/keys.ts"
+import { type KeyItem, usualKeyBytesMax } from "../routing/keys.ts"
 import { type Batch, type BatchRunner, runBatch } from "../routing/runBatch.ts"
 
-/** The defaults of the stores. With API version V2 four bytes of a key are its prefix. */
-const usualKeyBytesMax = 4_092
+/** The default of the stores. */
 const usualValueBytesMax = 6 * 1024 * 1024
 
 const largest = <Item>(items: ReadonlyArray<Item>, bytesOf: (item: Item) => number, above: number): Array<Item> => {

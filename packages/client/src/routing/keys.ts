@@ -23,3 +23,6 @@ export const clip = (region: CachedRegion, { start, end }: Range): Range => ({
   start: compareBytes(region.start, start) > 0 ? region.start : start,
   end: region.end.length > 0 && (end.length === 0 || compareBytes(region.end, end) < 0) ? region.end : end
 })
+
+/** The default limit of the stores. With API version V2 four more bytes of a key are its prefix. */
+export const usualKeyBytesMax = 4_092

@@ -1,12 +1,12 @@
 /** `TxnClient.watch`: a Watcher as a stream. */
-import { printable } from "@reefkv/wire"
+import { isOverLimit, printable } from "@reefkv/wire"
 import { Effect, Option, Random, Schedule, type Scope, Stream } from "effect"
 import { rangeOf, sinceOf } from "../arguments.ts"
 import { invalidArgument, KvError } from "../KvError.ts"
 import type { Change, WatchOptions } from "../options.ts"
-import type { Range } from "../routing/keys.ts"
+import { type Range, usualKeyBytesMax } from "../routing/keys.ts"
 import type { ClearLocks } from "../txn/clearLocks.ts"
-import { scanLockCommand } from "../txn/commands.ts"
+import { getCommand, plainRead, scanLockCommand } from "../txn/commands.ts"
 import { ReadTimestamp } from "../txn/ReadTimestamp.ts"
 import { SnapshotReads } from "../txn/SnapshotReads.ts"
 import type { TxnClientService } from "../txn/TxnClient.ts"
@@ -72,6 +72,19 @@ export const makeWatch = Effect.fnUntraced(function* (
     return unread.length === 0 ? Effect.succeed(changes) : Effect.as(read, changes)
   }
 
+  /** No key can have a prefix that is too long for a key. Only the stores know their limit, so a read finds that out. */
+  const checkPrefix = Effect.fnUntraced(function* (prefix: Uint8Array, ts: bigint): Effect.fn.Return<void, KvError> {
+    if (prefix.length <= usualKeyBytesMax) return
+    const problem = yield* runner.runUntil(getCommand(codec, prefix, plainRead(ts)), deadlineMs()).pipe(
+      Effect.map(({ reply }) => reply.value.error?.abort ?? ""),
+      Effect.catchIf(
+        ({ reason }) => reason === "refused",
+        ({ message }) => Effect.succeed(message)
+      )
+    )
+    if (isOverLimit(problem)) return yield* invalidArgument(`watch: the prefix is longer than a key can be: ${problem}`)
+  })
+
   const start = (options: WatchOptions): Effect.Effect<Stream.Stream<Change, KvError>, KvError, Scope.Scope> =>
     Effect.gen(function* () {
       const { range, since } = yield* runner.started(() =>
@@ -83,6 +96,7 @@ export const makeWatch = Effect.fnUntraced(function* (
       if (since !== undefined && since > now) {
         return yield* invalidArgument(`watch: revision ${since} is in the future of this cluster, which is at ${now}`)
       }
+      if (options.prefix !== undefined) yield* checkPrefix(range.start, now)
       const watcher = yield* Effect.acquireRelease(
         Effect.sync(() => {
           const made = new Watcher(watcherParts, range, since ?? now)
