@@ -71,6 +71,22 @@ for (const reverse of [false, true]) {
     await world.close()
   })
 
+  test(`${direction}, a page reads only its own part of the locks that it ignores`, async () => {
+    const world = await makeTxnWorld()
+    await write(world, 10, keysOf(0, 3_000), "old")
+    await world.prewrite(700, Object.fromEntries(keysOf(0, 3_000).map((key) => [key, "later"])))
+    // The lock that blocks is beyond those that the first step reads.
+    const blocking = keyOf(reverse ? 1_900 : 1_100)
+    await world.prewrite(20, { [`${blocking}+`]: "earlier" })
+    const spy = spyOn(world.engine.latest, "scan")
+    expect(walkAll(world, reverse).pairs).toBe(1_000)
+    expect(spy.mock.calls.filter(([cf]) => cf === "lock").length).toBe(16)
+    spy.mockRestore()
+    const found = await world.scan(600, { reverse, limit: 1_200 })
+    expect(found.findIndex((pair) => !pair.endsWith("=old"))).toBe(reverse ? 1_099 : 1_101)
+    await world.close()
+  })
+
   test(`${direction}, deleted keys are read once, also when keys among them come and go`, async () => {
     const world = await makeTxnWorld()
     await write(world, 10, keysOf(0, 1_000), "v")

@@ -27,6 +27,7 @@ export class LockCursor {
   private isExhausted: boolean
   private loaded: Array<Locked> = []
   private at = 0
+  private isPreloaded = false
 
   constructor({ end, start }: KeyRange, read: MvccRead, reverse: boolean) {
     this.start = start
@@ -36,8 +37,10 @@ export class LockCursor {
     this.isExhausted = !read.checksLocks
   }
 
-  /** Reads up to the first lock that blocks, unless very many others come before it. */
+  /** The first call reads up to the first lock that blocks, unless very many others come before it. */
   preload({ view }: MvccReader): void {
+    if (this.isPreloaded) return
+    this.isPreloaded = true
     for (let i = 0; i < preloadsMax && this.needsLoad(); i++) this.load(view)
   }
 
