@@ -72,7 +72,12 @@ const arriveLate = (
   const keys = [keyOf("a"), keyOf("z")]
   const late = side === "left" ? left.host : right.host
   const process = t.process()
-  s.hand(({ from, label, to }) => (from === process.host && to === late && label.endsWith(request) ? "hold" : "pass"))
+  s.hand(({ from, label, to }) => {
+    if (from !== process.host) return "pass"
+    // Heartbeats would keep the locks from expiring.
+    if (label.endsWith("KvTxnHeartBeat")) return "lose"
+    return to === late && label.endsWith(request) ? "hold" : "pass"
+  })
   const writer = t.begin("a write of two keys", (client) => client.transaction(writeAll(keys)), process)
   s.until("a request is held", () => s.cluster.network.holding > 0)
   // A plain read ignores the lock of a transaction that commits later. This one has to wait until the lock has expired.
