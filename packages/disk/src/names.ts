@@ -14,17 +14,19 @@ import {
   writeFileSync
 } from "node:fs"
 import { dirname, resolve } from "node:path"
-import { codeOf } from "./codeOf.ts"
+import { isDenied } from "./codeOf.ts"
+import { inheritRights } from "./ownership.ts"
 import { syncData, syncDirectory, syncFile } from "./sync.ts"
 
 /**
  * Creates a directory and its missing parents, and syncs the parent of each. An empty directory counts as new: a script may have
  * made it a moment ago. If a sync fails, the new directories are removed, so that the next attempt writes their names again.
+ * By default a new directory is for its user alone. One that exists keeps its mode.
  */
-export const makeDirectory = (path: string): void => {
+export const makeDirectory = (path: string, mode = 0o700): void => {
   const missing: Array<string> = []
   for (let at = resolve(path); !existsSync(at) && at !== dirname(at); at = dirname(at)) missing.push(at)
-  mkdirSync(path, { recursive: true })
+  mkdirSync(path, { recursive: true, mode })
   const made = missing.length === 0 && readdirSync(path).length === 0 ? [resolve(path)] : missing
   try {
     for (const directory of made) syncParent(directory)
@@ -39,10 +41,7 @@ const syncParent = (path: string): void => {
   try {
     syncDirectory(dirname(path))
   } catch (cause) {
-    const isDenied =
-      ["EACCES", "EPERM", "ERR_ACCESS_DENIED"].includes(codeOf(cause)) ||
-      (cause instanceof Error && cause.name === "NotCapable")
-    if (!isDenied) throw cause
+    if (!isDenied(cause)) throw cause
   }
 }
 
@@ -60,14 +59,18 @@ export const renameFile = (from: string, to: string): void => {
   }
 }
 
-/** Writes a small file. After a power loss it is whole or absent, and after the return it is there. */
-export const writeWholeFile = (path: string, content: string, mode = 0o666): void => {
+/**
+ * Writes a small file. After a power loss it is whole or absent, and after the return it is there. Without a `mode` it takes the rights
+ * of its directory.
+ */
+export const writeWholeFile = (path: string, content: string, mode?: number): void => {
   const draft = `${path}.creating`
   // One that a crash has left may have another mode.
   rmSync(draft, { force: true })
   try {
-    const fd = openSync(draft, "wx", mode)
+    const fd = openSync(draft, "wx", mode ?? 0o600)
     try {
+      if (mode === undefined) inheritRights(fd, dirname(path))
       writeFileSync(fd, content)
       syncData(fd)
     } finally {

@@ -281,7 +281,7 @@ class RocksdbEngineState {
       const fail = (cause: unknown) => resume(Effect.fail(toEngineError(cause, "copying the data", target)))
       try {
         makeDirectory(dirname(target))
-        mkdirSync(target)
+        mkdirSync(target, { mode: 0o700 })
         this.rows.copyTo(join(target, dataFolder), (cause) => {
           if (cause !== undefined) return fail(cause)
           try {

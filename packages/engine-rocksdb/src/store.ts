@@ -48,12 +48,15 @@ const parts = <A>(
       attempt(options, () => openDirectory(binding, options.directory, folders)),
       ({ release }) => Effect.sync(release)
     )
+    // The data is complete without it, so a failure at the end is only reported.
+    yield* Effect.addFinalizer(() => Effect.catch(attempt(options, directory.adoptFiles), Effect.logWarning))
     const other = yield* others
     const engine = yield* Effect.acquireRelease(
       attempt(options, () => openRocksdbEngine(binding, options)),
       ({ close }) => close
     )
     yield* attempt(options, directory.complete)
+    yield* attempt(options, directory.adoptFiles)
     return { engine, other }
   })
 

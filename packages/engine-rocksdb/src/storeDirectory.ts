@@ -12,7 +12,15 @@
 import { randomUUID } from "node:crypto"
 import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { makeDirectory, syncDirectory, writeWholeFile } from "@reefkv/disk"
+import {
+  adoptFiles,
+  ensureFile,
+  ensureFolder,
+  makeDirectory,
+  refuseForeignLinks,
+  syncDirectory,
+  writeWholeFile
+} from "@reefkv/disk"
 import {
   checkDirectoryMarker,
   EngineError,
@@ -26,6 +34,7 @@ import { toEngineError } from "./rocksdbError.ts"
 
 export const dataFolder = "data"
 export const raftFolder = "raft"
+const lockName = "store.lock"
 
 /** For each part a file without which it is empty. RocksDB reads the name of its list of files from CURRENT. */
 const firstFile = { [dataFolder]: "CURRENT", [raftFolder]: "raft.db" } as const
@@ -34,6 +43,8 @@ export type Folder = keyof typeof firstFile
 export interface OpenedDirectory {
   /** To be called when all parts are open: from then on a missing part is an error. */
   readonly complete: () => void
+  /** RocksDB creates its files with the user and the umask of the process. This gives them the rights of their folder. */
+  readonly adoptFiles: () => void
   /** Releases the lock. Call it after all files are closed. */
   readonly release: () => void
 }
@@ -46,11 +57,14 @@ export const openDirectory = (binding: Binding, directory: string, folders: Read
     lock = 0
   }
   try {
+    refuseForeignLinks(directory, (name) => [dataFolder, raftFolder, lockName].includes(name))
+    refuseForeignLinks(join(directory, dataFolder), () => true)
     checkDirectoryMarker(directory, kind)
     makeDirectory(directory)
+    ensureFile(join(directory, lockName))
     // RocksDB's own LOCK is a POSIX lock: it does not exclude a second store of this process, and a copy of the directory releases
     // it. This one belongs to its descriptor (`flock`).
-    lock = binding.tryFileLock(join(directory, "store.lock"))
+    lock = binding.tryFileLock(join(directory, lockName))
     if (lock === 0) {
       throw new EngineError({
         reason: "locked",
@@ -60,7 +74,14 @@ export const openDirectory = (binding: Binding, directory: string, folders: Read
     }
     const isComplete = readDirectoryMarker(directory) !== undefined
     if (isComplete) checkParts(directory, folders)
-    return { complete: () => (isComplete ? undefined : complete(directory, folders)), release }
+    else for (const folder of folders) ensureFolder(join(directory, folder))
+    // RocksDB must write to this file at each start. Its other files it only reads, replaces or deletes.
+    if (!isComplete) ensureFile(join(directory, dataFolder, "LOCK"))
+    return {
+      complete: () => (isComplete ? undefined : complete(directory, folders)),
+      adoptFiles: () => adoptFiles(join(directory, dataFolder), (name) => name !== "LOCK"),
+      release
+    }
   } catch (cause) {
     release()
     throw toEngineError(cause, "opening the directory", directory)

@@ -10,7 +10,7 @@
  */
 import { mkdirSync, statfsSync } from "node:fs"
 import { dirname, join } from "node:path"
-import { makeDirectory, syncDirectory, syncFile } from "@reefkv/disk"
+import { createEmptyFile, makeDirectory, syncDirectory, syncFile } from "@reefkv/disk"
 import {
   type EngineError,
   type EngineService,
@@ -273,7 +273,9 @@ class SqliteEngineState {
     const file = join(target, dataRole.name)
     try {
       makeDirectory(dirname(target))
-      mkdirSync(target)
+      mkdirSync(target, { mode: 0o700 })
+      // SQLite copies into an empty file too.
+      createEmptyFile(file)
     } catch (cause) {
       return Effect.fail(toEngineError(cause, "making the directory of the copy", target))
     }

@@ -1,11 +1,24 @@
 /** The settings of every connection to a store's file. Runs on the worker thread too, so it must not import Effect. */
+import { existsSync, statSync } from "node:fs"
+import { dirname } from "node:path"
+import { ensureFile } from "@reefkv/disk"
 import Database from "better-sqlite3"
 import { busyTimeoutMs } from "./options.ts"
+
+/**
+ * Call it before each connection. SQLite gives its log and the log's index the mode of the database, but the owner and the group only
+ * if it runs as root. Where a group shares the directory, the two would have the first group of their creator and keep the others out.
+ */
+export const prepareLogFiles = (path: string): void => {
+  if (process.platform === "win32" || !existsSync(path) || (statSync(dirname(path)).mode & 0o020) === 0) return
+  for (const suffix of ["-wal", "-shm"]) ensureFile(path + suffix)
+}
 
 export const connect = (
   path: string,
   options: { readonly cacheBytes: number; readonly readonly: boolean }
 ): Database.Database => {
+  prepareLogFiles(path)
   const db = new Database(path, { readonly: options.readonly, fileMustExist: true, timeout: busyTimeoutMs })
   try {
     db.pragma(`cache_size = -${Math.ceil(options.cacheBytes / 1024)}`)

@@ -9,7 +9,7 @@
  * or without its optional package) `lockOwner.ts` keeps other processes out.
  */
 import { closeSync, existsSync, fstatSync, openSync, rmSync, statSync } from "node:fs"
-import { codeOf, type DescriptorLock, lockDescriptor } from "@reefkv/disk"
+import { codeOf, type DescriptorLock, ensureFile, lockDescriptor } from "@reefkv/disk"
 import { EngineError } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { claimLock, isLockClaimed } from "./lockOwner.ts"
@@ -37,6 +37,7 @@ export const takeLock = (path: string): LockFile => {
   try {
     if (isLockClaimed(path)) throw lockedError(path)
     const existed = existsSync(path)
+    ensureFile(path)
     const lock = lockDescriptor(path, "exclusive")
     if (lock === "held") throw lockedError(path)
     if (lock !== "unavailable") {

@@ -3,7 +3,9 @@
  * descriptor of that same file. The claim counts while `/proc` shows that descriptor. So it ends with the process, and a copy of
  * the file claims nothing. Processes of another user or container do not see it.
  */
-import { closeSync, existsSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
+
+import { closeSync, constants, existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
+import { ensureFile, openNoFollow } from "@reefkv/disk"
 
 const ownerPath = (lockPath: string): string => lockPath.replace(/\.lock$/, ".owner")
 
@@ -24,7 +26,9 @@ export const isLockClaimed = (lockPath: string): boolean => {
 export const claimLock = (lockPath: string): (() => void) => {
   if (process.platform !== "linux") return () => undefined
   const path = ownerPath(lockPath)
-  const fd = openSync(path, "w")
+  rmSync(path, { force: true })
+  ensureFile(path)
+  const fd = openNoFollow(path, constants.O_WRONLY)
   const end = () => {
     rmSync(path, { force: true })
     closeSync(fd)

@@ -1,8 +1,8 @@
 /** The Peek of a SQLite directory, in every version of its tables, with the batches that a crash has left in the journal. */
+
 import { closeSync, existsSync, openSync, readSync } from "node:fs"
 import {
   type ColumnFamily,
-  checkDirectoryMarker,
   damagedRow,
   type EngineError,
   emptyPeek,
@@ -12,15 +12,15 @@ import {
 } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { Effect, type Scope } from "effect"
+import { prepareLogFiles } from "./connection.ts"
 import { journalPath, sides } from "./journal/JournalFiles.ts"
 import type { RecordFormat } from "./journal/RecordFormat.ts"
-import { kind } from "./kind.ts"
 import { logFormat } from "./log/journalRecords.ts"
 import { busyTimeoutMs } from "./options.ts"
 import { toEngineError } from "./sqliteError.ts"
 import { getRow, getValue } from "./statements/data.ts"
 import { prepareRows } from "./statements/text.ts"
-import { checkFiles, journalTables, keepLogFiles, lockOf } from "./storeDirectory.ts"
+import { checkDirectory, checkFiles, journalTables, keepLogFiles, lockOf } from "./storeDirectory.ts"
 import { dataRole, type FileInfo, type FileRole, filePath, raftRole } from "./storeFile.ts"
 import { format } from "./table/Journal.ts"
 import { readOps } from "./table/opsCodec.ts"
@@ -39,7 +39,7 @@ export const peekSqlite = Effect.fnUntraced(function* (
   const holding = <A>(acquire: () => A, release: (held: A) => void) =>
     Effect.acquireRelease(attempt(acquire), (held) => Effect.sync(() => release(held)))
 
-  yield* attempt(() => checkDirectoryMarker(directory, kind))
+  yield* attempt(() => checkDirectory(directory))
   const roles: ReadonlyArray<FileRole> = rolesOf[part]
   const paths = roles.map((role) => filePath(directory, role))
   if (!paths.some(existsSync)) return emptyPeek
@@ -58,6 +58,7 @@ export const peekSqlite = Effect.fnUntraced(function* (
   if (raft !== undefined) yield* attempt(() => checkJournals(filePath(directory, raftRole), raft, logFormat))
   if (data === undefined || part === "raftLog") return emptyPeek
   yield* attempt(() => checkJournals(path, data, format))
+  yield* attempt(() => prepareLogFiles(path))
   const db = yield* holding(
     () => new Database(path, { readonly: true, timeout: busyTimeoutMs }),
     (opened) => opened.close()

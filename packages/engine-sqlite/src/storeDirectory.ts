@@ -3,7 +3,7 @@
  * same store. All that is done before the first write, so a refusal changes no byte.
  */
 import { existsSync, renameSync, rmSync } from "node:fs"
-import { makeDirectory } from "@reefkv/disk"
+import { makeDirectory, refuseForeignLinks } from "@reefkv/disk"
 import { checkDirectoryMarker, EngineError, rejoinAdvice, writeDirectoryMarker } from "@reefkv/engine"
 import { kind } from "./kind.ts"
 import { type LockFile, takeLock } from "./lockFile.ts"
@@ -21,11 +21,17 @@ export interface OpenedDirectory {
   readonly release: () => void
 }
 
+/** Throws if the directory is one of another engine, or has a link that this process must not follow. */
+export const checkDirectory = (directory: string): void => {
+  refuseForeignLinks(directory, (name) => /^(data|raft)\.|^(engine|format)$/.test(name))
+  checkDirectoryMarker(directory, kind)
+}
+
 /** Locks, checks and creates the files of `roles` (one or both). Throws EngineError. */
 export const openDirectory = (directory: string, roles: ReadonlyArray<FileRole>): OpenedDirectory => {
   const locks: Array<LockFile> = []
   try {
-    checkDirectoryMarker(directory, kind)
+    checkDirectory(directory)
     makeDirectory(directory)
     for (const role of roles) locks.push(lockOf(filePath(directory, role)))
     const { data, missing, raft } = checkUnchanged(directory, roles)

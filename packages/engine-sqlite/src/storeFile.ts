@@ -2,11 +2,13 @@
  * One database file of a store: checks an existing file, and creates a new one atomically. Called by
  * `storeDirectory.ts`, which has the lock.
  */
+
 import { closeSync, existsSync, openSync, rmSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { renameFile, syncFile } from "@reefkv/disk"
+import { createEmptyFile, renameFile, syncFile } from "@reefkv/disk"
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
 import Database from "better-sqlite3"
+import { prepareLogFiles } from "./connection.ts"
 import { kind } from "./kind.ts"
 import { busyTimeoutMs, pageBytes } from "./options.ts"
 import { type FileSchema, migrate } from "./schema/migrate.ts"
@@ -68,6 +70,7 @@ export const inspectFile = (path: string, role: FileRole, holdsLock: boolean): F
   if (holdsLock) assertWritable(path, role)
   let db: Database.Database | undefined
   try {
+    prepareLogFiles(path)
     db = new Database(path, { readonly: true, timeout: busyTimeoutMs })
     return infoOf(db, path, role)
   } catch (cause) {
@@ -119,6 +122,7 @@ export const createFile = (path: string, role: FileRole, pairId: string | undefi
   const draft = `${path}.creating`
   try {
     for (const suffix of ["", "-wal", "-shm", "-journal"]) rmSync(draft + suffix, { force: true })
+    createEmptyFile(draft)
     const db = new Database(draft)
     try {
       // After a crash the temporary file is created again, so it is enough to sync it once, when it is complete.

@@ -2,11 +2,11 @@
  * What a backup or a restore has done so far, as JSON lines: its plan, then a line for each finished part. A command that was
  * interrupted is run again and goes on after the last line. A line that was cut by a crash does not count.
  */
-import { open, readFile, rm } from "node:fs/promises"
+import { readFile, rm } from "node:fs/promises"
 import { dirname } from "node:path"
 import { Effect, Option, Schema, type Scope, Semaphore } from "effect"
 import type { CtlError } from "../CtlError.ts"
-import { onFile, syncContent, syncFolder } from "./dataFile.ts"
+import { onFile, openNewFile, openToAppend, syncContent, syncFolder } from "./dataFile.ts"
 
 export interface Journal<Plan, Part> {
   readonly plan: Plan
@@ -44,7 +44,7 @@ export const openJournal = Effect.fnUntraced(function* <Plan, Part>(
   plan: Plan
 ): Effect.fn.Return<Journal<Plan, Part>, CtlError, Scope.Scope> {
   const file = yield* Effect.acquireRelease(
-    onFile(path, () => open(path, earlier === undefined ? "w" : "a")),
+    onFile(path, () => (earlier === undefined ? openNewFile(path) : openToAppend(path))),
     (opened) => Effect.promise(() => opened.close())
   )
   // Of two syncs at the same time only one would report a failure.

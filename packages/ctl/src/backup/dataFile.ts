@@ -2,9 +2,9 @@
  * A file with sorted keys and values: "REEFKV-1", and then items as in `items.ts` of @reefkv/wire. The checksum of the whole file
  * is in the manifest. It is a CRC-32, which is enough to find damage and much faster than SHA-256 (docs/decisions/0024).
  */
-import { type FileHandle, open, rename } from "node:fs/promises"
+import { constants, type FileHandle, open, rename, rm } from "node:fs/promises"
 import { crc32 } from "@reefkv/checksum"
-import { syncDataLater, syncDirectory } from "@reefkv/disk"
+import { createEmptyFile, syncDataLater, syncDirectory } from "@reefkv/disk"
 import { decodeItems, ItemsWriter, releaseItems } from "@reefkv/wire"
 import { Effect, Fiber, type Scope } from "effect"
 import { CtlError } from "../CtlError.ts"
@@ -59,9 +59,19 @@ export const syncContent = (path: string, { fd }: FileHandle): Effect.Effect<voi
     )
   )
 
+/** Replaces a file, or a link, by an empty file with the rights of its folder. */
+export const openNewFile = async (path: string): Promise<FileHandle> => {
+  await rm(path, { force: true })
+  createEmptyFile(path)
+  return openToAppend(path)
+}
+
+export const openToAppend = (path: string): Promise<FileHandle> =>
+  open(path, constants.O_WRONLY | constants.O_APPEND | constants.O_NOFOLLOW)
+
 const opened = (path: string, flags: "r" | "w"): Effect.Effect<FileHandle, CtlError, Scope.Scope> =>
   Effect.acquireRelease(
-    onFile(path, () => open(path, flags)),
+    onFile(path, () => (flags === "w" ? openNewFile(path) : open(path, flags))),
     (file) => Effect.promise(() => file.close())
   )
 

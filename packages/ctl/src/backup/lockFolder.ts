@@ -2,9 +2,12 @@
  * Keeps two backups on one machine out of the same folder. The second one would take the first for an interrupted backup, and both
  * would write the same files. The lock is a file with the host name and the process id, so that of a killed process does not count.
  */
-import { readFile, rm, writeFile } from "node:fs/promises"
+
+import { closeSync, openSync, writeFileSync } from "node:fs"
+import { readFile, rm } from "node:fs/promises"
 import { hostname } from "node:os"
 import { join } from "node:path"
+import { inheritRights } from "@reefkv/disk"
 import { Effect } from "effect"
 import { CtlError } from "../CtlError.ts"
 import { onFile } from "./dataFile.ts"
@@ -23,7 +26,15 @@ const isRunning = (pid: number): boolean => {
 /** Until the scope closes. */
 export const lockFolder = (folder: string) => {
   const path = join(folder, lockName)
-  const create = onFile(path, () => writeFile(path, `${hostname()} ${process.pid}\n`, { flag: "wx" }))
+  const create = onFile(path, async () => {
+    const fd = openSync(path, "wx", 0o600)
+    try {
+      inheritRights(fd, folder)
+      writeFileSync(fd, `${hostname()} ${process.pid}\n`)
+    } finally {
+      closeSync(fd)
+    }
+  })
   const takeOver = Effect.fnUntraced(function* (error: CtlError) {
     if (!error.message.includes("EEXIST")) return yield* error
     const [host, id] = (yield* onFile(path, () => readFile(path, "utf8"))).split(" ")

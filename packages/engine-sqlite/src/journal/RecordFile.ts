@@ -1,5 +1,7 @@
 /** One open file of a journal: appends records, reads them again, and syncs. */
+
 import { closeSync, constants, ftruncateSync, openSync, readSync, writeSync } from "node:fs"
+import { ensureFile } from "@reefkv/disk"
 import { damagedFile } from "@reefkv/engine"
 import type { ByteWriter } from "./ByteWriter.ts"
 import { LogSync } from "./LogSync.ts"
@@ -37,7 +39,8 @@ export class RecordFile {
   constructor(path: string, options: RecordFileOptions) {
     this.path = path
     this.options = options
-    this.fd = openSync(path, constants.O_RDWR | constants.O_CREAT)
+    ensureFile(path)
+    this.fd = openSync(path, constants.O_RDWR)
     try {
       this.log = new LogSync(path, options.syncing)
     } catch (cause) {

@@ -1,9 +1,22 @@
 /** Puts a whole draft (Draft.ts) in the place of `data.db`. After a crash one of the two is there, and both have the same batches. */
-import { chmodSync, close, existsSync, openSync, renameSync, statSync } from "node:fs"
+import { close, closeSync, constants, existsSync, fchmodSync, fstatSync, openSync, renameSync, statSync } from "node:fs"
 import { dirname } from "node:path"
-import { syncDirectory } from "@reefkv/disk"
+import { openNoFollow, syncDirectory } from "@reefkv/disk"
 import { EngineError } from "@reefkv/engine"
 import { draftPath } from "./Draft.ts"
+
+/** An operator may have given `data.db` another mode than its directory has. */
+const keepMode = (draft: string, path: string): void => {
+  const { mode } = statSync(path)
+  const fd = openNoFollow(draft, constants.O_RDWR)
+  try {
+    const own = fstatSync(fd)
+    // Only its creator can change a draft, and a member of the directory's group may have begun this one.
+    if (own.mode !== mode && [0, own.uid].includes(process.geteuid?.() ?? 0)) fchmodSync(fd, mode)
+  } finally {
+    closeSync(fd)
+  }
+}
 
 /** This process must have no connection to either file. Throws if another program has one. */
 export const replaceByDraft = (path: string): void => {
@@ -11,7 +24,7 @@ export const replaceByDraft = (path: string): void => {
   // The last connection deletes the write-ahead log. One that stays, or returns after a power loss, would be applied to the new file.
   if (existsSync(`${path}-wal`) || existsSync(`${draft}-wal`))
     throw new EngineError({ reason: "locked", message: "another program has data.db open; close it", path })
-  chmodSync(draft, statSync(path).mode)
+  keepMode(draft, path)
   syncDirectory(dirname(path))
   // The system frees the space when the last descriptor is closed. That takes long for a large file, so another thread does it.
   const fd = process.platform === "win32" ? undefined : openSync(path, "r")

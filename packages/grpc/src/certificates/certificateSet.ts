@@ -46,14 +46,15 @@ export const makeCertificateSet = async (
   // Few commands need the library, so it is loaded here.
   const { issue, makeAuthority } = await import("./makeCertificates.ts")
   const made: Array<string> = []
-  makeDirectory(folder)
+  // Other users may read the certificates; the keys have a mode of their own.
+  makeDirectory(folder, 0o777)
   const ensure = async (name: string, make: () => ReturnType<typeof makeAuthority>) => {
     const { cert, key } = filesIn(folder, name)
     if (existsSync(cert)) return
     const pair = await make()
     // The key first: a certificate that exists is not made again.
     writeWholeFile(key, pair.key, keyMode)
-    writeWholeFile(cert, pair.cert)
+    writeWholeFile(cert, pair.cert, 0o666)
     made.push(name)
   }
   await ensure("ca", () => makeAuthority("ReefKV cluster", authorityDays))
