@@ -10,6 +10,7 @@ import { Kind, Link } from "../src/embedded/sharing/Link.ts"
 import { encodeJson } from "../src/embedded/sharing/messages.ts"
 import { open } from "../src/index.ts"
 import { kvSuite } from "./kvSuite.ts"
+import { isOwner, openElsewhere, until } from "./sharingProcesses.ts"
 import { txnSuite } from "./txnSuite.ts"
 import { watchSuite } from "./watchSuite.ts"
 
@@ -17,16 +18,6 @@ const root = mkdtempSync(join(tmpdir(), "reefkv-sharing-"))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
 let directories = 0
 const newDirectory = () => join(root, `d${++directories}`)
-
-/** As another process would, which does not know what this one has open. */
-const openElsewhere = (options) => {
-  globalThis[Symbol.for("reefkv/directories/1")]?.clear()
-  return open(options)
-}
-const until = async (isTrue) => {
-  while (!isTrue()) await Bun.sleep(2)
-}
-const isOwner = (kv) => kv.embedded.advanceClock(0)
 
 const asGuest = async () => {
   const directory = newDirectory()
@@ -144,6 +135,32 @@ test("an owner that does not share is named as the cause, and the directory stay
     message: expect.stringMatching(/has this directory open.*earlier version.*stop it first/)
   })
   expect(readdirSync(directory).sort()).toEqual(["scheduler", "store"])
+})
+
+test("a call that waits for the next owner fails when its guest closes", async () => {
+  const directory = newDirectory()
+  await using _ = await holdWithoutSharing(directory)
+  const { promise: asked, resolve } = Promise.withResolvers()
+  const parts = [{ apiVersion: "V2", clusterId: 1n, storeId: 1 }]
+  const server = createServer((socket) => {
+    const frame = ({ kind }) => {
+      if (kind === Kind.hello) link.send(Kind.hello, 0, 0, encodeJson({ protocol: 1, pid: 7, parts }))
+      if (kind !== Kind.scheduler) return
+      server.close()
+      socket.destroy()
+      resolve()
+    }
+    const link = new Link(socket, { frame, writable() {}, ended() {} })
+  }).listen(join(directory, ".socket"))
+  const guest = await open(directory)
+  const call = guest
+    .snapshot()
+    .timestamp()
+    .catch((error) => error.reason)
+  await asked
+  await until(() => readdirSync(directory).includes(".knock"))
+  await guest.close()
+  expect(await call).toBe("closed")
 })
 
 test("an owner with another protocol is refused", async () => {

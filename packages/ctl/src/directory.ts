@@ -1,7 +1,7 @@
 /** The embedded store that `--data` names. A program may have it open at the same time. */
 import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
-import { makeEmbeddedClient } from "@reefkv/client/embedded"
+import { makeToolClient } from "@reefkv/client/embedded"
 import { Effect } from "effect"
 import { CtlError } from "./CtlError.ts"
 
@@ -10,6 +10,5 @@ export const openDirectory = Effect.fnUntraced(function* (path: string, { mayCre
   if (!mayCreate && !existsSync(join(path, "store"))) {
     return yield* new CtlError({ message: `${path} is not the directory of an embedded database` })
   }
-  // How long old versions stay is for the program to decide.
-  return yield* makeEmbeddedClient({ directory: resolve(path), historyMs: Number.POSITIVE_INFINITY })
+  return yield* makeToolClient(resolve(path))
 })

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { KvError } from "@reefkv/client"
-import { makeEmbeddedClient } from "@reefkv/client/embedded"
+import { makeToolClient } from "@reefkv/client/embedded"
 import { serveDirectoryDashboard } from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { terminalLine } from "@reefkv/wire"
@@ -34,7 +34,7 @@ const clientOf = Effect.fnUntraced(function* (directory: string) {
       message: `${directory} is not the directory of an embedded database`
     })
   }
-  return (yield* makeEmbeddedClient({ directory, historyMs: Number.POSITIVE_INFINITY })).txn
+  return (yield* makeToolClient(directory)).txn
 })
 
 export const dashboardCommand = (files: DashboardOptions["files"]) =>

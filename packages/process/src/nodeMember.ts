@@ -2,6 +2,7 @@
  * The scheduler of a node: a member of the group, or a standby. A member that learns of its removal deletes its folder and goes on
  * as a standby, while the node's store keeps running.
  */
+
 import { rename, rm } from "node:fs/promises"
 import type { Socket } from "node:net"
 import { dirname, join } from "node:path"
@@ -13,6 +14,7 @@ import { Context, Effect, Exit, Fiber, Layer, Scope } from "effect"
 import { parseAddress } from "./address.ts"
 import { StartError } from "./command.ts"
 import { loadEngine } from "./engines.ts"
+import { prepareNodeFolder } from "./nodeFolder.ts"
 import type { NodeValues } from "./nodeParts.ts"
 import { memberProcess, type SchedulerValues } from "./schedulerProcess.ts"
 import type { StoreValues } from "./storeProcess.ts"
@@ -53,6 +55,7 @@ export const startNodeMember = Effect.fnUntraced(function* (
   const foundClusterId = yield* inspect(parts.member, parts.store)
   const seating = { seats: Number(node.schedulers), replaceAfterMs: node.replaceAfterMs }
   const open = Effect.fnUntraced(function* (storeClusterId: typeof foundClusterId) {
+    yield* prepareNodeFolder(parts.member.storage)
     const scope = yield* Scope.fork(all)
     const layer = memberProcess(parts.member, dashboardFiles, { ...seating, storeClusterId })
     const context = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, scope)

@@ -2,6 +2,7 @@
  * A node in a scope. It handles no signal, prints nothing and never ends the process, so it also runs in a worker thread or beside
  * other nodes. It logs through Effect's logger, `StoreEvents` and `SchedulerEvents`.
  */
+
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import type { KvError } from "@reefkv/client"
 import { markAsNode, nodeMark } from "@reefkv/client/embedded/toNode"
@@ -15,6 +16,7 @@ import type { StartError } from "./command.ts"
 import { expandHome } from "./expandHome.ts"
 import { fileProblem } from "./fileProblem.ts"
 import { checkStores, type FurtherStore, furtherStoresOf, type runFurtherStore } from "./furtherStores.ts"
+import { prepareNodeFolder } from "./nodeFolder.ts"
 import { startNodeMember } from "./nodeMember.ts"
 import { type NodeValues, nodeParts } from "./nodeParts.ts"
 import type { memberProcess } from "./schedulerProcess.ts"
@@ -106,12 +108,16 @@ export const startNodeWith = Effect.fnUntraced(function* (
   const parts = yield* nodeParts(values, isOwn ? [] : entries)
   const member = yield* startNodeMember(values, parts, dashboardFiles)
   // A store that has run serves its regions without a scheduler. A new one must not register where the node is refused.
-  const starting = Effect.andThen(member.mayStartStore, Layer.build(storeProcess(parts.store, parts.address)))
+  const starting = member.mayStartStore.pipe(
+    Effect.andThen(prepareNodeFolder(parts.store.storage)),
+    Effect.andThen(Layer.build(storeProcess(parts.store, parts.address)))
+  )
   const stores = yield* Scope.fork(yield* Effect.scope, "parallel")
   const inOwnScope = <A, E>(start: Effect.Effect<A, E, Scope.Scope>) =>
     Effect.flatMap(Scope.fork(stores), (scope) => Scope.provide(Effect.raceFirst(start, member.failed), scope))
   const store = Context.get(yield* inOwnScope(starting), StoreServer)
   const further = yield* furtherStoresOf(values, parts)
+  for (const one of further) yield* prepareNodeFolder(one.values.storage)
   const ends = yield* Effect.forEach(further, (one) => inOwnScope(runStore(one)), { concurrency: further.length || 1 })
   // This runs first. The regions' new leaders need the scheduler, so it must have moved before them.
   yield* Effect.addFinalizer(() => member.retire)

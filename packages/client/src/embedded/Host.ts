@@ -17,12 +17,12 @@ import {
 import { Engine, EngineError } from "@reefkv/engine"
 import { MachineTime, makeEmbeddedTime, makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
 import { assembleStore, type Storage } from "@reefkv/storage"
-import { metapb, type StoreId } from "@reefkv/wire"
+import { metapb, type pdpb, type StoreId } from "@reefkv/wire"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
 import { KvError } from "../KvError.ts"
 import { admit, type EmbeddedVersion } from "./admit.ts"
 import { Damage, embeddedMessage } from "./Damage.ts"
-import { type EmbeddedEngine, type EngineLayers, engineLayers } from "./engines.ts"
+import { type EmbeddedEngine, type EngineLayers, engineLayers, makeParts } from "./engines.ts"
 import { makeInProcessPd } from "./InProcessPd.ts"
 import { makeInProcessStores } from "./InProcessStores.ts"
 import { machineTime } from "./machineTime.ts"
@@ -30,6 +30,7 @@ import { makeMovedClock } from "./movedClock.ts"
 import { noticeDeletion } from "./noticeDeletion.ts"
 import { SmallRegions } from "./SmallRegions.ts"
 import type { StorePart } from "./StorePart.ts"
+import { withLongerLocks } from "./sharing/Outages.ts"
 
 export interface HostOptions {
   readonly engine: EmbeddedEngine
@@ -38,6 +39,19 @@ export interface HostOptions {
   readonly historyMs: () => number
   readonly onDamage: (message: string) => void
   readonly onClockWarning: (message: string) => void
+  readonly sharing?: Sharing
+}
+
+/** What a store needs to know of the other processes that have its directory open. */
+export interface Sharing {
+  /** Runs when the directory is locked, before the store starts. */
+  readonly onLocked: Effect.Effect<void, KvError>
+  /** True while it is not known which old versions they need. */
+  holdsVersions(): boolean
+  /** Their reads from the last owner, each once. */
+  takeReads(): ReadonlyArray<pdpb.TimestampUse>
+  /** For how long they have just been unable to send heartbeats. */
+  outageMs(): number
 }
 
 export interface HostedPart extends StorePart {
@@ -50,6 +64,8 @@ export interface HostedPart extends StorePart {
 /** A closing store goes on with overdue cleaning for at most this long. */
 const cleanAtCloseMs = 30
 const checkClockEveryMs = 1_000
+/** While all versions are held, the store asks at this interval whether it may collect again. */
+const heldReportMs = 1_000
 
 /** An embedded store has no other stores to send to. */
 const noTransport: TransportService = {
@@ -69,11 +85,13 @@ export const openHost = (options: HostOptions): Effect.Effect<ReadonlyArray<Host
 const openParts = Effect.fnUntraced(function* (options: HostOptions) {
   const { directory, engine } = options
   const engines = yield* engineLayers(engine, directory)
-  if ((yield* admit(engines, directory)) === "V2" || directory === undefined)
-    return [yield* start(engines, "V2", options)]
+  const apiVersion = yield* admit(engines, directory)
+  if (directory !== undefined) yield* makeParts(directory, false)
+  if (apiVersion === "V2" || directory === undefined) return [yield* start(engines, "V2", options)]
   const second = { ...options, directory: join(directory, "transactions") }
   const secondEngines = yield* engineLayers(engine, second.directory)
   yield* admit(secondEngines, second.directory)
+  yield* makeParts(second.directory, true)
   return [yield* start(engines, "V1TTL", options), yield* start(secondEngines, "V2", second)]
 })
 
@@ -84,6 +102,9 @@ const start = Effect.fnUntraced(function* (
 ): Effect.fn.Return<HostedPart, EngineError | SchedulerError | StoreStartError | KvError, Scope.Scope> {
   const storeEngines = yield* Layer.build(engines.store)
   const engine = Context.get(storeEngines, Engine)
+  // Only the part with the transactions has versions and locks.
+  const sharing = apiVersion === "V2" ? options.sharing : undefined
+  if (sharing !== undefined) yield* sharing.onLocked
   const clock = makeMovedClock(yield* Clock.Clock)
   const scheduler = yield* makeSingleStoreScheduler.pipe(
     Effect.provideService(Clock.Clock, clock),
@@ -91,6 +112,12 @@ const start = Effect.fnUntraced(function* (
     Effect.provideService(MachineTime, machineTime(yield* Clock.Clock, options.onClockWarning))
   )
   yield* Effect.addFinalizer(() => scheduler.time.close)
+  const reportResolved: ReturnType<typeof scheduler.collecting> = (storeId, ts, report) => {
+    const all = { ...report, uses: [...report.uses, ...(sharing?.takeReads() ?? [])] }
+    if (sharing?.holdsVersions() !== true) return scheduler.collecting(options.historyMs)(storeId, ts, all)
+    const held = scheduler.collecting(() => Number.POSITIVE_INFINITY)(storeId, ts, all)
+    return Effect.map(held, (orders) => orders && { ...orders, intervalMs: heldReportMs })
+  }
   const damage = new Damage(options.onDamage)
   const { router, storage, store } = yield* assembleStore({
     config: defaultStoreConfig,
@@ -103,10 +130,7 @@ const start = Effect.fnUntraced(function* (
     transport: Effect.succeed(noTransport)
   }).pipe(
     Effect.provideContext(storeEngines),
-    Effect.provideService(SchedulerClient, {
-      ...scheduler.client,
-      reportResolved: scheduler.collecting(options.historyMs)
-    }),
+    Effect.provideService(SchedulerClient, { ...scheduler.client, reportResolved }),
     Effect.provideService(StoreEvents, {
       listening: () => true,
       emit: (event) => {
@@ -136,7 +160,11 @@ const start = Effect.fnUntraced(function* (
   const part: HostedPart = {
     apiVersion,
     pd,
-    stores: makeInProcessStores(storeId, storage, damage),
+    stores: makeInProcessStores(
+      storeId,
+      sharing ? withLongerLocks(storage, () => sharing.outageMs()) : storage,
+      damage
+    ),
     storage,
     storeId,
     advanceClock: clock.advance

@@ -32,6 +32,7 @@ export const makeInProcessStores = (storeId: StoreId, storage: Storage, damage: 
     getNow: (request) => (damage.ofStore() === undefined ? getNow(request) : undefined),
     newestNow: (key) => (damage.ofStore() === undefined ? storage.newestNow(key) : undefined),
     suspect: () => {},
+    answersAll: true,
     // Waiting requests are counted by the store itself.
     stats: () => ({ openRequests: 0, lookUps: 0 })
   }

@@ -9,21 +9,23 @@ import type { EmbeddedEngine } from "./engines.ts"
 import { type HostOptions, openHost } from "./Host.ts"
 import { clientsOf, type StorePart } from "./StorePart.ts"
 import { ownedAlone, useDirectory } from "./sharing/directories.ts"
+import { historyMsDefault } from "./sharing/RememberedHistory.ts"
 
 export interface EmbeddedOptions extends Partial<ClientOptions> {
   /** Default: `sqlite` if a directory is given, otherwise `memory`. */
   readonly engine?: EmbeddedEngine
   /** The directory of the store, created if absent. Several processes of one machine can open it at the same time. */
   readonly directory?: string
-  /** How long old versions of transactional data are kept for snapshots, in milliseconds. Default 10 minutes. */
+  /**
+   * How long old versions of transactional data are kept for snapshots, in milliseconds. Default 10 minutes, or the longer time that the
+   * directory was last opened with.
+   */
   readonly historyMs?: number
   /** Called when damaged data is found. Calls that need it fail; other parts of a large store can still be read. */
   readonly onDamage?: (message: string) => void
   /** Called when the machine's clock was set, so that the store's time differs from it. Default: a warning of the process. */
   readonly onClockWarning?: (message: string) => void
 }
-
-const historyMsDefault = 600_000
 
 /** What only an embedded store has, beside its clients. */
 export interface EmbeddedStore {
@@ -35,9 +37,19 @@ export interface EmbeddedStore {
   readonly advanceClock: (ms: number) => boolean
 }
 
-export const makeEmbeddedClient = Effect.fnUntraced(function* (
-  options: EmbeddedOptions
-): Effect.fn.Return<ClientsAndRaw & { readonly embedded: EmbeddedStore }, KvError, Scope.Scope> {
+type EmbeddedClient = ClientsAndRaw & { readonly embedded: EmbeddedStore }
+
+export const makeEmbeddedClient = (options: EmbeddedOptions): Effect.Effect<EmbeddedClient, KvError, Scope.Scope> =>
+  openClient(options, options.historyMs)
+
+/** For a tool that looks into the directory of a program. It deletes no old version, and the directory does not remember that. */
+export const makeToolClient = (directory: string): Effect.Effect<EmbeddedClient, KvError, Scope.Scope> =>
+  openClient({ directory, historyMs: Number.POSITIVE_INFINITY }, undefined)
+
+const openClient = Effect.fnUntraced(function* (
+  options: EmbeddedOptions,
+  givenHistoryMs: number | undefined
+): Effect.fn.Return<EmbeddedClient, KvError, Scope.Scope> {
   const { directory, historyMs = historyMsDefault } = options
   // The collection of garbage runs in the background, where its errors are ignored.
   if (!(Number.isSafeInteger(historyMs) && historyMs >= 0) && historyMs !== Number.POSITIVE_INFINITY) {
@@ -53,12 +65,12 @@ export const makeEmbeddedClient = Effect.fnUntraced(function* (
     onClockWarning: options.onClockWarning ?? ((message) => process.emitWarning(`reefkv: ${message}`))
   }
   const { access, onHistory, parts } = yield* directory && host.engine === "sqlite"
-    ? useDirectory({ ...host, directory }, timeoutMs)
+    ? useDirectory({ ...host, directory, givenHistoryMs }, timeoutMs)
     : Effect.map(openHost(host), ownedAlone)
   const changeHolds = (by: number) =>
     Effect.sync(() => {
       holds += by
-      onHistory()
+      onHistory(false)
     })
   const embedded: EmbeddedStore = {
     parts,

@@ -6,8 +6,10 @@
  *
  * An engine is imported when it is first used, so a store in memory does not need SQLite.
  */
+
 import { existsSync, readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
+import { codeOf, ensureFolder, makeDirectory, refuseForeignLinks } from "@reefkv/disk"
 import { type Engine, type EngineError, emptyPeek, type Peek, type RaftLog, runtimeProblem } from "@reefkv/engine"
 import { Effect, Layer, type Scope } from "effect"
 import { invalidArgument, KvError } from "../KvError.ts"
@@ -84,6 +86,23 @@ export const engineLayers = (engine: EmbeddedEngine, directory: string | undefin
     }
   })
 
+const rightsAdvice = "make the directory readable and writable for this user"
+
+/** Creates what is absent of a directory and its two parts, which take the directory's rights. `isInner`: so does the directory. */
+export const makeParts = (directory: string, isInner: boolean): Effect.Effect<void, KvError> =>
+  Effect.try({
+    try: () => {
+      if (isInner) ensureFolder(directory)
+      makeDirectory(directory)
+      for (const part of PARTS) ensureFolder(join(directory, part))
+    },
+    catch: (cause) => {
+      const advice = ["EACCES", "EPERM", "EROFS"].includes(codeOf(cause)) ? `; ${rightsAdvice}` : ""
+      const message = `cannot open the store in ${directory}: ${String(cause)}${advice}`
+      return new KvError({ reason: "refused", message, cause })
+    }
+  })
+
 const load = <A>(module: () => Promise<A>): Effect.Effect<A, KvError> =>
   Effect.tryPromise({
     try: module,
@@ -111,9 +130,12 @@ const checkDirectory = (directory: string): Effect.Effect<void, KvError> =>
     if (isOfNode(directory)) return Effect.fail(nodeRefusal(directory))
     let problem: string | undefined
     try {
+      refuseForeignLinks(directory, (name) => PARTS.includes(name) || name === "transactions")
+      refuseForeignLinks(join(directory, "scheduler"), (name) => /^(guest-|history$)/.test(name))
       problem = foreignContent(directory)
     } catch (cause) {
-      const message = `cannot open the store in ${directory}: ${String(cause)}; make the directory readable and writable for this user`
+      const advice = codeOf(cause) === "ELOOP" ? "" : `; ${rightsAdvice}`
+      const message = `cannot open the store in ${directory}: ${String(cause)}${advice}`
       return Effect.fail(new KvError({ reason: "refused", message, cause }))
     }
     if (problem === undefined) return Effect.void
@@ -135,5 +157,5 @@ const foreignContent = (directory: string): string | undefined => {
 const isPart = (path: string): boolean => {
   if (!statSync(path).isDirectory()) return false
   const names = readdirSync(path).filter((name) => name !== "lost+found")
-  return names.length === 0 || names.some((name) => PART_FILES.includes(name))
+  return names.length === 0 || names.some((name) => PART_FILES.includes(name.replace(/\.[\d-]+\.creating$/, "")))
 }

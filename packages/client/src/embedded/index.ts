@@ -1,2 +1,8 @@
-export { type EmbeddedOptions, type EmbeddedStore, layerEmbedded, makeEmbeddedClient } from "./embeddedClient.ts"
+export {
+  type EmbeddedOptions,
+  type EmbeddedStore,
+  layerEmbedded,
+  makeEmbeddedClient,
+  makeToolClient
+} from "./embeddedClient.ts"
 export type { EmbeddedEngine } from "./engines.ts"

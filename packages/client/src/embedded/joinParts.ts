@@ -7,7 +7,7 @@
  */
 import { existsSync, renameSync, rmSync } from "node:fs"
 import { dirname, join } from "node:path"
-import { makeDirectory, syncDirectory } from "@reefkv/disk"
+import { ensureFolder, makeDirectory, syncDirectory } from "@reefkv/disk"
 import { Effect, Stream } from "effect"
 import { KvError } from "../KvError.ts"
 import type { RawClientService } from "../raw/RawClient.ts"
@@ -51,6 +51,7 @@ const refuseOtherFamilies = Effect.fnUntraced(function* (raw: RawClientService, 
 })
 
 const move = (from: string, to: string): void => {
+  ensureFolder(dirname(to))
   makeDirectory(dirname(to))
   renameSync(from, to)
   for (const path of [to, from]) syncDirectory(dirname(path))

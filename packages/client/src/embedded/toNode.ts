@@ -1,7 +1,7 @@
 /** What a node needs to take over an embedded directory. An embedded store never loads this. */
 import { existsSync } from "node:fs"
-import { join } from "node:path"
-import { writeWholeFile } from "@reefkv/disk"
+import { basename, dirname, join } from "node:path"
+import { ensureFolder, refuseForeignLinks, writeWholeFile } from "@reefkv/disk"
 import { peekRecords } from "@reefkv/scheduler"
 import { Effect } from "effect"
 import { KvError } from "../KvError.ts"
@@ -18,6 +18,17 @@ export const inspectEmbedded = Effect.fnUntraced(function* (directory: string) {
   const { clusterId } = yield* Effect.scoped(Effect.flatMap(engines.peek, ({ scheduler }) => peekRecords(scheduler)))
   return clusterId === undefined ? undefined : { clusterId, apiVersion: yield* admit(engines, directory) }
 })
+
+/** Creates the folder of a node's store or scheduler with the rights of the node's directory. In a new directory the engine creates it. */
+export const makeNodeFolder = (folder: string): Effect.Effect<void, KvError> =>
+  Effect.try({
+    try: () => {
+      if (!existsSync(dirname(folder))) return
+      refuseForeignLinks(dirname(folder), (name) => name === basename(folder))
+      ensureFolder(folder)
+    },
+    catch: (cause) => new KvError({ reason: "refused", message: `${folder} cannot be created: ${cause}`, cause })
+  })
 
 /** The mark lets `open` refuse the directory at once, also while the node holds its locks. */
 export const markAsNode = (directory: string): Effect.Effect<void, KvError> =>

@@ -361,8 +361,9 @@ export class Dispatcher implements CallOwner {
   }
 
   private giveTime<Reply extends RegionReply>(call: Call<Reply>, nowMs: number): void {
-    call.attemptEndsMs = nowMs + this.options.attemptTimeoutMs
-    call.attemptDueMs = Math.min(nowMs + SILENCE_MS, call.attemptEndsMs)
+    const fromMs = this.options.stores.answersAll === true ? Number.POSITIVE_INFINITY : nowMs
+    call.attemptEndsMs = fromMs + this.options.attemptTimeoutMs
+    call.attemptDueMs = Math.min(fromMs + SILENCE_MS, call.attemptEndsMs)
   }
 
   /** Only for requests that may be sent again: the scheduler could be wrong, and then the first answer would be lost. */

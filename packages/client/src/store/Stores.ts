@@ -59,6 +59,8 @@ export interface Stores {
   /** The store failed, or its address belongs to another store: ask the scheduler before the next use. */
   readonly suspect: (id: StoreId) => void
   readonly stats: () => Pick<ClientStats, "openRequests" | "lookUps">
+  /** The store answers each request unless its connection ends, and there is no other one. So an attempt is never given up for its time. */
+  readonly answersAll?: boolean
   /** Only of a store in this process. Undefined: the store cannot answer now, so the request must be sent. */
   readonly getNow?: (request: kvrpcpb.GetRequest) => kvrpcpb.GetResponse | undefined
   /** The same for the newest value of a key, in the form of requests. The value must not be changed. */

@@ -1,15 +1,29 @@
 /** What the owner of a directory keeps for one guest: it runs the guest's requests on its store. */
 import type { Duplex } from "node:stream"
 import { everyCommand, type Storage } from "@reefkv/storage"
-import { cdcpb, decode, encode, tikvpb } from "@reefkv/wire"
+import { cdcpb, decode, encode, kvrpcpb, tikvpb } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import { toText } from "../../Bytes.ts"
 import type { Lane, Ticket } from "../../store/BatchLane.ts"
 import type { HostedPart } from "../Host.ts"
 import { noDeadline } from "../InProcessLane.ts"
 import { askPd, isPdMethod } from "./forwardedPd.ts"
+import type { GuestList } from "./GuestList.ts"
 import { type Frame, Kind, Link, protocol } from "./Link.ts"
-import { decodeJson, encodeJson, type Failure, type Hello, type SchedulerRequest, type Welcome } from "./messages.ts"
+import {
+  type Arrival,
+  decodeJson,
+  encodeJson,
+  type Failure,
+  type GivenHistory,
+  type Hello,
+  type Receipt,
+  type SchedulerRequest,
+  type Welcome,
+  type WriteOutcome
+} from "./messages.ts"
+import { begunWrite, outcomeOf, swapThatAsks } from "./recordedWrites.ts"
+import type { BegunWrite } from "./WriteLog.ts"
 
 type RunUnary = (storage: Storage, request: Uint8Array, done: (response: Uint8Array) => void) => void
 
@@ -26,10 +40,25 @@ const unaryByPath = new Map(
 
 const lineFeed = 0x0a
 
+export interface GuestParts {
+  readonly parts: ReadonlyArray<HostedPart>
+  readonly fork: (effect: Effect.Effect<void>) => unknown
+  readonly list: GuestList
+  readonly onHistory: (isOpening: boolean) => void
+  readonly onEnded: () => void
+}
+
+/** Records a step of one raw write. */
+type RecordStep = (state: BegunWrite | WriteOutcome) => void
+
 export class Guest {
   historyMs = 0
-  private readonly parts: ReadonlyArray<HostedPart>
-  private readonly fork: (effect: Effect.Effect<void>) => unknown
+  givenHistoryMs = 0
+  private readonly owner: GuestParts
+  private id: string | undefined
+  /** For the next frame. */
+  private receipt: Receipt | undefined
+  private isReleased = false
   private readonly link: Link
   private readonly feeds = new Map<number, ReturnType<Storage["openFeed"]>>()
   /** The guest's `openCallsMax` bounds them. */
@@ -38,14 +67,8 @@ export class Guest {
   private lastId = 0
   private state: "new" | "served" | "leaving" = "new"
 
-  constructor(
-    socket: Duplex,
-    parts: ReadonlyArray<HostedPart>,
-    fork: (effect: Effect.Effect<void>) => unknown,
-    onEnded: () => void
-  ) {
-    this.parts = parts
-    this.fork = fork
+  constructor(socket: Duplex, owner: GuestParts) {
+    this.owner = owner
     this.link = new Link(socket, {
       frame: (frame) => this.onFrame(frame),
       writable: () => {
@@ -53,7 +76,8 @@ export class Guest {
       },
       ended: () => {
         this.release()
-        onEnded()
+        if (this.id !== undefined) owner.list.onDisconnected(this.id)
+        owner.onEnded()
       }
     })
   }
@@ -77,6 +101,7 @@ export class Guest {
   }
 
   private release(): void {
+    this.isReleased = true
     for (const feed of this.feeds.values()) feed.close()
     for (const [ticket, lane] of this.tickets) lane.withdraw(ticket)
     this.feeds.clear()
@@ -95,8 +120,12 @@ export class Guest {
   }
 
   private greet({ body, kind }: Frame): void {
-    const parts = this.parts.map(({ apiVersion, pd, storeId }) => ({ apiVersion, clusterId: pd.clusterId, storeId }))
-    const welcome: Welcome = { protocol, pid: process.pid, parts }
+    const parts = this.owner.parts.map(({ apiVersion, pd, storeId }) => ({
+      apiVersion,
+      clusterId: pd.clusterId,
+      storeId
+    }))
+    const welcome: Welcome = { protocol, pid: process.pid, takesArrivals: true, parts }
     this.link.send(Kind.hello, 0, 0, encodeJson(welcome))
     this.state = "leaving"
     if (kind === Kind.hello && decodeJson<Hello>(body).protocol === protocol) this.state = "served"
@@ -105,9 +134,14 @@ export class Guest {
 
   private take(frame: Frame): void {
     const { body, id, kind } = frame
-    const part = this.parts[frame.part]
+    const part = this.owner.parts[frame.part]
     if (part === undefined) throw new Error(`there is no part ${frame.part}`)
     if (kind === Kind.history) this.historyMs = Number(toText(body)) || 0
+    else if (kind === Kind.givenHistory) {
+      const { isOpening, ms } = decodeJson<GivenHistory>(body)
+      this.givenHistoryMs = Number(ms) || 0
+      this.owner.onHistory(isOpening)
+    } else if (kind === Kind.receipt) this.receipt = decodeJson<Receipt>(body)
     else if (kind === Kind.feed) this.feedOf(part, frame).request(decode(cdcpb.ChangeDataRequest, body))
     else if (kind === Kind.feedCancel) {
       this.feeds.get(id)?.close()
@@ -115,8 +149,25 @@ export class Guest {
     } else {
       this.lastId = id
       if (kind === Kind.scheduler) this.askScheduler(part, frame)
-      else this.askStore(part, frame)
+      else if (kind === Kind.arrival) this.onArrival(frame)
+      else this.askStore(part, frame, this.takeReceipt())
     }
+  }
+
+  private onArrival({ body, id }: Frame): void {
+    const arrival = decodeJson<Arrival>(body)
+    const outcomes = this.owner.list.onArrival(arrival)
+    this.id = arrival.id
+    this.link.send(Kind.reply, 0, id, encodeJson(outcomes))
+  }
+
+  private takeReceipt(): RecordStep | undefined {
+    const { id, receipt } = this
+    this.receipt = undefined
+    if (id === undefined || receipt === undefined) return undefined
+    const { writes } = this.owner.list
+    writes.onReceipt(id, receipt)
+    return (state) => writes.set(id, receipt.write, state)
   }
 
   private askScheduler({ pd }: HostedPart, frame: Frame): void {
@@ -124,14 +175,14 @@ export class Guest {
     if (!isPdMethod(method)) throw new Error(`there is no method ${method}`)
     const reply = (value: unknown) => void this.link.send(Kind.reply, frame.part, frame.id, encodeJson(value))
     const ask = () =>
-      this.fork(
+      this.owner.fork(
         Effect.match(askPd(pd, method, args), { onSuccess: reply, onFailure: (error) => this.fail(frame, error) })
       )
     if (method === "timestamp") pd.timestampAtOnce(reply, ask)
     else ask()
   }
 
-  private askStore({ storage, storeId, stores }: HostedPart, frame: Frame): void {
+  private askStore({ storage, storeId, stores }: HostedPart, frame: Frame, record: RecordStep | undefined): void {
     const connection = stores.connected(storeId)
     if (connection === undefined) {
       // The store has stopped, and this tells why.
@@ -143,7 +194,8 @@ export class Guest {
       this.unanswered--
       this.link.send(Kind.reply, part, id, response)
     }
-    if (kind === Kind.batched) this.runBatched(connection.lane(), body, reply)
+    if (kind === Kind.batched) this.runBatched(connection.lane(), body, reply, record)
+    else if (record !== undefined) this.swap(storage, body.subarray(body.indexOf(lineFeed) + 1), reply, record)
     else {
       const at = body.indexOf(lineFeed)
       const run = kind === Kind.unary ? unaryByPath.get(toText(body.subarray(0, at))) : undefined
@@ -153,15 +205,39 @@ export class Guest {
     this.unanswered++
   }
 
-  private runBatched(lane: Lane, body: Uint8Array, reply: (response: Uint8Array) => void): void {
+  /** The only raw write that is no member of BatchCommands. */
+  private swap(storage: Storage, request: Uint8Array, reply: (response: Uint8Array) => void, record: RecordStep): void {
+    let isBegun = false
+    const command = swapThatAsks(() => {
+      // The guest may be told that it was not applied.
+      if (this.isReleased) return false
+      record(begunWrite(true, request))
+      isBegun = true
+      return true
+    })
+    storage.run(command, decode(kvrpcpb.RawCASRequest, request), noDeadline, (response) => {
+      if (isBegun) record(outcomeOf(response))
+      reply(encode(kvrpcpb.RawCASResponse, response))
+    })
+  }
+
+  private runBatched(
+    lane: Lane,
+    body: Uint8Array,
+    reply: (response: Uint8Array) => void,
+    record: RecordStep | undefined
+  ): void {
     const { cmd: request } = decode(tikvpb.BatchCommandsRequest_Request, body)
     if (request === undefined) throw new Error("the request is empty")
     const onReply = (cmd: tikvpb.BatchCommandsResponse_Response["cmd"]): void => {
       this.tickets.delete(ticket)
+      record?.(outcomeOf(cmd?.value))
       reply(encode(tikvpb.BatchCommandsResponse_Response, { cmd }))
     }
     const ticket: Ticket = { id: 0, request, waiter: { onReply, onLost: () => onReply(undefined) } }
-    this.tickets.set(ticket, lane)
+    // A recorded write is not withdrawn with its guest, because its end must be recorded too.
+    if (record === undefined) this.tickets.set(ticket, lane)
+    else record(begunWrite(false, body))
     lane.send(ticket)
   }
 

@@ -9,7 +9,7 @@
 import type { Duplex } from "node:stream"
 import { realTimers } from "../../realTimers.ts"
 
-/** Raise it when a frame changes its meaning. Owner and guest must have the same. */
+/** Raise it when a frame changes its meaning. Owner and guest must have the same. New kinds of frames are announced in Welcome. */
 export const protocol = 1
 
 export const Kind = {
@@ -30,7 +30,13 @@ export const Kind = {
   /** The guest wants old versions for so many milliseconds, as text. */
   history: 8,
   /** The owner closes the store. It has not run the requests after this id. */
-  leaving: 9
+  leaving: 9,
+  /** JSON: Arrival. The reply has the outcomes of its lost writes. */
+  arrival: 10,
+  /** JSON: Receipt. The next frame is a raw write, which the owner records. */
+  receipt: 11,
+  /** JSON: GivenHistory. */
+  givenHistory: 12
 } as const
 
 export interface Frame {

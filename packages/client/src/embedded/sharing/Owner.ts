@@ -4,7 +4,7 @@ import { GrpcCode, GrpcError } from "@reefkv/grpc"
 import { requestTooLarge } from "@reefkv/wire"
 import { toBytes } from "../../Bytes.ts"
 import { bodyBytesMax, type Frame, idMax, Kind, Link, protocol } from "./Link.ts"
-import { decodeJson, encodeJson, type Failure, type Hello, type Welcome } from "./messages.ts"
+import { decodeJson, encodeJson, type Failure, type Hello, type Receipt, type Welcome } from "./messages.ts"
 
 /** One of the three is called at the end; `onReply` also for each event of a feed. */
 export interface Waiter {
@@ -51,12 +51,13 @@ export class Owner {
   }
 
   /** Returns the id of the request. The waiter may be called before that. */
-  ask(kind: number, part: number, body: Uint8Array, waiter: Waiter): number {
+  ask(kind: number, part: number, body: Uint8Array, waiter: Waiter, receipt?: Receipt): number {
     if (body.length > bodyBytesMax) {
       waiter.onFailure({ reason: "refused", message: requestTooLarge(body.length, bodyBytesMax) })
       return 0
     }
     const id = this.open(waiter)
+    if (receipt !== undefined) this.send(Kind.receipt, part, id, encodeJson(receipt))
     this.send(kind, part, id, body)
     return id
   }

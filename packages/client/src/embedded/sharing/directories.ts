@@ -2,20 +2,21 @@
  * The directories that this thread has open. All `open` calls for one of them use one store, or one connection to its owner, which
  * closes with the last of them.
  */
+
 import { realpathSync } from "node:fs"
 import { basename, dirname, join, resolve } from "node:path"
 import { fileIdentity } from "@reefkv/disk"
-import { Effect, Exit, Fiber, Scope } from "effect"
+import { Clock, Effect, Exit, Fiber, Scope } from "effect"
 import type { KvError } from "../../KvError.ts"
+import { monotonicMs } from "../../monotonicMs.ts"
 import type { HostedPart, HostOptions } from "../Host.ts"
-import type { Followed } from "./followOwner.ts"
 import { reach } from "./reach.ts"
+import type { DirectoryOptions, SharedDirectory } from "./SharedDirectory.ts"
+import { UnderWay } from "./UnderWay.ts"
 
-export type User = Pick<HostOptions, "historyMs" | "onDamage" | "onClockWarning">
-
-export interface SharedDirectory extends Followed {
-  /** Call it when the `historyMs` of a user has changed. */
-  readonly onHistory: () => void
+export interface User extends Pick<HostOptions, "historyMs" | "onDamage" | "onClockWarning"> {
+  /** The option `historyMs`, if the user has given it. */
+  readonly givenHistoryMs: number | undefined
 }
 
 interface Entry {
@@ -46,7 +47,7 @@ const realPath = (path: string): string => {
 /** The owner keeps the lock file open. `data.db` cannot identify a store, because the engine replaces it to give disk space back. */
 const storeIdentity = (directory: string) => fileIdentity(join(directory, "store", "data.lock"))
 
-type Options = HostOptions & { readonly directory: string }
+type Options = HostOptions & Pick<User, "givenHistoryMs"> & { readonly directory: string }
 
 /** An owner stays the owner, so its calls take no detour. */
 export const ownedAlone = (parts: ReadonlyArray<HostedPart>): SharedDirectory => ({
@@ -56,27 +57,30 @@ export const ownedAlone = (parts: ReadonlyArray<HostedPart>): SharedDirectory =>
 })
 
 const openShared = Effect.fnUntraced(function* (
-  options: Options,
+  options: DirectoryOptions,
   waitMs: number
 ): Effect.fn.Return<SharedDirectory, KvError, Scope.Scope> {
+  const clock = yield* Clock.Clock
+  const underWay = new UnderWay(() => monotonicMs(clock), options.historyMs)
   const own = yield* Scope.fork(yield* Effect.scope)
-  const first = yield* Scope.provide(reach(options, waitMs), own)
-  if (first.role === "owner") return ownedAlone(first.parts)
-  const { followOwner } = yield* Effect.promise(() => import("./followOwner.ts"))
-  const followed = yield* followOwner(options, first, own)
-  const onHistory = (): void => {
-    const access = followed.access()
-    if (access?.role === "guest") access.owner.keepHistory(options.historyMs())
+  const first = yield* Scope.provide(reach(options, waitMs, underWay, false), own)
+  if (first.role === "owner") {
+    return { ...ownedAlone(first.parts), onHistory: (isOpening) => first.ownership.onHistory(isOpening) }
   }
-  return { ...followed, onHistory }
+  const { followOwner } = yield* Effect.promise(() => import("./followOwner.ts"))
+  return yield* followOwner(options, underWay, first, own)
 })
 
 const makeEntry = Effect.fnUntraced(function* (first: Options, waitMs: number): Effect.fn.Return<Entry> {
   const users = new Set<User>([first])
   const scope = Scope.makeUnsafe()
-  const options: Options = {
+  const options: DirectoryOptions = {
     ...first,
     historyMs: () => Math.max(0, ...Array.from(users, (user) => user.historyMs())),
+    givenHistoryMs: () => {
+      const given = [...users].flatMap((user) => user.givenHistoryMs ?? [])
+      return given.length === 0 ? undefined : Math.max(...given)
+    },
     onDamage: (message) => {
       for (const user of users) user.onDamage(message)
     },
@@ -121,6 +125,6 @@ export const useDirectory = (options: Options, waitMs: number): Effect.Effect<Sh
         return entry.close
       })
     const shared = yield* (yield* Effect.acquireRelease(enter, leave)).opened
-    shared.onHistory()
+    shared.onHistory(options.givenHistoryMs !== undefined)
     return shared
   })

@@ -3,55 +3,99 @@
  * the guest has connected, and removes both. An owner that cannot listen writes the reason into it.
  *
  * So the directory has a socket, which `fs.cp` and many other tools refuse to copy, only for a moment. And it is in the directory,
- * so containers and services with a private `/tmp` share it as they share the files.
+ * so containers and services with a private `/tmp` share it as they share the files. Windows has a named pipe instead: see listen.ts.
  */
-import { mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs"
+
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  lstatSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync
+} from "node:fs"
 import { join } from "node:path"
+import { codeOf, ensureFile, openNoFollow } from "@reefkv/disk"
 import { type Cause, Effect, type Scope } from "effect"
 
-export const knockPath = (directory: string): string => join(directory, ".knock")
-export const socketPath = (directory: string): string => join(directory, ".socket")
+const socketName = ".socket"
 
-/** Returns the owner's reason, if it cannot listen. Throws if the directory cannot be written. */
-export const knock = (directory: string): string | undefined => {
-  const path = knockPath(directory)
-  writeFileSync(path, "", { flag: "a" })
+const knockPath = (directory: string): string => join(directory, ".knock")
+export const socketPath = (directory: string): string => join(directory, socketName)
+
+/** Another user of the directory may have put a link in the file's place. */
+const withFile = <A>(path: string, flags: number, use: (fd: number) => A): A | undefined => {
+  let fd: number | undefined
   try {
-    return readFileSync(path, "utf8") || undefined
+    fd = openNoFollow(path, flags | constants.O_NONBLOCK)
+    if (fstatSync(fd).nlink > 1) return undefined
+    return use(fd)
   } catch (error) {
-    // The owner has answered meanwhile.
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined
+    // The other side has removed it meanwhile.
+    if (codeOf(error) === "ENOENT") return undefined
     throw error
+  } finally {
+    if (fd !== undefined) closeSync(fd)
   }
 }
 
+const textOf = (path: string): string | undefined =>
+  withFile(path, constants.O_RDONLY, (fd) => readFileSync(fd, "utf8")) || undefined
+
+/** Returns the owner's reason, if it cannot listen. Throws if the directory cannot be written. */
+export const knock = (directory: string): string | undefined => {
+  ensureFile(knockPath(directory))
+  return textOf(knockPath(directory))
+}
+
+export const refuseKnock = (directory: string, why: string): void =>
+  withFile(knockPath(directory), constants.O_WRONLY, (fd) => writeFileSync(fd, why))
+
 export const isKnocking = (directory: string): boolean =>
-  statSync(knockPath(directory), { throwIfNoEntry: false })?.size === 0
+  lstatSync(knockPath(directory), { throwIfNoEntry: false })?.size === 0
 
 export const removeKnock = (directory: string): void => rmSync(knockPath(directory), { force: true })
 export const removeSocket = (directory: string): void => rmSync(socketPath(directory), { force: true })
 
+/** With the private folders in which a socket is made (listen.ts). */
+export const removeLeftSockets = (directory: string): void => {
+  removeSocket(directory)
+  for (const name of readdirSync(directory)) {
+    if (/^\.socket-\w{6}$/.test(name)) rmSync(join(directory, name), { recursive: true, force: true })
+  }
+}
+
 /** The limit of macOS; Linux has 107. A longer path is cut off without an error. */
 const socketPathBytesMax = 103
 
-/** What to listen on or to connect to, until the scope closes. */
-export const socketAddress = (directory: string): Effect.Effect<string, Cause.UnknownError, Scope.Scope> =>
-  Effect.suspend(() => {
-    if (process.platform === "win32") {
-      // By default only the user that creates a pipe, and administrators, may write to it.
-      return Effect.map(
-        Effect.try(() => statSync(directory, { bigint: true })),
-        ({ dev, ino }) => `\\\\.\\pipe\\reefkv-${dev}-${ino}`
-      )
-    }
-    const path = socketPath(directory)
-    if (Buffer.byteLength(path) <= socketPathBytesMax) return Effect.succeed(path)
-    return Effect.gen(function* () {
-      const folder = yield* Effect.acquireRelease(
-        Effect.try(() => mkdtempSync("/tmp/reefkv-")),
-        (made) => Effect.sync(() => rmSync(made, { recursive: true, force: true }))
-      )
-      yield* Effect.try(() => symlinkSync(directory, join(folder, "link")))
-      return socketPath(join(folder, "link"))
-    })
+/** A path of `name` in the directory that fits a socket's address, until the scope closes. */
+export const shortPath = (directory: string, name: string): Effect.Effect<string, Cause.UnknownError, Scope.Scope> =>
+  Effect.gen(function* () {
+    const path = join(directory, name)
+    if (Buffer.byteLength(path) <= socketPathBytesMax) return path
+    const folder = yield* Effect.acquireRelease(
+      Effect.try(() => mkdtempSync("/tmp/reefkv-")),
+      (made) => Effect.sync(() => rmSync(made, { recursive: true, force: true }))
+    )
+    yield* Effect.try(() => symlinkSync(directory, join(folder, "link")))
+    return join(folder, "link", name)
   })
+
+/** By default only the user that creates a pipe, and administrators, may write to it. */
+export const pipeName = (directory: string): string => {
+  const { dev, ino } = statSync(directory, { bigint: true })
+  return `\\\\.\\pipe\\reefkv-${dev}-${ino}`
+}
+
+/** What to connect to, until the scope closes. */
+export const ownersAddress = (directory: string): Effect.Effect<string, Cause.UnknownError, Scope.Scope> =>
+  Effect.suspend(() =>
+    process.platform === "win32"
+      ? Effect.try(() => pipeName(directory) + (textOf(socketPath(directory)) ?? ""))
+      : shortPath(directory, socketName)
+  )

@@ -3,7 +3,7 @@
  *
  *    guest ──the owner closes or is killed──▶ calls wait ──▶ guest of the next owner, or owner
  *
- * Calls that were under way are repeated as in a cluster that has lost a leader, or end as `undetermined`.
+ * Reads and the requests of transactions that were under way are repeated. The next owner tells the outcome of raw writes.
  */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
@@ -11,34 +11,32 @@ import { Clock, Deferred, Effect, Exit, FiberSet, Result, Scope } from "effect"
 import { KvError } from "../../KvError.ts"
 import { monotonicMs } from "../../monotonicMs.ts"
 import type { Stores } from "../../store/Stores.ts"
-import type { HostOptions } from "../Host.ts"
 import type { StorePart } from "../StorePart.ts"
-import { endTransactions } from "./endTransactions.ts"
+import { makeArrivals } from "./arrive.ts"
 import { type AskPd, askPd, forwardedPd } from "./forwardedPd.ts"
 import { ownerLost } from "./Owner.ts"
 import { type Access, reach } from "./reach.ts"
+import type { DirectoryOptions, SharedDirectory } from "./SharedDirectory.ts"
+import type { UnderWay } from "./UnderWay.ts"
 
 /** A call asks again after it, if it has time left. */
 const resolveMs = 5_000
 /** One search for an owner; the next one follows. */
 const searchMs = 60_000
 
-export interface Followed {
-  readonly parts: ReadonlyArray<StorePart>
-  /** Undefined between two owners. */
-  readonly access: () => Access | undefined
-}
-
 /** `firstScope` holds the connection of `first`. */
 export const followOwner = Effect.fnUntraced(function* (
-  options: HostOptions & { readonly directory: string },
+  options: DirectoryOptions,
+  underWay: UnderWay,
   first: Access,
   firstScope: Scope.Closeable
-): Effect.fn.Return<Followed, never, Scope.Scope> {
+): Effect.fn.Return<SharedDirectory, never, Scope.Scope> {
   const { directory } = options
   const scope = yield* Effect.scope
   const clock = yield* Clock.Clock
   const fork = yield* FiberSet.makeRuntime<never, void, never>()
+  const { arrive, tellHistory } = yield* makeArrivals(options, underWay)
+  arrive(first, undefined)
   let current: Access | undefined = first
   /** Ends when `current` is set again. */
   let next = Deferred.makeUnsafe<void, KvError>()
@@ -59,7 +57,7 @@ export const followOwner = Effect.fnUntraced(function* (
 
   const search: Effect.Effect<Access, KvError, Scope.Scope> = Effect.suspend(() =>
     // Otherwise an empty store would be created.
-    existsSync(join(directory, "store")) ? reach(options, searchMs) : Effect.fail(replaced)
+    existsSync(join(directory, "store")) ? reach(options, searchMs, underWay, true) : Effect.fail(replaced)
   ).pipe(
     Effect.catchIf(
       ({ reason }) => reason === "unavailable",
@@ -74,14 +72,12 @@ export const followOwner = Effect.fnUntraced(function* (
     let own = firstScope
     for (let last = first; last.role === "guest"; ) {
       yield* last.ended
-      const wasKilled = !last.owner.hasLeft
+      const lastOwner = last.owner.hasLeft ? "closed" : "killed"
       yield* Scope.close(own, Exit.void)
       own = yield* Scope.fork(scope)
       last = yield* Effect.onError(Scope.provide(search, own), () => Scope.close(own, Exit.void))
-      if (last.role === "guest") last.owner.keepHistory(options.historyMs())
-      // If this fails, the locks expire as they do in a cluster.
-      else if (wasKilled) yield* Effect.ignore(endTransactions(last.parts.at(-1)!))
       current = last
+      arrive(last, lastOwner)
       const waiting = next
       next = Deferred.makeUnsafe()
       yield* Deferred.succeed(waiting, undefined)
@@ -90,8 +86,13 @@ export const followOwner = Effect.fnUntraced(function* (
   const giveUp = (error: KvError) =>
     Effect.andThen(
       Deferred.fail(next, error),
-      Effect.sync(() => options.onDamage(error.message))
+      Effect.sync(() => {
+        underWay.settle()
+        options.onDamage(error.message)
+      })
     )
+  const closed = new KvError({ reason: "closed", message: "the client was closed before the call ended" })
+  yield* Effect.addFinalizer(() => Deferred.fail(next, closed))
   yield* Effect.forkScoped(Effect.catch(follow, giveUp))
 
   const partAt = ({ apiVersion, pd }: StorePart, index: number): StorePart => {
@@ -125,6 +126,7 @@ export const followOwner = Effect.fnUntraced(function* (
       getNow: (request) => now()?.stores.getNow?.(request),
       newestNow: (key) => now()?.stores.newestNow?.(key),
       suspect: () => {},
+      answersAll: true,
       stats: () => now()?.stores.stats() ?? { openRequests: 0, lookUps: 0 }
     }
     const atOnce: StorePart["pd"]["timestampAtOnce"] = (onTimestamp, onFail) => {
@@ -134,5 +136,5 @@ export const followOwner = Effect.fnUntraced(function* (
     }
     return { apiVersion, pd: forwardedPd(pd.clusterId, ask, atOnce), stores }
   }
-  return { parts: first.parts.map(partAt), access }
+  return { parts: first.parts.map(partAt), access, onHistory: (isOpening) => tellHistory(access(), isOpening) }
 })

@@ -1,5 +1,5 @@
 /** The bodies of frames that are JSON. */
-import type { StoreId } from "@reefkv/wire"
+import type { pdpb, StoreId } from "@reefkv/wire"
 import { toBytes, toText } from "../../Bytes.ts"
 import type { KvErrorReason } from "../../KvError.ts"
 import type { EmbeddedVersion } from "../admit.ts"
@@ -11,11 +11,40 @@ export interface Hello {
 export interface Welcome {
   readonly protocol: number
   readonly pid: number
+  /** The owner knows the frames `arrival`, `receipt` and `givenHistory`. That of an earlier release does not. */
+  readonly takesArrivals?: true
   readonly parts: ReadonlyArray<{
     readonly apiVersion: EmbeddedVersion
     readonly clusterId: bigint
     readonly storeId: StoreId
   }>
+}
+
+/** What a guest has under way when it connects. */
+export interface Arrival {
+  readonly id: string | undefined
+  /** Undefined at the guest's `open`. */
+  readonly lastOwner: "closed" | "killed" | undefined
+  readonly nextWrite: number
+  readonly lostWrites: ReadonlyArray<number>
+  /** The start timestamps of those that may have locks. */
+  readonly transactions: ReadonlyArray<bigint>
+  readonly reads: ReadonlyArray<pdpb.TimestampUse>
+}
+
+/** A guest numbers its raw writes. It will not ask for those below `oldestOpen`. */
+export interface Receipt {
+  readonly write: number
+  readonly oldestOpen: number
+}
+
+export type WriteOutcome = "applied" | "not-applied" | "unknown"
+
+export interface GivenHistory {
+  /** The longest option `historyMs` of the guest, as text because it can be Infinity. */
+  readonly ms: string
+  /** The guest has just opened the directory with that option. */
+  readonly isOpening: boolean
 }
 
 export interface Failure {

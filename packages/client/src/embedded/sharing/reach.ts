@@ -1,13 +1,17 @@
 /** Makes this process the owner of a directory, or a guest of the one that is. */
-import { Effect, Exit, Fiber, Random, Scope } from "effect"
+
+import { Clock, Effect, Exit, Fiber, Random, Scope } from "effect"
 import { KvError } from "../../KvError.ts"
-import { type HostedPart, type HostOptions, isLocked, openHost } from "../Host.ts"
-import { answerKnocks } from "./answerKnocks.ts"
+import { monotonicMs } from "../../monotonicMs.ts"
+import { type HostedPart, isLocked, openHost } from "../Host.ts"
 import { knock, removeKnock } from "./door.ts"
+import { Ownership } from "./Ownership.ts"
+import type { DirectoryOptions } from "./SharedDirectory.ts"
+import type { UnderWay } from "./UnderWay.ts"
 import type { Visit } from "./visit.ts"
 
 export type Access =
-  | { readonly role: "owner"; readonly parts: ReadonlyArray<HostedPart> }
+  | { readonly role: "owner"; readonly parts: ReadonlyArray<HostedPart>; readonly ownership: Ownership }
   | ({ readonly role: "guest" } & Visit)
 
 /** Between two attempts, and up to twice as long by chance: processes that look at the directory hold its lock for a moment. */
@@ -25,11 +29,12 @@ const keptIfDefined = <A, E>(
   })
 
 const own = Effect.fnUntraced(
-  function* (options: HostOptions & { readonly directory: string }) {
-    let guestsHistoryMs = (): number => 0
-    const parts = yield* openHost({ ...options, historyMs: () => Math.max(options.historyMs(), guestsHistoryMs()) })
-    guestsHistoryMs = yield* answerKnocks(options.directory, parts)
-    const access: Access = { role: "owner", parts }
+  function* (options: DirectoryOptions, wasGuest: boolean) {
+    const clock = yield* Clock.Clock
+    const ownership = new Ownership(options, wasGuest, () => monotonicMs(clock))
+    const parts = yield* openHost({ ...options, historyMs: () => ownership.historyMs(), sharing: ownership })
+    yield* ownership.start(parts)
+    const access: Access = { role: "owner", parts, ownership }
     return access
   },
   Effect.catchIf(isLocked, () => Effect.undefined),
@@ -44,11 +49,13 @@ const noAnswer = (directory: string, waitedMs: number): KvError =>
 
 /** `waitMs` bounds the wait for another process, not the recovery of the store. */
 export const reach = Effect.fnUntraced(function* (
-  options: HostOptions & { readonly directory: string },
-  waitMs: number
+  options: DirectoryOptions,
+  waitMs: number,
+  underWay: UnderWay,
+  wasGuest: boolean
 ): Effect.fn.Return<Access, KvError, Scope.Scope> {
   const { directory } = options
-  const first = yield* own(options)
+  const first = yield* own(options, wasGuest)
   if (first !== undefined) return first
 
   const { visit } = yield* Effect.promise(() => import("./visit.ts"))
@@ -62,7 +69,7 @@ export const reach = Effect.fnUntraced(function* (
   const inTime = <A, R>(effect: Effect.Effect<A, KvError, R>) => Effect.raceFirst(effect, Fiber.join(deadline))
   return yield* Effect.gen(function* () {
     for (;;) {
-      const found = yield* inTime(keptIfDefined(visit(directory)))
+      const found = yield* inTime(keptIfDefined(visit(directory, underWay)))
       if (found !== undefined) return { role: "guest", ...found } as const
       const whyNot = yield* Effect.try({
         try: () => knock(directory),
@@ -72,7 +79,7 @@ export const reach = Effect.fnUntraced(function* (
         return yield* refuse(`cannot share it: ${whyNot}. Use a local file system that has sockets, or a cluster`)
       }
       yield* inTime(Effect.sleep(retryMs * (1 + (yield* Random.next))))
-      const owned = yield* own(options)
+      const owned = yield* own(options, wasGuest)
       if (owned !== undefined) return owned
     }
   }).pipe(

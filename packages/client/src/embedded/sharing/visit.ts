@@ -2,15 +2,18 @@
 import { Deferred, Effect, type Scope } from "effect"
 import { KvError } from "../../KvError.ts"
 import type { StorePart } from "../StorePart.ts"
-import { socketAddress } from "./door.ts"
+import { ownersAddress } from "./door.ts"
 import { protocol } from "./Link.ts"
 import type { Welcome } from "./messages.ts"
 import { Owner } from "./Owner.ts"
 import { ownersParts } from "./ownersPart.ts"
+import type { UnderWay } from "./UnderWay.ts"
 
 export interface Visit {
   readonly owner: Owner
   readonly pid: number
+  /** See Welcome. */
+  readonly takesArrivals: boolean
   readonly parts: ReadonlyArray<StorePart>
   /** Ends with the connection. */
   readonly ended: Effect.Effect<void>
@@ -19,18 +22,25 @@ export interface Visit {
 /** No process listens, or it has just stopped, or has too many connections to accept. */
 const passingCodes: ReadonlyArray<unknown> = ["ENOENT", "ECONNREFUSED", "ECONNRESET", "EPIPE", "EAGAIN", "ENOTSOCK"]
 
+/**
+ * A pipe that has only the connections of the last owner is busy, and Windows would wait 30 s for it, although the next owner listens
+ * under another name. Source: libuv `src/win/pipe.c`, `pipe_connect_thread_proc`.
+ */
+const busyPipeMsMax = 250
+
 /** Undefined if no owner listens. It waits for the greeting of an owner that is busy, so the caller needs a timeout. */
 export const visit = Effect.fnUntraced(function* (
-  directory: string
+  directory: string,
+  underWay: UnderWay
 ): Effect.fn.Return<Visit | undefined, KvError, Scope.Scope> {
   const refuse = (why: string, cause?: unknown) =>
     new KvError({ reason: "refused", message: `cannot open the store in ${directory}: ${why}`, cause })
   const noSocket = (error: unknown) =>
     refuse(
-      `another process has this directory open, and its socket cannot be used: ${error}. Run both as the same user, on a local file system`,
+      `another process has this directory open, and its socket cannot be used: ${error}. Each needs the right to write the directory, on a local file system`,
       error
     )
-  const path = yield* Effect.mapError(socketAddress(directory), ({ cause }) => noSocket(cause))
+  const path = yield* Effect.mapError(ownersAddress(directory), ({ cause }) => noSocket(cause))
   const greeting = Deferred.makeUnsafe<Welcome | undefined, KvError>()
   const ended = Deferred.makeUnsafe<void>()
   const socket = yield* Effect.try({
@@ -49,6 +59,14 @@ export const visit = Effect.fnUntraced(function* (
     }
   )
   yield* Effect.addFinalizer(() => Effect.sync(() => owner.close()))
+  if (process.platform === "win32") {
+    let isConnected = false
+    socket.once("connect", () => {
+      isConnected = true
+    })
+    const giveUp = Effect.sync(() => isConnected || Deferred.doneUnsafe(greeting, Effect.undefined))
+    yield* Effect.forkScoped(Effect.andThen(Effect.sleep(busyPipeMsMax), giveUp))
+  }
   const welcome = yield* Deferred.await(greeting)
   if (welcome === undefined) return undefined
   const { pid } = welcome
@@ -57,5 +75,6 @@ export const visit = Effect.fnUntraced(function* (
       `process ${pid} has this directory open with another version of reefkv (protocol ${welcome.protocol}, this one has ${protocol}); stop it, or use the same version in both`
     )
   }
-  return { owner, pid, parts: ownersParts(owner, welcome), ended: Deferred.await(ended) }
+  const takesArrivals = welcome.takesArrivals === true
+  return { owner, pid, takesArrivals, parts: ownersParts(owner, welcome, underWay), ended: Deferred.await(ended) }
 })

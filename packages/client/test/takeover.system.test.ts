@@ -1,0 +1,271 @@
+/** What the other processes of a directory keep when its owner closes, is killed, or is slow. */
+import { afterAll, describe, expect, setDefaultTimeout, test } from "bun:test"
+import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs"
+import { createServer } from "node:net"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { physicalMsOf } from "@reefkv/wire"
+import { Effect, Exit, Scope } from "effect"
+import { openHost } from "../src/embedded/Host.ts"
+import { makeToolClient } from "../src/embedded/index.ts"
+import { Guest } from "../src/embedded/sharing/Guest.ts"
+import { Kind, Link } from "../src/embedded/sharing/Link.ts"
+import { decodeJson, encodeJson } from "../src/embedded/sharing/messages.ts"
+import { open } from "../src/index.ts"
+import { isOwner, openElsewhere, startProcess, until } from "./sharingProcesses.ts"
+
+setDefaultTimeout(60_000)
+const root = mkdtempSync(join(tmpdir(), "reefkv-takeover-"))
+afterAll(() => rmSync(root, { recursive: true, force: true }))
+let directories = 0
+const newDirectory = () => join(root, `d${++directories}`)
+const hour = 3_600_000
+const day = 24 * hour
+
+const safePointOf = (kv): Promise<bigint> =>
+  Effect.runPromise(kv.embedded.parts[0].pd.gcSafePoint(Number.MAX_SAFE_INTEGER))
+const readAt = (kv, timestamp) => kv.snapshot({ timestamp }).getString("price")
+
+/** Returns a timestamp that is an hour old, at which the price was "old". It is two days after the store's first start. */
+const writeHistory = async (kv) => {
+  kv.embedded.advanceClock(2 * day)
+  await kv.transaction((txn) => txn.put("price", "old"))
+  const then = await kv.snapshot().timestamp()
+  await kv.transaction((txn) => txn.put("price", "new"))
+  kv.embedded.advanceClock(hour)
+  return then
+}
+
+/** Waits until the owner has moved the safe point again. */
+const collected = async (owner, byMs = 1300_000) => {
+  const before = await safePointOf(owner)
+  owner.embedded.advanceClock(byMs)
+  await until(async () => (await safePointOf(owner)) > before)
+}
+
+describe.concurrent("history", () => {
+  test("a guest's longer history holds against the owner's", async () => {
+    const directory = newDirectory()
+    await using owner = await open({ directory, historyMs: 0 })
+    await using guest = await openElsewhere(directory)
+    await guest.get("a")
+    await collected(owner, hour)
+    const behindMs = physicalMsOf(await owner.snapshot().timestamp()) - physicalMsOf(await safePointOf(owner))
+    expect(behindMs).toBeGreaterThanOrEqual(600_000)
+  })
+
+  test("a script without the option keeps the history of a service that restarts, and a shorter option ends it", async () => {
+    const directory = newDirectory()
+    const service = await open({ directory, historyMs: day })
+    const then = await writeHistory(service)
+    const before = await safePointOf(service)
+    await service.close()
+    const script = await open({ directory, onClockWarning() {} })
+    await until(async () => (await safePointOf(script)) > before)
+    expect(await readAt(script, then)).toBe("old")
+    await script.close()
+    await using shorter = await open({ directory, historyMs: 1_000, onClockWarning() {} })
+    await until(async () => (await safePointOf(shorter)) > then)
+    expect(existsSync(join(directory, "scheduler/history"))).toBe(false)
+  })
+
+  test("a tool leaves no wish for history", async () => {
+    const directory = newDirectory()
+    await Effect.runPromise(Effect.scoped(makeToolClient(directory)))
+    expect(existsSync(join(directory, "scheduler/history"))).toBe(false)
+  })
+
+  test("nothing is deleted while a guest is stopped, and then its snapshot holds versions beyond its history", async () => {
+    const directory = newDirectory()
+    await using guest = startProcess()
+    const first = await open({ directory, historyMs: 300_000 })
+    await first.transaction((txn) => txn.put("price", "old"))
+    await guest.open({ directory, historyMs: 300_000 })
+    const then = BigInt(
+      await guest.run(async (self) => {
+        self.snapshot = self.kv.snapshot()
+        await self.snapshot.get("price")
+        return String(await self.snapshot.timestamp())
+      })
+    )
+    await first.transaction((txn) => txn.put("price", "new"))
+    guest.child.kill("SIGSTOP")
+    await first.close()
+    await using next = await open({ directory, historyMs: 0 })
+    next.embedded.advanceClock(301_000)
+    // The first report to the scheduler is followed by one each second.
+    const started = physicalMsOf(await next.snapshot().timestamp())
+    await until(async () => physicalMsOf(await next.snapshot().timestamp()) > started + 1_500)
+    expect(await safePointOf(next)).toBeLessThanOrEqual(then)
+    guest.child.kill("SIGCONT")
+    await until(async () => (await safePointOf(next)) >= then)
+    expect(await safePointOf(next)).toBe(then)
+    expect(await guest.run((self) => self.snapshot.getString("price"))).toBe("old")
+  })
+})
+
+describe.concurrent("transactions", () => {
+  /** Its body has locked `key`, and waits until `finish` is called. */
+  const beginLocking = async (kv, key) => {
+    const [locked, finished] = [Promise.withResolvers(), Promise.withResolvers()]
+    let runs = 0
+    const done = kv.transaction(
+      async (txn) => {
+        runs++
+        await txn.getForUpdate(key)
+        locked.resolve()
+        await finished.promise
+        txn.put(key, "first")
+      },
+      { timeoutMs: 50_000 }
+    )
+    await locked.promise
+    return () => {
+      finished.resolve()
+      return done.then(() => runs)
+    }
+  }
+  const append = (kv, key) =>
+    kv.transaction(async (txn) => txn.put(key, `${Buffer.from((await txn.getForUpdate(key)) ?? "")}, second`), {
+      timeoutMs: 50_000
+    })
+
+  test("after an owner was stopped for longer than locks live and then killed, only its own transactions end", async () => {
+    const directory = newDirectory()
+    await using owner = startProcess()
+    await owner.open(directory)
+    await owner.run(
+      (self) =>
+        new Promise((locked) => {
+          self.kv.transaction(async (txn) => {
+            await txn.getForUpdate("of the owner")
+            await new Promise(() => locked(true))
+          })
+        })
+    )
+    await using one = await openElsewhere(directory)
+    await using two = await openElsewhere(directory)
+    const finishes = [await beginLocking(one, "1"), await beginLocking(two, "2")]
+    owner.child.kill("SIGSTOP")
+    await expect(one.get("a", { timeoutMs: 3_500 })).rejects.toMatchObject({ reason: "deadline" })
+    const waiting = [append(two, "1"), append(one, "2")]
+    await owner.kill()
+    await append(one, "of the owner")
+    expect(await Promise.all(finishes.map((finish) => finish()))).toEqual([1, 1])
+    await Promise.all(waiting)
+    expect([await one.snapshot().getString("1"), await one.snapshot().getString("2")]).toEqual([
+      "first, second",
+      "first, second"
+    ])
+  })
+})
+
+describe.concurrent("raw writes", () => {
+  /** The owner is killed after the store has applied the next write of a guest: before or after that is recorded. */
+  const dieAtNextWrite = (owner, isRecorded) =>
+    owner.run(
+      async (_, [path, isAfter]) => {
+        const { prototype } = (await import(path)).WriteLog
+        const { set } = prototype
+        prototype.set = function (guest, write, state) {
+          if (state !== "applied" || isAfter) set.call(this, guest, write, state)
+          if (state === "applied") process.kill(process.pid, "SIGKILL")
+        }
+      },
+      [join(import.meta.dir, "../src/embedded/sharing/WriteLog.ts"), isRecorded]
+    )
+
+  test.each([
+    ["put", false, (self) => self.kv.put("k", "1"), "1", undefined],
+    ["put", true, (self) => self.kv.put("k", "1"), "1", undefined],
+    ["delete", false, (self) => self.kv.delete("k"), undefined, undefined],
+    ["deleteRange", false, (self) => self.kv.deleteRange({ start: "" }), undefined, undefined],
+    ["compareAndSwap", false, async (self) => (await self.kv.compareAndSwap("k", "0", "1")).swapped, "1", true]
+  ])(
+    "a %s (recorded: %p) ends well and is not repeated, although its guest is stopped",
+    async (_, isRecorded, write, value, result) => {
+      const directory = newDirectory()
+      await using owner = startProcess()
+      await using guest = startProcess()
+      await owner.open(directory)
+      await guest.open({ directory, timeoutMs: 50_000 })
+      await guest.run((self) => self.kv.put("k", "0"))
+      await dieAtNextWrite(owner, isRecorded)
+      owner.child.kill("SIGSTOP")
+      const written = guest.run(write)
+      // The request has left when a later turn of the guest has ended.
+      await guest.run(() => new Promise((resolve) => setImmediate(() => setImmediate(() => setImmediate(resolve)))))
+      guest.child.kill("SIGSTOP")
+      owner.child.kill("SIGCONT")
+      await owner.child.exited
+      await using next = await open(directory)
+      expect(await next.getString("k")).toBe(value)
+      await next.put("k", "0")
+      guest.child.kill("SIGCONT")
+      expect(await written).toBe(result)
+      expect(await next.getString("k")).toBe("0")
+      await guest.kill()
+      await until(() => !readdirSync(join(directory, "scheduler")).some((name) => name.startsWith("guest-")))
+    }
+  )
+
+  test("guests count with compareAndSwap while owners are killed and stopped, and no step is lost or doubled", async () => {
+    const directory = newDirectory()
+    await using owner = startProcess()
+    await owner.open(directory)
+    const options = { directory, attemptTimeoutMs: 100, timeoutMs: 50_000 }
+    await using one = await openElsewhere(options)
+    await using two = await openElsewhere(options)
+    await one.put("n", "0")
+    let swaps = 0
+    let isOver = false
+    const counting = Promise.all(
+      [one, one, two, two].map(async (kv) => {
+        while (!isOver) {
+          const n = await kv.getString("n")
+          if ((await kv.compareAndSwap("n", n, `${Number(n) + 1}`)).swapped) swaps++
+        }
+      })
+    )
+    const goOn = (by, from = swaps) => Promise.race([counting, until(() => swaps > from + by)])
+    await goOn(20)
+    owner.child.kill("SIGSTOP")
+    await expect(one.get("a", { timeoutMs: 300 })).rejects.toMatchObject({ reason: "deadline" })
+    owner.child.kill("SIGCONT")
+    await goOn(20)
+    await owner.kill()
+    await goOn(20)
+    isOver = true
+    await counting
+    expect([await one.getString("n"), isOwner(one) || isOwner(two)]).toEqual([`${swaps}`, true])
+  })
+
+  test("a swap that an owner of an earlier release may have run is undetermined, and is not sent again", async () => {
+    const directory = newDirectory()
+    const scope = Scope.makeUnsafe()
+    const options = { engine: "sqlite", directory, historyMs: () => 0, onDamage() {}, onClockWarning() {} } as const
+    const parts = await Effect.runPromise(Scope.provide(openHost(options), scope))
+    // It announces no new frames, and ends instead of answering the swap.
+    const server = createServer((socket) => {
+      const guest = new Guest(socket, { parts, fork: Effect.runFork, onEnded() {} })
+      const send = Link.prototype.send.bind(guest.link)
+      let swapId: number | undefined
+      const take = guest.take.bind(guest)
+      guest.take = (frame) => {
+        if (frame.kind === Kind.unary) swapId = frame.id
+        take(frame)
+      }
+      guest.link.send = (kind, part, id, body) => {
+        if (kind === Kind.hello)
+          return send(kind, part, id, encodeJson({ ...decodeJson(body), takesArrivals: undefined }))
+        if (id !== swapId) return send(kind, part, id, body)
+        server.close()
+        socket.destroy()
+        Effect.runFork(Scope.close(scope, Exit.void))
+      }
+    }).listen(join(directory, ".socket"))
+    await using kv = await open(directory)
+    await expect(kv.compareAndSwap("k", undefined, "1")).rejects.toMatchObject({ reason: "undetermined" })
+    expect(await kv.getString("k")).toBe("1")
+  })
+})
