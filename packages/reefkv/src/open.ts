@@ -121,6 +121,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   const backups = async () => (await import("./backups.ts")).backupsOf(store)
   const clock = makeRealClock()
   embeddedOf.set(store, {
+    directory: hasFiles && directory !== undefined ? resolve(directory) : undefined,
     advanceClock: (ms) => {
       if (!store.embedded.advanceClock(ms)) return false
       clock.advance(ms)

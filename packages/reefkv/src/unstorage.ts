@@ -9,6 +9,7 @@ import { checkOptions } from "./common/options.ts"
 import type { Database } from "./Database.ts"
 import { type ConnectOptions, connect, open } from "./open.ts"
 import { deletePrefix, rowsWithPrefix } from "./stringKeys.ts"
+import { mountAdvice, UnnamedMount } from "./unnamedMounts.ts"
 
 export interface DriverOptions {
   /** An open database, which stays open. Without it the driver opens one, and closes it with the storage. */
@@ -52,26 +53,6 @@ export interface StorageDriver {
   dispose(): Promise<void>
 }
 
-/**
- * The drivers of this process that have the default collection, by their database or cluster. A driver does not learn where it is
- * mounted, so two of them may be meant as two storages.
- */
-const unnamedByDatabase = new WeakMap<Database, Set<object>>()
-const unnamedByCluster = new Map<string, Set<object>>()
-
-const unnamedBeside = ({ collection, connect, database, endpoints }: DriverOptions): Set<object> => {
-  const drivers = new Set<object>()
-  if (collection !== undefined) return drivers
-  if (database !== undefined) {
-    if (!unnamedByDatabase.has(database)) unnamedByDatabase.set(database, drivers)
-    return unnamedByDatabase.get(database) ?? drivers
-  }
-  if (endpoints === undefined) return drivers
-  const cluster = JSON.stringify([[endpoints].flat().sort(), connect?.keyspace])
-  if (!unnamedByCluster.has(cluster)) unnamedByCluster.set(cluster, drivers)
-  return unnamedByCluster.get(cluster) ?? drivers
-}
-
 const driver = (options: DriverOptions = {}): StorageDriver => {
   // Nitro passes on `driver`, the name of this module.
   checkOptions("the driver", options, ["collection", "connect", "database", "directory", "driver", "endpoints", "ttl"])
@@ -82,7 +63,8 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
   }
   // Values are text, except those of setItemRaw.
   const items = collection(name, { key: [String], value: unchecked<unknown>() })
-  const unnamed = unnamedBeside(options).add(items)
+  const cluster = endpoints && JSON.stringify([[endpoints].flat().sort(), options.connect?.keyspace])
+  const unnamed = options.collection === undefined ? new UnnamedMount({ cluster, database, directory }) : undefined
   let opening: Promise<Database> | undefined
   const instance = (): Promise<Database> => {
     if (database !== undefined) return Promise.resolve(database)
@@ -96,8 +78,13 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
   }
   const table = async () => (await instance()).in(items)
   const read = async (key: string) => (await (await table()).get(key)) ?? null
+  const forWrite = async () => {
+    const db = await instance()
+    await unnamed?.beforeWrite(db)
+    return db
+  }
   const write = async (key: string, value: unknown, { ttl = options.ttl }: ItemOptions = {}) =>
-    (await table()).put([key], value, ttlOf(ttl))
+    (await forWrite()).in(items).put([key], value, ttlOf(ttl))
 
   return {
     name: "reefkv",
@@ -112,14 +99,14 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
     getItemRaw: read,
     setItem: write,
     setItems: async (given, common) =>
-      (await instance()).transaction(async (tx) => {
+      (await forWrite()).transaction(async (tx) => {
         for (const { key, options: own, value } of given) {
           await tx.in(items).put([key], value, ttlOf(own?.ttl ?? common?.ttl ?? options.ttl))
         }
       }),
     setItemRaw: write,
     removeItem: async (key) => {
-      await (await table()).delete(key)
+      await (await forWrite()).in(items).delete(key)
     },
     getKeys: async (base = "") => {
       const keys: Array<string> = []
@@ -127,15 +114,14 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
       return keys
     },
     clear: async (base = "") => {
-      if (unnamed.size > (unnamed.has(items) ? 1 : 0)) {
-        const problem =
-          "another driver has the same items, and would lose them. Give each one the option collection: different names keep them apart, the same name shares them"
-        throw errorIn("clear", problem)
+      const db = await instance()
+      if (await unnamed?.isShared(db)) {
+        throw errorIn("clear", `another driver has the same items, and would lose them. ${mountAdvice}`)
       }
-      await deletePrefix(await instance(), items, base)
+      await deletePrefix(db, items, base)
     },
     dispose: async () => {
-      unnamed.delete(items)
+      unnamed?.dispose()
       const opened = opening
       opening = undefined
       await (await opened)?.close()

@@ -1,8 +1,8 @@
 /** The drivers for keyv and unstorage, through these libraries. `runtimes/keyv.vitest.mjs` runs the test suite of keyv. */
-import { describe, expect, test } from "bun:test"
-import { mkdtempSync, rmSync } from "node:fs"
+import { describe, expect, spyOn, test } from "bun:test"
+import { mkdtempSync, rmSync, symlinkSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { join } from "node:path"
+import { join, relative } from "node:path"
 import { Keyv } from "keyv"
 import { createStorage } from "unstorage"
 import { open } from "../src/index.ts"
@@ -169,6 +169,66 @@ describe("clearing one cache leaves the others", () => {
     await storage.unmount("pages")
     await storage.clear("sessions")
     expect(await storage.getKeys()).toEqual([])
+  })
+})
+
+describe("mounts of one directory", () => {
+  const inDirectory = () => {
+    const root = mkdtempSync(join(tmpdir(), "reefkv-mounts-"))
+    return { root, directory: join(root, "app.db"), [Symbol.dispose]: () => rmSync(root, { recursive: true }) }
+  }
+
+  test("clear is refused for each spelling of the path, and for a database that has it open", async () => {
+    using place = inDirectory()
+    const { directory, root } = place
+    symlinkSync(directory, join(root, "link"))
+    await using database = await open(directory)
+    for (const other of [
+      { directory },
+      { directory: join(root, "link") },
+      { directory: relative(".", directory) },
+      { database }
+    ]) {
+      const storage = createStorage().mount("data", driver({ directory })).mount("cache", driver(other))
+      await expect(storage.clear("cache")).rejects.toThrow("Give each one the option collection")
+      await storage.dispose()
+    }
+  })
+
+  test("a later program with only one of the mounts clears nothing, and a name finds the stored items", async () => {
+    using place = inDirectory()
+    const { directory } = place
+    const warning = spyOn(process, "emitWarning").mockImplementation(() => {})
+    const server = createStorage().mount("data", driver({ directory })).mount("cache", driver({ directory }))
+    await server.setItem("data:order", "paid")
+    expect(warning.mock.calls).toEqual([[expect.stringContaining("several unstorage drivers have the same items")]])
+    warning.mockRestore()
+    await server.dispose()
+
+    const script = createStorage().mount("cache", driver({ directory }))
+    await expect(script.clear("cache")).rejects.toThrow("Give each one the option collection")
+    await script.dispose()
+
+    const named = createStorage()
+      .mount("data", driver({ directory, collection: "unstorage" }))
+      .mount("cache", driver({ directory, collection: "cache" }))
+    await named.setItem("cache:order", "cached")
+    await named.clear("cache")
+    expect(await named.getKeys()).toEqual(["data:order"])
+    await named.dispose()
+  })
+
+  test("a namespace of Keyv is kept by the clear of a later program", async () => {
+    using place = inDirectory()
+    const keyvOf = (db, namespace) => Object.assign(keyvStore(db), { namespace })
+    {
+      await using db = await open(place.directory)
+      await keyvOf(db, "app:sessions").set("app:sessions:k", "kept")
+      await keyvOf(db, "app").set("app:k", "cleared")
+    }
+    await using db = await open(place.directory)
+    await keyvOf(db, "app").clear()
+    expect(await keyvStore(db).getMany(["app:sessions:k", "app:k"])).toEqual(["kept", undefined])
   })
 })
 
