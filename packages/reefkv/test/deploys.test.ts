@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { indexOf, tuplesWith } from "@reefkv/format"
 import { readShape } from "../src/collections/storedShape.ts"
-import { collection, type Database, type DatabaseEvent, unchecked } from "../src/index.ts"
+import { collection, type Database, type DatabaseEvent, queue, unchecked } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
 const leaseMs = 100
@@ -148,6 +148,39 @@ describe("a migration with a way back", () => {
     await upgrading
   })
 
+  test("searches use the older index of a renamed field, and find each row at each moment of the upgrade", async () => {
+    const renaming = users({ unique: ["email"], migrations: [{ up, down, renames: { mail: "email" } }] })
+    await older.in(first).putMany(["b", "c", "a"].map((mail, id) => [[id], { mail }]))
+    const table = start().in(renaming)
+    const page = table.listBy("email", { limit: 2 })
+    expect(await ids(page)).toEqual([2, 0])
+    expect(await ids(table.listBy("email", { cursor: page.cursor }))).toEqual([1])
+    expect(await table.getBy("email", "c")).toEqual([[1], { email: "c" }])
+    // A search that reads all rows would have been reported.
+    expect(events).toEqual([])
+    let isDone = false
+    const upgrading = newer.upgrade(renaming).finally(() => (isDone = true))
+    for (let i = 0; !isDone; await world.clock.pause(10)) {
+      await newer.in(renaming).put([3], { email: `m${++i}` })
+      expect(await ids(table.listBy("email"))).toEqual([2, 0, 1, 3])
+    }
+    await upgrading
+  })
+
+  test("a field that down changes cannot be in keeps", async () => {
+    const wrong = users({ migrations: [{ up, down, keeps: ["email"] }] })
+    await expect(newer.in(wrong).put([1], { email: "a" })).rejects.toThrow("email is in keeps or renames")
+  })
+
+  test("an upgrade over duplicates of the new form names the rows, and the older program goes on", async () => {
+    await older.in(users()).putMany([1, 2].map((id) => [[id], { mail: "a" }]))
+    await expect(newer.upgrade(second)).rejects.toThrow("users[2]: the row [1] has the same email")
+    await settle()
+    await older.in(users()).put([2], { mail: "b" })
+    await newer.upgrade(second)
+    expect(await entries("email")).toBe(2)
+  })
+
   const lossy = users({
     migrations: [{ up: ({ tag }) => ({ tags: [tag] }), down: ({ tags }) => ({ tag: tags[0], legacy: "" }) }]
   })
@@ -195,8 +228,35 @@ describe("a migration with a way back", () => {
     await expect(newer.downgrade(second)).rejects.toMatchObject({ reason: "invalid-argument" })
     await expect(newer.upgrade("users")).rejects.toThrow("must be a definition")
     await expect(newer.dropIndex(second, 5)).rejects.toThrow("needs a field")
-    expect(() => users({ migrations: [{ up }] })).toThrow("{ up, down, keeps }")
+    expect(() => users({ migrations: [{ up }] })).toThrow("{ up, down, keeps, renames }")
   })
+})
+
+test("a queue sends the old form until the upgrade, and a downgrade rewrites messages and schedules", async () => {
+  const first = older.in(queue("mails", { value: unchecked() }))
+  const definition = queue("mails", { value: unchecked(), migrations: [{ up, down }] })
+  const second = newer.in(definition)
+  const consumed = async (access) => {
+    const values = []
+    await using _ = access.consume(({ value }) => values.push(value))
+    await world.clock.pause(2_000)
+    return values
+  }
+  await second.send({ email: "a" })
+  await expect(second.send({ email: "a", mail: "b" })).rejects.toThrow("mail would be lost")
+  expect(await consumed(first)).toEqual([{ mail: "a" }])
+  await second.send({ email: "b" })
+  expect(await consumed(second)).toEqual([{ email: "b" }])
+
+  await newer.upgrade(definition)
+  await second.repeat("yearly", { email: "y" }, { cron: "0 0 1 6 *" })
+  await second.send({ email: "c" }, { id: "once" })
+  expect(await consumed(first)).toEqual([])
+  await newer.downgrade(definition, { migrations: 0 })
+  await second.send({ email: "d" })
+  await world.clock.pause(120_000)
+  expect((await consumed(first)).map(({ mail }) => mail).sort()).toEqual(["c", "d"])
+  expect((await Array.fromAsync(await first.repeating())).map(({ value }) => value)).toEqual([{ mail: "y" }])
 })
 
 describe("indexes", () => {

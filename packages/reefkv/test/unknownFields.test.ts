@@ -176,3 +176,33 @@ test("a field that would be computed from a value that the schema does not know 
     .transform((row) => ({ ...row, label: `${row.state}${row.n}` }))
   await expect(after(schema, { state: "c", n: 1, label: "c1" }, (old) => ({ ...old, n: 2 }))).rejects.toThrow("state")
 })
+
+test("a field that the schema makes by chance stays beside a transform that changes a type", async () => {
+  let made = 0
+  const at = z.number().transform((ms) => new Date(ms))
+  const schema = z.object({ at }).transform((row) => ({ ...row, token: ++made }))
+  const row = { at: new Date(1), token: -1, plan: "paid" }
+  expect(await after(schema, row, (old) => ({ ...old, at: 2 }))).toEqual({ ...row, at: new Date(2) })
+})
+
+test("an array can have undefined beside unknown fields", async () => {
+  const schema = z.object({ all: z.array(z.object({ n: z.number() }).optional()) })
+  const all = [undefined, { n: 1, more: true }]
+  expect(await after(schema, { all }, () => ({ all: [undefined, { n: 1 }] }))).toEqual({ all })
+})
+
+test("an instance of a class reaches its transform beside unknown fields", async () => {
+  class Money {
+    cents = 5
+  }
+  const schema = z.object({ price: z.instanceof(Money).transform(({ cents }) => cents) })
+  expect(await after(schema, { price: 1, plan: "paid" }, () => ({ price: new Money() }))).toEqual({
+    price: 5,
+    plan: "paid"
+  })
+})
+
+test("a field that would be computed from an unknown null is refused", async () => {
+  const schema = z.object({ name: z.string() }).transform(({ name }) => ({ name, length: name.length }))
+  await expect(after(schema, { name: null, length: -1 }, (row) => row)).rejects.toThrow("name")
+})

@@ -110,7 +110,7 @@ export const collection = <
   checkIndexes({ name, schema: value }, unique, index)
   if (!Array.isArray(migrations) || !Array.from(migrations).every(isMigration)) {
     throw wrong(
-      "migrations is an array of functions, each from a stored value to that of the next version, or of { up, down, keeps }"
+      "migrations is an array of functions, each from a stored value to that of the next version, or of { up, down, keeps, renames }"
     )
   }
   type Input = StandardSchemaV1.InferInput<Schema>

@@ -1,18 +1,21 @@
 /** Changes the form in which the rows of a collection are written, for migrations that have a way back. */
-import { decodeValue, join, type Row, rowsOf, shown, unpackKey } from "@reefkv/format"
+import type { ByteStore } from "@reefkv/client/facade"
+import { decodeValue, isLiteralInShape, join, type Row, rowsOf, shown, unpackKey } from "@reefkv/format"
+import { mapKey } from "@reefkv/wire"
 import { CollectionError, errorIn } from "../common/errors.ts"
 import { checkOptions } from "../common/options.ts"
 import { olderForm } from "../schemas/olderForm.ts"
 import { type Migrations, migrated, oldestVersionOf } from "../schemas/upgraded.ts"
 import { encoded } from "../schemas/validated.ts"
 import { fillIndexes } from "./fillIndexes.ts"
-import { type AnyCollection, checkFit, missingIn, needsOf, withAdded } from "./fitShape.ts"
+import { type AnyCollection, checkFit, missingIn, type Need, needsOf, withAdded } from "./fitShape.ts"
 import { forEachRow } from "./forEachRow.ts"
 import type { Indexer } from "./Indexer.ts"
+import { entriesOf } from "./indexEntries.ts"
 import { readValue } from "./readValue.ts"
 import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
-import { isDroppedIn, readShape, updateShape, writtenVersionOf } from "./storedShape.ts"
-import { writeRow } from "./writeRow.ts"
+import { isDroppedIn, readShape, type StoredShape, updateShape, writtenVersionOf } from "./storedShape.ts"
+import { findRow, takenError, writeRow } from "./writeRow.ts"
 
 export interface DowngradeOptions {
   /** How many migrations the older program has. */
@@ -38,26 +41,74 @@ export const upgrade = async (work: ShapeWork, indexer: Indexer, definition: Any
   const needs = await needsOf(definition)
   await indexer.alone(collection, async (alone) => {
     shapes.forget(collection)
-    if (writtenVersionOf(await shapes.declare(definition)) === migrations.length) return
-    // The unique indexes of the new form are added first, so that they hold for each row that is written in it.
-    await updateShape(store, collection, (shape) => {
-      const wanted = needs.filter((need) => need.unique && !isDroppedIn(shape, need))
-      return withAdded(shape, definition, missingIn(shape, wanted))
-    })
-    // An index that the old form does not fit is added again below, and reported if the new form does not fit it either.
+    const before = await shapes.declare(definition)
+    if (writtenVersionOf(before) === migrations.length) return
+    const waiting = needs.filter((need) => need.migrations > writtenVersionOf(before) && !isDroppedIn(before, need))
+    await tryNewForm(alone, definition, before, waiting)
+    // The unique indexes of the new form are added first, so that they hold for each row that is written in it. From here on no search
+    // uses the index of a renamed field, which will lose its rows.
+    await updateShape(store, collection, (shape) => ({
+      ...withAdded(
+        shape,
+        definition,
+        missingIn(
+          shape,
+          waiting.filter(({ unique }) => unique)
+        )
+      ),
+      upgradingFrom: Math.min(writtenVersionOf(shape), shape.upgradingFrom ?? migrations.length)
+    }))
+    await outlastLease(alone)
+    // An index that the old form does not fit is added again below.
     await fillIndexes(alone, collection)
     await updateShape(store, collection, (shape) => {
       checkFit(shape, definition)
-      const upgradingFrom = Math.min(writtenVersionOf(shape), shape.upgradingFrom ?? migrations.length)
-      return { migrations: migrations.length, downgradingTo: undefined, upgradingFrom }
+      return { migrations: migrations.length, downgradingTo: undefined }
     })
     shapes.forget(collection)
     await outlastLease(alone)
   })
   await indexer.complete(definition)
-  await updateShape(store, collection, ({ upgradingFrom }) =>
+  await endUpgrade(store, collection)
+}
+
+const endUpgrade = (store: ByteStore, collection: string): Promise<boolean> =>
+  updateShape(store, collection, ({ upgradingFrom }) =>
     upgradingFrom === undefined ? undefined : { upgradingFrom: undefined }
   )
+
+/** The most values of unique indexes that a trial remembers. Duplicates of others are found when the indexes are filled. */
+const triedValuesMax = 250_000
+
+/** Refuses a row that fails in `up` or does not fit an index of the new form, while the older program is still let in. */
+const tryNewForm = async (
+  { signal, store }: ShapeWork,
+  definition: AnyCollection,
+  shape: StoredShape,
+  needs: ReadonlyArray<Need>
+): Promise<void> => {
+  const { keyTypes, name: collection } = definition
+  const { literal = [] } = withAdded(shape, definition, missingIn(shape, needs))
+  const holders = new Map<string, Uint8Array>()
+  await forEachRow(store, collection, signal, async (txn, packed, row) => {
+    const value = await readValue(definition, row, join(rowsOf(collection), packed))
+    for (const { field, unique: isUnique } of needs) {
+      const index = { field, isUnique, isLiteral: isLiteralInShape({ literal }, field) }
+      const entries = entriesOf(collection, index, value, packed, unpackKey(packed, keyTypes))
+      for (const id of isUnique ? entries.map(mapKey) : []) {
+        const holder = holders.get(id)
+        if (holder === undefined && holders.size < triedValuesMax) holders.set(id, packed)
+        if (holder === undefined || Buffer.compare(holder, packed) === 0) continue
+        // The other row was read earlier, and may have given up the value since.
+        const other = await findRow(txn, collection, holder)
+        const now = other?.isExpired === false && (await readValue(definition, other, join(rowsOf(collection), holder)))
+        if (entriesOf(collection, index, now, holder).map(mapKey).includes(id)) {
+          throw takenError({ collection, keyTypes }, field, packed, holder)
+        }
+        holders.set(id, packed)
+      }
+    }
+  })
 }
 
 /** First all writers change to the old form, then the stored rows do, and only then are older programs let in. */
@@ -78,6 +129,8 @@ export const downgrade = async (indexer: Indexer, definition: AnyCollection, tar
     const before = await readShape(store.snapshot(), collection)
     if (before === undefined) return
     checkFit(before, definition)
+    // An upgrade that was interrupted at its beginning has left only its mark.
+    if (before.upgradingFrom === before.migrations) await endUpgrade(store, collection)
     if (before.migrations <= target) return
     // A trial, so that a row which the old form cannot hold is refused before anything has changed.
     await forEachRow(store, collection, signal, async (_, packed, row) => {

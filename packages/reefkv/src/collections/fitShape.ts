@@ -1,7 +1,7 @@
 /** Compares a definition with the stored shape: whether it may use the collection, and what a write by it adds. */
-import { type KeyPart, stepsOf } from "@reefkv/format"
+import { isLiteralInShape, type KeyPart, stepsOf } from "@reefkv/format"
 import { CollectionError } from "../common/errors.ts"
-import { newerVersion, oldestVersionOf } from "../schemas/upgraded.ts"
+import { newerVersion, olderNameOf, oldestVersionOf } from "../schemas/upgraded.ts"
 import type { Collection } from "./Collection.ts"
 import { checkAddedIndexes, literalFieldsIn } from "./checkIndexes.ts"
 import { indexedWithDefaults } from "./indexDefaults.ts"
@@ -69,8 +69,23 @@ export const isFreshIn = (shape: StoredShape, need: Freshness): boolean => {
 }
 
 /** Whether searches can use the stored index with the name of the need, whichever kind it has. */
-export const isReadyIn = (shape: StoredShape, need: Need): boolean =>
+const isReadyIn = (shape: StoredShape, need: Need): boolean =>
   indexIn(shape, need.field)?.state === "whole" && isFreshIn(shape, need)
+
+/** The name of the stored index that a search can use. While an old form is written, that can be the index of a renamed field. */
+export const searchedIn = (shape: StoredShape, { migrations }: AnyCollection, need: Need): string | undefined => {
+  if (isReadyIn(shape, need)) return need.field
+  const isOneForm = shape.upgradingFrom === undefined && shape.downgradingTo === undefined
+  if (!isOneForm || need.migrations <= shape.migrations) return undefined
+  const fields = fieldsOf(need.field).map((field) => {
+    const first = stepsOf(field)?.[0] ?? field
+    return olderNameOf(migrations, first, shape.migrations)?.concat(field.slice(first.length))
+  })
+  if (!fields.every((field) => field !== undefined)) return undefined
+  const field = nameOf(fields.length === 1 ? fields.join() : fields)
+  if (isLiteralInShape(shape, field)) return undefined
+  return isReadyIn(shape, { ...need, field, migrations: shape.migrations }) ? field : undefined
+}
 
 /** Whether no work on indexes is left for a definition. */
 export const isComplete = (shape: StoredShape, all: ReadonlyArray<Need>): boolean =>

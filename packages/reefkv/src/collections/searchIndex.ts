@@ -128,18 +128,27 @@ const meaningOf = async (shapes: Shapes, reader: KvSnapshot, { definition, name 
 }
 const asPaths = { isLiteral: false, isUsable: true }
 
+/** The same search in the index that the fields have under their names from before a migration. */
+const inIndex = (search: Search, name: string): Search => {
+  const { length } = indexOf(search.definition.name, search.name)
+  const moved = (key: Uint8Array) => join(indexOf(search.definition.name, name), key.subarray(length))
+  const movedRange = ({ end, start }: Range): Range => ({ start: moved(start), end: moved(end) })
+  return { ...search, name, all: movedRange(search.all), range: movedRange(search.range) }
+}
+
 export const searchIndex = async function* (
   shapes: Shapes,
   reader: KvSnapshot,
-  search: Search,
+  asked: Search,
   limit = Number.POSITIVE_INFINITY
 ): AsyncGenerator<ReadonlyArray<Listed>> {
+  const index = await shapes.readyIndex(asked.definition, asked.name, reader)
+  const search = index === undefined || index.field === asked.name ? asked : inIndex(asked, index.field)
   const { definition, name, reverse } = search
   const rows = rowsOf(definition.name)
   const placeStart = indexOf(definition.name, name).length
   const hasPaths = pathsOfIndex(name).length > 0
   const { isLiteral, isUsable } = hasPaths ? await meaningOf(shapes, reader, search) : asPaths
-  const index = await shapes.readyIndex(definition, name, reader)
   const isReady = index !== undefined && isUsable
   const lowest = new LowestPlaces(definition.name, { field: name, isLiteral }, search.all)
   // An index on plain fields has one entry for each row, and `hitsInRows` gives each row once.

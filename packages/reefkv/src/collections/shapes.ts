@@ -25,9 +25,9 @@ import {
   checkFit,
   firstShapeOf,
   isComplete,
-  isReadyIn,
   type Need,
-  needsOf
+  needsOf,
+  searchedIn
 } from "./fitShape.ts"
 import { type Index, nameOf } from "./indexEntries.ts"
 import {
@@ -140,9 +140,12 @@ export class Shapes {
     if (shape === undefined) return undefined
     // The rows of a newer program may be missing from the index of an older one.
     checkFit(shape, definition)
-    this.reportUnused(definition, shape, need)
-    if (!isReadyIn(shape, need)) return undefined
-    const index = { field, isUnique: shape.unique.includes(field) }
+    const name = searchedIn(shape, definition, need)
+    if (name === undefined) {
+      this.reportUnused(definition, shape, need)
+      return undefined
+    }
+    const index = { field: name, isUnique: shape.unique.includes(name) }
     this.ready.set(need, { index, from: timestamp, to: later(timestamp, this.leaseMs) })
     return index
   }
@@ -188,11 +191,12 @@ export class Shapes {
   private reportUnused({ name: collection }: AnyCollection, shape: StoredShape, need: Need): void {
     const { field } = need
     const isDropped = isDroppedIn(shape, need)
-    if (this.reported.has(need) || (!isDropped && need.migrations <= writtenVersionOf(shape))) return
+    const waitsForUpgrade = need.migrations > writtenVersionOf(shape) && shape.upgradingFrom === undefined
+    if (this.reported.has(need) || !(isDropped || waitsForUpgrade)) return
     this.reported.add(need)
     const message = isDropped
       ? `the ${need.unique ? "unique " : ""}index of ${field} was dropped, and this program still declares it. db.indexed adds it again`
-      : `searches by ${field} read all rows until db.upgrade. If migration ${need.migrations} does not change the field, name it in keeps`
+      : `searches by ${field} read all rows until db.upgrade. If migration ${need.migrations} does not change its value, name it in keeps or renames`
     this.onEvent({ type: "index-unused", collection, field, message })
   }
 

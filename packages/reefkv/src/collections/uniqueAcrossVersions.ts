@@ -5,29 +5,18 @@
  * If a stored unique index holds the same values in that form, as after a renaming, it decides. Otherwise all rows are read.
  */
 import type { KvTransaction } from "@reefkv/client/facade"
-import {
-  copyOf,
-  decodeValue,
-  describeKey,
-  indexOf,
-  isLiteralInShape,
-  rowsOf,
-  tuplesWith,
-  uniqueCheckKey,
-  unpackKey
-} from "@reefkv/format"
+import { copyOf, decodeValue, indexOf, isLiteralInShape, rowsOf, tuplesWith, uniqueCheckKey } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
-import { CollectionError } from "../common/errors.ts"
 import { scanRows } from "../common/storedRows.ts"
 import { orElse } from "../schemas/compare.ts"
 import { migrated, oldestVersionOf } from "../schemas/upgraded.ts"
 import { type AnyCollection, needsOf } from "./fitShape.ts"
-import { areSameEntries, entriesOf, fieldsOf } from "./indexEntries.ts"
+import { areSameEntries, entriesOf } from "./indexEntries.ts"
 import { readValue } from "./readValue.ts"
 import type { Shape } from "./shapes.ts"
 import { isDroppedIn } from "./storedShape.ts"
 import { declaredNameOf } from "./twinIndex.ts"
-import { findRow } from "./writeRow.ts"
+import { findRow, takenError } from "./writeRow.ts"
 
 export interface NewRow {
   readonly packed: Uint8Array
@@ -49,7 +38,7 @@ export const checkUniqueAcrossVersions = async (
   shape: Shape,
   rows: ReadonlyArray<NewRow>
 ): Promise<void> => {
-  const { keyTypes, migrations, name: collection } = definition
+  const { migrations, name: collection } = definition
   const { stored } = shape
   const oldest = Math.max(oldestStoredIn(shape), oldestVersionOf(migrations))
   const needs = await needsOf(definition)
@@ -62,10 +51,7 @@ export const checkUniqueAcrossVersions = async (
   for (const need of needs) {
     if (!need.unique || need.migrations <= oldest || isDroppedIn(stored, need)) continue
     const { field } = need
-    const taken = (packed: Uint8Array, holder: Uint8Array) => {
-      const problem = `the row ${describeKey(unpackKey(holder, keyTypes))} has the same ${fieldsOf(field).join(" and ")}`
-      return new CollectionError("taken", problem, { collection, key: unpackKey(packed, keyTypes), field })
-    }
+    const taken = (packed: Uint8Array, holder: Uint8Array) => takenError(shape.target, field, packed, holder)
     // An index of another field of the definition can have the same value by chance.
     const candidates = stored.unique.filter((name) =>
       needs.every((other) => other === need || other.field !== declaredNameOf(name))

@@ -100,8 +100,7 @@ export const claimEntries = async (
   entries: ReadonlyArray<Uint8Array>,
   packed: Uint8Array
 ): Promise<void> => {
-  const { collection, keyTypes } = target
-  const field = declaredNameOf(index.field)
+  const { collection } = target
   const holders = await otherHolders(txn, entries, packed)
   for (const [i, entry] of entries.entries()) {
     const holder = holders[i]
@@ -114,9 +113,18 @@ export const claimEntries = async (
     }
     // A program that knows no paths can have deleted an earlier row with that key, and left its entry; see pathsInShape.ts.
     if (entriesNotIn([entry], entriesOf(collection, index, decodeValue(row.encoded), holder)).length > 0) continue
-    const problem = `the row ${describeKey(unpackKey(holder, keyTypes))} has the same ${fieldsOf(field).join(" and ")}`
-    throw new CollectionError("taken", problem, { collection, key: unpackKey(packed, keyTypes), field })
+    throw takenError(target, declaredNameOf(index.field), packed, holder)
   }
+}
+
+export const takenError = (
+  { collection, keyTypes }: Omit<Target, "indexes">,
+  field: string,
+  packed: Uint8Array,
+  holder: Uint8Array
+): CollectionError => {
+  const problem = `the row ${describeKey(unpackKey(holder, keyTypes))} has the same ${fieldsOf(field).join(" and ")}`
+  return new CollectionError("taken", problem, { collection, key: unpackKey(packed, keyTypes), field })
 }
 
 /** For each entry the key of the row that has it, unless that is `packed`. */

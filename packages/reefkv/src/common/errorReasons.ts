@@ -85,8 +85,8 @@ export const collectionErrorReasons: Readonly<Record<CollectionErrorReason, Reas
     retry: "Only with another value."
   },
   "other-shape": {
-    meaning: "The stored collection has other types of keys, other indexes, or more migrations.",
+    meaning: "The stored collection has other types of keys, or more migrations.",
     mayBeWritten: false,
-    retry: "No. Declare the collection as it is stored, or copy its rows to a new one."
+    retry: "No. Run the newer program, or call `downgrade` in it. For other keys, copy the rows to a new collection."
   }
 }

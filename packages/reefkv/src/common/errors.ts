@@ -37,7 +37,7 @@ export const KvError: { new (fields: { reason: KvErrorReason; message: string })
  * - `invalid-value`: the schema refuses the value (see `issues`), it cannot be stored, or a migration has failed.
  * - `exists`: `insert` found a row with this key.
  * - `taken`: another row has the same value in a unique field.
- * - `other-shape`: the stored collection has other types of keys, other indexes, or more migrations.
+ * - `other-shape`: the stored collection has other types of keys, or more migrations.
  *
  * Nothing was written in any of these cases.
  */

@@ -40,7 +40,7 @@ const formOf = async (queue: VersionedQueue, output: unknown, version: number): 
 export const upgradeQueue = (work: ShapeWork, queue: VersionedQueue): Promise<void> =>
   sendAs(work, queue, (version) => Math.max(version, queue.migrations.length))
 
-/** Also rewrites the stored messages and dead letters. */
+/** Also rewrites the stored messages, dead letters and schedules. Its other rows have no version. */
 export const downgradeQueue = async (work: ShapeWork, queue: VersionedQueue, target: number): Promise<void> => {
   const { messages, name: collection } = queue
   await sendAs(work, queue, (version) => Math.min(version, target))

@@ -12,8 +12,8 @@ export type Option =
   | { readonly type: "map" | "set"; readonly rest: Outline }
   /** A literal, or a member of an enum. */
   | { readonly type: "literal"; readonly value: unknown }
-  /** All values with the type of `sample`, apart from checks. */
-  | { readonly type: "primitive"; readonly sample: unknown }
+  /** All values with the type of the samples, apart from checks. */
+  | { readonly type: "primitive"; readonly samples: readonly [unknown, unknown] }
   /** Nothing is known, so all of the value counts as known to the schema. */
   | { readonly type: "any" }
 
@@ -85,7 +85,7 @@ export const isForeign = (outline: Outline, value: unknown): boolean => {
   const fits = (option: Option) =>
     option.type === "literal"
       ? option.value === value
-      : option.type === "primitive" && typeof option.sample === typeof value
+      : option.type === "primitive" && typeof option.samples[0] === typeof value
   if (options.some(fits)) return false
   // Any other type is from before a change of the schema, which needs a migration.
   return value === null || options.some((option) => option.type === "literal" && typeof option.value === typeof value)
@@ -101,7 +101,7 @@ export const sampleOf = (outline: Outline, attempt: number, depth = 0): unknown 
   if (depth > sampleDepthMax || (depth > 0 && mayBeAbsent)) return undefined
   const option = options[attempt % options.length]
   if (option?.type === "literal") return option.value
-  if (option?.type === "primitive") return option.sample
+  if (option?.type === "primitive") return option.samples[attempt % 2]
   if (option?.type === "array") return option.first.map((element) => sampleOf(element, attempt, depth + 1))
   if (option?.type !== "object")
     return option?.type === "map" ? new Map() : option?.type === "set" ? new Set() : undefined

@@ -31,6 +31,24 @@ const withElements = (value: Container, elements: Array<unknown>): Container => 
   return value instanceof Set ? new Set(elements) : elements
 }
 
+/** The value without the fields that the outline lacks, also those that the schema would pass on. */
+export const knownPartOf = (outline: Outline, value: unknown): unknown => {
+  if (isContainer(value)) {
+    return withElements(
+      value,
+      Array.from(value.values(), (one, i) => knownPartOf(elementOf(outline, value, i), one))
+    )
+  }
+  const variants = knownVariantsOf(outline, value)
+  if (variants === undefined) return value
+  return Object.fromEntries(
+    Object.entries(value as Fields).flatMap(([name, part]) => {
+      const field = fieldIn(variants, name)
+      return field === undefined ? [] : [[name, knownPartOf(field, part)]]
+    })
+  )
+}
+
 /** A value of the program can have a cycle. Stored values are not as deep as this. */
 const depthMax = 300
 
@@ -59,6 +77,10 @@ export class Unknowns {
     this.collect(outline, stored)
   }
 
+  get isEmpty(): boolean {
+    return this.fields.size === 0 && !this.hasValues
+  }
+
   get hasValues(): boolean {
     return this.values.size > 0
   }
@@ -80,24 +102,6 @@ export class Unknowns {
   /** Of a value that the program has made of the stored one. `attempt` chooses the samples; without it, values stay in the input. */
   split(given: unknown, attempt: number | undefined): Split {
     return this.splitPart(this.outline, given, this.stored, attempt, 0)
-  }
-
-  /** The stored value without its unknown fields, also those that the schema would pass on. */
-  known(outline = this.outline, value = this.stored): unknown {
-    if (isContainer(value)) {
-      return withElements(
-        value,
-        Array.from(value.values(), (one, i) => this.known(elementOf(outline, value, i), one))
-      )
-    }
-    const variants = knownVariantsOf(outline, value)
-    if (variants === undefined) return value
-    return Object.fromEntries(
-      Object.entries(value as Fields).flatMap(([name, part]) => {
-        const field = fieldIn(variants, name)
-        return field === undefined ? [] : [[name, part === undefined ? part : this.known(field, part)]]
-      })
-    )
   }
 
   private collect(outline: Outline, value: unknown): void {
@@ -213,10 +217,9 @@ export class Unknowns {
     const [elements, before] = [[...given.values()], [...stored.values()]]
     const placeOf = new Map(before.map((one, place) => [one, place]))
     const certain = elements.map((one) => (this.originals.has(one) ? placeOf.get(this.originals.get(one)) : undefined))
-    // An element that a spread has made needs no origin, but no other element may take that one.
+    // Elements can differ in their unknown fields alone.
     const whole = Map.groupBy([...before.keys()].reverse(), (place) => contentOf(before[place]))
-    const known = (all: Array<unknown>) =>
-      all.map((one, i) => (one === undefined ? one : this.known(elementOf(outline, given, i), one)))
+    const known = (all: Array<unknown>) => all.map((one, i) => knownPartOf(elementOf(outline, given, i), one))
     const equal = elements.map((one, i) => certain[i] ?? whole.get(contentOf(one))?.pop())
     return pairElements(known(elements), known(before), equal).map((place) =>
       place === undefined ? undefined : before[place]

@@ -40,12 +40,18 @@ const lazily = (read: Reader, node: unknown): Outline => {
 const literals = (values: Iterable<unknown>): Array<Option> =>
   Array.from(values, (value) => ({ type: "literal", value }))
 
-const samples = new Map<unknown, unknown>(Object.entries({ string: "", number: 0, boolean: false, bigint: 0n }))
+const samples = new Map<unknown, readonly [unknown, unknown]>([
+  ["string", ["", "a"]],
+  ["number", [0, 1]],
+  ["boolean", [false, true]],
+  ["bigint", [0n, 1n]]
+])
 
 /** For the kinds that all libraries call by the same names. */
 const simple = (kind: unknown): ReadonlyArray<Option> => {
   if (kind === "null" || kind === "undefined") return literals([kind === "null" ? null : undefined])
-  return samples.has(kind) ? [{ type: "primitive", sample: samples.get(kind) }] : anything()
+  const found = samples.get(kind)
+  return found === undefined ? anything() : [{ type: "primitive", samples: found }]
 }
 
 /** Builds the options of one library's nodes. */

@@ -6,7 +6,7 @@ import { isEqual, orElse } from "./compare.ts"
 import { inputOutlineOf, outlineOfOutput } from "./inputOutlineOf.ts"
 import type { Outline } from "./Outline.ts"
 import { mayTransform, type Schema } from "./parts.ts"
-import { Unknowns } from "./Unknowns.ts"
+import { knownPartOf, Unknowns } from "./Unknowns.ts"
 import { updated } from "./updated.ts"
 import { tried } from "./withDefaults.ts"
 
@@ -21,15 +21,19 @@ export const updatedKeepingUnknowns = async (
 ): Promise<unknown> => {
   const outline = inputOutlineOf(schema) ?? outlineOfOutput(await outputOf(schema, stored))
   const unknowns = new Unknowns(outline, stored)
-  if (unknowns.fields.size > 0 && mayTransform(schema)) await leaveOutComputed(schema, outline, unknowns)
-  if (unknowns.fields.size === 0 && !unknowns.hasValues) return updated(schema, stored, change, details)
+  if (unknowns.isEmpty) return updated(schema, stored, change, details)
 
   const given = change(unknowns.copy() as never)
+  // The stored value is no input if a transform changes a type, and the given one may not lead to the field any more.
+  for (const value of mayTransform(schema) ? [stored, given] : [])
+    await leaveOutComputed(schema, outline, unknowns, value)
+  if (unknowns.isEmpty) return updated(schema, stored, () => given, details)
   const attempt = async (samples: number | undefined): Promise<unknown> => {
     const { input, restore } = unknowns.split(given, samples)
     const before = unknowns.split(stored, samples).input
-    // A transform may change its input in place, and `restore` looks at it.
-    const own = mayTransform(schema) ? orElse(() => copyOf(input), input) : input
+    // A transform may change its input in place, and it is needed again. A copy would not do for an instance of a class.
+    const copy = mayTransform(schema) ? orElse(() => copyOf(input), input) : input
+    const own = isEqual(copy, input) ? copy : input
     return restore(await updated(schema, before, () => own, details))
   }
   const accepted: Array<unknown> = []
@@ -42,19 +46,35 @@ export const updatedKeepingUnknowns = async (
     }
     if (accepted.length === (mayTransform(schema) ? 2 : 1)) break
   }
-  // A field that the schema computes from a sample would be wrong. Two samples give different results then.
+  // A field that the schema computes from a sample would be wrong. Two samples give different results then. So does a transform that
+  // uses chance, but that one does so with the same sample too.
   const [first, second = first] = accepted
   if (first === undefined) return attempt(undefined)
   return isEqual(first, second) || !isEqual(first, await attempt(0).catch(() => first)) ? first : attempt(undefined)
 }
 
 const outputOf = async (schema: Schema, value: unknown): Promise<unknown> => {
-  const result = await tried(schema, copyOf(value))
+  const result = await tried(
+    schema,
+    orElse(() => copyOf(value), value)
+  )
   return result?.issues === undefined ? result?.value : undefined
 }
 
 /** A field that the schema adds to its output is not in the outline of its input, but it is known. */
-const leaveOutComputed = async (schema: Schema, outline: Outline, unknowns: Unknowns): Promise<void> => {
-  const computed = new Unknowns(outline, await outputOf(schema, unknowns.known()))
+const leaveOutComputed = async (
+  schema: Schema,
+  outline: Outline,
+  unknowns: Unknowns,
+  value: unknown
+): Promise<void> => {
+  if (unknowns.fields.size === 0) return
+  const computed = new Unknowns(
+    outline,
+    await outputOf(
+      schema,
+      orElse(() => knownPartOf(outline, value), value)
+    )
+  )
   for (const name of computed.fields.keys()) unknowns.fields.delete(name)
 }

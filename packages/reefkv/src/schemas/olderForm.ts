@@ -3,7 +3,7 @@
 import { copyOf, shownPath } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
 import { isEqual } from "./compare.ts"
-import { migrated, upgraded, type Versioned } from "./upgraded.ts"
+import { migrated, olderNameOf, upgraded, type Versioned } from "./upgraded.ts"
 import { isFields, withDefaults } from "./withDefaults.ts"
 
 /**
@@ -24,6 +24,7 @@ export const olderForm = async (
   const read = (older: unknown) => upgraded(definition, copyOf(older), version, () => details)
   const wanted = await withDefaults(schema, copyOf(value))
   const older = down(value)
+  checkUnchanged(definition, value, older, version, details)
   if (before !== undefined) {
     try {
       const merged = withChanges(before, down(await read(before)), older)
@@ -38,6 +39,22 @@ export const olderForm = async (
   const field = shownPath(path)
   const problem = `${field || "the value"} would be lost: down and then up of the migrations do not bring it back. The form of version ${version} must hold it, unless db.upgrade has been called`
   throw new CollectionError("invalid-value", problem, field === "" ? details : { ...details, field })
+}
+
+/** A field that is wrongly in `keeps` or `renames` would make searches miss rows. */
+const checkUnchanged = (
+  { migrations }: Versioned,
+  value: unknown,
+  older: unknown,
+  version: number,
+  details: CollectionErrorDetails
+): void => {
+  for (const [field, part] of isFields(value) ? Object.entries(value) : []) {
+    const name = olderNameOf(migrations, field, version)
+    if (name === undefined || differenceOf(part, isFields(older) ? older[name] : undefined) === undefined) continue
+    const problem = `${field} is in keeps or renames of a migration, but down changes its value`
+    throw new CollectionError("invalid-value", problem, { ...details, field })
+  }
 }
 
 /** `stored` with the changes that lead from `base` to `next`. */

@@ -3,7 +3,7 @@
 import { textOf } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
 import type { Schema } from "./parts.ts"
-import { withDefaults } from "./withDefaults.ts"
+import { isFields, withDefaults } from "./withDefaults.ts"
 
 /** Makes of a stored value of one version that of the next. Give the parameter the type that the values had then. */
 export type Migration = (value: never) => unknown
@@ -13,8 +13,10 @@ export interface ReversibleMigration {
   readonly up: Migration
   /** Makes of a value of the next version one that `up` turns into that same value. */
   readonly down: Migration
-  /** The fields that both functions leave as they are. Only their indexes can be used while the old form is stored. */
+  /** The fields that both functions leave as they are. Searches use their indexes while the old form is stored. */
   readonly keeps?: ReadonlyArray<string>
+  /** The same for fields that only get another name: `{ mail: "email" }`. */
+  readonly renames?: Readonly<Record<string, string>>
 }
 
 export type Migrations = ReadonlyArray<Migration | ReversibleMigration>
@@ -27,14 +29,25 @@ export interface Versioned {
 
 export const isMigration = (given: unknown): boolean => {
   if (typeof given !== "object" || given === null) return typeof given === "function"
-  const { down, keeps = [], up, ...others } = given as ReversibleMigration
-  const areFields = Array.isArray(keeps) && keeps.every((field) => typeof field === "string")
+  const { down, keeps = [], renames = {}, up, ...others } = given as ReversibleMigration
+  const areFields =
+    Array.isArray(keeps) &&
+    isFields(renames) &&
+    [...keeps, ...Object.values(renames)].every((field) => typeof field === "string")
   return typeof up === "function" && typeof down === "function" && areFields && Object.keys(others).length === 0
 }
 
 /** The oldest version in which values can be written: the one after the last migration that has no way back. */
 export const oldestVersionOf = (migrations: Migrations): number =>
   migrations.findLastIndex((one) => typeof one === "function") + 1
+
+/** The name of a field of the newest version in an older one. Undefined unless the migrations say that it has the same value there. */
+export const olderNameOf = (migrations: Migrations, field: string, version: number): string | undefined =>
+  migrations.slice(version).reduceRight<string | undefined>((name, migration) => {
+    if (name === undefined || typeof migration === "function") return undefined
+    const { keeps = [], renames = {} } = migration
+    return keeps.includes(name) ? name : Object.keys(renames).find((old) => renames[old] === name)
+  }, field)
 
 /** May change `stored`. Returns a promise only if the schema is asynchronous. */
 export const upgraded = (
