@@ -1,7 +1,7 @@
 /** The layers of one scheduler, from its configuration: engine, scheduler and server. */
 import { ConfigProblems, type schedulerKeys, type Values } from "@reefkv/config"
 import { Security } from "@reefkv/grpc"
-import { validateSchedulerConfig } from "@reefkv/scheduler"
+import { layerNotices, validateSchedulerConfig } from "@reefkv/scheduler"
 import {
   type MemberServerOptions,
   memberServerLayerInDirectory,
@@ -55,7 +55,11 @@ export const schedulerProcess = (values: SchedulerValues, dashboardFiles?: Dashb
         },
         engine,
         files
-      ).pipe(Layer.provide(layerMachineTime), Layer.provide(securityLayer(values.security)))
+      ).pipe(
+        Layer.provide(layerMachineTime),
+        Layer.provide(securityLayer(values.security)),
+        Layer.provide(layerNotices())
+      )
     })
   )
 
@@ -91,6 +95,6 @@ export const memberProcess = (
       const options = { host, port, ...seats, config: values.schedule, dashboard, peers }
       return memberServerLayerInDirectory(options, engine, files)
     })
-  ).pipe(Layer.provide(layerMachineTime), Layer.provide(securityLayer(values.security)))
+  ).pipe(Layer.provide(layerMachineTime), Layer.provide(securityLayer(values.security)), Layer.provide(layerNotices()))
 
 export { SchedulerServer }

@@ -1,6 +1,7 @@
 /** The layers of one store, from its configuration: engine, scheduler client, store and servers. */
 import { ConfigProblems, type storeKeys, type Values } from "@reefkv/config"
 import { validateStoreConfig } from "@reefkv/core"
+import { layerNotices } from "@reefkv/scheduler"
 import { GrpcSchedulerClient, StoreServer, storeServerLayerInDirectory } from "@reefkv/server"
 import { type ApiVersion, metapb } from "@reefkv/wire"
 import { Effect, Layer } from "effect"
@@ -76,7 +77,8 @@ export const storeProcess = (values: StoreValues, nodeAddress?: string) =>
         files
       ).pipe(
         Layer.provide(GrpcSchedulerClient.layer({ endpoints: values.pd.endpoints })),
-        Layer.provide(securityLayer(values.security))
+        Layer.provide(securityLayer(values.security)),
+        Layer.provide(layerNotices())
       )
     })
   )

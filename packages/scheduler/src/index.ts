@@ -6,6 +6,7 @@ export { type EtcdService, liveBytesMax as etcdBytesMax, makeEtcd } from "./etcd
 export type { WatchStream } from "./etcd/WatchStream.ts"
 export type { CollectionStatus } from "./gc/CollectionStatus.ts"
 export { automaticCommand, loadGcRecords } from "./gc/gcRecords.ts"
+export { layerNotices, type Notice, Notices } from "./health/Notices.ts"
 export {
   idOfKeyspace,
   KEYSPACE_ID_MAX,

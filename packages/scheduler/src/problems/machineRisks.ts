@@ -10,7 +10,10 @@ import { count, listOf } from "./words.ts"
 
 /** These kinds describe how the cluster is laid out or set up. Nothing has failed, so the cluster still counts as well. */
 export const isRisk = ({ kind }: { readonly kind: ProblemKind }): boolean =>
-  kind === "schedulers-on-one-machine" || kind === "replicas-on-one-machine" || kind === "history-kept"
+  kind === "schedulers-on-one-machine" ||
+  kind === "replicas-on-one-machine" ||
+  kind === "history-kept" ||
+  kind === "certificate-ends"
 
 const thisMachine = "127.0.0.1"
 

@@ -7,6 +7,7 @@
 import type { Codec } from "../codec/Codec.ts"
 import { type Reader } from "../codec/Reader.ts"
 import type { Writer } from "../codec/Writer.ts"
+import * as metapb from "./metapb.ts"
 
 export interface Member {
   /** Drawn at random for a data directory. */
@@ -150,6 +151,8 @@ export interface HelloResponse {
   clockMs: number
   /** The time on which most members have agreed, as it knows it; otherwise 0. */
   agreedClockMs: number
+  /** Absent from earlier releases. */
+  health: metapb.HealthReport | undefined
 }
 
 function makeHelloResponse(partial: Partial<HelloResponse> = {}): HelloResponse {
@@ -165,11 +168,18 @@ function makeHelloResponse(partial: Partial<HelloResponse> = {}): HelloResponse 
     leaderAddress: partial.leaderAddress ?? "",
     isRetired: partial.isRetired ?? false,
     clockMs: partial.clockMs ?? 0,
-    agreedClockMs: partial.agreedClockMs ?? 0
+    agreedClockMs: partial.agreedClockMs ?? 0,
+    health: partial.health
   }
 }
 
 export function writeHelloResponse(m: HelloResponse, w: Writer): void {
+  if (m.health !== undefined) {
+    const start = w.mark()
+    metapb.writeHealthReport(m.health, w)
+    w.lengthSince(start)
+    w.tag(242)
+  }
   if (m.agreedClockMs !== 0) {
     w.uint53(m.agreedClockMs)
     w.tag(96)
@@ -241,7 +251,8 @@ export function readHelloResponse(r: Reader, end: number): HelloResponse {
     leaderAddress: "",
     isRetired: false,
     clockMs: 0,
-    agreedClockMs: 0
+    agreedClockMs: 0,
+    health: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -294,8 +305,14 @@ export function readHelloResponse(r: Reader, end: number): HelloResponse {
       case 96:
         m.agreedClockMs = r.uint53()
         break
+      case 242: {
+        const to = r.enter()
+        m.health = metapb.readHealthReport(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "grouppb.HelloResponse", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
+        r.unknown(tag, "grouppb.HelloResponse", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 30])
     }
   }
   return m

@@ -559,6 +559,281 @@ export const StoreAbilities: Codec<StoreAbilities> = {
   decode: readStoreAbilities
 }
 
+/** ReefKV's own: what a store, or a member of a group of schedulers, has measured. docs/decisions/0037-measured-health.md */
+export interface HealthReport {
+  /** The time between two probes to another store. */
+  probeIntervalMs: number
+  /** How long a write to the disk typically takes, with its sync. */
+  syncMs: number
+  /** How long the write that has not returned yet has taken so far. */
+  diskWaitMs: number
+  /** How late the timers of its thread typically are. */
+  pauseMs: number
+  /** The wall clock of its machine, in Unix milliseconds. */
+  clockMs: number
+  links: LinkReport[]
+  notices: Notice[]
+}
+
+function makeHealthReport(partial: Partial<HealthReport> = {}): HealthReport {
+  return {
+    probeIntervalMs: partial.probeIntervalMs ?? 0,
+    syncMs: partial.syncMs ?? 0,
+    diskWaitMs: partial.diskWaitMs ?? 0,
+    pauseMs: partial.pauseMs ?? 0,
+    clockMs: partial.clockMs ?? 0,
+    links: partial.links ?? [],
+    notices: partial.notices ?? []
+  }
+}
+
+export function writeHealthReport(m: HealthReport, w: Writer): void {
+  for (let i = m.notices.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeNotice(m.notices[i]!, w)
+    w.lengthSince(start)
+    w.tag(58)
+  }
+  for (let i = m.links.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeLinkReport(m.links[i]!, w)
+    w.lengthSince(start)
+    w.tag(50)
+  }
+  if (m.clockMs !== 0) {
+    w.uint53(m.clockMs)
+    w.tag(40)
+  }
+  if (m.pauseMs !== 0) {
+    w.uint53(m.pauseMs)
+    w.tag(32)
+  }
+  if (m.diskWaitMs !== 0) {
+    w.uint53(m.diskWaitMs)
+    w.tag(24)
+  }
+  if (m.syncMs !== 0) {
+    w.uint53(m.syncMs)
+    w.tag(16)
+  }
+  if (m.probeIntervalMs !== 0) {
+    w.uint53(m.probeIntervalMs)
+    w.tag(8)
+  }
+}
+
+export function readHealthReport(r: Reader, end: number): HealthReport {
+  const m: HealthReport = {
+    probeIntervalMs: 0,
+    syncMs: 0,
+    diskWaitMs: 0,
+    pauseMs: 0,
+    clockMs: 0,
+    links: [],
+    notices: []
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.probeIntervalMs = r.uint53()
+        break
+      case 16:
+        m.syncMs = r.uint53()
+        break
+      case 24:
+        m.diskWaitMs = r.uint53()
+        break
+      case 32:
+        m.pauseMs = r.uint53()
+        break
+      case 40:
+        m.clockMs = r.uint53()
+        break
+      case 50: {
+        const to = r.enter()
+        m.links.push(readLinkReport(r, to))
+        r.leave(to)
+        break
+      }
+      case 58: {
+        const to = r.enter()
+        m.notices.push(readNotice(r, to))
+        r.leave(to)
+        break
+      }
+      default:
+        r.unknown(tag, "metapb.HealthReport", [1, 2, 3, 4, 5, 6, 7])
+    }
+  }
+  return m
+}
+
+export const HealthReport: Codec<HealthReport> = {
+  name: "metapb.HealthReport",
+  create: makeHealthReport,
+  encode: writeHealthReport,
+  decode: readHealthReport
+}
+
+/** ReefKV's own: what a store sees of another store. */
+export interface LinkReport {
+  storeId: number
+  /** For how long no probe has arrived from it. */
+  unheardMs: number
+  /** For how long its probes have confirmed no new probe of this store. */
+  unconfirmedMs: number
+  roundTripMs: number
+  /** Of its last probes. */
+  lostPercent: number
+  /** Regions that this store leads, and whose voter on that store is far behind. */
+  laggingRegions: number
+}
+
+function makeLinkReport(partial: Partial<LinkReport> = {}): LinkReport {
+  return {
+    storeId: partial.storeId ?? 0,
+    unheardMs: partial.unheardMs ?? 0,
+    unconfirmedMs: partial.unconfirmedMs ?? 0,
+    roundTripMs: partial.roundTripMs ?? 0,
+    lostPercent: partial.lostPercent ?? 0,
+    laggingRegions: partial.laggingRegions ?? 0
+  }
+}
+
+export function writeLinkReport(m: LinkReport, w: Writer): void {
+  if (m.laggingRegions !== 0) {
+    w.uint53(m.laggingRegions)
+    w.tag(48)
+  }
+  if (m.lostPercent !== 0) {
+    w.uint32(m.lostPercent)
+    w.tag(40)
+  }
+  if (m.roundTripMs !== 0) {
+    w.uint53(m.roundTripMs)
+    w.tag(32)
+  }
+  if (m.unconfirmedMs !== 0) {
+    w.uint53(m.unconfirmedMs)
+    w.tag(24)
+  }
+  if (m.unheardMs !== 0) {
+    w.uint53(m.unheardMs)
+    w.tag(16)
+  }
+  if (m.storeId !== 0) {
+    w.uint53(m.storeId)
+    w.tag(8)
+  }
+}
+
+export function readLinkReport(r: Reader, end: number): LinkReport {
+  const m: LinkReport = {
+    storeId: 0,
+    unheardMs: 0,
+    unconfirmedMs: 0,
+    roundTripMs: 0,
+    lostPercent: 0,
+    laggingRegions: 0
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.storeId = r.uint53()
+        break
+      case 16:
+        m.unheardMs = r.uint53()
+        break
+      case 24:
+        m.unconfirmedMs = r.uint53()
+        break
+      case 32:
+        m.roundTripMs = r.uint53()
+        break
+      case 40:
+        m.lostPercent = r.uint32()
+        break
+      case 48:
+        m.laggingRegions = r.uint53()
+        break
+      default:
+        r.unknown(tag, "metapb.LinkReport", [1, 2, 3, 4, 5, 6])
+    }
+  }
+  return m
+}
+
+export const LinkReport: Codec<LinkReport> = {
+  name: "metapb.LinkReport",
+  create: makeLinkReport,
+  encode: writeLinkReport,
+  decode: readLinkReport
+}
+
+/** ReefKV's own: a problem that only the process itself can see. */
+export interface Notice {
+  kind: string
+  text: string
+  advice: string
+}
+
+function makeNotice(partial: Partial<Notice> = {}): Notice {
+  return {
+    kind: partial.kind ?? "",
+    text: partial.text ?? "",
+    advice: partial.advice ?? ""
+  }
+}
+
+export function writeNotice(m: Notice, w: Writer): void {
+  if (m.advice !== "") {
+    w.string(m.advice)
+    w.tag(26)
+  }
+  if (m.text !== "") {
+    w.string(m.text)
+    w.tag(18)
+  }
+  if (m.kind !== "") {
+    w.string(m.kind)
+    w.tag(10)
+  }
+}
+
+export function readNotice(r: Reader, end: number): Notice {
+  const m: Notice = {
+    kind: "",
+    text: "",
+    advice: ""
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10:
+        m.kind = r.string()
+        break
+      case 18:
+        m.text = r.string()
+        break
+      case 26:
+        m.advice = r.string()
+        break
+      default:
+        r.unknown(tag, "metapb.Notice", [1, 2, 3])
+    }
+  }
+  return m
+}
+
+export const Notice: Codec<Notice> = {
+  name: "metapb.Notice",
+  create: makeNotice,
+  encode: writeNotice,
+  decode: readNotice
+}
+
 export interface RegionEpoch {
   confVer: number
   version: number

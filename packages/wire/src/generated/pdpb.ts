@@ -4962,6 +4962,7 @@ export interface StoreStats {
   isStopping: boolean
   /** ReefKV's own. */
   run: metapb.StoreRun | undefined
+  health: metapb.HealthReport | undefined
 }
 
 function makeStoreStats(partial: Partial<StoreStats> = {}): StoreStats {
@@ -4998,11 +4999,18 @@ function makeStoreStats(partial: Partial<StoreStats> = {}): StoreStats {
     networkSlowScores: partial.networkSlowScores ?? new Map(),
     dfs: partial.dfs ?? [],
     isStopping: partial.isStopping ?? false,
-    run: partial.run
+    run: partial.run,
+    health: partial.health
   }
 }
 
 export function writeStoreStats(m: StoreStats, w: Writer): void {
+  if (m.health !== undefined) {
+    const start = w.mark()
+    metapb.writeHealthReport(m.health, w)
+    w.lengthSince(start)
+    w.tag(16010)
+  }
   if (m.run !== undefined) {
     const start = w.mark()
     metapb.writeStoreRun(m.run, w)
@@ -5202,7 +5210,8 @@ export function readStoreStats(r: Reader, end: number): StoreStats {
     networkSlowScores: new Map(),
     dfs: [],
     isStopping: false,
-    run: undefined
+    run: undefined,
+    health: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -5363,8 +5372,14 @@ export function readStoreStats(r: Reader, end: number): StoreStats {
         r.leave(to)
         break
       }
+      case 16010: {
+        const to = r.enter()
+        m.health = metapb.readHealthReport(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "pdpb.StoreStats", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 2000])
+        r.unknown(tag, "pdpb.StoreStats", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 2000, 2001])
     }
   }
   return m

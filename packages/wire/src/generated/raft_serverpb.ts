@@ -67,6 +67,8 @@ export interface RaftMessage {
   extraMsg: ExtraMessage | undefined
   extraCtx: Uint8Array
   diskUsage: disk_usage.DiskUsage
+  /** ReefKV's own, in the keep-alive messages between stores. */
+  probe: Probe | undefined
 }
 
 function makeRaftMessage(partial: Partial<RaftMessage> = {}): RaftMessage {
@@ -82,11 +84,18 @@ function makeRaftMessage(partial: Partial<RaftMessage> = {}): RaftMessage {
     mergeTarget: partial.mergeTarget,
     extraMsg: partial.extraMsg,
     extraCtx: partial.extraCtx ?? EMPTY,
-    diskUsage: partial.diskUsage ?? 0
+    diskUsage: partial.diskUsage ?? 0,
+    probe: partial.probe
   }
 }
 
 export function writeRaftMessage(m: RaftMessage, w: Writer): void {
+  if (m.probe !== undefined) {
+    const start = w.mark()
+    writeProbe(m.probe, w)
+    w.lengthSince(start)
+    w.tag(16002)
+  }
   if (m.diskUsage !== 0) {
     w.int32(m.diskUsage)
     w.tag(96)
@@ -162,7 +171,8 @@ export function readRaftMessage(r: Reader, end: number): RaftMessage {
     mergeTarget: undefined,
     extraMsg: undefined,
     extraCtx: EMPTY,
-    diskUsage: 0
+    diskUsage: 0,
+    probe: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -221,8 +231,14 @@ export function readRaftMessage(r: Reader, end: number): RaftMessage {
       case 96:
         m.diskUsage = r.int32()
         break
+      case 16002: {
+        const to = r.enter()
+        m.probe = readProbe(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "raft_serverpb.RaftMessage", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
+        r.unknown(tag, "raft_serverpb.RaftMessage", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 2000])
     }
   }
   return m
@@ -233,6 +249,113 @@ export const RaftMessage: Codec<RaftMessage> = {
   create: makeRaftMessage,
   encode: writeRaftMessage,
   decode: readRaftMessage
+}
+
+/** ReefKV's own: core/src/raftstore/health/Link.ts. */
+export interface Probe {
+  /** Drawn at each start of the sender. */
+  runId: number
+  /** Counts the probes to this receiver, from 1. */
+  sequence: number
+  /** The sender's monotonic clock. */
+  sentMs: number
+  /** `run_id` and `sent_ms` of the last probe that the sender has received from the receiver, and the time since then. */
+  echoRunId: number
+  echoSentMs: number
+  echoHeldMs: number
+  /** The sender has no region in common with the receiver, and only answers its probes. */
+  isAnswer: boolean
+}
+
+function makeProbe(partial: Partial<Probe> = {}): Probe {
+  return {
+    runId: partial.runId ?? 0,
+    sequence: partial.sequence ?? 0,
+    sentMs: partial.sentMs ?? 0,
+    echoRunId: partial.echoRunId ?? 0,
+    echoSentMs: partial.echoSentMs ?? 0,
+    echoHeldMs: partial.echoHeldMs ?? 0,
+    isAnswer: partial.isAnswer ?? false
+  }
+}
+
+export function writeProbe(m: Probe, w: Writer): void {
+  if (m.isAnswer) {
+    w.bool(m.isAnswer)
+    w.tag(56)
+  }
+  if (m.echoHeldMs !== 0) {
+    w.uint53(m.echoHeldMs)
+    w.tag(48)
+  }
+  if (m.echoSentMs !== 0) {
+    w.uint53(m.echoSentMs)
+    w.tag(40)
+  }
+  if (m.echoRunId !== 0) {
+    w.uint53(m.echoRunId)
+    w.tag(32)
+  }
+  if (m.sentMs !== 0) {
+    w.uint53(m.sentMs)
+    w.tag(24)
+  }
+  if (m.sequence !== 0) {
+    w.uint53(m.sequence)
+    w.tag(16)
+  }
+  if (m.runId !== 0) {
+    w.uint53(m.runId)
+    w.tag(8)
+  }
+}
+
+export function readProbe(r: Reader, end: number): Probe {
+  const m: Probe = {
+    runId: 0,
+    sequence: 0,
+    sentMs: 0,
+    echoRunId: 0,
+    echoSentMs: 0,
+    echoHeldMs: 0,
+    isAnswer: false
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.runId = r.uint53()
+        break
+      case 16:
+        m.sequence = r.uint53()
+        break
+      case 24:
+        m.sentMs = r.uint53()
+        break
+      case 32:
+        m.echoRunId = r.uint53()
+        break
+      case 40:
+        m.echoSentMs = r.uint53()
+        break
+      case 48:
+        m.echoHeldMs = r.uint53()
+        break
+      case 56:
+        m.isAnswer = r.bool()
+        break
+      default:
+        r.unknown(tag, "raft_serverpb.Probe", [1, 2, 3, 4, 5, 6, 7])
+    }
+  }
+  return m
+}
+
+export const Probe: Codec<Probe> = {
+  name: "raft_serverpb.Probe",
+  create: makeProbe,
+  encode: writeProbe,
+  decode: readProbe
 }
 
 export interface RaftTruncatedState {

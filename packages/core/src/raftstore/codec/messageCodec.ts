@@ -40,7 +40,8 @@ export const toRaftMessage = (envelope: Envelope, message: Message): raft_server
   mergeTarget: undefined,
   extraMsg: undefined,
   extraCtx: empty,
-  diskUsage: 0
+  diskUsage: 0,
+  probe: undefined
 })
 
 export const toEraft = (message: Message): eraftpb.Message => ({
