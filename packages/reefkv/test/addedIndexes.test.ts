@@ -67,6 +67,17 @@ test("an added index has the rows from before, and searches find them also until
   expect(await idsBy(newer, "email", "299@x.org")).toEqual([])
 })
 
+test("a program that only searches gets its plain index, and adds no constraint", async () => {
+  await older.in(before).put([1], { email: "ada@x.org", age: 36 })
+  const { promise: filled, resolve } = Promise.withResolvers()
+  const reader = world.process({ leaseMs: 300, onEvent: resolve })
+  expect(await idsBy(reader, "email", "ada@x.org")).toEqual([1])
+  expect(await idsBy(reader, "age", 36)).toEqual([1])
+  expect(await filled).toEqual({ type: "indexes-filled", collection: "users" })
+  expect(await entries("age")).toEqual(["36 → 1"])
+  expect(await readShape(store.snapshot(), "users")).toMatchObject({ unique: [], index: ["age"], adding: [] })
+})
+
 test("a transaction that began before the index was known, and would commit after it was filled, runs again", async () => {
   await older.in(before).put([1], { email: "ada@x.org" })
   let attempts = 0

@@ -1,5 +1,5 @@
 /** Compares a definition with the stored shape: whether it may use the collection, and what a write by it adds. */
-import { isLiteralInShape, type KeyPart, stepsOf } from "@reefkv/format"
+import { isLiteralInShape, type KeyPart, pathsOfIndex, stepsOf } from "@reefkv/format"
 import { CollectionError } from "../common/errors.ts"
 import { newerVersion, olderNameOf, oldestVersionOf } from "../schemas/upgraded.ts"
 import type { Collection } from "./Collection.ts"
@@ -85,6 +85,16 @@ export const searchedIn = (shape: StoredShape, { migrations }: AnyCollection, ne
   const field = nameOf(fields.length === 1 ? fields.join() : fields)
   if (isLiteralInShape(shape, field)) return undefined
   return isReadyIn(shape, { ...need, field, migrations: shape.migrations }) ? field : undefined
+}
+
+/**
+ * A definition with only the index that a search may add, so that a program that never writes gets its index. Undefined if that could
+ * make another version fail: a unique index refuses its writes, one on a path refuses older packages, and a migration refuses it all.
+ */
+export const addedBySearch = (shape: StoredShape, definition: AnyCollection, need: Need): AnyCollection | undefined => {
+  const isOneVersion = writtenVersionOf(shape) === definition.migrations.length
+  if (need.unique || !isOneVersion || isDroppedIn(shape, need) || pathsOfIndex(need.field).length > 0) return undefined
+  return { ...definition, unique: [], index: definition.index.filter((fields) => nameOf(fields) === need.field) }
 }
 
 /** Whether no work on indexes is left for a definition. */

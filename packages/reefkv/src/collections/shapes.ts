@@ -1,7 +1,7 @@
 /**
  * What a database knows of the shapes of its collections: the types of their keys, their indexes, and the version of their rows. The
- * first write stores a shape, and writes by later definitions add to it. A read changes nothing, because that could make another
- * version of the program fail. An index that is added passes through these states, as in F1 and TiDB, and one that is dropped
+ * first write stores a shape, and writes by later definitions add to it. A read changes nothing that could make another version of
+ * the program fail; a search adds the plain index that it needs. An index that is added passes through these states, as in F1 and TiDB, and one that is dropped
  * passes through them backwards:
  *
  *   deletes   writes delete the entries of changed rows, and add none
@@ -21,6 +21,7 @@ import type { OnEvent } from "../common/events.ts"
 import { checkAddedIndexes } from "./checkIndexes.ts"
 import {
   type AnyCollection,
+  addedBySearch,
   additionsTo,
   checkFit,
   firstShapeOf,
@@ -57,7 +58,7 @@ export class Shapes {
   private readonly store: ByteStore
   private readonly clock: Clock
   private readonly leaseMs: number
-  /** Called when a definition with an index that is not ready begins to write. */
+  /** Called when a definition with an index that is not ready begins to write, or searches by it. */
   private readonly onIncomplete: (definition: AnyCollection) => void
   private readonly onEvent: OnEvent
   private readonly checked = new WeakSet<AnyCollection>()
@@ -70,6 +71,7 @@ export class Shapes {
   /** Between which timestamps searches can rely on an index without a look at the shape. */
   private readonly ready = new WeakMap<Need, { readonly index: Index; readonly from: bigint; readonly to: bigint }>()
   private readonly reported = new WeakSet<Need>()
+  private readonly searched = new WeakSet<Need>()
 
   constructor(
     store: ByteStore,
@@ -143,6 +145,7 @@ export class Shapes {
     const name = searchedIn(shape, definition, need)
     if (name === undefined) {
       this.reportUnused(definition, shape, need)
+      this.addForSearch(definition, shape, need)
       return undefined
     }
     const index = { field: name, isUnique: shape.unique.includes(name) }
@@ -185,6 +188,14 @@ export class Shapes {
     if (!isComplete(shape, needs)) this.onIncomplete(definition)
     this.prepared.set(definition, writtenVersionOf(shape))
     this.checked.add(definition)
+  }
+
+  private addForSearch(definition: AnyCollection, shape: StoredShape, need: Need): void {
+    if (this.prepared.has(definition) || this.preparing.has(definition) || this.searched.has(need)) return
+    const withIndex = addedBySearch(shape, definition, need)
+    if (withIndex === undefined) return
+    this.searched.add(need)
+    this.onIncomplete(withIndex)
   }
 
   /** Reports an index that will not become ready by itself, once for each definition. */
