@@ -1,4 +1,5 @@
 /** The clients of deploy.test.ts, with a load balancer in front of the servers, and a model of what the servers have acknowledged. */
+import { expect } from "bun:test"
 import { call, type Server } from "./Workshop.ts"
 
 const clientCount = 4
@@ -24,11 +25,18 @@ export interface User {
 export const ask = async (server: Server, action: string, fields: object) =>
   (await call(server, "/api", { action, ...fields })).result
 
-/** The row that a version must return for a user. */
-export const rowOf = ({ email, id, plan, visits }: User, version: 1 | 2) => [
-  [id],
-  version === 1 ? { mail: email, visits } : { email, visits, plan }
-]
+/**
+ * Finds the user by the unique field, and throws if the row is not what was acknowledged. A read returns all stored fields, so
+ * version 1 has the plan too, once version 2 has written the row.
+ */
+export const checkUser = async (instance: Instance, { email, id, plan, visits }: User): Promise<void> => {
+  const [key, value] = (await ask(instance, "find", { email })) ?? []
+  const isOlder = instance.version === 1
+  expect([key, isOlder ? { plan: "free", ...value } : value]).toEqual([
+    [id],
+    { [isOlder ? "mail" : "email"]: email, visits, plan }
+  ])
+}
 
 export class Load {
   /** All clients visit the first user, so their transactions conflict. Each other user belongs to one client. */
@@ -94,11 +102,8 @@ export class Load {
         return this.visit(instance, user)
       case 3:
         return this.visit(instance, shared)
-      case 4: {
-        const row = await ask(instance, "find", { email: user.email })
-        if (Bun.deepEquals(row, rowOf(user, instance.version))) return
-        throw new Error(`version ${instance.version} found ${JSON.stringify(row)} for ${JSON.stringify(user)}`)
-      }
+      case 4:
+        return checkUser(instance, user)
       case 5:
         return this.count(instance, `customer ${Math.floor(this.limitedRequests++ / (2 * limit))}`, "1h")
       default:

@@ -10,7 +10,7 @@ import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { awaitCondition } from "@reefkv/process/testing"
-import { ask, type Instance, Load, limit, rowOf, windowMs } from "./Load.ts"
+import { ask, checkUser, type Instance, Load, limit, windowMs } from "./Load.ts"
 import { filesOf, newDirectory } from "./recipes.ts"
 import { buildTimeoutMs, canInstall, type Files, next, nextConfig, Workshop } from "./Workshop.ts"
 
@@ -107,7 +107,7 @@ const deployAndRollBack = async (workshop: Workshop, load: Load): Promise<void> 
 
   // Only version 2 can show that version 1 has kept the plans. It opens the directory anew.
   const expectUsers = async (instance: Instance): Promise<void> => {
-    for (const user of load.users) expect(await ask(instance, "find", user)).toEqual(rowOf(user, instance.version))
+    for (const user of load.users) await checkUser(instance, user)
   }
   await expectUsers(third)
   await stop(third)
