@@ -32,9 +32,9 @@ const stickyBit = 0o1000
 /** Windows has neither of the two flags. */
 const { O_DIRECTORY = 0, O_NOFOLLOW = 0 } = constants
 
-/** The process may not do it, or the file system has no owners, modes or hard links. */
+/** The process may not do it, or the file system or the runtime has no owners, modes or hard links. */
 const isImpossible = (cause: unknown): boolean =>
-  isDenied(cause) || ["ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL"].includes(codeOf(cause))
+  isDenied(cause) || ["ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL", "ERR_NOT_IMPLEMENTED"].includes(codeOf(cause))
 
 const ifPossible = (change: () => void): boolean => {
   try {

@@ -1,9 +1,10 @@
 /** What the owner of a directory does so that the other processes do not notice that it is new, or that it was blocked. */
+import { rmSync } from "node:fs"
 import { Effect, Scope } from "effect"
 import { KvError } from "../../KvError.ts"
 import type { HostedPart, Sharing } from "../Host.ts"
 import { answerKnocks } from "./answerKnocks.ts"
-import { guestIds } from "./files.ts"
+import { guestIds, writeLogPath } from "./files.ts"
 import type { Guests } from "./Guests.ts"
 import { Outages } from "./Outages.ts"
 import { RememberedHistory } from "./RememberedHistory.ts"
@@ -33,6 +34,8 @@ export class Ownership implements Sharing {
     this.reading(() => {
       const { directory, givenHistoryMs } = this.options
       this.mayHaveGuests = this.wasGuest || guestIds(directory).length > 0
+      // The last guest may have closed between two owners, and the record has its values.
+      if (!this.mayHaveGuests) rmSync(writeLogPath(directory), { force: true })
       this.history = new RememberedHistory(directory, this.nowMs())
       if (!this.wasGuest && givenHistoryMs() !== undefined) this.history.onGiven()
     })
