@@ -130,6 +130,41 @@ describe.concurrent("transactions", () => {
       timeoutMs: 50_000
     })
 
+  test("a lock that is older than its life time at a takeover stays until its guest could send a heartbeat", async () => {
+    const directory = newDirectory()
+    const first = await open(directory)
+    await using guest = startProcess()
+    await guest.open({ directory, timeoutMs: 50_000 })
+    await guest.run(
+      (self) =>
+        new Promise((locked) => {
+          let runs = 0
+          const body = async (txn) => {
+            await txn.getForUpdate("k")
+            if (++runs === 1) {
+              await new Promise((finish) => {
+                self.finish = finish
+                locked(true)
+              })
+            }
+            txn.put("k", `run ${runs}`)
+          }
+          self.done = self.kv.transaction(body)
+        })
+    )
+    guest.child.kill("SIGSTOP")
+    await first.close()
+    await using next = await open(directory)
+    next.embedded.advanceClock(10_000)
+    await expect(next.transaction((txn) => txn.put("k", "other"), { timeoutMs: 300 })).rejects.toThrow()
+    guest.child.kill("SIGCONT")
+    await guest.run((self) => {
+      self.finish()
+      return self.done
+    })
+    expect(await next.snapshot().getString("k")).toBe("run 1")
+  })
+
   test("after an owner was stopped for longer than locks live and then killed, only its own transactions end", async () => {
     const directory = newDirectory()
     await using owner = startProcess()
@@ -230,8 +265,10 @@ describe.concurrent("raw writes", () => {
     const goOn = (by, from = swaps) => Promise.race([counting, until(() => swaps > from + by)])
     await goOn(20)
     owner.child.kill("SIGSTOP")
+    const slow = one.compareAndSwap("slow", undefined, "1")
     await expect(one.get("a", { timeoutMs: 300 })).rejects.toMatchObject({ reason: "deadline" })
     owner.child.kill("SIGCONT")
+    expect((await slow).swapped).toBe(true)
     await goOn(20)
     await owner.kill()
     await goOn(20)
