@@ -36,32 +36,29 @@ const writeHistory = async (kv) => {
   return then
 }
 
-/** Waits until the owner has moved the safe point again. */
-const collected = async (owner, byMs = 1300_000) => {
-  const before = await safePointOf(owner)
-  owner.embedded.advanceClock(byMs)
-  await until(async () => (await safePointOf(owner)) > before)
-}
+const nowMsOf = async (kv) => physicalMsOf(await kv.snapshot().timestamp())
 
 describe.concurrent("history", () => {
   test("a guest's longer history holds against the owner's", async () => {
     const directory = newDirectory()
     await using owner = await open({ directory, historyMs: 0 })
-    await using guest = await openElsewhere(directory)
+    await using guest = await openElsewhere({ directory, historyMs: 10_000 })
     await guest.get("a")
-    await collected(owner, hour)
-    const behindMs = physicalMsOf(await owner.snapshot().timestamp()) - physicalMsOf(await safePointOf(owner))
-    expect(behindMs).toBeGreaterThanOrEqual(600_000)
+    const beforeMs = await nowMsOf(owner)
+    owner.embedded.advanceClock(hour)
+    // The owner reports to the scheduler ten times within the history.
+    await until(async () => physicalMsOf(await safePointOf(owner)) > beforeMs + hour / 2)
+    const safeMs = physicalMsOf(await safePointOf(owner))
+    expect((await nowMsOf(owner)) - safeMs).toBeGreaterThanOrEqual(10_000)
   })
 
   test("a script without the option keeps the history of a service that restarts, and a shorter option ends it", async () => {
     const directory = newDirectory()
     const service = await open({ directory, historyMs: day })
     const then = await writeHistory(service)
-    const before = await safePointOf(service)
     await service.close()
     const script = await open({ directory, onClockWarning() {} })
-    await until(async () => (await safePointOf(script)) > before)
+    await until(async () => physicalMsOf(await safePointOf(script)) > physicalMsOf(then) - day)
     expect(await readAt(script, then)).toBe("old")
     await script.close()
     await using shorter = await open({ directory, historyMs: 1_000, onClockWarning() {} })
@@ -94,8 +91,8 @@ describe.concurrent("history", () => {
     await using next = await open({ directory, historyMs: 0 })
     next.embedded.advanceClock(301_000)
     // The first report to the scheduler is followed by one each second.
-    const started = physicalMsOf(await next.snapshot().timestamp())
-    await until(async () => physicalMsOf(await next.snapshot().timestamp()) > started + 1_500)
+    const started = await nowMsOf(next)
+    await until(async () => (await nowMsOf(next)) > started + 1_500)
     expect(await safePointOf(next)).toBeLessThanOrEqual(then)
     guest.child.kill("SIGCONT")
     await until(async () => (await safePointOf(next)) >= then)
