@@ -20,7 +20,7 @@ export interface CommonOptions {
 export interface OpenOptions extends CommonOptions {
   /** The directory of the store, created if absent. Several processes of one machine can have it open. Without it data is in memory. */
   readonly directory?: string
-  /** How long old versions are kept for snapshots, in milliseconds. Default 10 minutes. */
+  /** How long old versions are kept for snapshots, in milliseconds. Default 10 minutes, or a longer time that the directory remembers. */
   readonly historyMs?: number
   /** Makes this process a node of a cluster, with its replicas in `directory`. */
   readonly cluster?: ClusterOptions
