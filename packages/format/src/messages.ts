@@ -56,6 +56,8 @@ export interface MessageLease {
 
 export interface Place {
   readonly dueMs: number
+  /** A copy of the message's, for the case that an older package deletes the message. */
+  readonly id?: string
 }
 
 export interface IdClaim {

@@ -24,9 +24,9 @@ export type Stored = readonly [key: QueueKey, message: Message]
 type Rows<Value> = Table<QueueKey, Value, Value, never>
 
 /** How far ahead a message is searched that an older package has moved by a lease or a retry. */
-const movedMsMax = 86_400_000
+export const movedMsMax = 86_400_000
 
-export const isSame = (a: Serial, b: Serial): boolean => a[0] === b[0] && a[1] === b[1]
+const isSame = (a: Serial, b: Serial): boolean => a[0] === b[0] && a[1] === b[1]
 
 /** An id of the program, like "2027-1", can look like a generated one. Its timestamp would be in 1970. */
 const earliestSentMs = Date.UTC(1971, 0)
@@ -74,7 +74,10 @@ export class QueueRows {
   async put(all: ReadonlyArray<Stored>): Promise<void> {
     const places = all
       .filter(([, { hasPlace }]) => hasPlace)
-      .map(([key]): [QueueKey, Place] => [queueKeys.place(serialOf(key)), { dueMs: key[1] }])
+      .map(([key, { id }]): [QueueKey, Place] => [
+        queueKeys.place(serialOf(key)),
+        { dueMs: key[1], ...(id === undefined ? {} : { id }) }
+      ])
     if (all.length > 0) await this.messages.putMany(all)
     if (places.length > 0) await this.places.putMany(places)
   }
@@ -154,15 +157,24 @@ export class QueueRows {
   async isInUse(id: string): Promise<boolean> {
     const claim = await this.claims.get(...queueKeys.id(id))
     if (claim === undefined) return false
-    const { keepMs, serial, untilMs } = claim
+    const { serial, untilMs } = claim
     if (untilMs !== undefined) return (await this.nowMs()) < untilMs
-    if ((await this.find(serial)) !== undefined) return true
-    // An older package has ended the message. When it did is unknown, so the id is kept from the time when the message was due.
-    const place = await this.places.get(...queueKeys.place(serial))
-    const isDead = (await this.messages.get(...queueKeys.dead(serial))) !== undefined
-    if (!isDead && place !== undefined && keepMs !== undefined && (await this.nowMs()) < place.dueMs + keepMs)
-      return true
+    return (await this.find(serial)) !== undefined || !(await this.forgetLost(serial, id))
+  }
+
+  /** Deletes the place and the id of a message that an older package has ended. Returns false while `keepId` still needs them. */
+  async forgetLost(serial: Serial, id: string | undefined): Promise<boolean> {
+    const claim = id === undefined ? undefined : await this.claims.get(...queueKeys.id(id))
+    if (id !== undefined && claim !== undefined && isSame(claim.serial, serial)) {
+      const place = await this.places.get(...queueKeys.place(serial))
+      const isDead = (await this.messages.get(...queueKeys.dead(serial))) !== undefined
+      // It is unknown when the message was done, so the id is kept from the time when it was due.
+      const isKept =
+        place !== undefined && claim.keepMs !== undefined && (await this.nowMs()) < place.dueMs + claim.keepMs
+      if (isKept && !isDead) return false
+      await this.claims.delete(...queueKeys.id(id))
+    }
     await this.places.delete(...queueKeys.place(serial))
-    return false
+    return true
   }
 }

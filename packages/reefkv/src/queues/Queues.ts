@@ -11,7 +11,8 @@ import type { QueueHost } from "./QueueHost.ts"
 import type { Messages, Queue, QueueTransaction } from "./queue.ts"
 import { makeSchedules, type ScheduleHost, type Schedules } from "./schedules.ts"
 import { firstNumber, makeWriter, type QueueWriter } from "./send.ts"
-import { runTimers } from "./timers.ts"
+import { sweep } from "./sweep.ts"
+import { sendOccurrences } from "./timers.ts"
 
 /** Sends messages, and gives them to functions. */
 export interface QueueAccess<Input, Output> extends QueueWriter<Input>, DeadLetters<Output>, Schedules<Input, Output> {
@@ -119,7 +120,8 @@ export class Queues {
     copy.addEventListener("abort", leave, { once: true })
     if (known !== undefined) return
     this.timers.set(name, { ending, users })
-    this.host.background.run(() => runTimers(this.host, messages, ending.signal))
+    for (const work of [sendOccurrences, sweep])
+      this.host.background.run(() => work(this.host, messages, ending.signal))
   }
 }
 

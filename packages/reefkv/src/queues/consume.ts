@@ -56,7 +56,7 @@ const concurrencyMax = 1_000
 /** After an error of the store. */
 const pauseMs = 1_000
 
-/** `ended` resolves when the consumer has stopped, for whatever reason. */
+/** `stopped` is aborted when the consumer takes no more messages, and `ended` resolves when its jobs have ended too. */
 export const consume = <Input, Output>(
   host: ConsumerHost,
   queue: Queue<Input, Output>,

@@ -1,5 +1,5 @@
-/** The work of a queue that comes with time: it sends the occurrences of schedules, and deletes the ids whose `keepId` is over. */
-import { join, msOf, packKey, type QueueKey, queueKeys, rowsOf } from "@reefkv/format"
+/** Sends the occurrences of a queue's schedules when they are due. */
+import { join, msOf, packKey, type QueueKey, rowsOf } from "@reefkv/format"
 import type { Collection } from "../collections/Collection.ts"
 import { changesUnder } from "../common/changes.ts"
 import { reportFailure } from "./QueueHost.ts"
@@ -10,19 +10,13 @@ import { overlapMs } from "./Taker.ts"
 
 /** The most rows that one step reads. */
 const pageRows = 64
-/** A kept id is free when its time is over, so its deletion only gives back space. */
-const keptIntervalMs = 60_000
 /** After an error. */
 const pauseMs = 5_000
 
 type Names = Collection<QueueKey, string, string, never>
 
 /** Runs until the signal. Any number of processes may run it for one queue. */
-export const runTimers = async (host: ScheduleHost, messages: Messages, signal: AbortSignal): Promise<void> => {
-  await Promise.all([sendOccurrences(host, messages, signal), deleteKeptIds(host, messages, signal)])
-}
-
-const sendOccurrences = async (host: ScheduleHost, messages: Messages, signal: AbortSignal): Promise<void> => {
+export const sendOccurrences = async (host: ScheduleHost, messages: Messages, signal: AbortSignal): Promise<void> => {
   const { clock } = host.background
   const { name: queue } = messages
   // The values of the rows that are read here are names; see `QueueRows`.
@@ -79,31 +73,6 @@ const sendOccurrences = async (host: ScheduleHost, messages: Messages, signal: A
     } catch (error) {
       reportFailure(host, `reading the schedules of ${queue}`, error)
       await clock.pause(pauseMs, signal)
-    }
-  }
-}
-
-const deleteKeptIds = async (host: ScheduleHost, messages: Messages, signal: AbortSignal): Promise<void> => {
-  /** Returns the key from which to go on. */
-  const deletePage = (from: [string] | QueueKey): Promise<QueueKey | undefined> =>
-    host.transaction(async (tx) => {
-      const rows = new QueueRows(tx, messages)
-      const page = await rows.names.list({ from, to: ["kept", await rows.nowMs()], limit: pageRows }).toArray()
-      if (page.length === 0) return undefined
-      const claims = await rows.claims.getMany(page.map(([, id]) => queueKeys.id(id)))
-      // A later message can have the id by now.
-      const over = page.filter(([[, untilMs]], i) => claims[i]?.untilMs === untilMs)
-      await rows.names.deleteMany([...page.map(([key]) => key), ...over.map(([, id]) => queueKeys.id(id))])
-      return page.at(-1)?.[0]
-    })
-  for (;;) {
-    await host.background.clock.pause(keptIntervalMs, signal)
-    if (signal.aborted) return
-    try {
-      let from = await deletePage(["kept"])
-      while (from !== undefined && !signal.aborted) from = await deletePage(from)
-    } catch (error) {
-      reportFailure(host, `deleting the kept ids of ${messages.name}`, error)
     }
   }
 }

@@ -76,3 +76,16 @@ test("a message keeps the fields of a newer package through a retry, its death a
     .toArray()
   expect(message).toEqual({ value: "a", attempts: 0, priority: 3, hasPlace: true })
 })
+
+test("what an older consumer leaves of its messages is deleted, but not the id of one that it still has or that is kept", async () => {
+  const { jobs } = start()
+  await jobs.send("a", { id: "done" })
+  await jobs.send("b", { id: "kept", keepId: "1h" })
+  await jobs.send("c", { id: "retried" })
+  await older()
+  await older()
+  await older((ms) => ["waiting", ms + 3_600_000], { error: "no" })
+  jobs.consume(() => {})
+  await pause(61_000)
+  expect(await rows()).toEqual(["id:kept", "id:retried", "place", "place", "waiting"])
+})

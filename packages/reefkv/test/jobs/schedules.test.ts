@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test"
+import { queue, unchecked } from "../../src/index.ts"
 import { dueOccurrences, parseCron } from "../../src/queues/cron.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
@@ -117,4 +118,16 @@ test.each([
   const error = await jobs.repeat("tick", "b", options).catch((reason) => reason)
   expect([error.reason, error.message]).toEqual(["invalid-argument", expect.stringContaining(message)])
   expect(await jobs.repeating()).toEqual(before)
+})
+
+test("a message and an occurrence of a program with a migration that has a way back reach the older program", async () => {
+  const { db, jobs } = start()
+  const migrations = [{ up: (to: string) => ({ to }), down: ({ to }) => to }]
+  const newer = db.in(queue("work", { value: unchecked<{ to: string }>(), migrations }))
+  await newer.send({ to: "ada" })
+  await newer.repeat("tick", { to: "bob" }, { cron: "1 * * * * *" })
+  const got = []
+  jobs.consume(({ value }) => got.push(value))
+  await pause(1_100)
+  expect([got, (await newer.repeating())[0].value]).toEqual([["ada", "bob"], { to: "bob" }])
 })

@@ -1,0 +1,82 @@
+/** Deletes the rows of a queue that lead to no message. No call depends on it; it only gives back space. */
+import { generatedId, type QueueKey, queueKeys, serialOf } from "@reefkv/format"
+import { type QueueHost, reportFailure } from "./QueueHost.ts"
+import { movedMsMax, QueueRows } from "./QueueRows.ts"
+import type { Messages } from "./queue.ts"
+
+const intervalMs = 60_000
+/** The most rows that one transaction deletes. */
+const pageRows = 64
+/** In a longer queue, what an older package has left behind stays until the queue is shorter. */
+const searchedMax = 1_000
+
+type From = QueueKey | [kind: string]
+
+interface Swept {
+  readonly count: number
+  /** The first place of the next page. */
+  readonly next: QueueKey | undefined
+}
+
+/** Runs until the signal. Any number of processes may run it for one queue. */
+export const sweep = async (host: QueueHost, messages: Messages, signal: AbortSignal): Promise<void> => {
+  const step = <A>(body: (rows: QueueRows) => Promise<A>) => host.transaction((tx) => body(new QueueRows(tx, messages)))
+  let places: From = ["place"]
+  for (;;) {
+    await host.background.clock.pause(intervalMs, signal)
+    if (signal.aborted) return
+    try {
+      for (let kept: From | undefined = ["kept"]; kept !== undefined && !signal.aborted; ) {
+        const from: From = kept
+        kept = await step((rows) => deleteKeptIds(rows, from))
+      }
+      // Most places belong to a message, so the next page is read only at the next interval, unless this one had some to delete.
+      for (let goesOn = true; goesOn && !signal.aborted; ) {
+        const from: From = places
+        const { count, next }: Swept = await step((rows) => deleteLostPlaces(rows, from))
+        places = next ?? ["place"]
+        goesOn = count > 0 && next !== undefined
+      }
+    } catch (error) {
+      reportFailure(host, `deleting the unused ids of ${messages.name}`, error)
+    }
+  }
+}
+
+/** Deletes a page of the ids whose `keepId` is over. Returns the key from which to go on. */
+const deleteKeptIds = async (rows: QueueRows, from: From): Promise<QueueKey | undefined> => {
+  const page = await rows.names.list({ from, to: ["kept", await rows.nowMs()], limit: pageRows }).toArray()
+  if (page.length === 0) return undefined
+  const claims = await rows.claims.getMany(page.map(([, id]) => queueKeys.id(id)))
+  // A later message can have the id by now.
+  const over = page.filter(([[, untilMs]], i) => claims[i]?.untilMs === untilMs)
+  await rows.names.deleteMany([...page.map(([key]) => key), ...over.map(([, id]) => queueKeys.id(id))])
+  return page.at(-1)?.[0]
+}
+
+/** Deletes the places and ids of messages that a consumer of an older package has ended. */
+const deleteLostPlaces = async (rows: QueueRows, from: From): Promise<Swept> => {
+  const nowMs = await rows.nowMs()
+  const found = await rows.places.list({ from, to: ["place", 1], limit: pageRows + 1 }).toArray()
+  const next = found[pageRows]?.[0]
+  const lost = new Map<string, (typeof found)[number]>()
+  for (const row of found.slice(0, pageRows)) {
+    const [key, { dueMs }] = row
+    if (dueMs > nowMs || (await rows.messages.get(...queueKeys.waiting(dueMs, serialOf(key)))) !== undefined) continue
+    lost.set(generatedId(serialOf(key)), row)
+  }
+  if (lost.size === 0) return { count: 0, next }
+  let searched = 0
+  for await (const [key] of rows.messages.list({
+    from: ["waiting"],
+    to: ["waiting", nowMs + movedMsMax],
+    limit: searchedMax
+  })) {
+    lost.delete(generatedId(serialOf(key)))
+    searched += 1
+  }
+  if (searched === searchedMax) return { count: 0, next }
+  let count = 0
+  for (const [key, { id }] of lost.values()) if (await rows.forgetLost(serialOf(key), id)) count += 1
+  return { count, next }
+}
