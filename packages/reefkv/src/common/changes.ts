@@ -1,5 +1,6 @@
 /** Waits for changes of keys, with the watch of the store, and at long intervals without it: it may have been interrupted. */
 import type { ByteStore } from "@reefkv/client/facade"
+import { Alarm } from "./Alarm.ts"
 import type { Lifetime } from "./Background.ts"
 
 const lookAgainMs = 5_000
@@ -11,22 +12,11 @@ export interface Changes {
 
 /** Watches the keys that begin with `prefix`, until the signal. */
 export const changesUnder = (store: ByteStore, prefix: Uint8Array, { clock, signal }: Lifetime): Changes => {
-  let isChanged = false
-  let waiting: AbortController | undefined
-  const notify = (): void => {
-    isChanged = true
-    waiting?.abort()
-  }
+  const alarm = new Alarm(clock)
+  const notify = (): void => alarm.ring()
   signal.addEventListener("abort", notify, { once: true })
   void watch(store, prefix, { clock, signal }, notify)
-  return {
-    next: async (ms) => {
-      waiting = new AbortController()
-      if (!isChanged) await clock.pause(Math.min(ms, lookAgainMs), waiting.signal)
-      waiting = undefined
-      isChanged = false
-    }
-  }
+  return { next: (ms) => alarm.wait(Math.min(ms, lookAgainMs)) }
 }
 
 const watch = async (

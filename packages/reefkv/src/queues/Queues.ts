@@ -1,5 +1,6 @@
 /** The queues of one database: what their senders and consumers share, and their end when the database closes. */
 import { textOf } from "@reefkv/format"
+import { Alarm } from "../common/Alarm.ts"
 import { type OnEvent, print } from "../common/events.ts"
 import { makeSequence, type Sequence } from "../common/sequence.ts"
 import { type Job, windDownMs } from "./Attempt.ts"
@@ -33,6 +34,7 @@ const handBackMsMax = 3_000
 
 interface Timers {
   readonly ending: AbortController
+  readonly alarm: Alarm
   /** The timers run until all of these are aborted. Each has a copy to listen on, because Node warns of many listeners on one signal. */
   readonly users: Map<AbortSignal, AbortSignal>
 }
@@ -106,22 +108,27 @@ export class Queues {
 
   private runTimersUntil(messages: Messages, signal: AbortSignal): void {
     const { name } = messages
+    const { clock } = this.host.background
     const known = this.timers.get(name)
+    // `repeat` may have stored a schedule that is due before the next look.
+    known?.alarm.ring()
     if (signal.aborted || known?.users.has(signal)) return
-    const { ending, users } = known ?? { ending: new AbortController(), users: new Map<AbortSignal, AbortSignal>() }
+    const timers: Timers = known ?? { ending: new AbortController(), users: new Map(), alarm: new Alarm(clock) }
+    const { alarm, ending, users } = timers
     const leave = (): void => {
       users.delete(signal)
       if (users.size > 0) return
       this.timers.delete(name)
       ending.abort()
+      alarm.ring()
     }
     const copy = AbortSignal.any([signal])
     users.set(signal, copy)
     copy.addEventListener("abort", leave, { once: true })
     if (known !== undefined) return
-    this.timers.set(name, { ending, users })
-    for (const work of [sendOccurrences, sweep])
-      this.host.background.run(() => work(this.host, messages, ending.signal))
+    this.timers.set(name, timers)
+    this.host.background.run(() => sendOccurrences(this.host, messages, alarm, ending.signal))
+    this.host.background.run(() => sweep(this.host, messages, ending.signal))
   }
 }
 

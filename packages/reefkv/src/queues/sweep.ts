@@ -33,9 +33,9 @@ export const sweep = async (host: QueueHost, messages: Messages, signal: AbortSi
       // Most places belong to a message, so the next page is read only at the next interval, unless this one had some to delete.
       for (let goesOn = true; goesOn && !signal.aborted; ) {
         const from: From = places
-        const { count, next }: Swept = await step((rows) => deleteLostPlaces(rows, from))
-        places = next ?? ["place"]
-        goesOn = count > 0 && next !== undefined
+        const swept: Swept = await step<Swept>((rows) => deleteLostPlaces(rows, from))
+        places = swept.next ?? ["place"]
+        goesOn = swept.count > 0 && swept.next !== undefined
       }
     } catch (error) {
       reportFailure(host, `deleting the unused ids of ${messages.name}`, error)

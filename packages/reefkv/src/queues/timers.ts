@@ -1,7 +1,7 @@
 /** Sends the occurrences of a queue's schedules when they are due. */
-import { join, msOf, packKey, type QueueKey, rowsOf } from "@reefkv/format"
+import { msOf, type QueueKey } from "@reefkv/format"
 import type { Collection } from "../collections/Collection.ts"
-import { changesUnder } from "../common/changes.ts"
+import type { Alarm } from "../common/Alarm.ts"
 import { reportFailure } from "./QueueHost.ts"
 import { QueueRows } from "./QueueRows.ts"
 import type { Messages } from "./queue.ts"
@@ -10,18 +10,22 @@ import { overlapMs } from "./Taker.ts"
 
 /** The most rows that one step reads. */
 const pageRows = 64
-/** After an error. */
-const pauseMs = 5_000
+/** How soon a schedule that another process has stored is seen. A watch would keep a program alive that has only called `repeat`. */
+const lookAgainMs = 5_000
 
 type Names = Collection<QueueKey, string, string, never>
 
-/** Runs until the signal. Any number of processes may run it for one queue. */
-export const sendOccurrences = async (host: ScheduleHost, messages: Messages, signal: AbortSignal): Promise<void> => {
+/** Runs until the signal, after which `alarm` must ring. Any number of processes may run it for one queue. */
+export const sendOccurrences = async (
+  host: ScheduleHost,
+  messages: Messages,
+  alarm: Alarm,
+  signal: AbortSignal
+): Promise<void> => {
   const { clock } = host.background
   const { name: queue } = messages
   // The values of the rows that are read here are names; see `QueueRows`.
   const names = messages as unknown as Names
-  const changes = changesUnder(host.store, join(rowsOf(queue), packKey(["timer"])), { clock, signal })
   let lookedAtAllMs = Number.NEGATIVE_INFINITY
   /** A scan passes the remains of deleted timers, so it begins at the very first one only at intervals. */
   let fromMs = 0
@@ -48,6 +52,7 @@ export const sendOccurrences = async (host: ScheduleHost, messages: Messages, si
     let from: [string, number] | QueueKey = ["timer", looksAtAll ? 0 : fromMs]
     let firstFailedMs = nowMs
     let next: QueueKey | undefined
+    let hasSent = false
     do {
       const page: Array<readonly [QueueKey, string]> = await table
         .list({ from, to: ["timer", Number.POSITIVE_INFINITY], limit: pageRows + 1 })
@@ -55,7 +60,8 @@ export const sendOccurrences = async (host: ScheduleHost, messages: Messages, si
       const due = page.slice(0, pageRows).filter(([[, atMs]]) => atMs <= nowMs)
       await Promise.all(
         due.map(async ([[, atMs], name]) => {
-          if (!(await send(name))) firstFailedMs = Math.min(firstFailedMs, atMs)
+          if (await send(name)) hasSent = true
+          else firstFailedMs = Math.min(firstFailedMs, atMs)
         })
       )
       next = page[due.length]?.[0]
@@ -63,16 +69,18 @@ export const sendOccurrences = async (host: ScheduleHost, messages: Messages, si
     } while (next !== undefined && next[1] <= nowMs && !signal.aborted)
     fromMs = firstFailedMs - overlapMs
     if (looksAtAll) lookedAtAllMs = nowMs
+    // The snapshot does not have the new times of those schedules.
+    if (hasSent) return 0
     return (next?.[1] ?? Number.POSITIVE_INFINITY) - nowMs - (clock.nowMs() - startMs)
   }
 
   while (!signal.aborted) {
     try {
       const nextMs = await step()
-      if (nextMs > 0) await changes.next(nextMs)
+      if (nextMs > 0) await alarm.wait(Math.min(nextMs, lookAgainMs))
     } catch (error) {
       reportFailure(host, `reading the schedules of ${queue}`, error)
-      await clock.pause(pauseMs, signal)
+      await clock.pause(lookAgainMs, signal)
     }
   }
 }

@@ -24,14 +24,28 @@ test("each occurrence is sent once, while processes start, call repeat and die",
   expect(got).toEqual(["02", "04", "06", "08"].map((second) => `a 00:00:${second}`))
 })
 
-test("a running consumer sends the occurrences of a schedule whose process has ended, on time", async () => {
+test("a running consumer sends the occurrences of a schedule whose process has ended", async () => {
   const got = collect(start().jobs)
   await pause(100)
   const { db, jobs } = start()
   await jobs.repeat("tick", "a", { cron: "* * * * * *" })
   await db.close()
+  await pause(6_000)
+  expect(got).toEqual([1, 2, 3, 4, 5, 6].map((second) => `a 00:00:0${second}`))
+})
+
+test("a schedule alone opens no watch, which would keep its process alive, and is sent on time", async () => {
+  let watches = 0
+  const watch = (options) => {
+    watches += 1
+    return world().store.watch(options)
+  }
+  const jobs = world().process({}, { watch }).in(work)
+  await jobs.repeat("late", "a", { cron: "@daily" })
+  await pause(100)
+  await jobs.repeat("soon", "a", { cron: "1 * * * * *" })
   await pause(1_000)
-  expect(got).toEqual(["a 00:00:01"])
+  expect([watches, await jobs.counts()]).toEqual([0, { ...none, waiting: 1 }])
 })
 
 test.each([
