@@ -5,7 +5,7 @@
 import { checkSignal, hold } from "@reefkv/client"
 import { generatedId, join, packKey, rowsOf, serialOf, shown } from "@reefkv/format"
 import { changesUnder } from "../common/changes.ts"
-import { type Duration, millisOf } from "../common/duration.ts"
+import { type Duration, millisOf, msMax } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
 import { checkOptions } from "../common/options.ts"
 import { Acknowledger, messagesAtOnce } from "./Acknowledger.ts"
@@ -27,7 +27,7 @@ export interface ConsumeOptions {
   readonly timeout?: Duration
   /** When another consumer gets the message if this process dies, or computes so long without a pause. Default `"30s"`. */
   readonly lease?: Duration
-  /** How long running jobs may go on after `stop`. Default `"5s"`. */
+  /** How long running jobs may go on after `stop`. Default: until they end, or the database is closed. */
   readonly stopTimeout?: Duration
   /** Stops the consumer when it is aborted, like `stop`. */
   readonly signal?: AbortSignal | undefined
@@ -170,7 +170,7 @@ const checked = (name: string, options: ConsumeOptions) => {
     retryMs: millisOf(`${name}: retry`, options.retry ?? "1s"),
     leaseMs: millisOf(`${name}: lease`, options.lease ?? "30s", 100),
     timeoutMs: options.timeout === undefined ? undefined : millisOf(`${name}: timeout`, options.timeout),
-    stopTimeoutMs: millisOf(`${name}: stopTimeout`, options.stopTimeout ?? "5s", 0)
+    stopTimeoutMs: options.stopTimeout === undefined ? msMax : millisOf(`${name}: stopTimeout`, options.stopTimeout, 0)
   }
 }
 

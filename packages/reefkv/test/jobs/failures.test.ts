@@ -201,7 +201,11 @@ test.each([
     ignores: never
   }
   for (const value of Object.keys(handlers)) await jobs.send(value)
-  const consumer = jobs.consume(({ signal, value }) => handlers[value](signal), { attempts: 1, concurrency: 4 })
+  const consumer = jobs.consume(({ signal, value }) => handlers[value](signal), {
+    attempts: 1,
+    concurrency: 4,
+    stopTimeout: "5s"
+  })
   await pause(10)
   const startMs = world().clock.nowMs()
   await (how === "stop" ? consumer.stop() : db.close())
@@ -212,6 +216,16 @@ test.each([
   next.consume(({ attempt, value }) => got.push(`${value} ${attempt}`), { attempts: 1 })
   await pause(10)
   expect([got, failures(), await rows()]).toEqual([["returns 1", "throws 1", "ignores 1"], [], []])
+})
+
+test("without stopTimeout, stop waits for a long job and does not abort it", async () => {
+  const { jobs } = start()
+  await jobs.send("a")
+  const got = []
+  const consumer = jobs.consume(({ signal }) => pause(60_000).then(() => got.push(signal.aborted)))
+  await pause(10)
+  await consumer.stop()
+  expect([got, await rows()]).toEqual([[false], []])
 })
 
 test("messages that are being taken during a stop go back without a start", async () => {
