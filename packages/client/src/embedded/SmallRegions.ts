@@ -6,7 +6,8 @@ import type { RegionStatus, RouterService, StoreConfig } from "@reefkv/core"
 import { type ApiVersion, epochOf, mapKey, whyNotMergeable } from "@reefkv/wire"
 import { Effect } from "effect"
 
-const lookEveryMs = 30_000
+/** Tests lower it, to see merges within seconds. */
+export const mergeTiming = { lookEveryMs: 30_000 }
 /** Any other bound stays for so many looks after the split or the start: two minutes, as `split-merge-interval`. */
 const newBoundLooks = 4
 /** A merge takes a few passes of the store's loop. Requests to its source wait meanwhile, so merges follow each other with a pause. */
@@ -33,7 +34,7 @@ export class SmallRegions {
   readonly mergeAtIntervals: Effect.Effect<never> = Effect.forever(
     Effect.andThen(
       Effect.suspend(() => this.look()),
-      Effect.sleep(lookEveryMs)
+      Effect.sleep(mergeTiming.lookEveryMs)
     )
   )
 

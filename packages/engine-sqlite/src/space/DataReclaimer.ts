@@ -19,12 +19,17 @@ import { draftPath, removeDraft } from "./Draft.ts"
 import { type FileSpace, isLogOversized, isWorthShrinking, sizeOf, spaceOf, worthBytes } from "./fileSpace.ts"
 
 const mib = 1024 * 1024
-/** A file with no more data is written anew in one step. */
-const vacuumBytesMax = 8 * mib
+/** They choose the way in which a file shrinks. Tests lower them, to take each way with little data. */
+export const shrinkLimits = {
+  /** A file with no more data is written anew in one step. */
+  vacuumBytesMax: 8 * mib,
+  /** With more free pages, a copy takes less time than SQLite's searches among them. */
+  searchedBytesMax: 1024 * mib
+}
 const shrinkStepBytes = 4 * mib
-/** With more free pages, a copy takes less time than SQLite's searches among them. So it does if little data is left. */
+/** A copy is also quicker if little data is left. */
 const isCopyQuicker = ({ freeBytes, usedBytes }: FileSpace): boolean =>
-  freeBytes > Math.min(1024 * mib, Math.max(64 * mib, 2 * usedBytes))
+  freeBytes > Math.min(shrinkLimits.searchedBytesMax, Math.max(64 * mib, 2 * usedBytes))
 /** A smaller store keeps its table in memory, and needs no thread. */
 const smallBytes = 4 * mib
 /** A table is written after so many idle steps at the latest: a small value may have replaced a large one. */
@@ -136,7 +141,7 @@ export class DataReclaimer {
       return undefined
     const isDue = isWorthShrinking(space) || freeBytes > (this.isShrinking ? 0 : isShort ? worthBytes : Infinity)
     if (!isDue) return undefined
-    if (usedBytes <= vacuumBytesMax && (!isIncremental || freeBytes > usedBytes)) return { type: "vacuum" }
+    if (usedBytes <= shrinkLimits.vacuumBytesMax && (!isIncremental || freeBytes > usedBytes)) return { type: "vacuum" }
     if ((!isIncremental || isCopyQuicker(space)) && hasRoom && isWorthShrinking(space)) return { type: "copyNext" }
     return isIncremental ? { type: "shrink", bytes: shrinkStepBytes } : undefined
   }

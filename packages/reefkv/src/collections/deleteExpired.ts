@@ -47,7 +47,8 @@ export const deleteExpired = async (
   return fromMs
 }
 
-const intervalMs = 30_000
+/** Tests lower it, so that the deletion meets their other calls. */
+export const expiryTiming = { intervalMs: 30_000 }
 /** Many programs end before the first interval. */
 const firstMs = 200
 /** If the rows of an embedded store were not looked at yet, its close does so for about this long. */
@@ -81,7 +82,7 @@ export const deleteAtIntervals = async (
       }
     }
   }
-  for (let pauseMs = firstMs; ; pauseMs = intervalMs) {
+  for (let pauseMs = firstMs; ; pauseMs = expiryTiming.intervalMs) {
     // Programs that start together should not do the same work at the same time.
     await clock.pause(pauseMs * (0.5 + Math.random()), signal)
     if (signal.aborted) break
