@@ -1,7 +1,7 @@
 /**
  * `bun run hunt [--minutes M] [--seed N]`: searches for faults that the tests with fixed seeds cannot find. It runs the
- * properties and the simulator with new seeds, every workload twice to compare the runs, all planted bugs, and chaos. The
- * simulator and chaos get M minutes each. A failure that it finds becomes a scenario, or a test with that seed.
+ * properties and the simulator with new seeds, every workload twice to compare the runs, all planted bugs, lives of an application,
+ * and chaos. The simulator, the lives and chaos get M minutes each. A failure that it finds becomes a scenario, or a test with that seed.
  */
 import { readFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
@@ -47,6 +47,7 @@ finish([
   await runTests(["--parallel", "--only-failures", ...exactly(files)], { env: { REEFKV_SEED: seed } }),
   await run("sim", "mutants", ...jobs),
   await run("sim", "--workload", "all", "--seeds", `${seed}..`, "--minutes", minutes, "--keep-going", ...jobs),
+  await run("packages/reefkv/test/life/main.ts", "--minutes", minutes, "--seed", seed),
   await run("chaos", "--minutes", minutes, "--seed", seed),
   await run("chaos", "--nodes", "--minutes", minutes, "--seed", seed)
 ])

@@ -1,0 +1,35 @@
+/** One process of the application. It runs the calls that Instance.ts sends, and reports every event and warning. */
+import { open } from "../../../src/index.ts"
+import { calls } from "./calls.ts"
+import { definitionsOf } from "./definitions.ts"
+import { lowerThresholds, shrinkBy } from "./thresholds.ts"
+
+lowerThresholds()
+process.on("warning", ({ message }) => process.send({ event: { type: "warning", message } }))
+// A test that was killed must leave no process behind. After `close`, the process has to end by itself.
+process.on("disconnect", () => app === undefined || process.exit(1))
+
+const plain = (error) => ({ reason: error?.reason, message: error?.message ?? String(error), stack: error?.stack })
+const onEvent = (event) => process.send({ event: "error" in event ? { ...event, error: plain(event.error) } : event })
+
+let app: object | undefined
+const own = {
+  open: async (_, { directory, historyMs, version }) => {
+    app = { db: await open(directory, { historyMs, onEvent, timeoutMs: 60_000 }), version, ...definitionsOf(version) }
+  },
+  close: async () => {
+    await app.db.close()
+    app = undefined
+  },
+  shrinkBy: (_, { way }) => shrinkBy(way),
+  // Only the owner of the directory can move the clock.
+  isOwner: ({ db }) => db.raw.embedded.advanceClock(0)
+}
+
+process.on("message", async ({ call, id }) => {
+  try {
+    process.send({ id, value: await (own[call.type] ?? calls[call.type])(app, call) })
+  } catch (error) {
+    process.send({ id, error: plain(error) })
+  }
+})

@@ -1,0 +1,16 @@
+/** Three lives, one from each release's data, which share the episodes among them. See README.md. */
+import { expect, test } from "bun:test"
+import { live } from "./live.ts"
+import { episodeNames } from "./plan.ts"
+
+const lives = [
+  { seed: 1, origin: "306224a8/embedded-killed", episodes: ["collect", "killGuest", "expire", "backup", "restart"] },
+  { seed: 2, origin: "646aee5a/embedded-killed", episodes: ["copy", "audit", "killOwner", "poison"] },
+  { seed: 3, origin: "4f46eaab/aged-killed", episodes: ["deploys", "jobs", "closeOwner", "timeout"] }
+]
+
+test("the lives have all episodes", () => {
+  expect(new Set(lives.flatMap(({ episodes }) => episodes))).toEqual(new Set(episodeNames))
+})
+
+test.concurrent.each(lives)("the life of seed $seed from $origin agrees with the model", (life) => live(life), 600_000)
