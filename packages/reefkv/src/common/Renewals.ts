@@ -17,6 +17,7 @@ export class Renewals {
   private endMs: number
   private startMs = 0
   private isOver = false
+  private hasFailed = false
 
   constructor(clock: Clock, leaseMs: number, endMs: number) {
     this.clock = clock
@@ -26,8 +27,10 @@ export class Renewals {
   }
 
   untilDue(signal: AbortSignal): Promise<void> {
-    const { clock, endMs, intervalMs, isOver } = this
-    return clock.pause(isOver ? intervalMs : Math.min(intervalMs, Math.max(0, endMs - clock.nowMs())), signal)
+    const { clock, endMs, hasFailed, intervalMs, isOver } = this
+    // If the store was slow to give the lease, little of it is left, and the attempt needs that time. After a failure the pause comes first.
+    const lastMs = hasFailed ? endMs : endMs - intervalMs
+    return clock.pause(isOver ? intervalMs : Math.min(intervalMs, Math.max(0, lastMs - clock.nowMs())), signal)
   }
 
   /** Returns the time that the attempt may take. */
@@ -39,12 +42,14 @@ export class Renewals {
   renewed(): void {
     this.endMs = this.startMs + this.leaseMs
     this.isOver = false
+    this.hasFailed = false
   }
 
   isOverAfterFailure(): boolean {
     const nowMs = this.clock.nowMs()
     // An attempt that fails long after its deadline was held up by this process.
     const wasBlocked = this.startMs < this.endMs && nowMs > this.endMs + this.intervalMs
+    this.hasFailed = true
     this.isOver = nowMs >= this.endMs && !wasBlocked
     return this.isOver
   }
