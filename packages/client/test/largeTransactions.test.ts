@@ -198,6 +198,27 @@ describe("the locks of a large transaction whose client has stopped", () => {
   )
 })
 
+test("a large writer waits for its own client's second phase instead of repeating it", () =>
+  run(
+    Effect.fnUntraced(function* (newClient) {
+      let commits = 0
+      const held: Array<() => void> = []
+      const client = yield* newClient(({ case: name }, send) => {
+        if (name !== "commit" || ++commits === 1 || commits > 3) return true
+        held.push(send)
+        return false
+      })
+      yield* putAll(client, 1_000, "first")
+      const release = Effect.sync(() => held.map((send) => send()))
+      const afterLocksMet = Effect.andThen(
+        until(() => client.count("checkTxnStatus") > 0),
+        Effect.delay(release, 100)
+      )
+      yield* Effect.all([putAll(client, 1_000, "second"), afterLocksMet], { concurrency: 2 })
+      expect(client.count("resolveLock")).toBe(0)
+    })
+  ))
+
 test("the locks of a large transaction stay alive during a slow prewrite", () =>
   run(
     Effect.fnUntraced(function* (newClient) {

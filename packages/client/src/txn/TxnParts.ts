@@ -1,6 +1,6 @@
 /** What all parts of the transactional client use: requests to the stores, timestamps, and waits. */
 import { hex, isBytes, isOverLimit, type kvrpcpb, printable } from "@reefkv/wire"
-import { Duration, Effect, type Random } from "effect"
+import { type Deferred, Duration, Effect, type Random } from "effect"
 
 import { explained, KvError, reasonOfText } from "../KvError.ts"
 import { type Backoff, backoffs } from "../routing/backoff.ts"
@@ -17,8 +17,11 @@ export class TxnParts {
   readonly holds: Holds
   readonly bodies: RunningBodies
   readonly turns = new KeyTurns()
-  /** The start timestamps of this client's transactions whose locks it is committing or rolling back in the background. */
-  readonly finishing = new Set<bigint>()
+  /**
+   * This client's transactions whose locks it is committing or rolling back in the background, by their start timestamps. Each
+   * ends with true if its locks are gone.
+   */
+  readonly finishing = new Map<bigint, Deferred.Deferred<boolean>>()
   /** Runs work that no call waits for. Closing the client waits for it, but not long. */
   readonly finish: (effect: Effect.Effect<void>) => void
   private readonly random: (typeof Random.Random)["Service"]

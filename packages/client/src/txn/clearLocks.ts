@@ -15,7 +15,7 @@
  * background. Readers do not wait for that: they read past the locks too. Writers wait only if they need many of the keys.
  */
 import { kvrpcpb, physicalMsOf, TIMESTAMP_MAX } from "@reefkv/wire"
-import { Effect } from "effect"
+import { Deferred, Effect } from "effect"
 import { type KvError, reasonOfText } from "../KvError.ts"
 import type { KeyItem } from "../routing/keys.ts"
 import { checkSecondaryLocksCommand, checkTxnStatusCommand, resolveLocksCommand, unlockCommand } from "./commands.ts"
@@ -176,14 +176,14 @@ export const makeClearLocks = (parts: TxnParts): ClearLocks => {
     const count = (met.get(lock.lockVersion) ?? 0) + locks.length
     setBounded(met, lock.lockVersion, count)
     if (Math.max(count, Number(lock.txnSize)) > fewLocksMax) {
-      const isOwn = parts.finishing.has(lock.lockVersion)
-      const swept = isOwn
-        ? Effect.succeed(false)
-        : sweeps.start(isPrewritten(lock) ? locks.filter(isPrewritten) : locks, commitTs)
+      const own = parts.finishing.get(lock.lockVersion)
+      const sameKind = isPrewritten(lock) ? locks.filter(isPrewritten) : locks
+      const swept = own === undefined ? sweeps.start(sameKind, commitTs) : Deferred.await(own)
       if (isReader) return false
       // Older versions of TiKV ignore a pessimistic rollback without keys.
       if (locks.length > removedByKeyMax && isPrewritten(lock)) {
-        if (yield* parts.until(deadlineMs, swept, () => Effect.succeed(false))) return true
+        // It may wait for a region that this writer does not need, so half of the time is left for the removal by keys.
+        if (yield* parts.until((runner.nowMs() + deadlineMs) / 2, swept, () => Effect.succeed(false))) return true
       }
     }
     return yield* isReader

@@ -12,7 +12,7 @@
  * commit timestamp, and any of them may decline by an answer without one. Then the transaction goes on in two phases.
  */
 import { hex, type kvrpcpb, printable } from "@reefkv/wire"
-import { Effect, Result } from "effect"
+import { Deferred, Effect, Exit, Result } from "effect"
 
 import { KvError, nothingWritten } from "../KvError.ts"
 import { Backoff } from "../routing/backoff.ts"
@@ -43,9 +43,13 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
   ): void => {
     if (items.length === 0) return
     const deadlineMs = runner.nowMs() + settings.timeoutMs + timeForWrites(items.length, 0)
-    parts.finishing.add(startTs)
-    const done = Effect.sync(() => void parts.finishing.delete(startTs))
-    parts.finish(Effect.ensuring(Effect.ignore(work(deadlineMs)), done))
+    const done = Deferred.makeUnsafe<boolean>()
+    parts.finishing.set(startTs, done)
+    const ended = Effect.onExit(work(deadlineMs), (exit) => {
+      parts.finishing.delete(startTs)
+      return Deferred.succeed(done, Exit.isSuccess(exit))
+    })
+    parts.finish(Effect.ignore(ended))
   }
 
   const commitInBackground = (items: ReadonlyArray<KeyItem>, txn: Prewriting, commitTs: bigint): void =>
