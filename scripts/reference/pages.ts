@@ -152,7 +152,7 @@ export const metricsPage = (metrics: ReadonlyArray<Metric>): string =>
 
 export const httpPage = (routes: ReadonlyArray<Route>): string =>
   page("HTTP routes", "the docstrings of the routes in packages/server", [
-    "The routes under `/pd/api` have PD's formats. Those under `/dashboard/api` serve the page at `/dashboard/`. With [certificates](../guide/operate.md#secure-it) all routes need TLS.",
+    "The routes under `/pd/api` have PD's formats. Those under `/dashboard/api` serve the page at `/dashboard/`. With [certificates](../guide/security.md) all routes need TLS.",
     ...ports.flatMap(([port, heading]) => [
       `## ${heading}`,
       table(

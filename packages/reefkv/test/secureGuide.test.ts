@@ -1,4 +1,4 @@
-/** The sections "Rights for keys" and "What is promised" of docs/guide/operate.md, with other addresses and folders. */
+/** The sections "Rights for keys" and "What is promised" of docs/guide/security.md, with other addresses and folders. */
 import { expect, test } from "bun:test"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -6,7 +6,7 @@ import { makeWorkplace, spawnProcess } from "@reefkv/process/testing"
 import { collection, connect, unchecked } from "../src/index.ts"
 
 const testTimeoutMs = 300_000
-const guide = readFileSync(join(import.meta.dir, "../../../docs/guide/operate.md"), "utf8")
+const guide = readFileSync(join(import.meta.dir, "../../../docs/guide/security.md"), "utf8")
 const main = join(import.meta.dir, "../src/cli/reefkv.ts")
 
 /** The blocks of code in a section, without those of its subsections. */
@@ -22,7 +22,7 @@ test(
   async () => {
     await using workplace = makeWorkplace()
     const { directory } = workplace
-    const heading = "### Rights for keys"
+    const heading = "## Rights for keys"
     const here = (text: string) => text.replaceAll("/etc/reefkv", directory)
     const ctl = async (args: string, env: Record<string, string> = {}) => {
       const { code, lines } = await spawnProcess({ name: "ctl", main, args: args.split(" "), env }).awaitEnd()
@@ -80,7 +80,7 @@ test(
 )
 
 test("the limits that the guide names are those of the code", async () => {
-  const table = guide.split("\n### What is promised\n")[1]?.split("\n## ")[0] ?? ""
+  const table = guide.split("\n## What is promised\n")[1]?.split("\n## ")[0] ?? ""
   const names = [...table.matchAll(/\(((?:`\w+`(?:, )?)+)\)/g)].flatMap(([, list = ""]) => list.match(/\w+/g) ?? [])
   const packages = join(import.meta.dir, "../..")
   const sources: Array<string> = []

@@ -103,8 +103,8 @@ test(
 test(
   "secure it",
   async () => {
-    await using guide = readerOf("operate.md")
-    const printed = await guide.read("Secure it")
+    await using guide = readerOf("security.md")
+    const printed = await guide.read("Certificates")
     expect(printed.at(-1)).toBe("stored\nhello\n")
   },
   testTimeoutMs
