@@ -1,6 +1,6 @@
 /**
  * Writes `traced.cjs`. It names the files that the package loads by their path, for the tools that copy a program's files to its
- * server: those of Next.js, Nitro and Vercel. These tools read its calls of `path.join`, and nothing runs them. Unlike an import,
+ * server: those of Next.js, Nitro and Vercel. These tools read its calls of `existsSync`, and nothing runs them. Unlike an import,
  * such a call does not make a bundler copy the code, and is no error if an optional library is absent.
  */
 import { readFileSync, writeFileSync } from "node:fs"
@@ -31,8 +31,8 @@ export const writeTraced = (directory: string, programs: ReadonlyArray<string>):
   // An installation from git has the package one folder deeper.
   const beside = libraries.flatMap((path) => [`../${path}`, `../../${path}`])
   const paths = ["package.json", "traced.cjs", "dashboard", ...withImports(directory, programs), ...beside]
-  const calls = paths.map((path) => `require("node:path").join(__dirname, "${path}")`)
-  // The function returns the paths, because Turbopack skips a call whose result is not used.
+  // Turbopack skips a call whose result is not used. The tracer of Nitro and Vercel skips an array of plain paths.
+  const calls = paths.map((path) => `require("node:fs").existsSync(require("node:path").join(__dirname, "${path}"))`)
   const code = `// Tools that copy a program's files to its server read this list. Nothing calls it.
 module.exports = () => [\n  ${calls.join(",\n  ")}\n]\n`
   writeFileSync(join(directory, "traced.cjs"), code)
