@@ -26,7 +26,7 @@ const roomRules = [
   ...rooms("raftstore", "packages/core/src/raftstore", [
     ["contract"],
     ["disk", "codec"],
-    ["workers"],
+    ["workers", "health"],
     ["state"],
     ["peer"],
     ["command"],

@@ -136,6 +136,11 @@ export const schedulerKeys = {
       "A store with this many pending peers (replicas without current data) gets no new replicas."
     ),
     lowSpaceRatio: ratio(d.lowSpaceRatio, "A store that uses more than this share of its space gets no new replicas."),
+    slowDiskMs: durationMs(
+      d.slowDiskMs,
+      "A disk is slow if a write takes this long and four times as long as on another one, or five times this long."
+    ),
+    slowNetworkMs: durationMs(d.slowNetworkMs, "The same for a round trip between two machines."),
     leaderToleranceRatio: ratio(
       d.leaderToleranceRatio,
       "Leaders are not moved for balance while leader counts differ by less than this share of the average."

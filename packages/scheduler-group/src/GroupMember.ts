@@ -10,8 +10,10 @@ import { Engine, type EngineError, type Peek, RaftLog } from "@reefkv/engine"
 import {
   batchOf,
   type CommandLog,
+  defaultSchedulerConfig,
   makeCommandLog,
   makeScheduler,
+  Notices,
   peekRecords,
   type SchedulerError,
   type SchedulerOptions,
@@ -19,6 +21,7 @@ import {
   schedulerError,
   skipLostWindows
 } from "@reefkv/scheduler"
+import { foldProblems } from "@reefkv/scheduler/health"
 import { type ClusterId, grouppb } from "@reefkv/wire"
 import { Cause, Clock, Context, Deferred, Effect, Random, type Scope } from "effect"
 import { checkSeat } from "./admit.ts"
@@ -26,6 +29,7 @@ import { listOf } from "./askPeers.ts"
 import { clockProblems, readClocks } from "./clocks.ts"
 import { discover } from "./discover.ts"
 import { GroupClock } from "./GroupClock.ts"
+import { GroupHealth } from "./GroupHealth.ts"
 import {
   GroupError,
   type GroupLinks,
@@ -73,6 +77,7 @@ export interface GroupMember<A>
   extends Pick<Leadership<A>, "now" | "confirmed">,
     Pick<Membership, "invite" | "setLeaderPriority"> {
   readonly view: GroupView
+  readonly health: GroupHealth
   /** 0 until the member is in a group, or a standby of one. */
   clusterId(): ClusterId
   /** Undefined until the replica runs. */
@@ -130,7 +135,9 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
   const view = new GroupView(self, nowMs)
   const others = () => view.members().filter((member) => member.id !== id)
   const groupClock = new GroupClock(clock, () => others().map((member) => member.id))
-  const links = groupClock.reading(options.links)
+  const floors = { ...defaultSchedulerConfig, ...options.config }
+  const health = new GroupHealth(view, floors, (yield* Notices).all, nowMs)
+  const links = health.reading(groupClock.reading(options.links))
   const failure = Deferred.makeUnsafe<never, MemberError>()
   const clusterId = (): ClusterId => BigInt(identity?.group?.clusterId ?? standby.clusterId() ?? 0)
   let isRetired = false
@@ -180,21 +187,22 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       view.onRoster(roster)
       const own = makeMembership({ clusterId: clusterId(), router, view, links, write, roster, seating: node })
       membership = own
-      const scheduler = yield* makeScheduler({ config: options.config ?? {}, log, tsoWindowMsMax }).pipe(
-        Effect.provideService(Clock.Clock, groupClock.asClock())
-      )
+      const scheduler = yield* makeScheduler({
+        config: options.config ?? {},
+        log,
+        tsoWindowMsMax,
+        isInGroup: true
+      }).pipe(Effect.provideService(Clock.Clock, groupClock.asClock()))
       yield* own.tend.pipe(
         Effect.catch(({ message }) => Effect.logDebug(`the group's members: ${message}`)),
         Effect.andThen(Effect.sleep(tendIntervalMs)),
         Effect.forever,
         Effect.forkScoped
       )
-      const problems = Effect.map(scheduler.problems, (all) => [
-        ...all.filter(({ severity }) => severity === "critical"),
-        ...view.problems(),
-        ...clockProblems(groupClock, view),
-        ...all.filter(({ severity }) => severity !== "critical")
-      ])
+      health.config = scheduler.config
+      const problems = Effect.map(Effect.andThen(health.update, scheduler.problems), (all) =>
+        foldProblems([...health.problems(), ...clockProblems(groupClock, view), ...all])
+      )
       return yield* options.serve({ ...scheduler, problems })
     },
     Effect.provideService(Engine, engine)
@@ -223,7 +231,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       }
       const roster = readRoster(engine)
       if (roster !== undefined) view.onRoster(roster)
-      return Effect.sleep(helloIntervalMs)
+      return Effect.andThen(health.update, Effect.sleep(helloIntervalMs))
     })
 
   const followPriorities = Effect.fnUntraced(function* (own: Leadership<A>) {
@@ -284,6 +292,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
 
   return {
     view,
+    health,
     clusterId,
     router: () => view.router,
     hasRecords: () => (view.router?.region(regionId)?.appliedIndex ?? 0) > 0,
@@ -313,6 +322,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
         members: [...view.members()],
         removed: [...view.roster.removed],
         leaderAddress: view.leader()?.address ?? "",
+        health: health.report(),
         ...groupClock.report()
       })
     },

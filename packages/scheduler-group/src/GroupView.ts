@@ -109,24 +109,29 @@ export class GroupView {
     return this.member(this.router?.region(regionId)?.leaderPeerId ?? this.followedId)
   }
 
+  /** False also for a member that greets the others, but answers none of their greetings. */
+  answers({ id, isHealthy }: MemberStatus): boolean {
+    return isHealthy && this.silentMs(id) < silenceMs
+  }
+
   problems(): ReadonlyArray<Problem> {
     const members = this.members()
-    const silent = members.filter(({ isHealthy }) => !isHealthy)
-    if (silent.length === 0) return []
     const voters = members.filter((member) => member.isVoter)
-    const isAtRisk = (voters.filter(({ isHealthy }) => isHealthy).length - 1) * 2 <= voters.length
-    const names = silent.map(({ address, name }) => (name === address ? name : `${name} (${address})`)).join(", ")
-    const text = silent.length === 1 ? `scheduler ${names} does not answer` : `schedulers ${names} do not answer`
-    return [
-      {
-        kind: "silent-scheduler",
-        severity: "warning",
-        count: silent.length,
-        text: isAtRisk ? `${text}: if one more stops, the cluster has no scheduler` : text,
-        advice: "Start it again, with an empty directory if its data is lost, or remove it with `ctl member remove`.",
-        storeIds: [],
-        regionIds: []
-      }
-    ]
+    const isAtRisk = (voters.filter((member) => this.answers(member)).length - 1) * 2 <= voters.length
+    return members
+      .filter((member) => !this.answers(member))
+      .map(({ address, name }) => {
+        const text = `scheduler ${name === address ? name : `${name} (${address})`} does not answer`
+        return {
+          kind: "silent-scheduler",
+          severity: "warning",
+          count: 1,
+          machine: address,
+          text: isAtRisk ? `${text}: if one more stops, the cluster has no scheduler` : text,
+          advice: "Start it again, with an empty directory if its data is lost, or remove it with `ctl member remove`.",
+          storeIds: [],
+          regionIds: []
+        }
+      })
   }
 }

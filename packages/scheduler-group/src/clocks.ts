@@ -44,6 +44,7 @@ export const clockProblems = (clock: GroupClock, view: GroupView): ReadonlyArray
         kind: "wrong-clock",
         severity: "warning",
         count: 1,
+        machine: address,
         text: `the clock of scheduler ${member} is ${gapText(aheadMs)} the other clocks`,
         advice:
           "Set that clock, and keep it right with NTP. Until then the cluster takes its time from the other machines.",

@@ -12,6 +12,7 @@ import { completeSchedulerConfig } from "./completeSchedulerConfig.ts"
 import { type Coordinator, makeCoordinator } from "./coordinator.ts"
 import { makeEtcd } from "./etcd/EtcdService.ts"
 import { makeGcMethods } from "./gc/gcMethods.ts"
+import { Notices } from "./health/Notices.ts"
 import { makeResourceGroups } from "./keyspaces/ResourceGroups.ts"
 import { OperatorController } from "./operators/OperatorController.ts"
 import { type CommandLog, makeCommandLog, peekRecords } from "./persist.ts"
@@ -48,6 +49,8 @@ export interface SchedulerOptions {
   readonly log?: CommandLog
   /** An upper limit for `tsoSaveIntervalMs`. */
   readonly tsoWindowMsMax?: number
+  /** A group reports the clocks and the notices of its members itself. */
+  readonly isInGroup?: boolean
 }
 
 /** The refusals of `makeScheduler`, before the files are opened and perhaps converted. So a refused start changes no byte. */
@@ -63,6 +66,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   const clock = yield* Clock.Clock
   const random = yield* Random.Random
   const events = yield* SchedulerEvents
+  const notices = yield* Notices
   const log = options.log ?? makeCommandLog(engine)
   let persisted = yield* log.load
   if (
@@ -305,8 +309,13 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
           evicted.map(({ meta }) => meta.id)
         )
       ),
-    problems: Effect.sync(() =>
-      findProblems({
+    problems: Effect.sync(() => {
+      coordinator.judgeStores()
+      const machine = member.clientUrls[0]?.replace(/^\w+:\/\//, "") ?? member.name
+      const alone = { name: `the scheduler (${machine})`, machine, storeIds: [], notices: notices.all() }
+      return findProblems({
+        verdict: cluster.verdict,
+        scheduler: options.isInGroup === true ? undefined : alone,
         bootstrapped: cluster.bootstrapped,
         config,
         nowMs: nowMs(),
@@ -316,7 +325,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
         livenessOf: (store) => livenessOf(store, nowMs(), config),
         regions: cluster.regions.all()
       })
-    ),
+    }),
 
     splitRegions: requests.splitRegions,
     scatterRegions: ({ group, regionIds }) => requests.scatterRegions(regionIds, group),

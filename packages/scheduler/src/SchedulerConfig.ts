@@ -99,6 +99,10 @@ export interface SchedulerConfig {
   readonly maxPendingPeerCount: number
   /** A store that uses a larger share of its disk gets no new replica. PD `low-space-ratio`. */
   readonly lowSpaceRatio: number
+  /** A disk is slow if a write takes this long and four times as long as on the best other one, or five times this long. */
+  readonly slowDiskMs: number
+  /** The same for a round trip between two stores, or two schedulers. */
+  readonly slowNetworkMs: number
   /**
    * The number of leaders of two stores may differ by one, and by this share of the average. PD tolerates a fixed number of
    * several leaders, and so never balances a cluster with few regions.
@@ -166,6 +170,8 @@ export const defaultSchedulerConfig: SchedulerConfig = {
   maxSnapshotCount: 16,
   maxPendingPeerCount: 16,
   lowSpaceRatio: 0.8,
+  slowDiskMs: 50,
+  slowNetworkMs: 100,
   leaderToleranceRatio: 0.05,
   regionToleranceRatio: 0.05,
   regionFlushIntervalMs: second,
@@ -201,6 +207,8 @@ const positive = [
   "prepareTimeoutMs",
   "maxSnapshotCount",
   "maxPendingPeerCount",
+  "slowDiskMs",
+  "slowNetworkMs",
   "regionFlushIntervalMs",
   "splitRegionsTimeoutMs",
   "tsoSaveIntervalMs",

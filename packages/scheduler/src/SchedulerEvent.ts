@@ -5,6 +5,7 @@
 import type { ClusterId, metapb, RegionId, StoreId } from "@reefkv/wire"
 import { Context } from "effect"
 import type { Liveness } from "./cluster/StoreInfo.ts"
+import type { Fault } from "./health/Fault.ts"
 
 interface AtRegion {
   readonly regionId: RegionId
@@ -30,6 +31,13 @@ export type SchedulerEvent =
       readonly storeId: StoreId
       readonly from: Liveness
       readonly to: Liveness
+    }
+  /** The verdict on a store that runs has changed. Undefined: no fault. */
+  | {
+      readonly type: "StoreFaultChanged"
+      readonly storeId: StoreId
+      readonly from: Fault["kind"] | undefined
+      readonly to: Fault["kind"] | undefined
     }
   /** A region's first accepted heartbeat, or one with another epoch, leader or peers. */
   | (AtRegion & {

@@ -6,7 +6,7 @@
  * - schedulers: each scheduler has its own pause, which doubles after a run without a plan, and is short again after a plan
  *   or a change of the stores
  * - operators: ends operators that time out or whose region is missing, sends steps again that had no effect
- * - stores: reports changes of their liveness, makes a tombstone of a removed store without replicas
+ * - stores: judges their health, reports changes of their liveness, makes a tombstone of a removed store without replicas
  * - scatter: retries regions that could not be scattered when a client asked for it
  * - two timers that persist changed regions and the times of the stores' last heartbeats
  *
@@ -21,6 +21,7 @@ import type { Cluster } from "./cluster/Cluster.ts"
 import type { ClusterView } from "./cluster/ClusterView.ts"
 import { regionCountOf } from "./cluster/Regions.ts"
 import { isOffline, isTombstone, type Liveness, livenessOf, type StoreInfo } from "./cluster/StoreInfo.ts"
+import { storeSubjects } from "./health/storeSubjects.ts"
 import { makeMergePatrol, mergeTurnMs } from "./mergePatrol.ts"
 import type { Decision } from "./operators/Operator.ts"
 import type { OperatorController } from "./operators/OperatorController.ts"
@@ -67,6 +68,8 @@ export interface Coordinator {
   readonly run: Effect.Effect<void, never, Scope.Scope>
   /** To be called after a change of the stores: all schedulers run again without their pause. */
   wake(): void
+  /** Brings the verdict on the stores up to date. */
+  judgeStores(): void
   started(): boolean
   diagnostics(): ReadonlyArray<SchedulerStatus>
 }
@@ -126,17 +129,23 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
     }
   })
 
-  const isEnabled = (name: string): boolean =>
-    name === "evict-leader" ? storesToEvict(config(), cluster.stores).length > 0 : config().schedulers.includes(name)
+  const isEnabled = (name: string): boolean => {
+    if (name === "evict-slow-store") return cluster.verdict.avoidedIds.length > 0
+    if (name === "evict-leader") return storesToEvict(config(), cluster.stores).length > 0
+    return config().schedulers.includes(name)
+  }
 
   const schedule = Effect.gen(function* () {
     if (!mayStart() || config().haltScheduling) return
     yield* ids.ensure(peerIdsReady)
     const { scheduleIntervalMaxMs, scheduleIntervalMinMs } = config()
-    for (const { name, pauseMsMax = scheduleIntervalMaxMs, schedule: run } of schedulers) {
+    for (const { name, pauseMsMax = scheduleIntervalMaxMs, plansMax = 1, schedule: run } of schedulers) {
       const timer = timing.get(name)!
       if (!isEnabled(name) || nowMs() < timer.dueMs) continue
       const refusal = begin(run(options.view()))
+      for (let plans = 1; refusal === undefined && plans < plansMax; plans++) {
+        if (begin(run(options.view())) !== undefined) break
+      }
       timer.isBusy = refusal === undefined
       timer.diagnostic = refusal ?? `started an operator at its last run`
       timer.intervalMs =
@@ -154,7 +163,27 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
     }
   }
 
+  const judgeStores = (): void => {
+    const { stores, verdict } = cluster
+    const kindOf = ({ meta }: StoreInfo) => {
+      const kind = verdict.faultOf(meta.id)?.kind
+      // `StoreLivenessChanged` reports that.
+      return kind === "silent" ? undefined : kind
+    }
+    const before = stores.map(kindOf)
+    const avoidedBefore = verdict.avoidedIds.length
+    const subjects = storeSubjects(stores, (store) => livenessOf(store, nowMs(), config()), nowMs())
+    verdict.update(subjects, config(), nowMs())
+    if (verdict.avoidedIds.length !== avoidedBefore) wake()
+    if (!events.listening()) return
+    for (const [at, store] of stores.entries()) {
+      const [from, to] = [before[at], kindOf(store)]
+      if (from !== to) events.emit({ type: "StoreFaultChanged", storeId: store.meta.id, from, to })
+    }
+  }
+
   const watchStores = Effect.gen(function* () {
+    judgeStores()
     for (const store of cluster.stores) {
       const id = store.meta.id
       const now = livenessOf(store, nowMs(), config())
@@ -230,6 +259,7 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
       yield* every("flush", () => config().regionFlushIntervalMs, flush(false))
     }),
     wake,
+    judgeStores,
     started: () => started,
     diagnostics: () => [
       { name: "patrol", enabled: !config().haltScheduling, diagnostic: patrolDiagnostic, isBusy: isPatrolBusy },

@@ -49,6 +49,7 @@ export const whyNotLeaderTarget = (view: ClusterView, storeId: StoreId): string 
   if (store.stats?.isStopping === true) return "is stopping"
   if (isDiskFull(store)) return "has a full disk"
   if (view.config.evictLeaderStores.includes(storeId)) return "must not lead, because of evict-leader"
+  if (view.avoidedIds.includes(storeId)) return "is slow or cut off, or was so in the last minutes"
   return undefined
 }
 

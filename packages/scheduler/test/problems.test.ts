@@ -35,12 +35,17 @@ describe("problems", () => {
     ])
   })
 
-  test("one silent store of three: a warning, and its regions still serve", () => {
+  test("one silent store of three: one warning, and its regions still serve", () => {
     const world = three().store(3, { stats: roomy, silentMs })
     world.region({ stores: [1, 2, 3] })
     expect(problemsOf(world)).toMatchObject([
-      { severity: "warning", text: "store 3 has sent no heartbeat for 30 s", storeIds: [3] },
-      { severity: "warning", text: "1 region has a replica that does not answer", storeIds: [3], regionIds: [1] }
+      {
+        severity: "warning",
+        text: "store 3 has sent no heartbeat for 30 s",
+        storeIds: [3],
+        regionIds: [1],
+        parts: [{ kind: "silent-store" }, { kind: "down-replica", count: 1 }]
+      }
     ])
   })
 

@@ -45,10 +45,7 @@ const cluster = Effect.fnUntraced(function* (disk = new MemoryDisk()) {
 const fork = (effect) => Effect.forkChild(effect, { startImmediately: true })
 
 for (const [alive, kinds] of [
-  [
-    [1, 4],
-    ["silent-store", "down-replica"]
-  ],
+  [[1, 4], ["silent-store"]],
   [[1], ["no-quorum", "silent-store", "silent-store"]]
 ]) {
   test(`with ${alive.length} of 3 stores left, the problems say so after 4 s`, () =>

@@ -34,7 +34,7 @@ import {
   type StoreFiles
 } from "@reefkv/engine"
 import { type ListenError, makeGrpcServer, makeHealth } from "@reefkv/grpc"
-import { makeStoreTime } from "@reefkv/scheduler"
+import { makeStoreTime, Notices } from "@reefkv/scheduler"
 import { assembleStore, type StorageSettings } from "@reefkv/storage"
 import { type ApiVersion, type ClusterId, metapb } from "@reefkv/wire"
 import { Clock, Context, Effect, Layer, type Scope, type Tracer } from "effect"
@@ -175,21 +175,24 @@ const makeStoreServer = Effect.fnUntraced(function* (
   const nowMs = () => clock.currentTimeMillisUnsafe()
   const events = makeProcessEvents(nowMs)
   const scheduler = withMoves(yield* SchedulerClient)
+  const notices = yield* Notices
   let rejection: string | undefined
   const storeHeartbeat: typeof scheduler.storeHeartbeat = (stats) =>
-    scheduler.storeHeartbeat(stats).pipe(
-      Effect.tap(() =>
-        Effect.sync(() => {
-          rejection = undefined
-        })
-      ),
-      // A store serves without its scheduler, so it stays ready if there is no answer.
-      Effect.tapError(({ message, reason }) =>
-        Effect.sync(() => {
-          if (reason !== "unavailable") rejection = message
-        })
+    scheduler
+      .storeHeartbeat({ ...stats, health: stats.health && { ...stats.health, notices: [...notices.all()] } })
+      .pipe(
+        Effect.tap(() =>
+          Effect.sync(() => {
+            rejection = undefined
+          })
+        ),
+        // A store serves without its scheduler, so it stays ready if there is no answer.
+        Effect.tapError(({ message, reason }) =>
+          Effect.sync(() => {
+            if (reason !== "unavailable") rejection = message
+          })
+        )
       )
-    )
   const meta = metapb.Store.create({
     address,
     statusAddress: statusAddress ?? "",

@@ -3,6 +3,7 @@
  * it. Checkers and schedulers read it through ClusterView.
  */
 import type { metapb, RegionId, StoreId } from "@reefkv/wire"
+import { Verdict } from "../health/Verdict.ts"
 import { metaChanged } from "./heartbeat.ts"
 import { type RegionInfo, unreportedRegion, versionOf } from "./RegionInfo.ts"
 import { Regions } from "./Regions.ts"
@@ -22,6 +23,7 @@ export class Cluster {
   /** See service/MergeGate.ts. */
   hasMerged = false
   readonly regions = new Regions()
+  readonly verdict = new Verdict()
   private readonly byId = new Map<StoreId, StoreInfo>()
   private sorted: ReadonlyArray<StoreInfo> = []
   private readonly changed = new Set<RegionId>()

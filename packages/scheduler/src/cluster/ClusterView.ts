@@ -10,7 +10,7 @@ import type { Cluster } from "./Cluster.ts"
 import { isHot, loadOf } from "./load.ts"
 import type { RegionInfo } from "./RegionInfo.ts"
 import { regionCountOf, type StoreRegions } from "./Regions.ts"
-import { type Liveness, livenessOf, type StoreInfo } from "./StoreInfo.ts"
+import { isDiskFull, isUp, type Liveness, livenessOf, type StoreInfo } from "./StoreInfo.ts"
 
 /** The part of OperatorController that a view needs. */
 export interface RunningOperators {
@@ -31,6 +31,8 @@ export interface ClusterView {
   readonly stores: ReadonlyArray<StoreInfo>
   store(id: StoreId): StoreInfo | undefined
   livenessOf(store: StoreInfo): Liveness
+  /** The stores that should lead nothing, because they are slow or cut off, or were so lately. */
+  readonly avoidedIds: ReadonlyArray<StoreId>
   region(id: RegionId): RegionInfo | undefined
   regionsOf(storeId: StoreId): Readonly<StoreRegions>
   /** Number of leaders on the store after all running operators are done. */
@@ -62,6 +64,17 @@ export interface ClusterView {
 
 const noInfluence: Influence = { leaders: 0, regions: 0, regionScore: 0, arriving: 0, leaderLoad: 0, writeLoad: 0 }
 
+/** A slow leader is better than none, so no store is avoided if no other one may lead. */
+const avoidedIdsOf = ({ stores, verdict }: Cluster, config: SchedulerConfig, nowMs: number): ReadonlyArray<StoreId> => {
+  const mayLead = (store: StoreInfo) =>
+    !verdict.avoids(store.meta.id) &&
+    !config.evictLeaderStores.includes(store.meta.id) &&
+    isUp(store) &&
+    !isDiskFull(store) &&
+    livenessOf(store, nowMs, config) === "alive"
+  return verdict.avoidedIds.length > 0 && stores.some(mayLead) ? verdict.avoidedIds : []
+}
+
 export const makeView = (options: {
   readonly cluster: Cluster
   readonly config: SchedulerConfig
@@ -80,6 +93,7 @@ export const makeView = (options: {
     stores: cluster.stores,
     store: (id) => cluster.store(id),
     livenessOf: (store) => livenessOf(store, nowMs, config),
+    avoidedIds: avoidedIdsOf(cluster, config, nowMs),
     region: (id) => cluster.regions.get(id),
     regionsOf: (storeId) => cluster.regions.onStore(storeId),
     leaderCount: (storeId) => cluster.regions.onStore(storeId).leaders.size + influence(storeId).leaders,

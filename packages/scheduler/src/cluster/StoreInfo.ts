@@ -21,7 +21,18 @@ export interface StoreInfo {
   readonly heardUnixMs: number
   /** The process that runs the store, and the last mark of its directory. Absent for stores that send none, such as TiKV. */
   readonly run?: metapb.StoreRun | undefined
+  /** How far its clock was ahead of the scheduler's in its last heartbeats. */
+  readonly clockReadings?: ReadonlyArray<number>
 }
+
+const clockReadingsKept = 4
+
+export const clockReadingsAfter = (before: StoreInfo, { health }: pdpb.StoreStats, nowUnixMs: number) =>
+  health === undefined ? [] : [...(before.clockReadings ?? []), health.clockMs - nowUnixMs].slice(-clockReadingsKept)
+
+/** A heartbeat that was long on its way makes the clock seem behind, so the largest reading is the best one. */
+export const clockAheadMs = ({ clockReadings = [] }: StoreInfo): number | undefined =>
+  clockReadings.length < clockReadingsKept ? undefined : Math.max(...clockReadings)
 
 /** A corrupt replica. The store's heartbeat contains the region id, but not the peer id. */
 export interface DamageReport {

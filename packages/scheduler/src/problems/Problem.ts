@@ -24,6 +24,7 @@ export const problemSeverities = {
   "unlabelled-store": "warning",
   "shared-location": "warning",
   "unreported-region": "warning",
+  unmeasured: "warning",
   "low-space": "warning",
   "history-kept": "warning",
   "safe-point-stands": "warning",
@@ -47,4 +48,8 @@ export interface Problem {
   readonly storeIds: ReadonlyArray<StoreId>
   /** At most `problemRegionsMax`. */
   readonly regionIds: ReadonlyArray<RegionId>
+  /** The address of the node that has it, or of a store or scheduler in a process of its own. */
+  readonly machine?: string
+  /** If this line stands for several problems with one cause: all of them. */
+  readonly parts?: ReadonlyArray<Problem>
 }

@@ -7,13 +7,19 @@ import type { RegionId, StoreId } from "@reefkv/wire"
 import type { RegionInfo } from "../cluster/RegionInfo.ts"
 import { isDiskFull, isOffline, isTombstone, type Liveness, type StoreInfo, usedRatioOf } from "../cluster/StoreInfo.ts"
 import type { CollectionStatus } from "../gc/CollectionStatus.ts"
+import { takesNoWrites } from "../health/Fault.ts"
+import type { Notice } from "../health/Notices.ts"
+import type { Verdict } from "../health/Verdict.ts"
 import { votersAmong } from "../replicaCounts.ts"
 import type { SchedulerConfig } from "../SchedulerConfig.ts"
 import { gapAdvice, gapText, notableGapMs } from "../time/gap.ts"
+import { type Named, noticeProblems } from "./faultProblems.ts"
+import { foldProblems } from "./foldProblems.ts"
 import { findGcProblem } from "./gcProblems.ts"
 import { findLocationProblems } from "./locationProblems.ts"
 import { type Problem, type ProblemKind, problemSeverities } from "./Problem.ts"
 import { findRegionProblems } from "./regionProblems.ts"
+import { findStoreFaults, machineOf } from "./storeFaults.ts"
 import { count, duration, listOf } from "./words.ts"
 
 export interface ClusterNow {
@@ -27,6 +33,9 @@ export interface ClusterNow {
   readonly stores: ReadonlyArray<StoreInfo>
   readonly livenessOf: (store: StoreInfo) => Liveness
   readonly regions: Iterable<RegionInfo>
+  readonly verdict?: Verdict
+  /** Of a scheduler that runs alone. */
+  readonly scheduler?: (Named & { readonly notices: ReadonlyArray<Notice> }) | undefined
 }
 
 export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
@@ -38,12 +47,14 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
     advice: string,
     of: {
       readonly count?: number
+      readonly machine?: string
       readonly storeIds?: ReadonlyArray<StoreId>
       readonly regionIds?: ReadonlyArray<RegionId>
     } = {}
   ) => {
-    const { regionIds = [], storeIds = [] } = of
-    found.push({ kind, severity: problemSeverities[kind], count: of.count ?? 1, text, advice, storeIds, regionIds })
+    const { count = 1, machine, regionIds = [], storeIds = [] } = of
+    const severity = problemSeverities[kind]
+    found.push({ kind, severity, count, text, advice, storeIds, regionIds, ...(machine !== undefined && { machine }) })
   }
 
   const members = now.stores.filter((store) => !isTombstone(store))
@@ -54,7 +65,9 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
   const staying = members.filter((store) => !isOffline(store))
   const replicasWanted = Math.min(config.maxReplicas, Math.max(1, staying.length))
   const allRegions = [...now.regions]
-  const regions = findRegionProblems(allRegions, now.stores, livenessOf, {
+  const isOutOfService = (id: StoreId): boolean => takesNoWrites(now.verdict?.faultOf(id))
+  const serviceOf = (store: StoreInfo): Liveness => (isOutOfService(store.meta.id) ? "disconnected" : livenessOf(store))
+  const regions = findRegionProblems(allRegions, now.stores, serviceOf, {
     replicas: replicasWanted,
     voters: votersAmong(replicasWanted)
   })
@@ -74,7 +87,9 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
       `${count(noQuorum, "region has", "regions have")} no quorum: reads and writes of these keys wait`,
       silent.length > 0
         ? `Start ${listOf(silent.map(addressOf))} again, with the same data directory. If they are lost for good: docs/guide/operate.md, "Go on without a quorum".`
-        : "Too many of their replicas are damaged or on removed stores. Restore them from a backup.",
+        : noQuorum.stores.some(isOutOfService)
+          ? `Repair ${listOf(noQuorum.stores.filter(isOutOfService).map(addressOf))}: see the next lines.`
+          : "Too many of their replicas are damaged or on removed stores. Restore them from a backup.",
       { count: noQuorum.total, storeIds: noQuorum.stores, regionIds: noQuorum.regionIds }
     )
   }
@@ -96,7 +111,7 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
       "silent-store",
       `store ${store.meta.id} has sent no heartbeat for ${duration(silentMs)}`,
       `Start it again, or check the network to ${store.meta.address}. ${whatHappens(liveness, config, silentMs, others)}`,
-      { storeIds: [store.meta.id] }
+      { storeIds: [store.meta.id], machine: machineOf(store) }
     )
   }
   for (const id of regions.unknownStores) {
@@ -107,6 +122,9 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
       { storeIds: [id] }
     )
   }
+  const { scheduler, verdict } = now
+  if (verdict !== undefined) found.push(...findStoreFaults(members, verdict, scheduler))
+  if (scheduler !== undefined) found.push(...noticeProblems(scheduler, scheduler.notices))
   const { damaged, down, forgotten, missing, unreported } = regions
   if (damaged.total > 0) {
     add(
@@ -196,10 +214,8 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
       "No replica is repaired or moved until `halt-scheduling` is off again."
     )
   }
-  return found.sort((a, b) => rank(a) - rank(b))
+  return foldProblems(found)
 }
-
-const rank = ({ severity }: Problem): number => (severity === "critical" ? 0 : 1)
 
 const whatHappens = (liveness: Liveness, config: SchedulerConfig, silentMs: number, others: number): string => {
   if (others < config.maxReplicas) return "Its replicas stay where they are, because no other store is free for them."

@@ -15,10 +15,10 @@ export const isRisk = ({ kind }: { readonly kind: ProblemKind }): boolean =>
   kind === "history-kept" ||
   kind === "certificate-ends"
 
-const thisMachine = "127.0.0.1"
+export const thisMachine = "127.0.0.1"
 
 /** Of `host:port` or a URL. */
-const hostOf = (address: string): string => {
+export const hostOf = (address: string): string => {
   const host = address.replace(/^\w+:\/\/|:\d+$/g, "").toLowerCase()
   return host === "localhost" || host === "[::1]" ? thisMachine : host
 }

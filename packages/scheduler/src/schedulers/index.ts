@@ -3,7 +3,7 @@ import type { ClusterView } from "../cluster/ClusterView.ts"
 import type { Decision } from "../operators/Operator.ts"
 import { balanceLeader } from "./balanceLeader.ts"
 import { balanceRegion } from "./balanceRegion.ts"
-import { evictLeader } from "./evictLeader.ts"
+import { evictLeader, evictSlowStore } from "./evictLeader.ts"
 import { balanceHotRegion, hotRegionName } from "./hotRegion.ts"
 
 export const schedulers: ReadonlyArray<{
@@ -11,7 +11,10 @@ export const schedulers: ReadonlyArray<{
   readonly schedule: (view: ClusterView) => Decision
   /** For a scheduler that must notice a change sooner than `scheduleIntervalMaxMs`. */
   readonly pauseMsMax?: number
+  /** How many plans one run may start. Default: one. */
+  readonly plansMax?: number
 }> = [
+  { name: "evict-slow-store", schedule: evictSlowStore, pauseMsMax: 200, plansMax: 64 },
   { name: "evict-leader", schedule: evictLeader },
   { name: "balance-leader", schedule: balanceLeader },
   { name: "balance-region", schedule: balanceRegion },

@@ -8,6 +8,7 @@ import { checkRegionShape } from "../cluster/heartbeat.ts"
 import { peerOnStore } from "../cluster/RegionInfo.ts"
 import { regionCountOf } from "../cluster/Regions.ts"
 import {
+  clockReadingsAfter,
   damageAfter,
   isOffline,
   isTombstone,
@@ -150,6 +151,7 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     const now = cluster.store(store.id)
     const stats = now?.stats && { ...now.stats, isStopping: false }
     cluster.putStore({ ...(now ?? joined(meta)), meta, run, stats, heardMs: parts.nowMs(), silentBeforeMs: 0 })
+    if (run?.id !== now?.run?.id) cluster.verdict.onRestart(store.id)
     if (run?.isOlderCopy === true) forgetTerms(store.id)
     if (now === undefined && events.listening()) {
       events.emit({ type: "StoreJoined", storeId: meta.id, address: meta.address })
@@ -246,7 +248,8 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
           const region = cluster.regions.get(regionId)
           return region === undefined ? 0 : (peerOnStore(region.meta, stats.storeId)?.id ?? 0)
         }),
-        heardUnixMs: parts.nowUnixMs()
+        heardUnixMs: parts.nowUnixMs(),
+        clockReadings: clockReadingsAfter(store, stats, parts.nowUnixMs())
       })
       if (run !== undefined && store.run !== undefined && isMarkBehind(store.run, run))
         yield* changing(saveRun(stats.storeId))
@@ -262,6 +265,8 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
           store: store.meta,
           stats: store.stats,
           liveness: livenessOf(store, parts.nowMs(), parts.config()),
+          fault: cluster.verdict.faultOf(store.meta.id)?.kind,
+          isAvoided: cluster.verdict.avoids(store.meta.id),
           lastHeartbeatUnixMs: store.heardUnixMs,
           leaderCount: regions.leaders.size,
           regionCount: regionCountOf(regions),

@@ -153,6 +153,10 @@ export const schedulerEventLine = (event: SchedulerEvent): EventLine => {
       return line("info", `store ${event.storeId} is ${stateName(event.to)} now`)
     case "StoreLivenessChanged":
       return line(event.to === "alive" ? "info" : "warning", `store ${event.storeId} is ${event.to}`)
+    case "StoreFaultChanged":
+      return event.to === undefined
+        ? line("info", `store ${event.storeId}: the fault ${event.from} has ended`)
+        : line("warning", `store ${event.storeId} has a fault: ${event.to}`)
     case "OperatorStarted":
       return line("info", `operator ${event.desc} for region ${event.regionId}: ${event.steps.join(", ")}`)
     case "OperatorEnded":

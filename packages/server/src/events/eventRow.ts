@@ -16,6 +16,7 @@ const lineOf = (event: ProcessEvent): EventLine => {
     case "StoreJoined":
     case "StoreStateChanged":
     case "StoreLivenessChanged":
+    case "StoreFaultChanged":
     case "RegionChanged":
     case "RegionHeartbeatRefused":
     case "SplitIdsGiven":

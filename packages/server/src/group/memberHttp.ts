@@ -1,5 +1,6 @@
 /** The HTTP side of a member's port. Readiness and metrics are its own; the leader serves everything else. */
 import type { Tls } from "@reefkv/grpc"
+import { ownFaults } from "@reefkv/scheduler/health"
 import type { GroupMember } from "@reefkv/scheduler-group"
 import { Clock, Effect, Exit, Result } from "effect"
 import { FORWARDED_HEADER } from "../contract/forwarded.ts"
@@ -96,7 +97,11 @@ export const memberHttp = (
     }
   })
 
-  const ready = (request: HttpRequest) =>
+  const ready = (request: HttpRequest) => {
+    const faults = ownFaults(member.health.report())
+    return faults.length > 0 ? Effect.succeed(readiness(faults)) : readyInGroup(request)
+  }
+  const readyInGroup = (request: HttpRequest) =>
     Effect.flatMap(member.confirmed, (term) => {
       if (term !== undefined) return term.served.http(request)
       const members = view.members()

@@ -11,6 +11,7 @@
 import { createServer, type Server, type Socket } from "node:net"
 import { DescriptorRoom } from "@reefkv/disk"
 import { ListenError, Security, type Tls } from "@reefkv/grpc"
+import { Notices } from "@reefkv/scheduler"
 import { Effect, type Scope } from "effect"
 import { PortAccess } from "../access/PortAccess.ts"
 import { makeTlsEntrance, type TlsEntrance } from "./TlsEntrance.ts"
@@ -25,6 +26,9 @@ export const FIRST_BYTES_DEADLINE_MS = 10_000
 export const CONNECTIONS_MAX = 16_384
 /** A port that refuses connections says so in the log this often. */
 const REFUSAL_LOG_INTERVAL_MS = 60_000
+
+/** The status shows it for this long after the last refusal. */
+const REFUSAL_NOTICE_MS = 15_000
 
 const REFUSAL =
   "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: "
@@ -250,15 +254,25 @@ export const listen = (options: PortOptions): Effect.Effect<OnePort, ListenError
       const { clients } = yield* PortAccess
       const warn = Effect.runForkWith(yield* Effect.context())
       let warnedMs = Number.NEGATIVE_INFINITY
+      let last: { readonly atMs: number; readonly why: string } | undefined
+      const address = formatAddress(options.host, options.port)
+      const advice = "Look for a client that leaves connections open"
+      yield* (yield* Notices).add(() =>
+        last === undefined || performance.now() - last.atMs > REFUSAL_NOTICE_MS
+          ? []
+          : [
+              {
+                kind: "refuses-connections",
+                text: `${address} refuses new connections: ${last.why}`,
+                advice: `${advice}.`
+              }
+            ]
+      )
       const onOverflow = (why: string) => {
+        last = { atMs: performance.now(), why }
         if (performance.now() - warnedMs < REFUSAL_LOG_INTERVAL_MS) return
         warnedMs = performance.now()
-        const address = formatAddress(options.host, options.port)
-        warn(
-          Effect.logWarning(
-            `${address} refuses new connections: ${why}. Look for a client that leaves connections open`
-          )
-        )
+        warn(Effect.logWarning(`${address} refuses new connections: ${why}. ${advice}`))
       }
       return yield* open(options, (yield* Security).tls, clients?.acceptsTokens ?? false, onOverflow)
     }),

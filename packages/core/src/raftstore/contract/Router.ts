@@ -245,6 +245,8 @@ export interface RouterService {
   counters(): ReadonlyMap<string, number>
   /** How long the steps of writes took, since the first call of this method: for /metrics. */
   durations(): StoreDurations
+  /** What the store has measured of its disk, its thread and its links to other stores. */
+  health?(): metapb.HealthReport
   /** Unfinished work by name. Each count returns to 0 after the last request: see pending.ts. */
   pending(): ReadonlyMap<string, number>
 }

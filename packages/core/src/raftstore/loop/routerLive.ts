@@ -28,6 +28,7 @@ import { StoreDurations } from "../contract/StoreDurations.ts"
 import { StoreEvents } from "../contract/StoreEvent.ts"
 import { containDamage } from "../peer/damage.ts"
 import { onKeysRead } from "../peer/heartbeats.ts"
+import { healthReport, noteProbes } from "../peer/probes.ts"
 import { checkRead } from "../peer/requestChecks.ts"
 import { receive } from "../peer/snapshotFlow.ts"
 import type { Peer } from "../state/Peer.ts"
@@ -132,6 +133,7 @@ export const makeRouter = (store: StoreState): RouterService => {
         })
       ),
     onRaftMessages: (messages) => {
+      if (store.phase === "running") noteProbes(store, messages)
       if (messages.length > 0 && !offer({ type: "raft", messages }))
         store.counters.raftMessagesDropped += messages.length
     },
@@ -178,6 +180,7 @@ export const makeRouter = (store: StoreState): RouterService => {
       store.durations ??= new StoreDurations()
       return store.durations
     },
+    health: () => healthReport(store),
     pending: () => pendingOf(store)
   }
 }

@@ -33,7 +33,7 @@ import { onWrite, proposePending } from "../command/propose.ts"
 import { answerReads, askReadIndex, onRead, onReadStates } from "../command/readFlow.ts"
 import { recover } from "../command/recover.ts"
 import { startTransferIfReady } from "../command/transferLeader.ts"
-import { markAppend } from "../disk/mark.ts"
+import { markAppend, readStoredRun } from "../disk/mark.ts"
 import { noteCommit } from "../peer/commitNotices.ts"
 import { containDamage, noticeLogDamage, writeDamage } from "../peer/damage.ts"
 import { refuseAll, writeTombstone } from "../peer/destroy.ts"
@@ -100,12 +100,17 @@ const runPass = (store: StoreState): Effect.Effect<void, EngineError> => {
   const groups = groupsOf(readies)
   const { run } = store.services
   if (run.isMarkDue) groups.push(markAppend(run.next))
+  // The probe writes the mark that is there already, so it changes nothing.
+  const isProbe = store.isDiskProbeDue && groups.length === 0
+  store.isDiskProbeDue = false
+  if (isProbe) groups.push(markAppend(readStoredRun(store.services.raftLog)))
   if (groups.length === 0) return applyCommitted(store, touched, readies, store.nowMs)
   store.counters.logAppends++
   const appendMs = store.readDurationsMs()
   return Effect.flatMap(store.services.raftLog.append(groups), () => {
     const appendedMs = store.readDurationsMs()
-    run.hasAppended = true
+    if (store.timesWrites) store.health.onAppend(appendMs, appendedMs, bytesOf(groups))
+    if (!isProbe) run.hasAppended = true
     if (run.isMarkDue) {
       run.onMarked()
       heartbeatStore(store)
@@ -117,6 +122,12 @@ const runPass = (store: StoreState): Effect.Effect<void, EngineError> => {
     }
     return applyCommitted(store, touched, readies, appendedMs)
   })
+}
+
+const bytesOf = (groups: ReadonlyArray<GroupAppend>): number => {
+  let bytes = 0
+  for (const { entries } of groups) for (const entry of entries) bytes += entry.data.length
+  return bytes
 }
 
 const applyCommitted = (
@@ -135,8 +146,10 @@ const applyCommitted = (
   if (store.damageDue.length > 0 && writeDamage(store, pass.batch)) pass.sync = true
   if (pass.batch.length === 0) return endPass(store, touched, pass, startedMs)
   store.counters.engineWrites++
+  const writeMs = store.readDurationsMs()
   return Effect.flatMap(store.engine.write(pass.batch, { sync: pass.sync }), () => {
     const writtenMs = store.readDurationsMs()
+    store.health.onEngineWrite(writtenMs - writeMs)
     store.durations?.applyLog.observe(writtenMs - startedMs)
     return endPass(store, touched, pass, writtenMs)
   })

@@ -11,9 +11,10 @@ import { startSplitCheck } from "../command/split.ts"
 import { noticeLogDamage } from "../peer/damage.ts"
 import { heartbeatNow } from "../peer/heartbeats.ts"
 import { exchangeKeepAlives, hibernateIfIdle, runSlowCheck, wakeOthers } from "../peer/hibernate.ts"
+import { measureHealth } from "../peer/probes.ts"
 import { scrubNext } from "../peer/scrubNext.ts"
 import { askSchedulerIfStale } from "../peer/stalePeer.ts"
-import { onStoreHeartbeatDue } from "../peer/storeHeartbeats.ts"
+import { heartbeatWhileStuck, onStoreHeartbeatDue } from "../peer/storeHeartbeats.ts"
 import { resendTombstones } from "../peer/tombstoneResend.ts"
 import { endTrafficWindow, trafficWindowMs } from "../peer/traffic.ts"
 import type { Peer } from "../state/Peer.ts"
@@ -26,7 +27,11 @@ export const driveTicks = (store: StoreState): Effect.Effect<never> =>
     Effect.andThen(
       Effect.sleep(store.config.raftTickMs),
       Effect.sync(() => {
-        if (!store.mailbox.putOnce("tick", { type: "tick" })) store.counters.ticksCoalesced++
+        const isLoopStuck = !store.mailbox.putOnce("tick", { type: "tick" }) && store.mailbox.isOpen
+        store.health.onTimer(store.readClockMs(), isLoopStuck)
+        if (!isLoopStuck) return
+        store.counters.ticksCoalesced++
+        heartbeatWhileStuck(store)
       })
     )
   )
@@ -88,6 +93,7 @@ export const onTick = (store: StoreState): void => {
   }
   if (store.tick % Math.ceil(slowMeasureMs / config.raftTickMs) === 0) measureOneQuiet(store)
   exchangeKeepAlives(store)
+  measureHealth(store)
   announceStop(store)
   if (logGc && store.logGcDue.size > 0) store.logGcRounds++
   if (store.logGcRounds > 0) submitLogGc(store)

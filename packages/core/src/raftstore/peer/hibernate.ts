@@ -25,8 +25,10 @@
 import { type metapb, raft_serverpb, type StoreId } from "@reefkv/wire"
 import { MessageType } from "../../raft/index.ts"
 import { isJoint } from "../codec/confState.ts"
+import { ticksPerRound } from "../health/Health.ts"
 import { heardFrom, type Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
+import { runIdOf } from "./probes.ts"
 import { sendExtra } from "./send.ts"
 
 const { ExtraMessageType } = raft_serverpb
@@ -36,8 +38,6 @@ export const slowCheckTicks = 6_000
 const slowCheckSpreadTicks = 1_024
 /** A store counts as silent after this many election timeouts without a message. */
 const silentElectionTimeouts = 1.5
-/** Keep-alive messages to each store per election timeout. */
-const keepAlivesPerTimeout = 3
 
 /** The peer ticks again, and its idle time starts from 0. */
 export const wake = (store: StoreState, peer: Peer): void => {
@@ -192,21 +192,20 @@ export const wakeOthers = (store: StoreState, peer: Peer): void => {
 /** Called at each tick of the store. Also wakes the peers that depend on a store which has become silent. */
 export const exchangeKeepAlives = (store: StoreState): void => {
   const { config, neighbours, nowMs } = store
-  const every = Math.max(1, Math.floor(config.electionTicks / keepAlivesPerTimeout))
-  if (store.tick % every !== 0) return
+  if (store.tick % ticksPerRound(config) !== 0) return
   const shared = new Set<StoreId>()
   for (const region of store.regions.all()) for (const peer of region.peers) shared.add(peer.storeId)
   shared.delete(store.storeId)
-  // Also without hibernation: a recovery asks which stores are alive.
   neighbours.onRegions(shared, nowMs)
-  if (config.hibernateAfterTicks === 0) return
-  for (const storeId of neighbours.storeIds()) {
+  // Also without hibernation, because the messages carry the probes.
+  for (const [storeId, probe] of store.health.nextProbes(shared, runIdOf(store), store.readDurationsMs())) {
     store.send(
       storeId,
       raft_serverpb.RaftMessage.create({
         fromPeer: { id: 0, storeId: store.storeId, role: 0, isWitness: false },
         toPeer: { id: 0, storeId, role: 0, isWitness: false },
-        regionEpoch: { confVer: 0, version: 0 }
+        regionEpoch: { confVer: 0, version: 0 },
+        probe
       })
     )
   }

@@ -1,5 +1,5 @@
 /**
- * Store heartbeats to the scheduler: disk, load, damaged peers, and the mark of the directory (state/Run.ts). Their worker keeps
+ * Store heartbeats to the scheduler: disk, load, health, damaged peers, and the mark of the directory (state/Run.ts). Their worker keeps
  * only its newest task, so the loop never waits for the scheduler.
  */
 import { EngineError, roomOnDisk } from "@reefkv/engine"
@@ -7,8 +7,10 @@ import { type metapb, pdpb } from "@reefkv/wire"
 import { Cause, Option, Result } from "effect"
 import type { SchedulerError } from "../contract/SchedulerClient.ts"
 import { highestIdOf, type Registration } from "../disk/register.ts"
+import { slowScoreOf } from "../health/Health.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { intervalSince } from "./heartbeats.ts"
+import { healthReport } from "./probes.ts"
 
 /** The interval has passed. If the mark must rise first, the loop sends the heartbeat after this pass's append. */
 export const onStoreHeartbeatDue = (store: StoreState): void => {
@@ -36,33 +38,52 @@ export const heartbeatStore = (store: StoreState): void => {
   const { isAlone, report } = store.services.run
   if (isAlone) return
   const run = { ...report, highestId: Math.max(report.highestId, highestIdOf(store.regions.all())) }
-  store.services.workers.storeHeartbeat.submit(
-    pdpb.StoreStats.create({
-      storeId: store.storeId,
-      capacity: stats.capacityBytes ?? unboundedCapacityBytes,
-      // The reserve does not count as free space. The scheduler moves all leaders away from a store that reports 0.
-      available: Math.max(0, (roomBytes ?? unboundedCapacityBytes - stats.sizeBytes) - store.config.diskReserveBytes),
-      usedSize: stats.sizeBytes,
-      regionCount: store.regions.size,
-      sendingSnapCount: store.outgoing.size,
-      receivingSnapCount: receiving + staged,
-      applyingSnapCount: applying + inPlace,
-      startTime: store.startedAtSeconds,
-      isBusy: store.mailbox.load * 2 > store.config.mailboxMax,
-      bytesWritten,
-      keysWritten,
-      bytesRead,
-      keysRead,
-      interval,
-      damagedRegionsId: [...store.damagedRegionIds],
-      isStopping: store.stopping !== undefined,
-      run
-    }),
-    (answer) => {
-      if (answer._tag === "Failed" && isRunUnknown(answer.cause)) {
-        store.mailbox.put({ type: "result", run: () => onRunUnknown(store, run) })
-      }
+  const health = healthReport(store)
+  store.lastHeartbeat = pdpb.StoreStats.create({
+    storeId: store.storeId,
+    capacity: stats.capacityBytes ?? unboundedCapacityBytes,
+    // The reserve does not count as free space. The scheduler moves all leaders away from a store that reports 0.
+    available: Math.max(0, (roomBytes ?? unboundedCapacityBytes - stats.sizeBytes) - store.config.diskReserveBytes),
+    usedSize: stats.sizeBytes,
+    regionCount: store.regions.size,
+    sendingSnapCount: store.outgoing.size,
+    receivingSnapCount: receiving + staged,
+    applyingSnapCount: applying + inPlace,
+    startTime: store.startedAtSeconds,
+    isBusy: store.mailbox.load * 2 > store.config.mailboxMax,
+    bytesWritten,
+    keysWritten,
+    bytesRead,
+    keysRead,
+    interval,
+    damagedRegionsId: [...store.damagedRegionIds],
+    isStopping: store.stopping !== undefined,
+    slowScore: slowScoreOf(health),
+    health,
+    run
+  })
+  store.services.workers.storeHeartbeat.submit(store.lastHeartbeat, (answer) => {
+    if (answer._tag === "Failed" && isRunUnknown(answer.cause)) {
+      store.mailbox.put({ type: "result", run: () => onRunUnknown(store, run) })
     }
+  })
+}
+
+/** After this time a store with a hung disk falls silent, so that the scheduler replaces its replicas in the end. */
+const stuckHeartbeatsMsMax = 300_000
+
+/** Called by the timer at each tick that the loop has not taken. Without it, a hung disk would look like a dead process. */
+export const heartbeatWhileStuck = (store: StoreState): void => {
+  const { config, lastHeartbeat } = store
+  const { diskWaitMs } = store.health
+  const isDue = diskWaitMs % config.storeHeartbeatIntervalMs < config.raftTickMs
+  if (lastHeartbeat === undefined || !isDue || diskWaitMs > stuckHeartbeatsMsMax) return
+  const health = healthReport(store)
+  const noTraffic = { bytesWritten: 0, keysWritten: 0, bytesRead: 0, keysRead: 0 }
+  store.services.workers.storeHeartbeat.submit(
+    { ...lastHeartbeat, ...noTraffic, isBusy: true, slowScore: slowScoreOf(health), health },
+    // The next heartbeat of the loop gets the same answer, and acts on it.
+    () => {}
   )
 }
 

@@ -24,9 +24,6 @@ export class Neighbours {
       this.silent.delete(id)
     }
   }
-  storeIds(): ReadonlyArray<StoreId> {
-    return [...this.heardMs.keys()]
-  }
   /** Stores that have sent nothing since `sinceMs`. Each is returned once, until it sends a message again. */
   takeSilent(sinceMs: number): Array<StoreId> {
     const found: Array<StoreId> = []

@@ -3,12 +3,12 @@
  * before the store starts, so that requests can already be answered; `attach` adds the services.
  *
  * Only the store's loop changes it (`assertInLoop`). Other fibers add messages to the mailbox, count the bytes of writes in
- * `openWrites`, and increment `counters`, on which no decision depends. They may read published state in one synchronous turn, as
+ * `openWrites`, and increment `counters`, on which no decision depends, and feed `health`. They may read published state in one synchronous turn, as
  * lease reads and the status port do.
  */
 
 import type { EngineError, EngineService, RaftLogService, TruncationMark } from "@reefkv/engine"
-import type { ClusterId, metapb, RegionId, raft_serverpb, StoreId } from "@reefkv/wire"
+import type { ClusterId, metapb, pdpb, RegionId, raft_serverpb, StoreId } from "@reefkv/wire"
 import { Cause, type Clock, Fiber, Latch, type Scope } from "effect"
 import type { Config } from "../../raft/index.ts"
 import type { RecoveryDue } from "../contract/Recovery.ts"
@@ -18,6 +18,8 @@ import type { StoreConfig } from "../contract/StoreConfig.ts"
 import type { StoreDurations } from "../contract/StoreDurations.ts"
 import type { StoreEvent, StoreEventSink } from "../contract/StoreEvent.ts"
 import type { TransportService } from "../contract/Transport.ts"
+import { Health } from "../health/Health.ts"
+import { Lag } from "../health/Lag.ts"
 import type { StoreWorkers } from "../workers/storeWorkers.ts"
 import type { Worker, WorkerAnswer } from "../workers/Worker.ts"
 import { AppliedSafePoints } from "./AppliedSafePoints.ts"
@@ -107,6 +109,11 @@ export class StoreState {
   reportedKeysRead = 0
   reportedAtSeconds: number
   readonly neighbours: Neighbours = new Neighbours()
+  readonly health: Health
+  readonly lag: Lag = new Lag()
+  /** This pass appends to the log even if no region has anything to write. */
+  isDiskProbeDue = false
+  lastHeartbeat: pdpb.StoreStats | undefined
   /** Set when a graceful stop has begun. */
   stopping: GracefulStop | undefined
   /** Other stores that announced their stop, each with the tick at which the announcement expires. */
@@ -151,6 +158,7 @@ export class StoreState {
     this.clock = clock
     this.events = events
     this.mailbox = new Mailbox(config.mailboxMax)
+    this.health = new Health(config)
     this.openWrites = new OpenWrites(config.openWritesMaxBytes)
     this.regions = new Regions(
       (event) => this.emit(event),
@@ -217,9 +225,13 @@ export class StoreState {
     return Number(this.clock.monotonicTimeNanosUnsafe()) / 1e6
   }
 
-  /** The time for `durations`. Does not read the clock if they are not wanted. */
+  /** False for an embedded store, which saves the looks at the clock. */
+  get timesWrites(): boolean {
+    return this.durations !== undefined || this.health.hasLinks
+  }
+  /** The time for `durations` and `health`. Does not read the clock if neither needs it. */
   readDurationsMs(): number {
-    return this.durations === undefined ? this.nowMs : this.readClockMs()
+    return this.timesWrites ? this.readClockMs() : this.nowMs
   }
 
   /** Has the loop look at the peer: it has messages, proposals, a Ready or entries to apply. */

@@ -11,6 +11,7 @@ import {
   type SchedulerConfig,
   type StoreStatus
 } from "@reefkv/scheduler"
+import { unfoldProblems } from "@reefkv/scheduler/health"
 import { metapb, type StoreId } from "@reefkv/wire"
 import type { MemberRow } from "../../contract/dashboard.ts"
 import { leadershipMetrics } from "../../monitoring/leadershipMetrics.ts"
@@ -63,7 +64,8 @@ export const pdMetrics = (input: MetricsInput): ReadonlyArray<Family> => [
 
 /** The problems of `ctl status`. It counts regions without a quorum too, which have no leader to report them. */
 const problemMetrics = ({ problems }: MetricsInput): ReadonlyArray<Family> => {
-  const countOf = (kind: string) => problems.reduce((sum, one) => (one.kind === kind ? sum + one.count : sum), 0)
+  const all = unfoldProblems(problems)
+  const countOf = (kind: string) => all.reduce((sum, one) => (one.kind === kind ? sum + one.count : sum), 0)
   return [
     gauge(
       "reefkv_cluster_problems",

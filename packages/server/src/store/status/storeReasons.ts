@@ -1,5 +1,6 @@
 /** Why a store is not ready. */
 import { roomOnDisk } from "@reefkv/engine"
+import { ownFaults } from "@reefkv/scheduler/health"
 import type { StatusSource } from "./StatusSource.ts"
 
 /** How many ids a reason names. */
@@ -8,7 +9,7 @@ const idsMax = 10
 export const storeReasons = (source: StatusSource): ReadonlyArray<string> => {
   if (!source.serving()) return ["the store has stopped"]
   if (source.stopping()) return ["the store is stopping and transfers its leaders"]
-  const reasons: Array<string> = []
+  const reasons = [...ownFaults(source.router.health?.())]
   const rejection = source.rejection()
   if (rejection !== undefined) reasons.push(`the scheduler rejects this store: ${rejection}`)
   const leaderless = source.router.regions().filter(({ leaderPeerId }) => leaderPeerId === 0)

@@ -25,6 +25,7 @@ import { removedPeers } from "./removal/removedPeers.ts"
 import { stalePeers } from "./removal/stalePeers.ts"
 import { tombstones } from "./removal/tombstones.ts"
 import { balance } from "./scheduling/balance.ts"
+import { halfBroken } from "./scheduling/halfBroken.ts"
 import { heartbeats } from "./scheduling/heartbeats.ts"
 import { lateHeartbeats } from "./scheduling/lateHeartbeats.ts"
 import { operators } from "./scheduling/operators.ts"
@@ -79,6 +80,7 @@ const files = [
   olderCopies,
   balance,
   placement,
+  halfBroken,
   clients,
   failover,
   transactions,

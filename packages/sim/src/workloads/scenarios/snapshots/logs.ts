@@ -47,12 +47,14 @@ export const snapshotLogs: Scenarios = {
         "entries wait for a snapshot",
         () => incoming.stateOf(region.id) === "applying" && peer.applyBacklog.length > 0
       )
-      const { passes } = store.running!.handle.counters
+      const { counters } = store.running!.handle
+      const { passes, raftMessagesReceived } = counters
       // The whole time: at first the loop waits for its own slow write.
       s.until("the snapshot is applied", () => incoming.stateOf(region.id) !== "applying")
-      const turns = store.running!.handle.counters.passes - passes
+      const turns = counters.passes - passes
+      const ownTurns = turns - (counters.raftMessagesReceived - raftMessagesReceived)
       s.assert(turns > 0, "the loop had no turn while the snapshot was applied")
-      s.assert(turns < 100, `the loop ran ${turns} times while it waited`)
+      s.assert(ownTurns < 50, `the loop ran ${ownTurns} times without a message while it waited`)
       store.disk.disarm()
       s.holds(store, "k", "last")
     }

@@ -1,0 +1,136 @@
+/**
+ * What a store measures of its disk, its thread and its links (docs/decisions/0037-measured-health.md). It judges nothing: the
+ * scheduler compares the stores. The timer and the router change it outside the store's loop, because that loop may wait for the disk.
+ */
+import type { metapb, raft_serverpb, StoreId } from "@reefkv/wire"
+import type { StoreConfig } from "../contract/StoreConfig.ts"
+import { Link } from "./Link.ts"
+import { Samples } from "./Samples.ts"
+
+/** Keep-alive messages to each store per election timeout. */
+const keepAlivesPerTimeout = 3
+export const ticksPerRound = (config: StoreConfig): number =>
+  Math.max(1, Math.floor(config.electionTicks / keepAlivesPerTimeout))
+
+/** A store without a common region is answered for so many rounds after its last probe. */
+const answeredRounds = 10
+const answeredStoresMax = 256
+/** Every disk and network in working order moves 20 MB in a second. The time for that is not counted as slowness. */
+const bytesPerMs = 20_000
+/** The writes of this time give one sample. */
+const periodMs = 1_000
+const periodsKept = 3
+/** An idle disk is tried this often, and in each period once it was slower than `quickSyncMs`. */
+const idleMsMax = 3_000
+const quickSyncMs = 25
+const pausesKept = 24
+const pauseRank = 8
+/** After a timer that was this late, the messages that arrive have probably waited for this thread, and not for the network. */
+const longPauseMs = 50
+
+export class Health {
+  /** Ticks in a row that the loop has not taken. It waits for nothing but the disk. */
+  private stuckTicks = 0
+  private timerMs: number | undefined
+  private readonly pauses = new Samples(pausesKept)
+  private readonly syncs = new Samples(periodsKept)
+  private period = { endsMs: 0, sumMs: 0, sumOfSquares: 0, writes: 0, bytes: 0 }
+  private lastPeriodBytes = 0
+  private appendedMs = Number.NEGATIVE_INFINITY
+  private readonly links = new Map<StoreId, Link>()
+  private readonly config: StoreConfig
+
+  constructor(config: StoreConfig) {
+    this.config = config
+  }
+
+  /** False for an embedded or lone store, which then measures nothing that costs time. */
+  get hasLinks(): boolean {
+    return this.links.size > 0
+  }
+  get diskWaitMs(): number {
+    return this.stuckTicks * this.config.raftTickMs
+  }
+
+  /** The timer of the ticks has fired. */
+  onTimer(nowMs: number, isLoopStuck: boolean): void {
+    this.stuckTicks = isLoopStuck ? this.stuckTicks + 1 : 0
+    this.pauses.add(this.overdueMs(nowMs))
+    this.timerMs = nowMs
+    const { bytes, endsMs, sumMs, sumOfSquares, writes } = this.period
+    if (nowMs < endsMs) return
+    // Each write is weighted by its length. One stall among many quick writes delays all the requests that arrive during it.
+    if (writes > 0) this.syncs.add(sumMs === 0 ? 0 : sumOfSquares / sumMs)
+    this.lastPeriodBytes = bytes
+    this.period = { endsMs: nowMs + periodMs, sumMs: 0, sumOfSquares: 0, writes: 0, bytes: 0 }
+  }
+
+  private overdueMs(nowMs: number): number {
+    return this.timerMs === undefined ? 0 : Math.max(0, nowMs - this.timerMs - this.config.raftTickMs)
+  }
+
+  onAppend(startedMs: number, endedMs: number, bytes: number): void {
+    this.appendedMs = endedMs
+    this.period.bytes += bytes
+    this.period.writes++
+    this.onWrite(endedMs - startedMs - bytes / bytesPerMs)
+  }
+  onEngineWrite(elapsedMs: number): void {
+    this.onWrite(elapsedMs - this.bulkMs)
+  }
+  private onWrite(elapsedMs: number): void {
+    if (elapsedMs <= 0) return
+    this.period.sumMs += elapsedMs
+    this.period.sumOfSquares += elapsedMs ** 2
+  }
+  private get bulkMs(): number {
+    return Math.max(this.period.bytes, this.lastPeriodBytes) / bytesPerMs
+  }
+
+  /** True if the store should write something only to see how long it takes. */
+  isDiskProbeDue(nowMs: number): boolean {
+    return this.hasLinks && nowMs - this.appendedMs >= (this.syncs.last > quickSyncMs ? periodMs / 2 : idleMsMax)
+  }
+
+  /** Begins a round, and returns its probes by receiver. */
+  nextProbes(neighbours: ReadonlySet<StoreId>, runId: number, nowMs: number) {
+    for (const id of neighbours) if (!this.links.has(id)) this.links.set(id, new Link(runId))
+    const probes: Array<readonly [StoreId, raft_serverpb.Probe]> = []
+    for (const [id, link] of this.links) {
+      link.isNeighbour = neighbours.has(id)
+      if (link.isNeighbour || link.unaskedRounds < answeredRounds) probes.push([id, link.nextProbe(nowMs)])
+      else this.links.delete(id)
+    }
+    return probes
+  }
+
+  onProbe(from: StoreId, probe: raft_serverpb.Probe, runId: number, nowMs: number): void {
+    if (!this.links.has(from) && !probe.isAnswer && this.links.size < answeredStoresMax) {
+      this.links.set(from, new Link(runId))
+    }
+    const pauseMs = Math.max(this.overdueMs(nowMs), this.pauses.last)
+    const waitedMs = pauseMs < longPauseMs ? 0 : pauseMs + this.config.raftTickMs
+    this.links.get(from)?.onProbe(probe, nowMs - waitedMs, this.bulkMs)
+  }
+
+  onLagging(regionsByStore: ReadonlyMap<StoreId, number>): void {
+    for (const [id, link] of this.links) link.laggingRegions = regionsByStore.get(id) ?? 0
+  }
+
+  report(clockMs: number): metapb.HealthReport {
+    const probeIntervalMs = ticksPerRound(this.config) * this.config.raftTickMs
+    return {
+      probeIntervalMs,
+      syncMs: Math.round(this.syncs.largest(Math.ceil(periodsKept / 2))),
+      diskWaitMs: this.diskWaitMs,
+      pauseMs: Math.round(this.pauses.largest(pauseRank)),
+      clockMs: Math.max(0, Math.round(clockMs)),
+      links: Array.from(this.links, ([id, link]) => link.report(id, probeIntervalMs)),
+      notices: []
+    }
+  }
+}
+
+/** PD's score of a store's disk: 1 is healthy, and at 100 PD evicts the store's leaders. TiKV's limit for one write is 500 ms too. */
+export const slowScoreOf = ({ diskWaitMs, syncMs }: metapb.HealthReport): number =>
+  Math.max(1, Math.min(100, Math.floor(Math.max(syncMs, diskWaitMs) / 5)))

@@ -1,0 +1,40 @@
+/** Connects the store to its measurements (health/Health.ts): probes that arrive, the check of its followers, the probe of its disk. */
+import { isVoter, type metapb, type raft_serverpb } from "@reefkv/wire"
+import type { LedRegion } from "../health/Lag.ts"
+import type { StoreState } from "../state/StoreState.ts"
+
+const lagCheckMs = 1_000
+
+/** Never 0, which in a probe means that none has arrived. */
+export const runIdOf = (store: StoreState): number => store.services.incarnation + 1
+
+/** Called before the messages wait in the mailbox: that wait says nothing about the network. */
+export const noteProbes = (store: StoreState, messages: ReadonlyArray<raft_serverpb.RaftMessage>): void => {
+  for (const { fromPeer, probe, toPeer } of messages) {
+    if (probe === undefined || fromPeer === undefined || toPeer?.storeId !== store.storeId) continue
+    store.health.onProbe(fromPeer.storeId, probe, runIdOf(store), store.readClockMs())
+  }
+}
+
+/** Called at each tick. */
+export const measureHealth = (store: StoreState): void => {
+  const { config, health } = store
+  if (!health.hasLinks) return
+  if (health.isDiskProbeDue(store.nowMs)) store.isDiskProbeDue = true
+  if (store.tick % Math.ceil(lagCheckMs / config.raftTickMs) === 0) health.onLagging(store.lag.check(ledRegions(store)))
+}
+
+/** A group hibernates only if every peer has the whole log. */
+function* ledRegions(store: StoreState): Iterable<LedRegion> {
+  for (const peer of store.peers.values()) {
+    if (!peer.isLeader || peer.hibernating || peer.damaged !== undefined) continue
+    const { progress } = peer.raft.status()
+    const voters = peer.region.peers
+      .filter((one) => one.id !== peer.id && isVoter(one))
+      .map(({ id, storeId }) => ({ peerId: id, storeId, match: progress.get(id)?.match ?? 0 }))
+    yield { commit: peer.raft.commit, voters }
+  }
+}
+
+export const healthReport = (store: StoreState): metapb.HealthReport =>
+  store.health.report(store.clock.currentTimeMillisUnsafe())

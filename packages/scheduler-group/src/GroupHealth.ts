@@ -1,0 +1,97 @@
+/**
+ * The scheduler's verdict, applied to the members of the group. Each member's replica measures its disk and its links as a store does,
+ * and the answers to the greetings carry these reports. So every member has a verdict, also one that has just become the leader.
+ */
+import {
+  type Fault,
+  type Floors,
+  faultProblems,
+  type Named,
+  type Notice,
+  noticeProblems,
+  type Problem,
+  type Subject,
+  unmeasuredProblems,
+  Verdict
+} from "@reefkv/scheduler/health"
+import { metapb } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { GroupLinks } from "./GroupLinks.ts"
+import type { GroupView } from "./GroupView.ts"
+
+export class GroupHealth {
+  /** The settings of the process, or those of its last term, which include what `ctl config` has changed. */
+  config: Effect.Effect<Floors>
+  private readonly verdict = new Verdict()
+  private readonly answers = new Map<number, { report: metapb.HealthReport | undefined; atMs: number }>()
+  private readonly view: GroupView
+  private readonly notices: () => ReadonlyArray<Notice>
+  private readonly nowMs: () => number
+
+  constructor(view: GroupView, floors: Floors, notices: () => ReadonlyArray<Notice>, nowMs: () => number) {
+    this.view = view
+    this.config = Effect.succeed(floors)
+    this.notices = notices
+    this.nowMs = nowMs
+  }
+
+  faultOf(memberId: number): Fault | undefined {
+    return this.verdict.faultOf(memberId)
+  }
+  /** True if the member should not lead: it is at fault, or was so lately. That holds for a minority at most. */
+  avoids(memberId: number): boolean {
+    return this.verdict.avoids(memberId)
+  }
+
+  /** Of this member. Undefined until its replica runs. */
+  report(): metapb.HealthReport | undefined {
+    const report = this.view.router?.health?.()
+    return report && { ...report, notices: this.notices().map((notice) => metapb.Notice.create(notice)) }
+  }
+
+  /** The same links, which also note the reports in the answers. */
+  reading(links: GroupLinks): GroupLinks {
+    return {
+      join: (address, request, timeoutMs) => links.join(address, request, timeoutMs),
+      hello: (address, request, timeoutMs) =>
+        Effect.tap(links.hello(address, request, timeoutMs), ({ health, receiver }) =>
+          Effect.sync(() => {
+            if (receiver !== undefined) this.answers.set(receiver.id, { report: health, atMs: this.nowMs() })
+          })
+        )
+    }
+  }
+
+  readonly update: Effect.Effect<void> = Effect.suspend(() => Effect.map(this.config, (floors) => this.judge(floors)))
+
+  private judge(floors: Floors): void {
+    const { answers, view } = this
+    const nowMs = this.nowMs()
+    const subjects = view.members().map((member): Subject => {
+      const { id } = member
+      if (id === view.self.id) return { id, report: this.report(), ageMs: 0, isSilent: false }
+      const answer = answers.get(id)
+      const isSilent = !view.answers(member)
+      return { id, report: answer?.report, ageMs: answer && nowMs - answer.atMs, isSilent }
+    })
+    for (const id of answers.keys()) if (!subjects.some((subject) => subject.id === id)) answers.delete(id)
+    this.verdict.update(subjects, floors, nowMs)
+  }
+
+  problems(): ReadonlyArray<Problem> {
+    const { verdict, view } = this
+    const namedOf = (id: number): Named => {
+      const { address = "", name = `${id}` } = view.member(id) ?? {}
+      return { name: `scheduler ${name === address ? name : `${name} (${address})`}`, machine: address, storeIds: [] }
+    }
+    const isSilent = (id: number) => verdict.faultOf(id)?.kind === "silent"
+    const running = view.members().flatMap(({ id }) => (isSilent(id) ? [] : [id]))
+    const reportOf = (id: number) => (id === view.self.id ? this.report() : this.answers.get(id)?.report)
+    return [
+      ...view.problems(),
+      ...running.flatMap((id) => faultProblems(id, verdict.faultOf(id), namedOf)),
+      ...running.flatMap((id) => noticeProblems(namedOf(id), reportOf(id)?.notices)),
+      ...unmeasuredProblems(running.filter((id) => !verdict.isMeasured(id)).map(namedOf))
+    ]
+  }
+}

@@ -1,0 +1,47 @@
+/** The input and the result of the verdict. A subject is a store, or a member of a group of schedulers. */
+import type { metapb } from "@reefkv/wire"
+
+export interface Subject {
+  readonly id: number
+  /** Its last report. Earlier releases and TiKV send none. */
+  readonly report: metapb.HealthReport | undefined
+  /** The time since its last heartbeat, or since its last answer to a greeting. Undefined if none has come yet. */
+  readonly ageMs: number | undefined
+  readonly isSilent: boolean
+}
+
+/** Below these nothing counts as slow, however quick the others are. */
+export interface Floors {
+  readonly slowDiskMs: number
+  readonly slowNetworkMs: number
+}
+
+export type Fault =
+  | { readonly kind: "silent" }
+  /** `isHung`: one write has not returned for `ms`. */
+  | { readonly kind: "slow-disk"; readonly ms: number; readonly isHung: boolean }
+  | { readonly kind: "slow-process"; readonly ms: number }
+  | {
+      readonly kind: "unreachable"
+      /** `inbound`: it receives nothing from `peerIds`. `scheduler`: they receive its messages, but the scheduler's leader does not. */
+      readonly direction: "inbound" | "outbound" | "both" | "scheduler"
+      readonly peerIds: ReadonlyArray<number>
+      /** Only its links to `peerIds` fail, so the cause may as well be on their side. */
+      readonly isShared: boolean
+    }
+  | {
+      readonly kind: "bad-network"
+      readonly roundTripMs: number
+      readonly lostPercent: number
+      readonly peerIds: ReadonlyArray<number>
+      readonly isShared: boolean
+    }
+  | { readonly kind: "lagging-store"; readonly regions: number }
+
+export const isShared = (fault: Fault): boolean => "isShared" in fault && fault.isShared
+
+/** True if the subject runs, but counts for no quorum. */
+export const takesNoWrites = (fault: Fault | undefined): boolean =>
+  fault?.kind === "slow-disk"
+    ? fault.isHung
+    : fault?.kind === "unreachable" && !fault.isShared && fault.direction !== "scheduler"

@@ -1,0 +1,128 @@
+/**
+ * The verdict over time. judge.ts sees one moment; this keeps the result from flapping.
+ *
+ *   unmeasured ── a report without a fault, and working links ──▶ well ── a fault lasts `confirmMs` ──▶ at fault
+ *   at fault ── no fault for its hold ──▶ well, but it leads nothing until its probation ends
+ *
+ * A fault during the probation doubles the hold, so a machine that comes and goes stays at fault.
+ */
+import { type Fault, type Floors, isShared, type Subject } from "./Fault.ts"
+import { hasWorkingLinks, judge } from "./judge.ts"
+
+/** Longer than the interval of the heartbeats, so that one report alone accuses no machine. */
+const confirmMs = 1_400
+const holdMsMin = 3_000
+const holdMsMax = 60_000
+/** Slowness comes back when the load does, as on a cloud disk whose credits are used up. */
+const slowProbationMs = 180_000
+/** A restart can look like a cut for a moment, and must not keep leaders away for minutes. */
+const cutProbationMs = 10_000
+
+interface State {
+  fault: Fault | undefined
+  isMeasured: boolean
+  /** Since when `judge` has found a fault without a break, and when it last did. */
+  seenSinceMs: number | undefined
+  lastSeenMs: number
+  holdMs: number
+  probationEndsMs: number
+}
+
+const probationMsOf = (fault: Fault): number => {
+  if (isShared(fault) || fault.kind === "silent" || fault.kind === "lagging-store") return 0
+  if (fault.kind !== "unreachable") return slowProbationMs
+  // Such a store serves as well as ever.
+  return fault.direction === "scheduler" ? 0 : cutProbationMs
+}
+
+export class Verdict {
+  private states = new Map<number, State>()
+  private avoided: ReadonlyArray<number> = []
+
+  faultOf(id: number): Fault | undefined {
+    return this.states.get(id)?.fault
+  }
+  /** False from the scheduler's start, and after a silence, until the subject has shown that it works. */
+  isMeasured(id: number): boolean {
+    return this.states.get(id)?.isMeasured ?? false
+  }
+  /** The subjects that should lead nothing. They are a minority. */
+  get avoidedIds(): ReadonlyArray<number> {
+    return this.avoided
+  }
+  avoids(id: number): boolean {
+    return this.avoided.includes(id)
+  }
+
+  /** A new process runs the subject, perhaps before the old one counted as silent. That ends a probation, as after a repair. */
+  onRestart(id: number): void {
+    const state = this.states.get(id)
+    if (state === undefined) return
+    state.isMeasured = false
+    state.probationEndsMs = Number.NEGATIVE_INFINITY
+  }
+
+  /** Call it a few times in a second, with all subjects. */
+  update(subjects: ReadonlyArray<Subject>, floors: Floors, nowMs: number): void {
+    const seen = judge(subjects, floors)
+    this.states = new Map(subjects.map(({ id }) => [id, advance(this.states.get(id), seen.get(id), nowMs)]))
+    const sound = subjects.filter(({ id }) => this.faultOf(id) === undefined)
+    for (const subject of subjects) {
+      const state = this.states.get(subject.id)!
+      if (subject.isSilent) state.isMeasured = false
+      else state.isMeasured ||= subject.ageMs !== undefined && !seen.has(subject.id) && hasWorkingLinks(subject, sound)
+    }
+    this.avoided = this.chooseAvoided(subjects, nowMs)
+  }
+
+  private chooseAvoided(subjects: ReadonlyArray<Subject>, nowMs: number): ReadonlyArray<number> {
+    const running = subjects.filter(({ id, isSilent }) => !isSilent || this.faultOf(id)?.kind !== "silent")
+    const isSick = (id: number) => {
+      const fault = this.faultOf(id)
+      return fault !== undefined && probationMsOf(fault) > 0
+    }
+    // If all are slow, moving leaders only adds work.
+    if (running.every(({ id }) => isSick(id))) return []
+    const rank = (id: number) => (isSick(id) ? 2 : 0) + (this.avoids(id) ? 1 : 0)
+    return running
+      .map(({ id }) => id)
+      .filter((id) => nowMs < this.states.get(id)!.probationEndsMs)
+      .sort((a, b) => rank(b) - rank(a))
+      .slice(0, Math.min(Math.floor((subjects.length - 1) / 2), running.length - 1))
+  }
+}
+
+const advance = (before: State | undefined, seen: Fault | undefined, nowMs: number): State => {
+  const state = before ?? {
+    fault: undefined,
+    isMeasured: false,
+    seenSinceMs: undefined,
+    lastSeenMs: 0,
+    holdMs: holdMsMin,
+    probationEndsMs: Number.NEGATIVE_INFINITY
+  }
+  // Silence has a timeout of its own, and ends with the first heartbeat. The signs of lag are old when they are reported.
+  const endsAtOnce = state.fault?.kind === "silent" || state.fault?.kind === "lagging-store"
+  if (seen === undefined || seen.kind === "silent") {
+    state.seenSinceMs = undefined
+    if (seen !== undefined || endsAtOnce || nowMs - state.lastSeenMs >= state.holdMs) state.fault = seen
+    return state
+  }
+  if (state.fault?.kind === "silent") state.fault = undefined
+  // Another kind must last too: the links of a store whose disk has just recovered still look bad.
+  if (state.seenSinceMs === undefined || (state.fault !== undefined && isSameKind(state.fault, seen))) {
+    state.seenSinceMs = nowMs
+  }
+  state.lastSeenMs = nowMs
+  const isKnown = state.fault !== undefined && isSameKind(state.fault, seen)
+  const neededMs = state.fault === undefined || endsAtOnce ? confirmMs : holdMsMin
+  if (!isKnown && nowMs - state.seenSinceMs < neededMs) return state
+  if (state.fault === undefined) {
+    state.holdMs = nowMs < state.probationEndsMs ? Math.min(holdMsMax, state.holdMs * 2) : holdMsMin
+  }
+  state.fault = seen
+  if (probationMsOf(seen) > 0) state.probationEndsMs = Math.max(state.probationEndsMs, nowMs + probationMsOf(seen))
+  return state
+}
+
+const isSameKind = (a: Fault, b: Fault): boolean => a.kind === b.kind && isShared(a) === isShared(b)

@@ -1,0 +1,109 @@
+/** Finds the bad links in the reports, and decides which end is to blame. Every bad link has two ends, and usually one is a victim. */
+import type { metapb } from "@reefkv/wire"
+import type { Fault, Floors, Subject } from "./Fault.ts"
+
+/** A link is cut after this silence, or after `cutProbes` of a store that sends them more rarely. */
+const cutMsMin = 2_000
+const cutProbes = 6
+const lostPercentMin = 12
+/** A value is bad if it is above its floor, and this many times that of the best. */
+const outlierFactor = 4
+
+/** At `certainFactor` times the floor a value is bad even if all are like that. */
+export const standsOut = (value: number, best: number, floor: number, certainFactor = 5): boolean =>
+  value >= floor && (value >= best * outlierFactor || value >= floor * certainFactor)
+
+export const linkOf = (from: Subject, to: Subject): metapb.LinkReport | undefined =>
+  from.report?.links.find(({ storeId }) => storeId === to.id)
+
+export const cutAfterMs = (...reports: ReadonlyArray<metapb.HealthReport | undefined>): number =>
+  Math.max(cutMsMin, ...reports.map((report) => cutProbes * (report?.probeIntervalMs ?? 0)))
+
+interface Pair {
+  readonly ends: readonly [Subject, Subject]
+  /** For each end: it receives nothing from the other one. */
+  readonly isDeaf: readonly [boolean, boolean]
+  readonly roundTripMs: number
+  readonly lostPercent: number
+}
+
+const receivesNothing = (to: Subject, from: Subject): boolean => {
+  const limitMs = cutAfterMs(to.report, from.report)
+  const [ofReceiver, ofSender] = [linkOf(to, from), linkOf(from, to)]
+  if (ofSender === undefined) return false
+  // A store answers every probe, so one that lists no link to the sender has received none.
+  if (ofReceiver === undefined) return ofSender.unheardMs >= limitMs
+  return ofReceiver.unheardMs >= limitMs || ofSender.unconfirmedMs >= limitMs
+}
+
+/** A subject without a report sends no probes, so its links are unknown. */
+const pairsOf = (subjects: ReadonlyArray<Subject>): ReadonlyArray<Pair> =>
+  subjects.flatMap((a, at) =>
+    subjects.slice(at + 1).flatMap((b): ReadonlyArray<Pair> => {
+      if (a.report === undefined || b.report === undefined) return []
+      const links = [linkOf(a, b), linkOf(b, a)].filter((link) => link !== undefined)
+      if (links.length === 0) return []
+      // A busy thread reads its messages late.
+      const busyMs = 2 * (a.report.pauseMs + b.report.pauseMs)
+      return [
+        {
+          ends: [a, b],
+          isDeaf: [receivesNothing(a, b), receivesNothing(b, a)],
+          roundTripMs: Math.max(0, ...links.map(({ roundTripMs }) => roundTripMs - busyMs)),
+          lostPercent: Math.max(...links.map(({ lostPercent }) => lostPercent))
+        }
+      ]
+    })
+  )
+
+const isCut = ({ isDeaf }: Pair): boolean => isDeaf[0] || isDeaf[1]
+
+/** `subjects`: those without another fault. A store that is dead, or waits for its disk, answers late on a good network too. */
+export const judgeLinks = (subjects: ReadonlyArray<Subject>, floors: Floors): ReadonlyMap<number, Fault> => {
+  const pairs = pairsOf(subjects)
+  const open = pairs.filter((pair) => !isCut(pair))
+  const bestMs = open.reduce((best, pair) => Math.min(best, pair.roundTripMs), Number.POSITIVE_INFINITY)
+  const bestPercent = open.reduce((best, pair) => Math.min(best, pair.lostPercent), Number.POSITIVE_INFINITY)
+  let bad = pairs.filter(
+    (pair) =>
+      isCut(pair) ||
+      standsOut(pair.roundTripMs, bestMs, floors.slowNetworkMs) ||
+      standsOut(pair.lostPercent, bestPercent, lostPercentMin, 2)
+  )
+  const faults = new Map<number, Fault>()
+  const touching = (all: ReadonlyArray<Pair>, subject: Subject) => all.filter(({ ends }) => ends.includes(subject))
+  // The subjects with the most bad links are to blame, if these are most of their links. Their links then accuse no other subject.
+  while (bad.length > 0) {
+    const suspects = subjects
+      .map((subject) => ({ subject, own: touching(bad, subject) }))
+      .filter(({ own, subject }) => own.length >= 2 && own.length * 2 > touching(pairs, subject).length)
+    const most = Math.max(...suspects.map(({ own }) => own.length))
+    const blamed = suspects.filter(({ own }) => own.length === most)
+    if (blamed.length === 0 || (blamed.length + faults.size) * 2 > subjects.length) break
+    for (const { own, subject } of blamed) faults.set(subject.id, faultOf(subject, own, false))
+    bad = bad.filter(({ ends }) => !ends.some(({ id }) => faults.has(id)))
+  }
+  // Each remaining link is reported once, at the end that receives nothing if there is one.
+  const byEnd = Map.groupBy(bad, ({ ends, isDeaf }) => (isDeaf[1] && !isDeaf[0] ? ends[1] : ends[0]))
+  for (const [subject, own] of byEnd) faults.set(subject.id, faultOf(subject, own, true))
+  return faults
+}
+
+const faultOf = (subject: Subject, pairs: ReadonlyArray<Pair>, isShared: boolean): Fault => {
+  const sideOf = ({ ends }: Pair) => (ends[0] === subject ? ([0, 1] as const) : ([1, 0] as const))
+  const peersOf = (some: ReadonlyArray<Pair>) => some.map((pair) => pair.ends[sideOf(pair)[1]].id)
+  const cut = pairs.filter(isCut)
+  if (cut.length === 0) {
+    return {
+      kind: "bad-network",
+      roundTripMs: Math.max(...pairs.map(({ roundTripMs }) => roundTripMs)),
+      lostPercent: Math.max(...pairs.map(({ lostPercent }) => lostPercent)),
+      peerIds: peersOf(pairs),
+      isShared
+    }
+  }
+  const isInbound = cut.some((pair) => pair.isDeaf[sideOf(pair)[0]])
+  const isOutbound = cut.some((pair) => pair.isDeaf[sideOf(pair)[1]])
+  const direction = isInbound && isOutbound ? "both" : isInbound ? "inbound" : "outbound"
+  return { kind: "unreachable", direction, peerIds: peersOf(cut), isShared }
+}

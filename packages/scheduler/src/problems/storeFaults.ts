@@ -1,0 +1,60 @@
+/** The problems that the stores have measured: the faults of the verdict, wrong clocks and notices. */
+import { clockAheadMs, type StoreInfo } from "../cluster/StoreInfo.ts"
+import type { Verdict } from "../health/Verdict.ts"
+import { gapText, notableGapMs } from "../time/gap.ts"
+import { faultProblems, type Named, noticeProblems, problemOf, unmeasuredProblems } from "./faultProblems.ts"
+import type { Problem } from "./Problem.ts"
+
+export const machineOf = ({ meta }: StoreInfo): string => meta.nodeAddress || meta.address
+
+const named = (store: StoreInfo): Named => ({
+  name: `store ${store.meta.id} (${machineOf(store)})`,
+  machine: machineOf(store),
+  storeIds: [store.meta.id]
+})
+
+/** `stores`: without tombstones. `scheduler`: one that runs alone; a group compares the clocks of its members itself. */
+export const findStoreFaults = (
+  stores: ReadonlyArray<StoreInfo>,
+  verdict: Verdict,
+  scheduler: Named | undefined
+): ReadonlyArray<Problem> => {
+  const namedOf = (id: number): Named => {
+    const store = stores.find(({ meta }) => meta.id === id)
+    return store === undefined ? { name: `store ${id}`, machine: "", storeIds: [] } : named(store)
+  }
+  const running = stores.filter(({ meta }) => verdict.faultOf(meta.id)?.kind !== "silent")
+  return [
+    ...running.flatMap((store) => {
+      const fault = verdict.faultOf(store.meta.id)
+      // A halted replica lags too, and has a line of its own.
+      const isExplained = fault?.kind === "lagging-store" && (store.stats?.damagedRegionsId.length ?? 0) > 0
+      return isExplained ? [] : faultProblems(store.meta.id, fault, namedOf)
+    }),
+    ...findWrongClocks(running, scheduler),
+    ...running.flatMap((store) => noticeProblems(named(store), store.stats?.health?.notices)),
+    ...unmeasuredProblems(running.filter(({ meta }) => !verdict.isMeasured(meta.id)).map(named))
+  ]
+}
+
+const clockAdvice = "Set that clock, and keep it right with NTP."
+
+const findWrongClocks = (stores: ReadonlyArray<StoreInfo>, scheduler: Named | undefined): ReadonlyArray<Problem> => {
+  const read = stores.flatMap((store) => {
+    const aheadMs = clockAheadMs(store)
+    return aheadMs === undefined ? [] : [{ store, aheadMs }]
+  })
+  const differing = (fromMs: number) => read.filter(({ aheadMs }) => Math.abs(aheadMs - fromMs) >= notableGapMs)
+  // If most stores agree with each other and not with the scheduler, its clock is the wrong one.
+  const middleMs = read.map(({ aheadMs }) => aheadMs).sort((a, b) => a - b)[Math.floor(read.length / 2)] ?? 0
+  const agreeing = read.length - differing(middleMs).length
+  const isOutvoted =
+    scheduler !== undefined && Math.abs(middleMs) >= notableGapMs && agreeing >= 2 && agreeing * 2 > read.length
+  const rightMs = isOutvoted ? middleMs : 0
+  const wrong = (of: Named, aheadMs: number) =>
+    problemOf(of, "wrong-clock", `the clock of ${of.name} is ${gapText(aheadMs)} the other clocks`, clockAdvice)
+  return [
+    ...(isOutvoted ? [wrong(scheduler, -middleMs)] : []),
+    ...differing(rightMs).map(({ aheadMs, store }) => wrong(named(store), aheadMs - rightMs))
+  ]
+}
