@@ -7,6 +7,13 @@ export type Member = Readonly<grouppb.Member>
 /** A member as the configuration names it. */
 export type Seat = Pick<Member, "name" | "address">
 
+/** Without the further fields of a status. */
+export const plainMember = ({ address, id, moves, name }: Member): Member => ({ id, name, address, moves })
+
+/** Of two records of one member. Two copies of a directory can reach the same count; then all members must prefer the same one. */
+export const isNewer = (one: Member, other: Member): boolean =>
+  one.moves > other.moves || (one.moves > 0 && one.moves === other.moves && one.address < other.address)
+
 /** The member must not run. */
 export class GroupError extends Data.TaggedError("GroupError")<{
   readonly message: string

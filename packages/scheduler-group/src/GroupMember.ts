@@ -23,8 +23,7 @@ import {
 } from "@reefkv/scheduler"
 import { foldProblems } from "@reefkv/scheduler/health"
 import { type ClusterId, grouppb } from "@reefkv/wire"
-import { Cause, Clock, Context, Deferred, Effect, Random, type Scope } from "effect"
-import { checkSeat } from "./admit.ts"
+import { Cause, Clock, Context, Deferred, Effect, Random, type Scope, Semaphore } from "effect"
 import { listOf } from "./askPeers.ts"
 import { clockProblems, readClocks } from "./clocks.ts"
 import { discover } from "./discover.ts"
@@ -44,8 +43,18 @@ import { greetOthers } from "./greet.ts"
 import { keepAlone } from "./keepAlone.ts"
 import { type Leadership, makeLeadership, type Term, type Write } from "./Leadership.ts"
 import { type Membership, makeMembership } from "./Membership.ts"
+import { awaitMove, keepMoves, movedTo, whyNoMajority, whyNotSeat } from "./moves.ts"
 import { preferIntervalMs, preferredLeader } from "./preferLeader.ts"
-import { emptyRoster, enterGroup, readIdentity, readRoster, regionId, writeIdentity } from "./records.ts"
+import {
+  countVoters,
+  emptyRoster,
+  enterGroup,
+  type Identity,
+  readIdentity,
+  readRoster,
+  regionId,
+  writeIdentity
+} from "./records.ts"
 import { type MakeTransport, replicaConfig, startReplica } from "./replica.ts"
 import { makeStandby } from "./Standby.ts"
 
@@ -54,6 +63,7 @@ const defaultTsoWindowMsMax = 1_000
 const tendIntervalMs = 200
 /** A reason to wait is logged once it has lasted this long. */
 const quietWaitMs = 3_000
+const moveAloneMsMax = 4_000
 const idBits = 48
 
 export interface GroupMemberOptions<A> {
@@ -126,12 +136,15 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const get: Peek["get"] = (cf, key) => engine.latest.get(cf, key)
   const found = yield* readIdentity({ get })
-  if (found?.group !== undefined) yield* checkSeat(found.self, seat)
-  // An id that was saved for another name or address has never voted.
-  let identity = found !== undefined && seatText(found.self) === seatText(seat) ? found : undefined
+  const refusal = found?.group && whyNotSeat(found.self, seat)
+  if (refusal !== undefined) return yield* refusal
+  // Outside a group, an id that was saved for another name or address has never voted.
+  let identity = found && (found.group !== undefined || seatText(found.self) === seatText(seat)) ? found : undefined
   const { clusterId: ownClusterId } = yield* peekRecords({ get, getConstant: get, isEmpty: () => true })
   const id = identity?.self.id ?? 1 + Math.floor((yield* Random.next) * 2 ** idBits)
-  const self: Member = { id, name: seat.name, address: seat.address }
+  const self = movedTo(identity?.self ?? { id, name: seat.name, address: seat.address, moves: 0 }, seat)
+  /** The member as its directory has it, until its move is saved. */
+  const moving = () => (identity?.self.address === self.address ? undefined : identity?.self)
   const view = new GroupView(self, nowMs)
   const others = () => view.members().filter((member) => member.id !== id)
   const groupClock = new GroupClock(clock, () => others().map((member) => member.id))
@@ -141,21 +154,22 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
   const failure = Deferred.makeUnsafe<never, MemberError>()
   const clusterId = (): ClusterId => BigInt(identity?.group?.clusterId ?? standby.clusterId() ?? 0)
   let isRetired = false
+  let isKeptAlone = false
   let greeter: string | undefined
   let wait: { readonly reason: string; readonly sinceMs: number; isLogged: boolean } | undefined
   let leadership: Leadership<A> | undefined
   /** Of the newest term. */
   let membership: Membership | undefined
 
-  const save = (next: NonNullable<typeof identity>): Effect.Effect<void, EngineError> =>
-    Effect.map(writeIdentity(engine, next), () => {
-      identity = next
-    })
-  const standby = makeStandby(view, node && found?.standby, (next) => save({ self, standby: next }))
+  const oneSave = Semaphore.makeUnsafe(1)
+  const save = Effect.fnUntraced(function* (change: Partial<Identity>): Effect.fn.Return<void, EngineError> {
+    const next = { ...(identity ?? (found?.standby && { standby: found.standby })), self, ...change }
+    yield* writeIdentity(engine, next)
+    identity = next
+  }, oneSave.withPermit)
+  const standby = makeStandby(view, node && found?.standby, (next) => save({ standby: next }))
   const saveMayLackWrites = (mayLackWrites: boolean) =>
-    Effect.suspend(() => save({ ...identity, self, mayLackWrites })).pipe(
-      Effect.mapError(({ message }) => schedulerError("unavailable", message))
-    )
+    Effect.mapError(save({ mayLackWrites }), ({ message }) => schedulerError("unavailable", message))
   const onWait = (reason: string) => {
     if (wait?.reason !== reason) wait = { reason, sinceMs: nowMs(), isLogged: false }
     if (wait.isLogged || nowMs() - wait.sinceMs < quietWaitMs) return Effect.void
@@ -239,6 +253,43 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     if (better !== undefined) yield* own.resign(() => better)
   })
 
+  const move = Effect.fnUntraced(function* (own: Member) {
+    const peers = () => [...initialMembers, ...view.everyKnown()]
+    const voters = countVoters(engine) || view.members().length
+    yield* awaitMove(
+      { clusterId: clusterId(), own, seat, peers, links: options.links },
+      { voters, view, onWait, isAlone: () => isKeptAlone }
+    )
+    yield* save({ self })
+    wait = undefined
+    yield* Effect.logInfo(`scheduler ${self.name} has moved from ${own.address} to ${self.address}`)
+  })
+
+  const reportMinority = Effect.suspend(() => {
+    const reason = whyNoMajority(view)
+    if (reason === undefined) wait = undefined
+    return reason === undefined ? Effect.void : onWait(reason)
+  })
+
+  const saveMoves = keepMoves(
+    view,
+    () => identity?.group,
+    (group) => save({ group })
+  ).pipe(Effect.catch(({ message }) => Effect.logDebug(`the members' addresses are saved later: ${message}`)))
+
+  /** A member that waits for a majority to move must first start its replica. */
+  const keepAloneAfterMove = Effect.gen(function* () {
+    isKeptAlone = true
+    for (let waitedMs = 0; waitedMs < moveAloneMsMax; waitedMs += tendIntervalMs) {
+      if (view.router !== undefined || identity?.group === undefined) break
+      yield* Effect.sleep(tendIntervalMs)
+    }
+    isKeptAlone = false
+    if (view.router !== undefined) return yield* keepAlone(view.router, view, saveMayLackWrites(true))
+    const why = identity?.group === undefined ? "is in no group" : `waits: ${wait?.reason ?? "it is starting"}`
+    return yield* schedulerError("refused", `scheduler ${self.name} ${why}`)
+  })
+
   const start = Effect.gen(function* () {
     const isNew = identity?.group === undefined
     if (identity?.group === undefined) {
@@ -253,8 +304,9 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       wait = undefined
     }
     const first = identity.group?.members ?? []
-    view.learn(first)
+    view.learn([...first, ...(identity.group?.moved ?? [])])
     view.onRoster(readRoster(engine) ?? { ...emptyRoster, members: first })
+    if (moving() !== undefined) yield* move(identity.self)
     const { router, store } = yield* startReplica({
       clusterId: clusterId(),
       addressOf: (memberId) => view.member(memberId)?.address,
@@ -269,6 +321,8 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       store.stopped,
       own.failed,
       Effect.forever(watchReplica(router)),
+      Effect.forever(saveMoves),
+      Effect.forever(Effect.delay(reportMinority, helloIntervalMs)),
       Effect.forever(Effect.delay(followPriorities(own), preferIntervalMs)),
       Effect.forever(greetOthers({ clusterId: clusterId(), view, links, initialMembers }))
     ]
@@ -311,15 +365,18 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
         else greeter = sender.address
       }
       const group = identity?.group
+      const before = moving()
       return grouppb.HelloResponse.create({
         clusterId: clusterId(),
-        receiver: self,
+        ...(before === undefined ? { receiver: self } : { moving: before }),
+        followsMoves: true,
+        heardIds: others().flatMap((one) => (one.isHealthy ? [one.id] : [])),
         initialMembers: group === undefined ? listOf(initialMembers) : [],
         isRetired,
         isReady: identity !== undefined,
         hasRecords: ownClusterId !== undefined,
         founders: group?.isFounder === true ? [...group.members] : [],
-        members: [...view.members()],
+        members: view.members().map((one) => (one.id === id ? (before ?? one) : one)),
         removed: [...view.roster.removed],
         leaderAddress: view.leader()?.address ?? "",
         health: health.report(),
@@ -360,10 +417,6 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
               : Effect.fail(schedulerError("unavailable", `${to.name} has not taken the leadership in time`))
         )
       }),
-    keepAlone: Effect.suspend(() =>
-      view.router === undefined
-        ? Effect.fail(schedulerError("refused", `scheduler ${self.name} is in no group`))
-        : keepAlone(view.router, view, saveMayLackWrites(true))
-    )
+    keepAlone: keepAloneAfterMove
   }
 })

@@ -2,11 +2,11 @@
 import type { RouterService } from "@reefkv/core"
 import type { Problem } from "@reefkv/scheduler"
 import { metapb } from "@reefkv/wire"
-import { helloIntervalMs, helloTimeoutMs, type Member } from "./GroupLinks.ts"
+import { helloIntervalMs, helloTimeoutMs, isNewer, type Member, plainMember } from "./GroupLinks.ts"
 import { emptyRoster, type Roster, regionId } from "./records.ts"
 
 /** A member that has not answered for this long is not healthy. */
-const silenceMs = 2 * (helloIntervalMs + helloTimeoutMs)
+export const silenceMs = 2 * (helloIntervalMs + helloTimeoutMs)
 /** Far more than a group has members. */
 const addressesMax = 256
 
@@ -18,7 +18,7 @@ export interface MemberStatus extends Member {
 }
 
 interface Known {
-  readonly member: Member
+  member: Member
   heardMs: number
   /** The ends of the first and the last round of greetings that it has missed since `heardMs`. */
   missed?: { readonly firstMs: number; readonly lastMs: number } | undefined
@@ -41,12 +41,14 @@ export class GroupView {
     this.learn([self])
   }
 
-  /** The name and address of an id never change, so every source is as good as the roster. */
+  /** The newest address of an id wins, so every source is as good as the roster. Only this member decides on its own. */
   learn(members: ReadonlyArray<Member>): void {
-    for (const { address, id, name } of members) {
-      if (this.known.has(id)) continue
-      if (this.known.size >= addressesMax) this.forgetOthers()
-      this.known.set(id, { member: { id, name, address }, heardMs: Number.NEGATIVE_INFINITY })
+    for (const member of members) {
+      const known = this.known.get(member.id)
+      if (known === undefined) {
+        if (this.known.size >= addressesMax) this.forgetOthers()
+        this.known.set(member.id, { member: plainMember(member), heardMs: Number.NEGATIVE_INFINITY })
+      } else if (member.id !== this.self.id && isNewer(member, known.member)) known.member = plainMember(member)
     }
   }
   private forgetOthers(): void {
@@ -59,7 +61,11 @@ export class GroupView {
   }
   onHeard(member: Member): void {
     this.learn([member])
-    Object.assign(this.known.get(member.id)!, { heardMs: this.nowMs(), missed: undefined })
+    const known = this.known.get(member.id)!
+    // An older copy of a member's directory is not that member.
+    if (member.id === this.self.id || known.member.address !== member.address) return
+    known.member = { ...known.member, name: member.name }
+    Object.assign(known, { heardMs: this.nowMs(), missed: undefined })
   }
   /** A round of greetings begins. Call the result at its end. */
   beginRound(): () => void {
@@ -77,6 +83,11 @@ export class GroupView {
     return this.known.get(id)?.member
   }
 
+  /** The members, and all others that were named or have greeted. */
+  everyKnown(): ReadonlyArray<Member> {
+    return Array.from(this.known.values(), ({ member }) => member)
+  }
+
   /** For how long the member has missed all greetings. A pause of this process is no silence of the others. */
   silentMs(id: number): number {
     const missed = id === this.self.id ? undefined : this.known.get(id)?.missed
@@ -87,21 +98,36 @@ export class GroupView {
   members(): ReadonlyArray<MemberStatus> {
     const peers = this.router?.region(regionId)?.region.peers ?? []
     const ids = (peers.length > 0 ? peers : this.roster.members).map(({ id }) => id)
-    return ids
-      .flatMap((id) => this.known.get(id) ?? [])
+    const all = ids.flatMap((id) => this.known.get(id) ?? [])
+    return all
       .map(({ heardMs, member }) => ({
         ...member,
-        leaderPriority: this.roster.leaderPriorities?.find(([name]) => name === member.name)?.[1] ?? 0,
+        name: this.uniqueName(member, all),
+        leaderPriority: this.priorityOf(member),
         isVoter: peers.some((peer) => peer.id === member.id && peer.role === metapb.PeerRole.Voter),
         isHealthy: member.id === this.self.id || this.nowMs() - heardMs < silenceMs
       }))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
+  /** A node can move to the address, and so to the name, of one that is down. Commands name members, so that one gets its id appended. */
+  private uniqueName({ id, name }: Member, all: ReadonlyArray<Known>): string {
+    const lastHeard = ({ heardMs, member }: Known) => (member.id === this.self.id ? Number.POSITIVE_INFINITY : heardMs)
+    const holder = all
+      .filter(({ member }) => member.name === name)
+      .reduce((best, one) => (lastHeard(one) > lastHeard(best) ? one : best))
+    return holder.member.id === id ? name : `${name}-${id}`
+  }
+  /** The roster may still have the name that the member had before a move. */
+  private priorityOf(member: Member): number {
+    const { name } = this.roster.members.find(({ id }) => id === member.id) ?? member
+    return this.roster.leaderPriorities?.find(([one]) => one === name)?.[1] ?? 0
+  }
+
   /** Without a replica, as after its removal, the members may be only those that have greeted this one. */
   toGreet(): ReadonlyArray<Member> {
     const hasReplica = this.router?.region(regionId) !== undefined
-    return hasReplica ? this.members() : Array.from(this.known.values(), ({ member }) => member)
+    return hasReplica ? this.members() : this.everyKnown()
   }
 
   /** As Raft on this member knows it. It may have been deposed. */

@@ -13,6 +13,7 @@ import { Effect, Semaphore } from "effect"
 import { type GroupLinks, helloTimeoutMs, type Member, type Seating, seatText } from "./GroupLinks.ts"
 import type { GroupView, MemberStatus } from "./GroupView.ts"
 import type { Write } from "./Leadership.ts"
+import { rosterAfterMoves } from "./moves.ts"
 import { encodeRecord, peerOf, type Roster, regionId, rosterKey } from "./records.ts"
 import { errorText, headerIn } from "./replica.ts"
 
@@ -79,6 +80,8 @@ export const makeMembership = (parts: {
   /** Finishes a change, also one that an earlier leader began. */
   const settle = Effect.gen(function* () {
     if (peers().some(({ role }) => role !== Voter && role !== Learner)) yield* admin({ type: "leaveJoint" })
+    const current = rosterAfterMoves(roster, view)
+    if (current !== roster) yield* save(current)
     const gone = roster.members.filter((member) => !isPeer(member))
     const joined = roster.joining.filter(isPeer)
     if (gone.length + joined.length === 0) return
@@ -145,7 +148,7 @@ export const makeMembership = (parts: {
   const setLeaderPriority = (id: number, priority: number) =>
     Effect.suspend(() => {
       const priorities = view.members().map((one) => [one.name, one.id === id ? priority : one.leaderPriority] as const)
-      return save({ ...roster, leaderPriorities: priorities })
+      return save({ ...rosterAfterMoves(roster, view), leaderPriorities: priorities })
     })
 
   /** The learners that could vote. */

@@ -5,7 +5,7 @@
 import type { ClusterId } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Answer } from "./askPeers.ts"
-import type { Member } from "./GroupLinks.ts"
+import { type Member, plainMember } from "./GroupLinks.ts"
 import type { GroupView } from "./GroupView.ts"
 import { emptyRoster, type Identity } from "./records.ts"
 
@@ -27,8 +27,6 @@ export interface Standby<E> {
   }): Effect.Effect<void, E>
 }
 
-const plain = ({ address, id, name }: Member): Member => ({ id, name, address })
-
 export const makeStandby = <E>(
   view: GroupView,
   found: Saved | undefined,
@@ -39,16 +37,17 @@ export const makeStandby = <E>(
   if (saved !== undefined) view.onRoster({ ...emptyRoster, members: saved.members })
   return {
     clusterId: () => saved && BigInt(saved.clusterId),
-    members: () => [...(saved?.members ?? []), ...named],
+    members: () => [...(saved?.members ?? []), ...named].map((one) => view.member(one.id) ?? one),
     onAnswers: (answers) => {
       named = answers.flatMap(({ members }) => members)
+      view.learn(named)
       for (const { receiver } of answers) if (receiver !== undefined) view.onHeard(receiver)
     },
     onNoLeader: () => {
       view.followedId = 0
     },
     follow: Effect.fnUntraced(function* ({ clusterId, leader, members, removed }) {
-      const next = { clusterId: String(clusterId), members: members.map(plain) }
+      const next = { clusterId: String(clusterId), members: members.map(plainMember) }
       if (JSON.stringify(next) !== JSON.stringify(saved)) {
         yield* save(next)
         if (saved === undefined) yield* Effect.logInfo("the group of schedulers is complete: this node is a standby")

@@ -4,25 +4,29 @@ import { admitScheduler, peekRecords, type SchedulerOptions } from "@reefkv/sche
 import type { ClusterId } from "@reefkv/wire"
 import { Effect } from "effect"
 import { askPeers, checkRound } from "./askPeers.ts"
-import { GroupError, type GroupLinks, type Seat, seatText } from "./GroupLinks.ts"
-import { readIdentity } from "./records.ts"
+import { GroupError, type GroupLinks, type Seat } from "./GroupLinks.ts"
+import { refuseCopy, whyNotSeat } from "./moves.ts"
+import { readIdentity, readRoster } from "./records.ts"
 
 /** Those that need no other member. */
 export const admitMember = Effect.fnUntraced(function* (peek: Peek, seat: Seat, config?: SchedulerOptions["config"]) {
   const identity = yield* readIdentity(peek)
   if (identity === undefined) yield* admitScheduler(peek, config === undefined ? {} : { config })
-  else if (identity.group !== undefined) yield* checkSeat(identity.self, seat)
+  const refusal = identity?.group && whyNotSeat(identity.self, seat)
+  if (refusal !== undefined) return yield* refusal
 })
 
-export const checkSeat = (own: Seat, seat: Seat): Effect.Effect<void, GroupError> =>
-  seatText(own) === seatText(seat)
-    ? Effect.void
-    : Effect.fail(
-        new GroupError({
-          message: `the data directory is that of the member ${seatText(own)}, not of ${seatText(seat)}. Start it as before. To move a member while a majority of the others runs, remove it and start it with an empty directory`,
-          needsEmptyDirectory: true
-        })
-      )
+/** Refuses a copy of a member's directory, while that member runs or after it has moved. */
+export const admitRestart = Effect.fnUntraced(function* (
+  peek: Peek,
+  member: { readonly seat: Seat; readonly initialMembers: ReadonlyArray<Seat>; readonly links: GroupLinks }
+) {
+  const identity = yield* readIdentity(peek)
+  if (identity?.group === undefined) return
+  const { clusterId, members, moved = [] } = identity.group
+  const peers = [...member.initialMembers, ...(readRoster({ latest: peek })?.members ?? members), ...moved]
+  yield* refuseCopy({ ...member, clusterId: BigInt(clusterId), own: identity.self, peers: () => peers })
+})
 
 /** Those that follow from the answers of a node's peers. Peers that start later are checked by discover.ts and greet.ts. */
 export const admitNode = Effect.fnUntraced(function* (

@@ -13,6 +13,12 @@ export interface Round {
 
 export const listOf = (seats: ReadonlyArray<Seat>): Array<string> => seats.map(seatText).sort()
 
+export const addressesText = (seats: ReadonlyArray<Pick<Seat, "address">>): string =>
+  seats
+    .map(({ address }) => address)
+    .sort()
+    .join(",")
+
 export const silenceText = ({ silent }: Round): string =>
   silent
     .map(({ address, error }) => `${address} (${error.message})`)

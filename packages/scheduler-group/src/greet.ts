@@ -6,6 +6,7 @@ import type { ClusterId } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import { GroupError, type GroupLinks, helloIntervalMs, helloTimeoutMs, removedError, type Seat } from "./GroupLinks.ts"
 import type { GroupView } from "./GroupView.ts"
+import { whyOutdated } from "./moves.ts"
 
 export const greetOthers = Effect.fnUntraced(function* (parts: {
   readonly clusterId: ClusterId
@@ -27,6 +28,8 @@ export const greetOthers = Effect.fnUntraced(function* (parts: {
     if (answer.clusterId !== clusterId) return void foreign.push({ address, clusterId: answer.clusterId })
     ownAnswers++
     if (answer.removed.some(({ id }) => id === self.id)) return yield* removedError(self)
+    const outdated = whyOutdated(self, answer)
+    if (outdated !== undefined) return yield* outdated
     view.learn(answer.members)
     if (answer.receiver !== undefined) view.onHeard(answer.receiver)
   })

@@ -1,6 +1,6 @@
 /** The package's exports; see README.md. */
 
-export { admitMember, admitNode } from "./admit.ts"
+export { admitMember, admitNode, admitRestart } from "./admit.ts"
 export { askPeers, checkRound, listOf, silenceText } from "./askPeers.ts"
 export { GroupError, type GroupLinks, type Member, type Seat, type Seating } from "./GroupLinks.ts"
 export {

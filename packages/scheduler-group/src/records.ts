@@ -4,7 +4,7 @@
  *   raft    · group/self       Identity: of this directory only
  *   default · group/members    Roster: replicated
  */
-import { putPreparedStore } from "@reefkv/core"
+import { putPreparedStore, readRegionState } from "@reefkv/core"
 import { type EngineService, type Peek, WriteBatch } from "@reefkv/engine"
 import { deleteIdentity, type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import { type ClusterId, metapb } from "@reefkv/wire"
@@ -17,7 +17,12 @@ export const regionId = 1
 const identityKey = Buffer.from("group/self")
 export const rosterKey: Uint8Array = Buffer.from("group/members")
 
-const MemberRecord = Schema.Struct({ id: Schema.Int, name: Schema.String, address: Schema.String })
+const MemberRecord = Schema.Struct({
+  id: Schema.Int,
+  name: Schema.String,
+  address: Schema.String,
+  moves: Schema.Int.pipe(Schema.withDecodingDefaultKey(Effect.succeed(0)))
+})
 const Members = Schema.Array(MemberRecord)
 
 const ClusterIdText = Schema.String.check(Schema.isPattern(/^[1-9]\d*$/))
@@ -30,7 +35,9 @@ const Identity = Schema.Struct({
       clusterId: ClusterIdText,
       /** The members when this one became one: their addresses are needed before the roster has arrived. */
       members: Members,
-      isFounder: Schema.Boolean
+      isFounder: Schema.Boolean,
+      /** The members that have changed their address, as this one last knew them. */
+      moved: Schema.optionalKey(Members)
     })
   ),
   /** Of a node without a seat: the group as it last knew it. */
@@ -82,10 +89,15 @@ export const refuseMemberDirectory = (peek: Peek): Effect.Effect<void, Scheduler
   )
 
 /** Undefined before the first snapshot, and while a snapshot replaces the data. Throws if it cannot be read. */
-export const readRoster = (engine: EngineService): Roster | undefined => {
+export const readRoster = (engine: { readonly latest: Pick<Peek, "get"> }): Roster | undefined => {
   const bytes = engine.latest.get("default", rosterKey)
   return bytes === undefined ? undefined : decodeRoster(parse(bytes))
 }
+
+/** 0 before the first snapshot. Throws if it cannot be read. */
+export const countVoters = (engine: EngineService): number =>
+  readRegionState(engine.latest, regionId)?.region.peers.filter(({ role }) => role === metapb.PeerRole.Voter).length ??
+  0
 
 export const writeIdentity = (engine: EngineService, identity: Identity) =>
   engine.write(new WriteBatch().put("raft", identityKey, encodeRecord(identity)), { sync: true })

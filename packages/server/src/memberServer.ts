@@ -9,6 +9,7 @@ import { SchedulerEvents, type SchedulerOptions, type SchedulerServiceShape } fr
 import {
   admitMember,
   admitNode,
+  admitRestart,
   type GroupMemberOptions,
   type MemberError,
   makeGroupMember,
@@ -153,9 +154,9 @@ export const layerInDirectory = (
       yield* admitMember(peek, options.seat, options.config)
       const turnAway = (socket: Socket) => void socket.destroy()
       yield* listen({ host: options.host, port: options.port, onGrpc: turnAway, onHttp: turnAway })
-      if (options.node !== undefined) {
-        yield* admitNode(peek, { ...options, storeClusterId: options.node.storeClusterId, links: yield* makePeers })
-      }
+      const asking = { ...options, storeClusterId: options.node?.storeClusterId, links: yield* makePeers }
+      const checks = [admitRestart(peek, asking), ...(options.node === undefined ? [] : [admitNode(peek, asking)])]
+      yield* Effect.all(checks, { concurrency: "unbounded" })
       return Layer.provide(layer(options), factory.layer(files))
     }).pipe(Effect.scoped)
   )

@@ -22,6 +22,8 @@ type Tuning = Pick<GroupMemberOptions<unknown>, "replica" | "tsoWindowMsMax" | "
 export interface Machine {
   readonly name: string
   readonly host: Host
+  /** Where it listens. */
+  address: string
   disk: MemoryDisk
   member: Member | undefined
   /** Why its last process ended by itself. */
@@ -30,7 +32,7 @@ export interface Machine {
   isCut: boolean
 }
 
-const seatOf = (name: string): Seat => ({ name, address: `${name}:2379` })
+const firstAddressOf = (name: string): string => `${name}:2379`
 const copy = (message: raft_serverpb.RaftMessage) =>
   decode(raft_serverpb.RaftMessage, encode(raft_serverpb.RaftMessage, message))
 const quiet = Logger.layer([])
@@ -40,6 +42,8 @@ export class Group {
   readonly rng
   readonly machines = new Map<string, Machine>()
   snapshots = 0
+  /** The lines that the members have logged while they started or ran. */
+  readonly log: Array<string> = []
   private readonly tuning: Tuning
 
   constructor(seed: number, tuning: Tuning = {}) {
@@ -52,14 +56,26 @@ export class Group {
     let machine = this.machines.get(name)
     if (machine === undefined) {
       const host = new Host(this.world, name, 1 + (this.rng.double() - 0.5) * 0.02)
-      machine = { name, host, disk: new MemoryDisk(), member: undefined, error: undefined, isCut: false }
+      machine = {
+        name,
+        host,
+        address: firstAddressOf(name),
+        disk: new MemoryDisk(),
+        member: undefined,
+        error: undefined,
+        isCut: false
+      }
       this.machines.set(name, machine)
     }
     return machine
   }
 
-  start(name: string, list: ReadonlyArray<string>, seat: Seat = seatOf(name)): void {
+  /** A name in `list` stands for the present address of that machine. */
+  start(name: string, list: ReadonlyArray<string | Seat>, seat: Seat = this.seatOf(name)): void {
     const machine = this.at(name)
+    machine.address = seat.address
+    const initialMembers = list.map((one) => (typeof one === "string" ? this.seatOf(one) : one))
+    if (list.includes(name)) initialMembers[list.indexOf(name)] = seat
     const { disk, host } = machine
     machine.error = undefined
     const end = (cause: Cause.Cause<unknown>) => {
@@ -72,7 +88,6 @@ export class Group {
     const links = this.linksOf(machine)
     const transport = this.transportOf(machine)
     const program = Effect.gen(function* () {
-      const initialMembers = list.map((one) => (one === name ? seat : seatOf(one)))
       const member = yield* makeGroupMember({
         ...tuning,
         seat,
@@ -87,9 +102,13 @@ export class Group {
     }).pipe(
       Effect.provideService(Engine, makeMemoryEngine({ disk })),
       Effect.provideService(RaftLog, makeMemoryRaftLog({ disk })),
-      Effect.provide(quiet)
+      Effect.provide(Logger.layer([Logger.make(({ message }) => void this.log.push(String(message)))]))
     )
     host.start(program, { onStarted: () => {}, onFailure: end })
+  }
+
+  private seatOf(name: string): Seat {
+    return { name, address: this.machines.get(name)?.address ?? firstAddressOf(name) }
   }
 
   /** A power loss: writes without a sync are lost. */
@@ -182,7 +201,7 @@ export class Group {
     this.world.after(this.delay(), to.host, () => to.member && run(to.member))
   }
   private byAddress(address: string): Machine | undefined {
-    return this.machines.get(address.split(":")[0]!)
+    return [...this.machines.values()].find((one) => one.address === address && one.member !== undefined)
   }
   private call<A, E>(from: Machine, address: string, ms: number, request: (member: Member) => Effect.Effect<A, E>) {
     const to = this.byAddress(address)

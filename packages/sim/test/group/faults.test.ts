@@ -1,4 +1,4 @@
-/** A group of schedulers under kills, pauses, partitions, wipes and transfers, with clients that ask any member. */
+/** A group of schedulers under kills, pauses, partitions, wipes, moves and transfers, with clients that ask any member. */
 import { expect, test } from "bun:test"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { etcdserverpb } from "@reefkv/wire"
@@ -7,7 +7,7 @@ import { Group, inTerm } from "./Group.ts"
 import { bootstrap, bytes, get, put, range, textOf, timestamp } from "./requests.ts"
 
 const seeds = Number(process.env.REEFKV_GROUP_SEEDS ?? 2)
-const faults = ["kill", "pause", "cut", "transfer", "stop", "wipe", "killAll", "pause"] as const
+const faults = ["kill", "pause", "cut", "transfer", "stop", "wipe", "killAll", "pause", "move"] as const
 
 type Request = (scheduler: SchedulerServiceShape) => Effect.Effect<bigint | number, unknown>
 
@@ -113,6 +113,20 @@ const run = (seed: number) => {
         )
         group.wait(rng.between(1, 60))
       }
+    } else if (fault === "move") {
+      // Any of the machines get new addresses or each other's. The others keep their old lists.
+      const moved = names.filter((one) => one === name || rng.chance(0.6)).map((one) => group.at(one))
+      for (const one of moved) group[rng.chance(0.5) ? "kill" : "stop"](one.name)
+      const before = moved.map(({ address }) => address)
+      const isSwap = moved.length > 1 && rng.chance(0.5)
+      for (const [i, one] of moved.entries()) {
+        one.address = isSwap ? before[(i + 1) % moved.length]! : `${one.name}${step}:2379`
+      }
+      for (const one of moved) {
+        group.start(one.name, names)
+        if (rng.chance(0.5)) lasts()
+      }
+      group.awaitMembers(names)
     } else {
       const down = fault === "killAll" ? names : [name]
       for (const one of down) group[fault === "killAll" ? "kill" : fault](one)
@@ -127,6 +141,12 @@ const run = (seed: number) => {
   group.wait(4_000)
   expect([...group.machines.values()].flatMap(({ error }) => error ?? [])).toEqual([])
   expect(names.map((name) => group.at(name).member?.clusterId())).toEqual(names.map(() => clusterId))
+  for (const name of names) {
+    const { view } = group.at(name).member!
+    for (const members of [view.members(), view.roster.members]) {
+      expect(members.map(({ address }) => address).sort()).toEqual(names.map((one) => group.at(one).address).sort())
+    }
+  }
   expect(group.askLeader(timestamp)).toBeGreaterThan(highest.get("timestamp")!)
   expect(group.askLeader((scheduler) => scheduler.config).maxReplicas).toBe(5)
   expect(group.askLeader((scheduler) => scheduler.keyspaces.byName("shop")).name).toBe("shop")

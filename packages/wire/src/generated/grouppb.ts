@@ -15,17 +15,24 @@ export interface Member {
   name: string
   /** host:port */
   address: string
+  /** How often its address has changed. The address with the higher count is the newer one. 0 from earlier releases. */
+  moves: number
 }
 
 function makeMember(partial: Partial<Member> = {}): Member {
   return {
     id: partial.id ?? 0,
     name: partial.name ?? "",
-    address: partial.address ?? ""
+    address: partial.address ?? "",
+    moves: partial.moves ?? 0
   }
 }
 
 export function writeMember(m: Member, w: Writer): void {
+  if (m.moves !== 0) {
+    w.uint32(m.moves)
+    w.tag(32)
+  }
   if (m.address !== "") {
     w.string(m.address)
     w.tag(26)
@@ -44,7 +51,8 @@ export function readMember(r: Reader, end: number): Member {
   const m: Member = {
     id: 0,
     name: "",
-    address: ""
+    address: "",
+    moves: 0
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -58,8 +66,11 @@ export function readMember(r: Reader, end: number): Member {
       case 26:
         m.address = r.string()
         break
+      case 32:
+        m.moves = r.uint32()
+        break
       default:
-        r.unknown(tag, "grouppb.Member", [1, 2, 3])
+        r.unknown(tag, "grouppb.Member", [1, 2, 3, 4])
     }
   }
   return m
@@ -133,7 +144,7 @@ export interface HelloResponse {
   /** 0 while the receiver belongs to no group, as a member or as a standby. */
   clusterId: bigint
   receiver: Member | undefined
-  /** Before it belongs to a group: its setting, as sorted `name=address`. */
+  /** Its setting, as sorted `name=address`. */
   initialMembers: string[]
   /** Its id is on disk, so it can be a founder. */
   isReady: boolean
@@ -151,6 +162,12 @@ export interface HelloResponse {
   clockMs: number
   /** The time on which most members have agreed, as it knows it; otherwise 0. */
   agreedClockMs: number
+  /** In place of `receiver`, while it waits to move to a new address: the member as its directory has it. */
+  moving: Member | undefined
+  /** The other members that it has heard lately. */
+  heardIds: number[]
+  /** False from earlier releases, which keep the first address that they learn of a member. */
+  followsMoves: boolean
   /** Absent from earlier releases. */
   health: metapb.HealthReport | undefined
 }
@@ -169,6 +186,9 @@ function makeHelloResponse(partial: Partial<HelloResponse> = {}): HelloResponse 
     isRetired: partial.isRetired ?? false,
     clockMs: partial.clockMs ?? 0,
     agreedClockMs: partial.agreedClockMs ?? 0,
+    moving: partial.moving,
+    heardIds: partial.heardIds ?? [],
+    followsMoves: partial.followsMoves ?? false,
     health: partial.health
   }
 }
@@ -179,6 +199,22 @@ export function writeHelloResponse(m: HelloResponse, w: Writer): void {
     metapb.writeHealthReport(m.health, w)
     w.lengthSince(start)
     w.tag(242)
+  }
+  if (m.followsMoves) {
+    w.bool(m.followsMoves)
+    w.tag(176)
+  }
+  if (m.heardIds.length > 0) {
+    const list = w.mark()
+    for (let i = m.heardIds.length - 1; i >= 0; i--) w.uint53(m.heardIds[i]!)
+    w.lengthSince(list)
+    w.tag(170)
+  }
+  if (m.moving !== undefined) {
+    const start = w.mark()
+    writeMember(m.moving, w)
+    w.lengthSince(start)
+    w.tag(162)
   }
   if (m.agreedClockMs !== 0) {
     w.uint53(m.agreedClockMs)
@@ -252,6 +288,9 @@ export function readHelloResponse(r: Reader, end: number): HelloResponse {
     isRetired: false,
     clockMs: 0,
     agreedClockMs: 0,
+    moving: undefined,
+    heardIds: [],
+    followsMoves: false,
     health: undefined
   }
   while (r.pos < end) {
@@ -305,6 +344,24 @@ export function readHelloResponse(r: Reader, end: number): HelloResponse {
       case 96:
         m.agreedClockMs = r.uint53()
         break
+      case 162: {
+        const to = r.enter()
+        m.moving = readMember(r, to)
+        r.leave(to)
+        break
+      }
+      case 168:
+        m.heardIds.push(r.uint53())
+        break
+      case 170: {
+        const to = r.enterPacked()
+        while (r.pos < to) m.heardIds.push(r.uint53())
+        r.leavePacked(to)
+        break
+      }
+      case 176:
+        m.followsMoves = r.bool()
+        break
       case 242: {
         const to = r.enter()
         m.health = metapb.readHealthReport(r, to)
@@ -312,7 +369,7 @@ export function readHelloResponse(r: Reader, end: number): HelloResponse {
         break
       }
       default:
-        r.unknown(tag, "grouppb.HelloResponse", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 30])
+        r.unknown(tag, "grouppb.HelloResponse", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 30])
     }
   }
   return m

@@ -1,0 +1,165 @@
+/**
+ * A member is its id, and its directory may start at another address. The member counts its moves, and announces the count with its
+ * address in each greeting. The address with the higher count wins everywhere, so a move needs no leader, and all members can move at once.
+ *
+ *   it asks its old address, and all others that it knows ─┬─ the member runs elsewhere, or has moved without this directory ─▶ refused
+ *                                                          └─ a majority answers ─▶ it saves the move ─▶ it starts its replica and greets
+ *
+ * The member neither votes nor announces its address before a majority has answered. Otherwise a copy that starts while it is cut off
+ * would take the seat of the running member, without that member's newer votes and entries.
+ */
+import type { ClusterId, grouppb } from "@reefkv/wire"
+import { Clock, Effect } from "effect"
+import { type Answer, addressesText, askPeers, type Round, silenceText } from "./askPeers.ts"
+import {
+  GroupError,
+  type GroupLinks,
+  helloIntervalMs,
+  helloTimeoutMs,
+  isNewer,
+  type Member,
+  plainMember,
+  removedError,
+  type Seat,
+  seatText
+} from "./GroupLinks.ts"
+import { type GroupView, silenceMs } from "./GroupView.ts"
+import type { Identity, Roster } from "./records.ts"
+
+const roundPauseMs = 100
+/** A member that the others still hear after this time has not stopped before the check began. */
+const stillHeardMs = silenceMs + helloTimeoutMs
+
+/** Undefined if the directory may start with this seat. A name that only repeats the address changes with it. */
+export const whyNotSeat = (own: Seat, seat: Seat): GroupError | undefined =>
+  own.name === seat.name || (own.name === own.address && seat.name === seat.address)
+    ? undefined
+    : new GroupError({
+        message: `the data directory is that of the member ${seatText(own)}, not of ${seatText(seat)}. A member can change its address, but not its name. For a new member, start with an empty directory`,
+        needsEmptyDirectory: true
+      })
+
+export const movedTo = (own: Member, { address, name }: Seat): Member =>
+  own.address === address ? own : { id: own.id, name, address, moves: own.moves + 1 }
+
+/** Refuses a directory whose member has gone on at another address. `own`: as the directory has it. */
+export const whyOutdated = (own: Member, { members }: grouppb.HelloResponse): GroupError | undefined => {
+  const newer = members.find((one) => one.id === own.id && isNewer(one, own))
+  return (
+    newer &&
+    new GroupError({
+      message: `the member that had this data directory at ${own.address} has moved to ${newer.address}, so this is an older copy. Start the member with its newest directory. If that is lost, or for one more member, start with an empty directory`,
+      needsEmptyDirectory: true
+    })
+  )
+}
+
+const copyError = (address: string) =>
+  new GroupError({
+    message: `the member is running at ${address}, so this data directory is a copy of its own. To move the member, stop it before you copy its directory. For one more member, start with an empty directory`
+  })
+
+/** The start of a directory that is a member's. */
+export interface Restart {
+  readonly clusterId: ClusterId
+  /** As the directory has it. */
+  readonly own: Member
+  readonly seat: Seat
+  /** Where the other members may be. */
+  readonly peers: () => ReadonlyArray<Seat>
+  readonly links: GroupLinks
+}
+
+/** Fails if the directory is a copy. Returns the last round, with the answers of its own cluster only. */
+export const refuseCopy = Effect.fnUntraced(function* (restart: Restart): Effect.fn.Return<Round, GroupError> {
+  const { clusterId, links, own, peers, seat } = restart
+  const hasMoved = own.address !== seat.address
+  const isOwn = (answer: Answer) => answer.clusterId === clusterId
+  const startedNanos = yield* Clock.monotonicTimeNanos
+  for (;;) {
+    const waitedMs = Number((yield* Clock.monotonicTimeNanos) - startedNanos) / 1e6
+    const addresses = new Set([own, ...peers()].map(({ address }) => address))
+    addresses.delete(seat.address)
+    // Without a sender, so that the others do not take this process for the member.
+    const request = { clusterId: 0n, sender: undefined }
+    const round = yield* askPeers(links, addresses, request, (answer) => !hasMoved && isOwn(answer))
+    const answers = round.answers.filter(isOwn)
+    const running = answers.find(({ receiver }) => receiver?.id === own.id)
+    if (running !== undefined) return yield* copyError(running.receiver?.address ?? running.address)
+    const [outdated] = answers.flatMap((answer) => whyOutdated(own, answer) ?? [])
+    if (outdated !== undefined) return yield* outdated
+    // This machine may be unable to reach the old address, while the others can.
+    if (!hasMoved || !answers.some(({ heardIds }) => heardIds.includes(own.id))) return { ...round, answers }
+    if (waitedMs > stillHeardMs) return yield* copyError(own.address)
+    yield* Effect.sleep(roundPauseMs)
+  }
+})
+
+const peersAdvice = "If they have new addresses, give these in the list of peers"
+
+/** Returns when the move may be saved. `isAlone`: the operator has given the other members up. */
+export const awaitMove = Effect.fnUntraced(function* (
+  restart: Restart,
+  parts: {
+    readonly voters: number
+    readonly view: GroupView
+    readonly isAlone: () => boolean
+    readonly onWait: (reason: string) => Effect.Effect<void>
+  }
+): Effect.fn.Return<void, GroupError> {
+  const { own, seat } = restart
+  const { isAlone, onWait, view, voters } = parts
+  for (;;) {
+    const round = yield* refuseCopy(restart)
+    if (round.answers.some(({ removed }) => removed.some(({ id }) => id === own.id))) return yield* removedError(own)
+    for (const { members } of round.answers) view.learn(members)
+    const idOf = ({ moving, receiver }: Answer) => (receiver ?? moving)?.id
+    const ofMembers = round.answers.filter((answer) => answer.members.some(({ id }) => id === idOf(answer)))
+    const present = new Set([own.id, ...ofMembers.map(idOf)]).size
+    const hasMajority = present * 2 > voters || ofMembers.some(({ leaderAddress }) => leaderAddress !== "")
+    const older = ofMembers.find(({ followsMoves }) => !followsMoves)
+    if (older === undefined && (hasMajority || isAlone())) return
+    const silence = round.silent.length === 0 ? "" : `; no answer from ${silenceText(round)}`
+    yield* onWait(
+      older === undefined
+        ? `it moves from ${own.address} to ${seat.address}, which needs a majority of the ${voters} schedulers, and has found ${present - 1} of the others${silence}. Start them. ${peersAdvice}`
+        : `it moves from ${own.address} to ${seat.address}, but ${older.address} runs an earlier release, which cannot follow a move. Upgrade that one`
+    )
+    yield* Effect.sleep(roundPauseMs)
+  }
+})
+
+/** Undefined while the member has a leader, or a majority answers. */
+export const whyNoMajority = (view: GroupView): string | undefined => {
+  const voters = view.members().filter(({ isVoter }) => isVoter)
+  const silent = voters.filter(({ isHealthy }) => !isHealthy)
+  if (view.leader() !== undefined || silent.length === 0 || silent.length * 2 < voters.length) return undefined
+  return `a majority of the ${voters.length} schedulers must run; no answer from ${addressesText(silent)}. Start them. ${peersAdvice}`
+}
+
+/** The roster with the newest names and addresses, which is the same object if it has them. Leader priorities follow their members. */
+export const rosterAfterMoves = (roster: Roster, view: GroupView): Roster => {
+  const all = view.members()
+  const members = roster.members.map((old) => plainMember(all.find(({ id }) => id === old.id) ?? old))
+  if (JSON.stringify(members) === JSON.stringify(roster.members.map(plainMember))) return roster
+  const leaderPriorities = roster.leaderPriorities?.flatMap(([name, priority]) => {
+    const member = members[roster.members.findIndex((old) => old.name === name)]
+    return member === undefined ? [] : [[member.name, priority] as const]
+  })
+  return { ...roster, members, ...(leaderPriorities && { leaderPriorities }) }
+}
+
+/** The roster gets a move only when the group has a leader, so each member also saves the moves that it has learnt. */
+export const keepMoves = <E>(
+  view: GroupView,
+  saved: () => Identity["group"],
+  save: (group: NonNullable<Identity["group"]>) => Effect.Effect<void, E>
+): Effect.Effect<void, E> =>
+  Effect.suspend(() => {
+    const group = saved()
+    const newest = (member: Member) => view.member(member.id) ?? member
+    const moved = view.members().flatMap((member) => (member.moves > 0 ? [newest(member)] : []))
+    if (group === undefined || JSON.stringify(moved) === JSON.stringify(group.moved ?? [])) return Effect.void
+    // Earlier releases read only `members`, and prefer them to the roster.
+    return save({ ...group, members: group.members.map(newest), moved })
+  }).pipe(Effect.delay(helloIntervalMs))
