@@ -52,7 +52,7 @@ export const halfBroken: Scenarios = {
       slow.disk.stallLogMs = 0
       untilStatus(s, "", 10_000)
       const regionId = s.region("k00").id
-      const isAccepted = s.tryOperator({ name: "transfer-leader", regionId, toStoreId: slow.storeId })
+      const isAccepted = s.tryOperator({ kind: "transfer-leader", regionId, toStoreId: slow.storeId })
       s.assert(!isAccepted, "a leader may return at once")
     }
   },
