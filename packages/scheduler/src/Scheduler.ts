@@ -265,7 +265,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
       ),
     putStore: stores.putStore,
     setStoreLabels: (storeId, labels, how) => parts.changing(setStoreLabels(parts, storeId, labels, how)),
-    removeStore: (storeId, { force }) => stores.removeStore(storeId, force),
+    removeStore: stores.removeStore,
     cancelRemoveStore: stores.cancelRemoveStore,
     storeHeartbeat: stores.storeHeartbeat,
     stores: Effect.sync(stores.statuses),

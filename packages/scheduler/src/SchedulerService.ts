@@ -201,8 +201,14 @@ export interface SchedulerServiceShape extends Records {
     labels: ReadonlyArray<metapb.StoreLabel>,
     options: { readonly replace: boolean }
   ): Effect.Effect<void, SchedulerError>
-  /** Up → Offline: its replicas move to other stores, then it becomes a tombstone. With `force` a tombstone at once. */
-  removeStore(storeId: StoreId, options: { readonly force: boolean }): Effect.Effect<void, SchedulerError>
+  /**
+   * Up → Offline: its replicas move to other stores, then it becomes a tombstone. With `force` a tombstone at once. It is refused if
+   * fewer than `maxReplicas` stores would be left; for the store of a node, `acceptsFewerReplicas` lowers that to one.
+   */
+  removeStore(
+    storeId: StoreId,
+    options: { readonly force: boolean; readonly acceptsFewerReplicas?: boolean }
+  ): Effect.Effect<void, SchedulerError>
   /** Offline → Up. Rejected for a tombstone. */
   cancelRemoveStore(storeId: StoreId): Effect.Effect<void, SchedulerError>
   storeHeartbeat(stats: pdpb.StoreStats): Effect.Effect<{ readonly state: metapb.NodeState }, SchedulerError>

@@ -1,4 +1,5 @@
 /** The package's exports; see README.md. */
+export { crowding, placesOf } from "./cluster/locations.ts"
 export type { Liveness } from "./cluster/StoreInfo.ts"
 export { completeSchedulerConfig } from "./completeSchedulerConfig.ts"
 export { EtcdRefusal, type EtcdRefusalReason } from "./etcd/EtcdRefusal.ts"
@@ -47,7 +48,7 @@ export {
   type StoreStatus,
   type Timestamp
 } from "./SchedulerService.ts"
-export { randomClusterId, skipLostWindows } from "./service/identity.ts"
+export { randomClusterId, skipLostWindows, takeOver } from "./service/identity.ts"
 export type { RecordEntry } from "./service/Records.ts"
 export { SAVED_SAFE_POINT_KEY } from "./service/savedSafePoint.ts"
 export { makeSingleStoreScheduler, type SingleStoreScheduler } from "./singleStore.ts"

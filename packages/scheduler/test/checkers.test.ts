@@ -57,6 +57,30 @@ describe("replica checker", () => {
     ])
   })
 
+  test.each([
+    ["three to two", { stores: [3, 1, 2] }, 2, "1 voter, 1 learner"],
+    ["two to one, of the voter", { stores: [3], learners: [1] }, 1, "1 voter, 0 learner"],
+    ["two to one, of the learner", { stores: [1], learners: [3] }, 1, "1 voter, 0 learner"],
+    ["five to four", { stores: [1, 2, 3, 4, 5] }, 4, "3 voter, 1 learner"]
+  ])("Offline: without another store, a region goes on without the node's replica: %s", (_, peers, left, roles) => {
+    const world = new DecisionWorld().stores(...[1, 2, 4, 5].slice(0, left))
+    world.config = { ...world.config, maxReplicas: left === 4 ? 5 : 3 }
+    const { id } = world.store(3, { state: Offline, nodeAddress: "c:2379" }).region(peers).meta
+    world.carryOut(checkReplica(world.view, world.cluster.regions.get(id)).plan)
+    const region = world.cluster.regions.get(id)
+    const having = (role) => region.meta.peers.filter((peer) => peer.role === role && peer.storeId !== 3).length
+    expect([region.meta.peers.length, `${having(0)} voter, ${having(1)} learner`]).toEqual([left, roles])
+    expect(checkReplica(world.view, region)._tag).toBe("Nothing")
+  })
+
+  test.each([1, 2])("Offline: the last vote does not go to the silent store %d", (silent) => {
+    const world = new DecisionWorld().stores(1, 2).store(silent, { silentMs: 60_000 })
+    const region = world.store(3, { state: Offline, nodeAddress: "c:2379" }).region({ stores: [3, 1, 2] })
+    world.carryOut(checkReplica(world.view, region).plan)
+    const voters = world.cluster.regions.get(region.meta.id).meta.peers.filter(({ role }) => role === 0)
+    expect(voters.map(({ storeId }) => storeId)).toEqual([3 - silent])
+  })
+
   test("Offline: no replacement on a busy store or a tombstone; the reason names it", () => {
     const world = new DecisionWorld()
       .stores(1, 2)

@@ -14,6 +14,7 @@ export const mib = 1024 * 1024
 export interface StoreWords {
   readonly state?: metapb.StoreState
   readonly labels?: Readonly<Record<string, string>>
+  readonly nodeAddress?: string
   readonly silentMs?: number
   readonly silentBeforeMs?: number
   readonly stats?: Partial<pdpb.StoreStats>
@@ -60,6 +61,7 @@ export class DecisionWorld {
     this.cluster.putStore({
       meta: makeStore(id, {
         state: words.state ?? metapb.StoreState.Up,
+        nodeAddress: words.nodeAddress ?? "",
         labels: Object.entries(words.labels ?? {}).map(([key, value]) => ({ key, value }))
       }),
       stats: pdpb.StoreStats.create({ storeId: id, capacity: 1_000, available: 900, ...words.stats }),

@@ -15,7 +15,7 @@ import type { metapb, StoreId } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
 import { crowding, type Roles } from "../cluster/locations.ts"
 import { downSecondsOf, isLearner, isPending, isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
-import { isDamagedPeer, isOffline, isTombstone } from "../cluster/StoreInfo.ts"
+import { isDamagedPeer, isOffline, isTombstone, isUp } from "../cluster/StoreInfo.ts"
 import { explainNoTarget, replacementTargets, replicaTargets } from "../filters.ts"
 import { type Decision, nothing, Priority } from "../operators/Operator.ts"
 import { type PlanWords, planAdd, planRemove, planReplace, planTarget, presentRoles } from "../operators/plans.ts"
@@ -47,8 +47,19 @@ export const replicaTrouble = (
   return isOffline(store) ? "offline" : undefined
 }
 
-export const checkReplica = (view: ClusterView, region: RegionInfo): Decision => {
+/** A node may leave a cluster that has no other store for its replicas. Its regions then keep one on each store that stays. */
+const replicasWanted = (view: ClusterView, region: RegionInfo): number => {
   const { maxReplicas } = view.config
+  const leavesWithNode = ({ storeId }: metapb.Peer): boolean => {
+    const store = view.store(storeId)
+    return store !== undefined && isOffline(store) && store.meta.nodeAddress !== ""
+  }
+  if (!region.meta.peers.some(leavesWithNode)) return maxReplicas
+  return Math.min(maxReplicas, view.stores.filter(isUp).length || maxReplicas)
+}
+
+export const checkReplica = (view: ClusterView, region: RegionInfo): Decision => {
+  const maxReplicas = replicasWanted(view, region)
   const { peers } = region.meta
   const votersWanted = votersAmong(maxReplicas)
   const voters = peers.filter(isVoter)
@@ -170,10 +181,14 @@ const worstFirst = (
   peers: ReadonlyArray<metapb.Peer>,
   roles: Roles = presentRoles(region)
 ): ReadonlyArray<metapb.Peer> => {
+  const isSilent = ({ storeId }: metapb.Peer): boolean => {
+    const store = view.store(storeId)
+    return store !== undefined && view.livenessOf(store) !== "alive"
+  }
   const rank = (peer: metapb.Peer): number =>
     replicaTrouble(view, region, peer) !== undefined
       ? 2
-      : Number(isPending(region, peer.id) || (isLearner(peer) && !isUsable(view, region, peer)))
+      : Number(isPending(region, peer.id) || isSilent(peer) || (isLearner(peer) && !isUsable(view, region, peer)))
   const closeness = ({ storeId }: metapb.Peer): number => {
     const others = new Map(roles)
     others.delete(storeId)

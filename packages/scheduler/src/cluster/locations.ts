@@ -15,7 +15,7 @@ export type Roles = ReadonlyMap<StoreId, Role>
 
 export interface Topology {
   readonly config: SchedulerConfig
-  store(id: StoreId): StoreInfo | undefined
+  store(id: StoreId): Pick<StoreInfo, "meta"> | undefined
 }
 
 const onlyHost = ["host"]

@@ -64,7 +64,7 @@ export const buildSteps = (region: RegionInfo, target: TargetReplicas, options: 
   return steps.length === 0 ? impossible("nothing to change") : { _tag: "Steps", steps }
 }
 
-/** The present leader if it remains a voter, else a healthy voter that remains, else a new voter. */
+/** The present leader if it remains a voter, else a healthy voter that remains, else a new voter, else a healthy learner that becomes one. */
 const chooseLeader = (
   region: RegionInfo,
   leader: metapb.Peer,
@@ -75,16 +75,16 @@ const chooseLeader = (
   if (target.leaderStoreId !== undefined) return votes(target.leaderStoreId) ? target.leaderStoreId : undefined
   if (votes(leader.storeId)) return leader.storeId
   const voters = [...target.roles.keys()].filter((storeId) => votes(storeId) && options.mayLead(storeId))
-  const staying = voters.find((storeId) =>
-    region.meta.peers.some(
-      (peer) =>
-        peer.storeId === storeId &&
-        isVoter(peer) &&
-        !isPending(region, peer.id) &&
-        !region.downPeers.some((down) => down.peer?.id === peer.id)
-    )
+  const healthy = region.meta.peers.filter(
+    (peer) => !isPending(region, peer.id) && !region.downPeers.some((down) => down.peer?.id === peer.id)
   )
-  return staying ?? voters.find((storeId) => !region.meta.peers.some((peer) => peer.storeId === storeId))
+  const among = (peers: ReadonlyArray<metapb.Peer>) => (storeId: StoreId) =>
+    peers.some((peer) => peer.storeId === storeId)
+  return (
+    voters.find(among(healthy.filter(isVoter))) ??
+    voters.find((storeId) => !among(region.meta.peers)(storeId)) ??
+    voters.find(among(healthy))
+  )
 }
 
 interface Changes {

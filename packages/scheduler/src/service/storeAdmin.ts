@@ -18,7 +18,7 @@ import {
   type StoreInfo
 } from "../cluster/StoreInfo.ts"
 import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
-import type { StoreStatus } from "../SchedulerService.ts"
+import type { SchedulerServiceShape, StoreStatus } from "../SchedulerService.ts"
 import type { HeardTimes } from "./HeardTimes.ts"
 import { whyTooOld } from "./MergeGate.ts"
 import { type Parts, whyNotBootstrapped } from "./Parts.ts"
@@ -38,6 +38,8 @@ import { labelsAtStart } from "./storeLabels.ts"
 const { NodeState, StoreState } = metapb
 
 const rivalPollMs = 50
+
+type RemoveOptions = Parameters<SchedulerServiceShape["removeStore"]>[1]
 
 const nodeStateOf = (state: metapb.StoreState): metapb.NodeState =>
   state === StoreState.Up ? NodeState.Serving : state === StoreState.Offline ? NodeState.Removing : NodeState.Removed
@@ -188,7 +190,7 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     if (run !== undefined) yield* log.write([{ type: "storeRun", storeId, run }], { sync: false })
   })
 
-  const remove = Effect.fnUntraced(function* (storeId: StoreId, force: boolean) {
+  const remove = Effect.fnUntraced(function* (storeId: StoreId, { acceptsFewerReplicas, force }: RemoveOptions) {
     // A scheduler that has lost its data knows a dead store only from the peers of regions. The tombstone lets it replace them.
     if (force && cluster.store(storeId) === undefined && regionCountOf(cluster.regions.onStore(storeId)) > 0) {
       return yield* setState(joined(metapb.Store.create({ id: storeId })), StoreState.Tombstone)
@@ -199,7 +201,9 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     if (isOffline(store)) return
     const others = cluster.stores.filter((other) => isUp(other) && other.meta.id !== storeId).length
     const { maxReplicas } = parts.config()
-    if (others < maxReplicas && regionCountOf(cluster.regions.onStore(storeId)) > 0) {
+    const isOfNode = store.meta.nodeAddress !== ""
+    const needed = acceptsFewerReplicas === true && isOfNode ? 1 : maxReplicas
+    if (others < needed && ((others === 0 && isOfNode) || regionCountOf(cluster.regions.onStore(storeId)) > 0)) {
       return yield* schedulerError(
         "refused",
         `removing store ${storeId} would leave ${others} stores for ${maxReplicas} replicas: add a store or lower max-replicas first`
@@ -224,7 +228,7 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     bootstrap: (store: metapb.Store, region: metapb.Region, cluster_: metapb.Cluster) =>
       changing(bootstrap(store, region, cluster_)),
     putStore: putWhenFree,
-    removeStore: (storeId: StoreId, force: boolean) => changing(remove(storeId, force)),
+    removeStore: (storeId: StoreId, options: RemoveOptions) => changing(remove(storeId, options)),
     cancelRemoveStore: (storeId: StoreId) => changing(cancelRemove(storeId)),
     setState: (store: StoreInfo, state: metapb.StoreState) => changing(setState(store, state)),
     getStore: (storeId: StoreId) =>
