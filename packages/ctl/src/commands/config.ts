@@ -15,6 +15,20 @@ const flat = (settings: Readonly<Record<string, unknown>>): ReadonlyArray<readon
       isGroup(value) ? Object.entries(value).map(([key, one]) => [`${name}.${key}`, one]) : [[name, value]]
   )
 
+/** The keys whose names in a file differ from PD's by more than a unit. */
+const pdNames: Readonly<Record<string, string>> = {
+  "max-store-down": "max-store-down-time",
+  "patrol-interval": "patrol-region-interval",
+  "patrol-batch": "patrol-region-worker-batch",
+  "use-joint-consensus": "enable-joint-consensus"
+}
+
+/** `asked` may be the name that the setting has in a file, where all are in the section `schedule`. */
+const isNamed = (known: string, asked: string): boolean => {
+  const bare = asked.replace(/^schedule\./, "")
+  return known === asked || [bare, `${bare}-ms`, pdNames[bare] ?? bare].some((one) => known.endsWith(`.${one}`))
+}
+
 const textOf = (value: unknown): string => (typeof value === "string" ? value : JSON.stringify(value))
 
 /** `3` and `true` are a number and a boolean; anything else, like `30m`, is a text. */
@@ -30,7 +44,10 @@ export const config = Command.make(
   "config",
   {
     name: Argument.String("name").pipe(Argument.withDescription("Only this setting"), Argument.optional),
-    value: Argument.String("value").pipe(Argument.withDescription("Its new value: 3, true, 30m"), Argument.optional)
+    value: Argument.String("value").pipe(
+      Argument.withDescription("Its new value: 3, true, 30m, 10MiB"),
+      Argument.optional
+    )
   },
   Effect.fnUntraced(function* ({ name, value }) {
     const api = yield* pdApi
@@ -40,9 +57,7 @@ export const config = Command.make(
       return
     }
     const all = flat(yield* api.settings)
-    const asked = Option.isNone(name)
-      ? all
-      : all.filter(([known]) => known === name.value || known.endsWith(`.${name.value}`))
+    const asked = Option.isNone(name) ? all : all.filter(([known]) => isNamed(known, name.value))
     if (asked.length === 0 && Option.isSome(name)) {
       return yield* new CtlError({ message: `there is no setting ${JSON.stringify(name.value)}; ctl config lists all` })
     }

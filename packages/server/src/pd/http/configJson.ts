@@ -1,9 +1,10 @@
 /**
  * The scheduler's configuration in PD's HTTP API. A key with the same meaning as in PD has PD's name and section. All
- * others have our names in kebab case and are in milliseconds.
+ * others have our names in kebab case and are in milliseconds. A change may also have the name and the form of value that the key has
+ * in a file; process/test/guideSettings.test.ts keeps the two in agreement.
  */
 import { defaultSchedulerConfig, type SchedulerConfig } from "@reefkv/scheduler"
-import { Result } from "effect"
+import { ByteSize, Option, Result } from "effect"
 import { durationText } from "./regionJson.ts"
 
 type Key = keyof SchedulerConfig
@@ -39,6 +40,11 @@ const keys = Object.keys(defaultSchedulerConfig) as ReadonlyArray<Key>
 const pdKeys = new Set<Key>(Object.values(pdNames).map(({ key }) => key))
 const ownNames = new Map<string, Key>(keys.filter((key) => !pdKeys.has(key)).map((key) => [kebab(key), key]))
 
+/** In a file the unit is part of the value: `maxStoreDownMs` is `max-store-down`. */
+const fileNames = new Map<string, Key>(
+  keys.map((key) => [kebab(key.replace(/Ms$/, "").replace(/Bytes$/, "Size")), key])
+)
+
 const namesOfKeys = new Map<string, string>([
   ...Object.entries(pdNames).map(([name, { key }]) => [key, name] as const),
   ...[...ownNames].map(([name, key]) => [key, name] as const)
@@ -60,9 +66,14 @@ const inPdForm = (key: Key, value: SchedulerConfig[Key]) => {
 
 const fromPdForm = (key: Key, value: unknown): unknown => {
   if (key.endsWith("Bytes") && typeof value === "number" && value > 0) return Math.ceil(value * MIB)
+  if (key === "evictLeaderStores" && typeof value === "number") return [value]
   if (typeof value !== "string") return value
   if (key.endsWith("Ms")) return parseDuration(value)
-  return key === "locationLabels" ? value.split(",").flatMap((item) => item.trim() || []) : value
+  if (key.endsWith("Bytes")) return Option.getOrUndefined(Option.map(ByteSize.fromString(value), Number))
+  if (!Array.isArray(defaultSchedulerConfig[key])) return value
+  const items = value.split(",").flatMap((item) => item.trim() || [])
+  if (key !== "evictLeaderStores") return items
+  return items.every((item) => /^\d+$/.test(item)) ? items.map(Number) : undefined
 }
 
 export const configSection = (config: SchedulerConfig, section: "schedule" | "replication") =>
@@ -79,16 +90,18 @@ export const configJson = (config: SchedulerConfig, clusterVersion: string) => (
   reefkv: Object.fromEntries([...ownNames].map(([name, key]) => [name, config[key]]))
 })
 
-const durationUnits: { readonly [unit: string]: number } = { h: 3_600_000, m: 60_000, s: 1_000, ms: 1 }
+const durationUnits: { readonly [unit: string]: number } = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 }
 
-/** Parses `1h30m`, `10s` or `250ms` to milliseconds; undefined for other texts. */
+/** Parses `2d`, `1h30m`, `10s` or `250ms` to milliseconds; undefined for other texts. */
 export const parseDuration = (text: string): number | undefined => {
-  if (!/^(?:\d+(?:\.\d+)?(?:h|ms|m|s))+$/.test(text)) return undefined
+  if (text === "0") return 0
+  if (!/^(?:\d+(?:\.\d+)? ?(?:d|h|ms|m|s) ?)+$/.test(text)) return undefined
   let ms = 0
-  for (const [, number, unit] of text.matchAll(/(\d+(?:\.\d+)?)(h|ms|m|s)/g)) {
+  for (const [, number, unit] of text.matchAll(/(\d+(?:\.\d+)?) ?(d|h|ms|m|s)/g)) {
     ms += Number(number) * (durationUnits[unit ?? ""] ?? Number.NaN)
   }
-  return ms
+  // In floating point 1.1 * 1000 is not a whole number.
+  return Number(ms.toFixed(6))
 }
 
 /**
@@ -103,7 +116,7 @@ export const configChangeOf = (body: unknown): Result.Result<Partial<SchedulerCo
   const change: { [key: string]: unknown } = {}
   for (const [given, value] of Object.entries(body)) {
     const name = given.replace(/^(?:schedule|replication|reefkv)\./, "")
-    const key = pdNames[name]?.key ?? ownNames.get(name)
+    const key = pdNames[name]?.key ?? ownNames.get(name) ?? fileNames.get(name)
     if (key === undefined) return Result.fail(`unknown configuration item ${JSON.stringify(given)}`)
     const expected = defaultSchedulerConfig[key]
     const converted = fromPdForm(key, value)
@@ -111,7 +124,7 @@ export const configChangeOf = (body: unknown): Result.Result<Partial<SchedulerCo
     if (!fits) {
       const wanted = key.endsWith("Ms")
         ? "a duration such as 30m or a number of milliseconds"
-        : `a ${typeof expected}${key.endsWith("Bytes") ? " of MiB" : ""}`
+        : `a ${typeof expected}${key.endsWith("Bytes") ? " of MiB, or a size such as 512KiB" : ""}`
       return Result.fail(
         `${given} must be ${Array.isArray(expected) ? "a list" : wanted}, found ${JSON.stringify(value)}`
       )
