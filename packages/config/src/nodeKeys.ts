@@ -32,6 +32,7 @@ export const nodeKeys = {
       1,
       "Stores on this machine. One uses about one core, and has its own storage.cache-size. Further ones are processes with the folders store-2, store-3, … and the next ports. Short: --stores."
     ),
+    dashboardNames: list([], "Further host names under which browsers reach the dashboard, as through a proxy."),
     storePort: port("storePort", 20_160, "The port of the store."),
     statusPort: port("statusPort", 20_180, "The store's port for /status, /metrics and /config.")
   },
@@ -41,5 +42,11 @@ export const nodeKeys = {
   tracing,
   security,
   raftstore,
+  recovery: {
+    clusterId: text(
+      "",
+      "If the schedulers' data is lost on all nodes: the id of the cluster, whose group of schedulers is then founded anew."
+    )
+  },
   schedule: schedulerKeys.schedule
 }

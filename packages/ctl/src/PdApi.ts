@@ -106,6 +106,19 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
         : error
     )
 
+  const askForNode = Effect.fnUntraced(function* (method: "DELETE" | "GET", address: string) {
+    const path = `${v1}/members/node/${encodeURIComponent(address)}`
+    const { body, status } = yield* answer((base) => HttpClientRequest.make(method)(`${base}${path}`))
+    if (status === 200) return yield* decode(path, formats.NodeRemoval, body)
+    const said = typeof body === "string" ? body : `status ${status}`
+    if (status === 503) return yield* unanswered(said)
+    return yield* new CtlError({
+      message: said.startsWith("unknown path")
+        ? "the scheduler that leads runs alone, or is of an earlier release: upgrade all nodes first, or use `ctl remove-store`"
+        : said
+    })
+  })
+
   const stores = Effect.map(get(`${v1}/stores`, formats.Stores), ({ stores }) => stores ?? [])
   return {
     /** What is wrong, what to do next, and the cluster in numbers. */
@@ -185,6 +198,9 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
           health: health.some((one) => one.name === name && one.health)
         }))
     ),
+    /** What the node's removal would cost, or how far it is. Without a leader the error's reason is `unavailable`. */
+    nodeRemoval: (address: string) => askForNode("GET", address),
+    removeNode: (address: string) => askForNode("DELETE", address),
     removeMember: (name: string) => changeGroup("DELETE", `/members/name/${encodeURIComponent(name)}`),
     /** Without a name: to any other member. */
     transferLeadership: (name: string | undefined) =>

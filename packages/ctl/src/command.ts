@@ -17,6 +17,7 @@ import { makePrompt } from "./commands/prompt.ts"
 import { raft } from "./commands/raft.ts"
 import { ready } from "./commands/ready.ts"
 import { region, regionForKey, regions, split } from "./commands/regions.ts"
+import { removeNode } from "./commands/removeNode.ts"
 import { pause, resume, schedulers } from "./commands/schedulers.ts"
 import { status } from "./commands/status.ts"
 import { keepStore, label, removeStore, store, stores } from "./commands/stores.ts"
@@ -36,6 +37,7 @@ const groups = [
     group: "Change the cluster",
     commands: [
       config,
+      removeNode,
       removeStore,
       keepStore,
       label,

@@ -37,6 +37,8 @@ export const PdStore = Schema.Struct({
     /** The release of ReefKV. */
     git_hash: Schema.optional(Schema.String),
     status_address: Schema.optional(Schema.String),
+    /** Of the node that the store is part of. PD and earlier releases have no such field. */
+    node_address: Schema.optional(Schema.String),
     state_name: Schema.String,
     labels: Schema.optional(Schema.NullOr(Schema.Array(Schema.Struct({ key: Schema.String, value: Schema.String }))))
   }),
@@ -62,6 +64,17 @@ const PdMember = Schema.Struct({
 })
 export const Members = Schema.Struct({ members: Schema.Array(PdMember), leader: Schema.optional(PdMember) })
 export const MemberHealth = Schema.Array(Schema.Struct({ name: Schema.String, health: Schema.Boolean }))
+/** `/members/node/:address` of a scheduler of ReefKV. */
+export const NodeRemoval = Schema.Struct({
+  address: Schema.String,
+  state: Schema.Literals(["staying", "leaving", "removed"]),
+  store_ids: Schema.Array(Schema.Number),
+  replicas: Schema.Number,
+  has_seat: Schema.Boolean,
+  costs: Schema.Array(Schema.String),
+  obstacle: Schema.optional(Schema.String)
+})
+export type NodeRemoval = typeof NodeRemoval.Type
 export const Operators = Schema.NullOr(Schema.Array(Schema.String))
 /** `GET /operators/:region?object` of a scheduler of ReefKV. */
 export const Operator = Schema.Struct({ status: Schema.String, reason: Schema.String })

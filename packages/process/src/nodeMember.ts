@@ -6,6 +6,7 @@
 import { rename, rm } from "node:fs/promises"
 import type { Socket } from "node:net"
 import { dirname, join } from "node:path"
+import { ConfigProblems } from "@reefkv/config"
 import { peekIdent } from "@reefkv/core"
 import { emptyPeek } from "@reefkv/engine"
 import { GroupError, listen, MemberServer } from "@reefkv/server"
@@ -16,7 +17,7 @@ import { StartError } from "./command.ts"
 import { loadEngine } from "./engines.ts"
 import { prepareNodeFolder } from "./nodeFolder.ts"
 import type { NodeValues } from "./nodeParts.ts"
-import { memberProcess, type SchedulerValues } from "./schedulerProcess.ts"
+import { memberProcess, parseClusterId, type SchedulerValues } from "./schedulerProcess.ts"
 import type { StoreValues } from "./storeProcess.ts"
 
 /** The folder is renamed first: a crash must not leave a part of it. */
@@ -35,29 +36,42 @@ const deleteFolder = (folder: string) =>
       new StartError({ message: `${folder} of a removed scheduler cannot be deleted: ${String(cause)}` })
   })
 
-/** Tries all ports of the node, so that it does not join a group and fail afterwards. Returns the cluster of its store. */
+/** Tries all ports of the node, so that it does not join a group and fail afterwards. Returns the identity of its store. */
 const inspect = Effect.fnUntraced(function* (member: SchedulerValues, { server, storage }: StoreValues) {
   const turnAway = (socket: Socket) => void socket.destroy()
   for (const address of [member.server.addr, server.addr, server.statusAddr]) {
     yield* listen({ ...(yield* parseAddress("node.host", address)), onGrpc: turnAway, onHttp: turnAway })
   }
   const engine = yield* loadEngine(storage.engine)
-  return (yield* peekIdent(yield* engine.peek?.(storage.dataDir) ?? Effect.succeed(emptyPeek)))?.clusterId
+  return yield* peekIdent(yield* engine.peek?.(storage.dataDir) ?? Effect.succeed(emptyPeek))
 }, Effect.scoped)
 
 export const startNodeMember = Effect.fnUntraced(function* (
-  { node }: NodeValues,
+  { node, recovery }: NodeValues,
   parts: { readonly member: SchedulerValues; readonly store: StoreValues },
   dashboardFiles: DashboardOptions["files"] | undefined
 ) {
   const folder = parts.member.storage.dataDir
   const all = yield* Scope.fork(yield* Effect.scope)
-  const foundClusterId = yield* inspect(parts.member, parts.store)
+  const ident = yield* inspect(parts.member, parts.store)
+  const foundClusterId = ident?.clusterId
+  const lostClusterId = yield* parseClusterId(recovery.clusterId)
+  if (lostClusterId !== undefined && foundClusterId !== undefined && lostClusterId !== foundClusterId) {
+    const problem = `recovery.cluster-id: this node's store belongs to cluster ${foundClusterId}, not to ${lostClusterId}`
+    return yield* new ConfigProblems({ problems: [problem] })
+  }
+  // A node without a store cannot confirm the id, so it only joins that cluster.
+  const isRecovering = lostClusterId !== undefined && foundClusterId !== undefined
   const seating = { seats: Number(node.schedulers), replaceAfterMs: node.replaceAfterMs }
   const open = Effect.fnUntraced(function* (storeClusterId: typeof foundClusterId) {
     yield* prepareNodeFolder(parts.member.storage)
     const scope = yield* Scope.fork(all)
-    const layer = memberProcess(parts.member, dashboardFiles, { ...seating, storeClusterId })
+    const layer = memberProcess(
+      parts.member,
+      dashboardFiles,
+      { ...seating, storeClusterId, storeId: ident?.storeId, isRecovering },
+      node.dashboardNames
+    )
     const context = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, scope)
     return { scope, server: Context.get(context, MemberServer) }
   })
@@ -65,7 +79,7 @@ export const startNodeMember = Effect.fnUntraced(function* (
     error instanceof GroupError && error.needsEmptyDirectory === true
       ? new GroupError({ message: `${error.message}. For a node that is only its folder ${folder}` })
       : error
-  let current = yield* Effect.mapError(open(foundClusterId), withFolder)
+  let current = yield* Effect.mapError(open(foundClusterId ?? lostClusterId), withFolder)
 
   const untilRemoved = Effect.gen(function* () {
     const error = yield* Effect.flip(current.server.failed)
@@ -78,6 +92,9 @@ export const startNodeMember = Effect.fnUntraced(function* (
   const running = yield* Effect.forkScoped(Effect.forever(untilRemoved))
   return {
     failed: Fiber.join(running),
+    /** Undefined for an empty directory. */
+    foundStoreId: ident?.storeId,
+    isRemovedWith: (storeId: number) => current.server.isRemovedWith?.(storeId) === true,
     mayStartStore: foundClusterId === undefined ? untilLed(() => current.server) : Effect.void,
     retire: Effect.suspend(() => current.server.retire)
   }

@@ -4,7 +4,7 @@
  * trace.
  *
  * Exit codes: 0 success or stopped by a signal, 1 the command failed, 2 invalid flags or configuration, 3 no answer from the
- * cluster, 70 a bug, 128 + the number of the signal after a second signal, or after the first one if the command must finish
+ * cluster, 4 the node was removed, 70 a bug, 128 + the number of the signal after a second signal, or after the first one if the command must finish
  * (`Shell.ts`). An error with an `exitCode` chooses it.
  */
 import { constants } from "node:os"

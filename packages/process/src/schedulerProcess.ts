@@ -26,7 +26,7 @@ export type SchedulerValues = Values<typeof schedulerKeys>
 const schedulerCacheBytes = 8 * 1024 ** 2
 
 /** Undefined for an empty text. */
-const parseClusterId = (text: string): Effect.Effect<bigint | undefined, ConfigProblems> => {
+export const parseClusterId = (text: string): Effect.Effect<bigint | undefined, ConfigProblems> => {
   if (text === "") return Effect.undefined
   return /^[1-9]\d*$/.test(text) && BigInt(text) < 2n ** 64n
     ? Effect.succeed(BigInt(text))
@@ -67,7 +67,8 @@ export const schedulerProcess = (values: SchedulerValues, dashboardFiles?: Dashb
 export const memberProcess = (
   values: SchedulerValues,
   dashboardFiles?: DashboardOptions["files"],
-  node?: MemberServerOptions["node"]
+  node?: MemberServerOptions["node"],
+  publicNames?: DashboardOptions["publicNames"]
 ) =>
   Layer.unwrap(
     Effect.gen(function* () {
@@ -91,7 +92,7 @@ export const memberProcess = (
         tls === undefined || caPath === "" || rightsPath !== ""
           ? undefined
           : yield* Effect.mapError(ownNameOnly(tls), (text) => new ConfigProblems({ problems: [`security: ${text}`] }))
-      const dashboard = { connectKeys, files: dashboardFiles }
+      const dashboard = { connectKeys, files: dashboardFiles, publicNames }
       const options = { host, port, ...seats, config: values.schedule, dashboard, peers }
       return memberServerLayerInDirectory(options, engine, files)
     })

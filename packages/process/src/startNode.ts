@@ -19,6 +19,7 @@ import { checkStores, type FurtherStore, furtherStoresOf, type runFurtherStore }
 import { prepareNodeFolder } from "./nodeFolder.ts"
 import { startNodeMember } from "./nodeMember.ts"
 import { type NodeValues, nodeParts } from "./nodeParts.ts"
+import { explainTombstone, untilNodeRemoved } from "./removedNode.ts"
 import type { memberProcess } from "./schedulerProcess.ts"
 import { obeyRules } from "./sectionRules.ts"
 import { StoreServer, storeProcess } from "./storeProcess.ts"
@@ -54,7 +55,7 @@ export interface RunningNode {
   /** For a client of the cluster. */
   readonly endpoints: ReadonlyArray<string>
   readonly store: StoreServer["Service"]
-  /** Fails when the node cannot go on, as after an error of its disk. The owner must then close the scope. */
+  /** Fails when the node cannot go on, as after an error of its disk or its removal. The owner must then close the scope. */
   readonly failed: Effect.Effect<never, NodeError>
 }
 
@@ -107,10 +108,12 @@ export const startNodeWith = Effect.fnUntraced(function* (
   const isOwn = (yield* adoptEmbedded(values)) || entries.includes(nodeMark)
   const parts = yield* nodeParts(values, isOwn ? [] : entries)
   const member = yield* startNodeMember(values, parts, dashboardFiles)
+  const removedWith = (storeId: number) => untilNodeRemoved(() => member.isRemovedWith(storeId), directory)
   // A store that has run serves its regions without a scheduler. A new one must not register where the node is refused.
   const starting = member.mayStartStore.pipe(
     Effect.andThen(prepareNodeFolder(parts.store.storage)),
-    Effect.andThen(Layer.build(storeProcess(parts.store, parts.address)))
+    Effect.andThen(Layer.build(storeProcess(parts.store, parts.address))),
+    Effect.catch((error) => explainTombstone(error, removedWith(member.foundStoreId ?? 0)))
   )
   const stores = yield* Scope.fork(yield* Effect.scope, "parallel")
   const inOwnScope = <A, E>(start: Effect.Effect<A, E, Scope.Scope>) =>
@@ -127,6 +130,11 @@ export const startNodeWith = Effect.fnUntraced(function* (
     address: parts.address,
     endpoints: parts.store.pd.endpoints,
     store,
-    failed: Effect.raceAllFirst([Effect.andThen(store.stopped, Effect.never), member.failed, ...ends])
+    failed: Effect.raceAllFirst([
+      Effect.andThen(store.stopped, Effect.never),
+      member.failed,
+      removedWith(store.storeId),
+      ...ends
+    ])
   }
 })

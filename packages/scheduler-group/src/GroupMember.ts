@@ -19,11 +19,12 @@ import {
   type SchedulerOptions,
   type SchedulerServiceShape,
   schedulerError,
-  skipLostWindows
+  skipLostWindows,
+  takeOver
 } from "@reefkv/scheduler"
 import { foldProblems } from "@reefkv/scheduler/health"
-import { type ClusterId, grouppb } from "@reefkv/wire"
-import { Cause, Clock, Context, Deferred, Effect, Random, type Scope, Semaphore } from "effect"
+import { type ClusterId, grouppb, type StoreId } from "@reefkv/wire"
+import { Cause, Clock, Context, Deferred, Effect, Fiber, Random, type Scope, Semaphore } from "effect"
 import { listOf } from "./askPeers.ts"
 import { clockProblems, readClocks } from "./clocks.ts"
 import { discover } from "./discover.ts"
@@ -55,8 +56,10 @@ import {
   regionId,
   writeIdentity
 } from "./records.ts"
+import { makeNodeRemovals, type NodeRemoval, type NodeRemovals, readNodes } from "./removeNode.ts"
 import { type MakeTransport, replicaConfig, startReplica } from "./replica.ts"
 import { makeStandby } from "./Standby.ts"
+import { zoneProblems } from "./zones.ts"
 
 /** A new leader waits until the window of its predecessor has passed. This one passes during the election. */
 const defaultTsoWindowMsMax = 1_000
@@ -70,8 +73,17 @@ export interface GroupMemberOptions<A> {
   /** One of `initialMembers`, unless it is a node's. */
   readonly seat: Seat
   readonly initialMembers: ReadonlyArray<Seat>
-  /** Of a node. `storeClusterId`: the cluster of its store, if that has run. */
-  readonly node?: (Seating & { readonly storeClusterId?: ClusterId | undefined }) | undefined
+  /**
+   * Of a node. `storeClusterId`: the cluster of its store, if that has run. `isRecovering`: if no peer has the records of that
+   * cluster, they are lost, and this node may found its group anew.
+   */
+  readonly node?:
+    | (Seating & {
+        readonly storeClusterId?: ClusterId | undefined
+        readonly storeId?: StoreId | undefined
+        readonly isRecovering?: boolean
+      })
+    | undefined
   readonly config?: SchedulerOptions["config"]
   readonly replica?: Partial<StoreConfig>
   readonly tsoWindowMsMax?: number
@@ -102,6 +114,14 @@ export interface GroupMember<A>
   join(request: grouppb.JoinRequest): Effect.Effect<grouppb.JoinResponse>
   /** On the leader, and not for the leader itself. */
   remove(id: number): Effect.Effect<void, SchedulerError>
+  /** On the leader, before its own removal: transfers the leadership, also if the leader is the only voter. */
+  readonly stepAside: Effect.Effect<void, SchedulerError>
+  /** On the leader: what the removal of a node would cost, or how far it is. */
+  nodeRemoval(address: string): Effect.Effect<NodeRemoval, SchedulerError>
+  /** On the leader: begins to take a node out, with its stores and its seat. It can be repeated. */
+  removeNode(address: string): Effect.Effect<NodeRemoval, SchedulerError>
+  /** Of a standby: true once a leader has answered that this store of its node, and all others, are removed. */
+  isRemovedWith(storeId: StoreId): boolean
   /** On the leader. Without an id: to the voter that is furthest ahead. */
   transferLeader(id?: number): Effect.Effect<void, SchedulerError>
   /** Hands the leadership over, and opens no term any more. A leader that has no successor goes on until its scope closes. */
@@ -160,6 +180,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
   let leadership: Leadership<A> | undefined
   /** Of the newest term. */
   let membership: Membership | undefined
+  let ofTerm: { readonly removals: NodeRemovals; readonly nodes: ReturnType<typeof readNodes> } | undefined
 
   const oneSave = Semaphore.makeUnsafe(1)
   const save = Effect.fnUntraced(function* (change: Partial<Identity>): Effect.fn.Return<void, EngineError> {
@@ -178,7 +199,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
   }
 
   const openTerm = Effect.fnUntraced(
-    function* (router: RouterService, write: Write) {
+    function* (router: RouterService, write: Write, handOver: (id: number) => Effect.Effect<void>) {
       const local = makeCommandLog(engine)
       const log: CommandLog = {
         ...local,
@@ -199,14 +220,28 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       }
       const roster = readRoster(engine) ?? emptyRoster
       view.onRoster(roster)
-      const own = makeMembership({ clusterId: clusterId(), router, view, links, write, roster, seating: node })
-      membership = own
       const scheduler = yield* makeScheduler({
         config: options.config ?? {},
         log,
         tsoWindowMsMax,
         isInGroup: true
       }).pipe(Effect.provideService(Clock.Clock, groupClock.asClock()))
+      const nodes = readNodes(scheduler)
+      const own = makeMembership({
+        clusterId: clusterId(),
+        router,
+        view,
+        links,
+        write,
+        roster,
+        seating: node,
+        nodes,
+        nowMs,
+        handOver
+      })
+      const removals = makeNodeRemovals(scheduler, view)
+      membership = own
+      ofTerm = { removals, nodes }
       yield* own.tend.pipe(
         Effect.catch(({ message }) => Effect.logDebug(`the group's members: ${message}`)),
         Effect.andThen(Effect.sleep(tendIntervalMs)),
@@ -217,7 +252,8 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       const problems = Effect.map(Effect.andThen(health.update, scheduler.problems), (all) =>
         foldProblems([...health.problems(), ...clockProblems(groupClock, view), ...all])
       )
-      return yield* options.serve({ ...scheduler, problems })
+      const withZones = Effect.zipWith(problems, nodes, (all, now) => [...all, ...zoneProblems(now, view.members())])
+      return yield* options.serve({ ...scheduler, problems: withZones, removeStore: removals.removeStore })
     },
     Effect.provideService(Engine, engine)
   )
@@ -294,10 +330,14 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     const isNew = identity?.group === undefined
     if (identity?.group === undefined) {
       const becomeReady = Effect.suspend(() => (identity === undefined ? save({ self }) : Effect.void))
-      const entrance = yield* discover({
+      const entrance = yield* discover<EngineError | SchedulerError>({
         ...{ self, initialMembers, ownClusterId, links, standby, becomeReady, onWait },
         seats: node?.seats ?? 0,
         storeClusterId: node?.storeClusterId,
+        storeId: node?.storeId ?? 0,
+        isRecovering: node?.isRecovering === true,
+        recover: (lostId) =>
+          Effect.suspend(() => takeOver(makeCommandLog(engine), lostId, clock.currentTimeMillisUnsafe())),
         greeter: () => greeter
       })
       identity = yield* enterGroup(engine, self, entrance)
@@ -315,7 +355,11 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       config: { ...replicaConfig, ...options.replica }
     }).pipe(Effect.provideContext(engines))
     view.router = router
-    const own = yield* makeLeadership(router, (write) => openTerm(router, write))
+    const scope = yield* Effect.scope
+    // The transfer ends the term that asks for it, so it runs outside of that term.
+    const handOver = (to: number): Effect.Effect<void> =>
+      Effect.suspend(() => own.resign(() => to)).pipe(Effect.forkIn(scope), Effect.flatMap(Fiber.join), Effect.asVoid)
+    const own: Leadership<A> = yield* makeLeadership(router, (write) => openTerm(router, write, handOver))
     leadership = own
     const duties: ReadonlyArray<Effect.Effect<void, MemberError>> = [
       store.stopped,
@@ -343,11 +387,27 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
         ? Effect.fail(notLeader())
         : use(membership, leadership)
     )
+  const admit = Effect.fnUntraced(function* (members: Membership, request: grouppb.JoinRequest) {
+    const { member, seats, storeId } = request
+    if (request.clusterId !== clusterId() || member === undefined || member.id === 0) {
+      return yield* schedulerError("refused", `the request does not name a member for cluster ${clusterId()}`)
+    }
+    const nodes = yield* ofTerm?.nodes ?? Effect.fail(notLeader())
+    const former = nodes.formerNodeOf(storeId)
+    const hasNoSeat = former !== undefined || !(yield* members.add(member, seats))
+    return { hasNoSeat, removedStoreIds: nodes.removedStoreIds(former ?? member.address) }
+  })
+  const withRemovals = (use: (removals: NodeRemovals) => Effect.Effect<NodeRemoval, SchedulerError>) =>
+    asLeader(() => (ofTerm === undefined ? Effect.fail(notLeader()) : use(ofTerm.removals)))
 
-  return {
+  const groupMember: GroupMember<A> = {
     view,
     health,
     clusterId,
+    nodeRemoval: (address) => withRemovals(({ describe }) => describe(address)),
+    removeNode: (address) => withRemovals(({ begin }) => begin(address)),
+    isRemovedWith: (storeId) => standby.removedStoreIds().includes(storeId),
+    stepAside: asLeader((members) => Effect.andThen(members.prepareHeir, groupMember.transferLeader())),
     router: () => view.router,
     hasRecords: () => (view.router?.region(regionId)?.appliedIndex ?? 0) > 0,
     isStandby: () => identity?.group === undefined && standby.clusterId() !== undefined,
@@ -373,6 +433,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
         heardIds: others().flatMap((one) => (one.isHealthy ? [one.id] : [])),
         initialMembers: group === undefined ? listOf(initialMembers) : [],
         isRetired,
+        isRecovering: group === undefined && node?.isRecovering === true,
         isReady: identity !== undefined,
         hasRecords: ownClusterId !== undefined,
         founders: group?.isFounder === true ? [...group.members] : [],
@@ -383,14 +444,10 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
         ...groupClock.report()
       })
     },
-    join: ({ clusterId: theirs, member, seats }) =>
-      asLeader((members) =>
-        theirs !== clusterId() || member === undefined || member.id === 0
-          ? Effect.fail(schedulerError("refused", `the request does not name a member for cluster ${clusterId()}`))
-          : members.add(member, seats)
-      ).pipe(
+    join: (request) =>
+      asLeader((members) => admit(members, request)).pipe(
         Effect.match({
-          onSuccess: (isMember) => grouppb.JoinResponse.create({ members: [...view.members()], hasNoSeat: !isMember }),
+          onSuccess: (answer) => grouppb.JoinResponse.create({ ...answer, members: [...view.members()] }),
           onFailure: ({ message, reason }) =>
             grouppb.JoinResponse.create({ refusal: message, isTemporary: reason === "unavailable" })
         })
@@ -419,4 +476,5 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       }),
     keepAlone: keepAloneAfterMove
   }
+  return groupMember
 })

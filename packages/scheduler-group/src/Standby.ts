@@ -2,7 +2,7 @@
  * What a node without a seat knows of the group. It holds no records. It names the members to clients and to its own store, and
  * saves them: the peers of its command line may be gone at its next start.
  */
-import type { ClusterId } from "@reefkv/wire"
+import type { ClusterId, StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Answer } from "./askPeers.ts"
 import { type Member, plainMember } from "./GroupLinks.ts"
@@ -19,11 +19,14 @@ export interface Standby<E> {
   /** From members and standbys of the cluster. */
   onAnswers(answers: ReadonlyArray<Answer>): void
   onNoLeader(): void
+  /** The stores of this node's address, if the leader has answered that all are removed. */
+  removedStoreIds(): ReadonlyArray<StoreId>
   follow(group: {
     readonly clusterId: ClusterId
     readonly leader: string
     readonly members: ReadonlyArray<Member>
     readonly removed: ReadonlyArray<Member>
+    readonly removedStoreIds: ReadonlyArray<StoreId>
   }): Effect.Effect<void, E>
 }
 
@@ -34,6 +37,7 @@ export const makeStandby = <E>(
 ): Standby<E> => {
   let saved = found
   let named: ReadonlyArray<Member> = []
+  let storeIds: ReadonlyArray<StoreId> = []
   if (saved !== undefined) view.onRoster({ ...emptyRoster, members: saved.members })
   return {
     clusterId: () => saved && BigInt(saved.clusterId),
@@ -43,14 +47,17 @@ export const makeStandby = <E>(
       view.learn(named)
       for (const { receiver } of answers) if (receiver !== undefined) view.onHeard(receiver)
     },
+    removedStoreIds: () => storeIds,
     onNoLeader: () => {
       view.followedId = 0
     },
-    follow: Effect.fnUntraced(function* ({ clusterId, leader, members, removed }) {
+    follow: Effect.fnUntraced(function* ({ clusterId, leader, members, removed, removedStoreIds }) {
+      storeIds = removedStoreIds
       const next = { clusterId: String(clusterId), members: members.map(plainMember) }
       if (JSON.stringify(next) !== JSON.stringify(saved)) {
         yield* save(next)
-        if (saved === undefined) yield* Effect.logInfo("the group of schedulers is complete: this node is a standby")
+        if (saved === undefined && storeIds.length === 0)
+          yield* Effect.logInfo("the group of schedulers is complete: this node is a standby")
         saved = next
       }
       view.onRoster({ members: next.members, joining: [], removed })

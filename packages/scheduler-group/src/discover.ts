@@ -4,13 +4,14 @@
  *   one of them knows a group ─┬─ this directory is among its founders ─▶ it starts as one of them
  *                              └─ otherwise it asks the leader to join ─▶ a node that gets no seat is a standby, and asks on
  *   all answer, none knows one ─┬─ one has the records of a scheduler ──▶ that one founds a group of one
+ *                               ├─ some recover a lost cluster ─────────▶ the first of them by name founds a group of one
  *                               └─ all are empty ─▶ each saves its id ──▶ the first by name founds the group
  *
  * A wiped directory has a new id, so it never votes as the member that it was. It cannot found a second cluster either: a
  * group serves only when a majority has its founding on disk, and these members then answer that they know a group.
  */
 import { randomClusterId } from "@reefkv/scheduler"
-import type { ClusterId } from "@reefkv/wire"
+import type { ClusterId, StoreId } from "@reefkv/wire"
 import { Clock, Effect, Result } from "effect"
 import { type Answer, type Applicant, askPeers, checkRound, isListed, type Round, silenceText } from "./askPeers.ts"
 import { GroupError, type GroupLinks, helloIntervalMs, type Member, removedError } from "./GroupLinks.ts"
@@ -28,6 +29,11 @@ export interface Discovery<E> extends Pick<Applicant, "initialMembers" | "ownClu
   readonly seats: number
   /** Of a node's store. */
   readonly storeClusterId: ClusterId | undefined
+  /** Of a node's first store; 0 if that has not run. */
+  readonly storeId: StoreId
+  readonly isRecovering: boolean
+  /** Writes the first records of a cluster whose schedulers are lost. */
+  readonly recover: (clusterId: ClusterId) => Effect.Effect<void, E>
   readonly standby: Standby<E>
   readonly links: GroupLinks
   /** The address of a member of a group that has greeted this process. */
@@ -87,7 +93,7 @@ const noGroupText = (clusterId: ClusterId | undefined, round: Round): string =>
   }`
 
 const enter = Effect.fnUntraced(function* <E>(
-  { becomeReady, links, seats, self, standby }: Discovery<E>,
+  { becomeReady, links, seats, self, standby, storeId }: Discovery<E>,
   answers: ReadonlyArray<Answer>,
   { silent }: Round
 ): Effect.fn.Return<Outcome, GroupError | E> {
@@ -104,15 +110,15 @@ const enter = Effect.fnUntraced(function* <E>(
     if (known === undefined && seats > 0) yield* becomeReady
     const result = known
       ? Result.fail(known.error)
-      : yield* Effect.result(links.join(leader, { clusterId, member: self, seats }, joinTimeoutMs))
+      : yield* Effect.result(links.join(leader, { clusterId, member: self, seats, storeId }, joinTimeoutMs))
     if (Result.isFailure(result)) {
       reason = `the leader ${leader} does not answer: ${result.failure.message}`
       continue
     }
-    const { hasNoSeat, isTemporary, members, refusal } = result.success
+    const { hasNoSeat, isTemporary, members, refusal, removedStoreIds } = result.success
     if (hasNoSeat) {
       const removed = answers.find(({ address }) => address === leader)?.removed ?? []
-      return yield* Effect.as(standby.follow({ clusterId, leader, members, removed }), undefined)
+      return yield* Effect.as(standby.follow({ clusterId, leader, members, removed, removedStoreIds }), undefined)
     }
     if (refusal === "") return { clusterId, members, isFounder: false }
     reason = `${leader} does not accept this member: ${refusal}`
@@ -122,7 +128,17 @@ const enter = Effect.fnUntraced(function* <E>(
 })
 
 const found = Effect.fnUntraced(function* <E>(
-  { becomeReady, greeter, initialMembers, ownClusterId, seats, self, storeClusterId }: Discovery<E>,
+  {
+    becomeReady,
+    greeter,
+    initialMembers,
+    isRecovering,
+    ownClusterId,
+    recover,
+    seats,
+    self,
+    storeClusterId
+  }: Discovery<E>,
   round: Round,
   waitedMs: number
 ): Effect.fn.Return<Outcome, GroupError | E> {
@@ -134,9 +150,14 @@ const found = Effect.fnUntraced(function* <E>(
   if (initialMembers.length === 1 && (waitedMs < aloneWaitMs || greeter() !== undefined)) {
     return "a group may already have this address"
   }
+  const recovering = answers.find((one) => one.isRecovering && (!isRecovering || one.address < self.address))
+  if (recovering !== undefined) return `${recovering.address} recovers the cluster`
+  if (storeClusterId !== undefined && isRecovering) {
+    return yield* Effect.as(recover(storeClusterId), { clusterId: storeClusterId, members: [self], isFounder: true })
+  }
   if (storeClusterId !== undefined) {
     return yield* refuse(
-      `this node's store belongs to cluster ${storeClusterId}, but no peer has the scheduler's data of that cluster. Put the data back, or rebuild it: run \`reefkv scheduler --recovery.cluster-id ${storeClusterId}\` in a node's folder for the scheduler, with all stores. For a new cluster, start with an empty directory`
+      `this node's store belongs to cluster ${storeClusterId}, but no peer has the scheduler's data of that cluster. Put the data back, or rebuild it: start the nodes that have their stores with \`--recovery.cluster-id ${storeClusterId}\`. For a new cluster, start with an empty directory`
     )
   }
   yield* becomeReady

@@ -12,3 +12,4 @@ export {
 export type { GroupView, MemberStatus } from "./GroupView.ts"
 export type { Term } from "./Leadership.ts"
 export { refuseMemberDirectory } from "./records.ts"
+export type { NodeRemoval } from "./removeNode.ts"

@@ -62,6 +62,7 @@ export interface PdHandlers {
 /** The host names under which browsers may use the dashboard, besides those of the machine. */
 export const hostNamesOf = (options: PdServerOptions): ReadonlyArray<string> => [
   options.host,
+  ...(options.dashboard?.publicNames ?? []),
   parseAddress(options.advertiseAddress ?? "")?.host ?? ""
 ]
 

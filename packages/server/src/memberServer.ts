@@ -58,6 +58,8 @@ export interface MemberServerService extends PdServer {
   readonly isLed: Effect.Effect<void>
   /** Hands the leadership over, ahead of the scope's end, and waits until clients can have followed. */
   readonly retire: Effect.Effect<void>
+  /** True once the leader has answered that the node with this store is removed. */
+  readonly isRemovedWith?: (storeId: number) => boolean
 }
 
 export class MemberServer extends Context.Service<MemberServer, MemberServerService>()("@reefkv/server/MemberServer") {}
@@ -133,6 +135,7 @@ const makeMemberServer = Effect.fnUntraced(function* (
     url: `${scheme}://${advertiseAddress}`,
     failed: Effect.andThen(Fiber.join(starting), member.failed),
     isLed: Effect.asVoid(leaderOf(member)),
+    isRemovedWith: member.isRemovedWith,
     retire: handOver(member, peers)
   }
 })

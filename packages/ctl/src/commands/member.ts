@@ -25,10 +25,14 @@ const remove = Command.make(
   "remove",
   { name },
   Effect.fnUntraced(function* ({ name }) {
-    yield* (yield* pdApi).removeMember(name)
-    yield* print({ name, removed: true }, () => `${name} is removed`)
+    const api = yield* pdApi
+    const before = yield* api.members
+    yield* api.removeMember(name)
+    const isThird = before.length === 3 && before.some((one) => one.name === name)
+    const note = isThird ? "\nOf the other two one votes, and the cluster needs that one until a third joins." : ""
+    yield* print({ name, removed: true }, () => `${name} is removed${note}`)
   })
-).pipe(Command.withDescription("Remove a scheduler from its group; its process then ends, unless it is a node"))
+).pipe(Command.withDescription("Remove a scheduler from its group; its process then ends. For a node, see remove-node"))
 
 const transferLeader = Command.make(
   "transfer-leader",

@@ -8,6 +8,7 @@ import { checkFailed } from "../recovery/situation.ts"
 import { pdApi, print } from "../root.ts"
 import { table } from "../table.ts"
 import { plural } from "../units.ts"
+import { apiWithout, awaitNodeRemoved, removedNodeText, throughFailover } from "./removeNode.ts"
 
 const HEAD = ["ID", "ADDRESS", "STATE", "LEADERS", "REGIONS", "USED", "AVAILABLE", "UPTIME", "RELEASE"]
 const NUMBERS = new Set(["ID", "LEADERS", "REGIONS", "USED", "AVAILABLE"])
@@ -151,6 +152,14 @@ export const removeStore = Command.make(
       yield* removeLost(id)
     }
     const { status, store } = yield* api.store(id)
+    const node = store.node_address
+    // A node leaves with its last store, and must run until it has given up its seat.
+    const isLastOfNode =
+      node !== undefined &&
+      (yield* api.stores).every(
+        ({ store: one }) => one.id === id || one.node_address !== node || one.state_name === "Offline"
+      )
+    const lasting = isLastOfNode ? yield* apiWithout(node) : api
     // A command that was interrupted can be repeated, also after the removal has ended.
     if (lost && store.state_name !== "Tombstone") {
       yield* checkFailed([id])
@@ -165,18 +174,28 @@ export const removeStore = Command.make(
       }
       if (others.length < needed) {
         const orLost = store.state_name === "Up" ? "" : ". If the new store needs the address of this one, add --lost"
+        const orNode = node === undefined ? "" : `. To go on with fewer replicas, run \`ctl remove-node ${node}\``
         return yield* new CtlError({
-          message: `${needed} replicas need ${needed} other stores: add one first${orLost}`
+          message: `${needed} replicas need ${needed} other stores: add one first${orLost}${orNode}`
         })
       }
       yield* api.removeStore(id)
     }
-    if (!isRemoved && !noWait) yield* awaitRemoved(id, status.region_count ?? 0)
     const isMoving = !isRemoved && noWait
+    let advice =
+      node === undefined
+        ? ": stop its process, and delete its data directory"
+        : `. Node ${node} goes on with its other stores; to take it out, run \`ctl remove-node ${node}\``
+    if (isLastOfNode && !isMoving) {
+      const removal = yield* throughFailover(lasting.nodeRemoval(node))
+      // After --lost, the node may be back already with an empty directory.
+      if (!lost || removal.state !== "staying") yield* awaitNodeRemoved(lasting, removal)
+      advice = `; ${removedNodeText(node)}`
+    } else if (!isRemoved && !noWait) yield* awaitRemoved(id, status.region_count ?? 0)
     yield* print({ id, removed: !isMoving }, () =>
       isMoving
         ? `the replicas of store ${id} move to other stores; \`ctl store ${id}\` shows how many are left`
-        : `store ${id} is removed: stop its process, and delete its data directory`
+        : `store ${id} is removed${advice}`
     )
   })
 ).pipe(

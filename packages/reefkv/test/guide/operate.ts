@@ -76,7 +76,7 @@ test(
     await guide.runCommands(`echo '{"key":"order","value":"tea"}' > order.jsonl\nreefkv ctl import --txn order.jsonl`)
     expect(await guide.runCommands("reefkv ctl get --txn order")).toBe("tea\n")
     await guide.runCommands(onMachine(4)(node))
-    const [removed] = await guide.read("Replace a dead machine", await withIds(guide, 1))
+    const [removed] = await guide.read("Replace a dead machine")
     expect(removed).toContain(" is removed")
     await guide.runCommands(awaitWell)
   },

@@ -27,6 +27,8 @@ export interface DashboardOptions {
   readonly connectKeys?: ConnectKeys | undefined
   /** The files of the page. Without it, only the API is served. */
   readonly files?: (() => Promise<DashboardFiles>) | undefined
+  /** Further host names under which browsers reach the page, as through a proxy. */
+  readonly publicNames?: ReadonlyArray<string> | undefined
 }
 
 const isTransaction = Schema.optionalKey(Schema.Boolean)

@@ -27,7 +27,7 @@ export const foreignRequest = (request: HttpRequest, names: ReadonlyArray<string
   const name = hostOf(host).toLowerCase()
   const known = ["localhost", hostname().toLowerCase(), ...names.map((one) => one.toLowerCase())]
   if (name !== "" && !isIpAddress(name) && !name.endsWith(".localhost") && !known.includes(name)) {
-    return `the host ${JSON.stringify(host)} is not known: use the scheduler's IP address, or set server.advertise-addr to this name`
+    return `the host ${JSON.stringify(host)} is not known: use the scheduler's IP address, or set server.advertise-addr to this name (for a node: node.dashboard-names)`
   }
   if (isForeign(request)) {
     return `requests of pages from ${origin} are refused: open the dashboard at http://${host}/dashboard/`

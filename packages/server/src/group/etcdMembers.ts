@@ -74,7 +74,7 @@ export const etcdMemberBindings = (
       yield* Effect.mapError(member.remove(found.id), statusOf)
       return { header: header(), members: view.members().map(toEtcd) }
     }
-    yield* Effect.mapError(member.transferLeader(), statusOf)
+    yield* Effect.mapError(member.stepAside, statusOf)
     const noLeader = { duration: LEADER_WAIT_MS, orElse: () => refuse(unavailable, "no leader") }
     const { address } = yield* Effect.timeoutOrElse(leaderOf(member), noLeader)
     return yield* (yield* peers.channelTo(address)).unary(Cluster.methods.MemberRemove, request, {

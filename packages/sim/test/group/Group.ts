@@ -30,6 +30,8 @@ export interface Machine {
   error: string | undefined
   /** From the other members. Clients still reach it. */
   isCut: boolean
+  /** Of its next start, on top of the group's. */
+  node?: Tuning["node"]
 }
 
 const firstAddressOf = (name: string): string => `${name}:2379`
@@ -90,6 +92,7 @@ export class Group {
     const program = Effect.gen(function* () {
       const member = yield* makeGroupMember({
         ...tuning,
+        ...(machine.node && { node: machine.node }),
         seat,
         initialMembers,
         links,

@@ -168,6 +168,8 @@ export interface HelloResponse {
   heardIds: number[]
   /** False from earlier releases, which keep the first address that they learn of a member. */
   followsMoves: boolean
+  /** It is a node that was started with recovery.cluster-id, and belongs to no group yet. */
+  isRecovering: boolean
   /** Absent from earlier releases. */
   health: metapb.HealthReport | undefined
 }
@@ -189,6 +191,7 @@ function makeHelloResponse(partial: Partial<HelloResponse> = {}): HelloResponse 
     moving: partial.moving,
     heardIds: partial.heardIds ?? [],
     followsMoves: partial.followsMoves ?? false,
+    isRecovering: partial.isRecovering ?? false,
     health: partial.health
   }
 }
@@ -199,6 +202,10 @@ export function writeHelloResponse(m: HelloResponse, w: Writer): void {
     metapb.writeHealthReport(m.health, w)
     w.lengthSince(start)
     w.tag(242)
+  }
+  if (m.isRecovering) {
+    w.bool(m.isRecovering)
+    w.tag(200)
   }
   if (m.followsMoves) {
     w.bool(m.followsMoves)
@@ -291,6 +298,7 @@ export function readHelloResponse(r: Reader, end: number): HelloResponse {
     moving: undefined,
     heardIds: [],
     followsMoves: false,
+    isRecovering: false,
     health: undefined
   }
   while (r.pos < end) {
@@ -362,6 +370,9 @@ export function readHelloResponse(r: Reader, end: number): HelloResponse {
       case 176:
         m.followsMoves = r.bool()
         break
+      case 200:
+        m.isRecovering = r.bool()
+        break
       case 242: {
         const to = r.enter()
         m.health = metapb.readHealthReport(r, to)
@@ -369,7 +380,7 @@ export function readHelloResponse(r: Reader, end: number): HelloResponse {
         break
       }
       default:
-        r.unknown(tag, "grouppb.HelloResponse", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 30])
+        r.unknown(tag, "grouppb.HelloResponse", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 25, 30])
     }
   }
   return m
@@ -387,17 +398,24 @@ export interface JoinRequest {
   member: Member | undefined
   /** From a node: it joins only a group with fewer members, or one in which a member is gone. 0: it joins in any case. */
   seats: number
+  /** From a node whose store has run. If that store is removed, the node gets no seat at any address. */
+  storeId: number
 }
 
 function makeJoinRequest(partial: Partial<JoinRequest> = {}): JoinRequest {
   return {
     clusterId: partial.clusterId ?? 0n,
     member: partial.member,
-    seats: partial.seats ?? 0
+    seats: partial.seats ?? 0,
+    storeId: partial.storeId ?? 0
   }
 }
 
 export function writeJoinRequest(m: JoinRequest, w: Writer): void {
+  if (m.storeId !== 0) {
+    w.uint53(m.storeId)
+    w.tag(160)
+  }
   if (m.seats !== 0) {
     w.uint32(m.seats)
     w.tag(24)
@@ -418,7 +436,8 @@ export function readJoinRequest(r: Reader, end: number): JoinRequest {
   const m: JoinRequest = {
     clusterId: 0n,
     member: undefined,
-    seats: 0
+    seats: 0,
+    storeId: 0
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -435,8 +454,11 @@ export function readJoinRequest(r: Reader, end: number): JoinRequest {
       case 24:
         m.seats = r.uint32()
         break
+      case 160:
+        m.storeId = r.uint53()
+        break
       default:
-        r.unknown(tag, "grouppb.JoinRequest", [1, 2, 3])
+        r.unknown(tag, "grouppb.JoinRequest", [1, 2, 3, 20])
     }
   }
   return m
@@ -457,6 +479,8 @@ export interface JoinResponse {
   members: Member[]
   /** The group needs no further member. */
   hasNoSeat: boolean
+  /** With has_no_seat: the stores of the sender's node, if all are removed. A node with one of them ends. */
+  removedStoreIds: number[]
 }
 
 function makeJoinResponse(partial: Partial<JoinResponse> = {}): JoinResponse {
@@ -464,11 +488,18 @@ function makeJoinResponse(partial: Partial<JoinResponse> = {}): JoinResponse {
     refusal: partial.refusal ?? "",
     isTemporary: partial.isTemporary ?? false,
     members: partial.members ?? [],
-    hasNoSeat: partial.hasNoSeat ?? false
+    hasNoSeat: partial.hasNoSeat ?? false,
+    removedStoreIds: partial.removedStoreIds ?? []
   }
 }
 
 export function writeJoinResponse(m: JoinResponse, w: Writer): void {
+  if (m.removedStoreIds.length > 0) {
+    const list = w.mark()
+    for (let i = m.removedStoreIds.length - 1; i >= 0; i--) w.uint53(m.removedStoreIds[i]!)
+    w.lengthSince(list)
+    w.tag(162)
+  }
   if (m.hasNoSeat) {
     w.bool(m.hasNoSeat)
     w.tag(32)
@@ -494,7 +525,8 @@ export function readJoinResponse(r: Reader, end: number): JoinResponse {
     refusal: "",
     isTemporary: false,
     members: [],
-    hasNoSeat: false
+    hasNoSeat: false,
+    removedStoreIds: []
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -514,8 +546,17 @@ export function readJoinResponse(r: Reader, end: number): JoinResponse {
       case 32:
         m.hasNoSeat = r.bool()
         break
+      case 160:
+        m.removedStoreIds.push(r.uint53())
+        break
+      case 162: {
+        const to = r.enterPacked()
+        while (r.pos < to) m.removedStoreIds.push(r.uint53())
+        r.leavePacked(to)
+        break
+      }
       default:
-        r.unknown(tag, "grouppb.JoinResponse", [1, 2, 3, 4])
+        r.unknown(tag, "grouppb.JoinResponse", [1, 2, 3, 4, 20])
     }
   }
   return m

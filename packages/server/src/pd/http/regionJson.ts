@@ -103,6 +103,7 @@ export const storeJson = (status: StoreStatus) => {
       labels: store.labels.map(({ key, value }) => ({ key, value })),
       version: store.version,
       ...(store.peerAddress === "" ? {} : { peer_address: store.peerAddress }),
+      ...(store.nodeAddress === "" ? {} : { node_address: store.nodeAddress.replace(/#\d+$/, "") }),
       status_address: store.statusAddress,
       git_hash: store.gitHash,
       start_timestamp: store.startTimestamp,

@@ -1,0 +1,115 @@
+/** `remove-node <address>`: takes a node out, with its stores and its seat among the schedulers. */
+import { Effect, Schedule } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { CtlError } from "../CtlError.ts"
+import { makePdApi, type PdApi } from "../PdApi.ts"
+import { Progress } from "../Progress.ts"
+import type { NodeRemoval } from "../pdFormats.ts"
+import { pdApi, print, root } from "../root.ts"
+import { plural } from "../units.ts"
+
+const lookMs = 500
+/** The scheduler may need so long to find a place for the next replica. */
+const stillMs = 60_000
+/** An election of the schedulers takes a few seconds. */
+const failoverMs = 30_000
+
+/** The removal itself can move the leadership of the schedulers. */
+export const throughFailover = <A>(request: Effect.Effect<A, CtlError>): Effect.Effect<A, CtlError> =>
+  Effect.retry(request, {
+    while: ({ reason }) => reason === "unavailable",
+    schedule: Schedule.spaced(lookMs).pipe(Schedule.upTo({ duration: failoverMs }))
+  })
+
+/** Asks the other schedulers first, and the node last: `--pd` may name only the node, which ends with its removal. */
+export const apiWithout = Effect.fnUntraced(function* (address: string) {
+  const members = (yield* throughFailover((yield* pdApi).members)).filter(({ health }) => health)
+  const all = [...(yield* root).pd.split(","), ...members.map(({ url }) => url)]
+  const isNode = (endpoint: string) => endpoint.trim().replace(/^\w+:\/\//, "") === address
+  return yield* makePdApi([...all.filter((one) => !isNode(one)), ...all.filter(isNode)].join())
+})
+
+const stepOf = ({ has_seat, replicas }: NodeRemoval): string =>
+  replicas > 0
+    ? `${plural(replicas, "replica")} to move`
+    : has_seat
+      ? "its seat among the schedulers moves"
+      : "its stores delete their replicas"
+
+/** Waits until the node has neither a store nor a seat. */
+export const awaitNodeRemoved = Effect.fnUntraced(function* (api: PdApi, first: NodeRemoval) {
+  const { address } = first
+  const progress = new Progress(`node ${address}`)
+  const stepsOf = ({ has_seat, replicas, store_ids }: NodeRemoval) => replicas + Number(has_seat) + store_ids.length
+  let least = stepsOf(first)
+  let stillSince = performance.now()
+  const look = Effect.gen(function* () {
+    for (let now = first; now.state !== "removed"; now = yield* throughFailover(api.nodeRemoval(address))) {
+      if (now.state === "staying") {
+        return yield* new CtlError({ message: `node ${address} stays: its removal was cancelled` })
+      }
+      progress.show(Math.max(0, stepsOf(first) - stepsOf(now)), stepsOf(first), stepOf(now))
+      if (stepsOf(now) < least) {
+        least = stepsOf(now)
+        stillSince = performance.now()
+      }
+      if (performance.now() - stillSince > stillMs) {
+        const [id] = now.store_ids
+        return yield* new CtlError({
+          message: `the removal of node ${address} has stood still for a minute (${stepOf(now)}): ${now.obstacle ?? "`ctl schedulers` says what it waits for"}. It goes on without this command${id === undefined ? "" : `; \`ctl keep-store ${id}\` keeps the node`}`
+        })
+      }
+      yield* Effect.sleep(lookMs)
+    }
+    if (first.state !== "removed") progress.show(1, 1, "removed")
+  })
+  yield* Effect.ensuring(
+    look,
+    Effect.sync(() => progress.end())
+  )
+})
+
+export const removedNodeText = (address: string): string =>
+  `node ${address} is removed, and ends by itself: disable its service, and delete its data directory`
+
+export const removeNode = Command.make(
+  "remove-node",
+  {
+    address: Argument.String("address").pipe(Argument.withDescription("The node's --host: host, or host:port")),
+    dryRun: Flag.Boolean("dry-run").pipe(
+      Flag.withDescription("Only say what the removal would cost, or why it would be refused"),
+      Flag.withDefault(false)
+    ),
+    noWait: Flag.Boolean("no-wait").pipe(
+      Flag.withDescription("Return at once; the cluster goes on with the removal"),
+      Flag.withDefault(false)
+    )
+  },
+  Effect.fnUntraced(function* ({ address: given, dryRun, noWait }) {
+    const found = yield* (yield* pdApi).nodeRemoval(given)
+    const { address, costs, obstacle, replicas, state } = found
+    if (state === "staying" && obstacle !== undefined) {
+      return yield* new CtlError({ message: `node ${address} stays: ${obstacle}` })
+    }
+    if (costs.length > 0 && !(yield* root).json)
+      yield* print(costs, () => [`Without node ${address}:`, ...costs].join("\n  "))
+    if (state === "removed") return yield* print(found, () => removedNodeText(address))
+    if (dryRun) {
+      return yield* print(found, () => `node ${address} can be removed: it has ${plural(replicas, "replica")}`)
+    }
+    const api = yield* apiWithout(address)
+    const begun = yield* throughFailover(api.removeNode(address))
+    if (noWait) {
+      return yield* print(begun, () => `node ${address} is being removed: let it run, and repeat the command to wait`)
+    }
+    yield* awaitNodeRemoved(api, begun)
+    yield* print({ ...begun, state: "removed", store_ids: [], replicas: 0, has_seat: false }, () =>
+      removedNodeText(address)
+    )
+  })
+).pipe(
+  Command.withDescription(
+    "Take a node out for good, running or dead, with its stores and its seat among the schedulers. Can be repeated"
+  ),
+  Command.withExamples([{ command: "ctl remove-node 10.0.0.3", description: "Go on without the third machine" }])
+)

@@ -1,0 +1,82 @@
+/**
+ * The nodes of a cluster at one moment. The scheduler has no record of a node: each store names the address of its node, so the
+ * state and the labels of the stores say whether that node stays, and where it is. That also holds for nodes of earlier releases.
+ */
+import { crowding, placesOf, type SchedulerConfig, type StoreStatus } from "@reefkv/scheduler"
+import { metapb, type StoreId } from "@reefkv/wire"
+
+const { Tombstone, Up } = metapb.StoreState
+
+export const isUp = ({ store }: StoreStatus): boolean => store.state === Up
+export const isTombstone = ({ store }: StoreStatus): boolean => store.state === Tombstone
+
+/** Empty for a store that is a process of its own. A node's further stores add `#2`, `#3`, … to its address. */
+export const nodeOf = ({ store }: StoreStatus): string => store.nodeAddress.replace(/#\d+$/, "")
+export const hostOf = (address: string): string => address.replace(/:\d+$/, "")
+
+export class Nodes {
+  /** With the tombstones. */
+  readonly stores: ReadonlyArray<StoreStatus>
+  readonly config: SchedulerConfig
+  private readonly byNode: ReadonlyMap<string, ReadonlyArray<StoreStatus>>
+
+  constructor(stores: ReadonlyArray<StoreStatus>, config: SchedulerConfig) {
+    this.stores = stores
+    this.config = config
+    this.byNode = Map.groupBy(
+      stores.filter((status) => nodeOf(status) !== ""),
+      nodeOf
+    )
+  }
+
+  /** With those of removed nodes. */
+  addresses(): ReadonlyArray<string> {
+    return [...this.byNode.keys()].sort()
+  }
+  storesAt(address: string): ReadonlyArray<StoreStatus> {
+    return this.byNode.get(address) ?? []
+  }
+
+  /** All its stores are removed, or are being removed. Such a node gets no seat and no vote. */
+  isLeaving(address: string): boolean {
+    return this.byNode.get(address)?.some(isUp) === false
+  }
+  /** It leaves, and its replicas have moved. It keeps its seat until then, because that can take hours. */
+  isEmptied(address: string): boolean {
+    return this.isLeaving(address) && this.storesAt(address).every((one) => isTombstone(one) || one.regionCount === 0)
+  }
+  /** Empty while the node has a store that is no tombstone. */
+  removedStoreIds(address: string): Array<StoreId> {
+    const own = this.storesAt(address)
+    return own.every(isTombstone) ? own.map(({ store }) => store.id) : []
+  }
+
+  /** The address that the node of a tombstone had. Undefined for any other store. */
+  formerNodeOf(storeId: StoreId): string | undefined {
+    const found = this.stores.find((one) => one.store.id === storeId && isTombstone(one))
+    return found && nodeOf(found)
+  }
+
+  /** For `placesOf` and `crowding`. */
+  store(id: StoreId): { readonly meta: metapb.Store } | undefined {
+    const found = this.stores.find(({ store }) => store.id === id)
+    return found && { meta: found.store }
+  }
+
+  /** The store whose labels say where a scheduler is: one of its node, or else one on its host, if all stores there agree. */
+  locate(address: string): StoreId | undefined {
+    const own = this.storesAt(address).find((one) => !isTombstone(one))
+    if (own !== undefined) return own.store.id
+    const beside = this.stores.filter((one) => !isTombstone(one) && hostOf(one.store.address) === hostOf(address))
+    return new Set(beside.map(({ store }) => placesOf(this, store.id).at(-1))).size === 1
+      ? beside[0]?.store.id
+      : undefined
+  }
+
+  /** How close a voter at the address is to the `others`, by the rule for replicas: lower is better. 0 for an unknown place. */
+  crowding(address: string, others: ReadonlyArray<{ readonly address: string }>): number {
+    const storeId = this.locate(address)
+    const roles = new Map(others.flatMap((one) => this.locate(one.address) ?? []).map((id) => [id, "voter" as const]))
+    return storeId === undefined ? 0 : crowding(this, roles, storeId, "voter")
+  }
+}

@@ -1,0 +1,206 @@
+/**
+ * Takes a node out. The request only sets the node's stores to Offline. Each later step follows from saved state, so the removal goes
+ * on without the caller, and after a failover:
+ *
+ *   the replicas move (the scheduler's replica checker) ─▶ the node loses its seat (Membership.ts), and its stores become tombstones
+ *     ─▶ the node reads that in the answer to its next request for a seat, and ends
+ */
+import {
+  placesOf,
+  type SchedulerError,
+  type SchedulerServiceShape,
+  type StoreStatus,
+  schedulerError,
+  votersAmong
+} from "@reefkv/scheduler"
+import type { StoreId } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { GroupView, MemberStatus } from "./GroupView.ts"
+import { hostOf, isTombstone, isUp, Nodes, nodeOf } from "./Nodes.ts"
+import { placesNeeded } from "./zones.ts"
+
+export interface NodeRemoval {
+  readonly address: string
+  readonly state: "staying" | "leaving" | "removed"
+  /** Those that are no tombstones yet. */
+  readonly storeIds: ReadonlyArray<StoreId>
+  /** On these stores. */
+  readonly replicas: number
+  readonly hasSeat: boolean
+  /** What the cluster cannot do without the node, and what it needs then, as sentences. */
+  readonly costs: ReadonlyArray<string>
+  /** Why the removal is refused, or why it stands still. */
+  readonly obstacle: string | undefined
+}
+
+export const readNodes = (scheduler: SchedulerServiceShape): Effect.Effect<Nodes> =>
+  Effect.zipWith(scheduler.stores, scheduler.config, (stores, config) => new Nodes(stores, config))
+
+/** Undefined if the member can give up its seat. */
+export const whyNotLeave = (members: ReadonlyArray<MemberStatus>, old: MemberStatus): string | undefined => {
+  if (!old.isVoter) return undefined
+  const others = members.filter(({ id }) => id !== old.id)
+  const voters = others.filter(({ isVoter }) => isVoter)
+  if (voters.length === 0) {
+    return others.some(({ isHealthy }) => isHealthy)
+      ? undefined
+      : `${old.name} is the only scheduler that answers: start another node or scheduler first`
+  }
+  const silent = voters.filter(({ isHealthy }) => !isHealthy)
+  const healthy = voters.length - silent.length
+  return healthy * 2 > voters.length
+    ? undefined
+    : `without ${old.name}, ${healthy} of the ${voters.length} schedulers that vote would be healthy, which is no quorum: start or remove ${silent.map(({ name }) => name).join(" and ")} first`
+}
+
+/** `given` may be a host alone, as `--host` takes it. */
+const findNode = (nodes: Nodes, members: ReadonlyArray<MemberStatus>, given: string) => {
+  const known = nodes.addresses()
+  const present = known.filter((address) => nodes.removedStoreIds(address).length === 0)
+  const onHost = (all: ReadonlyArray<string>) => all.filter((one) => [given, `[${given}]`].includes(hostOf(one)))
+  // A repeated command must not turn to the next node of the host, so removed nodes count too.
+  const found = known.includes(given) ? [given] : onHost(known)
+  if (found.length === 1) return Effect.succeed(found[0]!)
+  const member = members.find(({ address, name }) => address === given || name === given)
+  return Effect.fail(
+    schedulerError(
+      "notFound",
+      member !== undefined
+        ? `the scheduler ${member.name} has no store: take it out with \`ctl member remove ${member.name}\``
+        : found.length > 1
+          ? `several nodes have the host ${given}: name one of ${found.join(", ")}`
+          : `no node has the address ${JSON.stringify(given)}; ${present.length === 0 ? "the cluster has only separate processes" : `there are ${present.join(", ")}`}`
+    )
+  )
+}
+
+const stayingStores = (nodes: Nodes, address: string) =>
+  nodes.stores.filter((one) => isUp(one) && nodeOf(one) !== address)
+
+const placeCount = (nodes: Nodes, stores: ReadonlyArray<StoreStatus>, level: number): number =>
+  new Set(stores.map(({ store }) => placesOf(nodes, store.id)[level] ?? store.id)).size
+
+/** Why the replicas of the node have no other place. */
+const whyNotMove = (nodes: Nodes, address: string): string | undefined => {
+  const { haltScheduling, isolationLevel, locationLabels, maxReplicas } = nodes.config
+  if (haltScheduling) return "scheduling is halted, so no replica moves: run `ctl config halt-scheduling false`"
+  const staying = stayingStores(nodes, address)
+  const wanted = Math.min(maxReplicas, staying.length)
+  const silent = staying.filter(({ liveness }) => liveness !== "alive")
+  // Dead nodes can be removed in any order: their replicas add nothing to a quorum.
+  if (
+    staying.length - silent.length < wanted &&
+    nodes.storesAt(address).some((one) => !isTombstone(one) && one.liveness === "alive")
+  ) {
+    const names = new Set(silent.map((one) => nodeOf(one) || `store ${one.store.id}`))
+    return `without it the quorum of regions would depend on stores that are silent: start or remove ${[...names].join(" and ")} first`
+  }
+  const places = isolationLevel === "" ? wanted : placeCount(nodes, staying, locationLabels.indexOf(isolationLevel))
+  return places < wanted
+    ? `isolation-level allows one replica in each ${isolationLevel}, and only ${places} would be left for ${wanted} replicas: add a node in another ${isolationLevel}, or lower max-replicas first`
+    : undefined
+}
+
+const tolerance = (voters: number, what: string): string =>
+  voters === 1 ? `no ${what} that votes may fail` : `${(voters - 1) / 2} may fail`
+
+const costsOf = (nodes: Nodes, members: ReadonlyArray<MemberStatus>, address: string): ReadonlyArray<string> => {
+  const { locationLabels, maxReplicas } = nodes.config
+  const staying = stayingStores(nodes, address)
+  const left = staying.length
+  if (left === 0) return []
+  const costs: Array<string> = []
+  if (left < maxReplicas) {
+    const voters = votersAmong(left)
+    costs.push(
+      `Each region keeps ${left} of the ${maxReplicas} replicas that max-replicas asks for, with ${voters} ${voters === 1 ? "vote" : "votes"}: ${tolerance(voters, "store")}. \`ctl status\` warns until you add a node, or run \`ctl config max-replicas ${left}\`.`
+    )
+  }
+  const schedulers = new Set([...staying.map(nodeOf), ...members.map((one) => one.address)])
+  const candidates = [...schedulers].filter((one) => one !== "" && one !== address && !nodes.isLeaving(one)).length
+  const voters = votersAmong(Math.max(1, candidates))
+  if (voters < Math.max(2, members.filter(({ isVoter }) => isVoter).length)) {
+    costs.push(
+      voters === 1
+        ? "One scheduler votes: transactions stop while its node is down. With three nodes any one may fail."
+        : `${voters} schedulers vote: ${tolerance(voters, "scheduler")}.`
+    )
+  }
+  const [key = "host"] = locationLabels
+  const places = placeCount(nodes, staying, 0)
+  const before = placeCount(
+    nodes,
+    nodes.stores.filter((one) => !isTombstone(one)),
+    0
+  )
+  if (left >= placesNeeded && places < placesNeeded && places < before) {
+    costs.push(`The loss of one ${key} can stop the cluster, until you add a node in another ${key}.`)
+  }
+  return costs
+}
+
+export const makeNodeRemovals = (scheduler: SchedulerServiceShape, view: GroupView) => {
+  const whyNotGiveSeat = (address: string): string | undefined => {
+    const members = view.members()
+    const seat = members.find((one) => one.address === address)
+    return seat && whyNotLeave(members, seat)
+  }
+  const lostQuorum = Effect.map(scheduler.problems, (problems) =>
+    problems.some(({ kind }) => kind === "no-quorum")
+      ? "regions have no quorum, so their replicas cannot move: do what `ctl status` says first"
+      : undefined
+  )
+
+  const describe = Effect.fnUntraced(function* (given: string): Effect.fn.Return<NodeRemoval, SchedulerError> {
+    const nodes = yield* readNodes(scheduler)
+    const members = view.members()
+    const address = yield* findNode(nodes, members, given)
+    const own = nodes.storesAt(address).filter((one) => !isTombstone(one))
+    const replicas = own.reduce((sum, { regionCount }) => sum + regionCount, 0)
+    const hasSeat = members.some((one) => one.address === address)
+    const firsts = own.filter(({ store }) => store.nodeAddress === address).map(({ store }) => store.id)
+    if (firsts.length > 1 && own.some(isUp)) {
+      const message = `the stores ${firsts.join(" and ")} both name the node ${address}, because a node has moved to the address of another one. Take the one that is gone out with \`ctl remove-store\` and \`ctl member remove\``
+      return yield* schedulerError("refused", message)
+    }
+    const obstacle =
+      own.length > 0 && stayingStores(nodes, address).length === 0
+        ? "it is the last node, so its data has no other place"
+        : (whyNotGiveSeat(address) ?? (replicas > 0 ? ((yield* lostQuorum) ?? whyNotMove(nodes, address)) : undefined))
+    return {
+      address,
+      state: !nodes.isLeaving(address) ? "staying" : own.length > 0 || hasSeat ? "leaving" : "removed",
+      storeIds: own.map(({ store }) => store.id),
+      replicas,
+      hasSeat,
+      costs: costsOf(nodes, members, address),
+      obstacle
+    }
+  })
+
+  const begin = Effect.fnUntraced(function* (given: string) {
+    const { address, obstacle, state, storeIds } = yield* describe(given)
+    if (state === "staying") {
+      if (obstacle !== undefined) return yield* schedulerError("refused", `node ${address} stays: ${obstacle}`)
+      for (const id of storeIds) yield* scheduler.removeStore(id, { force: false, acceptsFewerReplicas: true })
+      yield* Effect.logInfo(`node ${address} is being removed`)
+    }
+    return yield* describe(address)
+  })
+
+  /** A node leaves with its last store, so that is refused if the node cannot give up its seat. */
+  const removeStore: SchedulerServiceShape["removeStore"] = Effect.fnUntraced(function* (storeId, options) {
+    const nodes = yield* readNodes(scheduler)
+    const status = nodes.stores.find(({ store }) => store.id === storeId)
+    const isLast = status !== undefined && isUp(status) && nodes.storesAt(nodeOf(status)).filter(isUp).length === 1
+    const obstacle = isLast && !options.force ? whyNotGiveSeat(nodeOf(status)) : undefined
+    if (obstacle !== undefined) {
+      return yield* schedulerError("refused", `store ${storeId} is the last one of its node, and ${obstacle}`)
+    }
+    yield* scheduler.removeStore(storeId, options)
+  })
+
+  return { describe, begin, removeStore }
+}
+
+export type NodeRemovals = ReturnType<typeof makeNodeRemovals>
