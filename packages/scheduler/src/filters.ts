@@ -2,7 +2,7 @@
  * Which stores may receive replicas and leaders. Each filter returns the reason why a store may not, as the end of a
  * sentence that begins with the store's name. Checkers, schedulers, scatter and requests all use the same filters.
  */
-import type { StoreId } from "@reefkv/wire"
+import type { metapb, StoreId } from "@reefkv/wire"
 import type { ClusterView } from "./cluster/ClusterView.ts"
 import { crowding, type Role, type Roles, rolesWithout, staysApart, whyNotIsolated } from "./cluster/locations.ts"
 import { downSecondsOf, isPending, isVoter, peerOnStore, type RegionInfo } from "./cluster/RegionInfo.ts"
@@ -56,7 +56,11 @@ export const whyNotLeaderTarget = (view: ClusterView, storeId: StoreId): string 
 /** Why this region's leader may not move to the store. */
 export const whyNotLeaderOf = (view: ClusterView, region: RegionInfo, storeId: StoreId): string | undefined => {
   const peer = peerOnStore(region.meta, storeId)
-  if (peer === undefined || !isVoter(peer)) return "holds no voter of the region"
+  return peer === undefined || !isVoter(peer) ? "holds no voter of the region" : whyNotLeaderWith(view, region, peer)
+}
+
+const whyNotLeaderWith = (view: ClusterView, region: RegionInfo, peer: metapb.Peer): string | undefined => {
+  const { storeId } = peer
   if (isPending(region, peer.id)) return "has a pending replica of the region"
   if (downSecondsOf(region, peer.id) !== undefined) return "has a down replica of the region"
   const store = view.store(storeId)
@@ -65,13 +69,13 @@ export const whyNotLeaderOf = (view: ClusterView, region: RegionInfo, storeId: S
   return whyNotLeaderTarget(view, storeId)
 }
 
-/** Which stores may lead after a plan: those with a voter that is up to date, and live stores that get a new replica. */
+/** Which stores may lead after a plan: those with a replica that is up to date, and live stores that get a new replica. */
 export const mayLead =
   (view: ClusterView, region: RegionInfo) =>
-  (storeId: StoreId): boolean =>
-    peerOnStore(region.meta, storeId) === undefined
-      ? whyNotLeaderTarget(view, storeId) === undefined
-      : whyNotLeaderOf(view, region, storeId) === undefined
+  (storeId: StoreId): boolean => {
+    const peer = peerOnStore(region.meta, storeId)
+    return (peer === undefined ? whyNotLeaderTarget(view, storeId) : whyNotLeaderWith(view, region, peer)) === undefined
+  }
 
 export const isHealthy = (region: RegionInfo): boolean =>
   region.downPeers.length === 0 && region.pendingPeers.length === 0
