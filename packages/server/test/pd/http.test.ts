@@ -437,7 +437,7 @@ describe("forms", () => {
       "30m0s",
       "1h1m1s"
     ])
-    expect(["30m0s", "1h", "250ms", "1.5s", "10", "-1s", "1 h"].map(parseDuration)).toEqual([
+    expect(["30m0s", "1h", "250ms", "1.5s", "10", "-1s", "1w"].map(parseDuration)).toEqual([
       1_800_000,
       3_600_000,
       250,
