@@ -22,12 +22,20 @@ export const parseKeyRangeText = (text: string): KeyRange => {
   return range
 }
 
-/** For a valid text that probably means other keys: a star is no wildcard, and spaces belong to the key. */
+/** For a valid text that probably means other keys: a star is no wildcard, spaces belong to the key, and an open range is no prefix. */
 export const rangeTextWarning = (text: string): string | undefined => {
   const shown = JSON.stringify(text)
   const star = text.indexOf("*")
   if (star >= 0) {
     return `the * in ${shown} is a character of the key, not a wildcard: write ${JSON.stringify(text.slice(0, star) || separator)}`
+  }
+  const [from = "", to] = text.split(separator)
+  // A single letter, as in `m..` or `..m`, is a bound. A longer text is more likely a prefix, and the dots an ellipsis.
+  if (from !== "" && to === "" && !/^[^/:]$/u.test(from)) {
+    return `${shown} is every key from ${JSON.stringify(from)} on, also those with other prefixes. For the keys that begin with it, write ${JSON.stringify(from)}`
+  }
+  if (from === "" && to !== undefined && !/^[^./]?$/u.test(to)) {
+    return `${shown} is every key before ${JSON.stringify(to)}. For the keys with a prefix, write only the prefix; for all keys, ".."`
   }
   return /^\s|\s$|\s\.\.|\.\.\s/.test(text) ? `the spaces in ${shown} are part of the key` : undefined
 }
