@@ -7,7 +7,7 @@
  * another process has it already. Only the receiver of its writes can notice that, by the token, which grows with each lease.
  */
 import type { ByteStore } from "@reefkv/client/facade"
-import { decodeValue, encodeValue, msOf } from "@reefkv/format"
+import { decodeValue, encodeValue, msOf, tuplesWith } from "@reefkv/format"
 import type { Lifetime } from "./common/Background.ts"
 import type { Clock } from "./common/Clock.ts"
 import { changesUnder } from "./common/changes.ts"
@@ -152,7 +152,7 @@ const acquire = async (
       if (found.token !== undefined) return { token: found.token, endMs }
       const leftMs = giveUpMs - clock.nowMs()
       if (leftMs <= 0) throw notInTime(name, waitMs)
-      changes ??= changesUnder(store, key, { clock, signal: AbortSignal.any([ended.signal, closing]) })
+      changes ??= changesUnder(store, tuplesWith(key), { clock, signal: AbortSignal.any([ended.signal, closing]) })
       await changes.next(Math.min(leftMs, found.heldMs + 1))
     }
   } finally {

@@ -15,17 +15,14 @@ import {
   join,
   keyBytesMax,
   msOf,
-  type Range,
-  restOf
+  unpackKey
 } from "@reefkv/format"
 import type { GetNow } from "./collections/makeTableReader.ts"
+import { deleteDue, type ExpiryList } from "./common/deleteDue.ts"
 
 /** Tag 55799 of CBOR, which has no meaning of its own (RFC 8949, 3.4.6). */
 const mark = Uint8Array.of(0xd9, 0xd9, 0xf7)
 const never = Number.POSITIVE_INFINITY
-
-/** The most counters that one transaction deletes. */
-const pageCounters = 64
 
 /** False for a key so long that the keys of its expiry would be too long. */
 export const canExpire = (packed: Uint8Array): boolean => packed.length + counterDueExtraBytes <= keyBytesMax
@@ -102,28 +99,18 @@ export const changeCounter = async (
   return before
 }
 
-/** Deletes the counters that have expired since `fromMs`, in small transactions. Returns the time up to which it has done so. */
-export const deleteExpiredCounters = async (
-  store: ByteStore,
-  fromMs: number,
-  isEnded: () => boolean
-): Promise<number> => {
-  const snapshot = store.snapshot()
-  const untilMs = msOf(await snapshot.timestamp())
-  let range: Range = countersDueBetween(fromMs, untilMs)
-  if ((await snapshot.scan({ ...range, limit: 1 }).toArray()).length === 0) return untilMs
-  do {
-    const last = await store.transaction(async (txn) => {
-      // An `add` that begins a counter anew deletes its entry, so all counters of the page have expired.
-      const page = await txn.scan({ ...range, limit: pageCounters }).toArray()
-      for (const [entry] of page) {
-        const packed = counterOfDue(entry)
-        for (const key of [packed, counterExpiryKey(packed), entry]) txn.delete(key)
-      }
-      return page.length < pageCounters ? undefined : page.at(-1)?.[0]
-    })
-    if (last === undefined) return untilMs
-    range = restOf(range, last)
-  } while (!isEnded())
-  return fromMs
+const dueCounters: ExpiryList = {
+  between: countersDueBetween,
+  // The parts are "", 0 and those of the counter's key.
+  ownerOf: (entry) => String(unpackKey(counterOfDue(entry), [])[2]),
+  // An `add` that begins a counter anew deletes its entry, so the counter of each entry has expired.
+  remove: (txn, entry) => {
+    const packed = counterOfDue(entry)
+    for (const key of [packed, counterExpiryKey(packed), entry]) txn.delete(key)
+    return 0
+  }
 }
+
+/** Deletes the counters that have expired since `fromMs`. Returns the time up to which it has done so. */
+export const deleteExpiredCounters = (store: ByteStore, fromMs: number, isEnded: () => boolean): Promise<number> =>
+  deleteDue(store, dueCounters, fromMs, isEnded)

@@ -9,7 +9,7 @@
  */
 import { type kvrpcpb, mapKey } from "@reefkv/wire"
 import { Effect, type Fiber, Stream } from "effect"
-import { countOf, keyItems } from "../arguments.ts"
+import { countOf, keyItems, rangeOf } from "../arguments.ts"
 import { checkedKey, own, toKey, toValue } from "../Bytes.ts"
 import { invalidArgument, KvError, nothingWritten } from "../KvError.ts"
 import { Backoff } from "../routing/backoff.ts"
@@ -137,6 +137,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
     return (keys) =>
       this.started(() => {
         const items = keyItems(keys)
+        this.lastRead = items[0]?.key ?? this.lastRead
         const unknown = items.filter(({ key }) => this.writes.find(key) === undefined)
         return Effect.map(this.reads.batchGet(unknown), (read) =>
           items.map(({ key }) => {
@@ -147,7 +148,15 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
       })
   }
   get scan(): Transaction["scan"] {
-    return (options = {}) => Stream.unwrap(this.started(() => Effect.succeed(this.reads.scan(options, this.writes))))
+    return (options = {}) =>
+      Stream.unwrap(
+        this.started(() => {
+          // The read that holds this transaction's versions needs a key that the client has a right for.
+          const start = rangeOf(options)?.start
+          if (start !== undefined && start.length > 0) this.lastRead = start
+          return Effect.succeed(this.reads.scan(options, this.writes))
+        })
+      )
   }
   get put(): Transaction["put"] {
     return (key, value) => {

@@ -29,6 +29,29 @@ const rangesFlag = (name: string, description: string) =>
     Flag.atMost(rangesMax)
   )
 
+const checkedName = (text: string): string => {
+  if (text === "") throw new Error("a name that is not empty")
+  return text
+}
+
+const namesFlag = (name: string, description: string) =>
+  Flag.String(name).pipe(
+    Flag.withDescription(`${description}. Can be repeated`),
+    Flag.mapTryCatch(checkedName, messageOf),
+    Flag.atMost(rangesMax)
+  )
+
+/** By the names that these rights have in a token and in rights.toml. */
+const byName = {
+  "read-collections": namesFlag("read-collection", "A collection that may be read and watched"),
+  "write-collections": namesFlag("write-collection", "A collection that may be read and changed, with its indexes"),
+  "read-queues": namesFlag("read-queue", "A queue whose messages may be looked at"),
+  "write-queues": namesFlag("write-queue", "A queue for which messages may be sent, scheduled and consumed"),
+  "read-counters": namesFlag("read-counter", "The first part of the keys of counters that may be read"),
+  "write-counters": namesFlag("write-counter", "The first part of the keys of counters that may be added to"),
+  locks: namesFlag("lock", "The first part of the keys of locks that may be taken")
+}
+
 export const token = Command.make(
   "token",
   {
@@ -38,6 +61,7 @@ export const token = Command.make(
     ),
     read: rangesFlag("read", "Keys that may be read"),
     write: rangesFlag("write", "Keys that may be read and written"),
+    named: byName,
     admin: Flag.Boolean("admin").pipe(
       Flag.withDescription("Everything: all keys, and all that ctl and the dashboard do"),
       Flag.withDefault(false)
@@ -48,17 +72,20 @@ export const token = Command.make(
       Flag.mapTryCatch(secondsOf, messageOf)
     )
   },
-  Effect.fnUntraced(function* ({ admin, expires, name, read, signWith, write }) {
+  Effect.fnUntraced(function* ({ admin, expires, name, named, read, signWith, write }) {
     const { keyspace } = yield* root
-    if (!admin && read.length + write.length === 0) {
-      return yield* new CtlError({ message: "the token would allow nothing: give --read, --write or --admin" })
+    // Servers of earlier releases refuse a token with a list that they do not know, also an empty one.
+    const lists = Object.entries({ read, write, ...named }).filter(([, list]) => list.length > 0)
+    if (!admin && lists.length === 0) {
+      const message =
+        "the token would allow nothing: give --read, --write or --admin, or a name as with --write-collection"
+      return yield* new CtlError({ message })
     }
     for (const warning of [...read, ...write].flatMap((range) => rangeTextWarning(range) ?? [])) {
       yield* Console.error(`warning: ${terminalLine(warning)}`)
     }
     const rights = {
-      ...(read.length === 0 ? {} : { read }),
-      ...(write.length === 0 ? {} : { write }),
+      ...Object.fromEntries(lists),
       ...(admin ? { admin } : {}),
       ...(Option.isNone(keyspace) ? {} : { keyspace: yield* (yield* pdApi).keyspace(keyspace.value) })
     }
@@ -79,6 +106,10 @@ export const token = Command.make(
     {
       command: "ctl token shop --sign-with token-key.pem --write shop/ --read prices/",
       description: "For a program that has its keys below shop/"
+    },
+    {
+      command: "ctl token shop --sign-with token-key.pem --write-collection users --write-queue mail",
+      description: "For a program with a collection and a queue"
     }
   ])
 )

@@ -1,7 +1,7 @@
 /** Fills added indexes and removes dropped ones: in one process of a cluster at a time, and once for each definition. */
 import { fillerKey, shown } from "@reefkv/format"
 import type { Background } from "../common/Background.ts"
-import { CollectionError, errorIn } from "../common/errors.ts"
+import { CollectionError, errorIn, isOutsideRights } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
 import { withLock } from "../lock.ts"
 import { fillIndexes } from "./fillIndexes.ts"
@@ -92,7 +92,8 @@ export class Indexer {
           this.onEvent({ type: "indexes-filled", collection })
           return
         } catch (error) {
-          if (signal.aborted) return
+          // A program that may only read leaves the index to those that write.
+          if (signal.aborted || isOutsideRights(error)) return
           if (error instanceof CollectionError) return this.onEvent({ type: "index-refused", collection, error })
           this.onEvent({ type: "failed", work: `filling the indexes of ${collection}`, error })
           await clock.pause(retryMs, signal)

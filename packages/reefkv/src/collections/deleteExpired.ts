@@ -1,50 +1,35 @@
 /** Deletes rows and counters that have expired. They are not returned any more, but still use space. */
 import type { ByteStore } from "@reefkv/client/facade"
-import { collectionIn, expiriesBetween, msOf, restOf, unpackKey } from "@reefkv/format"
+import { collectionIn, expiriesBetween, unpackKey } from "@reefkv/format"
 import type { Lifetime } from "../common/Background.ts"
+import { deleteDue, type ExpiryList } from "../common/deleteDue.ts"
 import type { OnEvent } from "../common/events.ts"
-import { pageBytesMax } from "../common/PageSize.ts"
 import { deleteExpiredCounters } from "../storedCounter.ts"
 import type { Shapes } from "./shapes.ts"
 import { findRow, writeRow } from "./writeRow.ts"
 
-/** The most rows in one transaction. */
-const pageRows = 64
+const collectionOf = (entry: Uint8Array): string => collectionIn(unpackKey(entry, []))
 
-/** Deletes what has expired since `fromMs`, in small transactions. Returns the time up to which it has done so. */
-export const deleteExpired = async (
+/** Deletes the rows that have expired since `fromMs`. Returns the time up to which it has done so. */
+export const deleteExpired = (
   store: ByteStore,
   shapes: Shapes,
   fromMs: number,
   isEnded: () => boolean
 ): Promise<number> => {
-  const snapshot = store.snapshot()
-  const untilMs = msOf(await snapshot.timestamp())
-  let range = expiriesBetween(fromMs, untilMs)
-  if ((await snapshot.scan({ ...range, limit: 1 }).toArray()).length === 0) return untilMs
-  do {
-    const last = await store.transaction(async (txn) => {
-      const page = await txn.scan({ ...range, limit: pageRows }).toArray()
-      let bytes = 0
-      for (const [entry, packed] of page) {
-        const collection = collectionIn(unpackKey(entry, []))
-        const shape = await shapes.find(collection)
-        // The row may have been written again with another expiry, or without one.
-        const row = shape && (await findRow(txn, collection, packed))
-        if (shape !== undefined && row?.isExpired === true) {
-          txn.limitCommit(shape.limit)
-          await writeRow(txn, shape.target, packed, row, undefined)
-        }
-        txn.delete(entry)
-        bytes += entry.length + (row?.encoded.length ?? 0)
-        if (bytes >= pageBytesMax) return entry
-      }
-      return page.length < pageRows ? undefined : page.at(-1)?.[0]
-    })
-    if (last === undefined) return untilMs
-    range = restOf(range, last)
-  } while (!isEnded())
-  return fromMs
+  const remove: ExpiryList["remove"] = async (txn, entry, packed) => {
+    const collection = collectionOf(entry)
+    const shape = await shapes.find(collection)
+    // The row may have been written again with another expiry, or without one.
+    const row = shape && (await findRow(txn, collection, packed))
+    if (shape !== undefined && row?.isExpired === true) {
+      txn.limitCommit(shape.limit)
+      await writeRow(txn, shape.target, packed, row, undefined)
+    }
+    txn.delete(entry)
+    return row?.encoded.length ?? 0
+  }
+  return deleteDue(store, { between: expiriesBetween, ownerOf: collectionOf, remove }, fromMs, isEnded)
 }
 
 /** Tests lower it, so that the deletion meets their other calls. */

@@ -1,5 +1,6 @@
 /** Waits for changes of keys, with the watch of the store, and at long intervals without it: it may have been interrupted. */
 import type { ByteStore } from "@reefkv/client/facade"
+import type { Range } from "@reefkv/format"
 import { Alarm } from "./Alarm.ts"
 import type { Lifetime } from "./Background.ts"
 
@@ -10,25 +11,22 @@ export interface Changes {
   next(ms: number): Promise<void>
 }
 
-/** Watches the keys that begin with `prefix`, until the signal. */
-export const changesUnder = (store: ByteStore, prefix: Uint8Array, { clock, signal }: Lifetime): Changes => {
+type Keys = Range | { readonly prefix: Uint8Array }
+
+/** Watches the keys until the signal. */
+export const changesUnder = (store: ByteStore, keys: Keys, { clock, signal }: Lifetime): Changes => {
   const alarm = new Alarm(clock)
   const notify = (): void => alarm.ring()
   signal.addEventListener("abort", notify, { once: true })
-  void watch(store, prefix, { clock, signal }, notify)
+  void watch(store, keys, { clock, signal }, notify)
   return { next: (ms) => alarm.wait(Math.min(ms, lookAgainMs)) }
 }
 
-const watch = async (
-  store: ByteStore,
-  prefix: Uint8Array,
-  { clock, signal }: Lifetime,
-  notify: () => void
-): Promise<void> => {
+const watch = async (store: ByteStore, keys: Keys, { clock, signal }: Lifetime, notify: () => void): Promise<void> => {
   while (!signal.aborted) {
     try {
       const since = await store.snapshot().timestamp()
-      const changes = store.watch({ prefix, since, signal })
+      const changes = store.watch({ ...keys, since, signal })
       // The caller has to look once more: older changes are not reported.
       notify()
       for await (const _ of changes) notify()

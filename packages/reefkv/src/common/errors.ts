@@ -4,7 +4,7 @@
  */
 import { KvError as ClientError, partlyWritten } from "@reefkv/client"
 import { describeKey, type KeyPart } from "@reefkv/format"
-import { terminalLine } from "@reefkv/wire"
+import { PERMISSION_DENIED, terminalLine } from "@reefkv/wire"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 
 /**
@@ -104,3 +104,7 @@ export const afterDeletes = (error: unknown, count: number): unknown => {
 
 export const tooLong = (what: string, bytes: number, most: number): string =>
   `${what} takes ${bytes} bytes, and the limit is ${most}`
+
+/** The cluster knows this client, but has not given it the right for a key. An expired token is `denied` too, but is not this case. */
+export const isOutsideRights = (error: unknown): boolean =>
+  error instanceof KvError && error.reason === "denied" && error.message.includes(PERMISSION_DENIED)

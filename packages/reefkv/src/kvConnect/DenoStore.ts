@@ -118,7 +118,7 @@ export class DenoStore {
 
   /** Changes of any key, until the signal. */
   changes(signal: AbortSignal): Changes {
-    return changesUnder(this.store, rows, { clock: realClock, signal })
+    return changesUnder(this.store, { prefix: rows }, { clock: realClock, signal })
   }
 
   write({ checks, mutations }: denokv.AtomicWrite): Promise<denokv.AtomicWriteOutput> {

@@ -71,7 +71,7 @@ export const consume = <Input, Output>(
 
   const stopping = new AbortController()
   const stopped = AbortSignal.any([stopping.signal, closing, ...(options.signal === undefined ? [] : [options.signal])])
-  const changes = changesUnder(store, join(rowsOf(name), packKey(["waiting"])), { clock, signal: stopped })
+  const changes = changesUnder(store, { prefix: join(rowsOf(name), packKey(["waiting"])) }, { clock, signal: stopped })
   const failed = (work: string, error: unknown): void => reportFailure(host, `${work} ${name}`, error)
   const holder = { ...limits, messages, clock, transaction, failed }
   const taker = new Taker({ ...holder, processed, version: migrations.length })

@@ -53,6 +53,11 @@ export class Client {
   ): string | undefined {
     return this.level === "any" ? this.keys.refusal(this.who, api, right, keys, ranges) : undefined
   }
+
+  /** As `KeyRights.ownExpiries`. */
+  ownExpiries(api: ApiVersion, ranges: ReadonlyArray<KeyRange>): ((key: Uint8Array) => boolean) | undefined {
+    return this.keys.ownExpiries(api, ranges)
+  }
 }
 
 export const certificateText = (name: string): string => `the certificate of ${JSON.stringify(name)}`

@@ -15,6 +15,7 @@ import {
 } from "@reefkv/wire"
 import type { Grant } from "./Grant.ts"
 import { KeyRanges } from "./KeyRanges.ts"
+import { collectionKeys, counterKeys, expiryLists, lockKeys, ownerOf } from "./namedKeys.ts"
 
 export type KeyRight = "read" | "write"
 
@@ -28,22 +29,56 @@ const inForm = (api: "V1" | "V2", keyspace: number, ranges: ReadonlyArray<KeyRan
   return new KeyRanges(codecs.flatMap((codec) => ranges.map(codec.encodeRange)))
 }
 
+/** Each list of a grant: its right, its keys, and what messages put before each of its texts. */
+const lists = [
+  ["read", "read", parseKeyRangeText, ""],
+  ["read-collections", "read", collectionKeys, "the collection "],
+  ["read-queues", "read", collectionKeys, "the queue "],
+  ["read-counters", "read", counterKeys, "the counters "],
+  ["write", "write", parseKeyRangeText, ""],
+  ["write-collections", "write", collectionKeys, "the collection "],
+  ["write-queues", "write", collectionKeys, "the queue "],
+  ["write-counters", "write", counterKeys, "the counters "],
+  ["locks", "write", lockKeys, "the locks "]
+] as const
+
+/** Whether the set has the key, or the keys that it belongs to (namedKeys.ts). */
+const covers = (known: KeyRanges, api: ApiVersion, key: Uint8Array): boolean => {
+  if (known.hasKey(key)) return true
+  const own = api === "V2" ? splitKeyspace(key)?.key : key
+  const owner = own && ownerOf(key, key.length - own.length)
+  return owner !== undefined && known.hasRange(owner)
+}
+
 export class KeyRights {
-  private readonly forms: Readonly<Record<"V1" | "V2", Readonly<Record<KeyRight, KeyRanges>>>>
+  private readonly forms: Readonly<Record<"V1" | "V2", Readonly<Record<KeyRight | "expiryLists", KeyRanges>>>>
   private readonly description: string
 
-  /** Throws an Error that names a range which cannot be read. */
-  constructor({ keyspace = 0, read = [], write = [] }: Grant) {
-    const written = write.map(parseKeyRangeText)
-    const all = [...read.map(parseKeyRangeText), ...written]
+  /** Throws an Error that names a range or a name which cannot be read. */
+  constructor(grant: Grant) {
+    const { keyspace = 0 } = grant
+    const all = lists.flatMap(([list, right, keysOf, before]) =>
+      (grant[list] ?? []).map((text) => ({ right, range: keysOf(text), shown: before + text }))
+    )
+    const withRight = (right: KeyRight) => all.filter((one) => one.right === right)
+    const readable = all.map(({ range }) => range)
+    const writable = withRight("write").map(({ range }) => range)
     const formsOf = (api: "V1" | "V2") => ({
-      read: inForm(api, keyspace, all),
-      write: inForm(api, keyspace, written)
+      read: inForm(api, keyspace, readable),
+      write: inForm(api, keyspace, writable),
+      expiryLists: inForm(api, keyspace, expiryLists)
     })
     this.forms = { V1: formsOf("V1"), V2: formsOf("V2") }
-    const lists = [listText("read", read), listText("write", write)].filter((text) => text !== "")
+    const shownOf = (right: KeyRight) => withRight(right).map(({ shown }) => shown)
+    const texts = [listText("read", shownOf("read")), listText("write", shownOf("write"))].filter((text) => text !== "")
     const where = inKeyspace(keyspace)
-    this.description = lists.length === 0 ? "it has no rights for keys" : `it may ${lists.join(" and ")}${where}`
+    this.description = texts.length === 0 ? "it has no rights for keys" : `it may ${texts.join(" and ")}${where}`
+  }
+
+  /** If the ranges lie within the lists of expiries: which of their entries the client may delete, and therefore sees. */
+  ownExpiries(api: ApiVersion, ranges: ReadonlyArray<KeyRange>): ((key: Uint8Array) => boolean) | undefined {
+    const form = this.forms[api === "V2" ? "V2" : "V1"]
+    return ranges.every((range) => form.expiryLists.hasRange(range)) ? (key) => covers(form.write, api, key) : undefined
   }
 
   /** Why the client may not read or write all of these keys, in the form of requests; undefined: it may. */
@@ -56,7 +91,7 @@ export class KeyRights {
   ): string | undefined {
     const known = this.forms[api === "V2" ? "V2" : "V1"][right]
     const refuse = (what: string) => `${PERMISSION_DENIED}${who} may not ${right} ${what}; ${this.description}`
-    for (const key of keys) if (!known.hasKey(key)) return refuse(shownKey(api, key))
+    for (const key of keys) if (!covers(known, api, key)) return refuse(shownKey(api, key))
     for (const range of ranges) if (!known.hasRange(range)) return refuse(shownRange(api, range))
     return undefined
   }

@@ -22,6 +22,8 @@ export interface Needs {
    * cannot write the key, so a timestamp in the future needs the right to write.
    */
   readonly rollbackTs?: bigint
+  /** For a scan that can leave out keys: after this call the request passes over all others, and over their locks. */
+  readonly showOnly?: (isShown: (key: Uint8Array) => boolean) => void
 }
 
 /** In a reverse request `startKey` is the upper bound, exclusive, and `endKey` the lower one. */

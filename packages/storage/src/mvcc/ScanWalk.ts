@@ -44,6 +44,8 @@ export interface ScanOptions {
   readonly reverse: boolean
   readonly keyOnly: boolean
   readonly limit: number
+  /** Undefined: all keys are. */
+  readonly isShown?: ((key: Uint8Array) => boolean) | undefined
 }
 
 interface RowsRead {
@@ -214,6 +216,7 @@ export class ScanWalk implements Walk {
   }
 
   private addVersion(reader: MvccReader, key: MvccKey, { commitTs, write }: Version): boolean {
+    if (this.options.isShown?.(key.user) === false) return true
     return this.orPushError(() => {
       checkNotNewer(this.read, key, { commitTs, write })
       if (write.type !== "put") return true
@@ -236,6 +239,7 @@ export class ScanWalk implements Walk {
   }
 
   private addLock(reader: MvccReader, { key, lock }: Locked): boolean {
+    if (this.options.isShown?.(key.user) === false) return true
     return this.orPushError(() => {
       const found = readLocked(reader, key, lock, this.read)
       return found === undefined || this.add(key, found)

@@ -8,16 +8,22 @@ import type { Command, Plan } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
 import { readOf } from "../mvcc/read.ts"
-import { ScanWalk } from "../mvcc/ScanWalk.ts"
+import { type ScanOptions, ScanWalk } from "../mvcc/ScanWalk.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
 import { storedEnd } from "../region/roundedBounds.ts"
 import { failedPairs, refusalOfRead } from "./checks.ts"
 
 const { ScanResponse } = kvrpcpb
 
+const filters = new WeakMap<kvrpcpb.ScanRequest, ScanOptions["isShown"]>()
+
 export const kvScan: Command<kvrpcpb.ScanRequest, kvrpcpb.ScanResponse> = {
   method: services.Tikv.methods.KvScan,
-  needs: (request) => ({ right: "read", ranges: [askedRange(request, request.reverse)] }),
+  needs: (request) => ({
+    right: "read",
+    ranges: [askedRange(request, request.reverse)],
+    showOnly: (isShown) => filters.set(request, isShown)
+  }),
   regionError: (regionError) => ScanResponse.create({ regionError }),
   refused: (abort) => ScanResponse.create(failedPairs(kvrpcpb.KeyError.create({ abort }))),
   plan: (request, env): Plan<kvrpcpb.ScanResponse> => {
@@ -48,7 +54,14 @@ export const kvScan: Command<kvrpcpb.ScanRequest, kvrpcpb.ScanResponse> = {
         reverse,
         walk: (range, { id }) => {
           const spans = env.deletedSpans.forScan(id, range.start, range.end, version)
-          return new ScanWalk(read, range, { keyOnly, limit, reverse }, budget, pairs, spans)
+          return new ScanWalk(
+            read,
+            range,
+            { keyOnly, limit, reverse, isShown: filters.get(request) },
+            budget,
+            pairs,
+            spans
+          )
         },
         reply: () => ScanResponse.create({ pairs })
       }

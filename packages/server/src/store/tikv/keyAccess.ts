@@ -32,13 +32,20 @@ export const denialOf = <Request extends CommandRequest, Response>(
 ): Denial<Response> | undefined => {
   if (client.level !== "any") return undefined
   const { apiVersion } = storage.config
-  const { isWholeRegion, keys, ranges, right, rollbackTs } = needs(request)
+  const { isWholeRegion, keys, ranges, right, rollbackTs, showOnly } = needs(request)
   const denied = (why: string | undefined) => (why === undefined ? undefined : { why })
   if (rollbackTs !== undefined && physicalMsOf(rollbackTs) > clocks.nowSeconds() * 1_000 + ROLLBACK_AHEAD_MS_MAX) {
     return denied(client.refusalOfKeys(apiVersion, "write", keys))
   }
   if (right === "any" || right === "admin") return denied(client.refusal(right, method.name))
-  if (!isWholeRegion) return denied(client.refusalOfKeys(apiVersion, right, keys, ranges))
+  if (!isWholeRegion) {
+    const why = client.refusalOfKeys(apiVersion, right, keys, ranges)
+    if (why === undefined || showOnly === undefined) return denied(why)
+    const isOwn = client.ownExpiries(apiVersion, ranges ?? [])
+    if (isOwn === undefined) return { why }
+    showOnly(isOwn)
+    return undefined
+  }
   const regionId = exactRegionId(request.context?.regionId ?? 0)
   const region = router.region(regionId)?.region
   // It may arrive before the request runs, so the request must not run.

@@ -1,0 +1,194 @@
+/** Rights for collections, queues, counters and locks by name: they cover all that these need, and nothing of another name. */
+import { afterAll, beforeAll, expect, test } from "bun:test"
+import { mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { connect as connectStore } from "@reefkv/client"
+import { countersDueBetween, expiriesBetween, expiryKey, fillerKey, packKey, rowsOf, tuplesWith } from "@reefkv/format"
+import { startLocalCluster } from "@reefkv/process"
+import { awaitCondition, quickStoreFlags } from "@reefkv/process/testing"
+import { Effect, Exit, Scope } from "effect"
+import { filesIn, makeCertificateSet } from "../../grpc/src/certificates/index.ts"
+import { signToken } from "../../grpc/src/tokens/index.ts"
+import { expiryTiming } from "../src/collections/deleteExpired.ts"
+import { makeDatabase } from "../src/Database.ts"
+import { collection, queue, unchecked } from "../src/index.ts"
+
+const testTimeoutMs = 120_000
+const folder = mkdtempSync(join(tmpdir(), "reefkv-named-"))
+const scope = Scope.makeUnsafe()
+const { intervalMs } = expiryTiming
+const addresses = {}
+const versions = ["dual", "v2"]
+
+beforeAll(async () => {
+  expiryTiming.intervalMs = 100
+  await makeCertificateSet(folder, { hosts: [], clients: [], days: 365 })
+  const { ca, cert, key } = filesIn(folder, "server")
+  const flags = {
+    "security.ca-path": ca,
+    "security.cert-path": cert,
+    "security.key-path": key,
+    "security.token-key-path": filesIn(folder, "token").cert
+  }
+  for (const version of versions) {
+    const { schedulerAddress } = await startLocalCluster({
+      stores: 1,
+      engine: "memory",
+      directory: join(folder, version),
+      port: 0,
+      schedulerFlags: flags,
+      storeFlags: { ...quickStoreFlags, "storage.api-version": version, ...flags },
+      onStoreEvent: () => {},
+      onSchedulerEvent: () => {}
+    }).pipe(Scope.provide(scope), Effect.runPromise)
+    addresses[version] = schedulerAddress
+  }
+}, testTimeoutMs)
+
+afterAll(async () => {
+  expiryTiming.intervalMs = intervalMs
+  await Effect.runPromise(Scope.close(scope, Exit.void))
+  rmSync(folder, { recursive: true })
+}, testTimeoutMs)
+
+const storeWith = (version, rights) => {
+  const { ca, key } = filesIn(folder, "token")
+  const token = signToken(readFileSync(key, "utf8"), { sub: "shop", exp: Date.now() / 1_000 + 3_600, rights })
+  return connectStore(addresses[version], { tls: { ca }, token })
+}
+const databaseWith = async (version, rights, failures) =>
+  makeDatabase(await storeWith(version, rights), {
+    leaseMs: 200,
+    onEvent: (event) => event.type === "failed" && failures.push(`${event.work}: ${event.error}`)
+  })
+const outcome = (call) =>
+  call.then(
+    () => "done",
+    (error) => error.reason
+  )
+const named = (name, more = {}) => collection(name, { key: [Number], value: unchecked(), ...more })
+const countIn = async (store, range) => (await store.snapshot().scan(range).toArray()).length
+const awaitEmpty = (store, range) =>
+  awaitCondition("what has expired is deleted", async () => ((await countIn(store, range)) === 0 ? true : undefined))
+
+test.each([
+  ["dual", "users", { "write-collections": ["users"] }],
+  ["v2", "k\u00f6\0ln", { "write-collections": ["k\u00f6\0ln"] }],
+  ["dual", "spelt", { write: ["\\x02spelt\\x00"] }]
+])(
+  "%s: the right for the collection %j covers ttl, cleaning, indexes, upgrades and watches",
+  async (version, name, rights) => {
+    const failures = []
+    await using db = await databaseWith(version, rights, failures)
+    await db.in(named(name)).put([1], { age: 1 }, { ttl: "1ms" })
+    await awaitEmpty(db.raw, tuplesWith(rowsOf(name)))
+    const watch = db.in(named(name)).watch()
+    await watch.ready
+    await db.in(named(name)).put([2], { age: 2 }, { ttl: "1h" })
+    for await (const change of watch) {
+      expect(change.key).toEqual([2])
+      break
+    }
+    await db.indexed(named(name, { index: ["age"] }))
+    await db.dropIndex(named(name), "age")
+    const newer = named(name, { migrations: [(row) => ({ years: row.age })] })
+    await db.upgrade(newer)
+    expect(await db.in(newer).get(2)).toEqual({ years: 2 })
+    expect(await outcome(db.in(newer).delete(2))).toBe("done")
+    expect(failures).toEqual([])
+  },
+  testTimeoutMs
+)
+
+test.each(versions)(
+  "%s: a client neither sees nor changes the keys of another name",
+  async (version) => {
+    await using admin = await storeWith(version, { admin: true })
+    await using own = await storeWith(version, { "write-collections": ["a"], "read-collections": ["b"] })
+    const farMs = 4e12
+    const entryOf = (name, key = 1) => expiryKey(farMs, name, packKey([key]))
+    const others = ["a\0", "ab", "b"]
+    await admin.transaction((txn) => {
+      // More than a page of other entries comes first.
+      for (let key = 0; key < 300; key++) txn.put(entryOf("A", key), "x")
+      for (const name of ["a", ...others]) txn.put(entryOf(name), "x")
+    })
+    for (const reverse of [false, true]) {
+      const seen = await own
+        .snapshot()
+        .scan({ ...expiriesBetween(farMs, farMs), limit: 2, reverse })
+        .toArray()
+      expect(seen.map(([key]) => key)).toEqual([entryOf("a")])
+    }
+    for (const name of others) {
+      for (const key of [entryOf(name), fillerKey(name), rowsOf(name)]) {
+        expect(await outcome(own.transaction((txn) => txn.delete(key)))).toBe("denied")
+      }
+    }
+    expect(await outcome(own.snapshot().get(entryOf("ab")))).toBe("denied")
+    const { start } = expiriesBetween(0, 0)
+    expect(await outcome(countIn(own, { start, end: fillerKey("z") }))).toBe("denied")
+    expect(await outcome(Array.fromAsync(own.scan(expiriesBetween(0, farMs))))).toBe("denied")
+  },
+  testTimeoutMs
+)
+
+test(
+  "a client that reads all keys cleans its own rows and counters, and leaves the others and their indexes without a warning",
+  async () => {
+    const failures = []
+    await using admin = await storeWith("dual", { admin: true })
+    {
+      await using other = await databaseWith("dual", { "write-collections": ["other"] }, failures)
+      await other.in(named("other")).put([1], { age: 1 })
+    }
+    const foreign = expiryKey(1, "other", packKey([1]))
+    await admin.transaction((txn) => txn.put(foreign, packKey([1])))
+    const rights = { read: [".."], "write-collections": ["mine"], "write-counters": ["hits"] }
+    await using db = await databaseWith("dual", rights, failures)
+    const found = await Array.fromAsync(db.in(named("other", { index: ["age"] })).by("age", 1))
+    expect(found).toHaveLength(1)
+    await db.in(named("mine")).put([1], {}, { ttl: "1ms" })
+    await db.add(["hits", 7], 1n, { ttl: "1ms" })
+    await awaitEmpty(admin, tuplesWith(rowsOf("mine")))
+    await awaitEmpty(admin, countersDueBetween(0, 4e12))
+    expect(await admin.snapshot().get(foreign)).toBeDefined()
+    expect(failures).toEqual([])
+  },
+  testTimeoutMs
+)
+
+test(
+  "rights for a queue, for counters and for locks",
+  async () => {
+    const failures = []
+    const rights = { "write-queues": ["mail"], "write-counters": ["visits"], locks: ["report"] }
+    await using db = await databaseWith("v2", rights, failures)
+    await using reader = await databaseWith("v2", { "read-queues": ["mail"], "read-counters": ["visits"] }, failures)
+    const mail = queue("mail", { value: unchecked() })
+    await db.in(mail).send("hello", { id: "first" })
+    await db.in(mail).repeat("nightly", "report", { cron: "0 3 1 1 *" })
+    expect(await reader.in(mail).counts()).toMatchObject({ waiting: 1 })
+    const { promise, resolve } = Promise.withResolvers()
+    const consumer = db.in(mail).consume((job) => resolve(job.value))
+    expect(await promise).toBe("hello")
+    await consumer.stop()
+    await db.add(["visits", "/"], 2n, { ttl: "1h" })
+    expect(await reader.total(["visits", "/"])).toBe(2n)
+    expect(await db.lock(["report"], { ttl: "10s" }, () => "held")).toBe("held")
+    const refused = [
+      reader.in(mail).send("no"),
+      reader.add(["visits", "/"], 1n),
+      db.in(queue("mails", { value: unchecked() })).send("no"),
+      db.add(["visitors"], 1n),
+      db.lock(["reports"], { ttl: "10s" }, () => {})
+    ]
+    expect(await Promise.all(refused.map(outcome))).toEqual(refused.map(() => "denied"))
+    expect(await db.total(["visitors"]).catch(String)).toContain(
+      "it may write the queue mail, the counters visits, the locks report"
+    )
+    expect(failures).toEqual([])
+  },
+  testTimeoutMs
+)
