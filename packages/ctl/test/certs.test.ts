@@ -1,6 +1,6 @@
 /** `certs` refuses names of which it would make a certificate that cannot work. */
 import { afterAll, expect, test } from "bun:test"
-import { X509Certificate } from "node:crypto"
+import { createPrivateKey, X509Certificate } from "node:crypto"
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -32,6 +32,30 @@ test("only the certificate of the servers is valid for a server", async () => {
   const [serverAuth, clientAuth] = ["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"]
   expect(usageOf("server")).toEqual([serverAuth, clientAuth])
   expect(usageOf("client")).toEqual([clientAuth])
+})
+
+test("certs adds a host and renews, and keeps the authority, the keys and the other hosts", async () => {
+  const textOf = (name: string) => readFileSync(join(directory, `${name}.pem`), "utf8")
+  const certificateOf = (name: string) => new X509Certificate(textOf(name))
+  const changedBy = async (...flags) =>
+    Array.from(String(await certs(...flags)).matchAll(/(\w+)-key\.pem +changed/g), ([, name]) => name)
+  const daysOf = (name: string) => Math.round((Date.parse(certificateOf(name).validTo) - Date.now()) / 86_400_000)
+  await certs("--hosts", "10.0.0.1,fd00::1")
+  const kept = ["ca", "ca-key", "server-key", "client-key"]
+  const before = kept.map(textOf)
+  expect(await changedBy("--hosts", "10.0.0.1,fd00:0::1")).toEqual([])
+  expect(await changedBy("--hosts", "10.0.0.4,db4", "--days", "2")).toEqual(["server"])
+  expect(daysOf("server")).toBe(365)
+  expect(await changedBy("--renew", "--days", "700")).toEqual(["server", "client"])
+  expect(["server", "client"].map(daysOf)).toEqual([700, 700])
+  expect(kept.map(textOf)).toEqual(before)
+  const server = certificateOf("server")
+  for (const address of ["10.0.0.1", "fd00::1", "10.0.0.4", "::1"]) expect(server.checkIP(address)).toBe(address)
+  expect(server.checkHost("db4")).toBe("db4")
+  expect(server.checkPrivateKey(createPrivateKey(textOf("server-key")))).toBe(true)
+  // The authority would end before these.
+  expect(await changedBy("--renew", "--days", "3650")).toEqual(["ca", "server", "client"])
+  expect(server.verify(certificateOf("ca").publicKey)).toBe(true)
 })
 
 test("certs needs the key of the authority only for a new certificate, and then says so", async () => {

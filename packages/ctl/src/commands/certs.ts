@@ -1,4 +1,5 @@
 /** `certs`: certificates for a cluster, without another program. It asks no cluster. */
+import { existsSync } from "node:fs"
 import { isIP } from "node:net"
 import { hostname } from "node:os"
 import { authorityDays, filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
@@ -33,9 +34,15 @@ export const certs = Command.make(
     folder: Argument.String("folder").pipe(Argument.withDescription("Created if absent")),
     hosts: listFlag("hosts", "Names and IP addresses of the machines with stores and schedulers, besides this one", ""),
     clients: listFlag("clients", "Names of clients", "client"),
-    days: Flag.Int("days").pipe(Flag.withDescription("How long they are valid"), Flag.withDefault(daysDefault))
+    days: Flag.Int("days").pipe(Flag.withDescription("How long they are valid"), Flag.withDefault(daysDefault)),
+    renew: Flag.Boolean("renew").pipe(
+      Flag.withDescription(
+        "Make the certificates of the servers and of --clients valid anew. They keep their keys and hosts"
+      ),
+      Flag.withDefault(false)
+    )
   },
-  Effect.fnUntraced(function* ({ clients, days, folder, hosts }) {
+  Effect.fnUntraced(function* ({ clients, days, folder, hosts, renew }) {
     const wrong = clients.find((name) => !clientName.test(name) || taken.includes(name))
     if (wrong !== undefined) {
       return yield* new CtlError({ message: `--clients: ${JSON.stringify(wrong)} cannot be the name of a client` })
@@ -49,12 +56,15 @@ export const certs = Command.make(
     if (days < 1 || days > authorityDays) {
       return yield* new CtlError({ message: `--days: expected 1 to ${authorityDays}, found ${days}` })
     }
+    const names = ["ca", "server", ...clients, "token"]
+    const existing = names.filter((name) => existsSync(filesIn(folder, name).cert))
     const made = yield* Effect.tryPromise({
-      try: () => makeCertificateSet(folder, { hosts: [hostname(), ...hosts], clients, days }),
+      try: () =>
+        makeCertificateSet(folder, { hosts: [hostname(), ...hosts], addedHosts: hosts, clients, days, renews: renew }),
       catch: (error) =>
         new CtlError({ message: `${folder}: ${error instanceof Error ? error.message : String(error)}` })
     })
-    const rows = ["ca", "server", ...clients, "token"].map((name) => {
+    const rows = names.map((name) => {
       const { cert, key } = filesIn(folder, name)
       return { name, cert, key, isNew: made.includes(name) }
     })
@@ -64,7 +74,7 @@ export const certs = Command.make(
         rows.map(({ cert, isNew, key, name }) => [
           cert,
           key,
-          isNew ? "new" : "kept",
+          isNew ? (existing.includes(name) ? "changed" : "new") : "kept",
           purposes[name] ?? `for the client ${name}`
         ])
       )
@@ -72,6 +82,6 @@ export const certs = Command.make(
   })
 ).pipe(
   Command.withDescription(
-    "Make certificates for TLS. What exists in the folder is kept: delete a certificate to make it anew"
+    "Make certificates for TLS. In a folder that has some, it adds hosts and clients, and keeps the authority"
   )
 )

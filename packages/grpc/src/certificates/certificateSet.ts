@@ -2,9 +2,12 @@
  * A folder with the certificates of a cluster: `ca`, `server` and one for each client, in `NAME.pem` and `NAME-key.pem`. `token`
  * is a pair of keys for tokens.
  *
- * Existing files are kept, so clients can be added, and the same authority makes a deleted certificate anew.
+ * Existing files are kept, so clients can be added, and the same authority makes a deleted certificate anew. A certificate that is
+ * renewed or gets another host keeps its key, so only one file has to be replaced.
  */
+import { X509Certificate } from "node:crypto"
 import { existsSync } from "node:fs"
+import { isIP } from "node:net"
 import { join } from "node:path"
 import { makeDirectory, writeWholeFile } from "@reefkv/disk"
 import { readPem } from "../tls/readPem.ts"
@@ -23,9 +26,15 @@ export interface CertificateSetOptions {
   /** The common names of the clients. */
   readonly clients: ReadonlyArray<string>
   readonly days: number
+  /** Those of `hosts` that are added to a certificate of the servers that exists. Default: none. */
+  readonly addedHosts?: ReadonlyArray<string>
+  /** Makes the existing certificates of the servers and of `clients` valid for `days` from now, and the authority if it would end before. */
+  readonly renews?: boolean
 }
 
 const localHosts = ["localhost", "127.0.0.1", "::1"]
+const authorityName = "ReefKV cluster"
+const dayMs = 86_400_000
 /** The authority must outlive what it signs. */
 export const authorityDays = 3650
 /** Only for the owner: a private key. */
@@ -38,13 +47,13 @@ export const filesIn = (folder: string, name: string): Pems => ({
   key: join(folder, `${name}-key.pem`)
 })
 
-/** Returns the names of the certificates that were made; the others existed. Rejects if a file cannot be written. */
+/** Returns the names of the certificates that were made or changed; the others existed. Rejects if a file cannot be written. */
 export const makeCertificateSet = async (
   folder: string,
-  { clients, days, hosts }: CertificateSetOptions
+  { addedHosts = [], clients, days, hosts, renews = false }: CertificateSetOptions
 ): Promise<ReadonlyArray<string>> => {
   // Few commands need the library, so it is loaded here.
-  const { issue, makeAuthority } = await import("./makeCertificates.ts")
+  const { hostsOf, issue, makeAuthority } = await import("./makeCertificates.ts")
   const made: Array<string> = []
   // Other users may read the certificates; the keys have a mode of their own.
   makeDirectory(folder, 0o777)
@@ -57,7 +66,7 @@ export const makeCertificateSet = async (
     writeWholeFile(cert, pair.cert, 0o666)
     made.push(name)
   }
-  await ensure("ca", () => makeAuthority("ReefKV cluster", authorityDays))
+  await ensure("ca", () => makeAuthority(authorityName, authorityDays))
   const ca = filesIn(folder, "ca")
   // The guide says to keep this key elsewhere.
   const authority = () => {
@@ -65,6 +74,36 @@ export const makeCertificateSet = async (
       throw new Error("a new certificate needs ca-key.pem, the key of the authority: put it back")
     return { cert: readPem(ca.cert), key: readPem(ca.key) }
   }
+  const certificateOf = (name: string) => new X509Certificate(readPem(filesIn(folder, name).cert))
+  const daysLeft = (name: string) => (new Date(certificateOf(name).validTo).getTime() - Date.now()) / dayMs
+  const replace = (name: string, { cert }: { readonly cert: string }) => {
+    writeWholeFile(filesIn(folder, name).cert, cert, 0o666)
+    made.push(name)
+  }
+  const update = async (name: string, wanted: ReadonlyArray<string>) => {
+    const { cert, key } = filesIn(folder, name)
+    if (!existsSync(cert) || (!renews && wanted.length === 0)) return
+    const old = certificateOf(name)
+    const lacking = wanted.filter((host) => (isIP(host) === 0 ? old.checkHost(host) : old.checkIP(host)) === undefined)
+    if (!renews && lacking.length === 0) return
+    if (old.subject !== `CN=${name}` || !old.verify(certificateOf("ca").publicKey)) {
+      throw new Error(`${name}.pem was not made here with ca.pem, so it is not changed: delete it to get a new one`)
+    }
+    const all = [...new Set([...hostsOf(readPem(cert)), ...lacking])]
+    // Adding a host does not shorten the time.
+    const validDays = renews ? days : Math.max(days, daysLeft(name))
+    replace(name, await issue(authority(), { name, hosts: all, days: validDays, key: readPem(key) }))
+  }
+  if (
+    renews &&
+    daysLeft("ca") < days &&
+    !made.includes("ca") &&
+    certificateOf("ca").subject === `CN=${authorityName}`
+  ) {
+    replace("ca", await makeAuthority(authorityName, authorityDays, authority().key))
+  }
+  await update("server", addedHosts)
+  for (const name of clients) await update(name, [])
   await ensure("server", () =>
     issue(authority(), { name: "server", hosts: [...new Set([...localHosts, ...hosts])], days })
   )

@@ -8,6 +8,7 @@ import { hasMetadata } from "./reflectMetadata.ts"
 
 // This comment keeps the import above the others.
 
+import { createPublicKey } from "node:crypto"
 import { isIP } from "node:net"
 import * as x509 from "@peculiar/x509"
 
@@ -30,6 +31,8 @@ export interface Issue {
   /** Host names and IP addresses of a server. A client needs none. */
   readonly hosts?: ReadonlyArray<string>
   readonly days: number
+  /** The private key of the certificate that this one replaces, as PEM text. Default: a new one. */
+  readonly key?: string
 }
 
 const validity = (days: number) => {
@@ -37,14 +40,22 @@ const validity = (days: number) => {
   return { notBefore: new Date(nowMs - clockDifferenceMs), notAfter: new Date(nowMs + days * dayMs) }
 }
 
-const makeKeys = () => crypto.subtle.generateKey(algorithm, true, ["sign", "verify"])
+const keysOf = async (pem: string | undefined): Promise<CryptoKeyPair> => {
+  if (pem === undefined) return crypto.subtle.generateKey(algorithm, true, ["sign", "verify"])
+  const spki = new Uint8Array(createPublicKey(pem).export({ type: "spki", format: "der" }))
+  return {
+    privateKey: await crypto.subtle.importKey("pkcs8", x509.PemConverter.decodeFirst(pem), algorithm, true, ["sign"]),
+    publicKey: await crypto.subtle.importKey("spki", spki, algorithm, true, ["verify"])
+  }
+}
 const keyText = async (key: CryptoKey): Promise<string> =>
   `${x509.PemConverter.encode(await crypto.subtle.exportKey("pkcs8", key), "PRIVATE KEY")}\n`
 const certText = (cert: x509.X509Certificate): string => `${cert.toString("pem")}\n`
 const nameOf = (name: string): x509.JsonName => [{ CN: [name] }]
 
-export const makeAuthority = async (name: string, days: number): Promise<KeyPair> => {
-  const keys = await makeKeys()
+/** With the `key` of an authority of this name, all that the old one has signed stays valid. */
+export const makeAuthority = async (name: string, days: number, key?: string): Promise<KeyPair> => {
+  const keys = await keysOf(key)
   const cert = await x509.X509CertificateGenerator.createSelfSigned({
     name: nameOf(name),
     keys,
@@ -63,16 +74,10 @@ export const makeAuthority = async (name: string, days: number): Promise<KeyPair
  * With hosts it is for a server, which is a client of other servers too. Without hosts it is only for a client: some TLS libraries take
  * the common name for a host name, and a client could then pose as the server of that name.
  */
-export const issue = async (authority: KeyPair, { days, hosts = [], name }: Issue): Promise<KeyPair> => {
+export const issue = async (authority: KeyPair, { days, hosts = [], key, name }: Issue): Promise<KeyPair> => {
   const ca = new x509.X509Certificate(authority.cert)
-  const signingKey = await crypto.subtle.importKey(
-    "pkcs8",
-    x509.PemConverter.decodeFirst(authority.key),
-    algorithm,
-    false,
-    ["sign"]
-  )
-  const keys = await makeKeys()
+  const { privateKey: signingKey } = await keysOf(authority.key)
+  const keys = await keysOf(key)
   const names = hosts.map((host) => ({ type: isIP(host) === 0 ? "dns" : "ip", value: host }) as const)
   const { clientAuth, serverAuth } = x509.ExtendedKeyUsage
   const cert = await x509.X509CertificateGenerator.create({
@@ -92,3 +97,9 @@ export const issue = async (authority: KeyPair, { days, hosts = [], name }: Issu
   })
   return { cert: certText(cert), key: await keyText(keys.privateKey) }
 }
+
+/** The host names and IP addresses of a certificate. */
+export const hostsOf = (cert: string): ReadonlyArray<string> =>
+  new x509.X509Certificate(cert)
+    .getExtension(x509.SubjectAlternativeNameExtension)
+    ?.names.items.map(({ value }) => value) ?? []
