@@ -107,3 +107,20 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "scheduling has been halted for six hours: no replica is repaired or moved"
+      - alert: CertificateEnds
+        expr: sum(reefkv_cluster_problems{kind="certificate-ends"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "a certificate of the cluster ends within weeks"
+      - alert: CertificateLastDays
+        expr: sum(reefkv_cluster_problems{kind="certificate-last-days"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "a certificate of the cluster ends within days, or has ended"
+      - alert: FileUnusable
+        expr: sum(reefkv_cluster_problems{kind="unusable-file"}) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "a file with certificates, rights or keys of tokens cannot be used"

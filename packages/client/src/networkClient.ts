@@ -16,6 +16,7 @@ import { makeStores } from "./store/Stores.ts"
 import type { TracingOptions } from "./tracing/CallTraces.ts"
 import { makeCallTraces } from "./tracing/makeCallTraces.ts"
 import type { TxnClient } from "./txn/TxnClient.ts"
+import { warnOfCertificates } from "./warnOfCertificates.ts"
 
 /**
  * Each is the path of a PEM file, or its content. Files are read again when they change. `{}` is enough for a cluster
@@ -50,6 +51,8 @@ export interface NetworkClientOptions extends Partial<ClientOptions> {
    * called at the start, and when the cluster no longer accepts the last token.
    */
   readonly token?: string | (() => string | Promise<string>)
+  /** Called once a day in the last four weeks of a certificate in `tls`. Default: a warning of the process. */
+  readonly onCertificateWarning?: (message: string) => void
   /** Connections to each store, each with one stream. One is enough for one JavaScript thread. */
   readonly connectionsPerStore?: number
   /** The most requests in one message. */
@@ -87,6 +90,7 @@ export const makeNetworkClient = Effect.fnUntraced(function* (
   const wrong = wrongTls(files)
   if (wrong !== undefined) return yield* invalidArgument(wrong)
   const tls = yield* Effect.mapError(makeTls(files), ({ message }) => invalidArgument(`tls: ${message}`))
+  yield* warnOfCertificates(tls, options.onCertificateWarning)
   return yield* Effect.provideService(connect(options, keepsProcess), Security, { ...provided, tls })
 })
 

@@ -1,5 +1,5 @@
 /** The configuration keys for TLS, of stores and schedulers. The names are those of TiKV and PD. */
-import { list, text } from "./key.ts"
+import { durationMs, list, text } from "./key.ts"
 
 export const securityKeys = {
   caPath: text(
@@ -11,6 +11,10 @@ export const securityKeys = {
     "",
     "A PEM file with the private key of the certificate. All three files are read again when they change."
   ),
+  certEndWarningMs: durationMs(
+    28 * 86_400_000,
+    "How long before its end a certificate is announced in the log and the status. In the last seventh of this time the cluster does not count as well. Lower it for certificates that are renewed every few days."
+  ),
   certAllowedCn: list(
     [],
     "The common names of certificates that are accepted, those of stores and schedulers too; empty means all."
@@ -21,6 +25,6 @@ export const securityKeys = {
   ),
   tokenKeyPath: text(
     "",
-    "A PEM file with the public keys of tokens. With it, clients can connect with a token instead of a certificate. It is read again when it changes."
+    "A PEM file with the public keys of tokens. With it, clients can connect with a token instead of a certificate. It is read again when it changes; an empty file ends all tokens."
   )
 }

@@ -1,8 +1,9 @@
 /** How commands connect to a cluster: its flags for TLS, and the clients for HTTP and gRPC that follow from them. */
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import type { TlsOptions } from "@reefkv/client"
-import { headerOfToken, makeTls, makeTokenSource, Security, type Tls, tokenHeader } from "@reefkv/grpc"
-import { Config, Effect, Layer, Option } from "effect"
+import { endWarnings, headerOfToken, makeTls, makeTokenSource, Security, type Tls, tokenHeader } from "@reefkv/grpc"
+import { terminalLine } from "@reefkv/wire"
+import { Clock, Config, Console, Effect, Layer, Option } from "effect"
 import { Flag } from "effect/cli"
 import { HttpClient, HttpClientRequest } from "effect/http"
 import { CtlError } from "./CtlError.ts"
@@ -65,6 +66,10 @@ export const connections = (input: ConnectionInput): Layer.Layer<HttpClient.Http
     Effect.gen(function* () {
       const files = tlsOf(input) ?? (input.pd.startsWith("https://") ? {} : undefined)
       const tls = files && (yield* Effect.mapError(makeTls(files), ({ message }) => new CtlError({ message })))
+      const nowMs = yield* Clock.currentTimeMillis
+      for (const { advice, text } of tls === undefined ? [] : endWarnings(tls.current(), nowMs)) {
+        yield* Console.error(`warning: ${terminalLine(text)}. ${advice}`)
+      }
       const token = Option.isNone(input.token)
         ? undefined
         : yield* Effect.mapError(

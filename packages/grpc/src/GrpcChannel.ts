@@ -129,7 +129,7 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
   )
   // `client.close()` does not end its calls, so the channel keeps the open ones and cancels them.
   const open: OpenCalls = new Set()
-  const errorOf = errorsOf(tls !== undefined)
+  const errorsOfCall = () => errorsOf(tls !== undefined, token)
   yield* Effect.addFinalizer(() =>
     Effect.sync(() => {
       for (const call of [...open]) cancel(call)
@@ -143,6 +143,7 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
       Effect.callback((resume) => {
         const bytes = encodeRequest(method, request)
         if (bytes instanceof GrpcError) return resume(Effect.fail(bytes))
+        const errorOf = errorsOfCall()
         const call = client.makeUnaryRequest<Uint8Array, Uint8Array>(
           method.path,
           passBytes,
@@ -171,7 +172,7 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
         metadataOf(callOptions, token),
         deadlineOf(callOptions)
       )
-      const over = listen(open, method, call, listener, errorOf)
+      const over = listen(open, method, call, listener, errorsOfCall())
       return requestStream(method, call, over)
     },
     serverStream: (method, request, listener, callOptions) => {
@@ -188,11 +189,12 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
         metadataOf(callOptions, token),
         deadlineOf(callOptions)
       )
-      listen(open, method, call, listener, errorOf)
+      listen(open, method, call, listener, errorsOfCall())
       return { cancel: () => cancel(call), pause: () => call.pause(), resume: () => call.resume() }
     },
     clientStream: (method, listener, callOptions) => {
       let over = false
+      const errorOf = errorsOfCall()
       const call = client.makeClientStreamRequest<Uint8Array, Uint8Array>(
         method.path,
         passBytes,
@@ -301,12 +303,17 @@ const metadataOf = (options: CallOptions | undefined, token: TokenSource | undef
 const deadlineOf = (options: CallOptions | undefined): grpc.CallOptions =>
   options?.timeoutMs === undefined ? {} : { deadline: Date.now() + options.timeoutMs }
 
-const errorsOf =
-  (usesTls: boolean) =>
-  ({ code, details }: { readonly code: number; readonly details: string }): GrpcError => {
+/** For one call, in the turn in which it takes its token. */
+const errorsOf = (usesTls: boolean, token: TokenSource | undefined) => {
+  const sent = token?.renewals?.() ?? 0
+  return ({ code, details }: { readonly code: number; readonly details: string }): GrpcError => {
+    if (code === GrpcCode.unauthenticated && token?.renewals !== undefined) {
+      return new GrpcError({ code, message: details, tokenNumbers: { sent, latest: token.renewals() } })
+    }
     const problem = details.startsWith(notConnected) ? connectionProblem(details, usesTls) : undefined
     return new GrpcError({ code, message: problem === undefined ? details : `${notConnected}: ${problem}` })
   }
+}
 
 const missingResponse = (method: { readonly path: string }): GrpcError =>
   new GrpcError({ code: GrpcCode.internal, message: `${method.path} ended with OK but without a response` })

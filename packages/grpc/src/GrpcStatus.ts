@@ -28,6 +28,8 @@ export const GrpcCode = {
 export class GrpcError extends Data.TaggedError("GrpcError")<{
   readonly code: number
   readonly message: string
+  /** With UNAUTHENTICATED: how often the client's token had been renewed when the call began, and when it ended. */
+  readonly tokenNumbers?: { readonly sent: number; readonly latest: number }
 }> {}
 
 /** The server does not know this client, or the client may not make this call. */

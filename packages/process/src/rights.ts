@@ -2,9 +2,11 @@
 import { X509Certificate } from "node:crypto"
 import { makeFileValue, readPem, type Tls } from "@reefkv/grpc"
 import { readTokenKeys } from "@reefkv/grpc/tokens"
+import type { Notice } from "@reefkv/scheduler"
 import { type AccessRules, Client, Clients } from "@reefkv/server"
 import { Clock, Effect } from "effect"
 import { readRightsFile } from "./rightsFile.ts"
+import { unusableFile } from "./securityNotices.ts"
 
 /** How often the files are compared with those of the last use, at most. */
 const LOOK_AGAIN_MS = 1_000
@@ -19,8 +21,10 @@ export interface RightsOptions {
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
+/** An operator who empties the file, or leaves only comments in it, wants to end all tokens. */
 const tokenKeysIn = (path: string): AccessRules["tokenKeys"] => {
   const pem = readPem(path)
+  if (pem.replace(/^#.*$/gm, "").trim() === "") return []
   try {
     return readTokenKeys(pem)
   } catch (error) {
@@ -62,30 +66,50 @@ export const makeClients = Effect.fnUntraced(function* ({
   rightsPath,
   tls,
   tokenKeyPath
-}: RightsOptions): Effect.fn.Return<Clients, string> {
+}: RightsOptions): Effect.fn.Return<
+  { readonly clients: Clients; readonly notices: () => ReadonlyArray<Notice> },
+  string
+> {
   const clock = yield* Clock.Clock
   const nowMs = () => clock.currentTimeMillisUnsafe()
   const context = yield* Effect.context<never>()
   const warn = (text: string) => Effect.runForkWith(context)(Effect.logWarning(text))
-  const rules = yield* makeFileValue({
-    paths: [rightsPath, tokenKeyPath].filter((path) => path !== undefined),
-    load: (): AccessRules => ({
-      allowedNames,
-      certificates: rightsPath === undefined ? undefined : certificatesIn(rightsPath, tls, warn),
-      tokenKeys: tokenKeyPath === undefined ? undefined : tokenKeysIn(tokenKeyPath)
-    }),
-    failed: messageOf,
-    changed: "the rights of clients have changed",
-    unusable: "the changed rights of clients cannot be used, the old ones stay"
+  const noTokens: Notice = {
+    kind: "unusable-file",
+    text: `${tokenKeyPath} is empty, so no token is accepted`,
+    advice:
+      "Write a public key into it; it is read again by itself. To do without tokens, remove security.token-key-path."
+  }
+  // Each by itself, so that a broken file does not keep a revocation in the other one from working.
+  const valueOf = <A>(what: string, path: string | undefined, load: (path: string) => A) =>
+    makeFileValue({
+      paths: path === undefined ? [] : [path],
+      load: () => (path === undefined ? undefined : load(path)),
+      failed: messageOf,
+      changed: `the ${what} have changed`,
+      unusable: `the changed ${what} cannot be used, the old ones stay`
+    })
+  const rights = yield* valueOf("rights of clients", rightsPath, (path) => certificatesIn(path, tls, warn))
+  const keys = yield* valueOf("keys of tokens", tokenKeyPath, (path) => {
+    const found = tokenKeysIn(path)
+    if (found?.length === 0) warn(noTokens.text)
+    return found
   })
-  let known = rules.current()
+  const rulesNow = (): AccessRules => ({ allowedNames, certificates: rights.current(), tokenKeys: keys.current() })
+  let known = rulesNow()
   let lookMs = nowMs()
   const current = (): AccessRules => {
     const now = nowMs()
     if (Math.abs(now - lookMs) < LOOK_AGAIN_MS) return known
     lookMs = now
-    known = rules.current()
+    const next = rulesNow()
+    if (next.certificates !== known.certificates || next.tokenKeys !== known.tokenKeys) known = next
     return known
   }
-  return new Clients(current, nowMs)
+  const notices = (): ReadonlyArray<Notice> => {
+    // Before the problems, because it reads the files that have changed.
+    const ofTokens = current().tokenKeys?.length === 0 ? [noTokens] : []
+    return [...[rights, keys].flatMap((file) => file.problems?.() ?? []).map(unusableFile), ...ofTokens]
+  }
+  return { clients: new Clients(current, nowMs), notices }
 })

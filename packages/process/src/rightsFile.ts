@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs"
 import { parseTomlFile } from "@reefkv/config"
 import { CertificateGrant, Client, decodeStrictly } from "@reefkv/server"
-import { rangeTextWarning, TextError } from "@reefkv/wire"
+import { rangeTextWarning, shownPath, TextError } from "@reefkv/wire"
 import { tomlText } from "./tomlText.ts"
 
 const isTable = (value: unknown): value is Readonly<Record<string, unknown>> =>
@@ -26,7 +26,7 @@ const textIn = (path: string): string => {
   try {
     return tomlText(readFileSync(path))
   } catch (error) {
-    throw new Error(error instanceof TextError ? `${path}: ${error.message}` : `${path} cannot be read`)
+    throw new Error(error instanceof TextError ? `${path}: ${error.message}` : `${shownPath(path)} cannot be read`)
   }
 }
 

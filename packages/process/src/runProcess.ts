@@ -8,12 +8,14 @@
  * (`Shell.ts`). An error with an `exitCode` chooses it.
  */
 import { constants } from "node:os"
+import { format } from "node:util"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { terminalText } from "@reefkv/wire"
-import { Cause, Effect, Exit, Predicate } from "effect"
+import { Cause, Console, Effect, Exit, Predicate } from "effect"
 import type { CliError } from "effect/cli"
 import { CliConfig, Command, GlobalFlag } from "effect/cli"
+import { hidingSecretsOf } from "./hideSecrets.ts"
 import { layerProcessLog } from "./processLog.ts"
 import { printToStdout, Shell } from "./Shell.ts"
 import { version } from "./version.ts"
@@ -40,6 +42,9 @@ const endAtSecondSignal = (): (() => NodeJS.Signals | undefined) => {
   }
   return () => first?.signal
 }
+
+const hideSecrets = hidingSecretsOf(process.argv.slice(2), process.env)
+const printError = (...parts: ReadonlyArray<unknown>): void => console.error(hideSecrets(format(...parts)))
 
 const exitCodes = { done: 0, failed: 1, usage: 2, noAnswer: 3, bug: 70 } as const
 
@@ -71,6 +76,8 @@ export const runProcess = <
   }
   const program = Command.run(command, { version }).pipe(
     Effect.provideService(Shell, shell),
+    // The command line library prints the arguments that it does not understand.
+    Effect.provideService(Console.Console, Object.assign(Object.create(console), { error: printError })),
     Effect.provide(NodeServices.layer),
     Effect.provide(CliConfig.layer({ builtIns: globalFlags })),
     Effect.provide(layerProcessLog({ level: "info", format: "text" }))
@@ -92,12 +99,12 @@ export const printFailure = (cause: Cause.Cause<unknown>): number => {
     if (error._tag === "ShowHelp") return exitCodes.usage
     const text = sentence(error)
     // Without a message, the command has printed what is wrong.
-    if (text !== "") console.error(`error: ${indented(terminalText(text))}`)
+    if (text !== "") printError(`error: ${indented(terminalText(text))}`)
     if (Predicate.hasProperty(error, "exitCode") && typeof error.exitCode === "number") return error.exitCode
     if (usageTags.includes(String(error._tag))) return exitCodes.usage
     return isUnanswered(error) ? exitCodes.noAnswer : exitCodes.failed
   }
-  console.error(terminalText(Cause.pretty(cause)))
+  printError(terminalText(Cause.pretty(cause)))
   return exitCodes.bug
 }
 

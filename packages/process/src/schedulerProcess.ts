@@ -57,7 +57,7 @@ export const schedulerProcess = (values: SchedulerValues, dashboardFiles?: Dashb
         files
       ).pipe(
         Layer.provide(layerMachineTime),
-        Layer.provide(securityLayer(values.security)),
+        Layer.provide(securityLayer(values.security, values.server.advertiseAddr || values.server.addr)),
         Layer.provide(layerNotices())
       )
     })
@@ -96,6 +96,10 @@ export const memberProcess = (
       const options = { host, port, ...seats, config: values.schedule, dashboard, peers }
       return memberServerLayerInDirectory(options, engine, files)
     })
-  ).pipe(Layer.provide(layerMachineTime), Layer.provide(securityLayer(values.security)), Layer.provide(layerNotices()))
+  ).pipe(
+    Layer.provide(layerMachineTime),
+    Layer.provide(securityLayer(values.security, values.server.advertiseAddr || values.server.addr)),
+    Layer.provide(layerNotices())
+  )
 
 export { SchedulerServer }

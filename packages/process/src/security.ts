@@ -6,13 +6,15 @@ import { Console, Effect, Layer } from "effect"
 import { isLoopback } from "./address.ts"
 import { expandHome } from "./expandHome.ts"
 import { makeClients } from "./rights.ts"
+import { type WatchedSecurity, watchSecurity } from "./securityNotices.ts"
 
 export type SecurityValues = Values<{ readonly security: typeof securityKeys }>["security"]
 
 const problem = (text: string) => new ConfigProblems({ problems: [text] })
 const given = (path: string): string | undefined => (path === "" ? undefined : expandHome(path))
 
-export const securityLayer = (values: SecurityValues): Layer.Layer<never, ConfigProblems> =>
+/** `address`: under which others reach this process, if it serves. Then problems of its files go to the status and the log. */
+export const securityLayer = (values: SecurityValues, address?: string): Layer.Layer<never, ConfigProblems> =>
   Layer.unwrap(
     Effect.gen(function* () {
       const { caPath, certAllowedCn, certPath, keyPath, rightsPath, tokenKeyPath } = values
@@ -33,14 +35,22 @@ export const securityLayer = (values: SecurityValues): Layer.Layer<never, Config
       const files: TlsFiles = { ca: given(caPath), cert: given(certPath), key: given(keyPath) }
       const tls = yield* Effect.mapError(makeTls(files), ({ message }) => problem(`security: ${message}`))
       const security = Layer.succeed(Security, { tls })
-      if (ofClients === undefined) return security
-      const clients = yield* makeClients({
+      const watching = (ofRights: WatchedSecurity["ofRights"]) =>
+        address === undefined
+          ? Layer.empty
+          : Layer.effectDiscard(watchSecurity({ tls, address, endWarningMs: values.certEndWarningMs, ofRights }))
+      if (ofClients === undefined)
+        return Layer.merge(
+          security,
+          watching(() => [])
+        )
+      const { clients, notices } = yield* makeClients({
         tls,
         allowedNames: certAllowedCn.length === 0 ? undefined : new Set(certAllowedCn),
         rightsPath: given(rightsPath),
         tokenKeyPath: given(tokenKeyPath)
       }).pipe(Effect.mapError((message) => problem(`security: ${message}`)))
-      return Layer.merge(security, Layer.succeed(PortAccess, { clients }))
+      return Layer.mergeAll(security, Layer.succeed(PortAccess, { clients }), watching(notices))
     })
   )
 

@@ -77,7 +77,7 @@ export const storeProcess = (values: StoreValues, nodeAddress?: string) =>
         files
       ).pipe(
         Layer.provide(GrpcSchedulerClient.layer({ endpoints: values.pd.endpoints })),
-        Layer.provide(securityLayer(values.security)),
+        Layer.provide(securityLayer(values.security, server.advertiseAddr || server.addr)),
         Layer.provide(layerNotices())
       )
     })

@@ -149,7 +149,7 @@ describe.skipIf(process.platform !== "linux")("nodes", () => {
     await using machines = makeMachines()
     const { directoryOf, refuses, start } = machines
     const folder = directoryOf("certificates")
-    await makeCertificateSet(folder, { hosts: [31, 32, 33].map(hostOf), clients: ["client"], days: 1 })
+    await makeCertificateSet(folder, { hosts: [31, 32, 33].map(hostOf), clients: ["client"], days: 365 })
     const tls = filesIn(folder, "server")
     const [{ clusterId }] = await Promise.all([31, 32].map((machine) => start(machine, [31, 32], { tls })))
     await refuses("does not accept this certificate as a server's", 33, [31], { tls: filesIn(folder, "client") })

@@ -63,8 +63,8 @@ const failureOf = (call: Promise<unknown>): Promise<unknown> =>
   )
 
 beforeAll(async () => {
-  await makeCertificateSet(folder, { hosts: [], clients: ["shop", "reports", "admin", "unknown"], days: 1 })
-  await makeCertificateSet(foreignFolder, { hosts: [], clients: ["admin"], days: 1 })
+  await makeCertificateSet(folder, { hosts: [], clients: ["shop", "reports", "admin", "unknown"], days: 365 })
+  await makeCertificateSet(foreignFolder, { hosts: [], clients: ["admin"], days: 365 })
   writeFileSync(rightsPath, rights)
   address = await Effect.gen(function* () {
     const { schedulerAddress } = yield* startLocalCluster({
@@ -262,6 +262,47 @@ describe("the rest of the cluster", () => {
 })
 
 describe("rules that change", () => {
+  const problemsOf = async () => {
+    const tls = Object.fromEntries(
+      Object.entries(filesIn(folder, "admin")).map(([name, path]) => [name, readFileSync(path, "utf8")])
+    )
+    const { problems } = await (await fetch(`https://${address}/status`, { tls })).json()
+    return problems
+      .filter(({ kind }) => kind === "unusable-file")
+      .map(({ text }) => text)
+      .join("\n")
+  }
+  const eventually = (what: string, holds: () => Promise<boolean>) =>
+    awaitCondition(what, async () => ((await holds()) ? true : undefined))
+
+  test(
+    "a broken file shows in the status, and keeps no revocation in the other one from working",
+    async () => {
+      const keys = readFileSync(tokenKey.cert, "utf8")
+      await using byName = await connect(address, certificateOf("reports"))
+      await using byToken = await connect(address, withToken(tokenWith({ write: ["shop/"] })))
+      const isDenied = async (kv) => (await failureOf(kv.get("shop/1"))).reason === "denied"
+      expect([await isDenied(byName), await isDenied(byToken)]).toEqual([false, false])
+      writeFileSync(tokenKey.cert, "garbage")
+      writeFileSync(rightsPath, rights.replace("[reports]", "[others]"))
+      await eventually("the right is gone", () => isDenied(byName))
+      await eventually("the status names the keys", async () => (await problemsOf()).includes("token.pem: it has no"))
+      expect(await isDenied(byToken)).toBe(false)
+      writeFileSync(rightsPath, "[broken")
+      writeFileSync(tokenKey.cert, "# none\n")
+      await eventually("an empty file ends the token", () => isDenied(byToken))
+      await eventually("the status names both", async () => {
+        const problems = await problemsOf()
+        return problems.includes("rights.toml: not valid") && problems.includes("token.pem is empty")
+      })
+      writeFileSync(rightsPath, rights)
+      writeFileSync(tokenKey.cert, keys)
+      await eventually("the status is clear", async () => (await problemsOf()) === "")
+      await eventually("both are served", async () => !(await isDenied(byName)) && !(await isDenied(byToken)))
+    },
+    testTimeoutMs
+  )
+
   test(
     "count for open connections; a client with a function for tokens goes on with a new one",
     async () => {

@@ -6,7 +6,9 @@ import { join } from "node:path"
 import { decodeConfig, storeKeys } from "@reefkv/config"
 import { Security } from "@reefkv/grpc"
 import { filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
+import { signToken } from "@reefkv/grpc/tokens"
 import { Context, Effect, Layer } from "effect"
+import { hidingSecretsOf } from "../src/hideSecrets.ts"
 import { readRightsFile } from "../src/rightsFile.ts"
 import { describeReach, securityLayer } from "../src/security.ts"
 
@@ -79,6 +81,38 @@ describe("the files with rights of clients", () => {
       `${path}: [shop]: the spaces in " a" are part of the key`,
       `${path}: [shop]: the * in "shop/*" is a character of the key, not a wildcard: write "shop/"`
     ])
+  })
+
+  test("a range that is open by a likely slip is accepted with a warning", () => {
+    writeFileSync(path, '[shop]\nwrite = ["shop/..", "shop..", "..shop/", "m..", "..m", "..", "shop/a..shop/m"]')
+    const warnings: Array<string> = []
+    readRightsFile(path, (text) => warnings.push(text.slice(`${path}: [shop]: `.length).split(/[,.] /)[0]))
+    expect(warnings).toEqual([
+      '"shop/.." is every key from "shop/" on',
+      '"shop.." is every key from "shop" on',
+      '"..shop/" is every key before "shop/"'
+    ])
+  })
+
+  test("a key or a token in place of a path is not printed", async () => {
+    const pem = readFileSync(server.key, "utf8")
+    const lines = pem.trim().split("\n").slice(1, -1)
+    const token = signToken(readFileSync(filesIn(folder, "token").key, "utf8"), { sub: "a", exp: 1, rights: {} })
+    const forms = [pem, pem.replaceAll("\n", "\\n"), pem.slice(30), lines.join(""), btoa(pem), token]
+    for (const name of ["ca", "cert", "key", "rights", "token-key"]) {
+      for (const form of name === "key" ? forms.slice(1) : forms) {
+        const problem = await withFile(`security.${name}-path`, form)
+        expect(problem).toContain("the given text")
+        expect(problem).not.toContain(form.slice(64, 90))
+      }
+    }
+    for (const missing of ["/var/lib/kubelet/pods/0123456789abcdef0123456789abcdef/key", "etc/my-key.pem"]) {
+      expect(await withFile("security.key-path", missing)).toContain(missing)
+    }
+    const hide = hidingSecretsOf(["--key", ...pem.split(/\s+/), `--config=${token}`], {})
+    expect(hide(`unexpected ${lines[1]}; ${token} in /etc/reefkv/server.pem`)).toBe(
+      `unexpected [hidden]; [hidden].[hidden].[hidden] in /etc/reefkv/server.pem`
+    )
   })
 
   test.each([

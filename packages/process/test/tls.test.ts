@@ -26,7 +26,7 @@ const securityFlags = () => {
 }
 
 beforeAll(async () => {
-  await makeCertificateSet(folder, { hosts: [], clients: ["client", "stranger"], days: 1 })
+  await makeCertificateSet(folder, { hosts: [], clients: ["client", "stranger"], days: 365 })
   address = await Effect.gen(function* () {
     const { schedulerAddress, startRest } = yield* startLocalCluster({
       stores: 3,

@@ -154,5 +154,7 @@ export const connect = async (
     "tracing"
   ])
   const { onEvent = makeWarn(), ...storeOptions } = options
-  return makeDatabase(await connectStore(endpoints, storeOptions), { leaseMs: clusterLeaseMs, onEvent })
+  const onCertificateWarning = (message: string) => onEvent({ type: "certificate-ends", message })
+  const store = await connectStore(endpoints, { ...storeOptions, onCertificateWarning })
+  return makeDatabase(store, { leaseMs: clusterLeaseMs, onEvent })
 }

@@ -29,7 +29,8 @@ test(
       return { code, text: lines.join("\n") }
     }
     expect(await ctl(`ctl certs ${directory} --clients shop`)).toMatchObject({ code: 0 })
-    writeFileSync(join(directory, "rights.toml"), blocksOf(heading, "toml")[0] ?? "")
+    const byName = (blocksOf("## Rights for collections and queues", "toml")[0] ?? "").replace("[shop]", "[named]")
+    writeFileSync(join(directory, "rights.toml"), `${blocksOf(heading, "toml")[0]}${byName}`)
     const [tokenCommand = "", exports = ""] = blocksOf(heading, "sh")
     const server = join(directory, "server")
     const security = {
@@ -61,10 +62,8 @@ test(
       code: 1,
       text: `error: ${(blocksOf(heading, "")[0] ?? "").trim()}`
     })
-    const usersToken = await ctl(
-      `ctl token users --sign-with ${join(directory, "token-key.pem")} --write \\x02users\\x00`
-    )
-    {
+    for (const right of ["--write \\x02users\\x00", "--write-collection users"]) {
+      const usersToken = await ctl(`ctl token users --sign-with ${join(directory, "token-key.pem")} ${right}`)
       const tls = { ca: env.REEFKV_CA }
       await using db = await connect(pd, { apiVersion: "V2", tls, token: usersToken.text })
       const named = (name: string) => collection(name, { key: [Number], value: unchecked<string>() })

@@ -100,6 +100,8 @@ export interface GroupMember<A>
     Pick<Membership, "invite" | "setLeaderPriority"> {
   readonly view: GroupView
   readonly health: GroupHealth
+  /** The wall clock of the group, in Unix milliseconds. */
+  groupTimeMs(): number
   /** 0 until the member is in a group, or a standby of one. */
   clusterId(): ClusterId
   /** Undefined until the replica runs. */
@@ -403,6 +405,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
   const groupMember: GroupMember<A> = {
     view,
     health,
+    groupTimeMs: () => groupClock.nowMs(),
     clusterId,
     nodeRemoval: (address) => withRemovals(({ describe }) => describe(address)),
     removeNode: (address) => withRemovals(({ begin }) => begin(address)),

@@ -97,7 +97,7 @@ export const makePdHandlers = Effect.fnUntraced(function* (
   const { counts, events, port, startSeconds } = process
   const { tls } = yield* Security
   const { bindings } = yield* makePdService(scheduler, counts)
-  const routes = pdRoutes({ scheduler, portCounters: () => port()?.counters, counts, startSeconds })
+  const routes = pdRoutes({ scheduler, portCounters: () => port()?.counters, counts, startSeconds, tls })
   const pd = routesHandler([...routes, eventsRoute(events)])
   const dashboard = yield* makeDashboard({
     scheduler,

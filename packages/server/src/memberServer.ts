@@ -17,6 +17,7 @@ import {
 } from "@reefkv/scheduler-group"
 import { Clock, Context, Effect, Exit, Fiber, FiberSet, Layer, Scope } from "effect"
 import type { Clients } from "./access/Clients.ts"
+import { PortAccess } from "./access/PortAccess.ts"
 import { isDashboardPath } from "./dashboard/Dashboard.ts"
 import { foreignRequest } from "./dashboard/guard.ts"
 import { makeProcessEvents, recordedBy } from "./events/ProcessEvent.ts"
@@ -105,6 +106,8 @@ const makeMemberServer = Effect.fnUntraced(function* (
   const peers = yield* makePeers
   const transport = GrpcTransport.make()
   const member = yield* makeGroupMember({ seat, initialMembers, node, config, links: peers, transport, serve })
+  const access = yield* PortAccess
+  access.clients?.time.use(member.groupTimeMs)
   const port: MemberPort = { member, run: yield* FiberSet.makeRuntime<never, unknown, unknown>() }
   const refusalOfPage = (request: HttpRequest) => {
     if (!isDashboardPath(request.path)) return foreignPageRefusal(request)

@@ -33,7 +33,7 @@ import {
   RaftLog,
   type StoreFiles
 } from "@reefkv/engine"
-import { type ListenError, makeGrpcServer, makeHealth } from "@reefkv/grpc"
+import { type ListenError, makeGrpcServer, makeHealth, Security } from "@reefkv/grpc"
 import { makeStoreTime, Notices } from "@reefkv/scheduler"
 import { assembleStore, type StorageSettings } from "@reefkv/storage"
 import { type ApiVersion, type ClusterId, metapb } from "@reefkv/wire"
@@ -216,13 +216,16 @@ const makeStoreServer = Effect.fnUntraced(function* (
   const engine = Context.get(engines, Engine)
   const apiVersion = yield* apiVersionOf(engine, scheduler, options.apiVersion)
   const addresses = yield* makeAddressBook(scheduler, yield* loadAddresses(engine))
+  const access = yield* PortAccess
   const { clocks, router, storage, store, transport } = yield* assembleStore({
     config,
     meta,
     apiVersion,
     aloneAfterMs,
     storage: options.storage,
-    time: makeStoreTime(engine, scheduler.timestamp),
+    time: Effect.tap(makeStoreTime(engine, scheduler.timestamp), (storeMs) =>
+      Effect.sync(() => access.clients?.time.use(storeMs))
+    ),
     transport: GrpcTransport.make({ addresses }),
     deadlocks: makeDeadlockLink({ scheduler, connect: connectByAddress(addresses) }),
     others: yield* makeOtherStores(addresses),
@@ -235,7 +238,6 @@ const makeStoreServer = Effect.fnUntraced(function* (
   yield* keepAddresses({ addresses, engine, router, scheduler })
   // From here on the store measures them, so that the first request of /metrics has values.
   router.durations()
-  const access = yield* PortAccess
   const tikv = yield* makeTikvService({
     clients: access.clients,
     clusterId: store.clusterId,
@@ -273,6 +275,7 @@ const makeStoreServer = Effect.fnUntraced(function* (
       address,
       version: CLUSTER_VERSION,
       startSeconds,
+      tls: (yield* Security).tls,
       config,
       apiVersion,
       router,

@@ -143,5 +143,6 @@ export {
   roundedRegion
 } from "./roundedRegion.ts"
 export { isMarkBehind, type StoreMark } from "./storeMark.ts"
+export { looksSecret, shownPath } from "./text/secrets.ts"
 export { linesOfFile, TextError, type TextOptions, TextReader, textOfFile } from "./text/TextReader.ts"
 export { terminalJson, terminalLine, terminalText } from "./text/terminalText.ts"

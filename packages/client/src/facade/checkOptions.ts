@@ -2,6 +2,7 @@
  * Checks of options, for programs without types: a misspelt option would be ignored, and `open({ dir: "data" })` would keep all
  * data in memory.
  */
+import { looksSecret } from "@reefkv/wire"
 import type { EmbeddedOptions } from "../embedded/index.ts"
 import { invalidArgument, type KvError } from "../KvError.ts"
 import type { NetworkClientOptions } from "../networkClient.ts"
@@ -28,7 +29,8 @@ export const wrongOptions = (
 ): KvError | undefined => {
   const names = Object.keys(known).join(", ")
   if (!isObject(options)) {
-    const shown = typeof options === "string" ? JSON.stringify(options) : String(options)
+    const text = typeof options === "string" ? JSON.stringify(options) : String(options)
+    const shown = looksSecret(text) ? "a key or a token" : text
     return invalidArgument(`${where}: the options must be an object with ${names}, this is ${shown}`)
   }
   const unknown = Object.keys(options).filter((option) => !Object.hasOwn(known, option))
@@ -77,6 +79,7 @@ const connect: Names<Omit<NetworkClientOptions, "endpoints">> = {
   keyspace: true,
   tls: true,
   token: true,
+  onCertificateWarning: true,
   connectionsPerStore: true,
   batchMax: true,
   tracing: true,

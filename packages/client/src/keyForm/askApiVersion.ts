@@ -1,5 +1,5 @@
 /** Finds out the API version of the stores. The scheduler knows it only if they and it are new enough, so the stores are asked. */
-import { GrpcCode, type GrpcError, isDenial, makeGrpcChannel } from "@reefkv/grpc"
+import { GrpcCode, type GrpcError, isDenial, makeGrpcChannel, Security, TokenRetries } from "@reefkv/grpc"
 import { type ApiVersion, metapb, type StoreId, services, versionInRefusal, versionQuestion } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import { KvError } from "../KvError.ts"
@@ -44,15 +44,24 @@ export const askApiVersion = Effect.fnUntraced(function* ({
     problems.set(id, storeProblem(id, address, error))
     onWait(unreachableStores([...problems.values()]))
   }
+  const { token } = yield* Security
   let denial: GrpcError | undefined
   const ask = Effect.fnUntraced(function* (store: metapb.Store, turn: number) {
     if (turn > 0) yield* Effect.sleep(Math.min(turn, storesInTurnMax) * nextStoreMs)
     note(store)
     const channel = yield* makeGrpcChannel(store.address, { keepsProcess })
     const request = versionQuestion(pd.clusterId)
-    const answer = yield* Effect.result(
+    const question = Effect.result(
       channel.unary(services.Tikv.methods.RawBatchGet, request, { timeoutMs: answerMsMax })
     )
+    const tokenRetries = new TokenRetries()
+    let answer = yield* question
+    while (Result.isFailure(answer)) {
+      const renew = tokenRetries.after(answer.failure, token?.renew)
+      // Without a new token, the store's refusal is the error.
+      if (renew === undefined || Result.isFailure(yield* Effect.result(renew))) break
+      answer = yield* question
+    }
     if (Result.isSuccess(answer)) return versionInRefusal(answer.success)
     if (answer.failure.code === GrpcCode.unimplemented) return undefined
     if (isDenial(answer.failure)) denial = answer.failure

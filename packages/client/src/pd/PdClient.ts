@@ -2,7 +2,7 @@
  * The client of the scheduler (PD): requests regions, stores and timestamps from the leader, which a PdConnection finds. Each
  * call has a deadline, and failures before it are retried with the `scheduler` backoff.
  */
-import { GrpcCode, GrpcError, isDenial, type TokenSource } from "@reefkv/grpc"
+import { GrpcCode, GrpcError, isDenial, TokenRetries, type TokenSource } from "@reefkv/grpc"
 import { foreignMember, isTransient, type PdConnection, type PdLeader } from "@reefkv/pd-client"
 import { type ClusterId, type Method, type metapb, pdpb, type RegionId, type StoreId, services } from "@reefkv/wire"
 import { Clock, Effect, FiberSet, Random, Result, Scheduler, type Scope } from "effect"
@@ -110,15 +110,14 @@ export const pdClientOver = Effect.fnUntraced(function* (
   ): Effect.fn.Return<A, KvError> {
     const backoff = new Backoff()
     let last: string | undefined
-    let isTokenRenewed = false
+    let tokenRetries: TokenRetries | undefined
     /** Gets a new token if the old one is not accepted any more, and fails for clients that have no other. */
     const orNewToken = Effect.fnUntraced(function* (denial: GrpcError): Effect.fn.Return<void, KvError> {
       const denied = (why: string) => new KvError({ reason: "denied", message: `${what}: ${why}`, cause: denial })
-      if (denial.code !== GrpcCode.unauthenticated || renewToken === undefined || isTokenRenewed) {
-        return yield* denied(denial.message)
-      }
-      isTokenRenewed = true
-      yield* renewToken.pipe(
+      tokenRetries ??= new TokenRetries()
+      const renew = tokenRetries.after(denial, renewToken)
+      if (renew === undefined) return yield* denied(denial.message)
+      yield* renew.pipe(
         Effect.mapError(({ message }) => denied(`there is no new token: ${message}`)),
         Effect.timeoutOrElse({
           duration: Math.max(1, deadlineMs - monotonicMs(clock)),
@@ -181,6 +180,8 @@ export const pdClientOver = Effect.fnUntraced(function* (
           if (timestamps?.leader === current) timestamps.stream.reset(failure.message)
         }
       }
+      // A call that waits for other reasons can outlive any number of tokens.
+      tokenRetries = undefined
       const wait = backoff.next(
         connection.hasSeveral() ? backoffs.schedulerElection : backoffs.scheduler,
         random.nextDoubleUnsafe()

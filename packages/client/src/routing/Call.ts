@@ -1,5 +1,5 @@
 /** A call: one run of a command, with what the Dispatcher knows of it. */
-import type { GrpcError } from "@reefkv/grpc"
+import type { GrpcError, TokenRetries } from "@reefkv/grpc"
 import type { metapb, StoreId } from "@reefkv/wire"
 import type { Fiber, Tracer } from "effect"
 import type { KvError } from "../KvError.ts"
@@ -33,7 +33,7 @@ export class Call<Reply extends RegionReply = RegionReply> implements BatchWaite
   /** True if a store may have applied the write and its answer was lost. */
   uncertain = false
   atOnce = 0
-  isTokenRenewed = false
+  tokenRetries: TokenRetries | undefined = undefined
   backoff: Backoff | undefined
   /** The last error, for the message if the call fails. */
   trouble = ""

@@ -13,7 +13,7 @@
  * Each call is settled exactly once. A write whose answer was lost is sent again only if its command allows it.
  * Otherwise it fails as `undetermined`, as does any call at its deadline if a store may have applied its write.
  */
-import { GrpcCode, GrpcError, isDenial, type TokenSource, traceHeaders } from "@reefkv/grpc"
+import { GrpcCode, GrpcError, isDenial, TokenRetries, type TokenSource, traceHeaders } from "@reefkv/grpc"
 import { isOverLimit, type metapb } from "@reefkv/wire"
 import { type Clock, Effect, type Fiber, type Random, Result } from "effect"
 import { KvError, type KvErrorReason, nothingWritten, reasonOfText } from "../KvError.ts"
@@ -282,9 +282,13 @@ export class Dispatcher implements CallOwner {
       this.refuseForSize(call, error.message)
       return
     }
-    if (error?.code === GrpcCode.unauthenticated && this.options.renewToken !== undefined && !call.isTokenRenewed) {
-      this.renewToken(call, this.options.renewToken)
-      return
+    if (error?.code === GrpcCode.unauthenticated) {
+      call.tokenRetries ??= new TokenRetries()
+      const renew = call.tokenRetries.after(error, this.options.renewToken)
+      if (renew !== undefined) {
+        this.renewToken(call, renew)
+        return
+      }
     }
     if (error !== undefined && isRefusal(error)) {
       // The stream was rejected because of one request in it; it may have applied others before that.
@@ -297,7 +301,6 @@ export class Dispatcher implements CallOwner {
 
   /** The store has not begun with the request, so it can be sent again, whatever it is. */
   private renewToken<Reply extends RegionReply>(call: Call<Reply>, renew: NonNullable<TokenSource["renew"]>): void {
-    call.isTokenRenewed = true
     call.attemptDueMs = Number.POSITIVE_INFINITY
     this.options.fork(
       Effect.map(Effect.result(renew), (renewed) => {
@@ -419,6 +422,8 @@ export class Dispatcher implements CallOwner {
   ): void {
     this.options.retries.add(why, call.trouble)
     call.atOnce = 0
+    // A call that waits for other reasons can outlive any number of tokens.
+    call.tokenRetries = undefined
     call.attemptDueMs = Number.POSITIVE_INFINITY
     call.backoff ??= new Backoff()
     const waitMs = Math.max(minimumMs, call.backoff.next(schedule, this.options.random.nextDoubleUnsafe()))

@@ -8,7 +8,7 @@
  * A watch has a stream of its own to each store. When one region has sent a commit, the others are asked to resolve its timestamp:
  * idle regions would do so only after seconds.
  */
-import { GrpcCode, type GrpcError, isDenial } from "@reefkv/grpc"
+import { GrpcCode, type GrpcError, isDenial, TokenRetries } from "@reefkv/grpc"
 import { cdcpb, compareEnds, errorpb, type metapb, type StoreId } from "@reefkv/wire"
 import { Effect, type Fiber, Result } from "effect"
 import { own } from "../Bytes.ts"
@@ -72,7 +72,7 @@ export class Watcher {
   private isChecking = false
   private isUnblocking = false
   /** Since a store has accepted the last registration. */
-  private isTokenRenewed = false
+  private tokenRetries = new TokenRetries()
   private requestId = 0
   private failure: KvError | undefined
   private isClosed = false
@@ -228,7 +228,7 @@ export class Watcher {
     const { commitTs, key, opType, startTs, type, value } = row
     if (type === Event_LogType.INITIALIZED) {
       this.finder.succeeded(registration.span)
-      this.isTokenRenewed = false
+      this.tokenRetries = new TokenRetries()
       this.check(registration)
       return
     }
@@ -296,27 +296,28 @@ export class Watcher {
       this.fail(new KvError({ reason: "refused", message, cause: error }))
       return
     }
-    if (error !== undefined && isDenial(error) && !this.mayRenewToken(error)) {
+    const isDenied = error !== undefined && isDenial(error)
+    if (isDenied && !this.mayRenewToken(error)) {
       const message = `watch: store ${stream.storeId}: ${error.message}`
       this.fail(new KvError({ reason: "denied", message, cause: error }))
       return
     }
-    stores.suspect(stream.storeId)
+    // A store that refuses an old token is well, and still leads its regions.
+    if (!isDenied) stores.suspect(stream.storeId)
     for (const { peer, region, span } of stream.registrations.values()) {
       this.registered.delete(span)
       this.order.restart(span)
-      if (region.live && !cache.nextPeer(region, peer)) cache.drop(region)
+      if (!isDenied && region.live && !cache.nextPeer(region, peer)) cache.drop(region)
       this.finder.findLater(span, backoffs.storeUnreachable)
     }
   }
 
   /** True if a new token may help. The spans wait before their next attempt, and longer each time. */
-  private mayRenewToken({ code }: GrpcError): boolean {
-    const { renewToken } = this.parts.routing
-    if (code !== GrpcCode.unauthenticated || renewToken === undefined || this.isTokenRenewed) return false
-    this.isTokenRenewed = true
+  private mayRenewToken(error: GrpcError): boolean {
+    const renew = this.tokenRetries.after(error, this.parts.routing.renewToken)
+    if (renew === undefined) return false
     this.fork(
-      Effect.catch(renewToken, ({ message }) =>
+      Effect.catch(renew, ({ message }) =>
         Effect.sync(() =>
           this.fail(new KvError({ reason: "denied", message: `watch: there is no new token: ${message}` }))
         )

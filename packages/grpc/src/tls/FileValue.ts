@@ -8,6 +8,8 @@ import { Effect } from "effect"
 export interface FileValue<A> {
   /** The same object as long as no file has changed. Never throws. */
   readonly current: () => A
+  /** Why the files were not used at the last `current`; empty if they were. */
+  readonly problems?: () => ReadonlyArray<string>
 }
 
 export interface FileValueOptions<A, E> {
@@ -23,8 +25,9 @@ export interface FileValueOptions<A, E> {
 
 const versionOfFile = (path: string): string => {
   try {
-    const { ino, mtimeMs, size } = statSync(path)
-    return `${ino} ${size} ${mtimeMs}`
+    const { ctimeMs, ino, mtimeMs, size } = statSync(path)
+    // `ctimeMs` changes with the permissions too, which can make a file readable.
+    return `${ino} ${size} ${mtimeMs} ${ctimeMs}`
   } catch {
     // Reading the file says why.
     return "unreadable"
@@ -44,16 +47,20 @@ export const makeFileValue = Effect.fnUntraced(function* <A, E>({
   const versionNow = (): string => paths.map(versionOfFile).join("/")
   let version = versionNow()
   let value = yield* Effect.try({ try: load, catch: failed })
+  let problems: ReadonlyArray<string> = []
   return {
+    problems: () => problems,
     current: () => {
       const now = versionNow()
       if (now === version) return value
       version = now
       try {
         value = load()
+        problems = []
         Effect.runForkWith(context)(Effect.logInfo(changed))
       } catch (error) {
         const why = error instanceof Error ? error.message : String(error)
+        problems = [`${unusable}: ${why}`]
         Effect.runForkWith(context)(Effect.logError(`${unusable}: ${why}`))
       }
       return value

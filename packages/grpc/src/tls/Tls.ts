@@ -65,24 +65,30 @@ const parsed = <A>(source: string, expected: string, parse: () => A): A => {
   }
 }
 
-const load = (files: TlsFiles, nowMs: number): Certificates => {
-  const [ca, cert, key] = [files.ca, files.cert, files.key].map((source) =>
-    source === undefined ? undefined : read(source)
-  )
-  if (files.ca !== undefined && ca !== undefined) parsed(files.ca, "certificate", () => new X509Certificate(ca))
-  if (files.cert !== undefined && files.key !== undefined && cert !== undefined && key !== undefined) {
-    const own = parsed(files.cert, "certificate", () => new X509Certificate(cert))
-    const ownKey = parsed(files.key, "private key", () => createPrivateKey(key))
-    const [certName, keyName] = [files.cert, files.key].map((source) => (isPem(source) ? "the given text" : source))
-    const endsAt = new Date(own.validTo)
-    if (endsAt.getTime() < nowMs) {
-      throw new TlsError({ message: `the certificate in ${certName} expired at ${endsAt.toISOString()}` })
-    }
-    if (!own.checkPrivateKey(ownKey)) {
-      throw new TlsError({ message: `the key in ${keyName} does not belong to the certificate in ${certName}` })
-    }
+const loadAuthorities = (source: string | undefined): string | undefined => {
+  if (source === undefined) return undefined
+  const ca = read(source)
+  parsed(source, "certificate", () => [new X509Certificate(ca), createSecureContext({ ca })])
+  return ca
+}
+
+const loadOwn = (files: TlsFiles, nowMs: number): Pick<Certificates, "cert" | "key"> => {
+  if (files.cert === undefined || files.key === undefined) return { cert: undefined, key: undefined }
+  const cert = read(files.cert)
+  const key = read(files.key)
+  const own = parsed(files.cert, "certificate", () => new X509Certificate(cert))
+  const ownKey = parsed(files.key, "private key", () => createPrivateKey(key))
+  const [certName, keyName] = [files.cert, files.key].map((source) => (isPem(source) ? "the given text" : source))
+  const endsAt = new Date(own.validTo)
+  if (endsAt.getTime() < nowMs) {
+    throw new TlsError({ message: `the certificate in ${certName} expired at ${endsAt.toISOString()}` })
   }
-  return { ca, cert, key, context: createSecureContext({ ca, cert, key, minVersion: "TLSv1.2" }) }
+  if (!own.checkPrivateKey(ownKey)) {
+    throw new TlsError({ message: `the key in ${keyName} does not belong to the certificate in ${certName}` })
+  }
+  // It throws for a damaged intermediate certificate, and must not do so later, in `current`.
+  parsed(files.cert, "usable chain of certificates", () => createSecureContext({ cert, key }))
+  return { cert, key }
 }
 
 /** Fails if the certificates cannot be used now. Later problems are logged, once for each change of the files. */
@@ -91,11 +97,26 @@ export const makeTls = Effect.fnUntraced(function* (files: TlsFiles): Effect.fn.
     return yield* new TlsError({ message: "a certificate and its private key must be given together" })
   }
   const clock = yield* Clock.Clock
-  return yield* makeFileValue({
-    paths: [files.ca, files.cert, files.key].flatMap((source = "") => (source === "" || isPem(source) ? [] : [source])),
-    load: () => load(files, clock.currentTimeMillisUnsafe()),
-    failed: (error): TlsError => (error instanceof TlsError ? error : new TlsError({ message: String(error) })),
-    changed: "the certificates have changed; new connections use the new ones",
-    unusable: "the changed certificates cannot be used, new connections use the old ones"
-  })
+  const valueOf = <A>(sources: ReadonlyArray<string | undefined>, load: () => A) =>
+    makeFileValue({
+      paths: sources.flatMap((source = "") => (source === "" || isPem(source) ? [] : [source])),
+      load,
+      failed: (error): TlsError => (error instanceof TlsError ? error : new TlsError({ message: String(error) })),
+      changed: "the certificates have changed; new connections use the new ones",
+      unusable: "the changed certificates cannot be used, new connections use the old ones"
+    })
+  // Each by itself, so that an authority can be removed while the own certificate is broken.
+  const authorities = yield* valueOf([files.ca], () => loadAuthorities(files.ca))
+  const own = yield* valueOf([files.cert, files.key], () => loadOwn(files, clock.currentTimeMillisUnsafe()))
+  let known: Certificates | undefined
+  return {
+    current: () => {
+      const pems = { ca: authorities.current(), ...own.current() }
+      if (known === undefined || known.ca !== pems.ca || known.cert !== pems.cert || known.key !== pems.key) {
+        known = { ...pems, context: createSecureContext({ ...pems, minVersion: "TLSv1.2" }) }
+      }
+      return known
+    },
+    problems: () => [authorities, own].flatMap((value) => value.problems?.() ?? [])
+  }
 })

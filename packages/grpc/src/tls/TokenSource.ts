@@ -11,10 +11,15 @@ export interface TokenSource {
   readonly current: () => string
   /** Gets a new token, once for all callers that ask at the same time. Undefined: there is only this one. */
   readonly renew: Effect.Effect<void, TokenError> | undefined
+  /** How often it has been renewed. */
+  readonly renewals?: () => number
 }
 
 export const tokenHeader = "authorization"
 export const headerOfToken = (token: string): string => `Bearer ${token}`
+
+/** Renewals wait for each other, so a function that never returns would block all later ones. */
+const renewalMsMax = 60_000
 
 const fixedToken = (token: string): TokenSource => ({ current: () => token, renew: undefined })
 
@@ -42,10 +47,15 @@ export const makeTokenSource = Effect.fnUntraced(function* (
     catch: (error) => new TokenError({ message: error instanceof Error ? error.message : String(error) })
   }).pipe(Effect.flatMap(checked))
   let token = yield* take
+  const takeInTime = Effect.timeoutOrElse(take, {
+    duration: renewalMsMax,
+    orElse: () => Effect.fail(new TokenError({ message: `the function has returned none within ${renewalMsMax} ms` }))
+  })
   let renewals = 0
   const oneAtATime = Semaphore.makeUnsafe(1)
   return {
     current: () => token,
+    renewals: () => renewals,
     renew: Effect.suspend(() => {
       const seen = renewals
       return oneAtATime.withPermit(
@@ -53,7 +63,7 @@ export const makeTokenSource = Effect.fnUntraced(function* (
           // Another caller has renewed it while this one waited.
           renewals !== seen
             ? Effect.void
-            : Effect.map(take, (next) => {
+            : Effect.map(takeInTime, (next) => {
                 token = next
                 renewals++
               })

@@ -1,6 +1,6 @@
 /** Reads certificates and keys from files, as editors and shells save them. */
 import { readFileSync } from "node:fs"
-import { linesOfFile } from "@reefkv/wire"
+import { linesOfFile, shownPath } from "@reefkv/wire"
 
 /**
  * Lines may be indented, as after a copy from YAML. Text outside the PEM blocks, which OpenSSL writes in any encoding, means
@@ -13,12 +13,15 @@ export const readPem = (path: string): string => {
       .join("")
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
-    throw new Error(`${path} cannot be read: ${problems[code ?? ""] ?? message}`)
+    // The message of the system has the path.
+    throw new Error(`${shownPath(path)} cannot be read: ${code === undefined ? message : (problems[code] ?? code)}`)
   }
 }
 
 const problems: Readonly<Record<string, string>> = {
   ENOENT: "there is no such file",
   EACCES: "permission denied",
+  ENAMETOOLONG: "it is too long for a path",
+  ENOTDIR: "a part of the path is a file",
   EISDIR: "it is a directory"
 }

@@ -34,7 +34,8 @@ export const openNode = async (options: NodeOptions): Promise<ByteStore> => {
   try {
     const endpoints = await awaitCluster(thread, startTimeoutMs, onEvent)
     const given = { ...(tls === undefined ? {} : { tls }), ...(timeoutMs === undefined ? {} : { timeoutMs }) }
-    store = await connect(endpoints, given)
+    const onCertificateWarning = (message: string) => onEvent({ type: "certificate-ends", message })
+    store = await connect(endpoints, { ...given, onCertificateWarning })
   } catch (error) {
     await release()
     throw error

@@ -23,6 +23,8 @@ export type DatabaseEvent =
   | { readonly type: "damaged"; readonly message: string }
   /** The clock of an embedded database's machine was set. TTLs, delays and leases do not follow the jump. */
   | { readonly type: "clock-set"; readonly message: string }
+  /** A certificate in the option `tls` ends within four weeks. It is repeated once a day. */
+  | { readonly type: "certificate-ends"; readonly message: string }
   /** The data may not be where the program expects it: in memory for an undefined directory, or in a directory named `:memory:`. */
   | { readonly type: "location"; readonly message: string }
   /** `open` with the option `cluster` still waits, and says for what. */
@@ -50,6 +52,7 @@ export const warn: OnEvent = (event) => {
   if (event.type === "index-unused") print(`${event.collection}: ${event.message}`)
   if (event.type === "damaged") print(`the data is damaged: ${event.message}`)
   if (event.type === "clock-set" || event.type === "location" || event.type === "node-waits") print(event.message)
+  if (event.type === "certificate-ends") print(event.message)
   if (event.type === "node-log" && event.level === "error") print(event.message)
   if (event.type === "node-stopped") print(`${event.error.message}; calls go on if enough other nodes run`)
   if (event.type === "failed") print(`${event.work}: ${textOf(event.error)}; it will be repeated`)

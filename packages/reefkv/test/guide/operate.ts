@@ -106,6 +106,8 @@ test(
     await using guide = readerOf("security.md")
     const printed = await guide.read("Certificates")
     expect(printed.at(-1)).toBe("stored\nhello\n")
+    expect((await guide.read("Renew certificates and add machines")).at(-1)).toMatch(/server-key.pem +changed/)
+    expect(await guide.runCommands("reefkv ctl --pd 10.0.0.1:2379 get greeting")).toBe("hello\n")
   },
   testTimeoutMs
 )

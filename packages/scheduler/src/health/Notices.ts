@@ -4,7 +4,12 @@
  */
 import { Context, Effect, Layer, type Scope } from "effect"
 
-export const noticeKinds = ["certificate-ends", "unusable-file", "refuses-connections"] as const
+export const noticeKinds = [
+  "certificate-ends",
+  "certificate-last-days",
+  "unusable-file",
+  "refuses-connections"
+] as const
 
 export interface Notice {
   readonly kind: (typeof noticeKinds)[number]

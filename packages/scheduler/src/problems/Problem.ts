@@ -14,6 +14,7 @@ export const problemSeverities = {
   "lagging-store": "warning",
   "refuses-connections": "warning",
   "unusable-file": "warning",
+  "certificate-last-days": "warning",
   "certificate-ends": "warning",
   "damaged-replica": "warning",
   "older-copy": "warning",

@@ -7,6 +7,7 @@ import { tokenHeader } from "@reefkv/grpc"
 import { verifyToken } from "@reefkv/grpc/tokens"
 import { Client, certificateText } from "./Client.ts"
 import { Claims, decode, decodeStrictly, Grant } from "./Grant.ts"
+import { TokenTime } from "./TokenTime.ts"
 
 /** Verified tokens that are remembered; then all are verified anew. Clients without a valid one cannot fill it. */
 const TOKENS_MAX = 4_096
@@ -29,15 +30,15 @@ export interface Caller {
 const unlimited = Client.ofCertificate("", { server: true })
 
 export class Clients {
+  readonly time: TokenTime
   private readonly current: () => AccessRules
-  private readonly nowMs: () => number
   private used: AccessRules
   private readonly tokens = new Map<string, Client>()
 
   /** `current`: the same object as long as no rule has changed. */
   constructor(current: () => AccessRules, nowMs: () => number) {
     this.current = current
-    this.nowMs = nowMs
+    this.time = new TokenTime(nowMs)
     this.used = current()
   }
 
@@ -63,7 +64,7 @@ export class Clients {
     const known = this.tokens.get(header)
     const client = known ?? readToken(keys, header)
     if (typeof client === "string") return client
-    const nowMs = this.nowMs()
+    const nowMs = this.time.nowMs()
     if (client.expiresMs <= nowMs) {
       this.tokens.delete(header)
       return `the token has expired, ${Math.ceil((nowMs - client.expiresMs) / 1000)} s ago: get a new one`
@@ -94,6 +95,7 @@ const ofCertificate = (
 
 /** The reason never has a part of the token, because it is logged. */
 const readToken = (keys: ReadonlyArray<KeyObject>, header: string): Client | string => {
+  if (keys.length === 0) return "no token is accepted: the file of security.token-key-path is empty"
   const claims = verifyToken(keys, header.replace(/^bearer +/i, ""))
   if (claims === undefined) return "the token is not valid: no key of security.token-key-path has signed it"
   try {

@@ -118,7 +118,7 @@ export const memberHttp = (
       ofLeader?.status === 200 && typeof ofLeader.body === "string"
         ? ofLeader.body
         : prometheusText([
-            ...processMetrics(options.startSeconds),
+            ...processMetrics(options.startSeconds, options.tls),
             ...leadershipMetrics({ isLeader: term !== undefined, hasLeader: view.leader() !== undefined })
           ])
     const body = others + (member.isStandby() ? "" : prometheusText(groupMetrics(member)))

@@ -1,9 +1,10 @@
-/** The metrics that every process has, under the names of Prometheus' own clients. */
+/** The metrics that every process has. Those of the runtime have the names of Prometheus' own clients. */
 import { readdirSync } from "node:fs"
 import { descriptorLimit } from "@reefkv/disk"
-import { counter, type Family, gauge } from "./prometheus.ts"
+import { certificateEnds, type Tls } from "@reefkv/grpc"
+import { counter, type Family, gauge, type Sample } from "./prometheus.ts"
 
-export const processMetrics = (startSeconds: number): ReadonlyArray<Family> => {
+export const processMetrics = (startSeconds: number, tls: Tls | undefined): ReadonlyArray<Family> => {
   const { system, user } = process.cpuUsage()
   const limit = descriptorLimit()
   return [
@@ -11,8 +12,21 @@ export const processMetrics = (startSeconds: number): ReadonlyArray<Family> => {
     counter("process_cpu_seconds_total", "Total user and system CPU time spent in seconds.", (user + system) / 1e6),
     gauge("process_start_time_seconds", "Start time of the process since unix epoch in seconds.", startSeconds),
     gauge("process_open_fds", "Number of open file descriptors.", openFiles()),
-    gauge("process_max_fds", "Maximum number of open file descriptors.", Number.isFinite(limit) ? limit : [])
+    gauge("process_max_fds", "Maximum number of open file descriptors.", Number.isFinite(limit) ? limit : []),
+    gauge(
+      "reefkv_certificate_end_time_seconds",
+      "With TLS: when the process's own certificate ends, and the first of the authorities that it needs, in seconds since the epoch.",
+      certificateSamples(tls)
+    )
   ]
+}
+
+const certificateSamples = (tls: Tls | undefined): ReadonlyArray<Sample> => {
+  const needed = tls === undefined ? [] : certificateEnds(tls.current()).filter(({ isNeeded }) => isNeeded)
+  return Array.from(
+    Map.groupBy(needed, ({ role }) => role),
+    ([role, ends]) => ({ labels: { certificate: role }, value: Math.min(...ends.map(({ endMs }) => endMs)) / 1_000 })
+  )
 }
 
 /** Empty where the system does not tell. */

@@ -6,6 +6,7 @@
 import { type Binding, makeHealth } from "@reefkv/grpc"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { Effect, type Scope } from "effect"
+import { PortAccess } from "../access/PortAccess.ts"
 import { keyBindings } from "./etcd/keys.ts"
 import { leaseBindings } from "./etcd/leases.ts"
 import { maintenanceBindings } from "./etcd/maintenance.ts"
@@ -40,7 +41,7 @@ export const makePdService = Effect.fnUntraced(function* (
     ...memberBindings(pd),
     tsoBinding(pd),
     ...timestampBindings(pd),
-    ...storeBindings(pd),
+    ...storeBindings(pd, (yield* PortAccess).clients?.time),
     ...regionBindings(pd),
     queryRegionBinding(pd),
     regionHeartbeatBinding(pd),

@@ -7,13 +7,14 @@ import type { Binding } from "@reefkv/grpc"
 import { schedulerError } from "@reefkv/scheduler"
 import { pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
+import type { TokenTime } from "../access/TokenTime.ts"
 import { CLUSTER_VERSION } from "../contract/clusterVersion.ts"
 import { type PdContext, pdUnary, required } from "./pdCall.ts"
 
 /** The most ids of one AllocID call. */
 export const ALLOC_ID_COUNT_MAX = 10_000
 
-export const storeBindings = (pd: PdContext): ReadonlyArray<Binding> => {
+export const storeBindings = (pd: PdContext, tokenTime?: TokenTime): ReadonlyArray<Binding> => {
   const { scheduler } = pd
   const { methods } = services.PD
   return [
@@ -49,7 +50,8 @@ export const storeBindings = (pd: PdContext): ReadonlyArray<Binding> => {
     pdUnary(pd, methods.StoreHeartbeat, (request) =>
       Effect.map(Effect.flatMap(required(request.stats, "stats"), scheduler.storeHeartbeat), ({ state }) => ({
         state,
-        clusterVersion: CLUSTER_VERSION
+        clusterVersion: CLUSTER_VERSION,
+        tokenTimeMs: Math.max(0, Math.round(tokenTime?.nowMs() ?? 0))
       }))
     ),
     pdUnary(pd, methods.ReportMinResolvedTS, ({ gc, minResolvedTs, storeId }) =>

@@ -6267,6 +6267,8 @@ export interface StoreHeartbeatResponse {
   awakenRegions: AwakenRegions | undefined
   controlGrpc: ControlGrpc | undefined
   state: metapb.NodeState
+  /** ReefKV's own: the time by which the scheduler judges tokens, in Unix milliseconds; 0 if it checks no clients. */
+  tokenTimeMs: number
 }
 
 function makeStoreHeartbeatResponse(partial: Partial<StoreHeartbeatResponse> = {}): StoreHeartbeatResponse {
@@ -6278,11 +6280,16 @@ function makeStoreHeartbeatResponse(partial: Partial<StoreHeartbeatResponse> = {
     recoveryPlan: partial.recoveryPlan,
     awakenRegions: partial.awakenRegions,
     controlGrpc: partial.controlGrpc,
-    state: partial.state ?? 0
+    state: partial.state ?? 0,
+    tokenTimeMs: partial.tokenTimeMs ?? 0
   }
 }
 
 export function writeStoreHeartbeatResponse(m: StoreHeartbeatResponse, w: Writer): void {
+  if (m.tokenTimeMs !== 0) {
+    w.uint53(m.tokenTimeMs)
+    w.tag(16080)
+  }
   if (m.state !== 0) {
     w.int32(m.state)
     w.tag(64)
@@ -6336,7 +6343,8 @@ export function readStoreHeartbeatResponse(r: Reader, end: number): StoreHeartbe
     recoveryPlan: undefined,
     awakenRegions: undefined,
     controlGrpc: undefined,
-    state: 0
+    state: 0,
+    tokenTimeMs: 0
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -6380,8 +6388,11 @@ export function readStoreHeartbeatResponse(r: Reader, end: number): StoreHeartbe
       case 64:
         m.state = r.int32()
         break
+      case 16080:
+        m.tokenTimeMs = r.uint53()
+        break
       default:
-        r.unknown(tag, "pdpb.StoreHeartbeatResponse", [1, 2, 3, 4, 5, 6, 7, 8])
+        r.unknown(tag, "pdpb.StoreHeartbeatResponse", [1, 2, 3, 4, 5, 6, 7, 8, 2010])
     }
   }
   return m

@@ -2,6 +2,7 @@
  * `GET /metrics` of the scheduler, in Prometheus format. A metric with the same meaning as in PD has PD's name, others
  * begin with `reefkv_`. All values are read when requested.
  */
+import type { Tls } from "@reefkv/grpc"
 import {
   type ClusterStatus,
   type OperatorStatus,
@@ -35,6 +36,7 @@ export interface MetricsInput {
   readonly port: PortCounters | undefined
   readonly counts: PdCounts
   readonly startSeconds: number
+  readonly tls?: Tls | undefined
 }
 
 export const pdMetrics = (input: MetricsInput): ReadonlyArray<Family> => [
@@ -59,7 +61,7 @@ export const pdMetrics = (input: MetricsInput): ReadonlyArray<Family> => [
     "Connections by detected protocol.",
     byLabel("kind", Object.entries(input.port ?? {}))
   ),
-  ...processMetrics(input.startSeconds)
+  ...processMetrics(input.startSeconds, input.tls)
 ]
 
 /** The problems of `ctl status`. It counts regions without a quorum too, which have no leader to report them. */

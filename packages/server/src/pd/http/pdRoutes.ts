@@ -1,4 +1,5 @@
 /** The part of PD's HTTP API that people, pd-ctl, dashboards and tests use, in PD's formats. */
+import type { Tls } from "@reefkv/grpc"
 import { idOfKeyspace, keyspaceStateName, type RegionStatus, type SchedulerServiceShape } from "@reefkv/scheduler"
 import { keyInRange, type keyspacepb, metapb } from "@reefkv/wire"
 import { Effect, Result, Schema } from "effect"
@@ -24,6 +25,7 @@ export interface PdRoutesOptions {
   readonly portCounters: () => PortCounters | undefined
   readonly counts: PdCounts
   readonly startSeconds: number
+  readonly tls?: Tls | undefined
 }
 
 /** The default limit of `/regions/key`, as in PD. */
@@ -417,8 +419,8 @@ export const pdRoutes = (options: PdRoutesOptions): ReadonlyArray<Route> => {
     get("/metrics", () =>
       Effect.gen(function* () {
         const now = { ...(yield* clusterFacts(scheduler)), operators: yield* scheduler.operators }
-        const { counts, startSeconds } = options
-        const body = prometheusText(pdMetrics({ ...now, counts, startSeconds, port: options.portCounters() }))
+        const { counts, startSeconds, tls } = options
+        const body = prometheusText(pdMetrics({ ...now, counts, startSeconds, tls, port: options.portCounters() }))
         return { status: 200, contentType: PROMETHEUS_TYPE, body }
       })
     )

@@ -6,7 +6,8 @@ import type { SchedulerClientService } from "@reefkv/core"
 import type { PdConnection } from "@reefkv/pd-client"
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import { composeTimestamp, pdpb, services } from "@reefkv/wire"
-import { Effect, type Scope } from "effect"
+import { Clock, Effect, type Scope } from "effect"
+import { PortAccess } from "../../access/PortAccess.ts"
 import { makeHeartbeatStream } from "./HeartbeatStream.ts"
 import { makeSchedulerCalls } from "./SchedulerCalls.ts"
 
@@ -24,6 +25,9 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
     toldRefusal = message
     return Effect.logWarning(`the scheduler refuses this store's heartbeats: ${message}`)
   }
+  const { clients } = yield* PortAccess
+  const clock = yield* Clock.Clock
+  const monotonicMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   const withLeader = (reply: pdpb.GetRegionResponse) =>
     reply.region === undefined ? undefined : { region: reply.region, leader: reply.leader }
 
@@ -80,7 +84,7 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
     ),
     storeHeartbeat: (stats) =>
       call(methods.StoreHeartbeat, (header) => pdpb.StoreHeartbeatRequest.create({ header, stats })).pipe(
-        Effect.asVoid,
+        Effect.map(({ tokenTimeMs }) => clients?.time.onSchedulerTime(tokenTimeMs, monotonicMs)),
         Effect.tapError(noteRefusal)
       ),
     regionHeartbeat: heartbeats.send,

@@ -1,7 +1,8 @@
 /** The data source of a store's status port and metrics. */
+
 import type { RouterService, StoreConfig } from "@reefkv/core"
 import type { EngineService, RaftLogService } from "@reefkv/engine"
-import type { GrpcServerStats } from "@reefkv/grpc"
+import type { GrpcServerStats, Tls } from "@reefkv/grpc"
 import type { Storage } from "@reefkv/storage"
 import type { ApiVersion, ClusterId } from "@reefkv/wire"
 import type { ProcessEvents } from "../../events/ProcessEvent.ts"
@@ -15,6 +16,7 @@ export interface StatusSource {
   readonly address: string
   readonly version: string
   readonly startSeconds: number
+  readonly tls?: Tls | undefined
   readonly config: StoreConfig
   readonly apiVersion: ApiVersion
   readonly router: RouterService

@@ -30,7 +30,7 @@ export const storeMetrics = (source: StatusSource): ReadonlyArray<Family> => [
   ...regionMetrics(source),
   ...spaceMetrics(source),
   ...connectionMetrics(source),
-  ...processMetrics(source.startSeconds)
+  ...processMetrics(source.startSeconds, source.tls)
 ]
 
 const requestMetrics = ({ storage, times }: StatusSource): ReadonlyArray<Family> => {

@@ -1,0 +1,69 @@
+/** What the operator has to know about the files of the section [security]. It is shown in the status, and logged when it is new. */
+import { X509Certificate } from "node:crypto"
+import { isIP } from "node:net"
+import { endWarnings, type Tls } from "@reefkv/grpc"
+import { type Notice, Notices } from "@reefkv/scheduler"
+import { Clock, Effect, type Scope } from "effect"
+
+/** A process without requests looks at its files this often. */
+const lookEveryMs = 1_000
+
+export interface WatchedSecurity {
+  readonly tls: Tls
+  /** `host:port`, under which others connect to this process. */
+  readonly address: string
+  readonly endWarningMs: number
+  /** Of the files for rights and tokens. Those log their own changes. */
+  readonly ofRights: () => ReadonlyArray<Notice>
+}
+
+/** For what `FileValue.problems` returns. */
+export const unusableFile = (text: string): Notice => ({
+  kind: "unusable-file",
+  text,
+  advice: "Correct the file; it is read again by itself. The process could not start with it."
+})
+
+const addressNotices = (cert: string, address: string): ReadonlyArray<Notice> => {
+  const host = address.replace(/:\d+$/, "").replace(/^\[|\]$/g, "")
+  // A process that listens on all addresses and advertises none is reached under names that it does not know.
+  if (["", "0.0.0.0", "::"].includes(host)) return []
+  const own = new X509Certificate(cert)
+  if ((isIP(host) === 0 ? own.checkHost(host) : own.checkIP(host)) !== undefined) return []
+  const text = `the certificate is not for the address ${host}, but for ${own.subjectAltName || "no address"}`
+  const advice = `Others cannot connect to this address. Add it with \`reefkv ctl certs FOLDER --hosts ${host}\`, and replace the file of security.cert-path.`
+  return [{ kind: "unusable-file", text, advice }]
+}
+
+export const watchSecurity = Effect.fnUntraced(function* ({
+  address,
+  endWarningMs,
+  ofRights,
+  tls
+}: WatchedSecurity): Effect.fn.Return<void, never, Scope.Scope> {
+  let ofAddress: { readonly cert: string; readonly notices: ReadonlyArray<Notice> } | undefined
+  let ofCertificates: ReadonlyArray<Notice> = []
+  let all: ReadonlyArray<Notice> = []
+  const look = Effect.gen(function* () {
+    const certificates = tls.current()
+    const { cert = "" } = certificates
+    if (ofAddress?.cert !== cert) ofAddress = { cert, notices: addressNotices(cert, address) }
+    const ends = endWarnings(certificates, yield* Clock.currentTimeMillis, endWarningMs).map(
+      ({ advice, isUrgent, text }): Notice => ({
+        kind: isUrgent ? "certificate-last-days" : "certificate-ends",
+        text,
+        advice
+      })
+    )
+    const logged = ofCertificates
+    ofCertificates = [...ofAddress.notices, ...ends]
+    all = [...ofRights(), ...(tls.problems?.() ?? []).map(unusableFile), ...ofCertificates]
+    for (const { advice, kind, text } of ofCertificates) {
+      if (logged.some((one) => one.text === text)) continue
+      yield* (kind === "certificate-ends" ? Effect.logWarning : Effect.logError)(`${text}. ${advice}`)
+    }
+  })
+  yield* look
+  yield* (yield* Notices).add(() => all)
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.sleep(lookEveryMs), look)))
+})
