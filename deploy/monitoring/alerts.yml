@@ -37,8 +37,32 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "scheduler {{ $labels.name }} does not answer its leader"
+      - alert: MachineHalfBroken
+        expr: sum by (kind) (reefkv_cluster_problems{kind=~"slow-disk|slow-process|unreachable|bad-network"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "a machine runs, but has a fault ({{ $labels.kind }}): `reefkv ctl status` names it"
+      - alert: StoreLagging
+        expr: sum by (kind) (reefkv_cluster_problems{kind="lagging-store"}) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "a store has been behind its leaders for ten minutes"
+      - alert: ClockWrong
+        expr: sum by (kind) (reefkv_cluster_problems{kind="wrong-clock"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "the clock of a machine differs from the others: `reefkv ctl status` names it"
+      - alert: ProcessNeedsCare
+        expr: sum by (kind) (reefkv_cluster_problems{kind=~"certificate-ends|unusable-file|refuses-connections"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "a process reports {{ $labels.kind }}: `reefkv ctl status` names it"
       - alert: MachineIndispensable
-        expr: sum by (kind) (reefkv_cluster_problems{kind=~"schedulers-on-one-machine|replicas-on-one-machine"}) > 0
+        expr: sum by (kind) (reefkv_cluster_problems{kind=~"schedulers-on-one-machine|replicas-on-one-machine|few-replicas"}) > 0
         for: 30m
         labels: { severity: warning }
         annotations:

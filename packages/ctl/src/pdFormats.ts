@@ -48,6 +48,8 @@ export const PdStore = Schema.Struct({
     used_size: Schema.optional(Schema.String),
     leader_count: Schema.optional(Schema.Number),
     region_count: Schema.optional(Schema.Number),
+    /** The kind of its problem in the status. PD has no such field. */
+    fault: Schema.optional(Schema.String),
     uptime: Schema.optional(Schema.String),
     last_heartbeat_ts: Schema.optional(Schema.String)
   })
@@ -100,8 +102,14 @@ export const Readiness = Schema.Struct({ ready: Schema.Boolean, reasons: Schema.
 export const ClusterHealth = Schema.Struct({
   cluster_id: Schema.String,
   is_well: Schema.Boolean,
+  /** Earlier releases have neither. */
+  is_fragile: Schema.optional(Schema.Boolean),
+  is_on_one_machine: Schema.optional(Schema.Boolean),
   problems: Schema.Array(
     Schema.Struct({
+      kind: Schema.optional(Schema.String),
+      machine: Schema.optional(Schema.String),
+      related_kinds: Schema.optional(Schema.Array(Schema.String)),
       severity: Schema.Literals(["critical", "warning"]),
       text: Schema.String,
       advice: Schema.String,

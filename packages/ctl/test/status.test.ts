@@ -26,7 +26,8 @@ test("status: 0 if all is well, 1 with what is wrong first, 3 without an answer"
   expect(well.lines[0]).toBe("All is well.")
   expect(well.lines.slice(2).map((line) => line.split(",")[0])).toEqual([
     "stores    3 of 3 send heartbeats",
-    "regions   1"
+    "regions   1",
+    "machines  1"
   ])
   expect(well.lines[3]).toMatch(/, about \d+ keys? in .* \(estimated\), /)
 

@@ -5,7 +5,7 @@
 import type { ClusterId, metapb, RegionId, StoreId } from "@reefkv/wire"
 import { Context } from "effect"
 import type { Liveness } from "./cluster/StoreInfo.ts"
-import type { Fault } from "./health/Fault.ts"
+import type { RunningFaultKind } from "./health/Fault.ts"
 
 interface AtRegion {
   readonly regionId: RegionId
@@ -36,8 +36,8 @@ export type SchedulerEvent =
   | {
       readonly type: "StoreFaultChanged"
       readonly storeId: StoreId
-      readonly from: Fault["kind"] | undefined
-      readonly to: Fault["kind"] | undefined
+      readonly from: RunningFaultKind | undefined
+      readonly to: RunningFaultKind | undefined
     }
   /** A region's first accepted heartbeat, or one with another epoch, leader or peers. */
   | (AtRegion & {

@@ -11,7 +11,7 @@ import { Context, type Effect, type Stream } from "effect"
 import type { Liveness } from "./cluster/StoreInfo.ts"
 import type { EtcdService } from "./etcd/EtcdService.ts"
 import type { CollectionStatus } from "./gc/CollectionStatus.ts"
-import type { Fault } from "./health/Fault.ts"
+import type { RunningFaultKind } from "./health/Fault.ts"
 import type { Keyspaces } from "./keyspaces/Keyspaces.ts"
 import type { ResourceGroups } from "./keyspaces/ResourceGroups.ts"
 import type { Problem } from "./problems/Problem.ts"
@@ -37,8 +37,8 @@ export interface StoreStatus {
   readonly store: metapb.Store
   readonly stats: pdpb.StoreStats | undefined
   readonly liveness: Liveness
-  /** The verdict on it, as in the status. Undefined if it has no fault. */
-  readonly fault?: Fault["kind"] | undefined
+  /** The kind of its problem in the status, if it has one besides `liveness`. */
+  readonly fault?: RunningFaultKind | undefined
   /** True while it gets no leaders, because it has a fault or had one lately. */
   readonly isAvoided?: boolean
   /** Unix milliseconds; 0 before the first heartbeat. After a restart, the persisted time until the next heartbeat. */

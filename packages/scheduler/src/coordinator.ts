@@ -21,6 +21,7 @@ import type { Cluster } from "./cluster/Cluster.ts"
 import type { ClusterView } from "./cluster/ClusterView.ts"
 import { regionCountOf } from "./cluster/Regions.ts"
 import { isOffline, isTombstone, type Liveness, livenessOf, type StoreInfo } from "./cluster/StoreInfo.ts"
+import { runningKindOf } from "./health/Fault.ts"
 import { storeSubjects } from "./health/storeSubjects.ts"
 import { makeMergePatrol, mergeTurnMs } from "./mergePatrol.ts"
 import type { Decision } from "./operators/Operator.ts"
@@ -165,11 +166,7 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
 
   const judgeStores = (): void => {
     const { stores, verdict } = cluster
-    const kindOf = ({ meta }: StoreInfo) => {
-      const kind = verdict.faultOf(meta.id)?.kind
-      // `StoreLivenessChanged` reports that.
-      return kind === "silent" ? undefined : kind
-    }
+    const kindOf = ({ meta }: StoreInfo) => runningKindOf(verdict.faultOf(meta.id))
     const before = stores.map(kindOf)
     const avoidedBefore = verdict.avoidedIds.length
     const subjects = storeSubjects(stores, (store) => livenessOf(store, nowMs(), config()), nowMs())

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test"
 import { metapb } from "@reefkv/wire"
+import { findReplicaCountRisks, isFragile } from "../src/health/index.ts"
 import { findReplicaRisks, findSchedulerRisks } from "../src/index.ts"
 
 const addresses = (hosts) => hosts.split(" ").map((host, i) => `${host}:${2000 + i}`)
@@ -44,4 +45,9 @@ test("a removed store on another machine does not make a cluster of several mach
   const [removed, ...others] = storesOn("b a a a")
   const stores = [{ ...removed, state: metapb.StoreState.Tombstone }, ...others]
   expect(findSchedulerRisks(addresses("a"), stores)).toEqual([])
+})
+
+test("fewer than three replicas are a risk on several machines, but not on one", () => {
+  expect(findReplicaCountRisks(2, storesOn("a b c")).map(isFragile)).toEqual([true])
+  expect([...findReplicaCountRisks(3, storesOn("a b c")), ...findReplicaCountRisks(1, storesOn("a a"))]).toEqual([])
 })

@@ -29,12 +29,20 @@ const memberLines = (members: NonNullable<ClusterHealth["schedulers"]>): Readonl
   return [`members   ${terminalLine(texts.join(", "))}`]
 }
 
-const show = ({ is_well, problems, regions, schedulers = [], stores }: ClusterHealth): string => {
+const headline = ({ is_fragile, is_well }: ClusterHealth): ReadonlyArray<string> => {
+  if (!is_well) return []
+  return [is_fragile === true ? "Nothing has failed, but the cluster does not outlive every machine." : "All is well."]
+}
+
+const show = (health: ClusterHealth): string => {
+  const { is_on_one_machine, problems, regions, schedulers = [], stores } = health
   const silent = stores.count - stores.alive
   const storeParts = [
     `${stores.alive} of ${stores.count} send heartbeats`,
     ...(stores.leaving === 0 ? [] : [`${stores.leaving} being removed`]),
-    `${bytesText(stores.available_bytes)} of ${bytesText(stores.capacity_bytes)} free`
+    ...(stores.capacity_bytes === 0
+      ? []
+      : [`${bytesText(stores.available_bytes)} of ${bytesText(stores.capacity_bytes)} free`])
   ]
   const regionParts = [
     `${regions.count}`,
@@ -43,12 +51,13 @@ const show = ({ is_well, problems, regions, schedulers = [], stores }: ClusterHe
     ...(regions.operators === 0 ? [] : [`${regions.operators} being changed`])
   ]
   return [
-    ...(is_well ? ["All is well."] : []),
+    ...headline(health),
     ...problems.flatMap(problemLines),
     "",
     `stores    ${stores.count === 0 ? "none" : storeParts.join(", ")}`,
     `regions   ${regionParts.join(", ")}${silent > 0 ? " (as last reported)" : ""}`,
-    ...memberLines(schedulers)
+    ...memberLines(schedulers),
+    ...(is_on_one_machine === true ? ["machines  1, so the cluster stops with it"] : [])
   ].join("\n")
 }
 
@@ -62,6 +71,6 @@ export const status = Command.make(
   })
 ).pipe(
   Command.withDescription(
-    "What is wrong and what to do next. Exits with 0 if all is well, even if one machine is indispensable; 1 if not; 3 without an answer"
+    "What is wrong and what to do next. Exits with 0 if nothing has failed, even if one machine is indispensable; 1 if not; 3 without an answer"
   )
 )

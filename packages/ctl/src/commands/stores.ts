@@ -17,14 +17,16 @@ const NUMBERS = new Set(["ID", "LEADERS", "REGIONS", "USED", "AVAILABLE"])
 const releaseOf = ({ git_hash = "", version = "-" }: PdStore["store"]): string =>
   /^\d+\.\d+/.test(git_hash) ? git_hash : version
 
+/** Of a store that has sent this scheduler no heartbeat. */
+const noCapacity = "0B"
+
 const row = ({ status, store }: PdStore): ReadonlyArray<string> => [
   `${store.id}`,
   store.address,
-  store.state_name,
+  status.fault === undefined ? store.state_name : `${store.state_name},${status.fault}`,
   `${status.leader_count ?? 0}`,
   `${status.region_count ?? 0}`,
-  status.used_size ?? "-",
-  status.available ?? "-",
+  ...[status.used_size, status.available].map((size) => (status.capacity === noCapacity ? undefined : size) ?? "-"),
   status.uptime ?? "-",
   releaseOf(store)
 ]

@@ -45,3 +45,10 @@ export const takesNoWrites = (fault: Fault | undefined): boolean =>
   fault?.kind === "slow-disk"
     ? fault.isHung
     : fault?.kind === "unreachable" && !fault.isShared && fault.direction !== "scheduler"
+
+/** The faults of a subject that runs. */
+export const runningFaultKinds = ["slow-disk", "slow-process", "unreachable", "bad-network", "lagging-store"] as const
+export type RunningFaultKind = (typeof runningFaultKinds)[number]
+
+export const runningKindOf = (fault: Fault | undefined): RunningFaultKind | undefined =>
+  fault?.kind === "silent" ? undefined : fault?.kind

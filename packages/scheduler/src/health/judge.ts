@@ -85,8 +85,11 @@ export const ownFaults = (report: metapb.HealthReport | undefined): ReadonlyArra
   // Peers of earlier releases send no probes, and so have no round trip.
   const isCut = ({ roundTripMs, unconfirmedMs, unheardMs }: metapb.LinkReport) =>
     unconfirmedMs >= limitMs || (roundTripMs > 0 && unheardMs >= limitMs)
+  const { links } = report
+  // A single silent peer may be a dead learner, without which the process serves.
+  const isCutOff = links.every(isCut) && (links.length > 1 || links.some((link) => link.unconfirmedMs >= limitMs))
   return [
     ...(report.diskWaitMs >= hungMs ? [`the disk hangs: a write has not returned for ${report.diskWaitMs} ms`] : []),
-    ...(report.links.length > 0 && report.links.every(isCut) ? ["it is cut off from all its peers"] : [])
+    ...(isCutOff ? ["it is cut off from all its peers"] : [])
   ]
 }

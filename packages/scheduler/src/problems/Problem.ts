@@ -33,7 +33,8 @@ export const problemSeverities = {
   "wrong-clock": "warning",
   "scheduling-halted": "warning",
   "schedulers-on-one-machine": "warning",
-  "replicas-on-one-machine": "warning"
+  "replicas-on-one-machine": "warning",
+  "few-replicas": "warning"
 } as const
 export type ProblemKind = keyof typeof problemSeverities
 

@@ -53,7 +53,9 @@ const merge = (parts: ReadonlyArray<Problem>): Problem => {
 export const foldProblems = (problems: ReadonlyArray<Problem>): ReadonlyArray<Problem> => {
   const all = unfoldProblems(problems)
   const groups = [...Map.groupBy(all, keyOf).values()].map((group) =>
-    group.sort((a, b) => faultKinds.indexOf(a.kind) - faultKinds.indexOf(b.kind))
+    group.sort(
+      (a, b) => faultKinds.indexOf(a.kind) - faultKinds.indexOf(b.kind) || b.storeIds.length - a.storeIds.length
+    )
   )
   const down = all.find(({ kind }) => kind === "down-replica")
   const causeOf = (id: number) =>

@@ -8,12 +8,13 @@ import { type Problem, type ProblemKind, problemSeverities } from "./Problem.ts"
 import { Affected } from "./regionProblems.ts"
 import { count, listOf } from "./words.ts"
 
-/** These kinds describe how the cluster is laid out or set up. Nothing has failed, so the cluster still counts as well. */
-export const isRisk = ({ kind }: { readonly kind: ProblemKind }): boolean =>
-  kind === "schedulers-on-one-machine" ||
-  kind === "replicas-on-one-machine" ||
-  kind === "history-kept" ||
-  kind === "certificate-ends"
+/** The death of one machine would stop the cluster, or some of its regions. The status then does not say that all is well. */
+export const isFragile = ({ kind }: { readonly kind: ProblemKind }): boolean =>
+  kind === "schedulers-on-one-machine" || kind === "replicas-on-one-machine" || kind === "few-replicas"
+
+/** These kinds describe how the cluster is laid out or set up. Nothing has failed, so `ctl status` exits with 0. */
+export const isRisk = (problem: { readonly kind: ProblemKind }): boolean =>
+  isFragile(problem) || problem.kind === "history-kept" || problem.kind === "certificate-ends"
 
 export const thisMachine = "127.0.0.1"
 
@@ -29,16 +30,22 @@ const storesByHost = (stores: ReadonlyArray<metapb.Store>) =>
     ({ address }) => hostOf(address)
   )
 
+/** `schedulers`: their addresses. */
+export const isOnOneMachine = (schedulers: ReadonlyArray<string>, stores: ReadonlyArray<metapb.Store>): boolean => {
+  const storeHosts = new Set(storesByHost(stores).keys())
+  const schedulerHosts = new Set(schedulers.map(hostOf))
+  // A loopback address may be on the machine of the other processes.
+  const named = [...new Set([...storeHosts, ...schedulerHosts])].filter((host) => host !== thisMachine)
+  return Math.max(storeHosts.size, schedulerHosts.size, named.length) < 2
+}
+
 /** `voters`: the addresses of the schedulers that vote. */
 export const findSchedulerRisks = (
   voters: ReadonlyArray<string>,
   stores: ReadonlyArray<metapb.Store>
 ): ReadonlyArray<Problem> => {
-  const storeHosts = storesByHost(stores)
+  if (isOnOneMachine(voters, stores)) return []
   const byHost = Map.groupBy(voters, hostOf)
-  // A loopback address may be on the machine of the other processes.
-  const named = new Set([...storeHosts.keys(), ...byHost.keys()].filter((host) => host !== thisMachine))
-  if (Math.max(storeHosts.size, byHost.size, named.size) < 2) return []
   const kind = "schedulers-on-one-machine"
   return [...byHost]
     .filter(([, own]) => own.length * 2 >= voters.length)
@@ -52,6 +59,27 @@ export const findSchedulerRisks = (
       regionIds: []
     }))
 }
+
+/** The fewest replicas that outlive one of them. */
+const survivingReplicas = 3
+
+export const findReplicaCountRisks = (
+  maxReplicas: number,
+  stores: ReadonlyArray<metapb.Store>
+): ReadonlyArray<Problem> =>
+  maxReplicas >= survivingReplicas || storesByHost(stores).size < 2
+    ? []
+    : [
+        {
+          kind: "few-replicas",
+          severity: problemSeverities["few-replicas"],
+          count: 1,
+          text: `if a store dies, regions stop: max-replicas is ${maxReplicas}`,
+          advice: `Run stores on at least three machines, and set \`ctl config max-replicas ${survivingReplicas}\`.`,
+          storeIds: [],
+          regionIds: []
+        }
+      ]
 
 /** Only then `findReplicaRisks` finds something, so the regions need not be read otherwise. */
 export const sharesMachines = (stores: ReadonlyArray<metapb.Store>): boolean => {

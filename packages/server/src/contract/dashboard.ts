@@ -72,8 +72,11 @@ export interface StoreRow {
   readonly address: string
   readonly state: "up" | "offline" | "tombstone"
   readonly liveness: "alive" | "disconnected" | "unhealthy" | "down"
+  /** The kind of its problem, such as `slow-disk`, if it has one besides `liveness`. */
+  readonly fault?: string
   readonly leaders: number
   readonly peers: number
+  /** 0 if the store has sent this scheduler no heartbeat. */
   readonly capacityBytes: number
   readonly availableBytes: number
   readonly usedBytes: number

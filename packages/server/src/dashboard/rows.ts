@@ -20,6 +20,7 @@ export const storeRow = ({ liveness, stats, store, ...status }: StoreStatus): St
     address: store.address,
     state: storeStates[store.state] ?? "up",
     liveness,
+    ...(status.fault !== undefined && { fault: status.fault }),
     leaders: status.leaderCount,
     peers: status.regionCount,
     capacityBytes: stats?.capacity ?? 0,

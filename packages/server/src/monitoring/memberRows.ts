@@ -1,5 +1,6 @@
 /** The schedulers as status, metrics and the dashboard show them, and the problems that depend on their addresses. */
 import { findReplicaRisks, findSchedulerRisks, type SchedulerServiceShape, sharesMachines } from "@reefkv/scheduler"
+import { findReplicaCountRisks } from "@reefkv/scheduler/health"
 import { Effect } from "effect"
 import type { MemberRow } from "../contract/dashboard.ts"
 
@@ -18,5 +19,10 @@ export const problemsWithRisks = Effect.fnUntraced(function* (scheduler: Schedul
   const stores = (yield* scheduler.stores).map(({ store }) => store)
   const voters = (yield* memberRows(scheduler)).filter(({ role }) => role !== "learner").map(({ address }) => address)
   const regions = sharesMachines(stores) ? (yield* scheduler.regions).flatMap(({ region }) => region ?? []) : []
-  return [...(yield* scheduler.problems), ...findSchedulerRisks(voters, stores), ...findReplicaRisks(regions, stores)]
+  return [
+    ...(yield* scheduler.problems),
+    ...findSchedulerRisks(voters, stores),
+    ...findReplicaRisks(regions, stores),
+    ...findReplicaCountRisks((yield* scheduler.config).maxReplicas, stores)
+  ]
 })

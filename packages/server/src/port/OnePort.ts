@@ -255,7 +255,7 @@ export const listen = (options: PortOptions): Effect.Effect<OnePort, ListenError
       const warn = Effect.runForkWith(yield* Effect.context())
       let warnedMs = Number.NEGATIVE_INFINITY
       let last: { readonly atMs: number; readonly why: string } | undefined
-      const address = formatAddress(options.host, options.port)
+      let address = ""
       const advice = "Look for a client that leaves connections open"
       yield* (yield* Notices).add(() =>
         last === undefined || performance.now() - last.atMs > REFUSAL_NOTICE_MS
@@ -274,7 +274,9 @@ export const listen = (options: PortOptions): Effect.Effect<OnePort, ListenError
         warnedMs = performance.now()
         warn(Effect.logWarning(`${address} refuses new connections: ${why}. ${advice}`))
       }
-      return yield* open(options, (yield* Security).tls, clients?.acceptsTokens ?? false, onOverflow)
+      const listening = yield* open(options, (yield* Security).tls, clients?.acceptsTokens ?? false, onOverflow)
+      address = listening.onePort.address
+      return listening
     }),
     ({ entrance, server, undecided }) =>
       Effect.sync(() => {

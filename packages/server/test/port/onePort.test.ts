@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test"
 import { createServer as createHttpServer } from "node:http"
 import { connect, type Socket } from "node:net"
 import * as grpc from "@grpc/grpc-js"
+import { layerNotices, Notices } from "@reefkv/scheduler"
 import { decode, encode, health, services } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import fc from "fast-check"
@@ -240,6 +241,15 @@ test("above the connection limit a new one is closed and counted", () =>
     expect(port.counters.overflow).toBe(1)
     first.destroy()
   }))
+
+test("a port that refuses connections reports it as a notice", () =>
+  Effect.gen(function* () {
+    const notices = yield* Notices
+    const port = yield* listen({ host: "127.0.0.1", port: 0, onGrpc: () => {}, onHttp: () => {}, connectionsMax: 0 })
+    expect(notices.all()).toEqual([])
+    yield* Effect.promise(() => conversation(port, () => {}))
+    expect(notices.all()).toMatchObject([{ kind: "refuses-connections", text: expect.stringContaining(port.address) }])
+  }).pipe(Effect.scoped, Effect.provide(layerNotices()), Effect.runPromise))
 
 test("a port in use fails with a ListenError that contains the address", () =>
   withScope(async (scope) => {

@@ -1,13 +1,14 @@
 import type { StoreRow } from "@reefkv/server/dashboard"
 import { duration, whole } from "../parts/format.ts"
 import { colourClass } from "../parts/StoreName.tsx"
+import { faultText, isInTrouble } from "../parts/words.ts"
 import { membersOf } from "../state/cluster.ts"
 import { storeLink } from "../state/route.ts"
 import { LABELLED_STORES_MAX } from "./geometry.ts"
 
 const note = (store: StoreRow, nowMs: number): string => {
   if (store.liveness !== "alive") return `silent ${duration(Math.max(0, nowMs - store.lastHeartbeatMs))}`
-  return store.state === "offline" ? "draining" : `leads ${whole(store.leaders)}`
+  return faultText(store) ?? (store.state === "offline" ? "draining" : `leads ${whole(store.leaders)}`)
 }
 
 interface Props {
@@ -24,7 +25,7 @@ export const LaneLabels = ({ stores, nowMs }: Props) => {
         <li key={store.id}>
           <a href={storeLink(store.id)}>
             <i className={colourClass(stores, store.id)} />
-            store {store.id} <small className={store.liveness === "alive" ? "" : "bad"}>{note(store, nowMs)}</small>
+            store {store.id} <small className={isInTrouble(store) ? "bad" : ""}>{note(store, nowMs)}</small>
           </a>
         </li>
       ))}

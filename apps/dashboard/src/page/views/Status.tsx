@@ -2,6 +2,7 @@
 import type { Problem } from "@reefkv/server/dashboard"
 import { useMemo } from "react"
 import { counted, rate, sentence } from "../parts/format.ts"
+import { keepsText } from "../parts/words.ts"
 import { membersOf } from "../state/cluster.ts"
 import { regionLink, storeLink } from "../state/route.ts"
 import { useCluster } from "../state/useLive.ts"
@@ -60,8 +61,8 @@ export const Status = ({ lost }: { readonly lost: boolean }) => {
           <li className="well">
             <strong>All is well.</strong>{" "}
             <span>
-              {counted(membersOf(stores).length, "store")} keep {counted(regions.length, "region")}, each {replicas}{" "}
-              times. {rate(sum("readKeysRate"))} reads, {rate(sum("writeKeysRate"))} writes.
+              {keepsText(membersOf(stores).length, regions.length, replicas)} {rate(sum("readKeysRate"))} reads,{" "}
+              {rate(sum("writeKeysRate"))} writes.
               {members.length > 1 &&
                 ` ${members.find(({ role }) => role === "leader")?.name} leads ${members.length} schedulers.`}
             </span>

@@ -1,5 +1,6 @@
 import { drainQuestion, useAsk } from "../parts/ask.ts"
 import { bytes, duration, whole } from "../parts/format.ts"
+import { faultText, isInTrouble } from "../parts/words.ts"
 import { useCluster } from "../state/useLive.ts"
 import { PanelFrame } from "./PanelFrame.tsx"
 
@@ -23,9 +24,9 @@ export const StorePanel = ({ id }: { readonly id: number }) => {
           <code>{store.address}</code>
         </dd>
         <dt>State</dt>
-        <dd className={store.liveness === "alive" ? "" : "bad"}>
+        <dd className={isInTrouble(store) ? "bad" : ""}>
           {store.state === "offline" ? "being drained, " : ""}
-          {store.liveness}, heard {duration(Math.max(0, nowMs - store.lastHeartbeatMs))} ago
+          {faultText(store) ?? store.liveness}, heard {duration(Math.max(0, nowMs - store.lastHeartbeatMs))} ago
         </dd>
         <dt>Regions</dt>
         <dd>
@@ -33,7 +34,9 @@ export const StorePanel = ({ id }: { readonly id: number }) => {
         </dd>
         <dt>Disk</dt>
         <dd>
-          {bytes(store.usedBytes)} used, {bytes(store.availableBytes)} of {bytes(store.capacityBytes)} free
+          {store.capacityBytes === 0
+            ? "not known"
+            : `${bytes(store.usedBytes)} used, ${bytes(store.availableBytes)} of ${bytes(store.capacityBytes)} free`}
         </dd>
         <dt>Traffic</dt>
         <dd>

@@ -2,10 +2,11 @@ import type { StoreRow } from "@reefkv/server/dashboard"
 import { drainQuestion, useAsk } from "../parts/ask.ts"
 import { bytes, duration, whole } from "../parts/format.ts"
 import { StoreName } from "../parts/StoreName.tsx"
+import { faultText, isInTrouble } from "../parts/words.ts"
 import { useCluster } from "../state/useLive.ts"
 
 /** Stores in trouble come first, then by id. */
-const urgency = (store: StoreRow): number => (store.liveness !== "alive" ? 0 : store.state !== "up" ? 1 : 2)
+const urgency = (store: StoreRow): number => (isInTrouble(store) ? 0 : store.state !== "up" ? 1 : 2)
 
 export const StoresView = () => {
   const { stores, nowMs } = useCluster()
@@ -50,20 +51,26 @@ export const StoresView = () => {
                 <td className="address">
                   <code>{store.address}</code>
                 </td>
-                <td className={store.liveness === "alive" ? "" : "bad"}>
+                <td className={isInTrouble(store) ? "bad" : ""}>
                   {store.liveness === "alive"
-                    ? store.state === "offline"
-                      ? "draining"
-                      : store.state
+                    ? (faultText(store) ?? (store.state === "offline" ? "draining" : store.state))
                     : `${store.liveness}, silent ${duration(Math.max(0, nowMs - store.lastHeartbeatMs))}`}
                 </td>
                 <td className="number">{whole(store.leaders)}</td>
                 <td className="number">{whole(store.peers)}</td>
                 <td>
-                  <span className="share">
-                    <i style={{ width: `${(1 - store.availableBytes / Math.max(1, store.capacityBytes)) * 100}%` }} />
-                  </span>{" "}
-                  {bytes(store.availableBytes)} free
+                  {store.capacityBytes === 0 ? (
+                    "not known"
+                  ) : (
+                    <>
+                      <span className="share">
+                        <i
+                          style={{ width: `${(1 - store.availableBytes / Math.max(1, store.capacityBytes)) * 100}%` }}
+                        />
+                      </span>{" "}
+                      {bytes(store.availableBytes)} free
+                    </>
+                  )}
                 </td>
                 <td className="number">{bytes(store.readBytesRate)}/s</td>
                 <td className="number">{bytes(store.writeBytesRate)}/s</td>

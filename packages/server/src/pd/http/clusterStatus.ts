@@ -11,6 +11,7 @@ import {
   type SchedulerServiceShape,
   type StoreStatus
 } from "@reefkv/scheduler"
+import { isFragile, isOnOneMachine } from "@reefkv/scheduler/health"
 import { metapb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { MemberRow } from "../../contract/dashboard.ts"
@@ -46,13 +47,20 @@ export const clusterStatusJson = ({ cluster, config, problems, regions, schedule
     // A string, because it can use all 64 bits.
     cluster_id: String(cluster.clusterId),
     is_well: problems.every(isRisk),
-    problems: problems.map(({ advice, kind, regionIds, severity, storeIds, text }) => ({
+    is_fragile: problems.some(isFragile),
+    is_on_one_machine: isOnOneMachine(
+      schedulers.map(({ address }) => address),
+      members.map(({ store }) => store)
+    ),
+    problems: problems.map(({ advice, kind, machine, parts = [], regionIds, severity, storeIds, text }) => ({
       kind,
       severity,
       text,
       advice,
       store_ids: storeIds,
-      region_ids: regionIds
+      region_ids: regionIds,
+      machine,
+      related_kinds: [...new Set(parts.map((part) => part.kind))].filter((other) => other !== kind)
     })),
     schedulers: schedulers.map(({ address, isSilent, name, role }) => ({ name, address, role, is_silent: isSilent })),
     stores: {

@@ -25,6 +25,8 @@ const MIB = 1024 * 1024
 /** PD's limit for an empty region. */
 const emptyBytesMax = MIB
 
+import { healthMetrics } from "./healthMetrics.ts"
+
 export interface MetricsInput {
   readonly cluster: ClusterStatus
   readonly config: SchedulerConfig
@@ -48,6 +50,7 @@ export const pdMetrics = (input: MetricsInput): ReadonlyArray<Family> => [
     input.schedulers.map(({ isSilent, name, role }) => ({ labels: { name, role }, value: Number(!isSilent) }))
   ),
   ...storeMetrics(input),
+  ...healthMetrics(input.stores),
   regionMetrics(input),
   hotspotMetrics(input),
   settingMetrics(input),

@@ -128,6 +128,7 @@ export const storeJson = (status: StoreStatus) => {
       ...(status.learnerCount === 0 ? {} : { learner_count: status.learnerCount }),
       ...(status.pendingPeerCount === 0 ? {} : { pending_peer_count: status.pendingPeerCount }),
       ...(stats === undefined || stats.slowScore === 0 ? {} : { slow_score: stats.slowScore }),
+      ...(status.fault === undefined ? {} : { fault: status.fault }),
       ...(stats?.sendingSnapCount ? { sending_snap_count: stats.sendingSnapCount } : {}),
       ...(stats?.receivingSnapCount ? { receiving_snap_count: stats.receivingSnapCount } : {}),
       ...(stats?.applyingSnapCount ? { applying_snap_count: stats.applyingSnapCount } : {}),
