@@ -8,6 +8,9 @@ import { systemNames } from "./cluster/systems.ts"
 import type { OperationKind } from "./cluster/Target.ts"
 import { benchEmbedded, embeddedDefaults } from "./embedded/embedded.ts"
 import { benchFailover, failoverDefaults } from "./failover/failover.ts"
+import { benchFaults, faultSystems, faultsDefaults } from "./failover/faults/faults.ts"
+import { faultNames } from "./failover/faults/inject.ts"
+import { roleNames } from "./failover/faults/Subject.ts"
 import { benchFill, fillDefaults } from "./fill/fill.ts"
 import { benchGrowth, growthDefaults } from "./growth/growth.ts"
 import { benchIdle, idleDefaults } from "./idle/idle.ts"
@@ -63,6 +66,8 @@ const { positionals, values } = parseArgs({
     kills: { type: "string" },
     stops: { type: "string" },
     freezes: { type: "string" },
+    faults: { type: "string" },
+    leads: { type: "string" },
     megabytes: { type: "string" }
   }
 })
@@ -248,18 +253,29 @@ const benches = {
       json
     }),
   failover: (json: string | undefined) =>
-    benchFailover({
-      engine: oneOf("engine", values.engine ?? failoverDefaults.engine, ["sqlite", "rocksdb"]),
-      kills: number("kills", values.kills, failoverDefaults.kills),
-      stops: number("stops", values.stops, failoverDefaults.stops),
-      freezes: number("freezes", values.freezes, failoverDefaults.freezes),
-      starts: number("starts", values.starts, failoverDefaults.starts),
-      concurrency: number("concurrency", values.concurrency, failoverDefaults.concurrency),
-      rounds: number("rounds", values.rounds, failoverDefaults.rounds),
-      seconds: number("seconds", values.seconds, failoverDefaults.seconds),
-      directory: values.directory,
-      json
-    }),
+    values.faults !== undefined
+      ? benchFaults({
+          faults: listOf("faults", values.faults, faultNames),
+          systems: listOf("systems", values.systems, faultSystems),
+          role: oneOf("leads", values.leads ?? "all", roleNames),
+          engine: oneOf("engine", values.engine ?? failoverDefaults.engine, ["sqlite", "rocksdb"]),
+          regions: number("regions", values.regions, faultsDefaults.regions),
+          seconds: number("seconds", values.seconds, faultsDefaults.seconds),
+          directory: values.directory,
+          json
+        })
+      : benchFailover({
+          engine: oneOf("engine", values.engine ?? failoverDefaults.engine, ["sqlite", "rocksdb"]),
+          kills: number("kills", values.kills, failoverDefaults.kills),
+          stops: number("stops", values.stops, failoverDefaults.stops),
+          freezes: number("freezes", values.freezes, failoverDefaults.freezes),
+          starts: number("starts", values.starts, failoverDefaults.starts),
+          concurrency: number("concurrency", values.concurrency, failoverDefaults.concurrency),
+          rounds: number("rounds", values.rounds, failoverDefaults.rounds),
+          seconds: number("seconds", values.seconds, failoverDefaults.seconds),
+          directory: values.directory,
+          json
+        }),
   aging: (json: string | undefined) =>
     benchAging({
       engines: listOf("engine", values.engine, agingEngines),
@@ -317,6 +333,7 @@ if (values.help) console.log(usage)
 else {
   try {
     const chosen = positionals.length === 0 ? names : positionals.map((name) => oneOf("bench", name, names))
+    if (values.faults !== undefined && chosen.join() !== "failover") throw new Error("--faults is for failover alone")
     for (const name of chosen) {
       const { json } = values
       await benches[name](json === undefined || chosen.length === 1 ? json : withPrefix(name, json))

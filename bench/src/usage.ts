@@ -5,6 +5,9 @@ import { clusterDefaults } from "./cluster/cluster.ts"
 import { systemNames } from "./cluster/systems.ts"
 import { embeddedDefaults } from "./embedded/embedded.ts"
 import { failoverDefaults } from "./failover/failover.ts"
+import { faultSystems, faultsDefaults } from "./failover/faults/faults.ts"
+import { faultNames } from "./failover/faults/inject.ts"
+import { roleNames } from "./failover/faults/Subject.ts"
 import { fillDefaults } from "./fill/fill.ts"
 import { growthDefaults } from "./growth/growth.ts"
 import { idleDefaults } from "./idle/idle.ts"
@@ -125,6 +128,13 @@ failover
   --freezes N            the same for SIGSTOP (default ${failoverDefaults.freezes})
   --starts N             new clusters, to measure their first write (default ${failoverDefaults.starts})
   --concurrency N, --rounds N, --seconds N   for the rates beside one scheduler; 0 rounds skip them
+
+failover --faults LIST   half-broken machines instead of signals; needs root on Linux
+  --faults LIST          of ${faultNames.join(", ")}; a dead node is always measured too
+  --leads WHAT           what the faulty node leads, one of ${roleNames.join(", ")} (default all)
+  --systems LIST         of ${faultSystems.join(", ")} (default both)
+  --seconds N            duration of each fault (default ${faultsDefaults.seconds})
+  --regions N            (default ${faultsDefaults.regions})
 
 aging
   --engine LIST          of ${agingEngines.join(", ")} (default both)

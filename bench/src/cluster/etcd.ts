@@ -6,11 +6,11 @@
 import { spawnSync } from "node:child_process"
 import { join } from "node:path"
 import { type Child, freePort, spawnChild, until } from "../process/child.ts"
+import { threeOnLoopback } from "../process/Machine.ts"
 import { headerBlock, LightConnection } from "./LightConnection.ts"
 import { countFields, type Field, message, smallNumber } from "./message.ts"
 import type { Done, Target } from "./Target.ts"
 
-const members = 3
 const startTimeoutMs = 30_000
 /** With the default of 2 GB etcd refuses writes in a large load, because it keeps all versions of a key. */
 const quotaBytes = 64 * 1024 ** 3
@@ -27,38 +27,29 @@ export interface EtcdTarget extends Target {
 }
 
 /** The members of one cluster. Each can be started again, with its data. */
-export const planEtcd = async (directory: string, flags: ReadonlyArray<string> = []) => {
-  const ports: Array<{ client: number; peer: number }> = []
-  for (let i = 0; i < members; i++) ports.push({ client: await freePort(), peer: await freePort() })
-  const cluster = ports.map(({ peer }, i) => `e${i}=http://127.0.0.1:${peer}`).join(",")
+export const planEtcd = async (directory: string, flags: ReadonlyArray<string> = [], machines = threeOnLoopback) => {
+  const ports: Array<{ host: string; client: number; peer: number }> = []
+  for (const { host } of machines) ports.push({ host, client: await freePort(), peer: await freePort() })
+  const cluster = ports.map(({ host, peer }, i) => `e${i}=http://${host}:${peer}`).join(",")
   const spawn = (i: number): Child => {
-    const { client, peer } = ports[i]!
+    const { client, host, peer } = ports[i]!
     return spawnChild(`etcd ${i}`, [
-      "etcd",
+      ...[...machines[i]!.before, "etcd"],
       ...["--name", `e${i}`, "--data-dir", join(directory, `etcd-${i}`)],
-      ...[
-        "--listen-client-urls",
-        `http://127.0.0.1:${client}`,
-        "--advertise-client-urls",
-        `http://127.0.0.1:${client}`
-      ],
-      ...[
-        "--listen-peer-urls",
-        `http://127.0.0.1:${peer}`,
-        "--initial-advertise-peer-urls",
-        `http://127.0.0.1:${peer}`
-      ],
+      ...["--listen-client-urls", `http://${host}:${client}`, "--advertise-client-urls", `http://${host}:${client}`],
+      ...["--listen-peer-urls", `http://${host}:${peer}`, "--initial-advertise-peer-urls", `http://${host}:${peer}`],
       ...flags,
       ...["--quota-backend-bytes", String(quotaBytes)],
       ...["--initial-cluster", cluster, "--initial-cluster-state", "new", "--logger", "zap", "--log-level", "error"]
     ])
   }
+  const clientAddresses = ports.map(({ client, host }) => `${host}:${client}`)
   const leader = () =>
     until("etcd's leader", startTimeoutMs, async () => {
-      for (const [i, { client }] of ports.entries()) if (await isLeader(client)) return i
+      for (const [i, address] of clientAddresses.entries()) if (await isLeader(address)) return i
       return undefined
     })
-  return { clientPorts: ports.map(({ client }) => client), spawn, leader }
+  return { clientPorts: ports.map(({ client }) => client), clientAddresses, spawn, leader }
 }
 
 export const startEtcd = async (directory: string, flags: ReadonlyArray<string> = []): Promise<EtcdTarget> => {
@@ -135,9 +126,9 @@ const emptyReplyBytesMax = 100
 const hasPairs = (reply: Uint8Array | undefined, pairs: number): boolean =>
   reply !== undefined && reply.length > emptyReplyBytesMax * pairs
 
-const isLeader = async (port: number): Promise<boolean> => {
+const isLeader = async (address: string): Promise<boolean> => {
   try {
-    const response = await fetch(`http://127.0.0.1:${port}/v3/maintenance/status`, {
+    const response = await fetch(`http://${address}/v3/maintenance/status`, {
       method: "POST",
       body: "{}",
       proxy: false

@@ -15,7 +15,9 @@ export interface Trio {
   closeClient(): Promise<void>
 }
 
-export const closeTrio = async (trio: Trio): Promise<void> => {
+export const closeTrio = async (
+  trio: { readonly children: ReadonlyArray<Child> } & Pick<Trio, "closeClient">
+): Promise<void> => {
   await Promise.all(trio.children.map((child) => child.stop("SIGKILL")))
   await trio.closeClient()
 }

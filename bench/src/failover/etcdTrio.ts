@@ -14,11 +14,11 @@ const attemptMs = 100
 const retryPauseMs = 5
 
 export const startEtcdTrio = async (directory: string): Promise<Trio> => {
-  const { clientPorts, leader, spawn } = await planEtcd(directory)
+  const { clientAddresses, leader, spawn } = await planEtcd(directory)
   const scope = Scope.makeUnsafe()
   const options = { reconnectBackoffMs: 20, reconnectBackoffMaxMs: 20 }
-  const channels = clientPorts.map((port) =>
-    Effect.runSync(Scope.provide(makeGrpcChannel(`127.0.0.1:${port}`, options), scope))
+  const channels = clientAddresses.map((address) =>
+    Effect.runSync(Scope.provide(makeGrpcChannel(address, options), scope))
   )
   let called = 0
   const put = (at: () => number, text: string) => {
@@ -31,7 +31,7 @@ export const startEtcdTrio = async (directory: string): Promise<Trio> => {
   }
   return {
     name: etcdName,
-    children: clientPorts.map((_, i) => spawn(i)),
+    children: clientAddresses.map((_, i) => spawn(i)),
     spawn,
     write: (key) => put(() => called, key),
     chooseVictim: async () => {

@@ -10,14 +10,14 @@ import { connect, type Kv } from "@reefkv/client"
 import { median } from "../cluster/closedLoop.ts"
 import { etcdVersion } from "../cluster/etcd.ts"
 import { keepRegions } from "../cluster/keepRegions.ts"
-import { type Engine, ownRoot, startReef } from "../cluster/reefkv.ts"
+import { type Engine, startReef } from "../cluster/reefkv.ts"
 import { etcdName } from "../cluster/systems.ts"
 import { buildPackage } from "../embedded/buildPackage.ts"
 import { keyOf, randomBytes, seedDefault, seededRandom } from "../process/seeded.ts"
 import { type Cell, environment, environmentLine, table, writeJson } from "../report.ts"
 import { loop } from "../txn/loop.ts"
 import { startEtcdTrio } from "./etcdTrio.ts"
-import { startNodes } from "./nodes.ts"
+import { commandSources, startNodes } from "./nodes.ts"
 import { measurePause, type Pause, type Signal } from "./pause.ts"
 import { closeTrio, type Trio } from "./Trio.ts"
 
@@ -52,8 +52,6 @@ const rateGoal = 0.85
 const keys = 20_000
 const valueBytes = 256
 
-const sources = join(ownRoot, "packages/reefkv/src/cli/reefkv.ts")
-
 const buildCommand = async (target: string): Promise<string> => {
   await buildPackage(target)
   const { bin }: { bin: { reefkv: string } } = await Bun.file(join(target, "package.json")).json()
@@ -76,7 +74,7 @@ export const benchFailover = async (options: FailoverOptions): Promise<void> => 
   ]
   // The sources take several times as long to start. The built package has no RocksDB beside it.
   const isBuilt = options.starts > 0 && options.engine === "sqlite"
-  const systems = systemsWith(isBuilt ? await buildCommand(join(parent, "package")) : sources)
+  const systems = systemsWith(isBuilt ? await buildCommand(join(parent, "package")) : commandSources)
   const firstWrites = await measureFirstWrites(systems, options.starts, newDirectory)
   const pauses = await measurePauses(systems, options, newDirectory)
   const rates = options.rounds === 0 ? [] : await measureRates(options, newDirectory)
@@ -158,7 +156,7 @@ const measureRates = async (options: FailoverOptions, newDirectory: NewDirectory
     const storeFlags = { "storage.api-version": "v2" }
     const single = await startReef({ engine, directory: await newDirectory(), stores: 3, storeFlags })
     closers.push(single.stop)
-    const nodes = await startNodes(sources, engine, await newDirectory())
+    const nodes = await startNodes(commandSources, engine, await newDirectory())
     closers.push(() => closeTrio(nodes))
     // The harder case: one process serves the timestamps and the writes.
     await nodes.chooseVictim(true)

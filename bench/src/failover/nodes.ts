@@ -2,12 +2,14 @@
 import { join } from "node:path"
 import { connect, type Kv } from "@reefkv/client"
 import { settleTimeoutMs } from "../cluster/control.ts"
-import type { Engine } from "../cluster/reefkv.ts"
+import { type Engine, ownRoot } from "../cluster/reefkv.ts"
 import { freePort, spawnChild, until } from "../process/child.ts"
+import { threeOnLoopback } from "../process/Machine.ts"
 import type { Trio } from "./Trio.ts"
 
 /** The parts of PD's answers that are read here. */
 interface Answers {
+  readonly "config/schedule": Readonly<Record<string, unknown>>
   readonly health: ReadonlyArray<{ readonly health: boolean }>
   readonly leader: { readonly name: string }
   readonly stores: {
@@ -16,6 +18,8 @@ interface Answers {
   readonly regions: {
     readonly regions: ReadonlyArray<{
       readonly id: number
+      readonly start_key: string
+      readonly end_key: string
       readonly leader?: { readonly store_id?: number }
       readonly peers: ReadonlyArray<{ readonly role?: number }>
       readonly pending_peers?: ReadonlyArray<unknown>
@@ -25,17 +29,31 @@ interface Answers {
 
 export interface Nodes extends Trio {
   readonly schedulerAddress: string
+  /** The addresses of all schedulers. */
+  readonly peers: ReadonlyArray<string>
   client(): Promise<Kv>
+  /** PD's HTTP API. */
+  read<Path extends keyof Answers>(path: Path): Promise<Answers[Path]>
+  post(path: string, body: unknown): Promise<Response>
 }
 
+export const commandSources = join(ownRoot, "packages/reefkv/src/cli/reefkv.ts")
+/** `chooseVictim` sets these. Otherwise the victim may not lead any more when it gets its signal. */
+export const balancingOff = { "leader-schedule-limit": 0, "hot-region-schedule-limit": 0 }
+
 /** `main`: the module of the command `reefkv`. */
-export const startNodes = async (main: string, engine: Engine, directory: string): Promise<Nodes> => {
+export const startNodes = async (
+  main: string,
+  engine: Engine,
+  directory: string,
+  machines = threeOnLoopback
+): Promise<Nodes> => {
   const nodes: Array<{ readonly address: string; readonly storePort: number }> = []
-  for (let i = 0; i < 3; i++) nodes.push({ address: `127.0.0.1:${await freePort()}`, storePort: await freePort() })
+  for (const { host } of machines) nodes.push({ address: `${host}:${await freePort()}`, storePort: await freePort() })
   const peers = nodes.map(({ address }) => address)
   const spawn = (i: number) =>
     spawnChild(`node ${i + 1}`, [
-      ...[process.execPath, main, "node"],
+      ...[...machines[i]!.before, process.execPath, main, "node"],
       ...["--data", join(directory, `node-${i + 1}`), "--host", peers[i]!, "--peers", peers.join()],
       ...["--node.store-port", String(nodes[i]!.storePort)],
       ...["--storage.engine", engine, "--storage.api-version", "v2"]
@@ -56,11 +74,8 @@ export const startNodes = async (main: string, engine: Engine, directory: string
     return (await response.json()) as Answers[Path]
   }
 
-  /** Otherwise the victim may not lead any more when it gets its signal. */
-  const keepLeaders = async (): Promise<true | undefined> => {
-    const body = JSON.stringify({ "leader-schedule-limit": 0, "hot-region-schedule-limit": 0 })
-    return (await call("config", { method: "POST", body })).ok || undefined
-  }
+  const post = (path: string, body: unknown) => call(path, { method: "POST", body: JSON.stringify(body) })
+  const keepLeaders = async (): Promise<true | undefined> => (await post("config", balancingOff)).ok || undefined
 
   const tryVictim = async (leadsAll: boolean): Promise<number | undefined> => {
     const [health, leader, { stores }, { regions }] = await Promise.all([
@@ -75,12 +90,13 @@ export const startNodes = async (main: string, engine: Engine, directory: string
       regions.every((one) => one.peers.filter(({ role }) => !role).length === 3 && !one.pending_peers?.length)
     if (!isWhole) return undefined
     const victim = (peers.indexOf(leader.name) + (leadsAll ? 0 : 1)) % 3
-    const storeId = stores.find(({ store }) => store.address.endsWith(`:${nodes[victim]!.storePort}`))?.store.id
+    const storeId = stores.find(
+      ({ store }) => store.address === `${machines[victim]!.host}:${nodes[victim]!.storePort}`
+    )?.store.id
     const elsewhere = regions.filter((region) => region.leader?.store_id !== storeId)
     for (const { id } of elsewhere) {
       // It is refused while the region has another operator. The next look asks again.
-      const body = JSON.stringify({ name: "transfer-leader", region_id: id, to_store_id: storeId })
-      await call("operators", { method: "POST", body })
+      await post("operators", { name: "transfer-leader", region_id: id, to_store_id: storeId })
     }
     return elsewhere.length === 0 ? victim : undefined
   }
@@ -88,6 +104,9 @@ export const startNodes = async (main: string, engine: Engine, directory: string
   return {
     name: "ReefKV",
     schedulerAddress: peers[0]!,
+    peers,
+    read,
+    post,
     children,
     spawn,
     client,
