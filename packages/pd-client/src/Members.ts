@@ -16,6 +16,9 @@ export type Verdict =
 const addressesOf = (member: pdpb.Member | undefined): ReadonlyArray<string> =>
   (member?.clientUrls ?? []).map(addressOf).filter(isAddress)
 
+export const listsAddress = (answer: MembersAnswer, address: string): boolean =>
+  Result.isSuccess(answer) && answer.success.members.some((member) => addressesOf(member).includes(address))
+
 export class Members {
   /** Undefined until a member has named a leader. From then on members of other clusters are ignored. */
   clusterId: ClusterId | undefined

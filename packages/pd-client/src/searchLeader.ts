@@ -3,12 +3,13 @@
  * follower names. It ends when a member says that it leads, or when each member has answered or failed once.
  *
  * A silent member does not hold the search up. After `patienceMs` the next member is asked beside it; when all are asked,
- * those that have answered are asked again, because they may have elected another leader meanwhile. Only the first search
- * waits for each member in turn: the order of the given addresses then decides which cluster is meant, not their speed.
+ * those that have answered are asked again, because they may have elected another leader meanwhile. In the first search the order
+ * of the given addresses decides which cluster is meant, not their speed. So an answer waits for the addresses before it, unless it
+ * lists them as members of its own cluster.
  */
 import type { ClusterId } from "@reefkv/wire"
 import { Effect, Latch } from "effect"
-import { LEARNT_MAX, type Members, type MembersAnswer } from "./Members.ts"
+import { LEARNT_MAX, listsAddress, type Members, type MembersAnswer } from "./Members.ts"
 import { type MemberReport, type NoLeader, noLeader } from "./NoLeader.ts"
 
 export interface SearchParts {
@@ -48,15 +49,21 @@ export const searchLeader = Effect.fnUntraced(function* ({
     )
   }
 
+  const isInTurn = ([address, answer]: (typeof answers)[number]): boolean => {
+    const earlier = [...open].slice(0, [...open].indexOf(address))
+    return members.clusterId !== undefined || earlier.every((one) => listsAddress(answer, one))
+  }
+
   const first = unasked()
   if (first !== undefined) yield* start(first)
   while ([...reports.values()].includes(undefined)) {
-    const hasOthers = members.clusterId !== undefined && (unasked() !== undefined || open.size < reports.size)
+    const hasOthers = unasked() !== undefined || open.size < reports.size
     yield* hasOthers ? Effect.timeoutOption(answered.await, patienceMs) : answered.await
     answered.closeUnsafe()
-    const isSilent = answers.length === 0
+    const isSilent = !answers.some(isInTurn)
     let next: string | undefined
-    for (const [address, answer] of answers.splice(0)) {
+    for (let at = answers.findIndex(isInTurn); at >= 0; at = answers.findIndex(isInTurn)) {
+      const [address, answer] = answers.splice(at, 1)[0]!
       open.delete(address)
       const verdict = members.onAnswer(address, answer)
       if (verdict.type === "leader") return verdict

@@ -83,6 +83,16 @@ withGroup(
   }
 )
 
+withGroup(
+  "the first search does not wait for a silent address that the others list as a member",
+  [a, b],
+  function* ({ find, group }) {
+    group.own[a] = silent
+    group.leader = c
+    expect(yield* find).toMatchObject({ at: c, ms: patienceMs + 2 })
+  }
+)
+
 withGroup("a dead first address costs no time", [a, b], function* ({ find, group }) {
   group.own[a] = dead
   group.leader = b
