@@ -269,4 +269,7 @@ test("a leader is confirmed only by a majority of voters that are in its term an
     for (const other of [{ term: 6 }, { leaderPeerId: 0 }, { region: split }, { damage: "bad" }]) {
       expect(yield* isConfirmed({ 2: { ...leader, ...other }, 4: leader })).toBe(false)
     }
+    const withSilentStore = (id, _, request) =>
+      id === 2 ? Effect.never : Effect.succeed(checkLeader({ region: () => leader }, request))
+    expect(yield* confirmLeaders({ call: withSilentStore }, [leader], 1n)).toEqual([leader])
   }))

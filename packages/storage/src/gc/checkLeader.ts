@@ -41,13 +41,17 @@ export const confirmLeaders = Effect.fnUntraced(function* (
     }
   }
   const votes = new Map<RegionId, number>()
+  const isConfirmed = ({ region }: RegionStatus): boolean =>
+    2 * (1 + (votes.get(region.id) ?? 0)) > region.peers.filter(isVoter).length
   const ask = Effect.fnUntraced(function* ([storeId, all]: readonly [StoreId, Array<kvrpcpb.LeaderInfo>]) {
     for (let at = 0; at < all.length; at += regionsPerCall) {
       const request = kvrpcpb.CheckLeaderRequest.create({ regions: all.slice(at, at + regionsPerCall), ts })
       const answer = yield* others.call(storeId, services.Tikv.methods.CheckLeader, request)
       for (const regionId of answer?.regions ?? []) votes.set(regionId, (votes.get(regionId) ?? 0) + 1)
     }
+    // This ends the other calls, so that a silent store does not delay the majority.
+    if (led.every(isConfirmed)) yield* Effect.fail("all are confirmed")
   })
-  yield* Effect.forEach(questions, ask, { concurrency: "unbounded", discard: true })
-  return led.filter(({ region }) => 2 * (1 + (votes.get(region.id) ?? 0)) > region.peers.filter(isVoter).length)
+  yield* Effect.ignore(Effect.forEach(questions, ask, { concurrency: "unbounded", discard: true }))
+  return led.filter(isConfirmed)
 })
