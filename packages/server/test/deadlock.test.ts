@@ -4,6 +4,7 @@ import type { SchedulerClientService } from "@reefkv/core"
 import { makeGrpcServer } from "@reefkv/grpc"
 import { deadlock, type kvrpcpb, metapb } from "@reefkv/wire"
 import { Deferred, Effect } from "effect"
+import { TestClock } from "effect/testing"
 import { connectByAddress, deadlockBinding, makeDeadlockLink } from "../src/store/deadlock/index.ts"
 import { makeAddressBook } from "../src/store/transport/index.ts"
 import { bytes, run } from "./support/store.ts"
@@ -78,4 +79,21 @@ test("waits are reported again to a new leader, and ended waits are forgotten", 
       const deadlock = yield* Deferred.await(found)
       expect(new Set(chainOf(deadlock).flat())).toEqual(new Set([30n, 40n]))
     })
+  ))
+
+test("the waits go to the new leader of the first region, although the stream to the old one stays open", () =>
+  run(
+    Effect.gen(function* () {
+      let storeId = 1
+      const reportedTo = []
+      const link = yield* makeDeadlockLink({
+        scheduler: { getRegion: () => Effect.sync(() => ({ leader: { storeId } })) },
+        connect: (id) => Effect.succeed({ bidi: () => ({ write: () => reportedTo.push(id), cancel: () => {} }) })
+      })
+      link.report([wait(10n, 20n, "a")], () => {})
+      yield* TestClock.adjust(5_000)
+      storeId = 2
+      yield* TestClock.adjust(1_500)
+      expect(reportedTo).toEqual([1, 2])
+    }).pipe(Effect.provide(TestClock.layer()))
   ))

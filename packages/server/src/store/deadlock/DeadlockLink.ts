@@ -26,6 +26,9 @@ interface Report {
   readonly onDeadlock: (deadlock: kvrpcpb.Deadlock) => void
 }
 
+/** While there are waits, the scheduler is asked at this interval whether another store has to get them. */
+const askLeaderMs = 1_000
+
 const { DeadlockRequest, DeadlockRequestType } = deadlock
 
 /** Closing the scope closes the stream; later waits are not reported. */
@@ -59,6 +62,16 @@ export const makeDeadlockLink = Effect.fnUntraced(function* (
     )
   }
 
+  /** A store that is cut off or frozen does not end the stream when it loses the first region. */
+  const untilReplaced = Effect.fnUntraced(function* (storeId: StoreId) {
+    for (;;) {
+      yield* Effect.sleep(askLeaderMs)
+      if (reports.size === 0) continue
+      const found = yield* Effect.orElseSucceed(scheduler.getRegion(EMPTY), () => undefined)
+      if ((found?.leader?.storeId ?? storeId) !== storeId) return
+    }
+  })
+
   /** Opens a stream and waits for its end. */
   const live = Effect.gen(function* () {
     const storeId = (yield* scheduler.getRegion(EMPTY))?.leader?.storeId
@@ -85,7 +98,7 @@ export const makeDeadlockLink = Effect.fnUntraced(function* (
           call.cancel()
         })
     )
-    yield* Deferred.await(ended)
+    yield* Effect.raceFirst(Deferred.await(ended), untilReplaced(storeId))
   }).pipe(Effect.scoped)
 
   const loop = Effect.gen(function* () {
