@@ -53,6 +53,7 @@ import { makeStatusServer, statusRoutes } from "./store/status/statusServer.ts"
 import {
   debugBindings,
   defaultTikvLimits,
+  makeForwardTargets,
   makeTikvService,
   RequestTraces,
   recoveryBindings
@@ -246,6 +247,7 @@ const makeStoreServer = Effect.fnUntraced(function* (
     clocks,
     nowMs,
     limits: defaultTikvLimits,
+    forwardTargets: yield* makeForwardTargets(() => addresses.last.values()),
     traces: options.tracer && new RequestTraces(options.tracer, clocks, nowMs)
   })
   const health = makeHealth([tikv.name])

@@ -14,6 +14,7 @@ import { kvrpcpb, metapb, services, tikvpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Queue, type Scope } from "effect"
 import type { Clients } from "../../src/access/Clients.ts"
 import { guardBindings, refusalOfCall } from "../../src/access/guardBindings.ts"
+import type { ForwardTargets } from "../../src/store/tikv/forwarding/ForwardTargets.ts"
 import { defaultTikvLimits, makeTikvService, type TikvLimits } from "../../src/store/tikv/index.ts"
 
 /** Like the ids of a real PD: with the top bit set, and odd, so that a JavaScript number cannot hold it. */
@@ -31,6 +32,7 @@ export const makeStore = Effect.fnUntraced(function* (
     readonly limits?: Partial<TikvLimits>
     readonly graceMs?: number
     readonly clients?: Clients
+    readonly forwardTargets?: ForwardTargets
   } = {}
 ) {
   const engine = makeMemoryEngine()
@@ -60,7 +62,8 @@ export const makeStore = Effect.fnUntraced(function* (
     clocks,
     nowMs: () => Date.now(),
     limits: { ...defaultTikvLimits, ...options.limits },
-    clients: options.clients
+    clients: options.clients,
+    forwardTargets: options.forwardTargets
   })
   const health = makeHealth([tikv.name])
   const server = yield* makeGrpcServer({

@@ -6,6 +6,7 @@ import type { Call } from "@reefkv/grpc"
 import type { Storage, StorageClocks } from "@reefkv/storage"
 import type { ClusterId, kvrpcpb } from "@reefkv/wire"
 import type { Clients } from "../../access/Clients.ts"
+import { type ForwardTargets, noForwardTargets } from "./forwarding/ForwardTargets.ts"
 import { RequestTimes } from "./RequestTimes.ts"
 import type { RequestTraces } from "./RequestTraces.ts"
 import { StoreHealth } from "./StoreHealth.ts"
@@ -21,6 +22,8 @@ export interface TikvParts {
   readonly limits: TikvLimits
   /** Without it every client may do everything. */
   readonly clients?: Clients | undefined
+  /** Without it no call is forwarded to another store. */
+  readonly forwardTargets?: ForwardTargets | undefined
   /** Without it no request has spans. */
   readonly traces?: RequestTraces | undefined
 }
@@ -55,10 +58,12 @@ export class TikvCalls {
   readonly parts: TikvParts
   readonly health: StoreHealth
   readonly times: RequestTimes
+  readonly forwardTargetOf: ForwardTargets
   private readonly counts = new Map<string, number>()
 
   constructor(parts: TikvParts) {
     this.parts = parts
+    this.forwardTargetOf = parts.forwardTargets ?? noForwardTargets
     this.times = new RequestTimes(parts.clocks.monotonicMs)
     this.health = new StoreHealth(parts.router.storeId(), Math.floor(parts.nowMs()))
   }

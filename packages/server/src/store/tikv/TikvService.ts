@@ -4,7 +4,7 @@
  * error reply of its own.
  */
 
-import { type Binding, unary } from "@reefkv/grpc"
+import { type Binding, GrpcCode, unary } from "@reefkv/grpc"
 import { services } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { batchCommandsBinding } from "./batchCommands.ts"
@@ -41,7 +41,13 @@ export const makeTikvService = Effect.fnUntraced(function* (
     // Clients call this for every store at intervals.
     unary(methods.GetStoreSafeTS, (_request, reply) => reply.send({ safeTs: parts.storage.safeTs() })),
     unary(methods.CheckLeader, (request, reply) => reply.send(parts.storage.checkLeader(request))),
-    unary(methods.GetHealthFeedback, (_request, reply) => reply.send(healthFeedback(calls))),
+    unary(methods.GetHealthFeedback, (request, reply, call) => {
+      // A client tests a way through this store with it.
+      const target = calls.forwardTargetOf(call)
+      if (target === undefined) return reply.send(healthFeedback(calls))
+      if (typeof target === "string") return reply.fail(GrpcCode.unavailable, target)
+      return target.unary(methods.GetHealthFeedback, request, reply)
+    }),
     ...(yield* raftBindings(calls))
   ]
   return { name, bindings, counters: () => calls.counters(), times: calls.times, health: calls.health }

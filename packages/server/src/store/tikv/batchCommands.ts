@@ -13,11 +13,21 @@
  * Source: wire contract 4.1; tikv `src/server/service/kv.rs` (`batch_commands`).
  */
 
-import { type Binding, bidi, type Call, type Flow, GrpcCode, type Inbound, type Sink } from "@reefkv/grpc"
+import {
+  type Binding,
+  bidi,
+  type Call,
+  type Flow,
+  GrpcCode,
+  type Inbound,
+  RECEIVE_BYTES_MAX,
+  type Sink
+} from "@reefkv/grpc"
 import type { BatchReply, BatchRequest } from "@reefkv/storage"
 import { type kvrpcpb, replyBytes, requestBytes, services, type tikvpb } from "@reefkv/wire"
 import type { Client } from "../../access/Client.ts"
 import { contextOf, runCommand } from "./commands.ts"
+import { ForwardedCommands } from "./forwarding/ForwardedCommands.ts"
 import type { TikvCalls } from "./TikvCalls.ts"
 
 /** While the store is slow, its clients are told so at this interval. Source: tikv `health-feedback-interval`. */
@@ -73,12 +83,17 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
   private isFeedbackAsked = false
   /** Ends the stream once all commands are answered; undefined while it is open. */
   private ending: (() => void) | undefined
+  /** Set if the commands are for another store. */
+  private readonly forwarded: ForwardedCommands | undefined
 
   constructor(calls: TikvCalls, sink: Sink<tikvpb.BatchCommandsResponse>, flow: Flow, call: Call) {
     this.calls = calls
     this.sink = sink
     this.flow = flow
     this.call = call
+    const target = calls.forwardTargetOf(call)
+    if (typeof target === "string") this.fail(target, GrpcCode.unavailable)
+    else this.forwarded = target && new ForwardedCommands(calls, target, (why) => this.fail(why, GrpcCode.unavailable))
   }
 
   message(frame: tikvpb.BatchCommandsRequest): void {
@@ -139,6 +154,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     }
     const bytes = requestBytes(command.value)
     this.runningBytes += bytes
+    if (this.forwarded !== undefined && this.forward(this.forwarded, id, bytes, command, client)) return
     const { times } = this.calls
     const kind = times.kindOf(command.case)
     kind.batched++
@@ -147,6 +163,11 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
       times.answered(kind, arrivedMs, reply.value)
       this.respond(id, bytes, reply)
     })
+  }
+
+  /** A command that is too large is refused here. */
+  private forward(to: ForwardedCommands, id: number, bytes: number, command: BatchRequest, client: Client | undefined) {
+    return bytes <= RECEIVE_BYTES_MAX && to.run(command, client, (reply) => this.respond(id, bytes, reply))
   }
 
   halfClosed(): void {
@@ -168,6 +189,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
 
   cancelled(): void {
     this.ended = true
+    this.forwarded?.close()
     this.backlog.length = 0
     this.ready = []
     this.readyIds = []
@@ -265,10 +287,12 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     if (this.ending === undefined || this.ended || this.inFlight > 0) return
     this.ended = true
     this.ending()
+    this.forwarded?.close()
   }
 
-  private fail(message: string): void {
+  private fail(message: string, code: number = GrpcCode.invalidArgument): void {
     this.ended = true
-    this.sink.fail(GrpcCode.invalidArgument, message)
+    this.sink.fail(code, message)
+    this.forwarded?.close()
   }
 }

@@ -2,10 +2,11 @@
  * `cdcpb.ChangeData/EventFeed`: the store's change feed, for the client's watches and for TiCDC. The feed itself is in
  * `packages/storage/src/feed`. `EventFeedV2` is the same here: both accept a region more than once, with different request ids.
  */
-import { type Binding, bidi, type Call, GrpcCode, type Inbound, type Sink } from "@reefkv/grpc"
+import { type Binding, bidi, type Call, type Flow, GrpcCode, type Inbound, type Sink } from "@reefkv/grpc"
 import type { FeedInput } from "@reefkv/storage"
 import { cdcpb, type KeyRange, services } from "@reefkv/wire"
 import type { Client } from "../../access/Client.ts"
+import { forwardedFeed } from "./forwarding/forwardedFeed.ts"
 import { requestBound } from "./keyAccess.ts"
 import type { TikvCalls } from "./TikvCalls.ts"
 
@@ -13,7 +14,7 @@ const { EventFeed, EventFeedV2 } = services.ChangeData.methods
 const { ChangeDataEvent, Event } = cdcpb
 
 export const changeDataBindings = (calls: TikvCalls): ReadonlyArray<Binding> =>
-  [EventFeed, EventFeedV2].map((method) => bidi(method, (sink, _, call) => new FeedCall(calls, sink, call)))
+  [EventFeed, EventFeedV2].map((method) => bidi(method, (sink, flow, call) => new FeedCall(calls, sink, flow, call)))
 
 class FeedCall implements Inbound<cdcpb.ChangeDataRequest> {
   private readonly calls: TikvCalls
@@ -24,14 +25,21 @@ class FeedCall implements Inbound<cdcpb.ChangeDataRequest> {
   /** The client whose rights have all registered ranges. It is another object after the rules have changed. */
   private checked: Client | string | undefined
 
-  constructor(calls: TikvCalls, sink: Sink<cdcpb.ChangeDataEvent>, call: Call) {
+  constructor(calls: TikvCalls, sink: Sink<cdcpb.ChangeDataEvent>, flow: Flow, call: Call) {
     this.calls = calls
     this.sink = sink
     this.call = call
-    this.feed = calls.parts.storage.openFeed({
-      write: (event) => !this.mayStillRead() || sink.write(event),
-      fail: (why) => sink.fail(GrpcCode.resourceExhausted, why)
-    })
+    const write = (event: cdcpb.ChangeDataEvent) => !this.mayStillRead() || sink.write(event)
+    const target = calls.forwardTargetOf(call)
+    this.feed =
+      typeof target === "object"
+        ? forwardedFeed(target, { write, fail: (code, why) => sink.fail(code, why) }, flow)
+        : calls.parts.storage.openFeed({ write, fail: (why) => sink.fail(GrpcCode.resourceExhausted, why) })
+    if (typeof target === "string") {
+      this.isOver = true
+      this.feed.close()
+      sink.fail(GrpcCode.unavailable, target)
+    }
     calls.count("EventFeed")
   }
 

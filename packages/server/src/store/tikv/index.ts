@@ -1,4 +1,5 @@
 export { debugBindings } from "./debugService.ts"
+export { makeForwardTargets } from "./forwarding/ForwardTargets.ts"
 export type { RequestTimes } from "./RequestTimes.ts"
 export { RequestTraces } from "./RequestTraces.ts"
 export { recoveryBindings } from "./recoveryService.ts"

@@ -28,7 +28,8 @@ export const denialOf = <Request extends CommandRequest, Response>(
   { parts: { clocks, router, storage } }: TikvCalls,
   client: Client,
   { method, needs, regionError: withRegionError }: Command<Request, Response>,
-  request: Request
+  request: Request,
+  where: "here" | "forwarded" = "here"
 ): Denial<Response> | undefined => {
   if (client.level !== "any") return undefined
   const { apiVersion } = storage.config
@@ -50,6 +51,10 @@ export const denialOf = <Request extends CommandRequest, Response>(
   const region = router.region(regionId)?.region
   // It may arrive before the request runs, so the request must not run.
   if (region === undefined) return { reply: withRegionError(regionError.regionNotFound(regionId)) }
+  // The store that runs the request may have a later version of the region, with a wider range.
+  if (where === "forwarded" && region.regionEpoch?.version !== request.context?.regionEpoch?.version) {
+    return { reply: withRegionError(regionError.epochNotMatch([])) }
+  }
   return denied(client.refusalOfKeys(apiVersion, right, [], [rangeOf(apiVersion, region)]))
 }
 

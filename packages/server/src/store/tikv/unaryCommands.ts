@@ -31,12 +31,18 @@ const unaryCommand = <Request extends CommandRequest, Response>(
       reply.fail(GrpcCode.unauthenticated, client)
       return undefined
     }
-    const denial = client && denialOf(calls, client, command, request)
+    const target = calls.forwardTargetOf(call)
+    if (typeof target === "string") {
+      reply.fail(GrpcCode.unavailable, target)
+      return undefined
+    }
+    const denial = client && denialOf(calls, client, command, request, target === undefined ? "here" : "forwarded")
     if (denial !== undefined) {
       if ("why" in denial) reply.fail(GrpcCode.permissionDenied, denial.why)
       else reply.send(denial.reply)
       return undefined
     }
+    if (target !== undefined) return target.unary(command.method, request, reply)
     const trace = traces?.begin(call)
     const deadlineMs = calls.deadlineMs(request.context, call)
     const answer = (response: Response): void => {
