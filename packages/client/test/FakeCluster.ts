@@ -71,6 +71,8 @@ export class FakeCluster {
   pdRegions: (() => ReadonlyArray<FakeRegion>) | undefined
   pdFails: GrpcFailure | undefined
   pd: FakePd | undefined
+  /** True: stores serve a forwarded call as the store that it names, even if that has stopped. False: they ignore the header. */
+  forwards = false
   private lastId = 1_000
 
   count(what: string): void {
@@ -170,7 +172,7 @@ const listen = Effect.fnUntraced(function* (bindings: ReadonlyArray<Binding>, ho
 })
 
 export const startStore = Effect.fnUntraced(function* (cluster: FakeCluster, id: number) {
-  const { address, server, stop } = yield* listen(storeBindings(cluster, id))
+  const { address, server, stop } = yield* listen(forwardingBindings(cluster, id))
   const store: FakeStore = { id, address, server, stop }
   cluster.stores.set(id, store)
   return store
@@ -187,6 +189,15 @@ export const startPd = Effect.fnUntraced(function* (
 })
 
 // --- stores
+
+const forwardingBindings = (cluster: FakeCluster, storeId: number): ReadonlyArray<Binding> =>
+  storeBindings(cluster, storeId).map((binding, at) => ({
+    ...binding,
+    start: (first, second, call) => {
+      const to = [...cluster.stores.values()].find(({ address }) => address === call.metadata("tikv-forwarded-host"))
+      return (to && cluster.forwards ? storeBindings(cluster, to.id)[at] : binding).start(first, second, call)
+    }
+  }))
 
 const storeBindings = (cluster: FakeCluster, storeId: number): ReadonlyArray<Binding> => {
   const { methods } = services.Tikv
@@ -237,6 +248,9 @@ const storeBindings = (cluster: FakeCluster, storeId: number): ReadonlyArray<Bin
     else reply.send(response)
   }
   return [
+    unary(methods.GetHealthFeedback, (_, reply) =>
+      reply.send({ regionError: undefined, healthFeedback: { storeId, feedbackSeqNo: 1, slowScore: 1 } })
+    ),
     bidi(methods.BatchCommands, (sink: Sink<tikvpb.BatchCommandsResponse>) => ({
       message: ({ requestIds, requests }) => {
         cluster.batches.push(requests.length)

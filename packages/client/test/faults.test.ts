@@ -236,6 +236,31 @@ describe("connections and stores", () => {
       })
     ))
 
+  test("a store that does not answer: once it has lost one region, no call for another one waits for it", () =>
+    onTestClock((client, cluster) =>
+      Effect.gen(function* () {
+        const keys = ["a", "b", "c", "d", "e"]
+        cluster.split(...keys.slice(1))
+        for (const key of keys) yield* advancing(client.get(key))
+        const swallowed = []
+        cluster.misbehave = (storeId, name) => (storeId === 1 && swallowed.push(name) ? "swallow" : undefined)
+        for (const key of keys) cluster.transferLeader(key, 3)
+        yield* advancing(client.get("a"))
+        for (const key of keys.slice(1)) yield* advancing(client.compareAndSwap(key, undefined, "new"))
+        expect(swallowed).toEqual(["rawGet"])
+      })
+    ))
+
+  test("a leader that only other stores reach gets its calls through one of them", () =>
+    withClient((client, cluster) =>
+      Effect.gen(function* () {
+        cluster.forwards = true
+        yield* cluster.stores.get(1).stop
+        yield* client.put("a", "2")
+        expect(yield* client.compareAndSwap("a", "2", "3")).toMatchObject({ swapped: true })
+      })
+    ))
+
   test("a store that does not answer: a compare-and-swap is not sent again, although another store leads", () =>
     onTestClock((client, cluster) =>
       Effect.gen(function* () {

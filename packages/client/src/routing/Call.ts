@@ -49,6 +49,8 @@ export class Call<Reply extends RegionReply = RegionReply> implements BatchWaite
   heard: number | undefined
   ticket: Ticket | undefined
   fiber: Fiber.Fiber<void> | undefined
+  /** When the current attempt began. */
+  sentMs = 0
   /** When to look after the attempt, and when to end it. */
   attemptDueMs = Number.POSITIVE_INFINITY
   attemptEndsMs = Number.POSITIVE_INFINITY

@@ -32,6 +32,7 @@ import { callText, isRefusal, isRefusalOfAll, isTooLarge, mayBeApplied, neverSen
 import { Deadlines } from "./Deadlines.ts"
 import { followRegionError } from "./followRegionError.ts"
 import type { Locator } from "./Locator.ts"
+import { LostLeaders } from "./LostLeaders.ts"
 import type { CachedRegion, RegionCache } from "./RegionCache.ts"
 import type { Retries } from "./Retries.ts"
 import { nameOfError } from "./regionErrors.ts"
@@ -65,11 +66,13 @@ export interface DispatcherOptions {
 export class Dispatcher implements CallOwner {
   private readonly options: DispatcherOptions
   private readonly open: Deadlines<Call>
+  private readonly lostLeaders: LostLeaders
   private closed = false
 
   constructor(options: DispatcherOptions) {
     this.options = options
     this.open = new Deadlines<Call>(options.clock, options.fork)
+    this.lostLeaders = new LostLeaders(options.cache, () => this.open.all().map(({ region }) => region))
   }
 
   get openCalls(): number {
@@ -169,6 +172,7 @@ export class Dispatcher implements CallOwner {
     call.region = region
     call.peer = target.peer
     call.address = to.address
+    call.sentMs = now
     this.giveTime(call, now)
     this.open.moved(call)
     if (command.transport.kind === "batch" && call.span === undefined) {
@@ -245,6 +249,7 @@ export class Dispatcher implements CallOwner {
     const peer = call.peer as metapb.Peer
     call.unreached?.delete(peer.storeId)
     call.trouble = error.message || "a region error without a message"
+    if (error.notLeader !== undefined) this.lostLeaders.onLost(peer.storeId, call.sentMs, this.now())
     const next = followRegionError(cache, stores, region, peer, error)
     const why = nameOfError(error)
     switch (next.kind) {
@@ -323,6 +328,8 @@ export class Dispatcher implements CallOwner {
         return
       }
       const isLeaderElsewhere = this.isLeaderElsewhere(call)
+      if (isLeaderElsewhere) this.lostLeaders.onLost(peer.storeId, call.sentMs, nowMs)
+      else this.options.stores.onSilence?.(peer.storeId)
       if (!isLeaderElsewhere && nowMs < call.attemptEndsMs) {
         this.options.locator.refresh(call.region as CachedRegion)
         call.attemptDueMs = Math.min(nowMs + ASK_AGAIN_MS, call.attemptEndsMs)
@@ -385,6 +392,7 @@ export class Dispatcher implements CallOwner {
     const { cache, stores } = this.options
     if (sent) call.doubt()
     stores.suspect(peer.storeId)
+    stores.onSilence?.(peer.storeId)
     if (region.live && !cache.nextPeer(region, peer)) cache.drop(region)
     if (call.uncertain && !call.command.resend) {
       this.fail(call, "undetermined", call.trouble)

@@ -50,7 +50,7 @@ const messageBytesMax = 1024 * 1024
 const requestBytesMax = RECEIVE_BYTES_MAX - 2 * messageBytesMax
 
 export class BatchLane implements Lane {
-  private readonly channel: GrpcChannel
+  private readonly channel: Pick<GrpcChannel, "bidi">
   private readonly defer: Defer
   private readonly batchMax: number
   private queue: Array<Ticket> = []
@@ -64,7 +64,7 @@ export class BatchLane implements Lane {
   /** While the transport is full, withdrawn requests are removed from the queue when it reaches this length. */
   private sweepAt = sweepMin
 
-  constructor(channel: GrpcChannel, defer: Defer, batchMax: number) {
+  constructor(channel: BatchLane["channel"], defer: Defer, batchMax: number) {
     this.channel = channel
     this.defer = defer
     this.batchMax = batchMax
@@ -89,6 +89,13 @@ export class BatchLane implements Lane {
   withdraw(ticket: Ticket): boolean {
     ticket.waiter = undefined
     return this.inFlight.delete(ticket.id)
+  }
+
+  /** Fails all requests with `onLost`. The next one opens a new stream. */
+  abandon(): void {
+    const { stream } = this
+    this.onEnded(new GrpcError({ code: GrpcCode.unavailable, message: "the client has changed its way to the store" }))
+    stream?.cancel()
   }
 
   /** Fails all requests, and all later ones, with `onLost`. */

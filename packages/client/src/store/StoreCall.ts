@@ -16,7 +16,7 @@ export type StoreCall = <Request extends { readonly context: kvrpcpb.Context | u
 ) => Effect.Effect<Response, GrpcError>
 
 export const grpcCall =
-  (channel: GrpcChannel): StoreCall =>
+  (channel: Pick<GrpcChannel, "unary">): StoreCall =>
   (method, request, timeoutMs, headers = {}) =>
     channel.unary(method, request, { timeoutMs, headers })
 
@@ -26,6 +26,6 @@ export type FeedRequests = Pick<RequestStream<cdcpb.ChangeDataRequest>, "write" 
 export type OpenFeed = (listener: FeedListener) => FeedRequests
 
 export const grpcFeed =
-  (channel: GrpcChannel): OpenFeed =>
+  (channel: Pick<GrpcChannel, "bidi">): OpenFeed =>
   (listener) =>
     channel.bidi(services.ChangeData.methods.EventFeed, listener)

@@ -6,7 +6,7 @@
  * States of a store: unknown → resolving (one request to the scheduler; all callers wait for it) → connected → suspect
  * (the address is requested again before the next use) → connected. If the scheduler does not answer soon, callers use
  * the last known address, and its answer is applied when it arrives. A store that the scheduler no longer has is
- * removed.
+ * removed. Requests for a store that only other stores can reach go through one of them (Detours.ts).
  */
 import { type GrpcChannel, makeGrpcChannel } from "@reefkv/grpc"
 import { type kvrpcpb, metapb, type StoreId } from "@reefkv/wire"
@@ -16,8 +16,9 @@ import type { KvError } from "../KvError.ts"
 import { monotonicMs } from "../monotonicMs.ts"
 import type { FoundNow } from "../options.ts"
 import type { PdClient } from "../pd/PdClient.ts"
-import { BatchLane, type Defer, type Lane } from "./BatchLane.ts"
-import { grpcCall, grpcFeed, type OpenFeed, type StoreCall } from "./StoreCall.ts"
+import type { Defer } from "./BatchLane.ts"
+import { Detours } from "./Detours.ts"
+import { type StoreConnection, StoreLinks } from "./StoreLinks.ts"
 
 /**
  * Keepalive pings on a connection with open calls. A store that is gone without closing its socket is detected after
@@ -30,14 +31,7 @@ const RESOLVE_MS = 5_000
 /** How long to wait for the scheduler before the last known address is used. */
 const PATIENCE_MS = 300
 
-export interface StoreConnection {
-  readonly storeId: StoreId
-  readonly address: string
-  readonly call: StoreCall
-  readonly feed: OpenFeed
-  /** The lane with the fewest waiting requests. */
-  readonly lane: () => Lane
-}
+export type { StoreConnection }
 
 export interface StoresOptions {
   readonly connectionsPerStore: number
@@ -58,6 +52,8 @@ export interface Stores {
   readonly resolve: (id: StoreId, done: (resolved: Resolved) => void) => void
   /** The store failed, or its address belongs to another store: ask the scheduler before the next use. */
   readonly suspect: (id: StoreId) => void
+  /** A call to the store has had no answer for some time, or has lost its connection. Another store may know a way to it. */
+  readonly onSilence?: (id: StoreId) => void
   readonly stats: () => Pick<ClientStats, "openRequests" | "lookUps">
   /** The store answers each request unless its connection ends, and there is no other one. So an attempt is never given up for its time. */
   readonly answersAll?: boolean
@@ -73,8 +69,7 @@ const tellAll = (waiting: Waiting, resolved: Resolved): void => {
 }
 
 interface Entry {
-  readonly connection: StoreConnection
-  readonly lanes: ReadonlyArray<BatchLane>
+  readonly links: StoreLinks
   readonly scope: Scope.Closeable
   suspect: boolean
 }
@@ -104,32 +99,13 @@ export const makeStores = Effect.fnUntraced(function* (
       }).pipe(Scope.provide(own))
       channels.push(channel)
     }
-    const lanes = channels.map((channel) => new BatchLane(channel, options.defer, options.batchMax))
+    const links = new StoreLinks({ storeId, address }, channels, options)
     // Finalizers run in reverse order: fail all requests of the lanes before the channels cancel their streams.
     yield* Scope.addFinalizer(
       own,
-      Effect.sync(() => {
-        for (const lane of lanes) lane.close()
-      })
+      Effect.sync(() => links.close())
     )
-    const first = lanes[0] as BatchLane
-    const lane = (): Lane => {
-      let least = first
-      for (const candidate of lanes) if (candidate.waiting < least.waiting) least = candidate
-      return least
-    }
-    return {
-      connection: {
-        storeId,
-        address,
-        call: grpcCall(channels[0] as GrpcChannel),
-        feed: grpcFeed(channels[0] as GrpcChannel),
-        lane
-      },
-      lanes,
-      scope: own,
-      suspect: false
-    }
+    return { links, scope: own, suspect: false }
   })
 
   /** Connects the store to this address, or removes it if the address is undefined. */
@@ -138,9 +114,9 @@ export const makeStores = Effect.fnUntraced(function* (
     address: string | undefined
   ): Effect.fn.Return<StoreConnection | undefined> {
     const entry = entries.get(storeId)
-    if (entry !== undefined && entry.connection.address === address) {
+    if (entry !== undefined && entry.links.direct.address === address) {
       entry.suspect = false
-      return entry.connection
+      return connectionOf(entry)
     }
     if (entry !== undefined) {
       entries.delete(storeId)
@@ -149,11 +125,29 @@ export const makeStores = Effect.fnUntraced(function* (
     if (address === undefined) return undefined
     const made = yield* connect(storeId, address)
     entries.set(storeId, made)
-    return made.connection
+    return connectionOf(made)
   })
   /** A late answer of the scheduler and a use of the last known address may happen at the same time. */
   const pointing = yield* Semaphore.make(1)
   const pointTo = (storeId: StoreId, address: string | undefined) => pointing.withPermits(1)(point(storeId, address))
+
+  const detours = new Detours({
+    fork: options.fork,
+    storeIds: () => addresses.keys(),
+    answers: Effect.fnUntraced(function* (storeId, via) {
+      const target = entries.get(storeId)?.links
+      if (target === undefined || via === undefined) return target !== undefined && (yield* target.answers())
+      if (!entries.has(via)) yield* pointTo(via, addresses.get(via))
+      return yield* entries.get(via)?.links.answers(target.direct) ?? Effect.succeed(false)
+    }),
+    onDetour: (storeId) => {
+      for (const { links } of [...entries.values()]) links.abandon(storeId)
+    }
+  })
+  const connectionOf = ({ links: { direct } }: Entry): StoreConnection => {
+    const via = detours.viaOf(direct.storeId)
+    return (via === undefined ? undefined : entries.get(via)?.links.forwardingTo(direct)) ?? direct
+  }
 
   const remember = (store: metapb.Store): void => {
     if (store.address === "" || store.state === metapb.StoreState.Tombstone) addresses.delete(store.id)
@@ -183,7 +177,7 @@ export const makeStores = Effect.fnUntraced(function* (
   return {
     connected: (id) => {
       const entry = entries.get(id)
-      return entry === undefined || entry.suspect ? undefined : entry.connection
+      return entry === undefined || entry.suspect ? undefined : connectionOf(entry)
     },
     resolve: (id, done) => {
       const known = resolving.get(id)
@@ -205,9 +199,10 @@ export const makeStores = Effect.fnUntraced(function* (
       const entry = entries.get(id)
       if (entry !== undefined) entry.suspect = true
     },
+    onSilence: (id) => detours.check(id),
     stats: () => {
       let openRequests = 0
-      for (const { lanes } of entries.values()) for (const lane of lanes) openRequests += lane.waiting
+      for (const { links } of entries.values()) openRequests += links.openRequests
       return { openRequests, lookUps: resolving.size }
     }
   }
