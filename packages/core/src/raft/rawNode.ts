@@ -116,8 +116,8 @@ export class RawNode {
   // --- input ---
 
   /** Advances time by one tick. Returns true if that produced something for the next Ready. */
-  tick(): boolean {
-    return tick(this.raft)
+  tick(campaignDelayTicks = 0): boolean {
+    return tick(this.raft, campaignDelayTicks)
   }
 
   /** Sets the monotonic time. Call it before `tick`, `step` and `ready`: heartbeat rounds start at this instant. */

@@ -12,14 +12,14 @@ import { isCampaignTransfer, isForwarded, type Message, MessageType, makeMessage
 import type { Raft } from "./raft.ts"
 import type { ConfChangeV2, ConfState, StepRefusal } from "./types.ts"
 
-/** Returns true if this tick produced something for the next Ready. */
-export function tick(raft: Raft): boolean {
+/** Returns true if this tick produced something for the next Ready. `campaignDelayTicks` lengthens the election timeout. */
+export function tick(raft: Raft, campaignDelayTicks: number): boolean {
   const role = raft.role
   if (role.kind === "leader") return tickLeader(raft, role)
   if (raft.votePromiseTicks > 0) raft.votePromiseTicks--
   // Not the shorter of the two: then two voters could campaign at the same time and split the votes.
   const timeout = role.kind === "follower" && role.lostTimeout > 0 ? role.lostTimeout : role.electionTimeout
-  if (++role.electionElapsed < timeout) return false
+  if (++role.electionElapsed < timeout + campaignDelayTicks) return false
   role.electionElapsed = 0
   return hup(raft)
 }

@@ -265,6 +265,8 @@ export interface Probe {
   echoHeldMs: number
   /** The sender has no region in common with the receiver, and only answers its probes. */
   isAnswer: boolean
+  /** How long the sender's disk or network delays a write: core/src/raftstore/health/Pace.ts. 0: do not compare it with other stores. */
+  delayMs: number
 }
 
 function makeProbe(partial: Partial<Probe> = {}): Probe {
@@ -275,11 +277,16 @@ function makeProbe(partial: Partial<Probe> = {}): Probe {
     echoRunId: partial.echoRunId ?? 0,
     echoSentMs: partial.echoSentMs ?? 0,
     echoHeldMs: partial.echoHeldMs ?? 0,
-    isAnswer: partial.isAnswer ?? false
+    isAnswer: partial.isAnswer ?? false,
+    delayMs: partial.delayMs ?? 0
   }
 }
 
 export function writeProbe(m: Probe, w: Writer): void {
+  if (m.delayMs !== 0) {
+    w.uint53(m.delayMs)
+    w.tag(160)
+  }
   if (m.isAnswer) {
     w.bool(m.isAnswer)
     w.tag(56)
@@ -318,7 +325,8 @@ export function readProbe(r: Reader, end: number): Probe {
     echoRunId: 0,
     echoSentMs: 0,
     echoHeldMs: 0,
-    isAnswer: false
+    isAnswer: false,
+    delayMs: 0
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -344,8 +352,11 @@ export function readProbe(r: Reader, end: number): Probe {
       case 56:
         m.isAnswer = r.bool()
         break
+      case 160:
+        m.delayMs = r.uint53()
+        break
       default:
-        r.unknown(tag, "raft_serverpb.Probe", [1, 2, 3, 4, 5, 6, 7])
+        r.unknown(tag, "raft_serverpb.Probe", [1, 2, 3, 4, 5, 6, 7, 20])
     }
   }
   return m

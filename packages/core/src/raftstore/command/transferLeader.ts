@@ -44,6 +44,11 @@ const whyNotTarget = (store: StoreState, peer: Peer, target: metapb.Peer): strin
   if (to === undefined || !isVoter(to)) {
     return `region ${peer.regionId}: ${formatPeer(target)} is not a voter, so peer ${peer.id} remains leader`
   }
+  // It would hand the region over again (handOver.ts). For a store that stops, any successor is better than an election.
+  const faster = store.pace.fasterMajority(peer.region.peers.filter(isVoter), to.storeId, store.storeId)
+  if (faster.length > 0 && to.id !== peer.id && store.stopping === undefined) {
+    return `region ${peer.regionId}: the disk or the network of store ${to.storeId} is much slower than that of the others`
+  }
   return store.isStopping(to.storeId) ? `region ${peer.regionId}: store ${to.storeId} is stopping` : undefined
 }
 

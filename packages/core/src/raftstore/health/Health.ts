@@ -48,6 +48,12 @@ export class Health {
   get hasLinks(): boolean {
     return this.links.size > 0
   }
+  hasLink(storeId: StoreId): boolean {
+    return this.links.has(storeId)
+  }
+  recentRoundTripMs(storeId: StoreId): number {
+    return this.links.get(storeId)?.recentRoundTripMs ?? 0
+  }
   get diskWaitMs(): number {
     return this.stuckTicks * this.config.raftTickMs
   }
@@ -95,7 +101,7 @@ export class Health {
   /** Begins a round, and returns its probes by receiver. */
   nextProbes(neighbours: ReadonlySet<StoreId>, runId: number, nowMs: number) {
     for (const id of neighbours) if (!this.links.has(id)) this.links.set(id, new Link(runId))
-    const probes: Array<readonly [StoreId, raft_serverpb.Probe]> = []
+    const probes: Array<readonly [StoreId, ReturnType<Link["nextProbe"]>]> = []
     for (const [id, link] of this.links) {
       link.isNeighbour = neighbours.has(id)
       if (link.isNeighbour || link.unaskedRounds < answeredRounds) probes.push([id, link.nextProbe(nowMs)])

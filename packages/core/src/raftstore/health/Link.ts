@@ -13,6 +13,8 @@ import { Samples } from "./Samples.ts"
 const roundTripsKept = 16
 /** TCP repeats a lost packet, so there loss shows as a part of the probes that come late. */
 const roundTripRank = 5
+const recentRoundTrips = 8
+const recentRank = 3
 const lossesKept = 32
 /** So many probes in a row are not lost by chance. The link was cut, which `unheardMs` has shown. */
 const outageProbes = 6
@@ -38,7 +40,7 @@ export class Link {
   }
 
   /** Begins a round. */
-  nextProbe(nowMs: number): raft_serverpb.Probe {
+  nextProbe(nowMs: number): Omit<raft_serverpb.Probe, "delayMs"> {
     if (this.unheardRounds === 0 && this.last !== undefined) this.unconfirmedRounds++
     this.unheardRounds++
     this.unaskedRounds++
@@ -76,6 +78,11 @@ export class Link {
       this.unconfirmedRounds = 0
     }
     this.roundTrips.add(arrivedMs - probe.echoSentMs - probe.echoHeldMs - bulkMs)
+  }
+
+  /** It rises sooner than the round trip of the report, and is less certain. */
+  get recentRoundTripMs(): number {
+    return this.roundTrips.largest(recentRank, recentRoundTrips)
   }
 
   report(storeId: StoreId, intervalMs: number): metapb.LinkReport {

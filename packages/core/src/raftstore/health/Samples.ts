@@ -20,7 +20,7 @@ export class Samples {
     return this.values.reduce((sum, value) => sum + value, 0)
   }
   /** The `rank`-th largest value, from 1. It is 0 while there are fewer, so a few outliers never count. */
-  largest(rank: number): number {
-    return this.values.toSorted((a, b) => b - a)[rank - 1] ?? 0
+  largest(rank: number, ofLast = this.size): number {
+    return this.values.slice(-ofLast).sort((a, b) => b - a)[rank - 1] ?? 0
   }
 }

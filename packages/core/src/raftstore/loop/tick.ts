@@ -3,6 +3,7 @@ import { Cause, Effect } from "effect"
 import { proposeCompactLog } from "../command/compactLog.ts"
 import { startConsistencyCheck } from "../command/consistency.ts"
 import { announceStop } from "../command/gracefulStop.ts"
+import { campaignDelayTicks, handOverIfSlow } from "../command/handOver.ts"
 import { onHeldTime } from "../command/heldRequests.ts"
 import { measureIfWorth, measureOneQuiet, slowMeasureMs } from "../command/measure.ts"
 import { driveMerge } from "../command/merge/rounds.ts"
@@ -68,7 +69,7 @@ export const onTick = (store: StoreState): void => {
     } else {
       if (!hibernateIfIdle(store, peer)) {
         peer.raft.setNow(nowMs)
-        if (peer.raft.tick() || peer.raft.hasReady()) store.touch(peer)
+        if (peer.raft.tick(campaignDelayTicks(store)) || peer.raft.hasReady()) store.touch(peer)
         noticeLogDamage(store, peer)
       }
       if (!peer.proposals.isEmpty) peer.proposals.onTime(nowMs, answers)
@@ -92,6 +93,7 @@ export const onTick = (store: StoreState): void => {
     if (logGc && !peer.hibernating) compactIfWorth(store, peer)
   }
   if (store.tick % Math.ceil(slowMeasureMs / config.raftTickMs) === 0) measureOneQuiet(store)
+  handOverIfSlow(store)
   exchangeKeepAlives(store)
   measureHealth(store)
   announceStop(store)

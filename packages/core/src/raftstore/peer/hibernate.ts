@@ -205,7 +205,7 @@ export const exchangeKeepAlives = (store: StoreState): void => {
         fromPeer: { id: 0, storeId: store.storeId, role: 0, isWitness: false },
         toPeer: { id: 0, storeId, role: 0, isWitness: false },
         regionEpoch: { confVer: 0, version: 0 },
-        probe
+        probe: { ...probe, delayMs: store.pace.announcedMs(nowMs) }
       })
     )
   }

@@ -13,6 +13,7 @@ export const noteProbes = (store: StoreState, messages: ReadonlyArray<raft_serve
   for (const { fromPeer, probe, toPeer } of messages) {
     if (probe === undefined || fromPeer === undefined || toPeer?.storeId !== store.storeId) continue
     store.health.onProbe(fromPeer.storeId, probe, runIdOf(store), store.readClockMs())
+    if (store.health.hasLink(fromPeer.storeId)) store.pace.onAnnounced(fromPeer.storeId, probe.delayMs)
   }
 }
 

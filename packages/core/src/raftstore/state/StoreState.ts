@@ -3,7 +3,7 @@
  * before the store starts, so that requests can already be answered; `attach` adds the services.
  *
  * Only the store's loop changes it (`assertInLoop`). Other fibers add messages to the mailbox, count the bytes of writes in
- * `openWrites`, and increment `counters`, on which no decision depends, and feed `health`. They may read published state in one synchronous turn, as
+ * `openWrites`, and increment `counters`, on which no decision depends, and feed `health` and `pace`. They may read published state in one synchronous turn, as
  * lease reads and the status port do.
  */
 
@@ -20,6 +20,7 @@ import type { StoreEvent, StoreEventSink } from "../contract/StoreEvent.ts"
 import type { TransportService } from "../contract/Transport.ts"
 import { Health } from "../health/Health.ts"
 import { Lag } from "../health/Lag.ts"
+import { Pace } from "../health/Pace.ts"
 import type { StoreWorkers } from "../workers/storeWorkers.ts"
 import type { Worker, WorkerAnswer } from "../workers/Worker.ts"
 import { AppliedSafePoints } from "./AppliedSafePoints.ts"
@@ -110,6 +111,7 @@ export class StoreState {
   reportedAtSeconds: number
   readonly neighbours: Neighbours = new Neighbours()
   readonly health: Health
+  readonly pace: Pace
   readonly lag: Lag = new Lag()
   /** This pass appends to the log even if no region has anything to write. */
   isDiskProbeDue = false
@@ -159,6 +161,7 @@ export class StoreState {
     this.events = events
     this.mailbox = new Mailbox(config.mailboxMax)
     this.health = new Health(config)
+    this.pace = new Pace(config)
     this.openWrites = new OpenWrites(config.openWritesMaxBytes)
     this.regions = new Regions(
       (event) => this.emit(event),

@@ -1,0 +1,43 @@
+/**
+ * A store whose disk or network is much slower than that of the others (health/Pace.ts) does not lead:
+ *
+ * 1. It transfers each of its regions to a faster voter. That takes no write to its own disk.
+ * 2. Its peers campaign an election timeout later than others. They still do, because they may be the only ones that can win.
+ * 3. Other leaders refuse a transfer to it (transferLeader.ts).
+ *
+ * The scheduler moves leaders for smaller faults too, but later: its leader may be on the same machine, and its orders would have
+ * to cross the bad network. The replica of a group of schedulers is a store, so their leadership moves in the same way.
+ */
+import { isVoter, metapb } from "@reefkv/wire"
+import type { StoreState } from "../state/StoreState.ts"
+import { startTransferIfReady, transferLeader, waitingTransfer } from "./transferLeader.ts"
+
+/** Many, because a store with a slow disk has few ticks. */
+const transfersPerTick = 1_024
+
+/** Called at each tick. */
+export const handOverIfSlow = (store: StoreState): void => {
+  const { config, health, nowMs, pace, storeId } = store
+  if (!health.hasLinks && !pace.isBehind) return
+  pace.update(health, nowMs)
+  if (!pace.isBehind || store.stopping !== undefined) return
+  let transfers = 0
+  for (const peer of store.peers.values()) {
+    if (!peer.isLeader || peer.damaged !== undefined || peer.destroyOrder !== undefined) continue
+    if (peer.raft.leadTransferee !== 0 || waitingTransfer(store, peer) !== undefined) continue
+    const heardMs = ({ id }: metapb.Peer): number => peer.lastHeardMs?.get(id) ?? 0
+    const [target, ...others] = pace
+      .fasterMajority(peer.region.peers.filter(isVoter), storeId, storeId)
+      .filter((one) => one.role !== metapb.PeerRole.DemotingVoter && !store.isStopping(one.storeId))
+      .sort((a, b) => heardMs(b) - heardMs(a))
+    if (target === undefined) continue
+    pace.onHandOver(nowMs)
+    const hasJustAnswered = heardMs(target) >= nowMs - config.heartbeatTicks * config.raftTickMs
+    transferLeader(store, peer, target, () => {}, others)
+    // On this store, another round trip to see whether the target is alive would be slow too.
+    if (hasJustAnswered) startTransferIfReady(store, peer, target.id)
+    if (++transfers === transfersPerTick) return
+  }
+}
+
+export const campaignDelayTicks = ({ config, pace }: StoreState): number => (pace.isBehind ? config.electionTicks : 0)
