@@ -59,6 +59,7 @@ import {
 import { makeNodeRemovals, type NodeRemoval, type NodeRemovals, readNodes } from "./removeNode.ts"
 import { type MakeTransport, replicaConfig, startReplica } from "./replica.ts"
 import { makeStandby } from "./Standby.ts"
+import { healthySuccessor, successorOf } from "./successor.ts"
 import { zoneProblems } from "./zones.ts"
 
 /** A new leader waits until the window of its predecessor has passed. This one passes during the election. */
@@ -260,14 +261,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     Effect.provideService(Engine, engine)
   )
 
-  /** The voter with the longest log among those that answer. */
-  const successor = (): number | undefined => {
-    const fit = view.members().filter((one) => one.isVoter && one.isHealthy && one.id !== id)
-    return view.router
-      ?.progress(regionId)
-      .filter(({ peerId }) => fit.some((one) => one.id === peerId))
-      .sort((a, b) => b.matchIndex - a.matchIndex)[0]?.peerId
-  }
+  const successor = () => successorOf(view, health)
 
   const retire = Effect.suspend(() => {
     isRetired = true
@@ -287,7 +281,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     })
 
   const followPriorities = Effect.fnUntraced(function* (own: Leadership<A>) {
-    const better = own.now() && (yield* preferredLeader(view, links, clusterId()))
+    const better = own.now() && (yield* preferredLeader(view, health, links, clusterId()))
     if (better !== undefined) yield* own.resign(() => better)
   })
 
@@ -327,6 +321,14 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     const why = identity?.group === undefined ? "is in no group" : `waits: ${wait?.reason ?? "it is starting"}`
     return yield* schedulerError("refused", `scheduler ${self.name} ${why}`)
   })
+
+  const leaveIfAtFault = (own: Leadership<A>) =>
+    Effect.suspend(() => {
+      const to = own.now() && healthySuccessor(view, health)
+      if (to === undefined) return Effect.void
+      const why = `scheduler ${self.name} gives up the leadership for its fault: ${health.faultOf(id)?.kind}`
+      return Effect.all([Effect.logWarning(why), own.resign(() => to), Effect.sleep(preferIntervalMs)])
+    })
 
   const start = Effect.gen(function* () {
     const isNew = identity?.group === undefined
@@ -369,6 +371,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       Effect.forever(watchReplica(router)),
       Effect.forever(saveMoves),
       Effect.forever(Effect.delay(reportMinority, helloIntervalMs)),
+      Effect.forever(Effect.delay(leaveIfAtFault(own), tendIntervalMs)),
       Effect.forever(Effect.delay(followPriorities(own), preferIntervalMs)),
       Effect.forever(greetOthers({ clusterId: clusterId(), view, links, initialMembers }))
     ]
@@ -467,6 +470,10 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
         if (to?.id === id) return Effect.void
         if (to === undefined || !to.isVoter || !to.isHealthy) {
           const why = to === undefined ? "no other voter answers" : `${to.name} does not vote, or does not answer`
+          return Effect.fail(schedulerError("refused", `${self.name} remains the leader: ${why}`))
+        }
+        if (wanted !== undefined && health.avoids(to.id) && health.faultOf(to.id) !== undefined) {
+          const why = `${to.name} has a fault, which \`ctl status\` names`
           return Effect.fail(schedulerError("refused", `${self.name} remains the leader: ${why}`))
         }
         return Effect.flatMap(

@@ -1,6 +1,7 @@
 /** PD's leader priorities: the leader hands over to a voter with a higher one. Source: pd `pkg/member` CheckPriority. */
 import type { ClusterId } from "@reefkv/wire"
 import { Effect, Result } from "effect"
+import type { GroupHealth } from "./GroupHealth.ts"
 import { type GroupLinks, helloTimeoutMs } from "./GroupLinks.ts"
 import type { GroupView } from "./GroupView.ts"
 
@@ -8,11 +9,17 @@ import type { GroupView } from "./GroupView.ts"
 export const preferIntervalMs = 5_000
 
 /** The id of the member that should lead instead of this one. */
-export const preferredLeader = Effect.fnUntraced(function* (view: GroupView, links: GroupLinks, clusterId: ClusterId) {
+export const preferredLeader = Effect.fnUntraced(function* (
+  view: GroupView,
+  health: GroupHealth,
+  links: GroupLinks,
+  clusterId: ClusterId
+) {
   const members = view.members()
   const own = members.find(({ id }) => id === view.self.id)?.leaderPriority ?? 0
   const better = members.filter(
-    ({ isHealthy, isVoter, leaderPriority }) => isVoter && isHealthy && leaderPriority > own
+    ({ id, isHealthy, isVoter, leaderPriority }) =>
+      isVoter && isHealthy && leaderPriority > own && !health.avoids(id) && health.faultOf(id) === undefined
   )
   for (const { address, id } of better.sort((a, b) => b.leaderPriority - a.leaderPriority)) {
     // It may have handed the leadership over because it is stopping.

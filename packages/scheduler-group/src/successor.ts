@@ -1,0 +1,24 @@
+/** Which member gets the leadership when the leader gives it up. A leader that is very slow does not wait for this: see core's handOver.ts. */
+import type { GroupHealth } from "./GroupHealth.ts"
+import type { GroupView } from "./GroupView.ts"
+import { regionId } from "./records.ts"
+
+/** Of the voters that answer, one that the verdict does not avoid if there is any, and then the one with the longest log. */
+export const successorOf = (view: GroupView, health: GroupHealth): number | undefined => {
+  const fit = view.members().filter((one) => one.isVoter && one.isHealthy && one.id !== view.self.id)
+  const rank = (id: number): number => (health.avoids(id) ? 2 : health.faultOf(id) === undefined ? 0 : 1)
+  return view.router
+    ?.progress(regionId)
+    .filter(({ peerId }) => fit.some((one) => one.id === peerId))
+    .sort((a, b) => rank(a.peerId) - rank(b.peerId) || b.matchIndex - a.matchIndex)[0]?.peerId
+}
+
+/**
+ * The member that should lead because this one has a fault. A probation alone is no reason: each member has its own memory of
+ * earlier faults, so two of them could pass the leadership to and fro.
+ */
+export const healthySuccessor = (view: GroupView, health: GroupHealth): number | undefined => {
+  const { id } = view.self
+  const successor = health.avoids(id) && health.faultOf(id) !== undefined ? successorOf(view, health) : undefined
+  return successor !== undefined && health.faultOf(successor) === undefined ? successor : undefined
+}
