@@ -13,6 +13,9 @@ const network = `127.${50 + (process.pid % 50)}.${(process.pid >> 6) % 250}.`
 const addressOf = (machine) => `${network}${machine}:2379`
 const machineOf = (address) => Number(/(\d+):\d+$/.exec(address)[1])
 
+// A new leader of the schedulers must learn the leaders of regions without their next heartbeats.
+const heartbeats = ["--raftstore.store-heartbeat-interval", "200ms", "--raftstore.region-heartbeat-interval", "10m"]
+
 const ctl = async (machine, args) => {
   const run = spawnProcess({ name: "ctl", main, args: ["ctl", "--pd", addressOf(machine), ...args.split(" ")] })
   const { code, lines } = await run.awaitEnd()
@@ -40,7 +43,10 @@ test.skipIf(process.platform !== "linux")(
         .replace("--host 10.0.0.1", `--host 10.0.0.${machine}`)
         .replaceAll("10.0.0.", network)
         .replace("/var/lib/reefkv", directoryOf(machine))
-      nodes.set(machine, spawnProcess({ name: `node ${machine}`, main, args: [...args.split(" "), ...more] }))
+      nodes.set(
+        machine,
+        spawnProcess({ name: `node ${machine}`, main, args: [...args.split(" "), ...heartbeats, ...more] })
+      )
     }
     const expectRemoved = async (machine) => {
       const { code, stderr } = await nodes.get(machine).awaitEnd()
@@ -91,6 +97,10 @@ test.skipIf(process.platform !== "linux")(
       await nodes.get(second).kill()
       expect(await ctl(last, `member remove ${addressOf(second)}`)).toStartWith("0: ")
       expect(await ctl(last, `remove-node ${addressOf(last)}`)).toMatch(/^1: .*it is the last node/)
+      await awaitCondition(
+        "the last node is well",
+        async () => (await fetchJson(addressOf(last), "/status")).is_well || undefined
+      )
       expect(await visit(last)).toBe(3n)
 
       await setReplicas(3)

@@ -22,7 +22,7 @@ const PAUSE_SHARE = 1 / 30
 export interface HeartbeatStream {
   /** Returns at once. */
   send(heartbeat: pdpb.RegionHeartbeatRequest): void
-  /** Sets the function that is called for each stream after the first one, if the scheduler has several members. */
+  /** Sets the function that is called for each stream after the first one, if the scheduler has or had several members. */
   onReopened(listener: () => void): void
   readonly steps: Stream.Stream<pdpb.RegionHeartbeatResponse>
   /** The numbers of waiting heartbeats, opened streams, rejected heartbeats and subscribers; for tests and metrics. */
@@ -56,6 +56,8 @@ export const makeHeartbeatStream = Effect.fnUntraced(function* (
   let hasRoom = false
   let opened = 0
   let refused = 0
+  /** A group that has just shrunk to one member may have a new leader too. */
+  let hadSeveral = false
   let onReopened = (): void => {}
 
   const flush = (): void => {
@@ -98,7 +100,8 @@ export const makeHeartbeatStream = Effect.fnUntraced(function* (
         header = leader.header
         hasRoom = true
         flush()
-        if (opened > 1 && connection.hasSeveral()) onReopened()
+        hadSeveral ||= connection.hasSeveral()
+        if (opened > 1 && hadSeveral) onReopened()
         return call
       }),
       () => Effect.raceFirst(Deferred.await(ended), leader.replaced),
@@ -109,6 +112,7 @@ export const makeHeartbeatStream = Effect.fnUntraced(function* (
           call.cancel()
         })
     )
+    hadSeveral ||= connection.hasSeveral()
     connection.lose(leader)
     const livedMs = (yield* nowMs) - startedMs
     if (!heard && livedMs < attemptMs) return yield* Effect.fail("not established" as const)
