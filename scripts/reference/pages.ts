@@ -43,8 +43,17 @@ export const configurations: ReadonlyArray<readonly [Port | "node", Table]> = [
   ["store", storeKeys],
   ["scheduler", schedulerKeys],
   // Its other keys are those of the two.
-  ["node", { node: nodeKeys.node }]
+  ["node", { node: nodeKeys.node, recovery: nodeKeys.recovery }]
 ]
+
+const sharedWithNode = (): string => {
+  const { node: _, recovery: __, server, storage, ...whole } = nodeKeys
+  const keys = Object.entries({ server, storage }).flatMap(([section, some]) =>
+    Object.keys(some).map((key) => code(keyName(section, key)))
+  )
+  const sections = Object.keys(whole).map((section) => code(`[${section}]`))
+  return `A node also has the sections ${sections.join(", ")} from above, and the keys ${keys.join(", ")}.`
+}
 
 export const configurationPage = (): string =>
   page("Configuration", "the tables of packages/config", [
@@ -52,6 +61,7 @@ export const configurationPage = (): string =>
     "Complete files: [store](../../reefkv.example.toml), [scheduler](../../reefkv-scheduler.example.toml).",
     ...configurations.flatMap(([process, sections]) => [
       `## The ${process}`,
+      ...(process === "node" ? [sharedWithNode()] : []),
       ...Object.entries(sections).flatMap(([section, keys]) => [
         `### ${process}: [${keyName(section, "").slice(0, -1)}]`,
         table(

@@ -1,43 +1,23 @@
 /**
- * Changes of the members, on the leader and one at a time. A member joins as a learner. Learners that have caught up become
- * voters so that the number of voters is odd: two voters stop when either dies (docs/decisions/0010-voters-grow-by-two.md).
- *
- * Among nodes a member is replaced if it is gone, if its stores are removed (removeNode.ts), or if a standby has a better place
- * (zones.ts). Each step follows from the region's peers and the stores, so a new leader goes on with it:
- *
- *   a standby joins as a learner ─▶ it catches up ─▶ it and the old voter swap roles in one joint change ─▶ that one is removed
- *
- * If a voter is removed and no learner can take its vote, a second voter becomes a learner in the same change.
+ * Changes of the members, on the leader and one at a time. Each keeps the roster in step with the region's peers. A member joins as a
+ * learner; votes.ts decides which members vote.
  */
 import type { AdminRequest, RouterService } from "@reefkv/core"
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import { type ClusterId, eraftpb, metapb, raft_cmdpb } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
-import { type GroupLinks, helloIntervalMs, helloTimeoutMs, type Member, type Seating, seatText } from "./GroupLinks.ts"
-import type { GroupView, MemberStatus } from "./GroupView.ts"
+import { type GroupLinks, helloTimeoutMs, type Member, type Seating, seatText } from "./GroupLinks.ts"
+import type { GroupView } from "./GroupView.ts"
 import type { Write } from "./Leadership.ts"
 import { rosterAfterMoves } from "./moves.ts"
 import type { Nodes } from "./Nodes.ts"
 import { encodeRecord, peerOf, type Roster, regionId, rosterKey } from "./records.ts"
-import { whyNotLeave } from "./removeNode.ts"
 import { errorText, headerIn } from "./replica.ts"
-import { worsePlaced } from "./zones.ts"
+import { makeVotes } from "./votes.ts"
 
-const votersMax = 5
 const membersMax = 7
 /** Of the roster. A member that was removed earlier is not told so, and waits without a leader. */
 const removedMax = 64
-/** A learner has caught up if it lacks fewer entries. */
-const lagMax = 64
-/**
- * A node without stores keeps its seat for this long. Meanwhile a standby joins, and a wiped node registers the store that follows
- * its tombstone.
- */
-const leaveAfterMs = 4 * helloIntervalMs
-/** It waits longer for a learner that is catching up. */
-const heirWaitMsMax = 10_000
-/** A standby must ask for a seat for this long, without a pause as long, before it gets that of a voter that runs. */
-const steadyMs = 4 * helloIntervalMs
 
 const { AddLearnerNode, AddNode, RemoveNode } = eraftpb.ConfChangeType
 const { Learner, Voter } = metapb.PeerRole
@@ -72,25 +52,14 @@ export const makeMembership = (parts: {
   /** Transfers the leadership, which ends the term. */
   readonly handOver: (id: number) => Effect.Effect<void>
 }): Membership => {
-  const { links, nowMs, router, seating, view, write } = parts
+  const { links, router, view, write } = parts
   let { roster } = parts
   const oneAtATime = Semaphore.makeUnsafe(1)
   const peers = () => router.region(regionId)?.region.peers ?? []
   const isPeer = ({ id }: Member) => peers().some((peer) => peer.id === id)
   const refuse = (message: string) => schedulerError("refused", message)
-  const replaceAfterMs = seating?.replaceAfterMs || Number.POSITIVE_INFINITY
-  const isGone = ({ id, isHealthy }: MemberStatus) => !isHealthy && view.silentMs(id) >= replaceAfterMs
-  const voters = () => view.members().filter(({ isVoter }) => isVoter)
   /** As the change that runs has read them at its start. */
   let nodes: Nodes
-  /** A separate scheduler may have the address that a removed node had. A node is named after its address. */
-  const isLeaving = ({ address, name }: Member) =>
-    (seating !== undefined || name === address) && nodes.isLeaving(address)
-  const worseThan = ({ address }: Member) => worsePlaced(nodes, view.members(), view.self.id, address)
-  /** Since when each member's node has had no replicas, by its id. */
-  let emptiedSince = new Map<number, number>()
-  /** The standby with a better place that has asked for a seat first, and goes on asking. */
-  let applicant: { readonly id: number; readonly firstMs: number; lastMs: number } | undefined
 
   const admin = (command: AdminRequest["command"]) =>
     Effect.flatMap(
@@ -103,8 +72,6 @@ export const makeMembership = (parts: {
   const changeTo = (changeType: eraftpb.ConfChangeType, peer: metapb.Peer) =>
     raft_cmdpb.ChangePeerRequest.create({ changeType, peer })
   const change = (...changes: ReadonlyArray<raft_cmdpb.ChangePeerRequest>) => admin({ type: "changePeers", changes })
-  const promotion = ({ id }: Member) => changeTo(AddNode, peerOf(id))
-  const demotion = ({ id }: Member) => changeTo(AddLearnerNode, peerOf(id, Learner))
   const save = (next: Roster) =>
     Effect.map(write([{ type: "put", cf: "default", key: rosterKey, value: encodeRecord(next) }]), () => {
       roster = next
@@ -136,48 +103,6 @@ export const makeMembership = (parts: {
     yield* Effect.logInfo(`scheduler ${view.member(id)?.name ?? id} is removed from the group`)
   })
 
-  /** One joint change takes the vote of `old`, and changes the role of a second member, so the number of voters stays odd. */
-  const unseat = Effect.fnUntraced(function* (old: Member, second: raft_cmdpb.ChangePeerRequest) {
-    yield* change(second, demotion(old))
-    yield* settle
-    yield* drop(old.id)
-  })
-
-  const remove = Effect.fnUntraced(function* (id: number) {
-    const old = voters().find((one) => one.id === id)
-    if (old === undefined) return yield* drop(id)
-    const refusal = whyNotLeave(view.members(), old)
-    if (refusal !== undefined) return yield* refuse(refusal)
-    const others = voters().filter((one) => one.id !== id)
-    if (others.length % 2 === 1) return yield* drop(id)
-    const [heir] = [...readyLearners()].sort(
-      (a, b) => nodes.crowding(a.address, others) - nodes.crowding(b.address, others)
-    )
-    if (heir !== undefined) return yield* unseat(old, promotion(heir))
-    const isWeak = (one: MemberStatus) => Number(!one.isHealthy || isLeaving(one))
-    const crowding = (one: MemberStatus) =>
-      nodes.crowding(
-        one.address,
-        others.filter((other) => other !== one)
-      )
-    const [weakest] = others
-      .filter((one) => one.id !== view.self.id)
-      .sort((a, b) => isWeak(b) - isWeak(a) || crowding(b) - crowding(a))
-    yield* weakest === undefined ? drop(id) : unseat(old, demotion(weakest))
-  })
-
-  /** One standby at a time: two learners would both become voters. */
-  const earnsSeat = (member: Member): boolean => {
-    const hasHeir = view.members().some((one) => !one.isVoter && one.isHealthy && worseThan(one) !== undefined)
-    if (hasHeir || worseThan(member) === undefined) return false
-    const now = nowMs()
-    if (applicant === undefined || now - applicant.lastMs > steadyMs)
-      applicant = { id: member.id, firstMs: now, lastMs: now }
-    if (applicant.id !== member.id) return false
-    applicant.lastMs = now
-    return now - applicant.firstMs >= steadyMs
-  }
-
   const add = Effect.fnUntraced(function* (member: Member, seats: number) {
     if (isPeer(member)) return true
     // The member reads that in the answer to its next greeting.
@@ -190,11 +115,8 @@ export const makeMembership = (parts: {
       return yield* refuse(`the member ${seatText(other)} has its name or its address: remove that one first`)
     }
     if (seats > 0 && nodes.isLeaving(member.address)) return false
-    const staying = view
-      .members()
-      .filter((one) => !isGone(one) && !emptiedSince.has(one.id) && one.address !== member.address)
-    const isFull = () => staying.length >= Math.max(seats, seating?.seats ?? 0) && !earnsSeat(member)
-    if (seats > 0 && rivals.length === 0 && (roster.members.length >= membersMax || isFull())) return false
+    if (seats > 0 && rivals.length === 0 && (roster.members.length >= membersMax || !votes.hasSeatFor(member, seats)))
+      return false
     if (roster.members.length - rivals.length >= membersMax) {
       return yield* refuse(`the group has ${membersMax} members already: remove one first`)
     }
@@ -230,83 +152,12 @@ export const makeMembership = (parts: {
       return save({ ...rosterAfterMoves(roster, view), leaderPriorities: priorities })
     })
 
-  /** The learners that could vote. */
-  const readyLearners = (): ReadonlyArray<MemberStatus> => {
-    const commit = router.region(regionId)?.commitIndex ?? 0
-    const hasCaughtUp = (id: number) =>
-      router
-        .progress(regionId)
-        .some(({ matchIndex, peerId, state }) => peerId === id && state === "replicate" && matchIndex > commit - lagMax)
-    return view.members().filter((one) => !one.isVoter && one.isHealthy && !isLeaving(one) && hasCaughtUp(one.id))
-  }
-
-  const replace = Effect.gen(function* () {
-    const gone = view.members().filter(isGone)
-    const learner = gone.find(({ isVoter }) => !isVoter)
-    if (learner !== undefined) return yield* drop(learner.id)
-    const [old] = gone
-    const [next] = readyLearners()
-    if (old === undefined || next === undefined) return
-    const seconds = Math.round(view.silentMs(old.id) / 1_000)
-    yield* unseat(old, promotion(next))
-    yield* Effect.logWarning(`scheduler ${old.name} has not answered for ${seconds} s: ${next.name} takes its seat`)
-  })
-
-  const prepareHeir = Effect.suspend(() => {
-    const [heir] = readyLearners()
-    return heir === undefined || voters().length > 1 ? Effect.void : change(promotion(heir))
-  })
-
-  const stepAside = Effect.gen(function* () {
-    yield* prepareHeir
-    const [heir] = voters()
-      .filter((one) => one.isHealthy && !isLeaving(one))
-      .sort((a, b) => b.leaderPriority - a.leaderPriority)
-    if (heir === undefined) return
-    // A higher priority would bring the leadership back.
-    const isPreferred = voters().some((one) => one.id === view.self.id && one.leaderPriority > heir.leaderPriority)
-    if (isPreferred) yield* setLeaderPriority(view.self.id, heir.leaderPriority)
-    yield* parts.handOver(heir.id)
-  })
-
-  /** Takes the seats of nodes whose stores are removed. */
-  const release = Effect.gen(function* () {
-    const emptied = view.members().filter((one) => isLeaving(one) && nodes.isEmptied(one.address))
-    emptiedSince = new Map(emptied.map(({ id }) => [id, emptiedSince.get(id) ?? nowMs()]))
-    if (emptiedSince.has(view.self.id)) yield* stepAside
-    const isCatchingUp =
-      readyLearners().length === 0 && view.members().some((one) => !one.isVoter && one.isHealthy && !isLeaving(one))
-    // A group of two voters stops with either, so it does not wait.
-    const waitMs = ({ isVoter }: MemberStatus) =>
-      isVoter && voters().length === 2 ? 0 : isVoter && isCatchingUp ? heirWaitMsMax : leaveAfterMs
-    const old = emptied.find((one) => one.id !== view.self.id && nowMs() - emptiedSince.get(one.id)! >= waitMs(one))
-    if (old !== undefined) yield* remove(old.id)
-  })
-
-  const relocate = Effect.gen(function* () {
-    // Otherwise the learner is a further member.
-    if (seating === undefined || voters().length < seating.seats) return
-    for (const next of readyLearners()) {
-      const old = worseThan(next)
-      if (old === undefined) continue
-      yield* unseat(old, promotion(next))
-      return yield* Effect.logInfo(
-        `${next.name} takes the seat of ${old.name}, which shares its place with another scheduler`
-      )
-    }
-  })
-
-  const promote = Effect.gen(function* () {
-    const before = voters().length
-    const wanted = before % 2 === 0 ? 1 : 2
-    const ready = readyLearners()
-    if (ready.length < wanted || before + wanted > votersMax) return
-    // The learners are there to take the votes of nodes that leave.
-    if (voters().some(({ id }) => emptiedSince.has(id))) return
-    yield* change(...ready.slice(0, wanted).map(promotion))
-    yield* settle
-    yield* Effect.logInfo(`the group of schedulers has ${before + wanted} voters`)
-  })
+  const changeRoles = (promoted: ReadonlyArray<Member>, demoted: ReadonlyArray<Member> = []) =>
+    change(
+      ...promoted.map(({ id }) => changeTo(AddNode, peerOf(id))),
+      ...demoted.map(({ id }) => changeTo(AddLearnerNode, peerOf(id, Learner)))
+    ).pipe(Effect.andThen(settle))
+  const votes = makeVotes({ ...parts, nodes: () => nodes, changeRoles, drop, setLeaderPriority })
 
   const readNodes = Effect.map(parts.nodes, (now) => {
     nodes = now
@@ -315,10 +166,10 @@ export const makeMembership = (parts: {
     oneAtATime.withPermit(settle.pipe(Effect.andThen(readNodes), Effect.andThen(effect)))
   return {
     add: (member, seats) => settled(add(member, seats)),
-    remove: (id) => settled(remove(id)),
-    prepareHeir: settled(prepareHeir),
+    remove: (id) => settled(votes.remove(id)),
+    prepareHeir: settled(votes.prepareHeir),
     invite: (address) => settled(invite(address)),
     setLeaderPriority: (id, priority) => settled(setLeaderPriority(id, priority)),
-    tend: settled(Effect.all([replace, release, relocate, promote], { discard: true }))
+    tend: settled(votes.tend)
   }
 }

@@ -2,7 +2,7 @@
  * Takes a node out. The request only sets the node's stores to Offline. Each later step follows from saved state, so the removal goes
  * on without the caller, and after a failover:
  *
- *   the replicas move (the scheduler's replica checker) ─▶ the node loses its seat (Membership.ts), and its stores become tombstones
+ *   the replicas move (the scheduler's replica checker) ─▶ the node loses its seat (votes.ts), and its stores become tombstones
  *     ─▶ the node reads that in the answer to its next request for a seat, and ends
  */
 import {
@@ -101,8 +101,10 @@ const whyNotMove = (nodes: Nodes, address: string): string | undefined => {
     : undefined
 }
 
-const tolerance = (voters: number, what: string): string =>
-  voters === 1 ? `no ${what} that votes may fail` : `${(voters - 1) / 2} may fail`
+const tolerance = (voters: number): string =>
+  voters === 1
+    ? "One votes, and its region stops while its store is down"
+    : `${voters} vote, so any ${(voters - 1) / 2} may fail`
 
 const costsOf = (nodes: Nodes, members: ReadonlyArray<MemberStatus>, address: string): ReadonlyArray<string> => {
   const { locationLabels, maxReplicas } = nodes.config
@@ -111,9 +113,8 @@ const costsOf = (nodes: Nodes, members: ReadonlyArray<MemberStatus>, address: st
   if (left === 0) return []
   const costs: Array<string> = []
   if (left < maxReplicas) {
-    const voters = votersAmong(left)
     costs.push(
-      `Each region keeps ${left} of the ${maxReplicas} replicas that max-replicas asks for, with ${voters} ${voters === 1 ? "vote" : "votes"}: ${tolerance(voters, "store")}. \`ctl status\` warns until you add a node, or run \`ctl config max-replicas ${left}\`.`
+      `Each region keeps ${left} of the ${maxReplicas} replicas that max-replicas asks for. ${tolerance(votersAmong(left))}. \`ctl status\` warns until you add a node, or run \`ctl config max-replicas ${left}\`.`
     )
   }
   const schedulers = new Set([...staying.map(nodeOf), ...members.map((one) => one.address)])
@@ -123,7 +124,7 @@ const costsOf = (nodes: Nodes, members: ReadonlyArray<MemberStatus>, address: st
     costs.push(
       voters === 1
         ? "One scheduler votes: transactions stop while its node is down. With three nodes any one may fail."
-        : `${voters} schedulers vote: ${tolerance(voters, "scheduler")}.`
+        : `Of the schedulers, ${tolerance(voters)}.`
     )
   }
   const [key = "host"] = locationLabels

@@ -1,0 +1,191 @@
+/**
+ * Decides which members vote, and which nodes get or lose a seat. Learners that have caught up become
+ * voters so that the number of voters is odd: two voters stop when either dies (docs/decisions/0010-voters-grow-by-two.md).
+ *
+ * Among nodes a member is replaced if it is gone, if its stores are removed (removeNode.ts), or if a standby has a better place
+ * (zones.ts). Each step follows from the region's peers and the stores, so a new leader goes on with it:
+ *
+ *   a standby joins as a learner ─▶ it catches up ─▶ it and the old voter swap roles in one joint change ─▶ that one is removed
+ *
+ * If a voter is removed and no learner can take its vote, a second voter becomes a learner in the same change.
+ */
+import type { RouterService } from "@reefkv/core"
+import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
+import { Effect } from "effect"
+import { helloIntervalMs, type Member, type Seating } from "./GroupLinks.ts"
+import type { GroupView, MemberStatus } from "./GroupView.ts"
+import type { Nodes } from "./Nodes.ts"
+import { regionId } from "./records.ts"
+import { whyNotLeave } from "./removeNode.ts"
+import { worsePlaced } from "./zones.ts"
+
+const votersMax = 5
+/** A learner has caught up if it lacks fewer entries. */
+const lagMax = 64
+/**
+ * A node without stores keeps its seat for this long. Meanwhile a standby joins, and a wiped node registers the store that follows
+ * its tombstone.
+ */
+const leaveAfterMs = 4 * helloIntervalMs
+/** It waits longer for a learner that is catching up. */
+const heirWaitMsMax = 10_000
+/** A standby must ask for a seat for this long, without a pause as long, before it gets that of a voter that runs. */
+const steadyMs = 4 * helloIntervalMs
+
+type Step = Effect.Effect<void, SchedulerError>
+
+/** The caller runs one of the results at a time. */
+export const makeVotes = (parts: {
+  readonly router: RouterService
+  readonly view: GroupView
+  readonly seating: Seating | undefined
+  readonly nodes: () => Nodes
+  readonly nowMs: () => number
+  /** In one change, which is complete when it returns. */
+  readonly changeRoles: (promoted: ReadonlyArray<Member>, demoted?: ReadonlyArray<Member>) => Step
+  /** Removes the member, whatever its role. */
+  readonly drop: (id: number) => Step
+  readonly setLeaderPriority: (id: number, priority: number) => Step
+  readonly handOver: (id: number) => Effect.Effect<void>
+}) => {
+  const { changeRoles, drop, nodes, nowMs, router, seating, view } = parts
+  const replaceAfterMs = seating?.replaceAfterMs || Number.POSITIVE_INFINITY
+  const isGone = ({ id, isHealthy }: MemberStatus) => !isHealthy && view.silentMs(id) >= replaceAfterMs
+  const voters = () => view.members().filter(({ isVoter }) => isVoter)
+  /** A separate scheduler may have the address that a removed node had. A node is named after its address. */
+  const isLeaving = ({ address, name }: Member) =>
+    (seating !== undefined || name === address) && nodes().isLeaving(address)
+  const worseThan = ({ address }: Member) => worsePlaced(nodes(), view.members(), view.self.id, address)
+  /** Since when each member's node has had no replicas, by its id. */
+  let emptiedSince = new Map<number, number>()
+  /** The standby with a better place that has asked for a seat first, and goes on asking. */
+  let applicant: { readonly id: number; readonly firstMs: number; lastMs: number } | undefined
+
+  /** One joint change takes the vote of `old`, and changes the role of a second member, so the number of voters stays odd. */
+  const unseat = (old: Member, second: { readonly heir: Member } | { readonly demoted: Member }) =>
+    Effect.andThen(
+      "heir" in second ? changeRoles([second.heir], [old]) : changeRoles([], [second.demoted, old]),
+      drop(old.id)
+    )
+
+  const remove = Effect.fnUntraced(function* (id: number) {
+    const old = voters().find((one) => one.id === id)
+    if (old === undefined) return yield* drop(id)
+    const refusal = whyNotLeave(view.members(), old)
+    if (refusal !== undefined) return yield* schedulerError("refused", refusal)
+    const others = voters().filter((one) => one.id !== id)
+    if (others.length % 2 === 1) return yield* drop(id)
+    const [heir] = [...readyLearners()].sort(
+      (a, b) => nodes().crowding(a.address, others) - nodes().crowding(b.address, others)
+    )
+    if (heir !== undefined) return yield* unseat(old, { heir })
+    const isWeak = (one: MemberStatus) => Number(!one.isHealthy || isLeaving(one))
+    const crowding = (one: MemberStatus) =>
+      nodes().crowding(
+        one.address,
+        others.filter((other) => other !== one)
+      )
+    const [weakest] = others
+      .filter((one) => one.id !== view.self.id)
+      .sort((a, b) => isWeak(b) - isWeak(a) || crowding(b) - crowding(a))
+    yield* weakest === undefined ? drop(id) : unseat(old, { demoted: weakest })
+  })
+
+  /** One standby at a time: two learners would both become voters. */
+  const earnsSeat = (member: Member): boolean => {
+    const hasHeir = view.members().some((one) => !one.isVoter && one.isHealthy && worseThan(one) !== undefined)
+    if (hasHeir || worseThan(member) === undefined) return false
+    const now = nowMs()
+    if (applicant === undefined || now - applicant.lastMs > steadyMs)
+      applicant = { id: member.id, firstMs: now, lastMs: now }
+    if (applicant.id !== member.id) return false
+    applicant.lastMs = now
+    return now - applicant.firstMs >= steadyMs
+  }
+
+  const hasSeatFor = (member: Member, seats: number): boolean => {
+    const staying = view
+      .members()
+      .filter((one) => !isGone(one) && !emptiedSince.has(one.id) && one.address !== member.address)
+    return staying.length < Math.max(seats, seating?.seats ?? 0) || earnsSeat(member)
+  }
+
+  /** The learners that could vote. */
+  const readyLearners = (): ReadonlyArray<MemberStatus> => {
+    const commit = router.region(regionId)?.commitIndex ?? 0
+    const hasCaughtUp = (id: number) =>
+      router
+        .progress(regionId)
+        .some(({ matchIndex, peerId, state }) => peerId === id && state === "replicate" && matchIndex > commit - lagMax)
+    return view.members().filter((one) => !one.isVoter && one.isHealthy && !isLeaving(one) && hasCaughtUp(one.id))
+  }
+
+  const replace = Effect.gen(function* () {
+    const gone = view.members().filter(isGone)
+    const learner = gone.find(({ isVoter }) => !isVoter)
+    if (learner !== undefined) return yield* drop(learner.id)
+    const [old] = gone
+    const [next] = readyLearners()
+    if (old === undefined || next === undefined) return
+    const seconds = Math.round(view.silentMs(old.id) / 1_000)
+    yield* unseat(old, { heir: next })
+    yield* Effect.logWarning(`scheduler ${old.name} has not answered for ${seconds} s: ${next.name} takes its seat`)
+  })
+
+  const prepareHeir = Effect.suspend(() => {
+    const [heir] = readyLearners()
+    return heir === undefined || voters().length > 1 ? Effect.void : changeRoles([heir])
+  })
+
+  const stepAside = Effect.gen(function* () {
+    yield* prepareHeir
+    const [heir] = voters()
+      .filter((one) => one.isHealthy && !isLeaving(one))
+      .sort((a, b) => b.leaderPriority - a.leaderPriority)
+    if (heir === undefined) return
+    // A higher priority would bring the leadership back.
+    const isPreferred = voters().some((one) => one.id === view.self.id && one.leaderPriority > heir.leaderPriority)
+    if (isPreferred) yield* parts.setLeaderPriority(view.self.id, heir.leaderPriority)
+    yield* parts.handOver(heir.id)
+  })
+
+  /** Takes the seats of nodes whose stores are removed. */
+  const release = Effect.gen(function* () {
+    const emptied = view.members().filter((one) => isLeaving(one) && nodes().isEmptied(one.address))
+    emptiedSince = new Map(emptied.map(({ id }) => [id, emptiedSince.get(id) ?? nowMs()]))
+    if (emptiedSince.has(view.self.id)) yield* stepAside
+    const isCatchingUp =
+      readyLearners().length === 0 && view.members().some((one) => !one.isVoter && one.isHealthy && !isLeaving(one))
+    // A group of two voters stops with either, so it does not wait.
+    const waitMs = ({ isVoter }: MemberStatus) =>
+      isVoter && voters().length === 2 ? 0 : isVoter && isCatchingUp ? heirWaitMsMax : leaveAfterMs
+    const old = emptied.find((one) => one.id !== view.self.id && nowMs() - emptiedSince.get(one.id)! >= waitMs(one))
+    if (old !== undefined) yield* remove(old.id)
+  })
+
+  const relocate = Effect.gen(function* () {
+    // Otherwise the learner is a further member.
+    if (seating === undefined || voters().length < seating.seats) return
+    for (const next of readyLearners()) {
+      const old = worseThan(next)
+      if (old === undefined) continue
+      yield* unseat(old, { heir: next })
+      return yield* Effect.logInfo(
+        `${next.name} takes the seat of ${old.name}, which shares its place with another scheduler`
+      )
+    }
+  })
+
+  const promote = Effect.gen(function* () {
+    const before = voters().length
+    const wanted = before % 2 === 0 ? 1 : 2
+    const ready = readyLearners()
+    if (ready.length < wanted || before + wanted > votersMax) return
+    // The learners are there to take the votes of nodes that leave.
+    if (voters().some(({ id }) => emptiedSince.has(id))) return
+    yield* changeRoles(ready.slice(0, wanted))
+    yield* Effect.logInfo(`the group of schedulers has ${before + wanted} voters`)
+  })
+
+  return { hasSeatFor, remove, prepareHeir, tend: Effect.all([replace, release, relocate, promote], { discard: true }) }
+}
