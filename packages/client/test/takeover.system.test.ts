@@ -241,6 +241,18 @@ describe.concurrent("raw writes", () => {
     }
   )
 
+  test("a put that the next owner applies again keeps its ttl", async () => {
+    const directory = newDirectory()
+    await using owner = startProcess()
+    await owner.open(directory)
+    await using guest = await openElsewhere({ directory, timeoutMs: 50_000 })
+    await guest.put("k", "0")
+    await dieAtNextWrite(owner, false)
+    await guest.put("k", "1", { ttlSeconds: 3_600 })
+    expect([await guest.getString("k"), isOwner(guest)]).toEqual(["1", true])
+    expect(await guest.getTtl("k")).toBeLessThanOrEqual(3_600)
+  })
+
   test("guests count with compareAndSwap while owners are killed and stopped, and no step is lost or doubled", async () => {
     const directory = newDirectory()
     await using owner = startProcess()
