@@ -159,6 +159,22 @@ test("a suspect waits for the jobs of other queues, holds them back, and is not 
   expect([log, failures()]).toEqual([["before 1", "end", "suspect 2", "end", "after 1", "end"], []])
 })
 
+test("a suspect whose job has thrown is retried beside other jobs", async () => {
+  await loseLease("suspect")
+  const { db, jobs } = start()
+  const attempts = []
+  const handle = ({ attempt }) => {
+    attempts.push(attempt)
+    if (attempt === 2) throw new Error("an ordinary failure")
+  }
+  jobs.consume(handle, { retry: "10s" })
+  await pause(2_000)
+  await db.in(other).send("long")
+  db.in(other).consume(never)
+  await pause(10_000)
+  expect([attempts, await jobs.counts()]).toEqual([[2, 3], none])
+})
+
 test("a job that never ends keeps a suspect waiting for five minutes only", async () => {
   await loseLease("suspect")
   const { db, jobs } = start()

@@ -82,6 +82,13 @@ test("a schedule is replaced, listed and stopped", async () => {
   expect([got, stopped, await rows()]).toEqual([["old 00:00:05", "new 00:00:10"], [true, false, true], []])
 })
 
+test("a schedule that changes only its time zone moves its next occurrence", async () => {
+  const { jobs } = start()
+  await jobs.repeat("day", "a", { cron: "0 9 * * *" })
+  await jobs.repeat("day", "a", { cron: "0 9 * * *", timeZone: "Asia/Kolkata" })
+  expect((await jobs.repeating()).map(({ next }) => next.toISOString())).toEqual(["2027-01-01T03:30:00.000Z"])
+})
+
 test("many schedules are due at once without a consumer, and one that cannot be read stops no other", async () => {
   const { db, jobs } = start()
   for (let i = 0; i < 70; i++) await jobs.repeat(`s${i}`, "a", { cron: "2 * * * * *" })
