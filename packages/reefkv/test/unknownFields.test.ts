@@ -65,7 +65,7 @@ const [a, b, c] = [line("a"), line("b"), line("c")]
 const stored = { state: "new", note: "n", plan: "paid", first: a, lines: [a, b, c], byName: { b } }
 const rebuilt = ({ count, sku }) => ({ sku, count: count + 1 })
 
-describe.each([...libraries, ["another library", other]])("%s", (_, schema) => {
+describe.each([...libraries, ["another library", other]])("%s", (name, schema) => {
   test("a spread keeps unknown fields at any depth", async () => {
     const change = (row) => ({ ...row, state: "paid", lines: row.lines.map((one) => ({ ...one, count: 2 })).reverse() })
     const lines = [line("c", 2), line("b", 2), line("a", 2)]
@@ -79,6 +79,8 @@ describe.each([...libraries, ["another library", other]])("%s", (_, schema) => {
       lines: [rebuilt(lines[2]), { sku: "d", count: 7 }, rebuilt(lines[0])],
       byName: { b: rebuilt(byName.b), e: { sku: "e", count: 1 } }
     })
+    // The program of a loose schema has these fields in its type, and may leave one out on purpose.
+    if (name.startsWith("loose")) return expect(await after(schema, stored, change)).toEqual(change(stored))
     expect(await after(schema, stored, change)).toEqual({
       state: "new",
       plan: "paid",
@@ -86,6 +88,10 @@ describe.each([...libraries, ["another library", other]])("%s", (_, schema) => {
       lines: [line("c", 2), { sku: "d", count: 7 }, line("a", 2)],
       byName: { b: line("b", 2), e: { sku: "e", count: 1 } }
     })
+  })
+
+  test("an unknown field that is set to undefined is removed", async () => {
+    expect((await after(schema, stored, (row) => ({ ...row, plan: undefined }))).plan).toBeUndefined()
   })
 
   test("an object that moves takes its own fields along", async () => {
@@ -130,6 +136,29 @@ test("an element with another id does not inherit the fields of the one that it 
   const schema = z.array(z.object({ id: z.number(), done: z.boolean() }))
   const next = [{ id: 2, done: false }]
   expect(await after(schema, [{ id: 1, done: false, owner: "ada" }], () => next)).toEqual(next)
+})
+
+test.each([
+  [{ user: "ada" }, { user: "eve" }, false],
+  [{ sku: "a", count: 1 }, { sku: "b", count: 1 }, false],
+  [{ role: "member", user: "ada" }, { role: "member", user: "eve" }, false],
+  [{ user: 1, role: "member" }, { user: 2, role: "member" }, false],
+  [{ role: "member", userId: 1 }, { role: "member", userId: 2 }, false],
+  [{ role: "member", userId: 1 }, { role: "guest", userId: 1 }, true],
+  [{ id: 1, teamId: 1 }, { id: 1, teamId: 2 }, true],
+  [{ sku: "a", count: 1 }, { sku: "a", count: 2 }, true]
+])("the element %j that is replaced by %j passes its unknown fields on: %p", async (before, next, isSame) => {
+  const element = z.object(Object.fromEntries(Object.keys(before).map((name) => [name, z.any()])))
+  expect(await after(z.array(element), [{ ...before, admin: true }], () => [next])).toEqual([
+    isSame ? { ...next, admin: true } : next
+  ])
+})
+
+test("a nested object with another id does not inherit the fields of the one that it replaces", async () => {
+  const schema = z.object({ owner: z.object({ id: z.number() }) })
+  expect(await after(schema, { owner: { id: 1, admin: true } }, () => ({ owner: { id: 2 } }))).toEqual({
+    owner: { id: 2 }
+  })
 })
 
 test("a union keeps a new variant and null, and a change of the variant drops the fields of the old one", async () => {

@@ -8,6 +8,7 @@ import { copyOf } from "@reefkv/format"
 import { contentOf, isEqual } from "./compare.ts"
 import { elementIn, fieldIn, isForeign, isOpen, type Outline, sampleOf, variantsOf } from "./Outline.ts"
 import { pairElements } from "./pairElements.ts"
+import { haveOtherIds, sameElements } from "./sameElements.ts"
 import { type Fields, isFields } from "./withDefaults.ts"
 
 /** Undefined if the outline says nothing about the fields of the value. */
@@ -146,12 +147,16 @@ export class Unknowns {
     const isSameVariant = storedVariants.some((one) => variants.includes(one))
     const before = (isFields(stored) ? stored : {}) as Fields
     const isUnknown = (name: string) => this.fields.has(name) && fieldIn(variants, name) === undefined
-    const kept = new Map(isSameVariant ? Object.entries(before).filter(([name]) => isUnknown(name)) : [])
+    // The row itself is identified by its key.
+    const isSameObject = isSameVariant && (depth === 0 || !haveOtherIds(given, stored))
+    const kept = new Map(isSameObject ? Object.entries(before).filter(([name]) => isUnknown(name)) : [])
     const isLoose = variants.some((variant) => variant.isLoose === true)
     const parts = new Map<string, Split>()
     for (const [name, part] of Object.entries(given as Fields)) {
       const field = fieldIn(variants, name)
       if (field !== undefined) parts.set(name, next(field, part, before[name]))
+      // Leaving a field out can be ignorance, but setting it to undefined cannot.
+      else if (part === undefined && isUnknown(name)) kept.delete(name)
       // A spread has brought it along. A value that was never stored is input like any other, so no update gets past the schema.
       else if (!isLoose && this.fields.get(name)?.has(contentOf(part)) === true) {
         if (isSameVariant || stored === undefined) kept.set(name, part)
@@ -221,7 +226,7 @@ export class Unknowns {
     const whole = Map.groupBy([...before.keys()].reverse(), (place) => contentOf(before[place]))
     const known = (all: Array<unknown>) => all.map((one, i) => knownPartOf(elementOf(outline, given, i), one))
     const equal = elements.map((one, i) => certain[i] ?? whole.get(contentOf(one))?.pop())
-    return pairElements(known(elements), known(before), equal).map((place) =>
+    return sameElements(known(elements), known(before), equal).map((place) =>
       place === undefined ? undefined : before[place]
     )
   }

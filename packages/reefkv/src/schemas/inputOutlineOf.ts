@@ -66,6 +66,9 @@ const builder = (read: Reader) => {
   ]
   return {
     object,
+    /** For a schema that was declared to take any further field. Its program knows those, and may leave one out on purpose. */
+    openObject: (fields: Iterable<readonly [unknown, unknown]>): Array<Option> =>
+      object(fields).map((option) => ({ ...option, rest: anything })),
     all: (nodes: unknown) => listOf(nodes).flatMap((node) => of(node)()),
     or: (node: unknown, ...values: ReadonlyArray<unknown>) => [...of(node)(), ...literals(values)],
     array: (first: unknown, rest: unknown): Array<Option> => [
@@ -91,8 +94,8 @@ const readZod: Reader = (node) => {
     case "object": {
       const others = def["catchall"] === undefined ? "never" : kindOf(nodeAt(def, "catchall"))
       const isLoose = others === "unknown" || others === "any" || def["unknownKeys"] === "passthrough"
-      const rest = isLoose || others === "never" ? undefined : def["catchall"]
-      return zod.object(Object.entries(called(def["shape"]) ?? {}), rest, isLoose)
+      const fields = Object.entries(called(def["shape"]) ?? {})
+      return isLoose ? zod.openObject(fields) : zod.object(fields, others === "never" ? undefined : def["catchall"])
     }
     case "record":
       return zod.record(def["keyType"], def["valueType"])
@@ -139,7 +142,9 @@ const zod = builder(readZod)
 const readValibot: Reader = (node) => {
   const kind = node["type"]
   if (isFields(node["entries"])) {
-    return valibot.object(Object.entries(node["entries"]), node["rest"], kind === "loose_object")
+    return kind === "loose_object"
+      ? valibot.openObject(Object.entries(node["entries"]))
+      : valibot.object(Object.entries(node["entries"]), node["rest"])
   }
   if (node["items"] !== undefined) return valibot.array(node["items"], node["rest"])
   switch (kind) {

@@ -1,6 +1,7 @@
-/** Finds the elements of a stored array in the array that an update has made of it, when nothing but their content tells. */
+/** Finds the elements of an input in the array that a schema has made of it. The schema can have changed, sorted and filtered them. */
 
 import { contentOf } from "./compare.ts"
+import { haveOtherIds } from "./sameElements.ts"
 import { isFields } from "./withDefaults.ts"
 
 /**
@@ -54,10 +55,3 @@ export const pairElements = (
 
 const fieldsOf = (element: unknown): Array<string> =>
   isFields(element) || Array.isArray(element) ? Object.entries(element).map(contentOf) : []
-
-const haveOtherIds = (a: unknown, b: unknown): boolean =>
-  isFields(a) &&
-  isFields(b) &&
-  a["id"] !== undefined &&
-  b["id"] !== undefined &&
-  contentOf(a["id"]) !== contentOf(b["id"])
