@@ -272,6 +272,13 @@ describe("a wrong path", () => {
     expect(await storedKeys()).toBe(0)
   })
 
+  test("is not assumed for the name of a property that the first row has", async () => {
+    const table = db.in(collection("parts", { key, value: unchecked(), index: ["No."] }))
+    expect(await table.get(1)).toBeUndefined()
+    await table.put([1], { "No.": 7 })
+    expect(await table.by("No.", 7).count()).toBe(1)
+  })
+
   test("is not assumed where the schema lets any field through", async () => {
     expect([await use(schema, "extra.a.b"), await use(schema, "parsed.a[]")]).toEqual([false, false])
   })

@@ -10,6 +10,11 @@ interface Definition {
   readonly schema: Schema
 }
 
+interface Indexed extends Definition {
+  readonly unique: ReadonlyArray<IndexFields>
+  readonly index: ReadonlyArray<IndexFields>
+}
+
 const refusal = (collection: string, problem: string) => errorIn(`collection ${shown(collection)}`, problem)
 
 /** Throws KvError for what is wrong whatever the store has. */
@@ -53,7 +58,27 @@ export const checkAddedIndexes = ({ name, schema }: Definition, added: ReadonlyA
 export const literalFieldsIn = (schema: Schema, indexes: ReadonlyArray<string>): ReadonlyArray<string> =>
   indexes.flatMap(pathsOfIndex).filter((field) => isProperty(schema, field))
 
+/** Names like `"No."`, which are no paths, and which a written value has shown to be properties. A schema need not show its fields. */
+const seenProperties = new WeakMap<Schema, Set<string>>()
+
+/** Call it before the first write of a definition, with a value of that write. */
+export const noteProperties = ({ index, schema, unique }: Indexed, value: unknown): void => {
+  if (typeof value !== "object" || value === null) return
+  for (const field of [...unique, ...index].flat()) {
+    if (stepsOf(field) !== undefined || !Object.hasOwn(value, field)) continue
+    seenProperties.set(schema, (seenProperties.get(schema) ?? new Set<string>()).add(field))
+  }
+}
+
+/** As `checkAddedIndexes`, for a read. It has no value that could show a name to be a property, so the first write decides. */
+export const checkSearchedIndexes = (definition: Definition, added: ReadonlyArray<string>): void => {
+  const showsFields = outlineOf(definition.schema).type === "object"
+  const isPath = (field: string) => stepsOf(field) !== undefined
+  checkAddedIndexes(definition, showsFields ? added : added.filter((name) => fieldsOf(name).every(isPath)))
+}
+
 const isProperty = (schema: Schema, field: string): boolean => {
+  if (seenProperties.get(schema)?.has(field) === true) return true
   const outline = outlineOf(schema)
   return outline.type === "object" && outline.fields.has(field)
 }

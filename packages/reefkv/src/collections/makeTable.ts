@@ -46,6 +46,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   const { limits, name: collection, schema } = definition
   const rows = rowsOf(collection)
   const encode = (value: unknown, details: CollectionErrorDetails): Uint8Array => {
+    access.shapes.onValue(definition, value)
     if (value !== undefined) return encoded(value, details, limits)
     throw new CollectionError("invalid-value", "undefined cannot be stored; use delete", details)
   }

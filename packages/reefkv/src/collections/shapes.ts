@@ -18,7 +18,7 @@ import { later } from "@reefkv/format"
 import type { Clock } from "../common/Clock.ts"
 import { CollectionError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
-import { checkAddedIndexes } from "./checkIndexes.ts"
+import { checkSearchedIndexes, noteProperties } from "./checkIndexes.ts"
 import {
   type AnyCollection,
   addedBySearch,
@@ -92,7 +92,7 @@ export class Shapes {
     if (this.checked.has(definition)) return undefined
     return this.read(definition.name).then((shape) => {
       const names = [...definition.unique, ...definition.index].map(nameOf)
-      checkAddedIndexes(
+      checkSearchedIndexes(
         definition,
         names.filter((name) => shape === undefined || !indexIn(shape.stored, name))
       )
@@ -100,6 +100,11 @@ export class Shapes {
       checkFit(shape.stored, definition)
       this.checked.add(definition)
     })
+  }
+
+  /** Call it with each value that will be written. */
+  onValue(definition: AnyCollection, value: unknown): void {
+    if (!this.prepared.has(definition)) noteProperties(definition, value)
   }
 
   /** Does the first part of `forWrite`, before the time of a transaction begins. Returns undefined if that is done. */
