@@ -336,3 +336,45 @@ describe("indexes", () => {
     expect(await put(older, before, 200, "1")).toBe("taken")
   })
 })
+
+describe("a change of the version that does not fit an index", () => {
+  const split = { up: ({ tags }) => ({ tags: tags.split(",") }), down: ({ tags }) => ({ tags: tags.join() }) }
+  const [ofText, ofArray] = [users({ index: ["tags"] }), users({ index: ["tags[]"], migrations: [split] })]
+
+  test("is refused by upgrade with the way out, and downgrade removes the index of the new form", async () => {
+    await older.in(ofText).put([1], { tags: "a,b" })
+    await newer.in(ofArray).put([2], { tags: ["b"] })
+    const before = await shape()
+    await expect(newer.upgrade(ofArray)).rejects.toThrow('Call db.dropIndex for "tags" first')
+    expect(await shape()).toEqual(before)
+
+    await newer.dropIndex(ofArray, "tags")
+    await newer.upgrade(ofArray)
+    expect(await entries("tags[]")).toBe(3)
+    await newer.downgrade(ofArray, { migrations: 0 })
+    await newer.in(ofArray).put([3], { tags: ["b", "c"] })
+    expect([await older.in(ofText).get(3), await entries("tags[]")]).toEqual([{ tags: "b,c" }, 0])
+    await newer.upgrade(ofArray)
+    expect(await ids(newer.in(ofArray).by("tags[]", "b"))).toEqual([1, 2, 3])
+  })
+
+  test("is refused by downgrade before any change if the old form has duplicates", async () => {
+    const plain = users({ migrations: [{ up, down }] })
+    await older.in(users({ unique: ["mail"] })).put([1], { mail: "a" })
+    await newer.upgrade(plain)
+    await newer.in(plain).put([2], { email: "a" })
+    const before = await shape()
+    expect(await reasonOf(newer.downgrade(plain, { migrations: 0 }))).toBe("taken")
+    expect(await shape()).toEqual(before)
+  })
+})
+
+test("a refused downgrade of a queue changes nothing", async () => {
+  const widen = { up: (message) => message, down: ({ n }) => ({ n }) }
+  const work = queue("work", { value: unchecked(), migrations: [widen] })
+  await newer.upgrade(work)
+  await newer.in(work).send({ n: 1, x: 5 })
+  expect(await reasonOf(newer.downgrade(work, { migrations: 0 }))).toBe("invalid-value")
+  await settle()
+  expect(await reasonOf(newer.in(work).send({ n: 2, x: 5 }))).toBe("done")
+})

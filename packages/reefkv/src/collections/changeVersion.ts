@@ -1,7 +1,6 @@
 /** Changes the form in which the rows of a collection are written, for migrations that have a way back. */
 import type { ByteStore } from "@reefkv/client/facade"
 import { decodeValue, isLiteralInShape, join, type Row, rowsOf, shown, unpackKey } from "@reefkv/format"
-import { mapKey } from "@reefkv/wire"
 import { CollectionError, errorIn } from "../common/errors.ts"
 import { checkOptions } from "../common/options.ts"
 import { olderForm } from "../schemas/olderForm.ts"
@@ -11,11 +10,13 @@ import { fillIndexes } from "./fillIndexes.ts"
 import { type AnyCollection, checkFit, missingIn, type Need, needsOf, withAdded } from "./fitShape.ts"
 import { forEachRow } from "./forEachRow.ts"
 import type { Indexer } from "./Indexer.ts"
-import { entriesOf } from "./indexEntries.ts"
+import { IndexTrial } from "./IndexTrial.ts"
 import { readValue } from "./readValue.ts"
+import { removeIndexes } from "./removeIndexes.ts"
 import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
-import { isDroppedIn, readShape, type StoredShape, updateShape, writtenVersionOf } from "./storedShape.ts"
-import { findRow, takenError, writeRow } from "./writeRow.ts"
+import { isDroppedIn, readShape, type StoredShape, targetOf, updateShape, writtenVersionOf } from "./storedShape.ts"
+import { declaredNameOf } from "./twinIndex.ts"
+import { writeRow } from "./writeRow.ts"
 
 export interface DowngradeOptions {
   /** How many migrations the older program has. */
@@ -77,38 +78,68 @@ const endUpgrade = (store: ByteStore, collection: string): Promise<boolean> =>
     upgradingFrom === undefined ? undefined : { upgradingFrom: undefined }
   )
 
-/** The most values of unique indexes that a trial remembers. Duplicates of others are found when the indexes are filled. */
-const triedValuesMax = 250_000
-
-/** Refuses a row that fails in `up` or does not fit an index of the new form, while the older program is still let in. */
+/** Refuses a row that fails in `up`, or whose new form does not fit an index, while the older program is still let in. */
 const tryNewForm = async (
   { signal, store }: ShapeWork,
   definition: AnyCollection,
   shape: StoredShape,
-  needs: ReadonlyArray<Need>
+  waiting: ReadonlyArray<Need>
 ): Promise<void> => {
-  const { keyTypes, name: collection } = definition
-  const { literal = [] } = withAdded(shape, definition, missingIn(shape, needs))
-  const holders = new Map<string, Uint8Array>()
+  const { name: collection } = definition
+  const { literal = [] } = withAdded(shape, definition, missingIn(shape, waiting))
+  const added = waiting.map(({ field, unique: isUnique }) => ({
+    field,
+    isUnique,
+    isLiteral: isLiteralInShape({ literal }, field)
+  }))
+  // Writes keep the indexes of the older program too, so the new form must fit them.
+  const declared = (await needsOf(definition)).map(({ field }) => field)
+  const foreign = targetOf(collection, shape).indexes.filter(({ field }) => !declared.includes(declaredNameOf(field)))
+  const formOf = async (packed: Uint8Array, row: Row) => readValue(definition, row, join(rowsOf(collection), packed))
+  const trial = new IndexTrial(definition, formOf)
   await forEachRow(store, collection, signal, async (txn, packed, row) => {
-    const value = await readValue(definition, row, join(rowsOf(collection), packed))
-    for (const { field, unique: isUnique } of needs) {
-      const index = { field, isUnique, isLiteral: isLiteralInShape({ literal }, field) }
-      const entries = entriesOf(collection, index, value, packed, unpackKey(packed, keyTypes))
-      for (const id of isUnique ? entries.map(mapKey) : []) {
-        const holder = holders.get(id)
-        if (holder === undefined && holders.size < triedValuesMax) holders.set(id, packed)
-        if (holder === undefined || Buffer.compare(holder, packed) === 0) continue
-        // The other row was read earlier, and may have given up the value since.
-        const other = await findRow(txn, collection, holder)
-        const now = other?.isExpired === false && (await readValue(definition, other, join(rowsOf(collection), holder)))
-        if (entriesOf(collection, index, now, holder).map(mapKey).includes(id)) {
-          throw takenError({ collection, keyTypes }, field, packed, holder)
-        }
-        holders.set(id, packed)
-      }
+    const value = await formOf(packed, row)
+    for (const index of added) await trial.check(txn, index, packed, value)
+    for (const index of foreign) {
+      await trial.check(txn, index, packed, value).catch((error: unknown) => {
+        if (!(error instanceof CollectionError)) throw error
+        const field = declaredNameOf(index.field)
+        const problem = `upgrade: the new form does not fit an index that only the older program declares (${error.message}). Call db.dropIndex for ${shown(field)} first`
+        throw new CollectionError(error.reason, problem, { collection, field })
+      })
     }
   })
+}
+
+/**
+ * Refuses a row that the old form cannot hold, or that has the unique value of another one in it. Returns the indexes of the newer
+ * program in which the old form has no place, such as one on the elements of what is a text again.
+ */
+const tryOldForm = async (
+  { signal, store }: ShapeWork,
+  definition: AnyCollection,
+  shape: StoredShape,
+  target: number,
+  rewritten: (packed: Uint8Array, row: Row) => Promise<Row>
+): Promise<ReadonlySet<string>> => {
+  const { name: collection } = definition
+  const ofNewForm = (await needsOf(definition)).filter((need) => need.migrations > target).map(({ field }) => field)
+  const { indexes } = targetOf(collection, shape)
+  const formOf = async (packed: Uint8Array, row: Row) =>
+    decodeValue((row.version === target ? row : await rewritten(packed, row)).encoded)
+  const trial = new IndexTrial(definition, formOf)
+  const unfit = new Set<string>()
+  await forEachRow(store, collection, signal, async (txn, packed, row) => {
+    const value = await formOf(packed, row)
+    for (const index of indexes.filter(({ field }) => !unfit.has(field))) {
+      await trial.check(txn, index, packed, value).catch((error: unknown) => {
+        const hasNoPlace = error instanceof CollectionError && error.reason === "invalid-value"
+        if (!hasNoPlace || !ofNewForm.includes(declaredNameOf(index.field))) throw error
+        unfit.add(index.field)
+      })
+    }
+  })
+  return unfit
 }
 
 /** First all writers change to the old form, then the stored rows do, and only then are older programs let in. */
@@ -132,10 +163,9 @@ export const downgrade = async (indexer: Indexer, definition: AnyCollection, tar
     // An upgrade that was interrupted at its beginning has left only its mark.
     if (before.upgradingFrom === before.migrations) await endUpgrade(store, collection)
     if (before.migrations <= target) return
-    // A trial, so that a row which the old form cannot hold is refused before anything has changed.
-    await forEachRow(store, collection, signal, async (_, packed, row) => {
-      if (row.version !== target) await rewritten(packed, row)
-    })
+    const unfit = await tryOldForm(work, definition, before, target, rewritten)
+    // The next upgrade adds them again.
+    await removeIndexes(work, collection, (_, { field }) => unfit.has(field))
     await updateShape(store, collection, (shape) => {
       checkFit(shape, definition)
       const fresh = shape.fresh.map((one) => ({ ...one, migrations: Math.min(one.migrations, target) }))

@@ -2,7 +2,7 @@
  * The form in which messages are sent, for migrations that have a way back. Each message carries its own version, so senders of any
  * version are welcome, and the shape only says which one the newer of them use.
  */
-import { decodeValue } from "@reefkv/format"
+import { decodeValue, type Row } from "@reefkv/format"
 import { forEachRow } from "../collections/forEachRow.ts"
 import { outlastLease, type ShapeWork } from "../collections/ShapeWork.ts"
 import type { AnyCollection, Shapes } from "../collections/shapes.ts"
@@ -43,12 +43,18 @@ export const upgradeQueue = (work: ShapeWork, queue: VersionedQueue): Promise<vo
 /** Also rewrites the stored messages, dead letters and schedules. Its other rows have no version. */
 export const downgradeQueue = async (work: ShapeWork, queue: VersionedQueue, target: number): Promise<void> => {
   const { messages, name: collection } = queue
+  const rewritten = async (row: Row): Promise<Uint8Array | undefined> => {
+    const { version = 0, ...message } = decodeValue(row.encoded) as MessageForm
+    if (version <= target) return undefined
+    const output = await upgraded(queue, message.value, version, () => ({ collection }))
+    return encoded({ ...message, ...(await formOf(queue, output, target)) }, { collection }, messages.limits)
+  }
+  // A trial, so that a message which the old form cannot hold is refused before anything has changed.
+  await forEachRow(work.store, collection, work.signal, (_, __, row) => rewritten(row))
   await sendAs(work, queue, (version) => Math.min(version, target))
   await forEachRow(work.store, collection, work.signal, async (txn, packed, row) => {
-    const { version = 0, ...message } = decodeValue(row.encoded) as MessageForm
-    if (version <= target) return
-    const output = await upgraded(queue, message.value, version, () => ({ collection }))
-    const next = encoded({ ...message, ...(await formOf(queue, output, target)) }, { collection }, messages.limits)
+    const next = await rewritten(row)
+    if (next === undefined) return
     const shape = await work.shapes.forWrite(messages)
     txn.limitCommit(shape.limit)
     await writeRow(txn, shape.target, packed, row, { ...row, encoded: next })
