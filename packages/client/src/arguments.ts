@@ -100,3 +100,8 @@ export const rangeOf = (options: KeyRangeOptions): Range | undefined => {
   const { end, start } = boundsOf(options)
   return nonEmpty(start, end)
 }
+
+export const signalOf = (where: string, signal: unknown): AbortSignal | undefined => {
+  if (signal === undefined || signal instanceof AbortSignal) return signal
+  throw invalidArgument(`${where}: signal must be an AbortSignal, like \`signal\` of an AbortController`)
+}

@@ -77,6 +77,8 @@ export interface TransactionOptions {
   readonly timeoutMs?: number
   /** How often `body` may run. Default: until `timeoutMs` is over. */
   readonly attempts?: number
+  /** If it is aborted while `body` runs, the locks are released, nothing is written, and the call fails with `closed`. */
+  readonly signal?: AbortSignal | undefined
 }
 
 export interface SnapshotOptions {

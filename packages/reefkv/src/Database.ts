@@ -20,6 +20,7 @@ import { makeSequence } from "./common/sequence.ts"
 import { storedKey } from "./common/storedKey.ts"
 import { Adder, type AddOptions, add, expiresIn, total } from "./counters.ts"
 import { type Lease, type LockOptions, withLock } from "./lock.ts"
+import { callingJobSignal } from "./queues/jobContext.ts"
 import { type QueueAccess, Queues } from "./queues/Queues.ts"
 import { isQueue, type Queue } from "./queues/queue.ts"
 import type { QueueWriter } from "./queues/send.ts"
@@ -204,7 +205,10 @@ export const makeDatabase = (
     total: (key) => total(() => store.snapshot(), newestNow, key),
     expiresIn: (key) => expiresIn(store.snapshot(), key),
     // With options it does not count as one of the package's own transactions.
-    transaction: (body, options = {}) => transaction(body, options),
+    transaction: (body, options = {}) => {
+      const signal = options?.signal === undefined ? callingJobSignal() : undefined
+      return transaction(body, signal === undefined ? options : { ...options, signal })
+    },
     snapshot: snapshotOf,
     ...makeSchemaChanges(work, indexer),
     lock: async (key, options, body) => {

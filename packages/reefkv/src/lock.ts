@@ -8,6 +8,7 @@
  */
 import type { ByteStore } from "@reefkv/client/facade"
 import { decodeValue, encodeValue, msOf, tuplesWith } from "@reefkv/format"
+import { abortWith } from "./common/abortWith.ts"
 import type { Lifetime } from "./common/Background.ts"
 import type { Clock } from "./common/Clock.ts"
 import { changesUnder } from "./common/changes.ts"
@@ -71,8 +72,11 @@ export const withLock = async <A>(
     const lost = new AbortController()
     lost.signal.addEventListener("abort", place.leave)
     const renewing = renew(store, clock, key, token, ttlMs, endMs, done.signal, lost)
+    const aborting = new AbortController()
+    lost.signal.addEventListener("abort", () => aborting.abort(lost.signal.reason))
+    abortWith(closing, aborting, AbortSignal.any([done.signal, closing]))
     try {
-      return await body({ token, signal: AbortSignal.any([lost.signal, closing]) })
+      return await body({ token, signal: aborting.signal })
     } finally {
       done.abort()
       await renewing

@@ -30,6 +30,22 @@ const timed = async (call: () => Promise<unknown>) => {
   return { result, ms: virtual.clock.nowMs() - startMs }
 }
 
+test("an aborted signal ends a transaction and frees its locks, and a signal that is aborted already runs nothing", async () => {
+  const aborting = new AbortController()
+  const { signal } = aborting
+  const body = async (tx) => {
+    await tx.add(["n"], 1n)
+    aborting.abort("the browser has gone")
+    await never
+  }
+  const expected = { reason: "closed", cause: "the browser has gone" }
+  expect(await failure(db.transaction(body, { signal }))).toMatchObject(expected)
+  const { ms, result } = await timed(() => db.add(["n"], 10n))
+  expect([result, ms < 1_000]).toEqual([10n, true])
+  expect(await failure(db.transaction(() => expect.unreachable(), { signal }))).toMatchObject(expected)
+  expect((await failure(db.transaction(body, { signal: aborting }))).message).toContain("must be an AbortSignal")
+})
+
 describe("the time limit", () => {
   test("ends the call, frees its locks at once, and refuses the later calls of the function", async () => {
     const resume = Promise.withResolvers<void>()
@@ -211,8 +227,28 @@ describe("a write through db inside a transaction", () => {
       })
     )
     expect(result).toMatchObject(mistake("own lock"))
-    expect(ms).toBeLessThan(4_000)
+    expect(ms).toBeWithin(7_000, 8_500)
     expect(await concurrent).toBe(100n)
+  })
+
+  test("is not applied after a short time limit has released the lock that it waits for", async () => {
+    const body = async (tx) => {
+      await tx.add(["n"], 1n)
+      await db.add(["n"], 10n)
+    }
+    expect(await failure(db.transaction(body, { timeoutMs: 4_000 }))).toMatchObject(mistake("own lock"))
+    await pause(20_000)
+    expect(await db.total(["n"])).toBe(0n)
+  })
+
+  test("may wait for the transaction's lock for some seconds if the function does not await it", async () => {
+    let unawaited: Promise<bigint> | undefined
+    await db.transaction(async (tx) => {
+      await tx.add(["n"], 1n)
+      unawaited = db.add(["n"], 10n)
+      await pause(4_000)
+    })
+    expect(await unawaited).toBe(11n)
   })
 
   test("is found in the Effect client", async () => {

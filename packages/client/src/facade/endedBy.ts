@@ -1,5 +1,5 @@
 /** Iterations that an AbortSignal ends. */
-import { invalidArgument } from "../KvError.ts"
+import { signalOf } from "../arguments.ts"
 
 export interface SignalOptions {
   /** Ends the loop when it is aborted, without an error, also while the loop waits. Nothing goes on in the background then. */
@@ -7,10 +7,7 @@ export interface SignalOptions {
 }
 
 /** Throws a KvError if the option is no signal, like an AbortController without `.signal`. */
-export const checkSignal = (where: string, signal: unknown): void => {
-  if (signal === undefined || signal instanceof AbortSignal) return
-  throw invalidArgument(`${where}: signal must be an AbortSignal, like \`signal\` of an AbortController`)
-}
+export const checkSignal = (where: string, signal: unknown): void => void signalOf(where, signal)
 
 /** `begin` is called for the first item, and not if the signal is aborted already. */
 export const endedBy = <A>(signal: AbortSignal | undefined, begin: () => AsyncIterator<A>): AsyncIterator<A> => {

@@ -13,7 +13,14 @@ import { KvError } from "../KvError.ts"
 import type { WriteBuffer } from "./WriteBuffer.ts"
 
 /** A function need not await the inner transaction. If the function ends within this time, both succeed. */
-const lockWaitMsMax = 900
+const lockWaitMsMax = 5_000
+/**
+ * The inner transaction gives up this long before the outer one's deadline, which is more than a store lets it wait. Otherwise it would get
+ * the lock when the outer one fails, and write although that error says that nothing was written.
+ */
+const beforeDeadlineMs = 1_500
+/** With a short deadline, a function that does not await the inner transaction still gets this time. */
+const lockWaitMsMin = 900
 /** The most keys of inner transactions that one run remembers. */
 const innerKeysMax = 1_048_576
 
@@ -22,6 +29,7 @@ export interface Run {
   readonly nesting: Nesting
   readonly writes: WriteBuffer
   readonly isOpen: boolean
+  readonly deadlineMs: number
   /** Undefined before the first read. Until then no write of another transaction causes a conflict. */
   readonly startTs: bigint | undefined
   /** What inner transactions have committed since `startTs`, by `mapKey`. */
@@ -79,10 +87,14 @@ export class Nesting {
   }
 
   /** The error if the lock belongs to an outer transaction whose function does not end. */
-  checkWait(key: Uint8Array, lockTs: bigint, waitedMs: number): KvError | undefined {
-    if (waitedMs < lockWaitMsMax) return undefined
+  checkWait(key: Uint8Array, lockTs: bigint, sinceMs: number, nowMs: number): KvError | undefined {
+    if (nowMs - sinceMs < lockWaitMsMin) return undefined
     for (let run = this.outer; run !== undefined; run = run.nesting.outer) {
-      if (run.isOpen && run.startTs === lockTs) {
+      if (
+        run.isOpen &&
+        run.startTs === lockTs &&
+        nowMs >= Math.min(sinceMs + lockWaitMsMax, run.deadlineMs - beforeDeadlineMs)
+      ) {
         return mistake(key, "That separate write waited for the transaction's own lock, and was not applied")
       }
     }

@@ -2,7 +2,7 @@
  * One attempt of a transaction, from its start until it commits or is given up.
  *
  *   open ── reads, writes into the buffer, locks ──▶ ended ──▶ commit (commit.ts), or the locks are removed
- *     └── the time is over, or the client is closed ──▶ abandoned: the locks are removed, and the call fails at once
+ *     └── the time is over, an abort, or a close ──▶ abandoned: the locks are removed, and the call fails at once
  *
  * The first key that is locked is the primary key. While the transaction holds locks, it sends heartbeats to it, so that they
  * do not expire.
@@ -53,6 +53,8 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   private readonly time: TimeLimit
   private onAbandoned: ((error: KvError) => void) | undefined
   private aborter: AbortController | undefined
+  private readonly givenSignal: AbortSignal | undefined
+  private onAbort: (() => void) | undefined
   private calls = 0
   private announcedKeys = 0
   private announcedBytes = 0
@@ -63,7 +65,8 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   private lastRead: Uint8Array = someKey
   private heartBeats: Fiber.Fiber<void> | undefined
 
-  constructor(parts: TxnParts, clearLocks: ClearLocks, time: TimeLimit, nesting: Nesting) {
+  constructor(parts: TxnParts, clearLocks: ClearLocks, time: TimeLimit, nesting: Nesting, given?: AbortSignal) {
+    this.givenSignal = given
     this.parts = parts
     this.clearLocks = clearLocks
     this.time = time
@@ -212,6 +215,14 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
     this.onAbandoned = onAbandoned
     this.parts.holds.add(this)
     this.parts.bodies.add(this)
+    const signal = this.givenSignal
+    if (signal === undefined || !this.isOpen) return
+    this.onAbort = () => {
+      const message = `transaction: its signal was aborted${nothingWritten}`
+      this.abandon(new KvError({ reason: "closed", message, cause: signal.reason }))
+    }
+    if (signal.aborted) this.onAbort()
+    else signal.addEventListener("abort", this.onAbort)
   }
 
   /** Later calls fail. */
@@ -219,6 +230,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
     this.isOpen = false
     this.parts.holds.delete(this)
     this.parts.bodies.delete(this)
+    if (this.onAbort !== undefined) this.givenSignal?.removeEventListener("abort", this.onAbort)
   }
 
   get dueMs(): number {
@@ -226,7 +238,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   }
   onDue(): void {
     const limitMs = Math.round(this.deadlineMs - this.time.startMs)
-    const message = `transaction: its function has not ended within ${limitMs} ms${nothingWritten}. Shorten it, or raise timeoutMs`
+    const message = `transaction: its function has not ended within ${limitMs} ms${nothingWritten}. It may have waited for a store; otherwise shorten it, or raise timeoutMs`
     this.abandon(new KvError({ reason: "deadline", message }))
   }
 
@@ -254,7 +266,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   waitFor({ key: stored, lockVersion }: kvrpcpb.LockInfo, backoff: Backoff): Effect.Effect<void, KvError> {
     const { codec, runner } = this.parts.routing
     const key = codec.decodeKey(stored)
-    const mistake = this.nesting.checkWait(key, lockVersion, runner.nowMs() - this.time.startMs)
+    const mistake = this.nesting.checkWait(key, lockVersion, this.time.startMs, runner.nowMs())
     if (mistake !== undefined) return Effect.fail(mistake)
     return this.parts.pause(backoff, this.deadlineMs, () => conflictAt(key, "stayed locked by another transaction"))
   }

@@ -7,7 +7,7 @@
  */
 import { makeAllKeyspacesCodec, mapKey } from "@reefkv/wire"
 import { Cause, Effect, Exit, FiberSet, Random, type Scope } from "effect"
-import { countOf, keyItems, timeoutOf } from "../arguments.ts"
+import { countOf, keyItems, signalOf, timeoutOf } from "../arguments.ts"
 import { checkedKey, toKey } from "../Bytes.ts"
 import type { KvError } from "../KvError.ts"
 import type { TransactionOptions } from "../options.ts"
@@ -44,6 +44,7 @@ interface Call {
   readonly time: TimeLimit
   readonly nesting: Nesting
   readonly attemptsMax: number
+  readonly signal: AbortSignal | undefined
 }
 
 /** An attempt whose body has ended, and the part of its commit that is done. */
@@ -92,7 +93,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   const attempts = Effect.fnUntraced(function* <A, E, R>(
     restore: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>,
     runBody: (open: OpenTransaction) => Effect.Effect<A, E, R>,
-    { attemptsMax, nesting, time }: Call,
+    { attemptsMax, nesting, signal, time }: Call,
     /** An attempt whose body has ended. */
     ended?: Attempt<A, E>
   ): Effect.fn.Return<A, E | KvError, R> {
@@ -111,7 +112,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
     }
     const all = Effect.gen(function* () {
       for (let attempt = 1; ; attempt++) {
-        const open = known?.open ?? new OpenTransaction(parts, clearLocks, time, nesting)
+        const open = known?.open ?? new OpenTransaction(parts, clearLocks, time, nesting, signal)
         const exit = known?.exit ?? (yield* Effect.exit(restore(runBody(open))))
         open.end()
         if (open.abandoned !== undefined) return yield* open.abandoned
@@ -159,14 +160,15 @@ export const makeTxnClient = Effect.fnUntraced(function* (
     ),
     // The same key in another client can belong to another store.
     nesting: new Nesting(outer?.isOpen === true && outer.parts === parts ? outer : undefined),
-    attemptsMax: countOf("attempts", options?.attempts ?? Number.MAX_SAFE_INTEGER, 1)
+    attemptsMax: countOf("attempts", options?.attempts ?? Number.MAX_SAFE_INTEGER, 1),
+    signal: signalOf("transaction", options?.signal)
   })
 
   const transactionAsync: TxnClientService["transactionAsync"] = async (body, options) => {
     runner.check()
     const call = callOf(options, callingTransaction())
     const { nesting } = call
-    const open = new OpenTransaction(parts, clearLocks, call.time, nesting)
+    const open = new OpenTransaction(parts, clearLocks, call.time, nesting, call.signal)
     const exit = await runAsyncBody(open, body, options !== ownTransaction)
     let begun: Begun | undefined
     if (Exit.isSuccess(exit) && open.conflict === undefined && nesting.checkCommit(open.writes) === undefined) {

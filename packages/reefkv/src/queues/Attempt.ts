@@ -6,12 +6,14 @@
  *    handed back   the consumer stops: the message is due again, as if it had not been taken
  */
 import { attemptsOf, type Message, messageId, textOf } from "@reefkv/format"
+import { abortWith } from "../common/abortWith.ts"
 import type { Lifetime } from "../common/Background.ts"
 import { errorIn, type KvError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
 import type { Acknowledger } from "./Acknowledger.ts"
 import { Held, type Holder, retryMsMax, type Taken } from "./Held.ts"
 import type { Isolation } from "./Isolation.ts"
+import { runAsJob } from "./jobContext.ts"
 import { without } from "./QueueRows.ts"
 import { messageValue, type Queue, type QueueTransaction } from "./queue.ts"
 import { overlapMs } from "./Taker.ts"
@@ -65,6 +67,8 @@ export class Attempt<Output> {
   private readonly taken: Taken
   private readonly held: Held
   private readonly aborting = new AbortController()
+  /** Aborted by the time limit alone. A function whose lease was lost may still commit, if no other consumer has the message. */
+  private readonly timedOut = new AbortController()
   private readonly finished = new AbortController()
   /** The first outcome counts. The function can go on after it. */
   private readonly outcome = Promise.withResolvers<Outcome>()
@@ -83,6 +87,7 @@ export class Attempt<Output> {
   async run(): Promise<void> {
     const { background, failed, isolation } = this.worker
     const ended = AbortSignal.any([this.finished.signal, background.signal])
+    abortWith(background.signal, this.aborting, ended)
     const renewing = this.held.renewUntil(ended)
     let mayBegin = true
     if (this.taken.message.isSuspect) mayBegin = await this.awaitTurn()
@@ -145,20 +150,21 @@ export class Attempt<Output> {
   }
 
   private async call(ended: AbortSignal): Promise<void> {
-    const { background, handle, queue, timeoutMs } = this.worker
+    const { handle, queue, timeoutMs } = this.worker
     const { key, message } = this.taken
     const { occurrence } = message
     if (timeoutMs !== undefined) void this.limitTime(timeoutMs, ended)
     let outcome: Outcome = { type: "done" }
     try {
-      await handle({
+      const job: Job<Output> = {
         id: messageId(key, message),
         value: await messageValue(queue, message),
         attempt: attemptsOf(message) + 1,
         ...(occurrence && { occurrence: { name: occurrence.name, at: new Date(occurrence.atMs) } }),
-        signal: AbortSignal.any([this.aborting.signal, background.signal]),
+        signal: this.aborting.signal,
         done: (tx) => (this.refusal === undefined ? this.held.done(tx) : Promise.reject(this.refusal))
-      })
+      }
+      await (timeoutMs === undefined ? handle(job) : runAsJob(this.timedOut.signal, () => handle(job)))
     } catch (error) {
       outcome = { type: "failed", error }
     }
@@ -175,6 +181,7 @@ export class Attempt<Output> {
     )
     this.refusal = error
     this.outcome.resolve({ type: "failed", error })
+    this.timedOut.abort(error)
     this.aborting.abort(error)
   }
 

@@ -4,7 +4,7 @@ import { Alarm } from "../common/Alarm.ts"
 import { type OnEvent, print } from "../common/events.ts"
 import { makeSequence, type Sequence } from "../common/sequence.ts"
 import { type Job, windDownMs } from "./Attempt.ts"
-import { type ConsumeOptions, type Consumer, type ConsumerHost, consume } from "./consume.ts"
+import { type ConsumeOptions, type Consumer, type ConsumerHost, consume, handBackMsMax } from "./consume.ts"
 import { countMessages, type QueueCounts } from "./counts.ts"
 import { type DeadLetters, makeDeadLetters } from "./deadLetters.ts"
 import { Isolation } from "./Isolation.ts"
@@ -29,8 +29,6 @@ export interface QueueAccess<Input, Output> extends QueueWriter<Input>, DeadLett
 
 /** How long running jobs may go on after `close`. */
 const closeGraceMs = 1_000
-/** How long `close` then waits for the store to take their messages back. After that their leases end by themselves. */
-const handBackMsMax = 3_000
 
 interface Timers {
   readonly ending: AbortController

@@ -9,7 +9,7 @@ import { type Duration, millisOf, msMax } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
 import { checkOptions } from "../common/options.ts"
 import { Acknowledger, messagesAtOnce } from "./Acknowledger.ts"
-import { Attempt, type Job, type Worker } from "./Attempt.ts"
+import { Attempt, type Job, type Worker, windDownMs } from "./Attempt.ts"
 import type { Taken } from "./Held.ts"
 import type { Isolation } from "./Isolation.ts"
 import { type QueueHost, reportFailure } from "./QueueHost.ts"
@@ -55,6 +55,8 @@ export interface ConsumerHost extends QueueHost {
 const concurrencyMax = 1_000
 /** After an error of the store. */
 const pauseMs = 1_000
+/** How long a stop waits for the store to take the messages of interrupted jobs back. After that their leases end by themselves. */
+export const handBackMsMax = 3_000
 
 /** `stopped` is aborted when the consumer takes no more messages, and `ended` resolves when its jobs have ended too. */
 export const consume = <Input, Output>(
@@ -134,6 +136,7 @@ export const consume = <Input, Output>(
     }
   }
 
+  const givenUp = Promise.withResolvers<void>()
   const allEnded = new AbortController()
   /** It runs beside the loop, which can be waiting for the store. */
   const interruptLater = async (): Promise<void> => {
@@ -141,6 +144,8 @@ export const consume = <Input, Output>(
     await clock.pause(stopTimeoutMs, AbortSignal.any([allEnded.signal, interrupting]))
     const reason = errorIn(name, closing.aborted ? "the database is closed" : "the consumer has stopped", "closed")
     for (const attempt of running.keys()) void attempt.interrupt(reason)
+    await clock.pause(windDownMs + handBackMsMax, allEnded.signal)
+    givenUp.resolve()
   }
 
   const loop = async (): Promise<void> => {
@@ -155,7 +160,7 @@ export const consume = <Input, Output>(
   const ended = hold(loop())
   const stop = (): Promise<void> => {
     stopping.abort()
-    return ended
+    return Promise.race([ended, givenUp.promise])
   }
   return { consumer: { stop, [Symbol.asyncDispose]: stop }, stopped, ended }
 }

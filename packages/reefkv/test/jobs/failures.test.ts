@@ -251,3 +251,39 @@ test("messages that are being taken during a stop go back without a start", asyn
   await jobs.consume(({ value }) => got.push(value)).stop()
   expect([got, await jobs.counts()]).toEqual([[], { ...none, waiting: 1 }])
 })
+
+test("the transaction of a job that has timed out holds no lock against the next attempt and other jobs", async () => {
+  const { db, jobs } = start()
+  for (const id of ["hangs", "other"]) await jobs.send(id, { id })
+  const handle = (job) =>
+    db.transaction(async (tx) => {
+      await tx.add(["paid"], 1n)
+      if (job.id === "hangs" && job.attempt === 1) await never()
+      await job.done(tx)
+    })
+  jobs.consume(handle, { timeout: "2s", retry: "50ms", attempts: 2 })
+  await pause(5_000)
+  expect([failures(), await db.total(["paid"]), await jobs.counts()]).toEqual([["job-failed hangs 1"], 2n, none])
+})
+
+test("the signal of a job or a lock that has ended is not tied to the database, which would keep its listeners", async () => {
+  const { db, jobs } = start()
+  const signals = []
+  await db.lock(["ended"], { ttl: "10s" }, ({ signal }) => signals.push(signal))
+  for (const value of ["ends", "runs"]) await jobs.send(value)
+  const keep = ({ signal }) => signals.push(signal) && aborted(signal)
+  jobs.consume((job) => (job.value === "ends" ? signals.push(job.signal) : keep(job)))
+  await pause(1_000)
+  const locked = db.lock(["held"], { ttl: "10s" }, keep)
+  await pause(1_000)
+  await Promise.all([db.close(), locked])
+  expect(signals.map((signal) => signal.aborted)).toEqual([false, false, true, true])
+})
+
+test("stopTimeout also bounds a stop while the store does not answer", async () => {
+  const consumer = world().process({}, { transaction: never }).in(work).consume(never, { stopTimeout: "1s" })
+  await pause(100)
+  const startMs = world().clock.nowMs()
+  await consumer.stop()
+  expect(world().clock.nowMs() - startMs).toBeWithin(1_000, 5_000)
+})
