@@ -121,14 +121,16 @@ describe.skipIf(process.platform !== "linux")("nodes", () => {
     const { directoryOf, refuses, start, stop } = machines
     await refuses("192.0.2.1 is not an address of this machine", 10, [], { host: "192.0.2.1" })
 
-    const first = start(11, [11, 12])
-    await awaitCondition("the first node answers", async () =>
-      (await textAt(11, "/ready")).includes("must answer") ? true : undefined
-    )
+    const first = [11, 14].map((machine) => start(machine, [11, 12, 14]))
+    for (const machine of [11, 14]) {
+      await awaitCondition("the first nodes answer", async () =>
+        (await textAt(machine, "/ready")).includes("must answer") ? true : undefined
+      )
+    }
     await refuses("the initial members differ", 12, [11, 12, 13])
-    const [{ clusterId }, , other] = await Promise.all([
-      first,
-      start(12, [11, 12]),
+    const [{ clusterId }, , , other] = await Promise.all([
+      ...first,
+      start(12, [11, 12, 14]),
       start(21, [21, 22]),
       start(22, [21, 22])
     ])
@@ -138,11 +140,33 @@ describe.skipIf(process.platform !== "linux")("nodes", () => {
     await refuses(`belongs to cluster`, 13, [11, 21])
     await stop(21)
     await refuses(`belongs to cluster ${other.clusterId}, but ${addressOf(11)} to cluster ${clusterId}`, 21, [11, 12])
-    await refuses("is that of the member", 13, [11, 12], { directory: directoryOf(21) })
+    await refuses(`belongs to cluster ${other.clusterId}`, 13, [11, 12], { directory: directoryOf(21) })
+    cpSync(directoryOf(12), directoryOf(15), { recursive: true })
+    await refuses(`the member is running at ${addressOf(12)}`, 15, [11, 14, 15])
     cpSync(join(directoryOf(21), "store"), join(directoryOf(13), "store"), { recursive: true })
     await refuses(`the data directory belongs to cluster ${other.clusterId}`, 13, [11])
-    expect((await api(11, "members")).members).toHaveLength(2)
-    expect((await api(11, "stores")).count).toBe(2)
+    expect((await api(11, "members")).members).toHaveLength(3)
+    expect((await api(11, "stores")).count).toBe(3)
+  }, 120_000)
+
+  test.concurrent("nodes go on at new addresses and at each other's, and a running client follows", async () => {
+    await using machines = makeMachines()
+    const { directoryOf, start, stop } = machines
+    const [before, after] = [
+      [51, 52, 53],
+      [52, 51, 54]
+    ]
+    const nodes = await Promise.all(before.map((machine) => start(machine, before)))
+    await awaitReplicasOn(51, nodes)
+    await using kv = await connect(addressOf(51), { apiVersion: "V2" })
+    await kv.transaction((tx) => tx.put("key", "value"))
+    await Promise.all(before.map(stop))
+    const moved = await Promise.all(
+      after.map((machine, i) => start(machine, after, { directory: directoryOf(before[i]) }))
+    )
+    expect(moved.map(({ store }) => store.storeId)).toEqual(nodes.map(({ store }) => store.storeId))
+    await awaitVoters(54, [51, 52, 54])
+    expect(`${Buffer.from(await kv.transaction((tx) => tx.get("key")))}`).toBe("value")
   }, 120_000)
 
   test.concurrent("with TLS only a server's certificate joins", async () => {

@@ -25,7 +25,7 @@ import {
 import { foldProblems } from "@reefkv/scheduler/health"
 import { type ClusterId, grouppb, type StoreId } from "@reefkv/wire"
 import { Cause, Clock, Context, Deferred, Effect, Fiber, Random, type Scope, Semaphore } from "effect"
-import { listOf } from "./askPeers.ts"
+import { Callers } from "./Callers.ts"
 import { clockProblems, readClocks } from "./clocks.ts"
 import { discover } from "./discover.ts"
 import { GroupClock } from "./GroupClock.ts"
@@ -45,6 +45,7 @@ import { keepAlone } from "./keepAlone.ts"
 import { type Leadership, makeLeadership, type Term, type Write } from "./Leadership.ts"
 import { type Membership, makeMembership } from "./Membership.ts"
 import { awaitMove, keepMoves, movedTo, whyNoMajority, whyNotSeat } from "./moves.ts"
+import { listOf } from "./peerLists.ts"
 import { preferIntervalMs, preferredLeader } from "./preferLeader.ts"
 import {
   countVoters,
@@ -60,6 +61,7 @@ import { makeNodeRemovals, type NodeRemoval, type NodeRemovals, readNodes } from
 import { type MakeTransport, replicaConfig, startReplica } from "./replica.ts"
 import { makeStandby } from "./Standby.ts"
 import { healthySuccessor, successorOf } from "./successor.ts"
+import { warnOfPeers } from "./warnOfPeers.ts"
 import { zoneProblems } from "./zones.ts"
 
 /** A new leader waits until the window of its predecessor has passed. This one passes during the election. */
@@ -179,6 +181,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
   let isRetired = false
   let isKeptAlone = false
   let greeter: string | undefined
+  const callers = new Callers(nowMs)
   let wait: { readonly reason: string; readonly sinceMs: number; isLogged: boolean } | undefined
   let leadership: Leadership<A> | undefined
   /** Of the newest term. */
@@ -342,7 +345,8 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
         isRecovering: node?.isRecovering === true,
         recover: (lostId) =>
           Effect.suspend(() => takeOver(makeCommandLog(engine), lostId, clock.currentTimeMillisUnsafe())),
-        greeter: () => greeter
+        greeter: () => greeter,
+        callers: () => callers.recent()
       })
       identity = yield* enterGroup(engine, self, entrance)
       wait = undefined
@@ -382,6 +386,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
         )
       )
     }
+    yield* Effect.forkScoped(warnOfPeers({ clusterId: clusterId(), view, links: options.links, initialMembers }))
     yield* Effect.addFinalizer(() => retire)
   })
 
@@ -429,7 +434,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
       if (sender !== undefined && theirs !== 0n) {
         if (theirs === clusterId()) view.onHeard(sender)
         else greeter = sender.address
-      }
+      } else if (sender !== undefined) callers.add(sender.address)
       const group = identity?.group
       const before = moving()
       return grouppb.HelloResponse.create({
@@ -437,7 +442,7 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
         ...(before === undefined ? { receiver: self } : { moving: before }),
         followsMoves: true,
         heardIds: others().flatMap((one) => (one.isHealthy ? [one.id] : [])),
-        initialMembers: group === undefined ? listOf(initialMembers) : [],
+        initialMembers: listOf(initialMembers),
         isRetired,
         isRecovering: group === undefined && node?.isRecovering === true,
         isReady: identity !== undefined,

@@ -3,9 +3,10 @@ import type { Peek } from "@reefkv/engine"
 import { admitScheduler, peekRecords, type SchedulerOptions } from "@reefkv/scheduler"
 import type { ClusterId } from "@reefkv/wire"
 import { Effect } from "effect"
-import { askPeers, checkRound } from "./askPeers.ts"
+import { askAround, askPeers, checkRound } from "./askPeers.ts"
 import { GroupError, type GroupLinks, type Seat } from "./GroupLinks.ts"
 import { refuseCopy, whyNotSeat } from "./moves.ts"
+import { withoutStrangers } from "./peerLists.ts"
 import { readIdentity, readRoster } from "./records.ts"
 
 /** Those that need no other member. */
@@ -52,5 +53,7 @@ export const admitNode = Effect.fnUntraced(function* (
   const others = initialMembers.map(({ address }) => address).filter((address) => address !== seat.address)
   const request = { clusterId: 0n, sender: undefined }
   const round = yield* askPeers(links, others, request, ({ clusterId }) => clusterId === knownClusterId)
-  yield* checkRound({ seat, initialMembers, ownClusterId, knownClusterId }, round)
+  const applicant = { seat, initialMembers, ownClusterId, knownClusterId }
+  const listed = withoutStrangers(applicant, round)
+  yield* checkRound(applicant, saved === undefined ? yield* askAround(links, seat, listed) : listed)
 })

@@ -1,7 +1,11 @@
 /** One round of greetings by a directory that has not entered a group, and the answers that forbid its start. */
 import type { ClusterId, grouppb } from "@reefkv/wire"
 import { Effect, Result } from "effect"
-import { GroupError, type GroupLinks, helloTimeoutMs, type NoAnswer, type Seat, seatText } from "./GroupLinks.ts"
+import { GroupError, type GroupLinks, helloTimeoutMs, type NoAnswer, type Seat } from "./GroupLinks.ts"
+import { addressesIn, bothLists, isListed, whyListIsWrong } from "./peerLists.ts"
+
+/** More than any list of founders has. */
+const aroundMax = 64
 
 export interface Answer extends grouppb.HelloResponse {
   readonly address: string
@@ -9,9 +13,9 @@ export interface Answer extends grouppb.HelloResponse {
 export interface Round {
   readonly answers: ReadonlyArray<Answer>
   readonly silent: ReadonlyArray<{ readonly address: string; readonly error: NoAnswer }>
+  /** Of `askAround`. Only their lists count. */
+  readonly around?: ReadonlyArray<Answer>
 }
-
-export const listOf = (seats: ReadonlyArray<Seat>): Array<string> => seats.map(seatText).sort()
 
 export const addressesText = (seats: ReadonlyArray<Pick<Seat, "address">>): string =>
   seats
@@ -55,15 +59,31 @@ export interface Applicant {
   readonly knownClusterId: ClusterId | undefined
 }
 
-export const isListed = ({ initialMembers, seat }: Applicant): boolean =>
-  initialMembers.some(({ address }) => address === seat.address)
+/** A wrong list may lack the nodes that have the right one. So this also asks `callers`, and those that the other lists name. */
+export const askAround = Effect.fnUntraced(function* (
+  links: GroupLinks,
+  seat: Seat,
+  round: Round,
+  callers: ReadonlyArray<string> = []
+): Effect.fn.Return<Round> {
+  const named = round.answers.flatMap(({ clusterId, initialMembers }) => (clusterId === 0n ? initialMembers : []))
+  const addresses = new Set([...callers, ...addressesIn(named)])
+  for (const { address } of [seat, ...round.answers, ...round.silent]) addresses.delete(address)
+  const { answers } = yield* askPeers(links, [...addresses].slice(0, aroundMax), { clusterId: 0n, sender: undefined })
+  return { ...round, around: answers }
+})
 
 /** `round` is without the applicant's own address. */
 export const checkRound = (applicant: Applicant, round: Round): Effect.Effect<void, GroupError> => {
   const inGroup = round.answers.filter(({ clusterId }) => clusterId !== 0n)
+  // A directory that has been in a cluster founds no group, so its list need not agree with others.
+  const mayFound = applicant.knownClusterId === undefined || applicant.ownClusterId !== undefined
   const message =
     whyDenied(applicant, round) ??
-    (inGroup.length > 0 ? whyNotEnter(applicant, inGroup) : whyNotFound(applicant, round.answers))
+    (mayFound ? whyListIsWrong(applicant, round) : undefined) ??
+    (inGroup.length > 0
+      ? whyNotEnter(applicant, inGroup)
+      : whyNotFound(applicant, isListed(applicant) ? round.answers : []))
   return message === undefined ? Effect.void : Effect.fail(new GroupError({ message }))
 }
 
@@ -82,9 +102,10 @@ const whyNotEnter = (applicant: Applicant, answers: ReadonlyArray<Answer>): stri
   }
   if (knownClusterId === undefined) {
     const other = answers.find((answer) => answer.clusterId !== clusterId)
+    const home = answers.find(({ members }) => members.some((one) => one.address === seat.address))
     return (
       other &&
-      `${address} belongs to cluster ${clusterId}, ${other.address} to cluster ${other.clusterId}: list the members of one cluster`
+      `${address} belongs to cluster ${clusterId}, ${other.address} to cluster ${other.clusterId}: list the members of one cluster. ${bothLists(applicant, home ?? other)}`
     )
   }
   // One peer with a wrong directory must not keep the others from starting, so only a majority counts.
@@ -93,28 +114,12 @@ const whyNotEnter = (applicant: Applicant, answers: ReadonlyArray<Answer>): stri
   if (listed.length * 2 <= others.length || listed.some((answer) => answer.clusterId === knownClusterId)) {
     return undefined
   }
-  return `the data directory belongs to cluster ${knownClusterId}, but ${listed[0]!.address} to cluster ${listed[0]!.clusterId}: list the peers of the directory's cluster, or start with an empty directory`
+  return `the data directory belongs to cluster ${knownClusterId}, but ${listed[0]!.address} to cluster ${listed[0]!.clusterId}: list the peers of the directory's cluster, or start with an empty directory. ${bothLists(applicant, listed[0]!)}`
 }
 
-const whyNotFound = (applicant: Applicant, answers: ReadonlyArray<Answer>): string | undefined => {
-  // Neither of them founds a group, so their lists do not matter.
-  if (!isListed(applicant) || (applicant.knownClusterId !== undefined && applicant.ownClusterId === undefined)) {
-    return undefined
-  }
-  const own = listOf(applicant.initialMembers).join(",")
-  for (const { address, initialMembers: listed, receiver } of answers) {
-    if (listed.join(",") !== own) {
-      return `the initial members differ: ${shortText(own)} here, but ${shortText(listed.join(","))} at ${address}. Give all the same list`
-    }
-    if (receiver?.address !== address) {
-      return `the member of ${receiver?.address} answers at ${address}: each needs an address of its own`
-    }
-  }
+const whyNotFound = ({ ownClusterId }: Applicant, answers: ReadonlyArray<Answer>): string | undefined => {
   const withRecords = answers.find(({ hasRecords }) => hasRecords)
-  return applicant.ownClusterId === undefined || withRecords === undefined
+  return ownClusterId === undefined || withRecords === undefined
     ? undefined
     : `this directory and that of ${withRecords.address} both have the data of a scheduler: all but one must be empty`
 }
-
-/** Without the names that only repeat an address. */
-const shortText = (list: string): string => list.replace(/(?<=^|,)([^,=]+)=\1(?=,|$)/g, "$1")

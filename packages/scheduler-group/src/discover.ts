@@ -7,14 +7,17 @@
  *                               ├─ some recover a lost cluster ─────────▶ the first of them by name founds a group of one
  *                               └─ all are empty ─▶ each saves its id ──▶ the first by name founds the group
  *
+ * The founders must have the same list; peerLists.ts decides which of them ends if they do not.
+ *
  * A wiped directory has a new id, so it never votes as the member that it was. It cannot found a second cluster either: a
  * group serves only when a majority has its founding on disk, and these members then answer that they know a group.
  */
 import { randomClusterId } from "@reefkv/scheduler"
 import type { ClusterId, StoreId } from "@reefkv/wire"
 import { Clock, Effect, Result } from "effect"
-import { type Answer, type Applicant, askPeers, checkRound, isListed, type Round, silenceText } from "./askPeers.ts"
+import { type Answer, type Applicant, askAround, askPeers, checkRound, type Round, silenceText } from "./askPeers.ts"
 import { GroupError, type GroupLinks, helloIntervalMs, type Member, removedError } from "./GroupLinks.ts"
+import { isListed, whyListsDiffer, whyNotJoin, withoutStrangers } from "./peerLists.ts"
 import type { Entrance } from "./records.ts"
 import type { Standby } from "./Standby.ts"
 
@@ -38,6 +41,8 @@ export interface Discovery<E> extends Pick<Applicant, "initialMembers" | "ownClu
   readonly links: GroupLinks
   /** The address of a member of a group that has greeted this process. */
   readonly greeter: () => string | undefined
+  /** The addresses of processes without a group that have greeted it lately. */
+  readonly callers: () => ReadonlyArray<string>
   /** Saves the id, once. */
   readonly becomeReady: Effect.Effect<void, E>
   readonly onWait: (reason: string) => Effect.Effect<void>
@@ -54,6 +59,7 @@ export const discover = Effect.fnUntraced(function* <E>(
   const { greeter, initialMembers, links, ownClusterId, self, standby } = discovery
   const startedNanos = yield* Clock.monotonicTimeNanos
   for (;;) {
+    const waitedMs = Number((yield* Clock.monotonicTimeNanos) - startedNanos) / 1e6
     const seats = [...initialMembers, ...standby.members(), self]
     const addresses = new Set([...seats.map(({ address }) => address), greeter() ?? self.address])
     const all = yield* askPeers(links, addresses, { clusterId: standby.clusterId() ?? 0n, sender: self })
@@ -62,21 +68,33 @@ export const discover = Effect.fnUntraced(function* <E>(
       return yield* refuse(`another scheduler answers at ${self.address}: each member needs an address of its own`)
     }
     const isOther = ({ address }: { readonly address: string }) => address !== self.address
-    const round: Round = { answers: all.answers.filter(isOther), silent: all.silent.filter(isOther) }
+    const others: Round = { answers: all.answers.filter(isOther), silent: all.silent.filter(isOther) }
     const knownClusterId = standby.clusterId() ?? discovery.storeClusterId
     const applicant = { seat: self, initialMembers, ownClusterId, knownClusterId }
     // A standby serves its cluster, whatever has become of the addresses in its list.
-    if (standby.clusterId() === undefined) yield* checkRound(applicant, round)
+    const isStandby = standby.clusterId() !== undefined
+    const round = isStandby
+      ? others
+      : yield* askAround(links, self, withoutStrangers(applicant, others), discovery.callers())
+    if (!isStandby) yield* checkRound(applicant, round)
     const inGroup = round.answers.filter(({ clusterId }) => clusterId !== 0n)
     const ofCluster = inGroup.filter(({ clusterId }) => clusterId === (knownClusterId ?? clusterId))
     standby.onAnswers(ofCluster)
-    const waitedMs = Number((yield* Clock.monotonicTimeNanos) - startedNanos) / 1e6
-    const mayFound = inGroup.length === 0 && isListed(applicant) && standby.clusterId() === undefined
+    const alias = round.answers.find(({ receiver }) => receiver?.id === self.id)
+    if (alias !== undefined && inGroup.length === 0 && knownClusterId === undefined) {
+      return yield* refuse(
+        `this scheduler has the address ${self.address}, but is listed as ${alias.address}: write its address in the same way in both places`
+      )
+    }
+    const mayFound = inGroup.length === 0 && isListed(applicant) && !isStandby
+    // A node whose store has a cluster founds a group only to recover that cluster.
+    const mayDiffer = knownClusterId !== undefined && ownClusterId === undefined && !discovery.isRecovering
+    const difference = mayDiffer ? undefined : whyListsDiffer(applicant, round)
     const outcome: Outcome =
       ofCluster.length > 0
-        ? yield* enter(discovery, ofCluster, round)
+        ? (whyNotJoin(applicant, round) ?? (yield* enter(discovery, ofCluster, round)))
         : mayFound
-          ? yield* found(discovery, round, waitedMs)
+          ? (difference ?? (yield* found(discovery, round, waitedMs)))
           : noGroupText(knownClusterId, round)
     if (typeof outcome === "object") return outcome
     if (outcome !== undefined) {

@@ -3,7 +3,15 @@
  * so a refusal, or the end of the wait, changes no byte. The port tells the peers that this directory has data.
  */
 import { unary } from "@reefkv/grpc"
-import { askPeers, checkRound, listOf, type Seat, silenceText } from "@reefkv/scheduler-group"
+import {
+  askAround,
+  askPeers,
+  checkRound,
+  listOf,
+  type Seat,
+  silenceText,
+  whyListsDiffer
+} from "@reefkv/scheduler-group"
 import { type ClusterId, grouppb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { makePeers } from "./group/Peers.ts"
@@ -34,14 +42,15 @@ export const awaitEmptyPeers = Effect.fnUntraced(function* (options: {
   yield* openPdPort({ bindings, http: () => Effect.succeed(json(`no leader: ${reason}`, 503)) }, { host, port })
   const links = yield* makePeers
   const others = initialMembers.map(({ address }) => address).filter((address) => address !== seat.address)
+  const applicant = { seat, initialMembers, ownClusterId: clusterId, knownClusterId: clusterId }
   for (let rounds = 0; ; rounds++) {
-    const round = yield* askPeers(links, others, { clusterId: 0n, sender: undefined })
-    yield* Effect.tapError(
-      checkRound({ seat, initialMembers, ownClusterId: clusterId, knownClusterId: clusterId }, round),
-      () => Effect.sleep(round.answers.some(({ hasRecords }) => hasRecords) ? lastAnswersMs : 0)
+    const round = yield* askAround(links, seat, yield* askPeers(links, others, { clusterId: 0n, sender: undefined }))
+    yield* Effect.tapError(checkRound(applicant, round), () =>
+      Effect.sleep(round.answers.some(({ hasRecords }) => hasRecords) ? lastAnswersMs : 0)
     )
-    if (round.silent.length === 0) return
-    reason = `all initial members must answer; no answer from ${silenceText(round)}`
+    const difference = whyListsDiffer(applicant, round)
+    if (difference === undefined && round.silent.length === 0) return
+    reason = difference ?? `all initial members must answer; no answer from ${silenceText(round)}`
     if (rounds === quietRounds) yield* Effect.logWarning(`scheduler ${seat.name} waits: ${reason}`)
     yield* Effect.sleep(roundPauseMs)
   }

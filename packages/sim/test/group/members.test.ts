@@ -136,15 +136,6 @@ test("two directories of single schedulers are refused, and one beside a group",
   expect(errorOf(other, "d")).toContain("only an empty directory can join")
 })
 
-test("lists that differ found nothing", () => {
-  const group = new Group(5)
-  group.start("a", ["a", "b"])
-  group.start("b", abc)
-  group.wait(3_000)
-  expect(group.at("a").error ?? group.at("b").error).toContain("the initial members differ")
-  expect(group.leader()).toBeUndefined()
-})
-
 test("a directory of another cluster or another member, and a name that is taken, are refused", () => {
   const group = founded()
   group.kill("a")

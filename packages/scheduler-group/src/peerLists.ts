@@ -1,0 +1,146 @@
+/**
+ * Compares the list of peers of a directory that belongs to no group with the lists of the others. Two lists that differ do not show
+ * which is wrong, so both nodes wait. A node ends when more nodes agree on another list, and are a majority of that list.
+ */
+import type { Answer, Applicant, Round } from "./askPeers.ts"
+import { type Seat, seatText } from "./GroupLinks.ts"
+
+export const listOf = (seats: ReadonlyArray<Seat>): Array<string> => seats.map(seatText).sort()
+
+/** Without the names that only repeat an address. */
+export const listText = (list: ReadonlyArray<string>): string =>
+  list.map((entry) => entry.replace(/^([^=]+)=\1$/, "$1")).join(",")
+
+export const addressesIn = (list: ReadonlyArray<string>): Array<string> =>
+  list.map((entry) => entry.slice(entry.indexOf("=") + 1))
+
+export const isListed = ({ initialMembers, seat }: Applicant): boolean =>
+  initialMembers.some(({ address }) => address === seat.address)
+
+const ownText = ({ initialMembers }: Applicant): string => listText(listOf(initialMembers))
+const ownAddresses = ({ initialMembers }: Applicant) => initialMembers.map(({ address }) => address)
+const addressesOf = (members: ReadonlyArray<Seat>) => members.map(({ address }) => address)
+const hasMostOf = (some: ReadonlyArray<string>, all: ReadonlyArray<string>): boolean =>
+  all.filter((address) => some.includes(address)).length * 2 > all.length
+
+/** For an error about an answer of a group. Earlier releases do not send their list once they are in a group. */
+export const bothLists = (applicant: Applicant, { address, initialMembers, members }: Answer): string =>
+  `The peers are ${ownText(applicant)} here, and ${listText(initialMembers.length > 0 ? initialMembers : listOf(members))} at ${address}`
+
+/** A node that waits to found a group. */
+interface Founder {
+  readonly address: string
+  readonly text: string
+  readonly listed: ReadonlyArray<string>
+}
+
+/** Each once, also if it has answered at two addresses. */
+const foundersIn = ({ seat }: Applicant, { answers, around = [] }: Round): ReadonlyArray<Founder> => {
+  const founders = new Map<string, Founder>()
+  for (const { clusterId, initialMembers, receiver } of [...answers, ...around]) {
+    const [address, listed] = [receiver?.address ?? "", addressesIn(initialMembers)]
+    if (clusterId !== 0n || address === seat.address || !listed.includes(address)) continue
+    founders.set(address, { address, listed, text: listText(initialMembers) })
+  }
+  return [...founders.values()].sort((a, b) => (a.address < b.address ? -1 : 1))
+}
+
+/** The addresses of the group's members, and those at which a member or a standby has answered. */
+const addressesOfGroup = ({ answers }: Round): ReadonlyArray<string> =>
+  answers.flatMap(({ address, clusterId, members }) => (clusterId === 0n ? [] : [address, ...addressesOf(members)]))
+
+/** The error for an applicant whose list is outvoted. */
+export const whyListIsWrong = (applicant: Applicant, round: Round): string | undefined => {
+  const { seat } = applicant
+  const ofGroup = addressesOfGroup(round)
+  if (ofGroup.includes(seat.address)) return undefined
+  const own = ownAddresses(applicant)
+  const byList = Map.groupBy(foundersIn(applicant, round), ({ text }) => text)
+  const agreeing = 1 + (byList.get(ownText(applicant))?.length ?? 0)
+  for (const [text, holders] of byList) {
+    const listed = holders[0]?.listed ?? []
+    if (holders.length <= agreeing || holders.length * 2 <= listed.length) continue
+    const needsApplicant = listed.includes(seat.address) && !listed.some((address) => ofGroup.includes(address))
+    // If the applicant lists all of them, it joins them after their founding.
+    const isOtherCluster =
+      ofGroup.length === 0 &&
+      isListed(applicant) &&
+      holders.some(({ address }) => own.includes(address)) &&
+      !listed.every((address) => own.includes(address))
+    if (needsApplicant || isOtherCluster) {
+      const where = holders.map(({ address }) => address).join(" and ")
+      return `the initial members differ: ${ownText(applicant)} here, but ${text} at ${where}. Correct the list of peers here`
+    }
+  }
+  return undefined
+}
+
+const differText = (applicant: Applicant, text: string, address: string): string =>
+  `the initial members differ: ${ownText(applicant)} here, but ${text} at ${address}. Give all the same list`
+
+/** The reason for a listed applicant to found no group yet. */
+export const whyListsDiffer = (applicant: Applicant, round: Round): string | undefined => {
+  for (const { address, initialMembers, receiver } of round.answers) {
+    const text = listText(initialMembers)
+    if (text !== ownText(applicant)) return differText(applicant, text, address)
+    if (receiver?.address !== address) {
+      return `the member of ${receiver?.address} answers at ${address}: each needs an address of its own`
+    }
+  }
+  if (applicant.initialMembers.length > 1) return undefined
+  // A list of two has no third node that could decide. That founder joins the applicant's group.
+  const caller = foundersIn(applicant, round).find(
+    ({ listed }) => listed.length > 2 && listed.includes(applicant.seat.address)
+  )
+  return caller && differText(applicant, caller.text, caller.address)
+}
+
+/**
+ * The reason for an empty directory not to join the group that has answered. The list of a later node names nodes of its cluster.
+ * If most of a list is unknown to the group, it is rather that of a new cluster, with one address of another cluster in it.
+ */
+export const whyNotJoin = (applicant: Applicant, round: Round): string | undefined => {
+  const inGroup = round.answers.filter(({ clusterId }) => clusterId !== 0n)
+  const [first] = inGroup
+  const ofGroup = [...addressesOfGroup(round), ...inGroup.flatMap(({ removed }) => addressesOf(removed))]
+  if (first === undefined || applicant.knownClusterId !== undefined || ofGroup.includes(applicant.seat.address)) {
+    return undefined
+  }
+  const own = ownAddresses(applicant)
+  const founders = foundersIn(applicant, round).filter(({ address }) => own.includes(address))
+  const rival = founders.find(
+    ({ listed }) => listed.includes(applicant.seat.address) && !listed.some((address) => ofGroup.includes(address))
+  )
+  if (rival !== undefined) return differText(applicant, rival.text, rival.address)
+  if (inGroup.some(({ members }) => hasMostOf(own, addressesOf(members)))) return undefined
+  const strangers = [applicant.seat, ...round.silent, ...founders].map(({ address }) => address)
+  const unknown = strangers.filter((address) => !ofGroup.includes(address))
+  return hasMostOf(unknown, own)
+    ? `${first.address} belongs to cluster ${first.clusterId}, which does not know most of the peers. ${bothLists(applicant, first)}. To join that cluster, list only nodes of it; to found a new one, list none of them`
+    : undefined
+}
+
+/** Without the answers that are no fault of the applicant's list, and must neither end it nor draw it into their cluster. */
+export const withoutStrangers = (applicant: Applicant, round: Round): Round => {
+  const own = ownAddresses(applicant)
+  const hasSeat = ({ members }: Answer) => addressesOf(members).includes(applicant.seat.address)
+  const [home, ...others] = round.answers.filter(hasSeat)
+  const isOnlyHome = home !== undefined && others.every(({ clusterId }) => clusterId === home.clusterId)
+  const isStranger = (answer: Answer): boolean => {
+    const { address, clusterId, initialMembers, members, removed } = answer
+    if (clusterId === applicant.knownClusterId) return false
+    // A process with a wrong list or directory runs at the address of a member.
+    if (own.includes(address)) {
+      const isForeign = isOnlyHome && clusterId !== 0n && clusterId !== home.clusterId
+      return isForeign && applicant.knownClusterId === undefined && addressesOf(home.members).includes(address)
+    }
+    // It has greeted the applicant, perhaps only because its own list is wrong.
+    const named = [...addressesIn(initialMembers), ...addressesOf([...members, ...removed])]
+    return clusterId === 0n || !(hasSeat(answer) || initialMembers.length === 0 || hasMostOf(named, own))
+  }
+  return {
+    ...round,
+    answers: round.answers.filter((answer) => !isStranger(answer)),
+    silent: round.silent.filter(({ address }) => own.includes(address) || applicant.knownClusterId !== undefined)
+  }
+}
