@@ -3,6 +3,7 @@
  * as a standby, while the node's store keeps running.
  */
 
+import { existsSync, readdirSync, rmdirSync } from "node:fs"
 import { rename, rm } from "node:fs/promises"
 import type { Socket } from "node:net"
 import { dirname, join } from "node:path"
@@ -36,6 +37,12 @@ const deleteFolder = (folder: string) =>
       new StartError({ message: `${folder} of a removed scheduler cannot be deleted: ${String(cause)}` })
   })
 
+/** The peers can refuse a start after its folder is made. */
+const deleteIfEmpty = (folder: string) =>
+  Effect.try(() => {
+    if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder)
+  }).pipe(Effect.catch(({ cause }) => Effect.logWarning(`the empty folder ${folder} stays: ${String(cause)}`)))
+
 /** Tries all ports of the node, so that it does not join a group and fail afterwards. Returns the identity of its store. */
 const inspect = Effect.fnUntraced(function* (member: SchedulerValues, { server, storage }: StoreValues) {
   const turnAway = (socket: Socket) => void socket.destroy()
@@ -64,6 +71,7 @@ export const startNodeMember = Effect.fnUntraced(function* (
   const isRecovering = lostClusterId !== undefined && foundClusterId !== undefined
   const seating = { seats: Number(node.schedulers), replaceAfterMs: node.replaceAfterMs }
   const open = Effect.fnUntraced(function* (storeClusterId: typeof foundClusterId) {
+    const isNew = !existsSync(folder)
     yield* prepareNodeFolder(parts.member.storage)
     const scope = yield* Scope.fork(all)
     const layer = memberProcess(
@@ -72,7 +80,9 @@ export const startNodeMember = Effect.fnUntraced(function* (
       { ...seating, storeClusterId, storeId: ident?.storeId, isRecovering },
       node.dashboardNames
     )
-    const context = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, scope)
+    const context = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, scope).pipe(
+      Effect.tapError(() => (isNew ? deleteIfEmpty(folder) : Effect.void))
+    )
     return { scope, server: Context.get(context, MemberServer) }
   })
   const withFolder = <E>(error: E) =>
