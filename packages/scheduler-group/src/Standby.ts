@@ -4,9 +4,9 @@
  */
 import type { ClusterId, StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
-import type { Answer } from "./askPeers.ts"
 import { type Member, plainMember } from "./GroupLinks.ts"
 import type { GroupView } from "./GroupView.ts"
+import type { Answer } from "./Round.ts"
 import { emptyRoster, type Identity } from "./records.ts"
 
 type Saved = NonNullable<Identity["standby"]>

@@ -1,21 +1,12 @@
 /** One round of greetings by a directory that has not entered a group, and the answers that forbid its start. */
-import type { ClusterId, grouppb } from "@reefkv/wire"
+import type { grouppb } from "@reefkv/wire"
 import { Effect, Result } from "effect"
-import { GroupError, type GroupLinks, helloTimeoutMs, type NoAnswer, type Seat } from "./GroupLinks.ts"
+import { GroupError, type GroupLinks, helloTimeoutMs, type Seat } from "./GroupLinks.ts"
 import { addressesIn, bothLists, isListed, whyListIsWrong } from "./peerLists.ts"
+import type { Answer, Applicant, Round } from "./Round.ts"
 
 /** More than any list of founders has. */
 const aroundMax = 64
-
-export interface Answer extends grouppb.HelloResponse {
-  readonly address: string
-}
-export interface Round {
-  readonly answers: ReadonlyArray<Answer>
-  readonly silent: ReadonlyArray<{ readonly address: string; readonly error: NoAnswer }>
-  /** Of `askAround`. Only their lists count. */
-  readonly around?: ReadonlyArray<Answer>
-}
 
 export const addressesText = (seats: ReadonlyArray<Pick<Seat, "address">>): string =>
   seats
@@ -48,16 +39,6 @@ export const askPeers = Effect.fnUntraced(function* (
   yield* Effect.ignore(Effect.forEach(addresses, ask, { concurrency: "unbounded", discard: true }))
   return { answers, silent }
 })
-
-/** What is known of a directory before it asks. */
-export interface Applicant {
-  readonly seat: Seat
-  readonly initialMembers: ReadonlyArray<Seat>
-  /** The cluster of the scheduler that ran alone in this directory. */
-  readonly ownClusterId: ClusterId | undefined
-  /** The cluster that the directory has belonged to in another way: as a member, a standby or a store. */
-  readonly knownClusterId: ClusterId | undefined
-}
 
 /** A wrong list may lack the nodes that have the right one. So this also asks `callers`, and those that the other lists name. */
 export const askAround = Effect.fnUntraced(function* (

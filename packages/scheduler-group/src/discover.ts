@@ -15,9 +15,10 @@
 import { randomClusterId } from "@reefkv/scheduler"
 import type { ClusterId, StoreId } from "@reefkv/wire"
 import { Clock, Effect, Result } from "effect"
-import { type Answer, type Applicant, askAround, askPeers, checkRound, type Round, silenceText } from "./askPeers.ts"
+import { askAround, askPeers, checkRound, silenceText } from "./askPeers.ts"
 import { GroupError, type GroupLinks, helloIntervalMs, type Member, removedError } from "./GroupLinks.ts"
 import { isListed, whyListsDiffer, whyNotJoin, withoutStrangers } from "./peerLists.ts"
+import type { Answer, Applicant, Round } from "./Round.ts"
 import type { Entrance } from "./records.ts"
 import type { Standby } from "./Standby.ts"
 

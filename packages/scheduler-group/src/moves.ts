@@ -10,7 +10,7 @@
  */
 import type { ClusterId, grouppb } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
-import { type Answer, addressesText, askPeers, type Round, silenceText } from "./askPeers.ts"
+import { addressesText, askPeers, silenceText } from "./askPeers.ts"
 import {
   GroupError,
   type GroupLinks,
@@ -24,6 +24,7 @@ import {
   seatText
 } from "./GroupLinks.ts"
 import { type GroupView, silenceMs } from "./GroupView.ts"
+import type { Answer, Round } from "./Round.ts"
 import type { Identity, Roster } from "./records.ts"
 
 const roundPauseMs = 100

@@ -2,8 +2,9 @@
  * Compares the list of peers of a directory that belongs to no group with the lists of the others. Two lists that differ do not show
  * which is wrong, so both nodes wait. A node ends when more nodes agree on another list, and are a majority of that list.
  */
-import type { Answer, Applicant, Round } from "./askPeers.ts"
+
 import { type Seat, seatText } from "./GroupLinks.ts"
+import type { Answer, Applicant, Round } from "./Round.ts"
 
 export const listOf = (seats: ReadonlyArray<Seat>): Array<string> => seats.map(seatText).sort()
 
