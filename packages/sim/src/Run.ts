@@ -27,6 +27,8 @@ export class Run {
   readonly nemesis: Nemesis
   /** For random choices of the workload. */
   readonly rng: Rng
+  /** What the workload has counted, for the result of the run. */
+  readonly counts: Record<string, number> = {}
   private readonly clients: Array<KvClient> = []
 
   constructor(world: World, options: RunOptions) {
@@ -85,6 +87,9 @@ export class Run {
     })
     this.until(what, () => (box.value === undefined ? "no answer yet" : undefined), boundMs)
     return box.value!.of
+  }
+  count(name: string): void {
+    this.counts[name] = (this.counts[name] ?? 0) + 1
   }
   /** Fails the run with `otherwise` if the condition does not hold. */
   assert(holds: boolean, otherwise: string): asserts holds {

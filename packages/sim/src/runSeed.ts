@@ -86,7 +86,8 @@ export const runSeed = (workload: Workload, seed: number, hooks: RunHooks = {}):
       memberChanges: cluster.group?.operator.changes ?? 0,
       states: cluster.replicas.statesCompared,
       entries: cluster.replicas.entriesCompared,
-      timestamps: cluster.timestamps.count
+      timestamps: cluster.timestamps.count,
+      ...run.counts
     },
     trace: failure === undefined ? [] : trace.newest(hooks.traceLines ?? 400),
     dump: failure === undefined ? "" : cluster.dump()

@@ -65,7 +65,7 @@ export class Cluster {
   constructor(world: World, options: ClusterOptions) {
     this.world = world
     this.options = options
-    const { group } = options
+    const { clockDrift, group, hasProductionTimes = false } = options
     const waits = { ...defaultSchedulerConfig, ...options.scheduler }
     this.elections = new Elections(world)
     this.regions = new Regions(world)
@@ -129,6 +129,8 @@ export class Cluster {
           net,
           scheduler: () => this.scheduler,
           config: options.store,
+          record: options.storeRecords?.[i] ?? {},
+          hasProductionTimes,
           isCollecting: options.scheduler.gcLifeTimeMs !== undefined,
           diskTimes: options.disk,
           clockRate: 1 + options.clockDrift * (2 * drift.double() - 1),
@@ -162,7 +164,7 @@ export class Cluster {
       }
     }
     this.group =
-      group && new SimGroup({ ...ofScheduler, net }, { ...group, clockDrift: options.clockDrift }, this.stores)
+      group && new SimGroup({ ...ofScheduler, net }, { ...group, clockDrift, hasProductionTimes }, this.stores)
     this.scheduler = this.group ?? new SimScheduler(ofScheduler)
   }
 

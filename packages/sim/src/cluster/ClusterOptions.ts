@@ -2,11 +2,14 @@
 import type { StoreConfig } from "@reefkv/core"
 import type { SchedulerConfig } from "@reefkv/scheduler"
 import type { GroupMemberOptions } from "@reefkv/scheduler-group"
+import type { metapb } from "@reefkv/wire"
 import type { NetworkFaults } from "../network/Network.ts"
 
 export interface GroupOptions {
   /** Number of initial members. */
   readonly size: number
+  /** Number of further members, which can join later. Default: two. */
+  readonly spares?: number
   /** Member N runs on the machine of store N, as in a node: they share clocks, links, pauses and kills. */
   readonly sharesMachines: boolean
   /** With `node` the spare members run from the start, and the group replaces its members itself. */
@@ -43,4 +46,8 @@ export interface ClusterOptions {
   readonly apiVersion?: "V1" | "V1TTL" | "DUAL"
   /** As in StorageConfig, with the same default. */
   readonly expiryMarginSeconds?: number
+  /** For each store: the addresses and labels that it registers, in place of the default ones. */
+  readonly storeRecords?: ReadonlyArray<Partial<metapb.Store>>
+  /** The connections to a group, and the stores' work in the background, have the times of production. Default: much shorter ones. */
+  readonly hasProductionTimes?: boolean
 }

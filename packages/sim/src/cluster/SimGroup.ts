@@ -16,13 +16,14 @@ import { type MemberEnvironment, SimMember, type Tenure } from "./SimMember.ts"
 import type { SimStore } from "./SimStore.ts"
 
 /** Enough to grow from one voter to three, or from three to five. */
-const spares = 2
+const defaultSpares = 2
 const superviseEveryMs = 100
 
 export class SimGroup implements Schedulers {
   readonly processes: ReadonlyArray<SimMember>
   readonly hosts: ReadonlyArray<Host>
   readonly endpoints: ReadonlyArray<Host>
+  readonly hasProductionTimes: boolean
   readonly operator: GroupOperator
   clusterId: ClusterId | undefined
   /** How often another member has taken over. */
@@ -33,10 +34,11 @@ export class SimGroup implements Schedulers {
 
   constructor(
     env: SchedulerEnvironment & Pick<MemberEnvironment, "net">,
-    options: GroupOptions & { readonly clockDrift: number },
+    options: GroupOptions & { readonly clockDrift: number; readonly hasProductionTimes: boolean },
     stores: ReadonlyArray<SimStore>
   ) {
     this.env = env
+    this.hasProductionTimes = options.hasProductionTimes
     const { world } = env
     const drift = world.rng("clocks of members")
     const ofMember: MemberEnvironment = {
@@ -48,7 +50,7 @@ export class SimGroup implements Schedulers {
       onTenure: (member, tenure) => this.onTenure(member, tenure),
       onRefused: (member, error) => this.operator.onRefused(member, error)
     }
-    this.processes = Array.from({ length: options.size + spares }, (_, i) => {
+    this.processes = Array.from({ length: options.size + (options.spares ?? defaultSpares) }, (_, i) => {
       const store = options.sharesMachines ? stores[i] : undefined
       const rate = 1 + options.clockDrift * (2 * drift.double() - 1)
       const member = new SimMember(ofMember, new Host(world, `m${i + 1}`, store?.host ?? rate))

@@ -44,6 +44,8 @@ export interface StoreEnvironment {
   readonly net: StoreNetwork
   readonly scheduler: () => PdPorts
   readonly config: StoreConfig
+  readonly record: Partial<metapb.Store>
+  readonly hasProductionTimes: boolean
   readonly diskTimes: { readonly syncMaxMs: number; readonly writeMaxMs: number }
   readonly clockRate: number
   readonly apiVersion: "V1" | "V1TTL" | "DUAL"
@@ -198,14 +200,12 @@ export class SimStore {
       )
       const { clocks, router, storage, store } = yield* assembleStore({
         config: env.config,
-        meta: metapb.Store.create({ address: `${host.name}:20160`, version: "8.5.0" }),
+        meta: metapb.Store.create({ address: `${host.name}:20160`, version: "8.5.0", ...env.record }),
         apiVersion: env.apiVersion,
         aloneAfterMs,
         storage: {
           scanSliceEntries: env.config.scanSliceEntries,
-          gcAskMs,
-          resolveEveryMs,
-          ttlCheckPollIntervalMs,
+          ...(env.hasProductionTimes ? {} : { gcAskMs, resolveEveryMs, ttlCheckPollIntervalMs }),
           expiryMarginSeconds: env.expiryMarginSeconds
         },
         wrapRouter: (plain, handle) => self.observe(plain, handle, open),

@@ -36,6 +36,7 @@ export interface OpenDisk {
 }
 
 const capacityBytes = 1024 ** 3
+const hungPollMs = 100
 /** Each store has one of these node sizes in its trees. With the normal size a run's data would fit into one leaf. */
 const nodeSizes = [4, 4, 8, undefined]
 
@@ -46,6 +47,8 @@ export class SimDisk {
   /** Additional latency of appends to the log, and of all other calls. */
   stallLogMs = 0
   stallDataMs = 0
+  /** While this is true, no write returns. */
+  isHung = false
   /** If set, all calls are recorded here, one list per device. See replay.ts. */
   calls: Array<Array<DiskCall>> | undefined
   /** True if calls of this device are not recorded any more, because its bytes have changed. */
@@ -107,6 +110,7 @@ export class SimDisk {
     this.failIn = undefined
     this.repairReads()
     this.full = false
+    this.isHung = false
     this.stallLogMs = 0
     this.stallDataMs = 0
   }
@@ -270,11 +274,15 @@ export class SimDisk {
           effect,
           Effect.suspend(() => {
             this.strike(host, generation, point, "after", totalMs - beforeMs)
-            return pause(totalMs - beforeMs)
+            return this.isHung ? this.untilRepaired() : pause(totalMs - beforeMs)
           })
         )
       )
     })
+  }
+
+  private untilRepaired(): Effect.Effect<void> {
+    return Effect.flatMap(pause(hungPollMs), () => (this.isHung ? this.untilRepaired() : Effect.void))
   }
 
   /** Schedules the crash of `crashAt` within the next `withinMs`, while the call is in this phase. */

@@ -55,6 +55,8 @@ export class Network {
   readonly counts = { sent: 0, delivered: 0, lost: 0, cut: 0, doubled: 0, refused: 0, reset: 0 }
   /** Set by workloads that decide about single frames, when they are sent. A call on hold can time out for its caller. */
   hand: ((frame: Frame) => Hand) | undefined
+  /** Set by workloads that add to the latency of single frames. */
+  delayMsOf: ((frame: Frame) => number) | undefined
   private readonly held: Array<Frame> = []
   private readonly world: World
   private readonly rng: Rng
@@ -142,7 +144,7 @@ export class Network {
   private carry(frame: Frame): void {
     const { world } = this
     const link = linkOf(frame.from, frame.to)
-    let atMs = world.nowMs + this.latencyMs()
+    let atMs = world.nowMs + this.latencyMs() + (this.delayMsOf?.(frame) ?? 0)
     if (this.slow.size > 0) atMs += this.slow.get(link) ?? 0
     if (frame.kind === "stream" || (frame.kind === "datagram" && !this.faults.reorder)) {
       atMs = Math.max(atMs, (this.lastArrivalMs.get(link) ?? 0) + 0.001)

@@ -7,7 +7,7 @@
  * stream stands for many that broke: a single message can be lost or late, and a stream outlives a restart of the scheduler.
  */
 import { type Binding, type Call, GrpcCode, GrpcError, type Inbound, notConnected } from "@reefkv/grpc"
-import { makePdConnection, type PdChannel, type PdTimes } from "@reefkv/pd-client"
+import { defaultPdTimes, makePdConnection, type PdChannel, type PdTimes } from "@reefkv/pd-client"
 import { type ClusterId, decode, EMPTY, encode, type Method, type pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Host } from "../world/Host.ts"
@@ -35,14 +35,15 @@ export interface PdPorts {
   readonly endpoints: ReadonlyArray<Host>
   /** Undefined until a group is founded. */
   readonly clusterId: ClusterId | undefined
+  readonly hasProductionTimes?: boolean
 }
 
 /** The connection of a store or a client on `host`. */
-export const connectToPd = (host: Host, { endpoints, hosts }: PdPorts, rpc: Rpc) =>
+export const connectToPd = (host: Host, { endpoints, hasProductionTimes, hosts }: PdPorts, rpc: Rpc) =>
   makePdConnection({
     endpoints: endpoints.map(pdAddressOf),
     connect: (address) => Effect.sync(() => pdChannel(host, hostAt(hosts, address), rpc)),
-    times: hosts.length > 1 ? timesOfGroup : times
+    times: hasProductionTimes === true ? defaultPdTimes : hosts.length > 1 ? timesOfGroup : times
   })
 
 const pdPrefix = "/pdpb.PD/"

@@ -6,6 +6,7 @@ import { bank } from "./bank.ts"
 import { dual } from "./dual.ts"
 import { genericWorkloads } from "./generic/index.ts"
 import { group } from "./group/index.ts"
+import { health } from "./health/index.ts"
 import { lifecycle } from "./lifecycle.ts"
 import { mix, small } from "./mix.ts"
 import { raw } from "./raw.ts"
@@ -44,6 +45,7 @@ export const workloads: ReadonlyArray<Workload> = [
   swaps,
   rot,
   group,
+  health,
   ...scenarios,
   ...genericWorkloads,
   ...workloadsOf("aging", longChurn)
