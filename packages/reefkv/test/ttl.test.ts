@@ -1,7 +1,7 @@
 /** Rows with a time to live. A snapshot of a later timestamp shows what will be seen then. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
-import { expiriesBetween, later } from "@reefkv/format"
+import { expiriesBetween, expiryKey, later } from "@reefkv/format"
 import { deleteExpired } from "../src/collections/deleteExpired.ts"
 import { Shapes } from "../src/collections/shapes.ts"
 import { collection, type Database, type Duration, unchecked } from "../src/index.ts"
@@ -102,6 +102,15 @@ test("expired rows are deleted with their index entries; rows that were written 
   expect(await expiries()).toBe(1)
   // The two rows of `plain`, and one expiry.
   expect(await storedKeys()).toBe(before + 3)
+})
+
+test("an entry that cannot be read fails the deletion, but keeps no other collection from being cleaned", async () => {
+  await db.in(plain).put([1], "a", { ttl: "1ms" })
+  const noTuple = Uint8Array.of(0xfe)
+  await store.transaction((txn) => txn.put(expiryKey(1, "other", noTuple), noTuple))
+  await expired()
+  await expect(sweep()).rejects.toThrow()
+  expect(await expiries()).toBe(1)
 })
 
 test("expired rows are deleted in the background", async () => {
