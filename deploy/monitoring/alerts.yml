@@ -56,7 +56,7 @@ groups:
         annotations:
           summary: "the clock of a machine differs from the others: `reefkv ctl status` names it"
       - alert: ProcessNeedsCare
-        expr: sum by (kind) (reefkv_cluster_problems{kind=~"certificate-ends|unusable-file|refuses-connections"}) > 0
+        expr: sum by (kind) (reefkv_cluster_problems{kind="refuses-connections"}) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
