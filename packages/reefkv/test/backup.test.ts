@@ -37,6 +37,16 @@ test("a backup and the changes since have rows, indexes, counters, messages, raw
   expect([await emails(), await copy.raw.get("raw")]).toEqual([["ada@x.org"], undefined])
 })
 
+test("a restore creates the folder for its progress", async () => {
+  await using db = await open()
+  await db.add(["visits"], 7n)
+  const backup = newFolder()
+  await db.backup(backup)
+  await using copy = await open()
+  await copy.restore(backup, { progressDir: join(newFolder(), "progress") })
+  expect(await copy.total(["visits"])).toBe(7n)
+})
+
 test("a backup beside transfers has the sum of one moment", async () => {
   await using db = await open()
   await db.add([0], 100n)

@@ -7,11 +7,13 @@
  * ranges.
  */
 import { join, resolve } from "node:path"
+import { makeDirectory } from "@reefkv/disk"
 import { EMPTY, keyText } from "@reefkv/wire"
 import { Effect, Schema } from "effect"
 import { CtlError } from "../CtlError.ts"
 import { plural } from "../units.ts"
 import { type ClusterData, type KindData, writeAll } from "./clusterData.ts"
+import { onFile } from "./dataFile.ts"
 import { openJournal, readJournal } from "./Journal.ts"
 import { backedUp, filesIn, rangeOf } from "./layerPages.ts"
 import { checkFiles, type FileEntry, type Layer, readLayers } from "./Manifest.ts"
@@ -106,11 +108,12 @@ export const restore = Effect.fnUntraced(function* <E, R>(
   const earlier = found?.plan.backup === plan.backup && found.plan.keyspace === plan.keyspace ? found : undefined
   if (earlier === undefined) yield* refuseUnlessEmpty(site)
   const targets = yield* targetsOf(layers, cluster)
-  const journal = yield* openJournal<typeof Plan.Type, typeof Part.Type>(journalPath, earlier, plan).pipe(
+  const journal = yield* onFile(progressDir, async () => makeDirectory(progressDir)).pipe(
+    Effect.andThen(openJournal<typeof Plan.Type, typeof Part.Type>(journalPath, earlier, plan)),
     Effect.mapError(
       ({ message }) =>
         new CtlError({
-          message: `${message}. A restore notes its progress in this file: name a folder that can be written with --progress-dir`
+          message: `${message}. A restore notes its progress in this file: name a folder that can be written with --progress-dir, or in a program with progressDir`
         })
     )
   )
