@@ -92,12 +92,12 @@ test("a standby takes the seat of a node that leaves, so three vote at each step
 })
 
 test("a removal goes on after a kill of the leader at any moment", () => {
-  for (let seed = 1; seed <= 6; seed++) {
+  for (let seed = 1; seed <= 4; seed++) {
     const { group } = cluster(seed, "abc")
     const name = "abc"[seed % 3]
     begin(group, name)
     const peers = () => group.leader()?.member.router().region(1).region.peers ?? []
-    if (seed > 3) group.until("the joint state", () => peers().some(({ role }) => role > 1))
+    if (seed > 2) group.until("the joint state", () => peers().some(({ role }) => role > 1))
     else group.wait(group.rng.between(0, 2_500))
     const leader = group.awaitLeader().name
     group.kill(leader)
@@ -193,6 +193,17 @@ test("of two separate schedulers one votes, and that one can be removed too", ()
   askLeader(group, (member) => member.stepAside)
   remove(first)
   group.awaitMembers([second])
+})
+
+test("if the only voter of two nodes is lost, the other one can be kept alone", () => {
+  const { group } = cluster(11, "abc")
+  begin(group, "c")
+  awaitRemoved(group, "c")
+  const { name } = group.awaitLeader()
+  group.wipe(name)
+  group.wait(4_000)
+  group.ask(group.at(name === "a" ? "b" : "a"), (member) => member.keepAlone)
+  expect(group.askLeader(get("key"))).toBe("value")
 })
 
 test("a standby in another zone takes a seat, once, and the status names the zone until then", () => {

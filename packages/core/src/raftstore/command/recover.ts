@@ -101,7 +101,10 @@ const refusalOf = (store: StoreState, peer: Peer | undefined, request: KeepAlone
   if (alive.length * 2 > voters.length) {
     return later(`its stores ${alive.map(({ storeId }) => storeId).join(", ")} are alive and can elect a leader`)
   }
-  if (peer.raft.leaderId !== 0) return later("it still has a leader")
+  // A learner starts no election, so it never forgets a leader that is dead.
+  const { leaderId } = peer.raft
+  const hasLeader = voters.some(({ id }) => id === peer.id) ? leaderId !== 0 : alive.some(({ id }) => id === leaderId)
+  if (hasLeader) return later("it still has a leader")
   if (store.incoming.get(peer.regionId) !== undefined) return later("it is receiving a snapshot")
   return peer.raft.hasReady() ? later("it is busy") : undefined
 }
