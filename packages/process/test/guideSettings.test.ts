@@ -11,9 +11,11 @@ const keysOf = (table) =>
   Object.entries(table).flatMap(([section, keys]) => Object.keys(keys).map((key) => [section, key]))
 const sections = [...new Set(tables.flatMap(Object.keys))].join("|")
 
+const textOf = (name) => readFileSync(join(import.meta.dir, `../../../docs/guide/${name}.md`), "utf8")
+
 /** Without the chapters and the sentences that are about separate processes. */
 const guides = ["operate", "schedulers", "placement", "security", "space"]
-  .flatMap((name) => readFileSync(join(import.meta.dir, `../../../docs/guide/${name}.md`), "utf8").split(/^(?=## )/m))
+  .flatMap((name) => textOf(name).split(/^(?=## )/m))
   .filter((chapter) => !/^## (Separate processes|Upgrade from one scheduler)/.test(chapter))
   .flatMap((chapter) => chapter.split(/(?<=\.\s)/))
   .filter((sentence) => !/\bseparate\b/i.test(sentence))
@@ -45,10 +47,16 @@ test("ctl config takes each change that the guides show, and each setting that t
   expect(changes.map(([name, text]) => changeOf(name, text)).filter((change) => typeof change === "string")).toEqual([])
   const commands = readFileSync(join(import.meta.dir, "../../../docs/reference/command-line.md"), "utf8")
   const isCommand = (word) => new RegExp(`^#+ .* ${word}\`?$`, "m").test(commands)
-  const words = found(/`([a-z]+(?:-[a-z]+)+)`/g).flat()
+  // In the other guides such words are also rights and kinds of problems.
+  const words = [
+    ...["placement", "space"]
+      .map(textOf)
+      .join()
+      .matchAll(/`([a-z]+(?:-[a-z]+)+)`/g)
+  ].map((match) => match[1])
+  expect(words).toContain("merge-schedule-limit")
   const isUnknown = (word) => String(changeOf(word, "1")).startsWith("unknown")
-  const ofEtcdctl = "move-leader"
-  expect(words.filter((word) => isUnknown(word) && !isCommand(word) && word !== ofEtcdctl)).toEqual([])
+  expect(words.filter((word) => isUnknown(word) && !isCommand(word))).toEqual([])
 })
 
 test("ctl config reads each key of [schedule] as a file does", () => {
