@@ -9,7 +9,8 @@
  * sent when a client waits for them:
  *
  *   - at once after a commit, to the clients that got its row;
- *   - after a request `notify_txn_status`, with which a client says that another region has sent it a commit;
+ *   - after a request `notify_txn_status`, with which a client says that another region has sent it a commit. Its `start_ts`
+ *     is 0, or a new timestamp of the scheduler, for a store that cannot get one itself;
  *   - otherwise every second, or every 10 seconds to clients that send such requests.
  *
  * Source: tikv `components/cdc/src/{endpoint,delegate,initializer}.rs`.
@@ -163,7 +164,10 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
         return
       case "notifyTxnStatus":
         stream.isAsking = true
-        for (const { commitTs } of what.value.txnStatus) this.owe(stream, commitTs)
+        for (const { commitTs, startTs } of what.value.txnStatus) {
+          this.owe(stream, commitTs)
+          if (startTs > 0n) this.resolver.resolveFor(stream, startTs)
+        }
     }
   }
 

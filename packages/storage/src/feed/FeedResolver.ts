@@ -3,11 +3,11 @@
  * share a timestamp of the scheduler.
  */
 import type { RegionId } from "@reefkv/wire"
-import { Effect } from "effect"
+import { Effect, Fiber } from "effect"
 import type { TakeTimestamp } from "../command/CommitTimestamps.ts"
 import type { ResolvedTimestamps } from "../command/ResolvedTimestamps.ts"
 import type { Fork } from "../region/SlicedReads.ts"
-import type { Registration } from "./FeedStream.ts"
+import type { FeedStream, Registration } from "./FeedStream.ts"
 
 const idleMs = 1_000
 const idleWhileAskingMs = 10_000
@@ -16,6 +16,8 @@ const roundGapMs = 5
 /** A region is resolved again after this time, if a client waits and nothing else happens there. */
 const retryMs = 50
 const regionsAtOnce = 16
+/** How long a round waits for the read of one region. */
+const readPatienceMs = 100
 
 export interface FeedResolverParts {
   readonly resolved: ResolvedTimestamps
@@ -31,6 +33,10 @@ export class FeedResolver {
   private readonly parts: FeedResolverParts
   private readonly due = new Set<RegionId>()
   private readonly retrying = new Set<RegionId>()
+  /** Regions whose read has outlasted its round. */
+  private readonly slow = new Set<RegionId>()
+  /** Streams in `resolveFor`. */
+  private readonly offering = new Set<FeedStream>()
   private isResolving = false
   private isIdling = false
 
@@ -59,30 +65,57 @@ export class FeedResolver {
       this.isResolving = false
       return Effect.void
     }
-    const round = Effect.flatMap(this.parts.timestamp, (ts) =>
-      Effect.forEach(due, (regionId) => this.resolve(regionId, ts), { concurrency: regionsAtOnce, discard: true })
-    )
+    const round = Effect.flatMap(this.parts.timestamp, (ts) => this.resolveAll(due, ts))
     const failed = Effect.sync(() => {
       for (const regionId of due) this.later(regionId)
     })
     return Effect.catch(round, () => failed).pipe(Effect.andThen(Effect.sleep(roundGapMs)), Effect.andThen(this.rounds))
   })
 
-  private resolve(regionId: RegionId, ts: bigint): Effect.Effect<void> {
-    const watched = this.parts.regions.get(regionId)
-    return Effect.map(this.parts.resolved.resolve(regionId, ts), (resolved) => {
-      // A merge ends all registrations of the region. The result must not reach later ones, whose range may have more locks.
-      if (resolved === undefined || this.parts.regions.get(regionId) !== watched) this.later(regionId)
-      else this.parts.whenSent(() => this.onResolved(regionId, resolved))
+  /**
+   * Resolves the regions for which a client waits with a timestamp that it has from the scheduler, which this store may not reach.
+   * Other clients do not get the result: they would lose changes if the timestamp were wrong.
+   */
+  resolveFor(stream: FeedStream, ts: bigint): void {
+    if (this.offering.has(stream)) return
+    this.offering.add(stream)
+    const owed = [...stream.registrations.values()].filter(({ owedTs, resolvedTs }) => owedTs > resolvedTs)
+    const regionIds = new Set(owed.map(({ regionId }) => regionId))
+    this.parts.fork(Effect.map(this.resolveAll(regionIds, ts, stream), () => void this.offering.delete(stream)))
+  }
+
+  private resolveAll(regionIds: Iterable<RegionId>, ts: bigint, only?: FeedStream): Effect.Effect<void> {
+    return Effect.forEach(regionIds, (regionId) => this.resolve(regionId, ts, only), {
+      concurrency: regionsAtOnce,
+      discard: true
     })
   }
 
-  private onResolved(regionId: RegionId, ts: bigint): void {
+  /** A region without a quorum answers only after seconds. Its read then goes on alone, so that it delays no other region. */
+  private readonly resolve = Effect.fnUntraced(
+    { self: this },
+    function* (regionId: RegionId, ts: bigint, only: FeedStream | undefined) {
+      if (this.slow.has(regionId)) return
+      const watched = this.parts.regions.get(regionId)
+      const read = Effect.map(this.parts.resolved.resolve(regionId, ts), (resolved) => {
+        // The region may have become due while it was left out.
+        if (this.slow.delete(regionId)) this.later(regionId)
+        // A merge ends all registrations of the region. The result must not reach later ones, whose range may have more locks.
+        if (resolved === undefined || this.parts.regions.get(regionId) !== watched) this.later(regionId)
+        else this.parts.whenSent(() => this.onResolved(regionId, resolved, only))
+      })
+      const reading = yield* Effect.forkDetach(read, { startImmediately: true })
+      if (reading.pollUnsafe() === undefined) yield* Effect.timeoutOption(Fiber.join(reading), readPatienceMs)
+      if (reading.pollUnsafe() === undefined) this.slow.add(regionId)
+    }
+  )
+
+  private onResolved(regionId: RegionId, ts: bigint, only: FeedStream | undefined): void {
     const nowMs = this.parts.monotonicMs()
     let isOwed = false
     for (const registration of this.parts.regions.get(regionId)?.registrations ?? []) {
       const { idleDueMs, owedTs, phase, resolvedTs, stream } = registration
-      if (phase !== "live") continue
+      if (phase !== "live" || (only !== undefined && stream !== only)) continue
       if (ts > resolvedTs && (owedTs > resolvedTs || nowMs >= idleDueMs)) {
         stream.resolved(registration, ts)
         registration.idleDueMs = nowMs + (stream.isAsking ? idleWhileAskingMs : idleMs)
