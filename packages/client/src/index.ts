@@ -36,6 +36,7 @@ export type {
   WriteOptions
 } from "./options.ts"
 export { partlyWritten } from "./partlyWritten.ts"
+export { makePdClient } from "./pd/makePdClient.ts"
 export { RawClient, type RawClientService, type RegionDescription } from "./raw/RawClient.ts"
 export type { Retried } from "./routing/Retries.ts"
 export { isInsideTransaction, ownTransaction } from "./txn/runBody.ts"

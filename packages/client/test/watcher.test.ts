@@ -45,7 +45,7 @@ test("a range with very many known regions: each is registered once", () => {
     settings: { watchBytesMax: 1_000 },
     stores: { connected: () => connection }
   } as unknown as Routing
-  const parts = { routing, random: () => 0, clearLocks: () => Effect.void }
+  const parts = { routing, monitor: { isSilent: () => false }, random: () => 0, clearLocks: () => Effect.void }
   const watcher = new Watcher(parts, { start: boundAt(0), end: boundAt(0) }, 5n)
   const registered = asked.filter(({ regionId }) => regionId !== 0)
   expect(registered.length).toBe(regions)

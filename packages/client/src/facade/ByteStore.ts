@@ -51,6 +51,11 @@ export interface KvSnapshot {
   scan(options?: TxnScanOptions): Scan
   /** The timestamp of the data, for `snapshot({ timestamp })` of this or another client. */
   timestamp(): Promise<bigint>
+  /**
+   * Keeps the versions of a snapshot until `release`, however long the pauses between its reads are. A scan does so by itself, and a
+   * transaction has no need for it.
+   */
+  hold?(): { release(): void }
 }
 
 /** Something that a transaction relies on and that can change, with the last timestamp for which it holds. */

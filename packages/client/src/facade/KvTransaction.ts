@@ -10,6 +10,8 @@ import { hold, run } from "./idle.ts"
 import { paced } from "./paced.ts"
 import { scanOf } from "./Scan.ts"
 
+const noHold = { release: () => {} }
+
 export const snapshotOf = (snapshot: Snapshot): KvSnapshot => ({
   get: async (key) => {
     const now = snapshot.getNow(key)
@@ -25,7 +27,8 @@ export const snapshotOf = (snapshot: Snapshot): KvSnapshot => ({
     if (options !== undefined) checkOptions("scan", options, optionNames.txnScan)
     return scanOf(snapshot.scan(options))
   },
-  timestamp: () => run(snapshot.timestamp)
+  timestamp: () => run(snapshot.timestamp),
+  hold: () => snapshot.hold?.() ?? noHold
 })
 
 /**

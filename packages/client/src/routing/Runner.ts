@@ -58,7 +58,7 @@ export class Runner {
   }
 
   /** Runs `start`. Fails with a KvError that it throws, or if the client refuses all calls. */
-  started<A>(start: () => Effect.Effect<A, KvError>): Effect.Effect<A, KvError> {
+  started<A, R = never>(start: () => Effect.Effect<A, KvError, R>): Effect.Effect<A, KvError, R> {
     return Effect.suspend(() => {
       const refusal = this.refusal()
       if (refusal !== undefined) return Effect.fail(refusal)

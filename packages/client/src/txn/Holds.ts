@@ -1,14 +1,17 @@
 /**
- * Keeps the versions that open transactions and lagging watches of this client still need. A read holds the safe point for one life
- * time, so while such a holder waits, the client reads one key at its timestamp at intervals.
+ * Keeps the versions that open transactions, scans and waiting watches of this client still need. A read holds the safe point for one
+ * life time, so while such a holder waits, the client reads one key at its timestamp at intervals.
  */
 import { Effect, Latch } from "effect"
 import type { Routing } from "../routing/makeRouting.ts"
 import { getCommand, plainRead } from "./commands.ts"
+import { getAtPeer } from "./getAtPeer.ts"
 
 export const holdEveryMs = 1_000
 /** Only the oldest timestamp matters. But the stores refuse it if it is below the safe point already. */
 const readsMax = 8
+/** Long enough for the dispatcher to ask the scheduler for another leader. */
+const answerMsMax = 700
 
 export interface Held {
   readonly ts: bigint
@@ -21,10 +24,16 @@ export interface Holder {
   held(nowMs: number): Held | undefined
 }
 
+export interface Hold {
+  release(): void
+}
+
 export class Holds {
   private readonly routing: Routing
   private readonly holders = new Set<Holder>()
   private readonly hasHolders = Latch.makeUnsafe()
+  /** The highest timestamp that a store has refused. Holders that have lost their versions must not take the reads of the others. */
+  private collectedTs = -1n
 
   constructor(routing: Routing) {
     this.routing = routing
@@ -38,19 +47,67 @@ export class Holds {
     this.holders.delete(holder)
   }
 
+  /** For a reader that may be dropped without an end, as an iterator can. The hold also ends when its result is garbage. */
+  hold(held: Holder["held"]): Hold {
+    const hold = { held, release: () => this.delete(weak) }
+    const weak = new WeakHolder(hold, this)
+    this.add(weak)
+    return hold
+  }
+
   readonly run = Effect.fnUntraced({ self: this }, function* (): Effect.fn.Return<never> {
-    const { codec, runner } = this.routing
-    // Any answer will do, and the next interval repeats a read that got none.
-    const read = ({ key, ts }: Held) => Effect.ignore(runner.run(getCommand(codec, key, plainRead(ts)), holdEveryMs))
     for (;;) {
       yield* this.hasHolders.await
       yield* Effect.sleep(holdEveryMs)
       if (this.holders.size === 0) this.hasHolders.closeUnsafe()
-      const held = [...this.holders].flatMap((holder) => holder.held(runner.nowMs()) ?? [])
-      const oldest = held.sort((a, b) => Number(a.ts - b.ts)).slice(0, readsMax)
-      yield* Effect.forEach(oldest, read, { concurrency: readsMax, discard: true })
+      const nowMs = this.routing.runner.nowMs()
+      const held = [...this.holders].flatMap((holder) => holder.held(nowMs) ?? [])
+      const oldest = held
+        .filter(({ ts }) => ts > this.collectedTs)
+        .sort((a, b) => Number(a.ts - b.ts))
+        .slice(0, readsMax)
+      // The next interval does not wait for a silent store.
+      for (const one of oldest) yield* Effect.forkChild(this.read(one))
     }
   })
+
+  /** Any store that receives the read holds the timestamp, also a follower that refuses it. So all get it if no leader answers. */
+  private read({ key, ts }: Held): Effect.Effect<void> {
+    const { cache, codec, runner } = this.routing
+    const atAllPeers = () => {
+      const cached = cache.locate(key)
+      if (cached === undefined) return Effect.void
+      const { region } = cached
+      return Effect.forEach(region.peers, (peer) => getAtPeer(this.routing, { cached, region, key, ts }, peer), {
+        concurrency: region.peers.length,
+        discard: true
+      })
+    }
+    return Effect.matchEffect(runner.run(getCommand(codec, key, plainRead(ts)), answerMsMax), {
+      onFailure: atAllPeers,
+      onSuccess: ({ reply }) => {
+        const isCollected = reply.value.error?.abort.includes("was garbage collected") === true
+        if (isCollected && ts > this.collectedTs) this.collectedTs = ts
+        return Effect.void
+      }
+    })
+  }
+}
+
+class WeakHolder implements Holder {
+  private readonly target: WeakRef<Holder>
+  private readonly holds: Holds
+
+  constructor(target: Holder, holds: Holds) {
+    this.target = new WeakRef(target)
+    this.holds = holds
+  }
+
+  held(nowMs: number): Held | undefined {
+    const target = this.target.deref()
+    if (target === undefined) this.holds.delete(this)
+    return target?.held(nowMs)
+  }
 }
 
 /** For a holder that knows no key. */

@@ -1,7 +1,7 @@
 /** Reads at one timestamp, for snapshots and for transactions. */
 
 import { type kvrpcpb, mapKey, nextKey, printable } from "@reefkv/wire"
-import { Effect, Option, Stream } from "effect"
+import { Effect, Option, Scope, Stream } from "effect"
 import { limitOf, nonEmpty, rangeOf } from "../arguments.ts"
 import { own } from "../Bytes.ts"
 import { type Block, type BlockSince, blockCommand, blockOf } from "../backup/blocks.ts"
@@ -13,6 +13,7 @@ import { Backoff } from "../routing/backoff.ts"
 import type { KeyItem, Range } from "../routing/keys.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import { batchGetCommand, getCommand, getRequest, type ReadPoint, reading, scanCommand } from "./commands.ts"
+import { type Hold, someKey } from "./Holds.ts"
 import type { ReadTimestamp } from "./ReadTimestamp.ts"
 import { refusalOf, type TxnParts } from "./TxnParts.ts"
 import type { WriteBuffer } from "./WriteBuffer.ts"
@@ -34,6 +35,8 @@ export class SnapshotReads {
   private readonly isStale: boolean
   private readonly ignored = new Set<bigint>()
   private readonly committed = new Set<bigint>()
+  /** The start of the last scan, as a key that the client may read. */
+  private scanned: Uint8Array = someKey
 
   constructor(
     parts: TxnParts,
@@ -135,7 +138,13 @@ export class SnapshotReads {
     })
   }
 
-  /** With `writes`, the entries are those that their transaction sees. */
+  hold(key?: Uint8Array): Hold {
+    return this.parts.holds.hold(() =>
+      this.ts.known === undefined ? undefined : { ts: this.ts.known, key: key ?? this.scanned }
+    )
+  }
+
+  /** With `writes`, the entries are those that their transaction sees. Without, a scan of several pages holds its versions. */
   scan(options: TxnScanOptions, writes?: WriteBuffer): Stream.Stream<Entry, KvError> {
     return Stream.unwrap(
       this.parts.routing.runner.started(() => {
@@ -145,14 +154,16 @@ export class SnapshotReads {
         const ahead = new ReadAhead(this.parts.routing.locator, reverse, (part, limit) =>
           this.page(part, limit, reverse, keysOnly)
         )
-        return Effect.succeed(
+        if (first.range !== undefined && first.range.start.length > 0) this.scanned = first.range.start
+        let hold: Hold | undefined
+        return Effect.map(Effect.scope, (scope) =>
           Stream.paginate(first, ({ hidden, left, range, size }) => {
             if (range === undefined || left === 0) return Effect.succeed([[], Option.none()] as const)
             const unread = writes === undefined ? range : writes.unread(range, reverse)
             const read = (limit: number) =>
               unread === undefined ? Effect.succeed(noEntries) : ahead.page(unread, limit)
             // Entries that the transaction has deleted take the places of others. The more there were, the more will probably follow.
-            return Effect.map(readSized(Math.min(left + hidden, size), pageEntries, read), ({ nextSize, page }) => {
+            return Effect.flatMap(readSized(Math.min(left + hidden, size), pageEntries, read), ({ nextSize, page }) => {
               const entries =
                 writes?.merge(page.entries, readOf(range, page.rest, reverse), { keysOnly, limit: left, reverse }) ??
                 page.entries.slice(0, left)
@@ -162,7 +173,12 @@ export class SnapshotReads {
                 size: nextSize,
                 hidden: hidden + Math.max(0, page.entries.length - entries.length)
               }
-              return [entries, next.range === undefined || next.left === 0 ? Option.none() : Option.some(next)]
+              const isLast = next.range === undefined || next.left === 0
+              const step = [entries, isLast ? Option.none() : Option.some(next)] as const
+              if (isLast) hold?.release()
+              if (isLast || hold !== undefined || writes !== undefined) return Effect.succeed(step)
+              hold = this.hold()
+              return Effect.as(Scope.addFinalizer(scope, Effect.sync(hold.release)), step)
             })
           })
         )

@@ -36,6 +36,11 @@ export interface Snapshot {
   readonly batchGet: (keys: Iterable<Bytes>) => Effect.Effect<Array<Uint8Array | undefined>, KvError>
   /** Entries in key order, read page by page. */
   readonly scan: (options?: TxnScanOptions) => Stream.Stream<Entry, KvError>
+  /**
+   * Keeps the versions of a snapshot until `release`, however long the pauses between its reads are. A scan does so by itself, and a
+   * transaction has no need for it. `key`: one that the client may read; default is the start of the last scan.
+   */
+  readonly hold?: (key?: Bytes) => { release(): void }
 }
 
 /** Something that the transaction relies on and that can change, with the last timestamp for which it holds. */

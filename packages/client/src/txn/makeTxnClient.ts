@@ -223,7 +223,8 @@ export const makeTxnClient = Effect.fnUntraced(function* (
             const items = keyItems(keys)
             return Effect.map(reads.batchGet(items), (found) => items.map(({ key }) => found.get(mapKey(key))))
           }),
-        scan: (range = {}) => reads.scan(range)
+        scan: (range = {}) => reads.scan(range),
+        hold: (key) => reads.hold(key === undefined || key.length === 0 ? undefined : toKey(key))
       }
     },
     newestNow: (key) => {

@@ -6,7 +6,7 @@
  * deleted) ─▶ … ─▶ at the ceiling, while the reader has enough to do ─▶ locating …
  *
  * A watch has a stream of its own to each store. When one region has sent a commit, the others are asked to resolve its timestamp:
- * idle regions would do so only after seconds.
+ * idle regions would do so only after seconds. FeedMonitor.ts finds the registrations whose store cannot report an error.
  */
 import { GrpcCode, type GrpcError, isDenial, TokenRetries } from "@reefkv/grpc"
 import { cdcpb, compareEnds, errorpb, type metapb, type StoreId } from "@reefkv/wire"
@@ -23,25 +23,26 @@ import type { StoreConnection } from "../store/Stores.ts"
 import { type Held, someKey } from "../txn/Holds.ts"
 import { gcSafePointOf } from "../txn/safePoints.ts"
 import { ChangeOrder, type OrderedRow, type Span } from "./ChangeOrder.ts"
+import type { FeedMonitor, QuietFeed } from "./FeedMonitor.ts"
 import { SpanFinder } from "./SpanFinder.ts"
+import { unblock } from "./unblock.ts"
 
 /** The longest wait for the scheduler's safe point before it is asked again. */
 const safePointMs = 5_000
-/** A change that waits for so long may be held back by the lock of a client that has stopped. It is checked again at intervals. */
-const blockedMs = 200
-const blockedAgainMs = 1_000
 
 const { ChangeDataRequest, ChangeDataRequest_NotifyTxnStatus, Event_LogType, Event_Row_OpType, TxnStatus } = cdcpb
 
 export interface WatcherParts {
   readonly routing: Routing
   readonly random: () => number
+  readonly monitor: Pick<FeedMonitor, "isSilent">
   /** Ends locks of transactions that do not run any more, up to a timestamp. */
   readonly clearLocks: (range: Range, ts: bigint) => Effect.Effect<void, KvError>
 }
 
 interface StoreStream {
   readonly storeId: StoreId
+  readonly connection: StoreConnection
   readonly requests: FeedRequests
   readonly registrations: Map<number, Registration>
   /** The highest timestamp that the store was asked to resolve. */
@@ -59,6 +60,8 @@ interface Registration {
   resolvedTs: bigint
   /** The store resolves the timestamps of its own commits without being asked. */
   sentTs: bigint
+  /** `resolvedTs` at the last tick of the monitor. */
+  monitoredTs: bigint
 }
 
 export class Watcher {
@@ -106,11 +109,28 @@ export class Watcher {
     })
   })
 
-  /** The stores hold the safe point for a watch that keeps up. This is for one whose reader is slow. */
+  /** The stores hold the safe point for a watch that keeps up. This is for one that waits for a store, or whose reader is slow. */
   held(): Held | undefined {
-    const ts = this.isClosed ? undefined : this.order.neededTs
-    const start = this.order.spans[0]?.range.start ?? someKey
-    return ts === undefined ? undefined : { ts, key: start.length === 0 ? someKey : start }
+    if (this.isClosed) return undefined
+    const { neededTs, orderedTs, spans } = this.order
+    const isServed = (span: Span): boolean => {
+      const registration = this.registered.get(span)
+      return registration?.isChecked === true && !this.parts.monitor.isSilent(registration.stream.storeId)
+    }
+    const ts = neededTs ?? (spans.every(isServed) ? undefined : orderedTs)
+    return ts === undefined ? undefined : { ts, key: keyIn(spans[0] as Span) }
+  }
+
+  quietFeeds(): ReadonlyArray<QuietFeed> {
+    const quiet: Array<QuietFeed> = []
+    for (const registration of this.registered.values()) {
+      const { monitoredTs, region, resolvedTs, span, stream } = registration
+      registration.monitoredTs = resolvedTs
+      if (resolvedTs > monitoredTs) continue
+      const move = () => this.move(registration)
+      quiet.push({ region, connection: stream.connection, key: keyIn(span), move })
+    }
+    return quiet
   }
 
   close(): void {
@@ -136,6 +156,26 @@ export class Watcher {
     const registration = this.registered.get(span)
     if (registration !== undefined) this.release(registration)
     this.finder.find(span)
+  }
+
+  private move(registration: Registration): void {
+    const { span, stream } = registration
+    if (this.registered.get(span) !== registration) return
+    this.release(registration)
+    this.order.restart(span)
+    if (stream.registrations.size === 0) this.cancel(stream)
+    this.finder.find(span)
+  }
+
+  /** Its spans register again. */
+  private cancel(stream: StoreStream): void {
+    this.streams.delete(stream.storeId)
+    stream.requests.cancel()
+    for (const { span } of stream.registrations.values()) {
+      this.registered.delete(span)
+      this.order.restart(span)
+      this.finder.findLater(span, backoffs.noLeader)
+    }
   }
 
   private register(whole: Span, region: CachedRegion, connection: StoreConnection): void {
@@ -165,7 +205,8 @@ export class Watcher {
       peer,
       isChecked: false,
       resolvedTs,
-      sentTs: resolvedTs
+      sentTs: resolvedTs,
+      monitoredTs: resolvedTs
     }
     stream.registrations.set(requestId, registration)
     // It does not know what the store was asked before.
@@ -187,7 +228,8 @@ export class Watcher {
   private streamTo(connection: StoreConnection): StoreStream {
     const { storeId } = connection
     const known = this.streams.get(storeId)
-    if (known !== undefined) return known
+    if (known?.connection === connection) return known
+    if (known !== undefined) this.cancel(known)
     const requests = connection.feed({
       message: (message) => {
         if (this.streams.get(storeId) === stream) this.onMessage(stream, message)
@@ -196,7 +238,7 @@ export class Watcher {
         if (this.streams.get(storeId) === stream) this.onLost(stream, error)
       }
     })
-    const stream: StoreStream = { storeId, requests, registrations: new Map(), askedTs: 0n }
+    const stream: StoreStream = { storeId, connection, requests, registrations: new Map(), askedTs: 0n }
     this.streams.set(storeId, stream)
     // Before the first registration, so that the store sends commits only.
     this.ask(stream, undefined)
@@ -389,29 +431,33 @@ export class Watcher {
     }
     if (this.isUnblocking) return
     this.isUnblocking = true
-    this.fork(Effect.andThen(Effect.sleep(blockedMs), this.unblock(awaitedTs)))
-  }
-
-  private ask(stream: StoreStream, ts: bigint | undefined): void {
-    if (ts !== undefined) stream.askedTs = ts
-    const txnStatus = ts === undefined ? [] : [TxnStatus.create({ commitTs: ts })]
-    const value = ChangeDataRequest_NotifyTxnStatus.create({ txnStatus })
-    stream.requests.write(ChangeDataRequest.create({ request: { case: "notifyTxnStatus", value } }))
-  }
-
-  /** Ends the locks that hold back the changes up to `ts`. */
-  private unblock(ts: bigint): Effect.Effect<void> {
-    return Effect.suspend(() => {
-      const blocked = this.order.spans.filter(({ resolvedTs }) => resolvedTs < ts)
-      if (blocked.length === 0 || this.order.orderedTs >= ts) {
+    const unblocked = unblock({
+      routing: this.parts.routing,
+      ranges: () => this.spansBelow(awaitedTs).map(({ range }) => range),
+      clearLocks: (range) => this.parts.clearLocks(range, awaitedTs),
+      offer: (schedulerTs) => {
+        const streams = this.spansBelow(awaitedTs).flatMap((span) => this.registered.get(span)?.stream ?? [])
+        for (const stream of new Set(streams)) this.ask(stream, awaitedTs, schedulerTs)
+      }
+    })
+    this.fork(
+      Effect.map(unblocked, () => {
         this.isUnblocking = false
         this.askOthers()
-        return Effect.void
-      }
-      return Effect.forEach(blocked, ({ range }) => Effect.ignore(this.parts.clearLocks(range, ts)), {
-        discard: true
-      }).pipe(Effect.andThen(Effect.sleep(blockedAgainMs)), Effect.andThen(this.unblock(ts)))
-    })
+      })
+    )
+  }
+
+  private spansBelow(ts: bigint): ReadonlyArray<Span> {
+    return this.order.orderedTs >= ts ? [] : this.order.spans.filter(({ resolvedTs }) => resolvedTs < ts)
+  }
+
+  /** `schedulerTs`: see `notify_txn_status` in the store's ChangeFeed.ts. */
+  private ask(stream: StoreStream, ts: bigint | undefined, schedulerTs = 0n): void {
+    if (ts !== undefined && ts > stream.askedTs) stream.askedTs = ts
+    const txnStatus = ts === undefined ? [] : [TxnStatus.create({ commitTs: ts, startTs: schedulerTs })]
+    const value = ChangeDataRequest_NotifyTxnStatus.create({ txnStatus })
+    stream.requests.write(ChangeDataRequest.create({ request: { case: "notifyTxnStatus", value } }))
   }
 
   private wakeReader(): void {
@@ -426,5 +472,7 @@ export class Watcher {
     fiber.addObserver(() => this.fibers.delete(fiber))
   }
 }
+
+const keyIn = ({ range: { start } }: Span): Uint8Array => (start.length === 0 ? someKey : start)
 
 const showBigints = (_: string, value: unknown): unknown => (typeof value === "bigint" ? String(value) : value)

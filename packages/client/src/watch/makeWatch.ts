@@ -12,6 +12,7 @@ import { SnapshotReads } from "../txn/SnapshotReads.ts"
 import type { TxnClientService } from "../txn/TxnClient.ts"
 import type { TxnParts } from "../txn/TxnParts.ts"
 import type { OrderedRow } from "./ChangeOrder.ts"
+import { FeedMonitor } from "./FeedMonitor.ts"
 import { Watcher, type WatcherParts } from "./Watcher.ts"
 
 /** Locks in one answer of a store. */
@@ -41,7 +42,13 @@ export const makeWatch = Effect.fnUntraced(function* (
     const { reply } = yield* runner.runUntil(scanLockCommand(codec, range, ts, locksAtOnce), deadlineMs())
     yield* clearLocks(reply.value.locks, 0n, deadlineMs())
   })
-  const watcherParts: WatcherParts = { routing, random: () => random.nextDoubleUnsafe(), clearLocks: clearRange }
+  const monitor = new FeedMonitor(routing)
+  const watcherParts: WatcherParts = {
+    routing,
+    monitor,
+    random: () => random.nextDoubleUnsafe(),
+    clearLocks: clearRange
+  }
 
   const readValue = ({ commitTs, key }: OrderedRow): Effect.Effect<Uint8Array, KvError> => {
     const message = `watch: the stores have deleted the value of ${printable(key)} at revision ${commitTs} before it was read`
@@ -102,12 +109,14 @@ export const makeWatch = Effect.fnUntraced(function* (
           const made = new Watcher(watcherParts, range, since ?? now)
           open.add(made)
           parts.holds.add(made)
+          monitor.add(made)
           return made
         }),
         (made) =>
           Effect.sync(() => {
             open.delete(made)
             parts.holds.delete(made)
+            monitor.delete(made)
             made.close()
           })
       )

@@ -2,7 +2,7 @@
 import type { FoundNow, KvSnapshot } from "@reefkv/client/facade"
 import { decodeRow, type KeyPart, rowsOf, unpackKey } from "@reefkv/format"
 import { checkOptions } from "../common/options.ts"
-import { hasExpired, rowIn, scanRows } from "../common/storedRows.ts"
+import { hasExpired, holding, rowIn, scanRows } from "../common/storedRows.ts"
 import type { Collection } from "./Collection.ts"
 import type { IndexFields } from "./indexEntries.ts"
 import { listOf } from "./listOf.ts"
@@ -41,7 +41,8 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
   const found = (search: Search, options: FindOptions) =>
     listOf<K, O>(definition, options, async (limit) => {
       await shapes.check(definition)
-      return searchIndex(shapes, reader(), search, limit)
+      const snapshot = reader()
+      return holding(snapshot, searchIndex(shapes, snapshot, search, limit))
     })
 
   return {

@@ -23,6 +23,19 @@ export const readPage = async (reader: KvSnapshot, range: Range, size: PageSize)
   return { rows: page.map(([key, bytes]) => [key, decodeRow(bytes)] as const), rest: last && restOf(range, last[0]) }
 }
 
+/** Keeps the versions of `reader` while the pages are consumed. A single scan does that by itself. */
+export const holding = async function* <Page>(
+  reader: KvSnapshot,
+  pages: AsyncIterable<Page> | Iterable<Page>
+): AsyncGenerator<Page> {
+  const hold = reader.hold?.()
+  try {
+    yield* pages
+  } finally {
+    hold?.release()
+  }
+}
+
 /** Pages of rows with their whole keys, in the order of the keys. */
 export const scanRows = async function* (
   reader: KvSnapshot,
@@ -50,7 +63,9 @@ export const scanRows = async function* (
       last = page.at(-1)?.[0]
       seen += page.length
       wanted -= rows.length
-      yield rows
+      // Another scan may follow, and nothing holds the versions between the two.
+      if (expired > 0 && wanted > 0) yield* holding(reader, [rows])
+      else yield rows
       if (wanted === 0) return
     }
     if (last === undefined || seen < asked) return

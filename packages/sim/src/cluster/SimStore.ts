@@ -234,6 +234,7 @@ export class SimStore {
         kvHandlers(storage, (request) => env.onRequest(self, request))
       )
       env.net.rpc.serve(host, {
+        [GetHealthFeedback.path]: (_from, _bytes, reply) => reply(new Uint8Array()),
         [CheckLeader.path]: (_from, bytes, reply) =>
           reply(encode(CheckLeader.response, storage.checkLeader(decode(CheckLeader.request, bytes))))
       })
@@ -245,7 +246,7 @@ export class SimStore {
   }
 }
 
-const { CheckLeader } = wireServices.Tikv.methods
+const { CheckLeader, GetHealthFeedback } = wireServices.Tikv.methods
 
 const otherStoresOf = (host: Host, { hostOf, rpc }: StoreNetwork): OtherStores => ({
   call: (storeId, method, request) =>

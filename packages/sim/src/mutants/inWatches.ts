@@ -16,6 +16,12 @@ export const inWatches: MutantsByName = {
     from: "(oldest === undefined || oldest < ts ? oldest : ts)",
     to: "(oldest === undefined ? oldest : ts)"
   },
+  "watch-stays-with-a-deposed-leader": {
+    what: "a watch finds the new leader of a region, and keeps its feed at the store that has fallen silent",
+    workload: "scenario/watch/leaves-a-sick-leader",
+    in: "FeedMonitor.follow",
+    from: "for (const { move } of feeds) move()"
+  },
   "watch-ordered-by-the-fastest-region": {
     what: "a watch returns changes when one of the regions is resolved, and does not wait for the others",
     workload: "watch",

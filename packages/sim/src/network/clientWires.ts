@@ -39,6 +39,7 @@ export interface ClientWires {
   readonly hostOf: (storeId: StoreId) => Host | undefined
   /** See `feedOver`. */
   readonly hasFullFeed?: boolean
+  readonly feedLostMs?: number | undefined
 }
 
 export interface SimClient extends Routing {
@@ -111,7 +112,7 @@ const makeStores = (wires: ClientWires): Stores => {
       storeId,
       address: store.name,
       call: callTo(wires, store),
-      feed: feedOver(wires.host, store, wires.rpc, wires.hasFullFeed ?? false),
+      feed: feedOver(wires.host, store, wires.rpc, wires.hasFullFeed ?? false, wires.feedLostMs),
       lane: () => lane
     }
     connections.set(storeId, connection)

@@ -13,7 +13,7 @@ import type { World } from "../world/World.ts"
 import type { Handler, Reply, Rpc } from "./Rpc.ts"
 
 const answerMs = 400
-const lostMs = 1_200
+const usualLostMs = 1_200
 /** A client that does not ask for so long is gone. */
 const clientGoneMs = 3_000
 /** Bytes that wait for the client, as in the buffer of a connection. */
@@ -23,10 +23,10 @@ const unavailable = (message: string): GrpcError => new GrpcError({ code: GrpcCo
 
 /**
  * `isFull`: the store does not learn that this client wants commits only. So it sends what TiCDC gets: prewrites with the values,
- * commits without long ones, and resolved timestamps at intervals.
+ * commits without long ones, and resolved timestamps at intervals. `lostMs`: the stream ends after so long without an answer.
  */
 export const feedOver =
-  (host: Host, store: Host, rpc: Rpc, isFull: boolean): OpenFeed =>
+  (host: Host, store: Host, rpc: Rpc, isFull: boolean, lostMs = usualLostMs): OpenFeed =>
   (listener) => {
     const id = rpc.nextStreamId()
     let isOpen = true

@@ -10,6 +10,8 @@ import { Host } from "../world/Host.ts"
 
 export class TxnProcess {
   readonly host: Host
+  /** See `feedOver`. Set it before the first call. */
+  feedLostMs: number | undefined
   private readonly cluster: Cluster
   private readonly options: Partial<ClientOptions>
   private readonly hasFullFeed: boolean
@@ -59,6 +61,7 @@ export class TxnProcess {
       scheduler: cluster.scheduler,
       rpc: cluster.rpc,
       hasFullFeed: this.hasFullFeed,
+      feedLostMs: this.feedLostMs,
       hostOf: (storeId: number) => cluster.storeOf(storeId)?.host
     }
     host.start(makeSimTxnClient(wires, this.options), {

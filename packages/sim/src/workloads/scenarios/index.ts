@@ -48,6 +48,7 @@ import { collection } from "./transactions/collection.ts"
 import { commits } from "./transactions/commits.ts"
 import { transactions } from "./transactions/locks.ts"
 import { lostAnswers } from "./transactions/lostAnswers.ts"
+import { waitingReaders } from "./transactions/waitingReaders.ts"
 
 const files = [
   splits,
@@ -88,7 +89,8 @@ const files = [
   collection,
   churn,
   commits,
-  lostAnswers
+  lostAnswers,
+  waitingReaders
 ]
 /** Known mistakes of systems like this one. Their names begin with `weak/`, and they run with `weakOptions`. */
 const weakFiles = [lateHeartbeats, idsAndEpochs, proposals, removedPeers, transfers, quorums, crashes]
