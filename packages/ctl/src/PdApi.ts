@@ -4,9 +4,10 @@
  */
 import { connectionProblem, Security } from "@reefkv/grpc"
 import { type ApiVersion, KEYSPACE_ID_MAX } from "@reefkv/wire"
-import { Effect, Inspectable, Option, Result, Schema } from "effect"
+import { Effect, Inspectable, Option, Schema } from "effect"
 import { HttpBody, HttpClient, HttpClientRequest } from "effect/http"
 import { CtlError } from "./CtlError.ts"
+import { firstAnswer } from "./firstAnswer.ts"
 import * as formats from "./pdFormats.ts"
 import { askStore } from "./StoreApi.ts"
 
@@ -14,6 +15,9 @@ import { askStore } from "./StoreApi.ts"
 const ANSWER_MS = 10_000
 /** The timeout of a request to a store's status port, which may be unreachable from here. */
 const STATUS_ANSWER_MS = 1_000
+/** The next store is asked if those before it have not answered for this long. After some stores all others are asked at once. */
+const NEXT_STORE_MS = 25
+const STORES_IN_TURN_MAX = 8
 
 /** The field names of pd-ctl. */
 export type OperatorRequest =
@@ -26,42 +30,66 @@ const schedulerHint = "is a scheduler running there? (--pd host:port, or REEFKV_
 
 type Send = (endpoint: string) => HttpClientRequest.HttpClientRequest
 
-/** `endpoints`: addresses of schedulers with commas between them. The first that answers is used. `hint` ends the error if none does. */
-export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: string = schedulerHint) {
-  const http = yield* HttpClient.HttpClient
-  const addresses = endpoints
+export const addressesIn = (endpoints: string): ReadonlyArray<string> =>
+  endpoints
     .split(",")
     .map((one) => one.trim().replace(/\/+$/, ""))
     .filter((one) => one !== "")
+
+/** `endpoints`: addresses of schedulers with commas between them. The first that answers is used. `hint` ends the error if none does. */
+export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: string = schedulerHint) {
+  const http = yield* HttpClient.HttpClient
+  const addresses = addressesIn(endpoints)
   const usesTls = (yield* Security).tls !== undefined
   const scheme = usesTls ? "https" : "http"
   const unanswered = (why: string) => new CtlError({ message: why, reason: "unavailable" })
+
+  const exchange = Effect.fnUntraced(function* (address: string, send: Send) {
+    const request = send(/^https?:\/\//.test(address) ? address : `${scheme}://${address}`)
+    const response = yield* http.execute(request).pipe(
+      Effect.mapError((error) => {
+        const problem = connectionProblem(Inspectable.toStringUnknown(error), usesTls)
+        return problem === undefined ? undefined : unanswered(`${address}: ${problem}`)
+      }),
+      Effect.timeoutOrElse({ duration: ANSWER_MS, orElse: () => Effect.fail(undefined) })
+    )
+    const text = yield* response.text.pipe(
+      Effect.mapError(() => unanswered(`${address} closed the connection before its response was complete`)),
+      Effect.timeoutOrElse({
+        duration: ANSWER_MS,
+        orElse: () => unanswered(`${address} did not complete its response within ${ANSWER_MS / 1000} s`)
+      })
+    )
+    return { status: response.status, text }
+  })
 
   const execute = Effect.fnUntraced(function* (send: Send) {
     if (addresses.length === 0) {
       return yield* new CtlError({ message: `--pd: expected host:port, found ${JSON.stringify(endpoints)}` })
     }
-    for (const address of addresses) {
-      const request = send(/^https?:\/\//.test(address) ? address : `${scheme}://${address}`)
-      const response = yield* Effect.result(http.execute(request).pipe(Effect.timeout(ANSWER_MS)))
-      if (Result.isSuccess(response)) return { address, response: response.success }
-      const problem = connectionProblem(Inspectable.toStringUnknown(response.failure), usesTls)
-      if (problem !== undefined) return yield* unanswered(`${address}: ${problem}`)
-    }
-    return yield* unanswered(`no answer from ${addresses.join(" or ")}: ${hint}`)
+    const noAnswer = (asked: ReadonlyArray<string>) => (problem: CtlError | undefined) =>
+      problem ?? unanswered(`no answer from ${asked.join(" or ")}: ${hint}`)
+    const read = (one: Send) =>
+      Effect.mapError(
+        firstAnswer(addresses, (address) => exchange(address, one)),
+        noAnswer(addresses)
+      )
+    if (send("").method === "GET") return (yield* read(send)).answer
+    // A change must not be sent twice, so a read finds a scheduler that answers.
+    const [only = ""] = addresses
+    const address =
+      addresses.length === 1 ? only : (yield* read((base) => HttpClientRequest.get(`${base}${v1}/members`))).address
+    return yield* Effect.mapError(exchange(address, send), noAnswer([address]))
   })
 
   const answer = Effect.fnUntraced(function* (send: Send) {
-    const { address, response } = yield* execute(send)
-    const text = yield* response.text.pipe(
-      Effect.mapError(() => unanswered(`${address} closed the connection before its response was complete`))
-    )
+    const { status, text } = yield* execute(send)
     // Other servers may send an error as plain text.
     const parsed = yield* Effect.orElseSucceed(
       Effect.try((): unknown => JSON.parse(text)),
       () => text
     )
-    return { status: response.status, body: parsed }
+    return { status, body: parsed }
   })
 
   const successful = Effect.fnUntraced(function* (send: Send) {
@@ -156,18 +184,21 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     regionOf: (key: Uint8Array) =>
       get(`${v1}/region/key/${Buffer.from(key).toString("hex")}?format=hex`, Schema.NullOr(formats.PdRegion)),
     /**
-     * The API version of the stores. PD does not know it, so this asks the stores' status ports one after another. Undefined if
+     * The API version of the stores. PD does not know it, so this asks the stores' status ports. Undefined if
      * none of them responds.
      */
     apiVersion: Effect.gen(function* () {
-      for (const store of yield* stores) {
-        const settings = yield* Effect.option(askStore(store, "/config", formats.StoreSettings, STATUS_ANSWER_MS))
-        if (Option.isNone(settings)) continue
-        const { "api-version": version, "enable-ttl": hasTtl } = settings.value.storage
-        if (settings.value.storage.dual === true) return "DUAL" satisfies ApiVersion
-        return (version === 2 ? "V2" : hasTtl === true ? "V1TTL" : "V1") satisfies ApiVersion
-      }
-      return undefined
+      const asked = (yield* stores).map((store, turn) =>
+        Effect.delay(
+          askStore(store, "/config", formats.StoreSettings, STATUS_ANSWER_MS),
+          Math.min(turn, STORES_IN_TURN_MAX) * NEXT_STORE_MS
+        )
+      )
+      const settings = asked.length === 0 ? Option.none() : yield* Effect.option(Effect.raceAll(asked))
+      if (Option.isNone(settings)) return undefined
+      const { "api-version": version, dual, "enable-ttl": hasTtl } = settings.value.storage
+      if (dual === true) return "DUAL" satisfies ApiVersion
+      return (version === 2 ? "V2" : hasTtl === true ? "V1TTL" : "V1") satisfies ApiVersion
     }).pipe(Effect.provideService(HttpClient.HttpClient, http)),
     keyspace: (name: string) =>
       Effect.map(get(`/pd/api/v2/keyspaces/${encodeURIComponent(name)}`, formats.Keyspace), ({ id }) => id),

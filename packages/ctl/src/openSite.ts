@@ -6,7 +6,7 @@ import { embeddedSite } from "./backup/embeddedSite.ts"
 import { patiently } from "./backup/patiently.ts"
 import type { Site } from "./backup/Site.ts"
 import { openDirectory } from "./directory.ts"
-import { findLeader, holdVersions } from "./holdVersions.ts"
+import { connectToScheduler, holdVersions } from "./holdVersions.ts"
 import { pdApi, root } from "./root.ts"
 import { keyForm } from "./txnKeys.ts"
 
@@ -38,18 +38,18 @@ const clusterData = Effect.gen(function* () {
 const clusterSite = Effect.gen(function* () {
   const data = yield* clusterData
   const api = yield* pdApi
-  const leader = yield* findLeader
+  const pd = yield* connectToScheduler((yield* root).pd)
   const site: Site = {
     noun: "cluster",
     data,
-    clusterId: leader.clusterId,
+    clusterId: pd.clusterId,
     regions: Effect.map(api.regions, (regions) =>
       regions.map(({ approximate_keys = 0, end_key, start_key }) => ({
         bounds: { start: Buffer.from(start_key, "hex"), end: Buffer.from(end_key, "hex") },
         keys: approximate_keys
       }))
     ),
-    hold: (timestamp, since) => holdVersions(leader, timestamp, since)
+    hold: (timestamp, since) => holdVersions(pd, timestamp, since)
   }
   return site
 })

@@ -15,8 +15,9 @@ import {
   nextKey,
   physicalMsOf
 } from "@reefkv/wire"
-import { Clock, Effect, Stream } from "effect"
+import { Clock, Effect, type Scope, Stream } from "effect"
 import { CtlError } from "../CtlError.ts"
+import { holdInScope } from "../holdInScope.ts"
 import { Batch } from "./Batch.ts"
 import type { Kind } from "./Manifest.ts"
 import type { Pages } from "./pages.ts"
@@ -53,6 +54,8 @@ export interface ClusterData {
   /** For an empty cluster, which can take either kind. */
   readonly kindsFor: (kinds: ReadonlyArray<Kind>) => ReadonlyArray<KindData>
   readonly timestamp: Effect.Effect<bigint, KvError>
+  /** A new timestamp, whose versions in the range are kept until the scope closes. */
+  readonly heldTimestamp: (range: KeyRange) => Effect.Effect<bigint, KvError, Scope.Scope>
   /** The time of the cluster, by which keys expire. The clock of this machine may differ. */
   readonly nowSeconds: () => number
 }
@@ -183,7 +186,12 @@ export const dataOf = Effect.fnUntraced(function* (form: KeyForm, { raw, txn }: 
     nowSeconds,
     kinds: form.apiVersion === "V2" || form.apiVersion === "DUAL" ? [ofTxn, ofRaw] : [isRaw ? ofRaw : ofTxn],
     kindsFor: (wanted) => [ofTxn, ofRaw].filter(({ kind }) => wanted.includes(kind)),
-    timestamp: Effect.suspend(() => txn.snapshot().timestamp)
+    timestamp: patiently(Effect.suspend(() => txn.snapshot().timestamp)),
+    heldTimestamp: ({ start }) =>
+      Effect.suspend(() => {
+        const snapshot = txn.snapshot()
+        return Effect.andThen(holdInScope(snapshot, start), patiently(snapshot.timestamp))
+      })
   }
   return cluster
 })

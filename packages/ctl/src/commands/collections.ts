@@ -19,6 +19,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
 import { txnClient } from "../client.ts"
 import { countFlag } from "../countFlag.ts"
+import { holdInScope } from "../holdInScope.ts"
 import { print, printData, printJson, root } from "../root.ts"
 import { table } from "../table.ts"
 
@@ -79,6 +80,7 @@ export const rows = Command.make(
   Effect.fnUntraced(function* ({ collection, index: chosen, limit, prefix, reverse }) {
     const { json } = yield* root
     const reads = (yield* txnClient).snapshot()
+    yield* holdInScope(reads)
     const index = Option.getOrUndefined(chosen)
     if (index !== undefined && (yield* indexNamed(reads, collection, index)).isFilling) {
       yield* Console.error("note: this index is still being filled, so the search can miss older rows")

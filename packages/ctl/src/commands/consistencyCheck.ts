@@ -35,30 +35,46 @@ interface Checked {
   readonly problem: string | null
 }
 
-const hashesOf = (region: PdRegion) =>
+const isUnanswered = ({ reason }: CtlError): boolean => reason === "unavailable"
+
+/** The errors of the stores that have not answered. Each region of such a store would wait for it again. */
+type Silent = Map<number, CtlError>
+
+const hashesOf = (region: PdRegion, silent: Silent) =>
   Effect.forEach(
     region.peers,
     ({ store_id }) =>
       storeOf(store_id).pipe(
-        Effect.flatMap((store) => askStore(store, `/region/${region.id}`, Replica)),
+        Effect.flatMap(
+          (store) =>
+            silent.get(store_id) ??
+            askStore(store, `/region/${region.id}`, Replica).pipe(
+              Effect.retry({ times: 1, while: isUnanswered }),
+              Effect.tapError((error) => Effect.sync(() => isUnanswered(error) && silent.set(store_id, error)))
+            )
+        ),
         Effect.map(({ checked }): Hash => ({ store_id, index: checked?.index ?? 0, hash: checked?.hash ?? "" }))
       ),
     { concurrency: "unbounded" }
   )
 
-const check = Effect.fnUntraced(function* (region: PdRegion) {
+const check = Effect.fnUntraced(function* (region: PdRegion, silent: Silent) {
   const leaderId = region.leader?.store_id
   if (leaderId === undefined) return yield* new CtlError({ message: "it has no leader" })
-  const before = Math.max(...(yield* hashesOf(region)).map(({ index }) => index))
+  const before = Math.max(...(yield* hashesOf(region, silent)).map(({ index }) => index))
   const leader = yield* storeOf(leaderId)
   const channel = yield* makeGrpcChannel(leader.store.address)
   const request = debugpb.RegionConsistencyCheckRequest.create({ regionId: region.id })
   yield* channel
     .unary(services.Debug.methods.CheckRegionConsistency, request, { timeoutMs: ANSWER_MS })
-    .pipe(Effect.mapError(({ message }) => new CtlError({ message })))
+    .pipe(
+      Effect.mapError(
+        ({ message }) => new CtlError({ message: `store ${leaderId} at ${leader.store.address}: ${message}` })
+      )
+    )
   const untilMs = performance.now() + hashMs
   for (;;) {
-    const hashes = yield* hashesOf(region)
+    const hashes = yield* hashesOf(region, silent)
     const [first] = hashes
     // The store may have started another check meanwhile: then its index counts.
     if (first !== undefined && first.index > before && hashes.every(({ index }) => index === first.index)) return hashes
@@ -70,9 +86,9 @@ const check = Effect.fnUntraced(function* (region: PdRegion) {
   }
 }, Effect.scoped)
 
-const checkedOf = (region: PdRegion) => {
+const checkedOf = (region: PdRegion, silent: Silent) => {
   const leader_store_id = region.leader?.store_id ?? 0
-  return check(region).pipe(
+  return check(region, silent).pipe(
     Effect.match({
       onSuccess: (hashes): Checked => ({
         region_id: region.id,
@@ -117,11 +133,12 @@ export const consistencyCheck = Command.make(
     const api = yield* pdApi
     const regions = Option.isSome(id) ? [yield* api.region(id.value)] : yield* api.regions
     const progress = new Progress("regions")
+    const silent: Silent = new Map()
     let done = 0
     const all = yield* Effect.forEach(
       regions,
       (region) =>
-        Effect.tap(checkedOf(region), () =>
+        Effect.tap(checkedOf(region, silent), () =>
           Effect.sync(() => progress.show(++done, regions.length, `region ${region.id}`))
         ),
       { concurrency: regionsAtOnce }

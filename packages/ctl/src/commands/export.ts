@@ -36,7 +36,7 @@ export const exportLines = Command.make(
     const range = Option.isSome(prefix)
       ? { start: prefix.value, end: prefixEnd(prefix.value) }
       : { start: Option.getOrElse(start, () => EMPTY), end: Option.getOrElse(end, () => EMPTY) }
-    const pages = data.pages(range, yield* cluster.timestamp)
+    const pages = data.pages(range, yield* data.kind === "txn" ? cluster.heldTimestamp(range) : cluster.timestamp)
     let isEmpty = true
     for (let page = yield* pages; page !== undefined; page = yield* pages) {
       isEmpty &&= page.length === 0

@@ -13,12 +13,20 @@ import type {
   RowsPage
 } from "@reefkv/server/dashboard"
 
+/** Longer than any wait of the server. A browser has few connections to one host, and silent requests would take them all. */
+const answerMsMax = 30_000
+
 const request = async <A>(path: string, body?: unknown): Promise<A> => {
   const init =
     body === undefined
       ? {}
       : { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) }
-  const response = await fetch(`./api/${path}`, init)
+  const response = await fetch(`./api/${path}`, { ...init, signal: AbortSignal.timeout(answerMsMax) }).catch(
+    (error: unknown) => {
+      const isLate = error instanceof DOMException && error.name === "TimeoutError"
+      throw isLate ? new Error(`${location.host} did not answer within ${answerMsMax / 1000} s`) : error
+    }
+  )
   if (response.ok) return (await response.json()) as A
   const refusal = (await response.json().catch(() => undefined)) as Refusal | undefined
   throw new Error(refusal?.error ?? `the server answered with status ${response.status}`)

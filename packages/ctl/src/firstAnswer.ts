@@ -1,0 +1,24 @@
+/** Asks several addresses in their order, so that a silent one delays the answer only for a moment. */
+import { Deferred, Effect } from "effect"
+
+/** The next address is asked when the one before it has failed, or has not answered for this long. */
+const patienceMs = 300
+
+/** `ask` must be safe to repeat. It fails with undefined if it has nothing to say; the result fails with the first other error. */
+export const firstAnswer = <A, E>(
+  addresses: ReadonlyArray<string>,
+  ask: (address: string) => Effect.Effect<A, E | undefined>
+): Effect.Effect<{ readonly address: string; readonly answer: A }, E | undefined> =>
+  Effect.suspend(() => {
+    const failed = addresses.map(() => Deferred.makeUnsafe<void>())
+    const errors: Array<E | undefined> = []
+    const inTurn = Effect.fnUntraced(function* (address: string, turn: number) {
+      for (const before of failed.slice(0, turn)) yield* Effect.timeoutOption(Deferred.await(before), patienceMs)
+      const answer = yield* Effect.tapError(ask(address), (error) => {
+        errors[turn] = error
+        return Deferred.succeed(failed[turn]!, undefined)
+      })
+      return { address, answer }
+    })
+    return Effect.mapError(Effect.raceAll(addresses.map(inTurn)), () => errors.find((error) => error !== undefined))
+  })
