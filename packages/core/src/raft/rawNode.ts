@@ -120,6 +120,16 @@ export class RawNode {
     return tick(this.raft, campaignDelayTicks)
   }
 
+  /**
+   * For a follower that was not ticked: its leader has sent nothing for so many ticks. The random part of the election timeout is
+   * left, so that followers do not campaign at the same time.
+   */
+  countSilence(ticks: number): void {
+    const { config, role } = this.raft
+    if (role.kind !== "follower") return
+    role.electionElapsed = Math.max(role.electionElapsed, Math.min(ticks, config.electionTicks))
+  }
+
   /** Sets the monotonic time. Call it before `tick`, `step` and `ready`: heartbeat rounds start at this instant. */
   setNow(nowMs: number): void {
     this.raft.now = nowMs

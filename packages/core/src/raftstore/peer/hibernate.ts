@@ -52,6 +52,14 @@ const endSleep = (store: StoreState, peer: Peer): void => {
   // While the group hibernated, only messages of the stores could show that its peers were alive.
   if (peer.isLeader)
     peer.lastHeardMs = heardFrom(peer, (one) => store.neighbours.lastHeardMs(one.storeId) ?? store.nowMs)
+  else countSilence(store, peer)
+}
+
+/** The election timer goes on from the last message of the leader's store. Otherwise idle regions would elect seconds after busy ones. */
+const countSilence = ({ config, neighbours, nowMs }: StoreState, { leader, raft }: Peer): void => {
+  const heardMs = (leader && neighbours.lastHeardMs(leader.storeId)) ?? nowMs
+  const ticks = Math.floor((nowMs - heardMs) / config.raftTickMs)
+  if (ticks > 2 * ticksPerRound(config)) raft.countSilence(ticks)
 }
 
 /**

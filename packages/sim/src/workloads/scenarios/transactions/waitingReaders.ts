@@ -14,6 +14,8 @@ const collecting = { ...production, scheduler: { ...production.scheduler, gcLife
 /** As long as the pings of a real connection need to find a silent store. */
 const keepaliveMs = 13_000
 const lateMsMax = 1_000
+/** A watch needs all its regions, and those that hibernate elect their leaders up to a second after the written one. */
+const lateBesideIdleMsMax = 2_000
 
 /** Watches of all keys in one client, and a writer in another. */
 class Watching {
@@ -47,12 +49,12 @@ class Watching {
   }
 
   /** Each watch must have exactly the written values soon after the commit. */
-  write(key: string, value: string): void {
+  write(key: string, value: string, boundMs = lateMsMax): void {
     const { s, seen, t, written } = this
     t.do(value, (client) => client.transaction((txn) => Effect.sync(() => txn.put(key, value))))
     written.push(value)
     const hasAll = () => this.failure !== undefined || seen.every(({ length }) => length >= written.length)
-    s.until(`the watch has ${value}`, hasAll, lateMsMax)
+    s.until(`the watch has ${value}`, hasAll, boundMs)
     s.assert(this.failure === undefined, `the watch has failed: ${this.failure}`)
     for (const values of seen) s.assert(values.join() === written.join(), `a watch has ${values.join()}`)
   }
@@ -96,11 +98,12 @@ export const waitingReaders: Scenarios = {
       for (const key of ["k1", "k2", "k3"]) t.split(key)
       const watching = new Watching(s, t)
       for (const [name, begin] of Object.entries(faults)) {
-        // In some runs the regions hibernate.
-        s.forMs(s.rng.pick([100, 100, 5_000]))
+        const areIdle = s.rng.chance(0.3)
+        if (areIdle) s.forMs(5_000)
+        else for (const key of ["k0", "k1", "k2", "k3"]) watching.write(key, `${key} before a ${name}`)
         const { store } = s.leader("k0")
         begin(s, store)
-        watching.write("k0", `a write after a ${name}`)
+        watching.write("k0", `a write after a ${name}`, areIdle ? lateBesideIdleMsMax : lateMsMax)
         watching.write("k3", `another write after a ${name}`)
         repair(s, store)
       }
