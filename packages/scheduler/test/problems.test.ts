@@ -49,6 +49,12 @@ describe("problems", () => {
     ])
   })
 
+  test("a store that has announced its stop is not well, although its last heartbeat is new", () => {
+    const world = three().store(3, { stats: { ...roomy, isStopping: true } })
+    world.region({ stores: [1, 2, 3] })
+    expect(problemsOf(world)).toMatchObject([{ kind: "silent-store", text: "store 3 is stopping" }])
+  })
+
   test("two silent stores of three: the regions have no quorum, and the advice names both stores", () => {
     const world = three().store(2, { stats: roomy, silentMs }).store(3, { stats: roomy, silentMs })
     world.region({ stores: [1, 2, 3] })

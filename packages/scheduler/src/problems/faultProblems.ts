@@ -1,6 +1,6 @@
 /** The sentences for the faults of the verdict and for notices, for stores and for the members of a group of schedulers. */
 import { type metapb, type StoreId, terminalLine } from "@reefkv/wire"
-import type { Fault } from "../health/Fault.ts"
+import { type Fault, isShared } from "../health/Fault.ts"
 import { noticeKinds, noticesMax } from "../health/Notices.ts"
 import { type Problem, type ProblemKind, problemSeverities } from "./Problem.ts"
 import { duration, listOf } from "./words.ts"
@@ -36,8 +36,11 @@ export const faultProblems = (
   const own = namedOf(id)
   const peers = "peerIds" in fault ? fault.peerIds.map(namedOf) : []
   const [text, advice] = sentencesOf(fault, own.name, listOf(peers.map(({ name }) => name)))
-  const storeIds = [own, ...("isShared" in fault && fault.isShared ? peers : [])].flatMap((one) => one.storeIds)
-  return [problemOf({ ...own, storeIds }, fault.kind, text, `${advice} ${keepOthers}`)]
+  const ends = [own, ...(isShared(fault) ? peers : [])]
+  const storeIds = ends.flatMap((one) => one.storeIds)
+  // The stores and the schedulers of two nodes must name the same end of a bad link, or it would be two lines.
+  const machine = fault.kind === "bad-network" ? ends.map((one) => one.machine).sort()[0]! : own.machine
+  return [problemOf({ ...own, machine, storeIds }, fault.kind, text, `${advice} ${keepOthers}`)]
 }
 
 const sentencesOf = (

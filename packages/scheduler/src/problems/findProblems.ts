@@ -104,7 +104,16 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
   }
   for (const store of members) {
     const liveness = livenessOf(store)
-    if (liveness === "alive") continue
+    if (liveness === "alive") {
+      // Otherwise a script that restarts one store after the other would go on before this one counts as silent.
+      if (store.stats?.isStopping === true) {
+        add("silent-store", `store ${store.meta.id} is stopping`, "Start it again before you stop another machine.", {
+          storeIds: [store.meta.id],
+          machine: machineOf(store)
+        })
+      }
+      continue
+    }
     const silentMs = nowMs - store.heardMs + store.silentBeforeMs
     const others = staying.filter((other) => other !== store && livenessOf(other) === "alive").length
     add(

@@ -12,7 +12,7 @@ import { Samples } from "./Samples.ts"
 
 const roundTripsKept = 16
 /** TCP repeats a lost packet, so there loss shows as a part of the probes that come late. */
-const roundTripRank = 5
+const roundTripRank = 4
 const recentRoundTrips = 8
 const recentRank = 3
 const lossesKept = 32
