@@ -96,6 +96,13 @@ describe("over time", () => {
     expect([...run(1_000, oneSlow), ...run(1_000, well), ...run(1_000, oneSlow)]).not.toContain("slow-disk")
   })
 
+  test("a disk that is a little slow is named only if that lasts", () => {
+    const { run } = start()
+    const mild = subjectsOf(3, { 1: { syncMs: 150 } })
+    expect(run(5_000, mild)).toEqual([undefined])
+    expect(run(2_000, mild)).toContain("slow-disk")
+  })
+
   test("leaders return after three good minutes, or after a restart", () => {
     const { run, verdict } = start()
     run(2_000, oneSlow)

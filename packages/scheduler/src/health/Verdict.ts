@@ -11,6 +11,9 @@ import { hasWorkingLinks, judge } from "./judge.ts"
 
 /** Longer than the interval of the heartbeats, so that one report alone accuses no machine. */
 const confirmMs = 1_400
+/** A slow thread, or a disk that is only a few times above its floor, may just be busy for a moment. */
+const busyConfirmMs = 5_400
+const mildDiskFactor = 5
 const holdMsMin = 3_000
 const holdMsMax = 60_000
 /** Slowness comes back when the load does, as on a cloud disk whose credits are used up. */
@@ -65,7 +68,7 @@ export class Verdict {
   /** Call it a few times in a second, with all subjects. */
   update(subjects: ReadonlyArray<Subject>, floors: Floors, nowMs: number): void {
     const seen = judge(subjects, floors)
-    this.states = new Map(subjects.map(({ id }) => [id, advance(this.states.get(id), seen.get(id), nowMs)]))
+    this.states = new Map(subjects.map(({ id }) => [id, advance(this.states.get(id), seen.get(id), floors, nowMs)]))
     const sound = subjects.filter(({ id }) => this.faultOf(id) === undefined)
     for (const subject of subjects) {
       const state = this.states.get(subject.id)!
@@ -92,7 +95,7 @@ export class Verdict {
   }
 }
 
-const advance = (before: State | undefined, seen: Fault | undefined, nowMs: number): State => {
+const advance = (before: State | undefined, seen: Fault | undefined, floors: Floors, nowMs: number): State => {
   const state = before ?? {
     fault: undefined,
     isMeasured: false,
@@ -115,7 +118,9 @@ const advance = (before: State | undefined, seen: Fault | undefined, nowMs: numb
   }
   state.lastSeenMs = nowMs
   const isKnown = state.fault !== undefined && isSameKind(state.fault, seen)
-  const neededMs = state.fault === undefined || endsAtOnce ? confirmMs : holdMsMin
+  const mayBeBusy =
+    seen.kind === "slow-process" || (seen.kind === "slow-disk" && seen.ms < floors.slowDiskMs * mildDiskFactor)
+  const neededMs = mayBeBusy ? busyConfirmMs : state.fault === undefined || endsAtOnce ? confirmMs : holdMsMin
   if (!isKnown && nowMs - state.seenSinceMs < neededMs) return state
   if (state.fault === undefined) {
     state.holdMs = nowMs < state.probationEndsMs ? Math.min(holdMsMax, state.holdMs * 2) : holdMsMin

@@ -20,6 +20,8 @@ const bytesPerMs = 20_000
 /** The writes of this time give one sample. */
 const periodMs = 1_000
 const periodsKept = 3
+/** A healthy disk under full load stalls now and then, so a stall counts with this share of its length. */
+const stallShare = 1 / 4
 /** An idle disk is tried this often, and in each period once it was slower than `quickSyncMs`. */
 const idleMsMax = 3_000
 const quickSyncMs = 25
@@ -65,8 +67,8 @@ export class Health {
     this.timerMs = nowMs
     const { bytes, endsMs, sumMs, sumOfSquares, writes } = this.period
     if (nowMs < endsMs) return
-    // Each write is weighted by its length. One stall among many quick writes delays all the requests that arrive during it.
-    if (writes > 0) this.syncs.add(sumMs === 0 ? 0 : sumOfSquares / sumMs)
+    // The mean hides a stall among many quick writes, so the mean that weights each write by its length counts too.
+    if (writes > 0) this.syncs.add(sumMs === 0 ? 0 : Math.max(sumMs / writes, (stallShare * sumOfSquares) / sumMs))
     this.lastPeriodBytes = bytes
     this.period = { endsMs: nowMs + periodMs, sumMs: 0, sumOfSquares: 0, writes: 0, bytes: 0 }
   }

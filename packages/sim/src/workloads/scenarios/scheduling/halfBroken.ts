@@ -46,7 +46,7 @@ export const halfBroken: Scenarios = {
       const led = () => keys.filter((key) => s.leads(key)?.store === slow).length
       s.assert(led() === keys.length, `the store leads only ${led()} regions before the fault`)
       slow.disk.stallLogMs = 100
-      untilStatus(s, lineOf("slow-disk", slow), 8_000)
+      untilStatus(s, lineOf("slow-disk", slow), 12_000)
       s.forMs(2_500)
       s.assert(led() === 0, `the slow store still leads ${led()} regions`)
       slow.disk.stallLogMs = 0
