@@ -7,7 +7,7 @@ import { keyAt, keyCount, type Role, type Subject } from "./Subject.ts"
 export interface FaultResult {
   readonly system: string
   readonly fault: Fault
-  /** The longest time without a successful write of any caller, and without a change in the watch. */
+  /** The longest time between two successful writes of one caller, and between two changes in the watch. */
   readonly writePauseMs: number
   readonly watchPauseMs: number
   /** The successful writes in each second of the fault. */
@@ -33,7 +33,7 @@ export const measureFault = async (
 ): Promise<FaultResult> => {
   const victim = await subject.prepare(role)
   const random = seededRandom(seedDefault)
-  const written: Array<number> = []
+  const written = Array.from({ length: callers }, (): Array<number> => [])
   const watched: Array<number> = []
   const errors: Array<string> = []
   let status: FaultResult["status"]
@@ -49,7 +49,7 @@ export const measureFault = async (
   const call = async (caller: number): Promise<void> => {
     for (; !isOver; await Bun.sleep(thinkMs)) {
       await subject.write(keyAt(Math.floor((random() * keyCount) / callers) * callers + caller)).then(
-        () => record(written),
+        () => record(written[caller]!),
         (error) => isOver || errors.push(String(error))
       )
     }
@@ -76,7 +76,8 @@ export const measureFault = async (
     isOver = true
   }
   const writes = new Array<number>(seconds).fill(0)
-  for (const ms of written) writes[Math.floor(ms / 1_000)]!++
-  const [writePauseMs, watchPauseMs] = [longestPause(written, faultMs), longestPause(watched, faultMs)]
+  for (const ms of written.flat()) writes[Math.floor(ms / 1_000)]!++
+  const writePauseMs = Math.max(...written.map((times) => longestPause(times, faultMs)))
+  const watchPauseMs = longestPause(watched, faultMs)
   return { system: subject.name, fault, writePauseMs, watchPauseMs, writes, errors, status }
 }
