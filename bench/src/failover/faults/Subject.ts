@@ -15,7 +15,7 @@ export interface Subject {
   write(key: string): Promise<unknown>
   /** Watches all keys until `closeClient`. */
   watch(onChange: () => void): Promise<void>
-  /** The first problem in the status of a server other than the victim. */
+  /** The first problem that names a machine, in the status of a server other than the victim. */
   problem(): Promise<string | undefined>
   closeClient(): Promise<void>
 }

@@ -115,5 +115,5 @@ export const faultsReport = (results: ReadonlyArray<FaultResult>): string => {
       ({ fault, status }) =>
         `${fault}: ${status === undefined ? "no problem" : `after ${(status.afterMs / 1_000).toFixed(1)} s, ${status.text}`}`
     )
-  return [table(header, rows), "", "What the status said first", ...said].join("\n")
+  return [table(header, rows), "", "The first problem of a machine in the status", ...said].join("\n")
 }

@@ -11,7 +11,7 @@ const statusTimeoutMs = 1_000
 
 interface Status {
   readonly is_well: boolean
-  readonly problems: ReadonlyArray<{ readonly kind: string; readonly text: string }>
+  readonly problems: ReadonlyArray<{ readonly kind: string; readonly text: string; readonly machine?: string }>
 }
 
 export const startReefSubject = async (
@@ -70,7 +70,8 @@ export const startReefSubject = async (
       const status = await fetch(`http://${witness}/status`, { signal: AbortSignal.timeout(statusTimeoutMs) })
         .then((reply) => (reply.ok ? (reply.json() as Promise<Status>) : undefined))
         .catch(() => undefined)
-      const [first] = status?.is_well === false ? status.problems : []
+      // Each new leader of the schedulers has problems for a moment that name no machine, such as regions without a report.
+      const first = status?.is_well === false ? status.problems.find(({ machine }) => machine) : undefined
       return first && `${first.kind}: ${first.text}`
     },
     closeClient: () => {
