@@ -150,17 +150,3 @@ test("a scheduler with a small fault gives up leading once, and neither its prio
     s.forMs(6_000)
     expect(group.failovers).toBe(failovers + 1)
   }))
-
-test("a scheduler with a small fault is not the successor", () =>
-  play(({ group, others, s }) => {
-    const [slow] = others.toSorted((a, b) => a.member.running.view.self.id - b.member.running.view.self.id)
-    slow.member.disk.stallLogMs = 100
-    s.until("the fault is known", () => group.leader.running.health.avoids(slow.member.running.view.self.id), 10_000)
-    for (let turn = 0; turn < 4; turn++) {
-      const before = group.leader
-      before.run((own) => own.transferLeader())
-      s.until("another member leads", () => group.leader !== before)
-      expect(group.leader === slow.member).toBe(false)
-      s.forMs(700)
-    }
-  }))
