@@ -1,6 +1,6 @@
 /** Backups of a cluster of real processes that serves writes, restored into another one with another engine. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { hostname } from "node:os"
 import { join } from "node:path"
 import { connect, type Kv } from "@reefkv/client"
@@ -203,8 +203,8 @@ test(
   async () => {
     const name = folder("read-only")
     cpSync(folder("full"), name, { recursive: true })
-    // Permissions do not stop root. A link into a missing folder does.
-    symlinkSync(folder("missing/file"), join(name, `restore-${await clusterIdOf(target)}.jsonl`))
+    // Permissions do not stop root. A folder in the place of the file does.
+    mkdirSync(join(name, `restore-${await clusterIdOf(target)}.jsonl`))
     expect(await restore("readonly", "read-only")).toContain("--progress-dir")
     expect(await restore("readonly", "read-only", "--progress-dir", folder("."))).toBeArray()
     expect((await restoredIn("readonly")).size).toBeGreaterThan(0)

@@ -190,7 +190,8 @@ describe("the cluster", () => {
       "          Start 2 more stores, or lower max-replicas.",
       "",
       expect.stringMatching(/^stores {4}1 of 1 send heartbeats, /),
-      expect.stringMatching(/^regions {3}1, .* 3 replicas of each wanted$/)
+      expect.stringMatching(/^regions {3}1, .* 3 replicas of each wanted$/),
+      expect.stringMatching(/^machines {2}1\b/)
     ])
     expect(await json("status")).toMatchObject({
       is_well: false,

@@ -103,19 +103,14 @@ export const restore = Effect.fnUntraced(function* <E, R>(
   const site = yield* openSite
   const { clusterId, data: cluster } = site
   const journalPath = join(progressDir, `restore-${clusterId}.jsonl`)
-  const found = yield* readJournal(journalPath, { plan: Plan, part: Part })
+  const found = yield* Effect.mapError(readJournal(journalPath, { plan: Plan, part: Part }), withProgressAdvice)
   const plan = { backup: newest.sha256, keyspace: cluster.form.keyspace?.name ?? "" }
   const earlier = found?.plan.backup === plan.backup && found.plan.keyspace === plan.keyspace ? found : undefined
   if (earlier === undefined) yield* refuseUnlessEmpty(site)
   const targets = yield* targetsOf(layers, cluster)
   const journal = yield* onFile(progressDir, async () => makeDirectory(progressDir)).pipe(
     Effect.andThen(openJournal<typeof Plan.Type, typeof Part.Type>(journalPath, earlier, plan)),
-    Effect.mapError(
-      ({ message }) =>
-        new CtlError({
-          message: `${message}. A restore notes its progress in this file: name a folder that can be written with --progress-dir, or in a program with progressDir`
-        })
-    )
+    Effect.mapError(withProgressAdvice)
   )
 
   const isDone = new Set(journal.done.map(({ name }) => name))
@@ -161,3 +156,8 @@ export const restore = Effect.fnUntraced(function* <E, R>(
   yield* journal.remove
   return { folder, keys: items }
 })
+
+const withProgressAdvice = ({ message }: CtlError): CtlError =>
+  new CtlError({
+    message: `${message}. A restore notes its progress in this file: name a folder that can be written with --progress-dir, or in a program with progressDir`
+  })
