@@ -4,6 +4,7 @@ import { inClient } from "./inClient.ts"
 import { inCollection } from "./inCollection.ts"
 import { inDual } from "./inDual.ts"
 import { inGroup } from "./inGroup.ts"
+import { inHealth } from "./inHealth.ts"
 import { inMerges } from "./inMerges.ts"
 import { inPlacement } from "./inPlacement.ts"
 import { inRaft } from "./inRaft.ts"
@@ -23,6 +24,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   inPlacement,
   inClient,
   inGroup,
+  inHealth,
   inDual,
   inTransactions,
   inCollection,

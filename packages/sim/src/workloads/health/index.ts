@@ -30,6 +30,8 @@ const fullLoadMs = 5_000
 const comparedMs = 6_000
 /** A new leader of the schedulers has no measurements of the stores. Until it has, its status only must not be well. */
 const measuredAfterMs = 8_000
+/** The members use a reading of a dead member's clock for ten seconds. */
+const clockForgottenMs = 11_000
 const flappingMs = 40_000
 const recoveryMsMax = 20_000
 /** The status keeps a fault that has come and gone for up to a minute. */
@@ -148,7 +150,9 @@ class Plot {
     const { rng, world } = run
     const faultMs = world.nowMs
     const end = fault.begin()
-    const failoverMs = rng.chance(0.3) ? faultMs + rng.below(namedAfterMs) : Number.NEGATIVE_INFINITY
+    // A scheduler reads the wall clock when it begins to lead.
+    const isOfClock = fault.kinds.includes("wrong-clock")
+    const failoverMs = rng.chance(isOfClock ? 0.8 : 0.3) ? faultMs + rng.below(namedAfterMs) : Number.NEGATIVE_INFINITY
     if (failoverMs >= faultMs) world.at(failoverMs, undefined, () => this.failOver(victim))
     const killsEarly = this.drawKillsEarly(fault)
     let hurtSinceMs = faultMs
@@ -170,16 +174,29 @@ class Plot {
       if (fault.evicts.length > 0) run.count("evictions")
       const rate = (load.commits - compared.commits) / (world.nowMs - compared.atMs)
       if (healthyRate > 0 && !fault.slowsAll) rules.rateIsBack(rate, healthyRate, text)
-      // The group must keep the right time also when the wrong clock is one of the last two.
-      if (fault.kinds.includes("wrong-clock")) rules.survivesKill(`while ${text}`, [victim])
+      if (isOfClock) this.failOverWithOneDead(victim, text)
     }
     end()
+  }
+
+  /** A new leader must have the right time also if the wrong clock is one of the last two. */
+  private failOverWithOneDead(victim: Machine, text: string): void {
+    const { machines, rules, run } = this
+    const dead = run.rng.pick(machines.all.filter((one) => one !== victim && machines.seatOf(one) !== undefined))
+    machines.kill(dead, true)
+    run.forMs(clockForgottenMs)
+    this.failOver(victim)
+    run.forMs(calmMs)
+    rules.goesOn(`without ${dead.name} while ${text}`)
+    machines.start(dead)
   }
 
   /** As `ctl member transfer-leader`, often to the sick machine. The group may refuse. */
   private failOver(victim: Machine): void {
     const { machines, run } = this
-    const heirs = machines.all.filter((one) => one !== machines.leading && machines.seatOf(one) !== undefined)
+    const heirs = machines.all.filter(
+      (one) => one !== machines.leading && one.host.isUp && machines.seatOf(one) !== undefined
+    )
     const heir = heirs.includes(victim) && run.rng.chance(0.5) ? victim : run.rng.pick(heirs)
     const id = machines.seatOf(heir)
     run.world.log(`health: ${heir.name} is told to lead the schedulers`)

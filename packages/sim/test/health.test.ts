@@ -1,0 +1,18 @@
+/** Fixed seeds of the workload that checks the status. Together they must apply each of its rules. */
+import { expect, setDefaultTimeout, test } from "bun:test"
+import { runSeed } from "../src/index.ts"
+import { health } from "../src/workloads/health/index.ts"
+
+setDefaultTimeout(60_000)
+
+const expectApplied = (seed, names) => {
+  const { counts, failure } = runSeed(health, seed)
+  expect(failure).toBeUndefined()
+  expect(names.filter((name) => counts[name] === undefined)).toEqual([])
+}
+
+test("a machine is killed while a small fault leaves the status well", () =>
+  expectApplied(15, ["slowDisk", "statusWell", "killsDuringFaults"]))
+
+test("a machine that is cut off is named, loses its leaders and recovers, and then a zone is killed", () =>
+  expectApplied(33, ["cutInbound", "faultsNamed", "evictions", "ratesCompared", "recoveries", "zonesKilled"]))
