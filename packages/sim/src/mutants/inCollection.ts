@@ -61,8 +61,8 @@ export const inCollection: MutantsByName = {
     what: "a watch with a slow reader does not hold the safe point",
     workload: "scenario/gc/slow-watch",
     in: "Watcher.held",
-    from: "this.isClosed ?",
-    to: "true ?"
+    from: "if (this.isClosed) return undefined",
+    to: "return undefined"
   },
   "prewrite-below-the-safe-point": {
     what: "a transaction from below the safe point commits over a conflict whose record is deleted",
