@@ -12,11 +12,14 @@ import { Effect, type Scope } from "effect"
 import { makeCredentials } from "./credentials.ts"
 import { agentOptions } from "./denoAgent.ts"
 import { GrpcCode, GrpcError, notConnected } from "./GrpcStatus.ts"
+import { Handshakes } from "./Handshakes.ts"
 import { connectionProblem } from "./tls/connectionProblem.ts"
 import { Security } from "./tls/Tls.ts"
 import { headerOfToken, type TokenSource, tokenHeader } from "./tls/TokenSource.ts"
 
 export interface GrpcChannelOptions {
+  /** How long a server that has accepted the connection may stay silent, until another one is opened. Default 5 s. */
+  readonly handshakeTimeoutMs?: number
   /** The first pause between two attempts to connect; it grows up to `reconnectBackoffMaxMs`. */
   readonly reconnectBackoffMs?: number
   readonly reconnectBackoffMaxMs?: number
@@ -101,8 +104,15 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
   options: GrpcChannelOptions = {}
 ): Effect.fn.Return<GrpcChannel, never, Scope.Scope> {
   const { tls, token } = yield* Security
-  const credentials = makeCredentials({ host: hostOf(address), keepsProcess: options.keepsProcess ?? true, tls })
-  const client = yield* Effect.acquireRelease(
+  const isConnecting = (): boolean => client.getChannel().getConnectivityState(false) !== grpc.connectivityState.READY
+  const handshakes = new Handshakes(isConnecting, options.handshakeTimeoutMs)
+  const credentials = makeCredentials({
+    host: hostOf(address),
+    keepsProcess: options.keepsProcess ?? true,
+    tls,
+    onSocket: (socket) => handshakes.add(socket)
+  })
+  const client: grpc.Client = yield* Effect.acquireRelease(
     Effect.sync(
       () =>
         new grpc.Client(address, credentials, {
@@ -125,7 +135,11 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
             : { "grpc.keepalive_timeout_ms": options.keepaliveTimeoutMs })
         })
     ),
-    (client) => Effect.sync(() => client.close())
+    (client) =>
+      Effect.sync(() => {
+        handshakes.close()
+        client.close()
+      })
   )
   // `client.close()` does not end its calls, so the channel keeps the open ones and cancels them.
   const open: OpenCalls = new Set()

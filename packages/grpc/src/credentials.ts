@@ -5,6 +5,8 @@
  *   they wait for the next call. Only the credentials can reach the socket of a connection.
  * - grpc-js passes the host as a server name to TLS, which runtimes refuse for IP addresses. Stores and schedulers are
  *   mostly known by those. So the TLS connection is opened here, with the certificates of that moment.
+ * - grpc-js waits without a limit for the server's side of a handshake, and opens no other connection meanwhile. A frozen machine accepts
+ *   connections and says nothing, so `onSocket` lets the channel end that wait.
  */
 import { isIP, type Socket } from "node:net"
 import { checkServerIdentity, connect as connectTls, type TLSSocket } from "node:tls"
@@ -16,19 +18,21 @@ export interface CredentialsOptions {
   readonly host: string
   readonly keepsProcess: boolean
   readonly tls: Tls | undefined
+  /** Called with each new TCP connection, before its handshake. */
+  readonly onSocket: (socket: Socket) => void
 }
 
-export const makeCredentials = ({ host, keepsProcess, tls }: CredentialsOptions): grpc.ChannelCredentials => {
+export const makeCredentials = ({ host, keepsProcess, onSocket, tls }: CredentialsOptions): grpc.ChannelCredentials => {
   const credentials =
     tls === undefined
       ? grpc.credentials.createInsecure()
       : grpc.credentials.createFromSecureContext(tls.current().context)
-  if (keepsProcess && tls === undefined) return credentials
   const createConnector = credentials._createSecureConnector.bind(credentials)
   credentials._createSecureConnector = (...args) => {
     const connector = createConnector(...args)
     const connect = connector.connect.bind(connector)
     connector.connect = async (socket) => {
+      onSocket(socket)
       if (!keepsProcess) release(socket)
       if (tls === undefined) return connect(socket)
       const secured = await secure(socket, host, tls)
@@ -62,4 +66,5 @@ export const secure = (socket: Socket, host: string, tls: Tls): Promise<TLSSocke
       () => resolve(secured)
     )
     secured.on("error", reject)
+    socket.once("close", () => reject(new Error("the connection was closed during the TLS handshake")))
   })
