@@ -20,6 +20,8 @@ import type { GroupLinks } from "./GroupLinks.ts"
 const toleranceMs = 250
 /** An older reading is not used, because its clock may have been set since. */
 const readingLifeMs = 10_000
+/** Without a majority the agreed time is compared with the clocks only this often, or it would follow one that runs away in small steps. */
+const renewEveryMs = 10_000
 
 interface Reading {
   /** The wall clock minus this member's monotonic clock. */
@@ -42,6 +44,7 @@ export class GroupClock {
   private readonly otherIds: () => ReadonlyArray<number>
   private readonly answers = new Map<number, Answered>()
   private agreed: Reading | undefined
+  private renewedMs = Number.NEGATIVE_INFINITY
   /** The result for one millisecond of the own clock, because each timestamp reads the time. */
   private cached: { readonly ownMs: number; readonly groupMs: number } | undefined
 
@@ -108,6 +111,11 @@ export class GroupClock {
     return this.agreed !== undefined || (1 + answered) * 2 > 1 + others.length
   }
 
+  /** False while no majority has agreed on a time, so that it is unknown which of two clocks is wrong. */
+  hasAgreed(): boolean {
+    return this.agreed !== undefined
+  }
+
   /** How far a member's clock is ahead of the group's; without an id, this member's. 0 if it is right or not known. */
   aheadMs(id?: number): number {
     const monotonicMs = this.monotonicMs()
@@ -151,12 +159,19 @@ export class GroupClock {
     const hasMajority = known.filter((one) => agree(one, median)).length * 2 > members
     if (hasMajority || (known.length === members && members % 2 === 1)) {
       this.agreed = median
+      this.renewedMs = this.monotonicMs()
       return median
     }
     const { agreed } = this
     if (agreed === undefined) return median
-    // A clock that still shows the agreed time renews it, so that the drift of the monotonic clock does not add up.
-    this.agreed = known.find((one) => agree(one, agreed)) ?? agreed
+    if (this.monotonicMs() - this.renewedMs < renewEveryMs) return agreed
+    this.renewedMs = this.monotonicMs()
+    // The nearest clock that still shows the agreed time renews it, so that the drift of the monotonic clock does not add up.
+    const distanceOf = ({ offsetMs }: Reading) => Math.abs(offsetMs - agreed.offsetMs)
+    const [nearest = agreed] = known
+      .filter((one) => agree(one, agreed, notableGapMs))
+      .sort((a, b) => distanceOf(a) - distanceOf(b))
+    this.agreed = nearest
     return this.agreed
   }
 }

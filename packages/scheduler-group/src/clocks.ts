@@ -46,8 +46,9 @@ export const clockProblems = (clock: GroupClock, view: GroupView): ReadonlyArray
         count: 1,
         machine: address,
         text: `the clock of scheduler ${member} is ${gapText(aheadMs)} the other clocks`,
-        advice:
-          "Set that clock, and keep it right with NTP. Until then the cluster takes its time from the other machines.",
+        advice: clock.hasAgreed()
+          ? "Set that clock, and keep it right with NTP. Until then the cluster takes its time from the other machines."
+          : "Too few clocks answer to tell which is wrong, so check all of them. Until then the cluster takes the earlier time.",
         storeIds: [],
         regionIds: []
       }

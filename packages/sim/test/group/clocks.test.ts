@@ -123,3 +123,16 @@ test("two wrong clocks of five do not count", () => {
   lead(group, "e")
   expectRightTime(group)
 })
+
+test("a clock that falls behind in small steps does not take the agreed time along", () => {
+  const group = started(6)
+  group.wait(2_000)
+  lead(group, "c")
+  group.kill("b")
+  group.wait(12_000)
+  for (let step = 0; step < 60; step++) {
+    group.at("c").host.wallSkewMs -= 100
+    group.wait(500)
+  }
+  expect(clockProblems(group)).toEqual([expect.stringContaining("scheduler c ")])
+})
