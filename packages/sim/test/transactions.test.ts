@@ -28,6 +28,12 @@ test("a cluster starts when the loss ends that has broken every snapshot for a n
   const echo = (line) => {
     if (line.endsWith(" started")) startedMs = Number.parseFloat(line)
   }
-  expect(runSeed(reshape, 1_051_752, { echo }).failure).toBeUndefined()
+  const drawn = reshape.options(1_051_752)
+  const options = () => ({ ...drawn, network: { ...drawn.network, loss: 0.9 } })
+  const play = (run) => {
+    run.start()
+    run.cluster.network.faults.loss = 0
+  }
+  expect(runSeed({ ...reshape, options, play }, 1_051_752, { echo }).failure).toBeUndefined()
   expect(startedMs).toBeGreaterThan(30_000)
 })
