@@ -9,6 +9,9 @@ const { Tombstone, Up } = metapb.StoreState
 
 export const isUp = ({ store }: StoreStatus): boolean => store.state === Up
 export const isTombstone = ({ store }: StoreStatus): boolean => store.state === Tombstone
+/** It counts for a quorum. */
+export const isWorking = ({ liveness, takesNoWrites }: StoreStatus): boolean =>
+  liveness === "alive" && takesNoWrites !== true
 
 /** Empty for a store that is a process of its own. A node's further stores add `#2`, `#3`, … to its address. */
 export const nodeOf = ({ store }: StoreStatus): string => store.nodeAddress.replace(/#\d+$/, "")
@@ -44,6 +47,15 @@ export class Nodes {
   /** It leaves, and its replicas have moved. It keeps its seat until then, because that can take hours. */
   isEmptied(address: string): boolean {
     return this.isLeaving(address) && this.storesAt(address).every((one) => isTombstone(one) || one.regionCount === 0)
+  }
+  /** It stays, its stores run, and the status finds no fault in them. */
+  isSound(address: string): boolean {
+    const own = this.storesAt(address).filter(isUp)
+    return own.length > 0 && own.every(({ fault, liveness }) => liveness === "alive" && fault === undefined)
+  }
+  /** True if the status names a fault of a store that runs there. */
+  hasFault(address: string): boolean {
+    return this.storesAt(address).some((one) => isUp(one) && one.fault !== undefined)
   }
   /** Empty while the node has a store that is no tombstone. */
   removedStoreIds(address: string): Array<StoreId> {

@@ -16,7 +16,7 @@ import {
 import type { StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { GroupView, MemberStatus } from "./GroupView.ts"
-import { hostOf, isTombstone, isUp, Nodes, nodeOf } from "./Nodes.ts"
+import { hostOf, isTombstone, isUp, isWorking, Nodes, nodeOf } from "./Nodes.ts"
 import { placesNeeded } from "./zones.ts"
 
 export interface NodeRemoval {
@@ -86,14 +86,14 @@ const whyNotMove = (nodes: Nodes, address: string): string | undefined => {
   if (haltScheduling) return "scheduling is halted, so no replica moves: run `ctl config halt-scheduling false`"
   const staying = stayingStores(nodes, address)
   const wanted = Math.min(maxReplicas, staying.length)
-  const silent = staying.filter(({ liveness }) => liveness !== "alive")
+  const silent = staying.filter((one) => !isWorking(one))
   // Dead nodes can be removed in any order: their replicas add nothing to a quorum.
   if (
     staying.length - silent.length < wanted &&
-    nodes.storesAt(address).some((one) => !isTombstone(one) && one.liveness === "alive")
+    nodes.storesAt(address).some((one) => !isTombstone(one) && isWorking(one))
   ) {
     const names = new Set(silent.map((one) => nodeOf(one) || `store ${one.store.id}`))
-    return `without it the quorum of regions would depend on stores that are silent: start or remove ${[...names].join(" and ")} first`
+    return `without it the quorum of regions would depend on stores that are silent, hung or cut off: repair, start or remove ${[...names].join(" and ")} first`
   }
   const places = isolationLevel === "" ? wanted : placeCount(nodes, staying, locationLabels.indexOf(isolationLevel))
   return places < wanted

@@ -103,7 +103,15 @@ export const makeVotes = (parts: {
     return now - applicant.firstMs >= steadyMs
   }
 
+  /** A half-broken standby gets a seat only if no other one can take it. */
+  const hasBetterRival = ({ address }: Member): boolean =>
+    nodes().hasFault(address) &&
+    nodes()
+      .addresses()
+      .some((other) => nodes().isSound(other) && !view.members().some((one) => one.address === other))
+
   const hasSeatFor = (member: Member, seats: number): boolean => {
+    if (hasBetterRival(member)) return false
     const staying = view
       .members()
       .filter((one) => !isGone(one) && !emptiedSince.has(one.id) && one.address !== member.address)

@@ -39,6 +39,8 @@ export interface StoreStatus {
   readonly liveness: Liveness
   /** The kind of its problem in the status, if it has one besides `liveness`. */
   readonly fault?: RunningFaultKind | undefined
+  /** True if it runs, but counts for no quorum: its disk hangs, or it is cut off. */
+  readonly takesNoWrites?: boolean
   /** True while it gets no leaders, because it has a fault or had one lately. */
   readonly isAvoided?: boolean
   /** Unix milliseconds; 0 before the first heartbeat. After a restart, the persisted time until the next heartbeat. */

@@ -70,7 +70,7 @@ export const awaitNodeRemoved = Effect.fnUntraced(function* (api: PdApi, first: 
 })
 
 export const removedNodeText = (address: string): string =>
-  `node ${address} is removed, and ends by itself if it runs: disable its service, and delete its data directory`
+  `node ${address} is removed, and ends by itself unless it is of an earlier release: stop and disable its service, and delete its data directory`
 
 export const removeNode = Command.make(
   "remove-node",

@@ -17,7 +17,7 @@ import {
   noDamage,
   type StoreInfo
 } from "../cluster/StoreInfo.ts"
-import { runningKindOf } from "../health/Fault.ts"
+import { runningKindOf, takesNoWrites } from "../health/Fault.ts"
 import { type SchedulerError, schedulerError } from "../SchedulerError.ts"
 import type { SchedulerServiceShape, StoreStatus } from "../SchedulerService.ts"
 import type { HeardTimes } from "./HeardTimes.ts"
@@ -271,6 +271,7 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
           stats: store.stats,
           liveness: livenessOf(store, parts.nowMs(), parts.config()),
           fault: runningKindOf(cluster.verdict.faultOf(store.meta.id)),
+          takesNoWrites: takesNoWrites(cluster.verdict.faultOf(store.meta.id)),
           isAvoided: cluster.verdict.avoids(store.meta.id),
           lastHeartbeatUnixMs: store.heardUnixMs,
           leaderCount: regions.leaders.size,
