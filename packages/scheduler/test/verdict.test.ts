@@ -145,6 +145,17 @@ describe("over time", () => {
     expect(measured(oneSlow)).toBe(false)
     expect(measured(well)).toBe(true)
   })
+
+  test("a store that has restarted before it counted as silent must be measured again", () => {
+    const { run, verdict } = start()
+    run(500, well)
+    verdict.onRestart(1)
+    const withoutProbes = subjectsOf(3, {}, linksOf([1], { roundTripMs: 0 }))
+    run(500, withoutProbes)
+    expect([1, 2].map((id) => verdict.isMeasured(id))).toEqual([false, true])
+    run(500, well)
+    expect(verdict.isMeasured(1)).toBe(true)
+  })
 })
 
 test("a process is not ready with a hung disk, or if it is cut off, but with a slow disk or one dead peer", () => {
