@@ -20,8 +20,8 @@ const addStore = (group, name, zone = name, suffix = "") =>
   )
 
 /** `zones` has a letter for each node. A separate store has the one region. */
-const cluster = (seed, names, { seats = 3, zones = names } = {}) => {
-  const group = new Group(seed, { node: { seats, replaceAfterMs } })
+const cluster = (seed, names, { replacesGone = true, seats = 3, zones = names } = {}) => {
+  const group = new Group(seed, { node: { seats, replaceAfterMs: replacesGone ? replaceAfterMs : 0 } })
   for (const name of names) group.start(name, [...names])
   group.awaitMembers([...names].slice(0, seats))
   group.askLeader(bootstrap)
@@ -226,6 +226,19 @@ test("a standby in another zone takes a seat, once, and the status names the zon
   group.awaitMembers(voters)
   for (const name of "ab") group.kill(name)
   expect(group.askLeader(get("key"))).toBe("value")
+})
+
+test("no seat moves to another zone while a voter is silent", () => {
+  const { group, stores } = cluster(12, "abcdef", { seats: 5, zones: "xxxyzx", replacesGone: false })
+  const silent = group.awaitLeader().name === "e" ? "d" : "e"
+  group.at(silent).isCut = true
+  group.until("it counts as silent", () => members(group).some(({ isHealthy }) => !isHealthy))
+  group.askLeader((scheduler) => scheduler.setStoreLabels(stores.f, [{ key: "zone", value: "w" }], { replace: true }))
+  const names = () => members(group).map(({ name }) => name)
+  group.wait(10_000)
+  expect(names()).toEqual([..."abcde"])
+  group.at(silent).isCut = false
+  group.until("the standby votes", () => group.leader() !== undefined && votersOf(group).includes("f"))
 })
 
 test("the seat of a dead zone moves back when the zone returns", () => {
