@@ -29,8 +29,7 @@ const withNodes = (count, plot) => {
 test("a healthy node is not removed while the disk of another one hangs", () => {
   const refusal = withNodes(4, (run, machines) => {
     const others = machines.all.filter((one) => one !== machines.leading)
-    const healthy = others.find(({ store }) => store.running.router.regions().length > 0)
-    const victim = others.find((one) => one !== healthy)
+    const [healthy, victim] = others.filter(({ store }) => store.running.router.regions().length > 0)
     const end = machineFaults.hungDisk({ machines, victim, rng: run.rng }).begin()
     run.forMs(10_000)
     const { message } = run.wait("the refusal", (done) =>
