@@ -1,4 +1,4 @@
-/** The promises of the status (docs/guide/status.md), both ways. Each method fails the run if its promise is broken, and counts its use. */
+/** The promises of the status (docs/guide/status.md), both ways. A broken promise fails the run. */
 import type { Run } from "../../Run.ts"
 import type { MachineFault } from "./faults.ts"
 import type { Load } from "./Load.ts"

@@ -174,20 +174,23 @@ class Plot {
       if (fault.evicts.length > 0) run.count("evictions")
       const rate = (load.commits - compared.commits) / (world.nowMs - compared.atMs)
       if (healthyRate > 0 && !fault.slowsAll) rules.rateIsBack(rate, healthyRate, text)
-      if (isOfClock) this.failOverWithOneDead(victim, text)
+      if (isOfClock) this.failOverWithOneDead(fault, victim, text)
     }
     end()
   }
 
   /** A new leader must have the right time also if the wrong clock is one of the last two. */
-  private failOverWithOneDead(victim: Machine, text: string): void {
+  private failOverWithOneDead(fault: MachineFault, victim: Machine, text: string): void {
     const { machines, rules, run } = this
     const dead = run.rng.pick(machines.all.filter((one) => one !== victim && machines.seatOf(one) !== undefined))
     machines.kill(dead, true)
     run.forMs(clockForgottenMs)
     this.failOver(victim)
-    run.forMs(calmMs)
-    rules.goesOn(`without ${dead.name} while ${text}`)
+    run.forMs(measuredAfterMs)
+    const when = `without ${dead.name} while ${text}`
+    const why = rules.whyNotNamed({ ...fault, sick: [victim, dead] })
+    this.run.assert(why === undefined, `${when}, ${why}: ${this.status.text}`)
+    rules.goesOn(when)
     machines.start(dead)
   }
 
