@@ -66,7 +66,20 @@ test("a unary call runs on the other store, if the caller may make it", () =>
     })
   ))
 
-test("so do the commands of a stream, which ends when the other store stops", () =>
+test("a scan that would show only the caller's own expiries is not forwarded, because the other store would show all", () =>
+  run(
+    Effect.gen(function* () {
+      const { forwarded, leader, proxy } = yield* open
+      const expiries = { startKey: Uint8Array.of(2, 0, 0x15, 2), endKey: Uint8Array.of(2, 0, 0x15, 2, 0xff) }
+      const scan = kvrpcpb.ScanRequest.create({ context: leader.context(), ...expiries, limit: 9, version: 1n })
+      const { KvScan } = services.Tikv.methods
+      const { authorization } = forwarded.headers
+      expect((yield* proxy.channel.unary(KvScan, scan, { headers: { authorization } })).pairs).toEqual([])
+      expect((yield* Effect.flip(proxy.channel.unary(KvScan, scan, forwarded))).code).toBe(GrpcCode.permissionDenied)
+    })
+  ))
+
+test("the commands of a stream run there too, and it ends when the other store stops", () =>
   run(
     Effect.gen(function* () {
       const { atLeader, forwarded, proxy, put, stopLeader, valuesOf } = yield* open

@@ -41,7 +41,8 @@ export const denialOf = <Request extends CommandRequest, Response>(
   if (right === "any" || right === "admin") return denied(client.refusal(right, method.name))
   if (!isWholeRegion) {
     const why = client.refusalOfKeys(apiVersion, right, keys, ranges)
-    if (why === undefined || showOnly === undefined) return denied(why)
+    // The other store would not leave out the entries of other clients: it sees only this store's certificate.
+    if (why === undefined || showOnly === undefined || where === "forwarded") return denied(why)
     const isOwn = client.ownExpiries(apiVersion, ranges ?? [])
     if (isOwn === undefined) return { why }
     showOnly(isOwn)
