@@ -13,7 +13,7 @@ export const securityKeys = {
   ),
   certEndWarningMs: durationMs(
     28 * 86_400_000,
-    "How long before its end a certificate is announced in the log and the status. In the last seventh of this time the cluster does not count as well. Lower it for certificates that are renewed every few days."
+    "How long before its end a certificate is announced in the log and the status. In the last seventh of this time, or of a shorter life, the cluster does not count as well. Lower it for certificates that are renewed every few days."
   ),
   certAllowedCn: list(
     [],

@@ -57,6 +57,12 @@ test.each([
   expect(await reportOf({ days })).toMatchObject({ notices, log })
 })
 
+test("a certificate that lives for a day is urgent only in its last hours", async () => {
+  const pair = await issue(authority, { name: "server", hosts: ["10.0.0.1"], days: 1 })
+  const kindAfter = async (days) => (await reportOf({ pair, days })).notices[0].split(":")[0]
+  expect([await kindAfter(0.7), await kindAfter(0.95)]).toEqual(["certificate-ends", "certificate-last-days"])
+})
+
 test("the end of the authority counts, unless it was renewed or has not signed the certificate", async () => {
   const short = await makeAuthority("short", 2)
   const pair = await issue(short, { name: "server", hosts: ["10.0.0.1"], days: 365 })

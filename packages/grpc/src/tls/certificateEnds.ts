@@ -5,7 +5,10 @@ import type { Certificates } from "./Tls.ts"
 const dayMs = 86_400_000
 /** Less than 30 days, because tools that renew certificates by themselves do so 30 days ahead. */
 export const endWarningMsDefault = 28 * dayMs
-/** The last part of the time of warnings is urgent: four days of four weeks. */
+/**
+ * The last part of the time of warnings is urgent: four days of four weeks. An own certificate with a shorter life is usually renewed by a
+ * tool, so it is urgent only in that share of its life.
+ */
 const urgentShare = 1 / 7
 
 export interface CertificateEnd {
@@ -13,6 +16,7 @@ export interface CertificateEnd {
   /** The common name. */
   readonly name: string
   readonly endMs: number
+  readonly lifeMs: number
   /** False for one of several authorities that has not signed the own certificate: it may be left from a change of authorities. */
   readonly isNeeded: boolean
 }
@@ -47,6 +51,7 @@ const findEnds = ({ ca, cert }: Certificates): ReadonlyArray<CertificateEnd> => 
     role: one === chain[0] ? "own" : "authority",
     name: nameOf(one),
     endMs: endOf(one),
+    lifeMs: endOf(one) - new Date(one.validFrom).getTime(),
     isNeeded: needed.has(one)
   }))
 }
@@ -82,8 +87,8 @@ export const endWarnings = (
   certificateEnds(certificates)
     .filter(({ endMs, isNeeded }) => endMs - nowMs < warningMs && (isNeeded || endMs > nowMs))
     .toSorted((a, b) => a.endMs - b.endMs)
-    .map(({ endMs, isNeeded, name, role }) => ({
-      isUrgent: isNeeded && endMs - nowMs <= warningMs * urgentShare,
+    .map(({ endMs, isNeeded, lifeMs, name, role }) => ({
+      isUrgent: isNeeded && endMs - nowMs <= (role === "own" ? Math.min(warningMs, lifeMs) : warningMs) * urgentShare,
       text: `the certificate of ${role === "own" ? "" : "the authority "}${JSON.stringify(name)} ${whenText(endMs, nowMs)}`,
       advice:
         "After its end, no new connection can be made with it. Renew it, as with `reefkv ctl certs --renew`, and replace its file."
