@@ -18,6 +18,8 @@ const recentRank = 3
 const lossesKept = 32
 /** So many probes in a row are not lost by chance. The link was cut, which `unheardMs` has shown. */
 const outageProbes = 6
+/** An outage within so many probes after another one counts as loss, because each alone may be too short for the verdict. */
+const repeatedOutageProbes = 60
 
 export class Link {
   /** False if this store only answers the probes of the other one, because it has no region in common with it. */
@@ -30,6 +32,8 @@ export class Link {
   private unconfirmedRounds = 0
   private last: { readonly probe: raft_serverpb.Probe; readonly arrivedMs: number } | undefined
   private confirmedMs = -1
+  /** The number of the first probe after the last outage. */
+  private outageSequence = Number.NEGATIVE_INFINITY
   private roundTrips = new Samples(roundTripsKept)
   /** 1 for each lost probe, 0 for each that has arrived. */
   private losses = new Samples(lossesKept)
@@ -62,11 +66,14 @@ export class Link {
     if (before?.runId === probe.runId) {
       if (probe.sentMs <= before.sentMs) return
       const lost = probe.sequence - before.sequence - 1
-      if (lost < outageProbes) for (let count = 0; count < lost; count++) this.losses.add(1)
+      const isCounted = lost < outageProbes || probe.sequence - this.outageSequence < repeatedOutageProbes
+      if (isCounted) for (let count = 0; count < Math.min(lost, outageProbes); count++) this.losses.add(1)
+      if (lost >= outageProbes) this.outageSequence = probe.sequence
     } else {
       this.roundTrips = new Samples(roundTripsKept)
       this.losses = new Samples(lossesKept)
       this.unconfirmedRounds = 0
+      this.outageSequence = Number.NEGATIVE_INFINITY
     }
     this.losses.add(0)
     this.last = { probe, arrivedMs }

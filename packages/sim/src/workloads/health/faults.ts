@@ -22,6 +22,8 @@ export interface MachineFault {
   readonly evicts: ReadonlyArray<"regions" | "schedulers">
   /** No machine is better than another, so transactions only have to go on. */
   readonly slowsAll?: boolean
+  /** If it comes and goes quickly, the status must show it as lost messages. */
+  readonly losesProbes?: boolean
 }
 
 interface Target {
@@ -92,6 +94,7 @@ const cut = (target: Target, direction: "inbound" | "outbound" | "both", among: 
     text: `${text}, ${direction}`,
     begin: () => lose(machines, ({ from, to }) => link(from, to)),
     hurts: () => isNeeded(machines, link),
+    losesProbes: true,
     kinds: ["unreachable", ...(direction === "inbound" ? [] : silentKinds)]
   }
 }
@@ -147,7 +150,7 @@ export const machineFaults = {
     const { machines, rng, victim } = target
     const peer = rng.pick(machines.all.filter((one) => one !== victim))
     const fault = cut(target, anyDirection(target), touching(peer), `a cut from ${peer.name}`)
-    return { ...fault, sick: [victim, peer], kinds: ["unreachable"], evicts: [] }
+    return { ...fault, sick: [victim, peer], kinds: ["unreachable"], evicts: [], losesProbes: false }
   },
   cutOfStores: (target) => {
     const among: Link = (from, to) => isStore(target.machines, from) && isStore(target.machines, to)

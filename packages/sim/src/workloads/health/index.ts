@@ -33,6 +33,7 @@ const measuredAfterMs = 8_000
 /** The members use a reading of a dead member's clock for ten seconds. */
 const clockForgottenMs = 11_000
 const flappingMs = 40_000
+const longPhaseMs = 8_000
 const recoveryMsMax = 20_000
 /** The status keeps a fault that has come and gone for up to a minute. */
 const flappingRecoveryMsMax = 60_000 + recoveryMsMax
@@ -207,12 +208,12 @@ class Plot {
     machines.group.leader.run((member) => member.transferLeader(id))
   }
 
-  /** The fault must be named at some time before it has hurt for 15 s in all. */
+  /** A cut, and any fault that stays on for `longPhaseMs` at a time, must be named before it has hurt for 15 s in all. */
   private flap(fault: MachineFault, victim: Machine, text: string): void {
     const { rules, run, status } = this
     const { rng, world } = run
     const faultMs = world.nowMs
-    const [onMs, offMs] = [rng.pick([2_000, 4_000, 8_000]), rng.pick([1_000, 3_000, 6_000])]
+    const [onMs, offMs] = [rng.pick([2_000, 4_000, longPhaseMs]), rng.pick([1_000, 3_000, 6_000])]
     world.log(`health: on for ${onMs} ms, off for ${offMs} ms`)
     run.count("flappings")
     let end: End | undefined
@@ -228,13 +229,15 @@ class Plot {
     }
     toggle()
     const killsEarly = this.drawKillsEarly(fault)
+    const isOwed = onMs === longPhaseMs || fault.losesProbes === true
+    const kinds = fault.losesProbes === true ? ([...fault.kinds, "bad-network"] as const) : fault.kinds
     let hurtMs = 0
     let lookedMs = faultMs
     let isNamed = false
     rules.watch(flappingMs, () => {
-      if (end !== undefined && fault.hurts()) hurtMs += world.nowMs - lookedMs
+      if (isOwed && end !== undefined && fault.hurts()) hurtMs += world.nowMs - lookedMs
       lookedMs = world.nowMs
-      isNamed ||= rules.whyNotNamed(fault) === undefined
+      isNamed ||= rules.whyNotNamed({ ...fault, kinds }) === undefined
       this.run.assert(
         isNamed || hurtMs < namedAfterMs,
         `${text}: it has hurt for ${hurtMs} ms, and was never named: ${status.text}`

@@ -1,0 +1,22 @@
+import { expect, test } from "bun:test"
+import { Link } from "../../src/raftstore/health/Link.ts"
+
+/** The loss that the receiver reports after the phases, which are numbers of probes that arrive and are lost by turns. */
+const lostPercentAfter = (...phases) => {
+  const [sender, receiver] = [new Link(1), new Link(2)]
+  let nowMs = 0
+  for (const [at, probes] of phases.entries()) {
+    for (let sent = 0; sent < probes; sent++) {
+      nowMs += 300
+      const probe = sender.nextProbe(nowMs)
+      if (at % 2 === 0) receiver.onProbe(probe, nowMs, 0)
+    }
+  }
+  return receiver.report(1, 300).lostPercent
+}
+
+test("one outage is no loss, but one that returns soon is", () => {
+  expect(lostPercentAfter(10, 7, 10)).toBe(0)
+  expect(lostPercentAfter(10, 7, 100, 7, 10)).toBe(0)
+  expect(lostPercentAfter(10, 7, 10, 7, 10)).toBe(19)
+})
