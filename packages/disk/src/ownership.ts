@@ -7,6 +7,7 @@
 import {
   closeSync,
   constants,
+  existsSync,
   fchmodSync,
   fchownSync,
   fstatSync,
@@ -148,7 +149,8 @@ export const adoptFiles = (directory: string, isWanted: (name: string) => boolea
  * to a file that is not that user's. A link to the user's own file or folder, as on another disk, is followed.
  */
 export const refuseForeignLinks = (directory: string, isWanted: (name: string) => boolean): void => {
-  const parent = statSync(directory, { throwIfNoEntry: false })
+  // A path that leads through a file makes `statSync` throw. The caller reports that when it creates the directory.
+  const parent = existsSync(directory) ? statSync(directory) : undefined
   if (parent === undefined || !parent.isDirectory() || (parent.uid === 0 && (parent.mode & 0o022) === 0)) return
   for (const path of readdirSync(directory).flatMap((name) => (isWanted(name) ? [join(directory, name)] : []))) {
     const link = lstatSync(path, { throwIfNoEntry: false })
