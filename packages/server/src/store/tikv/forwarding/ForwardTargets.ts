@@ -28,9 +28,6 @@ export interface ForwardTarget {
 /** Undefined: the call is for this store. A string: why it is not forwarded. */
 export type ForwardTargets = (call: Call) => ForwardTarget | string | undefined
 
-export const noForwardTargets: ForwardTargets = (call) =>
-  call.metadata(FORWARDED_HOST_HEADER) ? "this store does not forward calls" : undefined
-
 /** Calls go only to `storeAddresses`, which come from the scheduler. That also bounds the number of channels. */
 export const makeForwardTargets = Effect.fnUntraced(function* (
   storeAddresses: () => Iterable<string>
