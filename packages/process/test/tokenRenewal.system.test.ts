@@ -46,7 +46,9 @@ test(
       const claims = { sub: "shop", exp: isBad ? 1 : endMs / 1_000, rights: { write: ["shop/"] } }
       return signToken(readFileSync(keys.key, "utf8"), claims)
     }
-    const expiry = () => awaitCondition("the token expires", async () => (Date.now() > endMs + 100 ? true : undefined))
+    /** Waits for the end of the newest token of this moment. The watch's own requests can get later ones meanwhile. */
+    const expiry = (atMs = endMs) =>
+      awaitCondition("the token expires", async () => (Date.now() > atMs + 100 ? true : undefined))
     await using admin = await connect(schedulerAddress, { tls })
     const pems = Object.fromEntries(Object.entries(tls).map(([name, path]) => [name, readFileSync(path, "utf8")]))
     const api = (path, init = {}) => fetch(`https://${schedulerAddress}/pd/api/v1/${path}`, { ...init, tls: pems })
