@@ -1,8 +1,10 @@
 /** When requests for a store go through another one, on virtual time. */
 import { expect, test } from "bun:test"
+import { GrpcCode, GrpcError, notConnected } from "@reefkv/grpc"
 import { Effect, FiberSet } from "effect"
 import { TestClock } from "effect/testing"
 import { Detours } from "../src/store/Detours.ts"
+import { StoreLinks } from "../src/store/StoreLinks.ts"
 
 /** `open` has the ways that work: "1" directly to store 1, "2>1" through store 2. */
 const withWays = (name, ways, body) =>
@@ -70,4 +72,40 @@ withWays(
     yield* TestClock.adjust(7_000)
     expect(detours.viaOf(1)).toBeUndefined()
   }
+)
+
+const failing = (code, message) => ({ unary: () => Effect.fail(new GrpcError({ code, message })) })
+const unconnected = failing(GrpcCode.unavailable, `${notConnected}: the connection was refused`)
+const silent = failing(GrpcCode.deadlineExceeded, "Deadline exceeded")
+const working = { unary: () => Effect.succeed({}) }
+
+test.each([
+  ["a store that has restarted gets no detour while its channel waits to reconnect", unconnected, working, undefined],
+  ["a store that refuses new connections too gets a detour", unconnected, unconnected, 2],
+  ["a store whose open connection is silent gets a detour", silent, working, 2]
+])("%s", (_, channel, newChannel, via) =>
+  Effect.gen(function* () {
+    let openChannels = 0
+    const openChannel = Effect.acquireRelease(
+      Effect.as(
+        Effect.sync(() => openChannels++),
+        newChannel
+      ),
+      () => Effect.sync(() => openChannels--)
+    )
+    const links = new StoreLinks({ storeId: 1, address: "one" }, [channel], {
+      defer: queueMicrotask,
+      batchMax: 1,
+      openChannel
+    })
+    const detours = new Detours({
+      fork: yield* FiberSet.makeRuntime(),
+      storeIds: () => [1, 2],
+      onDetour: () => {},
+      answers: (_, through) => (through === undefined ? links.answers() : Effect.succeed(true))
+    })
+    detours.check(1)
+    yield* TestClock.adjust(500)
+    expect([detours.viaOf(1), openChannels]).toEqual([via, 0])
+  }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise)
 )

@@ -1,7 +1,7 @@
 /** The gRPC channels to one store, with the lanes on them: those for its own requests, and those that it forwards to other stores. */
-import { type GrpcChannel, GrpcCode } from "@reefkv/grpc"
+import { type GrpcChannel, GrpcCode, type GrpcError, notConnected } from "@reefkv/grpc"
 import { FORWARDED_HOST_HEADER, kvrpcpb, type StoreId, services } from "@reefkv/wire"
-import { Effect } from "effect"
+import { Effect, type Scope } from "effect"
 import { BatchLane, type Defer, type Lane } from "./BatchLane.ts"
 import { grpcCall, grpcFeed, type OpenFeed, type StoreCall } from "./StoreCall.ts"
 
@@ -25,6 +25,9 @@ interface Route {
 /** The time that a store has to show that it can be reached. It answers without its disk. */
 const answerMsMax = 500
 
+const ask = (call: StoreCall): Effect.Effect<kvrpcpb.GetHealthFeedbackResponse, GrpcError> =>
+  call(services.Tikv.methods.GetHealthFeedback, kvrpcpb.GetHealthFeedbackRequest.create(), answerMsMax)
+
 const forwarding = (channel: Channel, address: string): Channel => {
   const header = { [FORWARDED_HOST_HEADER]: address }
   return {
@@ -39,7 +42,12 @@ export class StoreLinks {
   /** By the id of the store that gets the requests. */
   private readonly routes = new Map<StoreId, Route>()
   private readonly channels: ReadonlyArray<Channel>
-  private readonly options: { readonly defer: Defer; readonly batchMax: number }
+  private readonly options: {
+    readonly defer: Defer
+    readonly batchMax: number
+    /** Opens one more channel to the store. */
+    readonly openChannel: Effect.Effect<Channel, never, Scope.Scope>
+  }
 
   /** There must be at least one channel. */
   constructor(own: Target, channels: ReadonlyArray<Channel>, options: StoreLinks["options"]) {
@@ -76,16 +84,23 @@ export class StoreLinks {
 
   /** Without `target`: true if this store answers. With it: true if that store answers through this one. */
   answers(target?: Target): Effect.Effect<boolean> {
-    const { call } = target === undefined ? this.direct : this.forwardingTo(target)
-    return Effect.match(
-      call(services.Tikv.methods.GetHealthFeedback, kvrpcpb.GetHealthFeedbackRequest.create(), answerMsMax),
-      {
-        // A store that cannot forward ignores the header, and answers with its own id.
-        onSuccess: ({ healthFeedback }) => target === undefined || healthFeedback?.storeId === target.storeId,
-        // A refusal is an answer too, and must not be evaded.
-        onFailure: ({ code }) =>
-          target === undefined && code !== GrpcCode.unavailable && code !== GrpcCode.deadlineExceeded
-      }
+    return Effect.match(target === undefined ? this.askDirectly() : ask(this.forwardingTo(target).call), {
+      // A store that cannot forward ignores the header, and answers with its own id.
+      onSuccess: ({ healthFeedback }) => target === undefined || healthFeedback?.storeId === target.storeId,
+      // A refusal is an answer too, and must not be evaded.
+      onFailure: ({ code }) =>
+        target === undefined && code !== GrpcCode.unavailable && code !== GrpcCode.deadlineExceeded
+    })
+  }
+
+  /**
+   * Between two attempts to connect, a channel fails each call with its last error, also if the store has started meanwhile. Only a
+   * new channel shows whether the store can be reached. A needless detour would lose answers when the forwarding store stops.
+   */
+  private askDirectly(): ReturnType<typeof ask> {
+    const askAnew = Effect.scoped(Effect.flatMap(this.options.openChannel, (channel) => ask(grpcCall(channel))))
+    return Effect.catch(ask(this.direct.call), (error) =>
+      error.message.startsWith(notConnected) ? askAnew : Effect.fail(error)
     )
   }
 

@@ -88,18 +88,16 @@ export const makeStores = Effect.fnUntraced(function* (
 
   const connect = Effect.fnUntraced(function* (storeId: StoreId, address: string): Effect.fn.Return<Entry> {
     const own = yield* Scope.fork(scope)
+    const openChannel = makeGrpcChannel(address, {
+      reconnectBackoffMs: 20,
+      reconnectBackoffMaxMs: 1_000,
+      keepaliveMs: KEEPALIVE_MS,
+      keepaliveTimeoutMs: KEEPALIVE_TIMEOUT_MS,
+      keepsProcess: options.keepsProcess
+    })
     const channels: Array<GrpcChannel> = []
-    for (let i = 0; i < options.connectionsPerStore; i++) {
-      const channel = yield* makeGrpcChannel(address, {
-        reconnectBackoffMs: 20,
-        reconnectBackoffMaxMs: 1_000,
-        keepaliveMs: KEEPALIVE_MS,
-        keepaliveTimeoutMs: KEEPALIVE_TIMEOUT_MS,
-        keepsProcess: options.keepsProcess
-      }).pipe(Scope.provide(own))
-      channels.push(channel)
-    }
-    const links = new StoreLinks({ storeId, address }, channels, options)
+    for (let i = 0; i < options.connectionsPerStore; i++) channels.push(yield* Scope.provide(openChannel, own))
+    const links = new StoreLinks({ storeId, address }, channels, { ...options, openChannel })
     // Finalizers run in reverse order: fail all requests of the lanes before the channels cancel their streams.
     yield* Scope.addFinalizer(
       own,
