@@ -24,6 +24,11 @@ export const findStoreFaults = (
     return store === undefined ? { name: `store ${id}`, machine: "", storeIds: [] } : named(store)
   }
   const running = stores.filter(({ meta }) => verdict.faultOf(meta.id)?.kind !== "silent")
+  // A store that goes around a link is often just a symptom of another machine's fault.
+  const hasFault = stores.some(({ meta }) => verdict.faultOf(meta.id) !== undefined)
+  const noticesOf = ({ stats }: StoreInfo) =>
+    stats?.health?.notices.filter(({ kind }) => !(hasFault && kind === "unreachable"))
+  const isMeasured = (store: StoreInfo) => verdict.isMeasured(store.meta.id) && !isClockInDoubt(store)
   return [
     ...running.flatMap((store) => {
       const fault = verdict.faultOf(store.meta.id)
@@ -32,10 +37,17 @@ export const findStoreFaults = (
       return isExplained ? [] : faultProblems(store.meta.id, fault, namedOf)
     }),
     ...findWrongClocks(running, scheduler),
-    ...running.flatMap((store) => noticeProblems(named(store), store.stats?.health?.notices)),
-    ...unmeasuredProblems(running.filter(({ meta }) => !verdict.isMeasured(meta.id)).map(named))
+    ...running.flatMap((store) => noticeProblems(named(store), noticesOf(store))),
+    ...unmeasuredProblems(running.filter((store) => !isMeasured(store)).map(named))
   ]
 }
+
+/** Its first readings are off, and too few to tell a wrong clock from late heartbeats. */
+const isClockInDoubt = (store: StoreInfo): boolean =>
+  clockAheadMs(store) === undefined &&
+  store.clockReadings !== undefined &&
+  store.clockReadings.length > 0 &&
+  Math.abs(Math.max(...store.clockReadings)) >= notableGapMs
 
 const clockAdvice = "Set that clock, and keep it right with NTP."
 
