@@ -49,6 +49,8 @@ export interface PdConnectionOptions {
 export interface PdLeader {
   readonly channel: PdChannel
   readonly clusterId: ClusterId
+  /** The leader's address, if this machine cannot reach it and `channel` goes through a follower. */
+  readonly hiddenAddress?: string | undefined
   /** For every request. */
   readonly header: pdpb.RequestHeader
   /** Waits until another member is found to lead. A stream must move then: a silent member does not end it. */
@@ -140,6 +142,7 @@ export const makePdConnection = Effect.fnUntraced(function* (
     const leader: PdLeader = {
       channel: endingWith(way, Deferred.await(replaced), () => members.hasSeveral),
       clusterId,
+      hiddenAddress: beyond,
       header: pdpb.RequestHeader.create({ clusterId, callerId: OWN_CALLER_ID }),
       replaced: Deferred.await(replaced)
     }

@@ -16,3 +16,9 @@ test("a machine is killed while a small fault leaves the status well", () =>
 
 test("a machine that is cut off is named, loses its leaders and recovers, and then a zone is killed", () =>
   expectApplied(33, ["cutInbound", "faultsNamed", "evictions", "ratesCompared", "recoveries", "zonesKilled"]))
+
+test("a store that reaches the schedulers' leader only through a follower is named", () =>
+  expectApplied(2_100_095, ["cutToOnePeer", "faultsNamed"]))
+
+test("a new leader of the schedulers does not say that all is well before it has read a store's wrong clock", () =>
+  expectApplied(2_000_141, ["wrongClock", "failoversOrdered", "faultsNamed"]))

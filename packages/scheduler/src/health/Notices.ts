@@ -8,7 +8,8 @@ export const noticeKinds = [
   "certificate-ends",
   "certificate-last-days",
   "unusable-file",
-  "refuses-connections"
+  "refuses-connections",
+  "unreachable"
 ] as const
 
 export interface Notice {

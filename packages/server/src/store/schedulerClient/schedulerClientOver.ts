@@ -4,7 +4,7 @@
  */
 import type { SchedulerClientService } from "@reefkv/core"
 import type { PdConnection } from "@reefkv/pd-client"
-import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
+import { type Notice, type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import { composeTimestamp, pdpb, services } from "@reefkv/wire"
 import { Clock, Effect, type Scope } from "effect"
 import { PortAccess } from "../../access/PortAccess.ts"
@@ -12,6 +12,12 @@ import { makeHeartbeatStream } from "./HeartbeatStream.ts"
 import { makeSchedulerCalls } from "./SchedulerCalls.ts"
 
 const methods = services.PD.methods
+
+const detourNotice = (leaderAddress: string): Notice => ({
+  kind: "unreachable",
+  text: `the store reaches the scheduler that leads (${leaderAddress}) only through another scheduler`,
+  advice: "Check firewalls, routes, certificates and the advertised addresses."
+})
 
 export const schedulerClientOver = Effect.fnUntraced(function* (
   connection: PdConnection
@@ -28,6 +34,13 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
   const { clients } = yield* PortAccess
   const clock = yield* Clock.Clock
   const monotonicMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+  /** A heartbeat that a follower has forwarded looks like any other, so only the store can report the broken link. */
+  const withDetour = (stats: pdpb.StoreStats): pdpb.StoreStats => {
+    const hiddenAddress = connection.current()?.hiddenAddress
+    const { health } = stats
+    if (hiddenAddress === undefined || health === undefined) return stats
+    return { ...stats, health: { ...health, notices: [detourNotice(hiddenAddress), ...health.notices] } }
+  }
   const withLeader = (reply: pdpb.GetRegionResponse) =>
     reply.region === undefined ? undefined : { region: reply.region, leader: reply.leader }
 
@@ -83,7 +96,9 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
       (reply) => reply.stores
     ),
     storeHeartbeat: (stats) =>
-      call(methods.StoreHeartbeat, (header) => pdpb.StoreHeartbeatRequest.create({ header, stats })).pipe(
+      call(methods.StoreHeartbeat, (header) =>
+        pdpb.StoreHeartbeatRequest.create({ header, stats: withDetour(stats) })
+      ).pipe(
         Effect.map(({ tokenTimeMs }) => clients?.time.onSchedulerTime(tokenTimeMs, monotonicMs)),
         Effect.tapError(noteRefusal)
       ),
