@@ -103,6 +103,14 @@ describe("over time", () => {
     expect(run(2_000, mild)).toContain("slow-disk")
   })
 
+  test("a thread that freezes is named sooner than one that may be busy", () => {
+    const kinds = (pauseMs) =>
+      start()
+        .run(2_000, subjectsOf(3, { 1: { pauseMs } }))
+        .at(-1)
+    expect([kinds(400), kinds(2_000)]).toEqual([undefined, "slow-process"])
+  })
+
   test("leaders return after three good minutes, or after a restart", () => {
     const { run, verdict } = start()
     run(2_000, oneSlow)

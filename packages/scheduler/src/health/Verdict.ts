@@ -7,13 +7,13 @@
  * A fault during the probation doubles the hold, so a machine that comes and goes stays at fault.
  */
 import { type Fault, type Floors, isShared, type Subject } from "./Fault.ts"
-import { hasWorkingLinks, judge } from "./judge.ts"
+import { hasWorkingLinks, judge, slowProcessMs } from "./judge.ts"
 
 /** Longer than the interval of the heartbeats, so that one report alone accuses no machine. */
 const confirmMs = 1_400
-/** A slow thread, or a disk that is only a few times above its floor, may just be busy for a moment. */
+/** A thread or a disk that is only a few times above its floor, may just be busy for a moment. */
 const busyConfirmMs = 5_400
-const mildDiskFactor = 5
+const mildFactor = 5
 const holdMsMin = 3_000
 const holdMsMax = 60_000
 /** Slowness comes back when the load does, as on a cloud disk whose credits are used up. */
@@ -119,7 +119,8 @@ const advance = (before: State | undefined, seen: Fault | undefined, floors: Flo
   state.lastSeenMs = nowMs
   const isKnown = state.fault !== undefined && isSameKind(state.fault, seen)
   const mayBeBusy =
-    seen.kind === "slow-process" || (seen.kind === "slow-disk" && seen.ms < floors.slowDiskMs * mildDiskFactor)
+    (seen.kind === "slow-process" && seen.ms < slowProcessMs * mildFactor) ||
+    (seen.kind === "slow-disk" && seen.ms < floors.slowDiskMs * mildFactor)
   const neededMs = mayBeBusy ? busyConfirmMs : state.fault === undefined || endsAtOnce ? confirmMs : holdMsMin
   if (!isKnown && nowMs - state.seenSinceMs < neededMs) return state
   if (state.fault === undefined) {

@@ -8,7 +8,7 @@ import { cutAfterMs, judgeLinks, linkOf, standsOut } from "./links.ts"
 
 /** A write that has not returned for this long is hung. */
 const hungMs = 2_000
-const slowProcessMs = 300
+export const slowProcessMs = 300
 /** A process that has ended was last heard by its peers at most this long after its last heartbeat. */
 const heardAfterEndMsMax = 2_000
 

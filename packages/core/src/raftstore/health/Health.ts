@@ -6,6 +6,7 @@ import type { metapb, raft_serverpb, StoreId } from "@reefkv/wire"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import { Link } from "./Link.ts"
 import { Samples } from "./Samples.ts"
+import { Stalls } from "./Stalls.ts"
 
 /** Keep-alive messages to each store per election timeout. */
 const keepAlivesPerTimeout = 3
@@ -22,8 +23,15 @@ const periodMs = 1_000
 const periodsKept = 3
 /** A healthy disk under full load stalls now and then, so a stall counts with this share of its length. */
 const stallShare = 1 / 4
-/** An idle disk is tried this often, and in each period once it was slower than `quickSyncMs`. */
-const idleMsMax = 3_000
+/**
+ * An idle disk is tried this often, and twice as often once it was slower than `quickSyncMs`. Rarer probes could all fall between the
+ * hangs of a disk that hangs for two seconds at a time.
+ */
+const idleMsMax = 1_000
+/** A probe meets a hang of two seconds for at least this long. */
+const hangMsMin = 800
+/** A thread on a loaded machine often waits for a shorter time. */
+const freezeMsMin = 1_500
 const quickSyncMs = 25
 const pausesKept = 24
 const pauseRank = 8
@@ -36,6 +44,8 @@ export class Health {
   private timerMs: number | undefined
   private readonly pauses = new Samples(pausesKept)
   private readonly syncs = new Samples(periodsKept)
+  private readonly hangs = new Stalls(hangMsMin)
+  private readonly freezes = new Stalls(freezeMsMin)
   private period = { endsMs: 0, sumMs: 0, sumOfSquares: 0, writes: 0, bytes: 0 }
   private lastPeriodBytes = 0
   private appendedMs = Number.NEGATIVE_INFINITY
@@ -64,6 +74,7 @@ export class Health {
   onTimer(nowMs: number, isLoopStuck: boolean): void {
     this.stuckTicks = isLoopStuck ? this.stuckTicks + 1 : 0
     this.pauses.add(this.overdueMs(nowMs))
+    if (this.hasLinks) this.freezes.onWait(this.pauses.last, nowMs)
     this.timerMs = nowMs
     const { bytes, endsMs, sumMs, sumOfSquares, writes } = this.period
     if (nowMs < endsMs) return
@@ -90,6 +101,9 @@ export class Health {
     if (elapsedMs <= 0) return
     this.period.sumMs += elapsedMs
     this.period.sumOfSquares += elapsedMs ** 2
+    if (this.stuckTicks === 0 || !this.hasLinks) return
+    // Only the time in which the timer ran is the disk's. It notices the wait at its second tick, and the write ends between two ticks.
+    this.hangs.onWait(Math.min(elapsedMs, this.diskWaitMs + 2 * this.config.raftTickMs), this.timerMs ?? 0)
   }
   private get bulkMs(): number {
     return Math.max(this.period.bytes, this.lastPeriodBytes) / bytesPerMs
@@ -127,11 +141,12 @@ export class Health {
 
   report(clockMs: number): metapb.HealthReport {
     const probeIntervalMs = ticksPerRound(this.config) * this.config.raftTickMs
+    const nowMs = this.timerMs ?? 0
     return {
       probeIntervalMs,
-      syncMs: Math.round(this.syncs.largest(Math.ceil(periodsKept / 2))),
+      syncMs: Math.round(Math.max(this.syncs.largest(Math.ceil(periodsKept / 2)), this.hangs.repeatedMs(nowMs))),
       diskWaitMs: this.diskWaitMs,
-      pauseMs: Math.round(this.pauses.largest(pauseRank)),
+      pauseMs: Math.round(Math.max(this.pauses.largest(pauseRank), this.freezes.repeatedMs(nowMs))),
       clockMs: Math.max(0, Math.round(clockMs)),
       links: Array.from(this.links, ([id, link]) => link.report(id, probeIntervalMs)),
       notices: []

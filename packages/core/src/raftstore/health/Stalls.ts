@@ -1,0 +1,30 @@
+/**
+ * Long stalls of a disk or a thread. A median does not see them, because the many quick samples in between outvote them. A healthy
+ * machine has a single one now and then, but one that stalls again and again cannot be relied on for an election.
+ */
+
+/** A stall repeats the one before if it begins within this time after it. It is reported for as long. */
+const repeatMs = 10_000
+
+export class Stalls {
+  private lastMs = 0
+  private lastEndedMs = Number.NEGATIVE_INFINITY
+  private shorterMs = 0
+  private readonly stallMsMin: number
+
+  constructor(stallMsMin: number) {
+    this.stallMsMin = stallMsMin
+  }
+
+  onWait(ms: number, endedMs: number): void {
+    if (ms < this.stallMsMin) return
+    this.shorterMs = endedMs - ms - this.lastEndedMs <= repeatMs ? Math.min(ms, this.lastMs) : 0
+    this.lastMs = ms
+    this.lastEndedMs = endedMs
+  }
+
+  /** The shorter one of the last two stalls, or 0 if no stall was repeated lately. */
+  repeatedMs(nowMs: number): number {
+    return nowMs - this.lastEndedMs <= repeatMs ? this.shorterMs : 0
+  }
+}
