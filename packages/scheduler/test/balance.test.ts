@@ -28,6 +28,11 @@ describe("balance-leader", () => {
     expect(words(balanceLeader(withLeaders([2, 0, 2]).view))).toEqual(["transfer leader from store 1 to store 2"])
   })
 
+  test("a store that may be at fault gets no leader", () => {
+    const view = { ...withLeaders([2, 0, 2]).view, isSuspected: (storeId) => storeId === 2 }
+    expect(words(balanceLeader(view))).toBe("leaders are even")
+  })
+
   test("BalanceLeaderScheduleStrategy: by count, whatever the sizes", () => {
     const world = withLeaders([1, 3, 2])
     const big = world.region({ stores: [1, 2, 3], bytes: 2 ** 40 })

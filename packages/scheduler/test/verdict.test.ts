@@ -124,6 +124,27 @@ describe("over time", () => {
     expect(verdict.avoidedIds).toEqual([])
   })
 
+  test("a short silence does not end a fault, and a long one does", () => {
+    const kindsAfter = (silentMs) => {
+      const { run } = start()
+      run(2_000, oneSlow)
+      run(silentMs, subjectsOf(3, { 1: { isSilent: true } }, unheardOf(1)))
+      return run(1_000, oneSlow)
+    }
+    expect([kindsAfter(1_000), kindsAfter(5_000)]).toEqual([["slow-disk"], [undefined]])
+  })
+
+  test("a store is suspected until it is measured, and while its fault awaits confirmation", () => {
+    const { run, verdict } = start()
+    const suspected = () => [1, 2].map((id) => verdict.isSuspected(id))
+    run(1_000, oneSlow)
+    expect(suspected()).toEqual([true, false])
+    run(1_000, well)
+    expect(suspected()).toEqual([false, false])
+    verdict.onRestart(2)
+    expect(suspected()).toEqual([false, true])
+  })
+
   test("a disk that comes and goes stays at fault", () => {
     const { run } = start()
     const cycle = () => [...run(5_000, oneSlow), ...run(8_000, well)]

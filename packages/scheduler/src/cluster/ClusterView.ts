@@ -33,6 +33,8 @@ export interface ClusterView {
   livenessOf(store: StoreInfo): Liveness
   /** The stores that should lead nothing, because they are slow or cut off, or were so lately. */
   readonly avoidedIds: ReadonlyArray<StoreId>
+  /** The store is not measured yet, or shows a fault that is not confirmed yet. */
+  isSuspected(storeId: StoreId): boolean
   region(id: RegionId): RegionInfo | undefined
   regionsOf(storeId: StoreId): Readonly<StoreRegions>
   /** Number of leaders on the store after all running operators are done. */
@@ -94,6 +96,7 @@ export const makeView = (options: {
     store: (id) => cluster.store(id),
     livenessOf: (store) => livenessOf(store, nowMs, config),
     avoidedIds: avoidedIdsOf(cluster, config, nowMs),
+    isSuspected: (storeId) => cluster.verdict.isSuspected(storeId),
     region: (id) => cluster.regions.get(id),
     regionsOf: (storeId) => cluster.regions.onStore(storeId),
     leaderCount: (storeId) => cluster.regions.onStore(storeId).leaders.size + influence(storeId).leaders,

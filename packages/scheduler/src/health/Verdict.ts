@@ -49,6 +49,11 @@ export class Verdict {
   isMeasured(id: number): boolean {
     return this.states.get(id)?.isMeasured ?? false
   }
+  /** It is not measured yet, or shows a fault that is not confirmed yet. For a new leader of the schedulers, every old fault begins so. */
+  isSuspected(id: number): boolean {
+    const state = this.states.get(id)
+    return state !== undefined && state.fault === undefined && (!state.isMeasured || state.seenSinceMs !== undefined)
+  }
   /** The subjects that should lead nothing. They are a minority. */
   get avoidedIds(): ReadonlyArray<number> {
     return this.avoided
@@ -111,7 +116,9 @@ const advance = (before: State | undefined, seen: Fault | undefined, floors: Flo
     if (seen !== undefined || endsAtOnce || nowMs - state.lastSeenMs >= state.holdMs) state.fault = seen
     return state
   }
-  if (state.fault?.kind === "silent") state.fault = undefined
+  // A bad network can also silence a machine for a moment. Its fault then needs no new confirmation.
+  const resumes = nowMs < state.probationEndsMs && nowMs - state.lastSeenMs < state.holdMs
+  if (state.fault?.kind === "silent") state.fault = resumes ? seen : undefined
   // Another kind must last too: the links of a store whose disk has just recovered still look bad.
   if (state.seenSinceMs === undefined || (state.fault !== undefined && isSameKind(state.fault, seen))) {
     state.seenSinceMs = nowMs

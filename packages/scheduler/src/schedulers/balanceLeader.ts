@@ -22,7 +22,9 @@ export const leaderThreshold = (view: ClusterView, stores: ReadonlyArray<StoreIn
 export const balanceLeader = (view: ClusterView): Decision => {
   if (view.runningCount("leader") >= view.config.leaderScheduleLimit) return nothing("leader-schedule-limit is reached")
   const stores = view.stores.filter((store) => isUp(store) || isOffline(store))
-  const targets = stores.filter((store) => whyNotLeaderTarget(view, store.meta.id) === undefined)
+  const targets = stores.filter(
+    ({ meta }) => whyNotLeaderTarget(view, meta.id) === undefined && !view.isSuspected(meta.id)
+  )
   if (targets.length === 0) return nothing("no store may take a leader")
   const threshold = leaderThreshold(view, stores)
   const sources = [...stores].sort((a, b) => view.leaderCount(b.meta.id) - view.leaderCount(a.meta.id))

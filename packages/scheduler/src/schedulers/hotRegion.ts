@@ -66,7 +66,7 @@ export const balanceHotRegion = (view: ClusterView): Decision => {
     .flatMap(([storeId, regions]) => regions.slice(0, triesMax).map((region) => ({ storeId, region })))
   const leading = view.stores
     .map(({ meta }) => meta.id)
-    .filter((storeId) => whyNotLeaderTarget(view, storeId) === undefined)
+    .filter((storeId) => whyNotLeaderTarget(view, storeId) === undefined && !view.isSuspected(storeId))
     .sort((a, b) => view.leaderLoad(a) - view.leaderLoad(b))
   for (const rule of [transferLeader, moveLeader, split, moveFollower]) {
     for (const { region, storeId } of candidates) {
