@@ -193,18 +193,20 @@ describe.concurrent("transactions", () => {
 })
 
 describe.concurrent("raw writes", () => {
-  /** The owner is killed after the store has applied the next write of a guest: before or after that is recorded. */
-  const dieAtNextWrite = (owner, isRecorded) =>
+  /** The owner is killed after the store has applied the next write of a guest: before or after that is recorded. It stops `stopped` first. */
+  const dieAtNextWrite = (owner, isRecorded, stopped?) =>
     owner.run(
-      async (_, [path, isAfter]) => {
+      async (_, [path, isAfter, pid]) => {
         const { prototype } = (await import(path)).WriteLog
         const { set } = prototype
         prototype.set = function (guest, write, state) {
           if (state !== "applied" || isAfter) set.call(this, guest, write, state)
-          if (state === "applied") process.kill(process.pid, "SIGKILL")
+          if (state !== "applied") return
+          if (pid) process.kill(pid, "SIGSTOP")
+          process.kill(process.pid, "SIGKILL")
         }
       },
-      [join(import.meta.dir, "../src/embedded/sharing/WriteLog.ts"), isRecorded]
+      [join(import.meta.dir, "../src/embedded/sharing/WriteLog.ts"), isRecorded, stopped?.child.pid]
     )
 
   test.each([
@@ -222,13 +224,8 @@ describe.concurrent("raw writes", () => {
       await owner.open(directory)
       await guest.open({ directory, timeoutMs: 50_000 })
       await guest.run((self) => self.kv.put("k", "0"))
-      await dieAtNextWrite(owner, isRecorded)
-      owner.child.kill("SIGSTOP")
+      await dieAtNextWrite(owner, isRecorded, guest)
       const written = guest.run(write)
-      // The request has left when a later turn of the guest has ended.
-      await guest.run(() => new Promise((resolve) => setImmediate(() => setImmediate(() => setImmediate(resolve)))))
-      guest.child.kill("SIGSTOP")
-      owner.child.kill("SIGCONT")
       await owner.child.exited
       await using next = await open(directory)
       expect(await next.getString("k")).toBe(value)
