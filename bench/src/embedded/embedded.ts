@@ -94,7 +94,8 @@ const runTasks = async (
         [...stores.keys()].map((name) => [name, { ms: [] as Array<number>, cpuMs: [] as Array<number> }])
       )
       for (let round = 0; round <= rounds; round++) {
-        for (const [name, store] of stores) {
+        // The store that runs first pays for compiling the task and for the garbage of the one before, so the order alternates.
+        for (const [name, store] of round % 2 === 0 ? stores : [...stores].reverse()) {
           const random = seededRandom(seedDefault + round)
           const [startedMs, startedCpuMs] = [performance.now(), cpuMsNow()]
           await task.run(store, () => Math.floor(random() * rowsInStore))
