@@ -85,7 +85,7 @@ func (s *suite) restart(ctx context.Context, own *server) {
 // The server is killed while it writes. Each answered put is in the history at the revision of its answer, and a watch that
 // began before receives the whole history, once and in order.
 func (s *suite) kills(ctx context.Context, own *server) {
-	const writers, kills, pause = 4, 2, 5 * time.Millisecond
+	const writers, kills, putsBeforeKill, pause = 4, 2, 60, 5 * time.Millisecond
 	client := s.connect()
 	defer client.Close()
 	first, err := client.Put(ctx, "kills/first", "")
@@ -97,6 +97,7 @@ func (s *suite) kills(ctx context.Context, own *server) {
 	}
 	live := watchFrom(first.Header.Revision)
 	var answered sync.Map
+	var answers atomic.Int64
 	var stopped atomic.Bool
 	var running sync.WaitGroup
 	for writer := range writers {
@@ -108,13 +109,16 @@ func (s *suite) kills(ctx context.Context, own *server) {
 				// Without an answer, the put may have happened or not.
 				if response, err := client.Put(ctx, key, value); err == nil {
 					answered.Store(response.Header.Revision, key+"="+value)
+					answers.Add(1)
 				}
 				time.Sleep(pause)
 			}
 		}()
 	}
 	for range kills {
-		time.Sleep(300 * time.Millisecond)
+		for enough := answers.Load() + putsBeforeKill; answers.Load() < enough && ctx.Err() == nil; {
+			time.Sleep(pause)
+		}
 		own.kill()
 		s.noError(own.start(), "start again")
 		_, err := client.Get(ctx, "kills/first")
