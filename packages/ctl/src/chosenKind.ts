@@ -1,9 +1,8 @@
 /** Whether `export` and `import` use raw keys or those of transactions. */
 
+import type { ClusterData, Kind, KindData } from "@reefkv/backup/internal/data"
 import { EMPTY } from "@reefkv/wire"
 import { Console, Effect } from "effect"
-import type { ClusterData, KindData } from "./backup/clusterData.ts"
-import type { Kind } from "./backup/Manifest.ts"
 import { CtlError } from "./CtlError.ts"
 import { switchFlag } from "./flags.ts"
 import { usualKind } from "./usualKind.ts"

@@ -3,10 +3,10 @@
  * wrong kind finds nothing, which looks like lost data. `otherKindHint` says where the keys are.
  */
 
+import { isOfTransaction } from "@reefkv/backup/internal/data"
 import type { Entry, KvError, ScanOptions } from "@reefkv/client"
 import { Effect, Stream } from "effect"
 import { findApiVersion } from "./apiVersion.ts"
-import { isOfTransaction } from "./backup/clusterData.ts"
 import { clientsOf } from "./client.ts"
 import { switchFlag } from "./flags.ts"
 

@@ -1,8 +1,9 @@
 /** How the cluster writes transactional keys in requests and in region bounds. */
+
+import type { KeyForm } from "@reefkv/backup/internal/data"
 import { type KeyCodec, makeKeyCodec } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { findApiVersion } from "./apiVersion.ts"
-import type { KeyForm } from "./backup/clusterData.ts"
 import { pdApi, root } from "./root.ts"
 
 export const keyForm = Effect.gen(function* () {

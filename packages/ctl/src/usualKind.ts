@@ -1,7 +1,8 @@
 /** The kind of keys that a command means in a dual cluster, if no flag says it. */
+
+import type { Kind } from "@reefkv/backup/internal/data"
 import type { Clients, KvError } from "@reefkv/client"
 import { Effect, Stream } from "effect"
-import type { Kind } from "./backup/Manifest.ts"
 import { clientsOf } from "./client.ts"
 import { pdApi } from "./root.ts"
 

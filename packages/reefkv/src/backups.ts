@@ -1,10 +1,10 @@
 /** `db.backup` and `db.restore`. It is imported by their first call. */
 import { resolve } from "node:path"
+import { backUp, embeddedEndpoint, restore } from "@reefkv/backup/internal"
 import type { Kv } from "@reefkv/client"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
 import { checkOptions } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
-import { backUp, embeddedSite, restore } from "@reefkv/ctl/backup"
 import { Effect, type Scope } from "effect"
 import { errorIn, KvError } from "./common/errors.ts"
 import type { Backups } from "./Database.ts"
@@ -30,7 +30,7 @@ export const backupsOf = ({
   embedded,
   txnClient: txn
 }: Kv & { readonly embedded: EmbeddedStore }): Backups => {
-  const site = embeddedSite({ raw, txn }, embedded)
+  const site = embeddedEndpoint({ raw, txn }, embedded)
   return {
     backup: async (folder, options = {}) => {
       checkOptions("backup", options, ["since"])

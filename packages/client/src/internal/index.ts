@@ -4,6 +4,7 @@ export {
   makeClients,
   outsideTransaction,
   ownTransaction,
+  type PdClient,
   partlyWritten,
   ReadSet,
   readSetBounds,

@@ -1,14 +1,13 @@
 /** `backup <folder>`, `restore <folder>`. */
+
+import { bytesText, plural } from "@reefkv/backup/internal/data"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { backUp } from "../backup/backUp.ts"
-import { restore as restoreBackup } from "../backup/restore.ts"
 import { CtlError } from "../CtlError.ts"
 import { countFlag } from "../flags.ts"
-import { openEndpoint } from "../openEndpoint.ts"
+import { backups, openEndpoint } from "../openEndpoint.ts"
 import { Progress } from "../Progress.ts"
 import { print, root } from "../root.ts"
-import { bytesText, plural } from "../units.ts"
 
 const jobs = countFlag("jobs", 1, 64).pipe(
   Flag.withDescription(
@@ -47,7 +46,7 @@ export const backup = Command.make(
         exitCode: 2
       })
     }
-    const done = yield* backUp(openEndpoint(), {
+    const done = yield* (yield* backups).backUp(openEndpoint(), {
       progressOf,
       folder,
       jobs,
@@ -87,7 +86,7 @@ export const restore = Command.make(
     jobs
   },
   Effect.fnUntraced(function* ({ folder, jobs, progressDir }) {
-    const done = yield* restoreBackup(openEndpoint({ mayCreate: true }), {
+    const done = yield* (yield* backups).restore(openEndpoint({ mayCreate: true }), {
       progressOf,
       folder,
       jobs,

@@ -1,4 +1,6 @@
 /** `collections`, `rows <collection>`, `row <collection> <key>`: what programs have written with the package `reefkv`, in a form for people. */
+
+import { holdInScope } from "@reefkv/backup/internal/data"
 import {
   type CollectionInfo,
   countMax,
@@ -19,7 +21,6 @@ import { Argument, Command, Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
 import { txnClient } from "../client.ts"
 import { countFlag, switchFlag } from "../flags.ts"
-import { holdInScope } from "../holdInScope.ts"
 import { print, printData, printJson, root } from "../root.ts"
 import { table } from "../table.ts"
 

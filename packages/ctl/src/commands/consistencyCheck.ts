@@ -3,6 +3,8 @@
  * does. The leader starts it; every replica computes its hash, and one that differs from the leader's is halted and
  * replaced.
  */
+
+import { plural } from "@reefkv/backup/internal/data"
 import { makeGrpcChannel } from "@reefkv/grpc"
 import { debugpb, services } from "@reefkv/wire"
 import { Effect, Option } from "effect"
@@ -14,7 +16,6 @@ import { Replica } from "../raft/Replica.ts"
 import { pdApi, print, storeOf } from "../root.ts"
 import { askStore } from "../StoreApi.ts"
 import { table } from "../table.ts"
-import { plural } from "../units.ts"
 
 const ANSWER_MS = 10_000
 const lookMs = 200

@@ -2,17 +2,16 @@
 
 import { createReadStream } from "node:fs"
 import * as NodeStream from "@effect/platform-node/NodeStream"
+import { Batch, plural } from "@reefkv/backup/internal/data"
 import { hex, type Item, TextError, TextReader } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { Argument, Command } from "effect/cli"
-import { Batch } from "../backup/Batch.ts"
 import { CtlError, messageOf } from "../CtlError.ts"
 import { chosenKind, kindFlags } from "../chosenKind.ts"
 import { switchFlag } from "../flags.ts"
 import { parseImportLine } from "../importLine.ts"
 import { openData } from "../openEndpoint.ts"
 import { print } from "../root.ts"
-import { plural } from "../units.ts"
 
 /** Reads of a file, of 64 KiB each. */
 const chunksAtOnce = 16

@@ -1,4 +1,6 @@
 /** `raft region` and `raft log`, as in tikv-ctl: the raft state of a region's replicas, and the end of its log. */
+
+import { bytesText } from "@reefkv/backup/internal/data"
 import { readLogText } from "@reefkv/core"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -10,7 +12,6 @@ import { dataDir, readStopped } from "../raft/stopped.ts"
 import { pdApi, print, storeOf } from "../root.ts"
 import { askStore } from "../StoreApi.ts"
 import { table } from "../table.ts"
-import { bytesText } from "../units.ts"
 
 /** A replica of a running store, or why there is no answer. */
 interface Found {

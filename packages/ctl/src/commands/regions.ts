@@ -1,9 +1,9 @@
 /** `regions`, `region <id>`, `region-for-key <key>`, `split <key…>`. */
 
+import { findKind, type KeyForm, plural } from "@reefkv/backup/internal/data"
 import type { RawClientService } from "@reefkv/client"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { findKind, type KeyForm } from "../backup/clusterData.ts"
 import { CtlError } from "../CtlError.ts"
 import { flaggedKind, type KindFlags } from "../chosenKind.ts"
 import { client } from "../client.ts"
@@ -13,7 +13,6 @@ import type { PdRegion } from "../pdFormats.ts"
 import { pdApi, print } from "../root.ts"
 import { table } from "../table.ts"
 import { codecOf, keyForm } from "../txnKeys.ts"
-import { plural } from "../units.ts"
 import { usualKind } from "../usualKind.ts"
 
 const HEAD = ["ID", "START", "END", "EPOCH", "LEADER", "STORES", "~MIB", "~KEYS"]

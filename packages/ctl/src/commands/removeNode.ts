@@ -1,5 +1,6 @@
 /** `remove-node <address>`: takes a node out, with its stores and its seat among the schedulers. */
 
+import { plural } from "@reefkv/backup/internal/data"
 import { Effect, Schedule } from "effect"
 import { Argument, Command } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
@@ -8,7 +9,6 @@ import { makePdApi, type PdApi } from "../PdApi.ts"
 import { Progress } from "../Progress.ts"
 import type { NodeRemoval } from "../pdFormats.ts"
 import { pdApi, print, root } from "../root.ts"
-import { plural } from "../units.ts"
 
 const lookMs = 500
 /** The scheduler may need so long to find a place for the next replica. */

@@ -1,11 +1,12 @@
 /** `status`: first what is wrong and what to do next, then the stores, the regions and a group of schedulers in a line each. */
+
+import { bytesText, plural } from "@reefkv/backup/internal/data"
 import { terminalLine } from "@reefkv/wire"
 import { Effect } from "effect"
 import { Command } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
 import type { ClusterHealth } from "../pdFormats.ts"
 import { pdApi, print } from "../root.ts"
-import { bytesText, plural } from "../units.ts"
 
 /** Ids in one line; the rest is counted. `--json` has up to 100. */
 const idsMax = 10

@@ -1,5 +1,6 @@
 /** `stores`, `store <id>`, `remove-store <id>`, `keep-store <id>`, `label <id> <key=value…>`. */
 
+import { plural } from "@reefkv/backup/internal/data"
 import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
@@ -9,7 +10,6 @@ import type { PdStore } from "../pdFormats.ts"
 import { checkFailed } from "../recovery/situation.ts"
 import { pdApi, print } from "../root.ts"
 import { table } from "../table.ts"
-import { plural } from "../units.ts"
 import { apiWithout, awaitNodeRemoved, removedNodeText, throughFailover } from "./removeNode.ts"
 
 const HEAD = ["ID", "ADDRESS", "STATE", "LEADERS", "REGIONS", "USED", "AVAILABLE", "UPTIME", "RELEASE"]

@@ -3,6 +3,7 @@
  * with them. The name is pd-ctl's. How and why: docs/decisions/0021-lost-quorum.md.
  */
 
+import { plural } from "@reefkv/backup/internal/data"
 import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
@@ -13,7 +14,6 @@ import { describePlan, lostText } from "../recovery/describePlan.ts"
 import { type Kept, type Lost, planRecovery } from "../recovery/plan.ts"
 import { checkFailed, readSituation } from "../recovery/situation.ts"
 import { pdApi, print } from "../root.ts"
-import { plural } from "../units.ts"
 
 const lookMs = 300
 /** Without any progress for so long, the command fails. It can be repeated. */

@@ -1,7 +1,8 @@
 /** A recovery plan in words, with plain warnings. */
+
+import { plural } from "@reefkv/backup/internal/data"
 import { showEnd, showStart } from "../keys.ts"
 import { table } from "../table.ts"
-import { plural } from "../units.ts"
 import type { Lost, Plan } from "./plan.ts"
 
 /** Longer lists are cut in the table. `--json` has all of them. */

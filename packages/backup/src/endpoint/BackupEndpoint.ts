@@ -2,7 +2,7 @@
 import type { KvError } from "@reefkv/client"
 import type { KeyRange } from "@reefkv/wire"
 import type { Effect, Scope } from "effect"
-import type { CtlError } from "../CtlError.ts"
+import type { BackupError } from "../common/BackupError.ts"
 import type { ClusterData } from "./clusterData.ts"
 
 export interface Hold {
@@ -27,10 +27,13 @@ export interface BackupEndpoint {
   /** In the form of region bounds, with an estimate of the keys. */
   readonly regions: Effect.Effect<
     ReadonlyArray<{ readonly bounds: KeyRange; readonly keys: number }>,
-    CtlError | KvError
+    BackupError | KvError
   >
   /** Keeps the versions that a backup reads. `since`: the timestamp of the backup before, if there is one. */
-  readonly hold: (timestamp: bigint, since: bigint | undefined) => Effect.Effect<Hold, CtlError | KvError, Scope.Scope>
+  readonly hold: (
+    timestamp: bigint,
+    since: bigint | undefined
+  ) => Effect.Effect<Hold, BackupError | KvError, Scope.Scope>
 }
 
 export const cannotGoOn =

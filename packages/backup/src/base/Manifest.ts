@@ -8,11 +8,9 @@ import { join, resolve } from "node:path"
 import { writeWholeFile } from "@reefkv/disk"
 import { apiVersions, textOfFile } from "@reefkv/wire"
 import { Effect, Schema } from "effect"
-import { CtlError } from "../CtlError.ts"
+import { BackupError } from "../common/BackupError.ts"
+import { Kind } from "../common/Kind.ts"
 import { isIntact, onFile, syncFolder } from "./dataFile.ts"
-
-export const Kind = Schema.Literals(["txn", "raw"])
-export type Kind = typeof Kind.Type
 
 /** How much of a region's log the file has: for the next incremental backup. */
 const Mark = Schema.Struct({
@@ -90,18 +88,20 @@ const readLayer = Effect.fnUntraced(function* (folder: string) {
   const text = yield* onFile(path, async () => textOfFile(await readFile(path))).pipe(
     Effect.mapError(({ message }) =>
       message.includes("ENOENT")
-        ? new CtlError({ message: `${folder} has no ${manifestName}: it holds no backup, or one that is not complete` })
-        : new CtlError({ message })
+        ? new BackupError({
+            message: `${folder} has no ${manifestName}: it holds no backup, or one that is not complete`
+          })
+        : new BackupError({ message })
     )
   )
-  const damaged = (why: string) => new CtlError({ message: `${path} is damaged; nothing was written. ${why}` })
+  const damaged = (why: string) => new BackupError({ message: `${path} is damaged; nothing was written. ${why}` })
   const { backup, sha256 } = yield* Schema.decodeUnknownEffect(Schema.fromJsonString(Sealed))(text).pipe(
     Effect.mapError(() => damaged("It is not JSON with the fields sha256 and backup"))
   )
   if (sha256Of(JSON.stringify(backup)) !== sha256)
     return yield* damaged("It does not fit its checksum: a value or the order of its fields was changed")
   const manifest = yield* Schema.decodeUnknownEffect(Manifest)(backup).pipe(
-    Effect.mapError((error) => new CtlError({ message: `${path} is of another version: ${error.message}` }))
+    Effect.mapError((error) => new BackupError({ message: `${path} is of another version: ${error.message}` }))
   )
   const layer: Layer = { folder, manifest, sha256 }
   return layer
@@ -114,11 +114,12 @@ export const readLayers = Effect.fnUntraced(function* (folder: string) {
     const last = layers.at(-1)?.folder ?? folder
     const layer = yield* readLayer(resolve(last, since.folder))
     if (layer.sha256 !== since.sha256) {
-      return yield* new CtlError({
+      return yield* new BackupError({
         message: `${last} builds on another backup than the one that is now in ${layer.folder}`
       })
     }
-    if (layers.length === layersMax) return yield* new CtlError({ message: `more than ${layersMax} backups in a row` })
+    if (layers.length === layersMax)
+      return yield* new BackupError({ message: `more than ${layersMax} backups in a row` })
     layers.push(layer)
   }
   return layers
@@ -140,5 +141,5 @@ export const checkFiles = Effect.fnUntraced(function* (
     onFileDone(index + 1, files.length)
   }
   if (damaged.length > 0)
-    return yield* new CtlError({ message: `${damaged.join("\n       ")}\n       Nothing was written.` })
+    return yield* new BackupError({ message: `${damaged.join("\n       ")}\n       Nothing was written.` })
 })

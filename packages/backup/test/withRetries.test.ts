@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import { KvError } from "@reefkv/client"
 import { Effect, Fiber, Layer } from "effect"
 import { TestClock, TestConsole } from "effect/testing"
-import { attemptsMax, withRetries } from "../src/backup/withRetries.ts"
+import { attemptsMax, withRetries } from "../src/common/withRetries.ts"
 
 /** Runs a call that fails so many times. */
 const run = (reason: KvError["reason"], failures: number) =>

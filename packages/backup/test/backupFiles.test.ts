@@ -5,9 +5,10 @@ import { join } from "node:path"
 import { crc32 } from "@reefkv/checksum"
 import { watchSyncs } from "@reefkv/disk/testing"
 import { Effect } from "effect"
-import { isIntact, writeDataFile } from "../src/backup/dataFile.ts"
-import { filesIn } from "../src/backup/layerPages.ts"
-import { type FileEntry, Kind, type Layer, writeManifest } from "../src/backup/Manifest.ts"
+import { isIntact, writeDataFile } from "../src/base/dataFile.ts"
+import { filesIn } from "../src/base/layerPages.ts"
+import { type FileEntry, type Layer, writeManifest } from "../src/base/Manifest.ts"
+import { Kind } from "../src/common/Kind.ts"
 
 const folder = mkdtempSync(join(tmpdir(), "reefkv-backup-files-"))
 afterAll(() => rmSync(folder, { recursive: true }))

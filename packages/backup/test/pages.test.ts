@@ -2,8 +2,8 @@ import { expect, test } from "bun:test"
 import type { Entry } from "@reefkv/client"
 import { compareBytes } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
-import { batchBytesMax } from "../src/backup/Batch.ts"
-import { pageBytesMax, pagesOf, writeAll } from "../src/backup/clusterData.ts"
+import { batchBytesMax } from "../src/common/Batch.ts"
+import { pageBytesMax, pagesOf, writeAll } from "../src/endpoint/clusterData.ts"
 
 test("large values make small pages, and no key is left out", async () => {
   const value = new Uint8Array(pageBytesMax / 3)

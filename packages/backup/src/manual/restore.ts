@@ -10,15 +10,15 @@ import { join, resolve } from "node:path"
 import { makeDirectory } from "@reefkv/disk"
 import { EMPTY, keyText } from "@reefkv/wire"
 import { Effect, Schema } from "effect"
-import { CtlError } from "../CtlError.ts"
-import { plural } from "../units.ts"
-import type { BackupEndpoint, ShownProgress } from "./BackupEndpoint.ts"
-import { type ClusterData, type KindData, writeAll } from "./clusterData.ts"
-import { onFile } from "./dataFile.ts"
-import { openJournal, readJournal } from "./Journal.ts"
-import { backedUp, filesIn, rangeOf } from "./layerPages.ts"
-import { checkFiles, type FileEntry, type Layer, readLayers } from "./Manifest.ts"
-import { join as joinPages, type Pages } from "./pages.ts"
+import { onFile } from "../base/dataFile.ts"
+import { openJournal, readJournal } from "../base/Journal.ts"
+import { backedUp, filesIn, rangeOf } from "../base/layerPages.ts"
+import { checkFiles, type FileEntry, type Layer, readLayers } from "../base/Manifest.ts"
+import { BackupError } from "../common/BackupError.ts"
+import { join as joinPages, type Pages } from "../common/pages.ts"
+import { plural } from "../common/units.ts"
+import type { BackupEndpoint, ShownProgress } from "../endpoint/BackupEndpoint.ts"
+import { type ClusterData, type KindData, writeAll } from "../endpoint/clusterData.ts"
 
 /** The checksum of the manifest, and where its keys are restored to. */
 const Plan = Schema.Struct({ backup: Schema.String, keyspace: Schema.String })
@@ -31,7 +31,7 @@ const refuseUnlessEmpty = Effect.fnUntraced(function* ({ data: { kinds, timestam
     const first = yield* data.pages(everything, yield* timestamp)
     const key = first?.[0]?.key
     if (key === undefined) continue
-    return yield* new CtlError({
+    return yield* new BackupError({
       message: `the ${noun} is not empty: it has the key ${keyText(key)}. A backup is restored into an empty ${noun}`
     })
   }
@@ -44,18 +44,18 @@ const targetsOf = Effect.fnUntraced(function* (layers: ReadonlyArray<Layer>, clu
   )
   const { apiVersion } = cluster.form
   if (apiVersion === "V1" && kinds.size > 1) {
-    return yield* new CtlError({
+    return yield* new BackupError({
       message: "the backup has raw and transactional keys, which only a cluster with API version dual or V2 keeps apart"
     })
   }
   if (apiVersion === "V1TTL" && kinds.has("txn")) {
-    return yield* new CtlError({
+    return yield* new BackupError({
       message:
         'the backup has transactional keys, and the cluster has only raw ones: start its stores with storage.api-version = "dual", "v1" or "v2"'
     })
   }
   if (apiVersion === "V1" && kinds.has("raw") && layers.some(({ manifest }) => manifest.apiVersion !== "V1")) {
-    return yield* new CtlError({
+    return yield* new BackupError({
       message:
         'the backup has raw keys that can expire: start the stores of the cluster with storage.api-version = "dual", "v1ttl" or "v2"'
     })
@@ -74,7 +74,7 @@ const compare = Effect.fnUntraced(function* <E>(expected: Pages<E>, found: Pages
   for (let page = yield* different; page !== undefined; page = yield* different) {
     const [item] = page
     if (item === undefined) continue
-    return yield* new CtlError({
+    return yield* new BackupError({
       message: `${keyText(item.key)} is not as it was restored: does another program write to this cluster?`
     })
   }
@@ -134,7 +134,7 @@ export const restore = Effect.fnUntraced(function* <E, R>(
       written += Math.min(count, keys)
       show()
     })
-    yield* compare<Effect.Error<ReturnType<KindData["pages"]>> | CtlError>(
+    yield* compare<Effect.Error<ReturnType<KindData["pages"]>> | BackupError>(
       yield* backedUp(layers, file),
       data.pages(range, yield* cluster.timestamp)
     )
@@ -157,7 +157,7 @@ export const restore = Effect.fnUntraced(function* <E, R>(
   return { folder, keys: items }
 })
 
-const withProgressAdvice = ({ message }: CtlError): CtlError =>
-  new CtlError({
+const withProgressAdvice = ({ message }: BackupError): BackupError =>
+  new BackupError({
     message: `${message}. A restore notes its progress in this file: name a folder that can be written with --progress-dir, or in a program with progressDir`
   })

@@ -5,18 +5,18 @@
 import { readFile, rm } from "node:fs/promises"
 import { dirname } from "node:path"
 import { Effect, Option, Schema, type Scope, Semaphore } from "effect"
-import type { CtlError } from "../CtlError.ts"
+import type { BackupError } from "../common/BackupError.ts"
 import { onFile, openNewFile, openToAppend, syncContent, syncFolder } from "./dataFile.ts"
 
 export interface Journal<Plan, Part> {
   readonly plan: Plan
   /** Finished before this start. */
   readonly done: ReadonlyArray<Part>
-  readonly add: (part: Part) => Effect.Effect<void, CtlError>
-  readonly remove: Effect.Effect<void, CtlError>
+  readonly add: (part: Part) => Effect.Effect<void, BackupError>
+  readonly remove: Effect.Effect<void, BackupError>
 }
 
-const isAbsent = ({ message }: CtlError): boolean => message.includes("ENOENT")
+const isAbsent = ({ message }: BackupError): boolean => message.includes("ENOENT")
 
 /** The lines of an earlier start; undefined if there is no valid plan. */
 export const readJournal = Effect.fnUntraced(function* <Plan, Part>(
@@ -42,7 +42,7 @@ export const openJournal = Effect.fnUntraced(function* <Plan, Part>(
   path: string,
   earlier: { readonly plan: Plan; readonly done: ReadonlyArray<Part> } | undefined,
   plan: Plan
-): Effect.fn.Return<Journal<Plan, Part>, CtlError, Scope.Scope> {
+): Effect.fn.Return<Journal<Plan, Part>, BackupError, Scope.Scope> {
   const file = yield* Effect.acquireRelease(
     onFile(path, () => (earlier === undefined ? openNewFile(path) : openToAppend(path))),
     (opened) => Effect.promise(() => opened.close())

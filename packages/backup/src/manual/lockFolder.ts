@@ -9,8 +9,8 @@ import { hostname } from "node:os"
 import { join } from "node:path"
 import { inheritRights } from "@reefkv/disk/internal"
 import { Effect } from "effect"
-import { CtlError } from "../CtlError.ts"
-import { onFile } from "./dataFile.ts"
+import { onFile } from "../base/dataFile.ts"
+import { BackupError } from "../common/BackupError.ts"
 
 export const lockName = "running"
 
@@ -35,13 +35,13 @@ export const lockFolder = (folder: string) => {
       closeSync(fd)
     }
   })
-  const takeOver = Effect.fnUntraced(function* (error: CtlError) {
+  const takeOver = Effect.fnUntraced(function* (error: BackupError) {
     if (!error.message.includes("EEXIST")) return yield* error
     const [host, id] = (yield* onFile(path, () => readFile(path, "utf8"))).split(" ")
     const pid = Number(id)
     // In a container, each start can have the same process id.
     if (host === hostname() && pid !== process.pid && isRunning(pid)) {
-      return yield* new CtlError({
+      return yield* new BackupError({
         message: `process ${pid} is writing a backup into ${folder}. If that process is not a backup, delete ${path}`
       })
     }

@@ -7,8 +7,8 @@ import { crc32 } from "@reefkv/checksum"
 import { createEmptyFile, syncDataLater, syncDirectory } from "@reefkv/disk/internal"
 import { decodeItems, ItemsWriter, releaseItems } from "@reefkv/wire"
 import { Effect, Fiber, type Scope } from "effect"
-import { CtlError, messageOf } from "../CtlError.ts"
-import type { Pages } from "./pages.ts"
+import { BackupError, messageOf } from "../common/BackupError.ts"
+import type { Pages } from "../common/pages.ts"
 
 const magic = Buffer.from("REEFKV-1")
 const readBytes = 1024 * 1024
@@ -40,18 +40,18 @@ export interface DataFile {
   readonly items: number
 }
 
-const failed = (path: string) => (cause: unknown) => new CtlError({ message: `${path}: ${messageOf(cause)}` })
+const failed = (path: string) => (cause: unknown) => new BackupError({ message: `${path}: ${messageOf(cause)}` })
 
 /** An operation on a file of the backup, with the path in its error. */
-export const onFile = <A>(path: string, use: () => Promise<A>): Effect.Effect<A, CtlError> =>
+export const onFile = <A>(path: string, use: () => Promise<A>): Effect.Effect<A, BackupError> =>
   Effect.tryPromise({ try: use, catch: failed(path) })
 
 /** After this, the names of the files in the folder are on the disk too. */
-export const syncFolder = (folder: string): Effect.Effect<void, CtlError> =>
+export const syncFolder = (folder: string): Effect.Effect<void, BackupError> =>
   onFile(folder, async () => syncDirectory(folder))
 
 /** Makes the content durable. It cannot be interrupted, because the file must stay open until its end. */
-export const syncContent = (path: string, { fd }: FileHandle): Effect.Effect<void, CtlError> =>
+export const syncContent = (path: string, { fd }: FileHandle): Effect.Effect<void, BackupError> =>
   Effect.uninterruptible(
     Effect.callback((resume) =>
       syncDataLater(fd, (error) => resume(error === undefined ? Effect.void : Effect.fail(failed(path)(error))))
@@ -68,7 +68,7 @@ export const openNewFile = async (path: string): Promise<FileHandle> => {
 export const openToAppend = (path: string): Promise<FileHandle> =>
   open(path, constants.O_WRONLY | constants.O_APPEND | constants.O_NOFOLLOW)
 
-const opened = (path: string, flags: "r" | "w"): Effect.Effect<FileHandle, CtlError, Scope.Scope> =>
+const opened = (path: string, flags: "r" | "w"): Effect.Effect<FileHandle, BackupError, Scope.Scope> =>
   Effect.acquireRelease(
     onFile(path, () => (flags === "w" ? openNewFile(path) : open(path, flags))),
     (file) => Effect.promise(() => file.close())
@@ -78,7 +78,7 @@ const opened = (path: string, flags: "r" | "w"): Effect.Effect<FileHandle, CtlEr
  * The file appears under its name when it is complete and on the disk. The name itself needs `syncFolder`. The next chunk is read while
  * one is written, and the bytes of a written one are freed.
  */
-export const writeDataFile = <E>(path: string, chunks: Chunks<E>): Effect.Effect<DataFile, E | CtlError> =>
+export const writeDataFile = <E>(path: string, chunks: Chunks<E>): Effect.Effect<DataFile, E | BackupError> =>
   Effect.scoped(
     Effect.gen(function* () {
       const part = `${path}.part`
@@ -93,7 +93,7 @@ export const writeDataFile = <E>(path: string, chunks: Chunks<E>): Effect.Effect
       }
       yield* write(magic)
       let syncedBytes = 0
-      let syncing: Effect.Effect<void, CtlError> = Effect.void
+      let syncing: Effect.Effect<void, BackupError> = Effect.void
       for (let chunk = yield* chunks; chunk !== undefined; ) {
         const next = yield* Effect.forkScoped(chunks, { startImmediately: true })
         yield* write(chunk.bytes)
@@ -114,7 +114,7 @@ export const writeDataFile = <E>(path: string, chunks: Chunks<E>): Effect.Effect
   )
 
 /** Reads the whole file, and compares its length and its checksum. */
-export const isIntact = (path: string, expected: Omit<DataFile, "items">): Effect.Effect<boolean, CtlError> =>
+export const isIntact = (path: string, expected: Omit<DataFile, "items">): Effect.Effect<boolean, BackupError> =>
   Effect.scoped(
     Effect.gen(function* () {
       const file = yield* opened(path, "r")
@@ -135,20 +135,20 @@ export const readDataFile = Effect.fnUntraced(function* (path: string) {
   const file = yield* opened(path, "r")
   let rest = Buffer.alloc(0)
   let isFirst = true
-  const next: Pages<CtlError> = Effect.gen(function* () {
+  const next: Pages<BackupError> = Effect.gen(function* () {
     // A new buffer for each page: its items are views.
     const buffer = Buffer.allocUnsafe(readBytes)
     const { bytesRead } = yield* onFile(path, () => file.read(buffer, 0, readBytes))
     const read = buffer.subarray(0, bytesRead)
     if (isFirst && !read.subarray(0, magic.length).equals(magic)) {
-      return yield* new CtlError({ message: `${path} is not a file of a backup that this version can read` })
+      return yield* new BackupError({ message: `${path} is not a file of a backup that this version can read` })
     }
     const data = Buffer.concat([rest, isFirst ? read.subarray(magic.length) : read])
     isFirst = false
     const [items, used] = decodeItems(data)
     rest = data.subarray(used)
     if (bytesRead > 0) return items
-    if (rest.length > 0) return yield* new CtlError({ message: `${path} ends within a value` })
+    if (rest.length > 0) return yield* new BackupError({ message: `${path} ends within a value` })
     return undefined
   })
   return next

@@ -10,17 +10,18 @@ import { join, relative, resolve } from "node:path"
 import { makeDirectory } from "@reefkv/disk"
 import { compareBytes, hex, type KeyRange, makeKeyCodec, physicalMsOf } from "@reefkv/wire"
 import { Effect, Option, Schema } from "effect"
-import { CtlError } from "../CtlError.ts"
-import { bytesText, plural } from "../units.ts"
-import type { BackupEndpoint, ShownProgress } from "./BackupEndpoint.ts"
-import type { KindData } from "./clusterData.ts"
-import { type Chunks, decoded, encoded, isIntact, onFile, writeDataFile } from "./dataFile.ts"
-import { openJournal, readJournal } from "./Journal.ts"
-import { backedUp, filesIn, rangeOf } from "./layerPages.ts"
+import { type Chunks, decoded, encoded, isIntact, onFile, writeDataFile } from "../base/dataFile.ts"
+import { openJournal, readJournal } from "../base/Journal.ts"
+import { backedUp, filesIn, rangeOf } from "../base/layerPages.ts"
+import { checkFiles, FileEntry, Manifest, readLayers, writeManifest } from "../base/Manifest.ts"
+import { type Earlier, readRange } from "../base/readRange.ts"
+import { BackupError } from "../common/BackupError.ts"
+import { Kind } from "../common/Kind.ts"
+import { changes } from "../common/pages.ts"
+import { bytesText, plural } from "../common/units.ts"
+import type { BackupEndpoint, ShownProgress } from "../endpoint/BackupEndpoint.ts"
+import type { KindData } from "../endpoint/clusterData.ts"
 import { lockFolder, lockName } from "./lockFolder.ts"
-import { checkFiles, FileEntry, Kind, Manifest, readLayers, writeManifest } from "./Manifest.ts"
-import { changes } from "./pages.ts"
-import { type Earlier, readRange } from "./readRange.ts"
 
 const journalName = "progress.jsonl"
 
@@ -80,17 +81,17 @@ export const backUp = Effect.fnUntraced(function* <E, R>(
   yield* onFile(folder, async () => makeDirectory(folder))
   const present = yield* onFile(folder, () => readdir(folder))
   if (present.includes("manifest.json")) {
-    return yield* new CtlError({ message: `${folder} holds a complete backup: name another folder` })
+    return yield* new BackupError({ message: `${folder} holds a complete backup: name another folder` })
   }
   const earlier = yield* readJournal(journalPath, { plan: Plan, part: FileEntry })
   if (earlier === undefined && present.some((name) => name !== journalName && name !== lockName)) {
-    return yield* new CtlError({ message: `${folder} is not empty: name a new folder` })
+    return yield* new BackupError({ message: `${folder} is not empty: name a new folder` })
   }
   yield* lockFolder(folder)
   const base = since === undefined ? [] : yield* readLayers(resolve(since))
   const baseEntry = base[0] && { folder: relative(resolve(folder), base[0].folder), sha256: base[0].sha256 }
   if (earlier !== undefined && earlier.plan.since?.sha256 !== baseEntry?.sha256) {
-    return yield* new CtlError({
+    return yield* new BackupError({
       message: `the backup in ${folder} was begun with ${earlier.plan.since === undefined ? "no --since" : `--since ${resolve(folder, earlier.plan.since.folder)}`}: go on with the same, or name a new folder`
     })
   }
@@ -103,7 +104,7 @@ export const backUp = Effect.fnUntraced(function* <E, R>(
   const { apiVersion, keyspace } = cluster.form
   const previous = earlier?.plan ?? base[0]?.manifest
   if (previous !== undefined && (previous.cluster !== String(clusterId) || previous.keyspace !== keyspace?.name)) {
-    return yield* new CtlError({
+    return yield* new BackupError({
       message: `the backup in ${earlier ? folder : since} is of another ${endpoint.noun} or keyspace`
     })
   }
@@ -152,7 +153,7 @@ export const backUp = Effect.fnUntraced(function* <E, R>(
       path,
       isComplete
         ? now
-        : encoded(changes<Effect.Error<typeof now> | CtlError>(yield* backedUp(base, part), decoded(now)))
+        : encoded(changes<Effect.Error<typeof now> | BackupError>(yield* backedUp(base, part), decoded(now)))
     )
     const mark = reading.mark()
     return reading.isBroken() ? undefined : { ...written, ...(mark && { mark }) }
@@ -172,7 +173,7 @@ export const backUp = Effect.fnUntraced(function* <E, R>(
       (yield* writePart(part, data, path, earlierOf(part), onItems)) ??
       (yield* writePart(part, data, path, undefined, onItems))
     if (written === undefined)
-      return yield* new CtlError({ message: `${name} could not be read: run the command again` })
+      return yield* new BackupError({ message: `${name} could not be read: run the command again` })
     const { end, kind, start } = part
     const file: FileEntry = { name, kind, start, end, ...written }
     yield* journal.add(file)
@@ -192,7 +193,7 @@ export const backUp = Effect.fnUntraced(function* <E, R>(
         return Effect.void
       }
       return data === undefined
-        ? new CtlError({ message: `the cluster has no more ${part.kind} keys: name a new folder` })
+        ? new BackupError({ message: `the cluster has no more ${part.kind} keys: name a new folder` })
         : backUpPart(part, data, name)
     },
     { concurrency: jobs, discard: true }

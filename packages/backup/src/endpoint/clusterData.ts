@@ -16,12 +16,12 @@ import {
   physicalMsOf
 } from "@reefkv/wire"
 import { Clock, Effect, type Scope, Stream } from "effect"
-import { CtlError } from "../CtlError.ts"
-import { holdInScope } from "../holdInScope.ts"
-import { Batch } from "./Batch.ts"
-import type { Kind } from "./Manifest.ts"
-import type { Pages } from "./pages.ts"
-import { withRetries } from "./withRetries.ts"
+import { BackupError } from "../common/BackupError.ts"
+import { Batch } from "../common/Batch.ts"
+import type { Kind } from "../common/Kind.ts"
+import type { Pages } from "../common/pages.ts"
+import { withRetries } from "../common/withRetries.ts"
+import { holdInScope } from "./holdInScope.ts"
 
 const pageItems = 512
 /** A page ends early at this size, so that large values do not fill the memory. */
@@ -166,7 +166,7 @@ export const findKind = Effect.fnUntraced(function* (raw: RawClientService) {
   if (!hasTxn) return keys.length > 0 ? "raw" : "txn"
   const rawKey = keys.find((key) => !isOfTransaction(key))
   if (rawKey !== undefined) {
-    return yield* new CtlError({
+    return yield* new BackupError({
       message: `the cluster has raw and transactional keys in the same regions. With API version V1 they cannot be told apart. One raw key is ${keyText(rawKey)}`
     })
   }

@@ -5,7 +5,7 @@
 import type { Block, KvError } from "@reefkv/client"
 import { backuppb, type KeyRange, metapb } from "@reefkv/wire"
 import { Effect } from "effect"
-import type { KindData } from "./clusterData.ts"
+import type { KindData } from "../endpoint/clusterData.ts"
 import { type Chunks, encoded } from "./dataFile.ts"
 import type { Mark } from "./Manifest.ts"
 

@@ -3,10 +3,11 @@ import { join } from "node:path"
 import { compareBytes, fromHex, type KeyRange } from "@reefkv/wire"
 import { firstNotBelow } from "@reefkv/wire/internal"
 import { Effect, Scope } from "effect"
-import type { CtlError } from "../CtlError.ts"
+import type { BackupError } from "../common/BackupError.ts"
+import { Kind } from "../common/Kind.ts"
+import { merged, type Pages } from "../common/pages.ts"
 import { readDataFile } from "./dataFile.ts"
-import { type FileEntry, Kind, type Layer } from "./Manifest.ts"
-import { merged, type Pages } from "./pages.ts"
+import type { FileEntry, Layer } from "./Manifest.ts"
 
 export const rangeOf = ({ end, start }: { readonly start: string; readonly end: string }): KeyRange => ({
   start: fromHex(start),
@@ -36,8 +37,8 @@ const layerPages = Effect.fnUntraced(function* (layer: Layer, span: Span) {
   const range = rangeOf(span)
   const files = [...filesIn(layer, span)]
   const scope = yield* Effect.scope
-  let current: Pages<CtlError> | undefined
-  const next: Pages<CtlError> = Effect.gen(function* () {
+  let current: Pages<BackupError> | undefined
+  const next: Pages<BackupError> = Effect.gen(function* () {
     for (;;) {
       if (current === undefined) {
         const file = files.shift()

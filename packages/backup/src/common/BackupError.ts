@@ -1,0 +1,10 @@
+/** A backup or a restore has failed. The message is for the user, and names the cause. */
+import { Schema } from "effect"
+
+export class BackupError extends Schema.TaggedError<BackupError>()("BackupError", {
+  message: Schema.String,
+  /** The cluster or the archive did not answer, so another attempt may succeed. */
+  reason: Schema.optionalKey(Schema.Literal("unavailable"))
+}) {}
+
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))

@@ -1,0 +1,29 @@
+/** A cluster as the endpoint of a backup. This file opens no socket, so that the simulator can run it. */
+import type { PdClient } from "@reefkv/client/internal"
+import { EMPTY, type KeyRange } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { BackupEndpoint } from "./BackupEndpoint.ts"
+import type { ClusterData } from "./clusterData.ts"
+import { holdVersions } from "./holdVersions.ts"
+import { answerDeadline } from "./schedulerCalls.ts"
+
+const regionsPerCall = 1_024
+
+/** The scheduler's gRPC calls have no estimate of the keys in a region. */
+export const regionsOf = Effect.fnUntraced(function* (pd: PdClient) {
+  const found: Array<{ readonly bounds: KeyRange; readonly keys: number }> = []
+  for (let start = EMPTY; ; ) {
+    const page = yield* pd.scanRegions({ start, end: EMPTY }, regionsPerCall, yield* answerDeadline)
+    for (const { region } of page) found.push({ bounds: { start: region.startKey, end: region.endKey }, keys: 0 })
+    start = page.at(-1)?.region.endKey ?? EMPTY
+    if (start.length === 0) return found
+  }
+})
+
+export const clusterEndpoint = (pd: PdClient, data: ClusterData): BackupEndpoint => ({
+  noun: "cluster",
+  data,
+  clusterId: pd.clusterId,
+  regions: regionsOf(pd),
+  hold: (timestamp, since) => holdVersions(pd, timestamp, since)
+})

@@ -1,0 +1,55 @@
+/** Connects to a cluster on the network, with the certificates and the token of `Security`. */
+import { makeNetworkClient, type RawClientService, readApiVersion } from "@reefkv/client"
+import { makePdClient } from "@reefkv/client/internal"
+import { KEYSPACE_ID_DEFAULT } from "@reefkv/wire"
+import { Effect } from "effect"
+import { withRetries } from "../common/withRetries.ts"
+import { dataOf, type KeyForm } from "./clusterData.ts"
+import { clusterEndpoint } from "./clusterEndpoint.ts"
+import { answerMs } from "./schedulerCalls.ts"
+
+const refusedMs = 500
+
+/** Stores of TiKV without a status port do not tell their version. Only V1TTL and V2 answer this request. */
+const answersTtl = (raw: RawClientService) =>
+  withRetries(raw.getKeyTtl("x")).pipe(
+    Effect.as(true),
+    Effect.catchIf(
+      ({ reason }) => reason !== "unavailable" && reason !== "deadline",
+      () => Effect.succeed(false)
+    )
+  )
+
+export interface ClusterAddress {
+  /** The addresses of schedulers. */
+  readonly endpoints: ReadonlyArray<string>
+  /** By default the stores are asked, and with API version V2 the keyspace is `DEFAULT`. */
+  readonly form?: KeyForm
+}
+
+const askForm = Effect.fnUntraced(function* (endpoints: ReadonlyArray<string>) {
+  const apiVersion = (yield* readApiVersion({ endpoints })) ?? "V1"
+  const keyspace = apiVersion === "V2" ? { id: KEYSPACE_ID_DEFAULT, name: "DEFAULT" } : undefined
+  const form: KeyForm = { apiVersion, keyspace }
+  return form
+})
+
+export const connectData = Effect.fnUntraced(function* ({ endpoints, form }: ClusterAddress) {
+  const told = form ?? (yield* askForm(endpoints))
+  const { keyspace } = told
+  // One client refuses to use both kinds with V1.
+  const connect = makeNetworkClient(
+    keyspace === undefined ? { endpoints, apiVersion: "V1" } : { endpoints, apiVersion: "V2", keyspace: keyspace.name }
+  )
+  const { raw } = yield* connect
+  const { txn } = yield* connect
+  const isV1Ttl = told.apiVersion === "V1" && (yield* answersTtl(raw))
+  return yield* dataOf({ apiVersion: isV1Ttl ? "V1TTL" : told.apiVersion, keyspace }, { raw, txn })
+})
+
+/** The connections close with the scope. Calls follow the leader of the schedulers, which can change during a backup. */
+export const connectEndpoint = Effect.fnUntraced(function* (address: ClusterAddress) {
+  const data = yield* connectData(address)
+  const pd = yield* makePdClient({ endpoints: address.endpoints, timeoutMs: answerMs, refusedMs, keepsProcess: true })
+  return clusterEndpoint(pd, data)
+})
