@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -34,7 +35,7 @@ func (w *countingWorkload) count(ctx context.Context, err error) error {
 	case err == nil, strings.HasPrefix(err.Error(), "unexpected number of result"):
 		w.done.Add(1)
 	case ctx.Err() != nil:
-	case tikverr.IsErrWriteConflict(err):
+	case tikverr.IsErrWriteConflict(err), errors.Is(err, errConflict):
 		w.conflicts.Add(1)
 	default:
 		if w.failed.Add(1) == 1 {
@@ -69,6 +70,9 @@ func main() {
 	measurement.InitMeasure(props)
 	workload := &countingWorkload{Workload: must(ycsb.GetWorkloadCreator("core").Create(props))}
 	db := must(ycsb.GetDBCreator(props.MustGet("db")).Create(props))
+	if props.GetBool("equalwork", false) {
+		db = withEqualWork(db, props)
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), props.GetParsedDuration("duration", 24*time.Hour))
 	defer cancel()
 	started := time.Now()

@@ -1,6 +1,7 @@
 /**
  * `bench ycsb`: go-ycsb on three servers of each system, in alternating rounds. It is a judge that ReefKV's own client does not
  * flatter. A ReefKV cluster serves its raw and its transactional driver, each with records of its own.
+ * go-ycsb's drivers give the two systems different work, so both are also measured with the drivers of `bench/go/equal.go`.
  */
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
@@ -50,6 +51,15 @@ interface Row {
   readonly failed: number
 }
 
+const equalSuffix = ", equal work"
+
+/** Its table sorts before go-ycsb's own, because etcd's published driver counts all keys after the start of each scan. */
+const withEqualWork = ({ name, pids, settings }: Contestant): Contestant => ({
+  name: `${name}${equalSuffix}`,
+  pids,
+  settings: { ...settings, equalwork: true, table: "equal" }
+})
+
 const start = async (
   system: SystemName,
   directory: string,
@@ -61,7 +71,8 @@ const start = async (
     stack.defer(async () => void (await Promise.all(children.map((child) => child.stop()))))
     // Only the leader, which is faster than all three.
     const settings = { db: "etcd", "etcd.endpoints": `127.0.0.1:${clientPorts[await leader()]}` }
-    return [{ name: etcdName, pids: children.map(({ pid }) => pid), settings }]
+    const published = { name: etcdName, pids: children.map(({ pid }) => pid), settings }
+    return [published, withEqualWork(published)]
   }
   const cluster = await startReef({ engine: system, directory: join(directory, system), stores: 3 })
   await keepRegions(cluster)
@@ -69,11 +80,8 @@ const start = async (
   const pids = [cluster.scheduler.pid, ...cluster.stores.map(({ child }) => child.pid)]
   // One connection to each store, as etcd's driver has; the driver's default is 128.
   const settings = { db: "tikv", "tikv.pd": cluster.schedulerAddress, "tikv.conncount": 1 }
-  return ["txn", "raw"].map((type) => ({
-    name: `${system}, ${type}`,
-    pids,
-    settings: { ...settings, "tikv.type": type }
-  }))
+  const driver = (type: string) => ({ name: `${system}, ${type}`, pids, settings: { ...settings, "tikv.type": type } })
+  return [driver("txn"), withEqualWork(driver("txn")), driver("raw")]
 }
 
 const measure = async (
@@ -129,8 +137,9 @@ export const benchYcsb = async (options: YcsbOptions): Promise<void> => {
   }
   const rows = await measure(ycsb, contestants, options)
   const ratioOf = ({ opsPerSecond, system, workload }: Row): number | undefined => {
-    const etcd = rows.find((row) => row.system === etcdName && row.workload === workload)
-    return etcd === undefined || system === etcdName ? undefined : opsPerSecond / etcd.opsPerSecond
+    const baseline = system.endsWith(equalSuffix) ? `${etcdName}${equalSuffix}` : etcdName
+    const etcd = rows.find((row) => row.system === baseline && row.workload === workload)
+    return etcd === undefined || system === baseline ? undefined : opsPerSecond / etcd.opsPerSecond
   }
   console.log(
     `\n${options.records} records of 1 KB, ${options.concurrency} threads, medians of ${options.rounds} rounds of ${options.seconds} s; ` +
