@@ -1,5 +1,5 @@
 /**
- * Makes writes durable: RocksDB writes its memtables to files. One flush runs at a time. Requests meanwhile wait for
+ * Makes RocksDB write its memtables to files. One flush runs at a time. Requests meanwhile wait for
  * its end, and then one flush covers them all.
  *
  * After a failed flush RocksDB still has the data in memory and writes all of it to new files later, so a later flush can

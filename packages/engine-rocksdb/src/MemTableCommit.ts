@@ -7,6 +7,7 @@ import { codeOf } from "@reefkv/disk"
 import { allFamilies } from "@reefkv/engine"
 import { deleted, type MemTable } from "@reefkv/engine/table"
 import { notePut } from "./RangeTombstones.ts"
+import { stageLastBatch } from "./RocksdbJournal.ts"
 import type { Rows, Stage } from "./Rows.ts"
 import { rangesOf, type Swept, sweep } from "./Sweeper.ts"
 import { spaceOf } from "./spaces.ts"
@@ -23,6 +24,8 @@ const everything = { start: noKey, end: undefined, reverse: false }
 export interface MemTableCommitOptions {
   readonly rows: Rows
   readonly memtable: MemTable
+  /** The number of the memtable's last batch in the journal. */
+  readonly lastBatch: number
   readonly tombstones: Tombstones
   /** Sweeps as much as a write with so many operations. */
   readonly sweepOps: number
@@ -124,7 +127,7 @@ export class MemTableCommit {
 
 function* fill(
   stage: Stage,
-  { tombstones: before, rows, sweepOps, swept, memtable }: MemTableCommitOptions
+  { tombstones: before, lastBatch, rows, sweepOps, swept, memtable }: MemTableCommitOptions
 ): Attempt["steps"] {
   let tombstones = before
   rows.setStamp(tombstones.number)
@@ -161,6 +164,7 @@ function* fill(
     }
   }
   if (tombstones !== before) stageTombstones(stage, before, tombstones)
+  stageLastBatch(stage, lastBatch)
   return tombstones
 }
 

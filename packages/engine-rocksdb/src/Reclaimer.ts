@@ -35,7 +35,10 @@ export interface ReclaimerParts {
   readonly rows: Rows
   /** Undefined without range tombstones. */
   readonly sweep: () => Effect.Effect<void, EngineError> | undefined
-  readonly sync: Effect.Effect<void, EngineError>
+  /** Makes RocksDB write all batches until now to its files. */
+  readonly flush: Effect.Effect<void, EngineError>
+  /** The journal keeps deleted rows too, until that flush. */
+  readonly journalBytes: () => number
 }
 
 export class Reclaimer {
@@ -76,7 +79,7 @@ export class Reclaimer {
   }
 
   private startPass(): Effect.Effect<void, EngineError> | undefined {
-    const { rows, sync } = this.parts
+    const { flush, rows } = this.parts
     const { bavail, bsize } = statfsSync(rows.path)
     const availableBytes = bavail * bsize
     // A pass rewrites much, so it waits for more garbage on a disk that has room.
@@ -91,7 +94,7 @@ export class Reclaimer {
     if (!(hasDeadRows || movesBlobs)) return undefined
     Object.assign(this.since, { puts: 0, deletes: 0, deletedBytes: 0 })
     this.pass = { movesBlobs, from: undefined }
-    return sync
+    return flush
   }
 
   private hasDeadRows(share: number): boolean {
@@ -100,7 +103,7 @@ export class Reclaimer {
     const writes = puts + deletes
     this.quiet = { writes, steps: writes - this.quiet.writes < 100 ? this.quiet.steps + 1 : 0 }
     const looks = this.idleSteps++ % lookSteps === 0
-    const fileBytes = rows.fileBytes()
+    const fileBytes = rows.fileBytes() + this.parts.journalBytes()
     if (fileBytes < worthBytes) return false
     if (deletedBytes > Math.max(worthBytes, fileBytes * share)) return true
     const replacing = this.quiet.steps > quietSteps ? writes : deletes

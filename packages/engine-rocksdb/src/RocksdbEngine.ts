@@ -8,6 +8,7 @@
  * - Range deletes are records, and the rows are deleted later (RangeTombstones.ts, Sweeper.ts).
  * - Writes are collected in memtables of our own, which RocksDB gets as a whole on one of its threads (RocksdbMemTables.ts). So the calling
  *   thread is never blocked while RocksDB delays writes.
+ * - A journal of our own makes writes durable, instead of RocksDB's write-ahead log (RocksdbJournal.ts).
  * - A snapshot is taken by the next commit (Snapshots.ts).
  * - After a failure of a background thread RocksDB refuses writes. Each write then tries once to continue, and fails with the
  *   cause if that remains.
@@ -28,7 +29,7 @@ import {
 } from "@reefkv/engine"
 import { CachedReads } from "@reefkv/engine/cache"
 import { closedError, type FlushFailure, LayeredView } from "@reefkv/engine/internal"
-import type { MemTable } from "@reefkv/engine/table"
+import { BlockPool, MemTable, Writes } from "@reefkv/engine/table"
 import { Effect, Exit, Semaphore } from "effect"
 import type { Binding } from "./binding.ts"
 import { Flusher } from "./Flusher.ts"
@@ -38,6 +39,7 @@ import { sizeSource } from "./measure.ts"
 import { lowerMergePriority } from "./mergePriority.ts"
 import { defaults, memtableShare, type RocksdbOptions } from "./options.ts"
 import { Reclaimer } from "./Reclaimer.ts"
+import { RocksdbJournal, replayJournal } from "./RocksdbJournal.ts"
 import { isRangeDelete, RocksdbMemTables } from "./RocksdbMemTables.ts"
 import { RocksdbView, type State } from "./RocksdbView.ts"
 import { Rows } from "./Rows.ts"
@@ -55,18 +57,16 @@ export interface RocksdbEngineHandle extends EngineService {
 }
 
 /**
- * A sync is welcome when RocksDB's own memtable has this share of its size, shortly before RocksDB writes it anyway. After every four
- * files RocksDB merges them with up to 256 MiB of older ones, however small they are.
+ * A file of the journal is full when RocksDB's own memtable has this share of its size, shortly before RocksDB flushes it anyway.
+ * After every four files RocksDB merges them with up to 256 MiB of older ones, however small they are.
  */
-const syncShare = 7 / 8
-/** While the files are small, so are their merges. Then an earlier sync keeps the raft log small too. */
-const syncBytesMin = 4 * 1024 * 1024
+const journalShare = 7 / 8
+/** While RocksDB's files are small, so are their merges. Then an earlier flush keeps the journal small too. */
+const journalBytesMin = 4 * 1024 * 1024
 /** A step of its own sweeps as much as a write with so many operations: about 10 ms. */
 const sweepOps = 1024
 /** With more range tombstones writes help to sweep, because each write and read searches them. */
 const rangesMax = 2048
-/** What a row takes in that memtable besides its key and its value. */
-const rowBytes = 32
 
 /** Opens the files of a directory whose lock the caller holds. Throws EngineError. */
 export const openRocksdbEngine = (binding: Binding, options: RocksdbOptions): RocksdbEngineHandle =>
@@ -76,6 +76,7 @@ class RocksdbEngineState {
   private readonly directory: string
   private readonly rows: Rows
   private readonly memtables: RocksdbMemTables
+  private readonly journal: RocksdbJournal
   private readonly latest: LayeredView
   private readonly cached: CachedReads
   private readonly snapshots: Snapshots
@@ -86,22 +87,17 @@ class RocksdbEngineState {
   private readonly turn = Semaphore.makeUnsafe(1)
   /** The latest state of RocksDB, without our memtables. */
   private state: State
-  private unsynced = false
-  /** What the writes since the last sync take in RocksDB's memtable. */
-  private unsyncedBytes = 0
-  private readonly syncBytes: number
+  /** The number of the last batch that RocksDB has. */
+  private lastBatch: number
   private readonly threaded: boolean
   private closed = false
   private hasClosedFiles = false
-  /** Syncs that have begun and not ended. */
-  private syncs = 0
 
   constructor(binding: Binding, options: RocksdbOptions) {
     this.directory = options.directory
     this.threaded = options.syncThread ?? defaults.syncThread
     const bothMemTablesBytes = options.writeBufferBytes ?? defaults.writeBufferBytes
     const writeBufferBytes = Math.ceil(bothMemTablesBytes * (1 - memtableShare))
-    this.syncBytes = writeBufferBytes * syncShare
     this.rows = new Rows(binding, {
       path: join(options.directory, dataFolder),
       cacheBytes: options.cacheBytes ?? defaults.cacheBytes,
@@ -110,9 +106,15 @@ class RocksdbEngineState {
     try {
       this.state = { tombstones: readTombstones(this.rows), pin: undefined }
       const tableBytes = options.tableBytes ?? bothMemTablesBytes * memtableShare
+      const pool = new BlockPool(tableBytes)
+      const first = new MemTable(new Writes(pool))
+      const recovered = replayJournal(options.directory, this.rows, first)
+      this.lastBatch = recovered.lastBatch
       this.memtables = new RocksdbMemTables({
         tableBytes,
-        // As large as RocksDB's own memtable, which a store applies again after a crash. So its first read does not wait for RocksDB.
+        pool,
+        first,
+        // As large as RocksDB's own memtable, which is replayed after a crash. So the store's first read does not wait for RocksDB.
         firstBytes: this.rows.isEmpty() ? tableBytes : (tableBytes * (1 - memtableShare)) / memtableShare,
         commitOf: (memtable, sweeps, onEnd) => this.commitOf(memtable, sweeps, onEnd),
         onWritten: (ops) => this.onWritten(ops),
@@ -133,9 +135,8 @@ class RocksdbEngineState {
         memtables: this.memtables,
         refusal: () => this.closedRefusal()
       })
-      this.sizes = new SizeEstimate(sizeSource(this.latest), this.rows.isEmpty() ? 0 : this.rows.liveBytes(), {
-        hasRawFamilies: true
-      })
+      const liveBytes = (this.rows.isEmpty() ? 0 : this.rows.liveBytes()) + first.bytes
+      this.sizes = new SizeEstimate(sizeSource(this.latest), liveBytes, { hasRawFamilies: true })
       lowerMergePriority()
       this.flusher = new Flusher(this.rows, this.threaded)
       this.reclaimer = new Reclaimer({
@@ -144,7 +145,14 @@ class RocksdbEngineState {
           rangesOf(this.state.tombstones) > 0 || this.memtables.deletesRanges
             ? Effect.suspend(() => this.memtables.sweep())
             : undefined,
-        sync: this.syncWrites
+        flush: Effect.suspend(() => this.journal.trim),
+        journalBytes: () => this.journal.sizeBytes
+      })
+      this.journal = new RocksdbJournal({
+        directory: options.directory,
+        recovered,
+        flush: this.flush,
+        fullBytes: () => Math.min(writeBufferBytes * journalShare, Math.max(journalBytesMin, this.rows.fileBytes()))
       })
     } catch (cause) {
       this.rows.close()
@@ -159,9 +167,7 @@ class RocksdbEngineState {
       latest: this.cached,
       snapshot: this.snapshots.snapshot,
       write: (batch, { sync }) => Effect.suspend(() => this.write(batch, sync)),
-      sync: Effect.suspend(() => this.sync()),
-      prefersLaterSync: () =>
-        this.unsynced && this.unsyncedBytes < Math.min(this.syncBytes, Math.max(syncBytesMin, this.rows.fileBytes())),
+      sync: this.sync,
       setReserve: (bytes) => {
         this.reclaimer.reserveBytes = bytes
       },
@@ -205,10 +211,16 @@ class RocksdbEngineState {
       return this.failed(cause)
     }
     const written = this.memtables.admit(() => {
+      try {
+        this.journal.append(ops)
+      } catch (cause) {
+        return this.failed(cause)
+      }
       this.memtables.write(ops)
+      this.journal.trimIfFull()
       return Effect.void
     })
-    return sync ? Effect.andThen(written, this.syncWrites) : written
+    return sync ? Effect.andThen(written, this.sync) : written
   }
 
   private commitOf(
@@ -219,9 +231,11 @@ class RocksdbEngineState {
     const { tombstones } = this.state
     const { keepsUp, since } = this.reclaimer
     const helpOps = keepsUp && rangesOf(tombstones) <= rangesMax ? 0 : memtable.operations
+    const lastBatch = this.lastBatch + memtable.batches
     return new MemTableCommit({
       rows: this.rows,
       memtable,
+      lastBatch,
       tombstones,
       sweepOps: helpOps + (sweeps ? sweepOps : 0),
       swept: since,
@@ -229,7 +243,7 @@ class RocksdbEngineState {
       beforeCommit: () => this.snapshots.beforeCommit(),
       onCommitted: (after) => {
         this.state = { tombstones: after, pin: undefined }
-        if (after !== tombstones) this.unsynced = true
+        this.lastBatch = lastBatch
         onEnd(undefined)
       },
       onFailed: (cause) => onEnd(this.failed(cause))
@@ -244,35 +258,22 @@ class RocksdbEngineState {
     if (!ops.some(isRangeDelete)) since.deletedBytes += this.sizes.deletedBytes - deletedBefore
     this.cached.onWrite(ops)
     for (const op of ops) {
-      this.unsyncedBytes += rowBytes + (op.type === "put" ? op.key.length + op.value.length : 0)
       if (op.cf === "lock" || op.cf === "raft") continue
       if (op.type === "put") since.puts++
       else if (op.type === "delete") since.deletes++
     }
-    this.unsynced = true
   }
 
   private failed(cause: unknown): Effect.Effect<never, EngineError> {
     return isDefect(cause) ? Effect.die(cause) : Effect.fail(toEngineError(cause, "writing", this.rows.path))
   }
 
-  private readonly syncWrites = Effect.suspend(() => this.sync())
-
-  private sync(): Effect.Effect<void, EngineError> {
+  private readonly sync: Effect.Effect<void, EngineError> = Effect.suspend(() => {
     const refusal = this.closedRefusal()
-    if (refusal !== undefined) return Effect.fail(refusal)
-    if (!this.unsynced && this.syncs === 0) return Effect.void
-    // This sync covers all writes up to now. Later writes need another one.
-    this.unsynced = false
-    this.unsyncedBytes = 0
-    this.syncs++
-    return Effect.onExit(this.afterCommits(this.flusher.flush), (exit) =>
-      Effect.sync(() => {
-        this.syncs--
-        if (Exit.isFailure(exit)) this.unsynced = true
-      })
-    )
-  }
+    return refusal === undefined ? this.journal.sync(!this.threaded) : Effect.fail(refusal)
+  })
+
+  private readonly flush: Effect.Effect<void, EngineError> = Effect.suspend(() => this.afterCommits(this.flusher.flush))
 
   /** Runs `work` when RocksDB has all writes that have returned. */
   private afterCommits(work: Effect.Effect<void, EngineError>): Effect.Effect<void, EngineError> {
@@ -313,7 +314,7 @@ class RocksdbEngineState {
     const device = statfsSync(this.directory)
     return {
       kind,
-      sizeBytes: this.rows.sizeBytes() + this.memtables.bytes,
+      sizeBytes: this.rows.fileBytes() + this.journal.sizeBytes,
       reclaimableBytes: this.reclaimer.reclaimableBytes,
       reclaimedBytes: this.reclaimer.reclaimedBytes,
       capacityBytes: device.blocks * device.bsize,
@@ -338,9 +339,20 @@ class RocksdbEngineState {
         )
       })
     )
-    // As after a crash, only writes without a sync are lost.
-    const orWarn = Effect.catch((error: EngineError) => Effect.logWarning(error.message))
-    return Effect.ensuring(orWarn(this.memtables.flush()), orWarn(closeFiles))
+    const removeJournal = Effect.try({
+      try: () => this.journal.remove(),
+      catch: (cause) => toEngineError(cause, "closing", this.rows.path)
+    })
+    const succeeds = (step: Effect.Effect<void, EngineError>) =>
+      Effect.catch(Effect.as(step, true), (error) => Effect.as(Effect.logWarning(error.message), false))
+    // If RocksDB cannot write its files, the journal stays, and the next open replays it.
+    return succeeds(this.flush).pipe(
+      Effect.ensuring(this.journal.close),
+      Effect.onExit((flushed) =>
+        succeeds(Exit.isSuccess(flushed) && flushed.value ? Effect.andThen(closeFiles, removeJournal) : closeFiles)
+      ),
+      Effect.asVoid
+    )
   }
 }
 

@@ -2,11 +2,11 @@
  * The memtables in front of RocksDB. A row costs several times as much in RocksDB as in a memtable of ours, and less if rows come in
  * key order. So writes are collected, and RocksDB gets only the last write of each key (MemTableCommit.ts).
  *
- * No journal keeps these memtables. So after a failed commit, no write is accepted until the commit has been repeated with success.
+ * After a failed commit, no write is accepted until the commit has been repeated with success.
  */
 import { allFamilies, type EngineError, type WriteOp } from "@reefkv/engine"
 import { type FlushFailure, MemTableStack } from "@reefkv/engine/internal"
-import { BlockPool, MemTable, Writes } from "@reefkv/engine/table"
+import { type BlockPool, MemTable, type Writes } from "@reefkv/engine/table"
 import type { Effect } from "effect"
 import type { MemTableCommit } from "./MemTableCommit.ts"
 
@@ -14,6 +14,9 @@ type OnEnd = (failure: FlushFailure | undefined) => void
 
 export interface RocksdbMemTablesOptions {
   readonly tableBytes: number
+  readonly pool: BlockPool
+  /** Has the batches that were replayed from the journal. */
+  readonly first: MemTable
   /** The size of a memtable until one has more than `tableBytes`. */
   readonly firstBytes: number
   /** Returns a commit that is not started. It calls `onEnd` once. */
@@ -36,8 +39,7 @@ export class RocksdbMemTables extends MemTableStack<MemTable> {
   private nextCommitSweeps = false
 
   constructor(options: RocksdbMemTablesOptions) {
-    const pool = new BlockPool(options.tableBytes)
-    super(pool, [new MemTable(new Writes(pool))], options.firstBytes)
+    super(options.pool, [options.first], options.firstBytes)
     this.options = options
   }
 

@@ -265,10 +265,6 @@ export class Rows {
   isEmpty(): boolean {
     return this.property("rocksdb.estimate-num-keys") === 0
   }
-  /** Bytes of the files, and of the memtables. */
-  sizeBytes(): number {
-    return this.fileBytes() + this.memory()
-  }
   fileBytes(): number {
     return this.property("rocksdb.total-sst-files-size") + this.property("rocksdb.total-blob-file-size")
   }

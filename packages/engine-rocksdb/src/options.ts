@@ -10,8 +10,8 @@ export interface RocksdbOptions {
   readonly cacheBytes?: number
   /**
    * Memory for writes that are not in a file yet; up to `writeBuffersMax` times as much while files are written slower than
-   * data arrives. Default 48 MiB. With half of it, files are merged twice as often; after a crash a store applies up to
-   * this much of its raft log again.
+   * data arrives. Default 48 MiB. With half of it, files are merged twice as often; after a crash the engine replays about
+   * this much of its journal.
    */
   readonly writeBufferBytes?: number
   /** Writes are collected in a memtable of this size before RocksDB gets them (`RocksdbMemTables.ts`). Default: a quarter of `writeBufferBytes`. */

@@ -8,11 +8,14 @@ import {
   type Peek,
   readDirectoryMarker
 } from "@reefkv/engine"
+import { LayeredView } from "@reefkv/engine/internal"
+import { MemTable } from "@reefkv/engine/table"
 import { peekSqlite } from "@reefkv/engine-sqlite"
 import { Effect, type Scope } from "effect"
 import { loadBinding } from "./binding.ts"
 import { kind } from "./kind.ts"
 import { defaults } from "./options.ts"
+import { replayJournal } from "./RocksdbJournal.ts"
 import { RocksdbView } from "./RocksdbView.ts"
 import { Rows } from "./Rows.ts"
 import { toEngineError } from "./rocksdbError.ts"
@@ -41,7 +44,9 @@ export const peekRocksdb = Effect.fnUntraced(function* (
     (opened) => Effect.sync(() => opened.close())
   )
   const state = { tombstones: yield* attempt(() => readTombstones(rows)), pin: undefined }
-  const view = new RocksdbView(rows, () => state)
+  const replayed = new MemTable()
+  yield* attempt(() => replayJournal(directory, rows, replayed))
+  const view = new LayeredView(() => [replayed.families], new RocksdbView(rows, () => state))
   const get: Peek["get"] = (cf, key) => view.get(cf, key)
   const isEmpty = () => {
     let hasRow = false

@@ -1,7 +1,7 @@
 /** The spaces that divide RocksDB's keys, by their first byte. A space ends where the next number begins. */
 import type { ColumnFamily } from "@reefkv/engine"
 
-/** Records of the engine itself: see RangeTombstones.ts and RocksdbEngine.ts. */
+/** Records of the engine itself: see tombstoneRecords.ts and RocksdbJournal.ts. */
 export const ownSpace = 1
 
 export const spaceOf: Readonly<Record<ColumnFamily, number>> = {

@@ -1,10 +1,11 @@
 /**
  * The data directory of a store:
  *
- *    data/       RocksDB's files
- *    raft/       the raft log, on SQLite
- *    engine      the marker: written when all parts exist
- *    store.lock  locked while a process has the store open
+ *    data/           RocksDB's files
+ *    data.journal*   the newest writes, until the store is closed (RocksdbJournal.ts)
+ *    raft/           the raft log, on SQLite
+ *    engine          the marker: written when all parts exist
+ *    store.lock      locked while a process has the store open
  *
  * `data/pair` and `raft/pair` hold the same random id. RocksDB and SQLite replace missing files by empty ones, and the store
  * would forget what it has acknowledged. So an incomplete directory, or one with parts of two stores, is not opened.
@@ -57,7 +58,10 @@ export const openDirectory = (binding: Binding, directory: string, folders: Read
     lock = 0
   }
   try {
-    refuseForeignLinks(directory, (name) => [dataFolder, raftFolder, lockName].includes(name))
+    refuseForeignLinks(
+      directory,
+      (name) => [raftFolder, lockName].includes(name) || /^data(\.journal[01])?$/.test(name)
+    )
     refuseForeignLinks(join(directory, dataFolder), () => true)
     checkDirectoryMarker(directory, kind)
     makeDirectory(directory)

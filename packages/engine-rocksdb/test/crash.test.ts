@@ -1,6 +1,6 @@
 /**
  * Crashes of a RocksDB store. The files of an open store are copied, as a power loss leaves them, and the copy is opened.
- * RocksDB has no write-ahead log here, so the copy has all writes up to some flush.
+ * The copy has RocksDB's files up to some flush, and the journal. journal.test.ts also damages the journal.
  */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
@@ -50,7 +50,7 @@ crashSuite("rocksdb with a flush every few writes", { make: makeCrashStore(16 * 
 const numberOf = (found: Uint8Array | undefined): number =>
   found === undefined ? 0 : (found[0]! << 16) | (found[1]! << 8) | found[2]!
 
-test("kill -9: all that was synced is there, and of the rest a whole number of batches", async () => {
+test("kill -9: all that was written is there, in whole batches", async () => {
   await runScoped(
     Effect.gen(function* () {
       const directory = yield* newPath
@@ -60,7 +60,7 @@ test("kill -9: all that was synced is there, and of the rest a whole number of b
         const check = ({ engine, raftLog }: RocksdbStore) =>
           Effect.sync(() => {
             const last = numberOf(engine.latest.get("raft", bytes(1)))
-            expect(last).toBeGreaterThanOrEqual(printed.synced)
+            expect(last).toBeGreaterThanOrEqual(printed.last)
             expect(dumpView(engine.latest).length).toBe(last === 0 ? 0 : last + 1)
             expect(raftLog.group(1)!.lastIndex).toBeGreaterThanOrEqual(printed.last)
             expect(dumpLog(raftLog).length).toBeGreaterThan(0)

@@ -22,6 +22,8 @@ import { readTombstones } from "../src/tombstoneRecords.ts"
 import { newPath } from "./temporary.ts"
 
 const noSync = { sync: false }
+/** RocksDB has each batch when the write returns. Otherwise a range delete would only change the memtable. */
+const committing = { tableBytes: 1, syncThread: false }
 const key = (n: number) => bytes(n >> 8, n & 255)
 
 const fill = (engine: EngineService, from: number, to: number) => {
@@ -56,9 +58,9 @@ test("a range delete leaves the rows to later writes, also after a start, until 
       const directory = yield* newPath
       const life = (use: (engine: EngineService) => Effect.Effect<void, unknown>) =>
         Effect.scoped(Effect.flatMap(makeRocksdbEngine({ directory }), (engine) => Effect.orDie(use(engine))))
+      yield* life((engine) => fill(engine, 0, 3000))
       yield* life((engine) =>
         Effect.gen(function* () {
-          yield* fill(engine, 0, 3000)
           yield* engine.write(new WriteBatch().deleteRange("default", key(10), key(2900)), noSync)
           expect(scanned(engine.latest).length).toBe(110)
         })
@@ -87,7 +89,7 @@ test("a range delete leaves the rows to later writes, also after a start, until 
 test("scans jump over dead rows to the rows that were put since, in both directions", () =>
   runScoped(
     Effect.gen(function* () {
-      const engine = yield* makeRocksdbEngine({ directory: yield* newPath })
+      const engine = yield* makeRocksdbEngine({ directory: yield* newPath, ...committing })
       yield* fill(engine, 0, 5000)
       const before = yield* engine.snapshot
       yield* engine.write(new WriteBatch().deleteRange("default", key(100), key(4900)), noSync)
@@ -142,7 +144,7 @@ test("random batches with many range deletes and restarts agree with a sorted ar
           const outer = yield* Scope.Scope
           const start = Effect.gen(function* () {
             const scope = yield* Scope.fork(outer)
-            return { scope, engine: yield* Scope.provide(makeRocksdbEngine({ directory }), scope) }
+            return { scope, engine: yield* Scope.provide(makeRocksdbEngine({ directory, ...committing }), scope) }
           })
           const twin = new NaiveState()
           let life = yield* start

@@ -12,6 +12,9 @@ const mb = 1_000_000
 const all = { start: bytes(), end: bytes() }
 const keyOf = (i: number) => bytes(i >> 8, i & 255)
 
+/** Each batch of `fill` then fills the journal, and RocksDB has flushed it when the write returns. */
+const flushing = { writeBufferBytes: 4 * mb, syncThread: false }
+
 /** 12 MB in three files, each with keys of the whole range. */
 const fill = (engine: RocksdbEngineHandle, rows: number) =>
   Effect.forEach([0, 1, 2], (file) => {
@@ -56,7 +59,7 @@ for (const [values, rows] of [
               })
             yield* Effect.scoped(
               Effect.gen(function* () {
-                const engine = yield* makeRocksdbEngine({ directory })
+                const engine = yield* makeRocksdbEngine({ directory, ...flushing })
                 yield* fill(engine, rows)
                 yield* settle(engine)
                 yield* engine.write(deletes[how](rows), { sync: false })
@@ -73,7 +76,7 @@ for (const [values, rows] of [
 test("rows that a snapshot has kept during a pass go after its end", () =>
   runScoped(
     Effect.gen(function* () {
-      const engine = yield* makeRocksdbEngine({ directory: yield* newPath })
+      const engine = yield* makeRocksdbEngine({ directory: yield* newPath, ...flushing })
       yield* fill(engine, 600)
       yield* Effect.scoped(
         Effect.gen(function* () {
@@ -84,6 +87,18 @@ test("rows that a snapshot has kept during a pass go after its end", () =>
         })
       )
       yield* settle(engine, 61)
+      expect(engine.stats().sizeBytes).toBeLessThan(2.4 * mb)
+    })
+  ))
+
+test("deleted rows that are still in the journal give their space back", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* makeRocksdbEngine({ directory: yield* newPath, syncThread: false })
+      yield* fill(engine, 600)
+      yield* engine.write(deletes.keys(600), { sync: false })
+      expect(engine.stats().sizeBytes).toBeGreaterThan(12 * mb)
+      yield* settle(engine)
       expect(engine.stats().sizeBytes).toBeLessThan(2.4 * mb)
     })
   ))

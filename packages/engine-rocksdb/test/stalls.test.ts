@@ -165,7 +165,8 @@ for (const stalled of [false, true]) {
         expect(dumpView(engine.latest)).toEqual(["default 02 09", "raft 01 01"])
         faults.conflicts = 100
         yield* engine.write(put(3), noSync)
-        expect(yield* failureReason(engine.sync)).toBe("io")
+        // The journal has the write, so it is durable although RocksDB refuses it.
+        yield* engine.sync
         expect(yield* failureReason(engine.write(new WriteBatch().deleteFrom("default", bytes()), noSync))).toBe("io")
         faults.conflicts = 0
         yield* engine.write(put(4), { sync: true })

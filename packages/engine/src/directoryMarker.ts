@@ -19,6 +19,11 @@ const formatName = "format"
  * for their tables.
  */
 const dataFormat: { readonly oldest: number; readonly newest: number } = { oldest: 1, newest: 1 }
+/**
+ * The version of a RocksDB directory while it has a journal. A release that would ignore the journal, and lose its writes, refuses
+ * this version. The next value of `newest` must be above it.
+ */
+const journalFormat = 2
 
 /** Files that identify data of other databases. */
 const foreignFiles: ReadonlyArray<readonly [name: string, owner: string]> = [
@@ -48,7 +53,7 @@ export const checkDirectoryMarker = (directory: string, kind: string): void => {
   }
   const found = readDirectoryMarker(directory)
   if (found === kind) {
-    checkFormat(directory)
+    checkFormat(directory, kind)
     return
   }
   if (found !== undefined) {
@@ -71,11 +76,24 @@ export const checkDirectoryMarker = (directory: string, kind: string): void => {
   }
 }
 
-/** Throws "newer-version" or "older-version". The first directories had no file `format`: their version is 1. */
-const checkFormat = (directory: string): void => {
+/** The first directories had no file `format`: their version is 1. */
+const readFormat = (directory: string): number => {
   const path = join(directory, formatName)
-  const { newest, oldest } = dataFormat
-  const version = existsSync(path) ? Number(readFileSync(path, "utf8")) : 1
+  return existsSync(path) ? Number(readFileSync(path, "utf8")) : 1
+}
+
+export const hasJournalMark = (directory: string): boolean => readFormat(directory) === journalFormat
+
+export const setJournalMark = (directory: string, hasJournal: boolean): void => {
+  if (hasJournalMark(directory) === hasJournal) return
+  writeWholeFile(join(directory, formatName), `${hasJournal ? journalFormat : dataFormat.newest}\n`)
+}
+
+/** Throws "newer-version" or "older-version". */
+const checkFormat = (directory: string, kind: string): void => {
+  const { oldest } = dataFormat
+  const newest = kind === "rocksdb" ? journalFormat : dataFormat.newest
+  const version = readFormat(directory)
   if (version >= oldest && version <= newest) return
   const isOlder = version < oldest
   throw new EngineError({

@@ -1,6 +1,6 @@
 /**
  * The two files of a journal, which are used in turn: `data.journal0` and `data.journal1` in front of `data.db`, and the same for
- * `raft.db`. `path` is always that of the SQLite file.
+ * `raft.db`. `path` is that of the SQLite file, or of RocksDB's folder `data`.
  */
 import { close, existsSync, openSync, readFileSync, rmSync } from "node:fs"
 import { dirname } from "node:path"
@@ -12,7 +12,7 @@ import type { JournalHead, RecordFormat, StoredRecord } from "./RecordFormat.ts"
 export type Side = 0 | 1
 export const sides = [0, 1] as const
 
-export const journalPath = (path: string, side: Side): string => path.replace(/\.db$/, `.journal${side}`)
+export const journalPath = (path: string, side: Side): string => path.replace(/(\.db)?$/, `.journal${side}`)
 
 export class JournalFiles {
   private readonly path: string

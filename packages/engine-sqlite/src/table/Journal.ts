@@ -17,14 +17,13 @@ import { Effect } from "effect"
 import { hasRecords, JournalFiles, journalPath, readJournalFiles, type Side } from "../journal/JournalFiles.ts"
 import type { RecordFile } from "../journal/RecordFile.ts"
 import { type JournalHead, RecordFormat } from "../journal/RecordFormat.ts"
-import type { NumberedMemTable } from "./NumberedMemTable.ts"
 import { OpsWriter } from "./opsCodec.ts"
 
 export const format = new RecordFormat({
   magic: "RKVj",
   version: 1,
   title: "the journal",
-  database: "data.db",
+  database: "the data",
   isOverwritten: false,
   fixedBytes: 0
 })
@@ -32,6 +31,13 @@ export const format = new RecordFormat({
 const unsyncedBytesMax = 4 * 1024 * 1024
 
 export const hasJournal = (path: string): boolean => hasRecords(path, format)
+
+/** The batches of one file. The SQLite engine has a segment for each memtable; the RocksDB engine has longer ones. */
+export interface JournalSegment {
+  readonly firstBatch: number
+  readonly lastBatch: number
+  readonly isOdd: boolean
+}
 
 interface MemTableFile {
   readonly file: RecordFile
@@ -80,7 +86,7 @@ export class Journal {
   }
 
   /** Adds the next batch of `memtable`, which is written to the memtable afterwards. If it throws, nothing is added. */
-  append(memtable: NumberedMemTable, batch: ReadonlyArray<WriteOp>): void {
+  append(memtable: JournalSegment, batch: ReadonlyArray<WriteOp>): void {
     const { writer } = this
     format.begin(writer)
     for (let i = 0; i < batch.length; i++) writer.write(batch[i]!)
@@ -93,7 +99,7 @@ export class Journal {
     own.unsyncedBytes += writer.length
   }
   /** Empties the files of memtables that are durable in the SQLite file: all but `memtables`. Returns the bytes that this frees. */
-  keepOnly(memtables: ReadonlyArray<NumberedMemTable>): number {
+  keepOnly(memtables: ReadonlyArray<JournalSegment>): number {
     const before = this.sizeBytes
     for (const own of [this.even, this.odd]) {
       if (own.firstBatch === undefined || memtables.some(({ firstBatch }) => firstBatch === own.firstBatch)) continue
@@ -113,7 +119,7 @@ export class Journal {
     return error === undefined ? Effect.andThen(sync(this.even, here), sync(this.odd, here)) : Effect.fail(error)
   }
   /** Makes the batches of one memtable durable, on the calling thread. After false, `failed` has the reason. */
-  syncMemTable({ isOdd }: NumberedMemTable): boolean {
+  syncMemTable({ isOdd }: JournalSegment): boolean {
     if (this.files.syncNames() !== undefined) return false
     return Effect.runSync(Effect.isSuccess(sync(isOdd ? this.odd : this.even, true)))
   }

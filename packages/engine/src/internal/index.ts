@@ -1,3 +1,4 @@
+export { hasJournalMark, setJournalMark } from "../directoryMarker.ts"
 export { closedError } from "../EngineError.ts"
 export { type FileView, LayeredView, mergeScan, restOfScan, type VisitRow } from "../table/LayeredView.ts"
 export { type FlushFailure, MemTableStack } from "../table/MemTableStack.ts"

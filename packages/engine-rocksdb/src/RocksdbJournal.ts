@@ -1,0 +1,181 @@
+/**
+ * The journal in front of RocksDB, in the format of the SQLite engine's. A sync only syncs the journal, which takes milliseconds.
+ * Without it, RocksDB would have to write all memtables to files, which takes seconds.
+ *
+ * The two files are used in turn. When one is full, the other takes the next batches, and RocksDB flushes in the background. After
+ * that flush the full file is emptied. Each commit stores the number of its last batch in RocksDB, so an open replays only the later
+ * batches.
+ */
+import { existsSync, readFileSync } from "node:fs"
+import { join } from "node:path"
+import { syncDirectory } from "@reefkv/disk"
+import { damagedFile, type EngineError, type WriteOp } from "@reefkv/engine"
+import { hasJournalMark, setJournalMark } from "@reefkv/engine/internal"
+import type { MemTable } from "@reefkv/engine/table"
+import {
+  Journal,
+  type JournalMemTable,
+  type JournalSegment,
+  journalPath,
+  readJournal,
+  readOps,
+  removeJournal
+} from "@reefkv/engine-sqlite/internal"
+import { Effect, Exit, Semaphore } from "effect"
+import type { Rows, Stage } from "./Rows.ts"
+import { ownSpace } from "./spaces.ts"
+import { dataFolder } from "./storeDirectory.ts"
+
+const lastBatchKey = Buffer.from("batch")
+const numberBytes = 6
+const idCharacters = 32
+/** What a row takes in RocksDB's memtable besides its key and its value. */
+const rowBytes = 32
+
+export const stageLastBatch = (stage: Stage, lastBatch: number): void => {
+  const value = Buffer.alloc(numberBytes)
+  value.writeUIntBE(lastBatch, 0, numberBytes)
+  stage.put(ownSpace, lastBatchKey, value)
+}
+
+export interface Recovered {
+  /** The number of the last batch that RocksDB has. */
+  readonly lastBatch: number
+  readonly storeId: string
+  /** The later batches, the newest file first. */
+  readonly files: ReadonlyArray<JournalMemTable>
+}
+
+/** Writes the batches that only the journal has into `memtable`. Changes no file. Throws EngineError. */
+export const replayJournal = (directory: string, rows: Rows, memtable: MemTable): Recovered => {
+  const path = join(directory, dataFolder)
+  const missing = [journalPath(path, 0), journalPath(path, 1)].find((file) => !existsSync(file))
+  if (missing !== undefined && hasJournalMark(directory)) throw damagedFile("the journal (a file is missing)", missing)
+  const stored = rows.get(ownSpace, lastBatchKey, undefined)
+  const lastBatch = stored === undefined ? 0 : Buffer.from(stored).readUIntBE(0, numberBytes)
+  const storeId = identityOf(path)
+  const files = readJournal(path, storeId, lastBatch)
+  for (const { batches } of files.toReversed()) for (const batch of batches) memtable.write(readOps(batch))
+  return { lastBatch, storeId, files }
+}
+
+/** RocksDB writes a UUID into this file when it opens a database. A new checkpoint has no such file, and no journal either. */
+const identityOf = (path: string): string => {
+  const file = join(path, "IDENTITY")
+  const identity = existsSync(file) ? readFileSync(file, "latin1") : ""
+  return identity.trim().replaceAll("-", "").padEnd(idCharacters, "0").slice(0, idCharacters)
+}
+
+interface Segment extends JournalSegment {
+  lastBatch: number
+  /** About what its batches take in RocksDB's memtable. */
+  bytes: number
+}
+
+export interface RocksdbJournalOptions {
+  readonly directory: string
+  readonly recovered: Recovered
+  /** Makes RocksDB write all batches until now to its files. */
+  readonly flush: Effect.Effect<void, EngineError>
+  /** The size at which a file is full. */
+  readonly fullBytes: () => number
+}
+
+export class RocksdbJournal {
+  private readonly options: RocksdbJournalOptions
+  private readonly path: string
+  private readonly journal: Journal
+  private current: Segment
+  /** The other file, until RocksDB has flushed its batches. */
+  private previous: Segment | undefined
+  private fullBytes: number
+  private isTrimming = false
+  private isClosed = false
+  private readonly turn = Semaphore.makeUnsafe(1)
+
+  constructor(options: RocksdbJournalOptions) {
+    const { files, lastBatch, storeId } = options.recovered
+    this.options = options
+    this.path = join(options.directory, dataFolder)
+    const [current, previous] = files.map(({ batches, bytes, firstBatch, isOdd }) => ({
+      firstBatch,
+      isOdd,
+      lastBatch: firstBatch + batches.length - 1,
+      bytes: bytes.length
+    }))
+    this.current = current ?? { firstBatch: lastBatch + 1, isOdd: false, lastBatch, bytes: 0 }
+    this.previous = previous
+    this.fullBytes = options.fullBytes()
+    this.journal = new Journal(this.path, storeId, files)
+    try {
+      // The mark says that the files exist, so their names must be durable first.
+      syncDirectory(options.directory)
+      setJournalMark(options.directory, true)
+    } catch (cause) {
+      this.journal.close(() => undefined)
+      throw cause
+    }
+  }
+
+  get sizeBytes(): number {
+    return this.journal.sizeBytes
+  }
+
+  /** Adds a batch, which the caller then writes to the memtable. If this throws, nothing is added. */
+  append(ops: ReadonlyArray<WriteOp>): void {
+    const { current, journal } = this
+    if (journal.failed !== undefined) throw journal.failed
+    journal.append(current, ops)
+    current.lastBatch++
+    for (const op of ops) {
+      const rowLength = op.type === "put" ? op.key.length + op.value.length : op.type === "delete" ? op.key.length : 0
+      current.bytes += rowBytes + rowLength
+    }
+    journal.syncAhead()
+  }
+
+  /** Starts `trim` in the background if the current file is full. The memtable must have all appended batches. */
+  trimIfFull(): void {
+    if (this.isTrimming || this.isClosed || this.current.bytes < this.fullBytes) return
+    this.isTrimming = true
+    // After a failure the journal keeps its batches, and the next write tries again. That write also reports the cause if it lasts,
+    // because RocksDB refuses writes after a failed flush, and the memtables have no room after a failed commit.
+    Effect.runFork(this.trim).addObserver((exit) => {
+      this.isTrimming = false
+      if (Exit.isSuccess(exit)) this.trimIfFull()
+    })
+  }
+
+  /** Flushes RocksDB, and empties the file that it no longer needs. */
+  readonly trim: Effect.Effect<void, EngineError> = this.turn.withPermit(
+    Effect.suspend(() => {
+      const { firstBatch, isOdd, lastBatch } = this.current
+      if (this.previous === undefined && lastBatch >= firstBatch) {
+        this.previous = this.current
+        this.current = { firstBatch: lastBatch + 1, isOdd: !isOdd, lastBatch, bytes: 0 }
+      }
+      return Effect.map(this.options.flush, () => {
+        if (this.isClosed) return
+        this.journal.keepOnly([this.current])
+        this.previous = undefined
+        this.fullBytes = this.options.fullBytes()
+      })
+    })
+  )
+
+  sync(here: boolean): Effect.Effect<void, EngineError> {
+    return this.journal.sync(here)
+  }
+
+  /** Closes the files after all running syncs. */
+  readonly close: Effect.Effect<void> = Effect.callback<void>((resume) => {
+    this.isClosed = true
+    this.journal.close(() => resume(Effect.void))
+  })
+
+  /** Call this after the close, if RocksDB's files have all batches. Every release can then open the directory. */
+  remove(): void {
+    setJournalMark(this.options.directory, false)
+    removeJournal(this.path)
+  }
+}
