@@ -10,7 +10,8 @@
  * If a search finds only followers that name a leader which does not answer, calls go through one that can reach it.
  */
 import { GrpcCode, GrpcError, isDenial } from "@reefkv/grpc"
-import { type ClusterId, OWN_CALLER_ID, pdpb, services } from "@reefkv/wire"
+import { type ClusterId, pdpb, services } from "@reefkv/wire"
+import { CallerId } from "@reefkv/wire/internal"
 import { Clock, Deferred, Effect, Exit, FiberSet, Scope } from "effect"
 import { addressOf, isAddress } from "./address.ts"
 import { endingWith, type PdChannel, throughFollower } from "./leaderChannel.ts"
@@ -95,6 +96,7 @@ export const makePdConnection = Effect.fnUntraced(function* (
   const wrong = given.find((address) => !isAddress(address))
   if (wrong !== undefined) throw new Error(`scheduler endpoint ${JSON.stringify(wrong)} is not host:port`)
   if (given.length === 0) throw new Error("no scheduler endpoint given")
+  const callerId = yield* CallerId
   const clock = yield* Clock.Clock
   const nowMs = (): number => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
   // Before the fibers' own finalizer, so that it closes after them.
@@ -143,7 +145,7 @@ export const makePdConnection = Effect.fnUntraced(function* (
       channel: endingWith(way, Deferred.await(replaced), () => members.hasSeveral),
       clusterId,
       hiddenAddress: beyond,
-      header: pdpb.RequestHeader.create({ clusterId, callerId: OWN_CALLER_ID }),
+      header: pdpb.RequestHeader.create({ clusterId, callerId }),
       replaced: Deferred.await(replaced)
     }
     current = leader

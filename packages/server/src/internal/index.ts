@@ -1,1 +1,2 @@
 export { problemsWithRisks } from "../monitoring/memberRows.ts"
+export { ClientGate } from "../pd/ClientGate.ts"

@@ -12,12 +12,14 @@ import { SchedulerError, type SchedulerServiceShape, schedulerError } from "@ree
 import { type MemberId, type Method, pdpb } from "@reefkv/wire"
 import { Cause, Effect, Exit, type Fiber, FiberSet, type Scope } from "effect"
 import { toPdError } from "../contract/errorCodec.ts"
+import { ClientGate } from "./ClientGate.ts"
 import type { PdCounts } from "./PdCounts.ts"
 
 /** The context of every PD handler. */
 export interface PdContext {
   readonly scheduler: SchedulerServiceShape
   readonly counts: PdCounts
+  readonly gate: ClientGate
   /** The id under which this scheduler appears in the cluster's list of members. */
   readonly memberId: MemberId
   /** Runs an effect in the scope of the port; closing the scope interrupts it. */
@@ -30,7 +32,14 @@ export const makePdContext = (
 ): Effect.Effect<PdContext, never, Scope.Scope> =>
   Effect.gen(function* () {
     const { leader } = yield* scheduler.members
-    return { scheduler, counts, memberId: leader.memberId, run: yield* FiberSet.makeRuntime<never, unknown, unknown>() }
+    const gate = yield* ClientGate
+    return {
+      scheduler,
+      counts,
+      gate,
+      memberId: leader.memberId,
+      run: yield* FiberSet.makeRuntime<never, unknown, unknown>()
+    }
   })
 
 export const okHeader = (pd: PdContext): pdpb.ResponseHeader => ({

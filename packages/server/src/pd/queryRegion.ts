@@ -8,6 +8,7 @@
 import { type Binding, bidi, type Call } from "@reefkv/grpc"
 import { pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
+import { throughGate } from "./ClientGate.ts"
 import { checkPdRequest, orderedStream } from "./OrderedStream.ts"
 import { errorHeader, okHeader, type PdContext } from "./pdCall.ts"
 import { lookupsFor } from "./regionLookups.ts"
@@ -43,7 +44,8 @@ export const queryRegionBinding = (pd: PdContext): Binding => {
             : `a query of ${items} regions exceeds the limit of ${QUERY_ITEMS_MAX}`
         }),
         batchSize: (waiting) => Math.min(waiting.length, QUERY_BATCH_MAX),
-        answer: (batch) => Effect.forEach(batch, (request) => answerOne(request, call))
+        answer: (batch) =>
+          Effect.forEach(batch, (request) => throughGate(pd.gate, request.header, answerOne(request, call)))
       },
       sink,
       flow

@@ -19,6 +19,7 @@ import {
   type RegionId,
   roundedRegion
 } from "@reefkv/wire"
+import { RESTORE_CALLER_ID } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { FORWARDED_HEADER } from "../contract/forwarded.ts"
 
@@ -37,7 +38,7 @@ export const lookupsFor = (
   keys: ReadonlyArray<Uint8Array>,
   ids: ReadonlyArray<RegionId> = []
 ): RegionLookups => {
-  if (header?.callerId === OWN_CALLER_ID) return scheduler
+  if (header?.callerId === OWN_CALLER_ID || header?.callerId === RESTORE_CALLER_ID) return scheduler
   // Another member forwards the calls of all its clients over one connection.
   const connection = call.metadata(FORWARDED_HEADER) === undefined ? call.connection : undefined
   let isRaw = connection && isRawConnection.get(connection)

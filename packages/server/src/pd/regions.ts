@@ -7,6 +7,7 @@ import type { Binding } from "@reefkv/grpc"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { metapb, OWN_CALLER_ID, type pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
+import { throughGate } from "./ClientGate.ts"
 import { type PdContext, pdUnary } from "./pdCall.ts"
 import { lookupsFor } from "./regionLookups.ts"
 
@@ -42,17 +43,21 @@ const foundWithLeader =
 
 const boundsOf = ({ endKey, startKey }: pdpb.KeyRange) => [startKey, endKey].filter(({ length }) => length > 0)
 
+/** A lookup by key, which a closed gate refuses. */
+const byKey: typeof pdUnary = (pd, method, handler) =>
+  pdUnary(pd, method, (request, call) => throughGate(pd.gate, request.header, handler(request, call)))
+
 export const regionBindings = (pd: PdContext): ReadonlyArray<Binding> => {
   const { scheduler } = pd
   const { methods } = services.PD
   return [
-    pdUnary(pd, methods.GetRegion, ({ header, regionKey }, call) =>
+    byKey(pd, methods.GetRegion, ({ header, regionKey }, call) =>
       Effect.flatMap(
         lookupsFor(scheduler, call, header, [regionKey]).getRegion(regionKey),
         foundWithLeader(scheduler, header)
       )
     ),
-    pdUnary(pd, methods.GetPrevRegion, ({ header, regionKey }, call) =>
+    byKey(pd, methods.GetPrevRegion, ({ header, regionKey }, call) =>
       Effect.flatMap(
         lookupsFor(scheduler, call, header, [regionKey]).getPrevRegion(regionKey),
         foundWithLeader(scheduler, header)
@@ -64,7 +69,7 @@ export const regionBindings = (pd: PdContext): ReadonlyArray<Binding> => {
         foundWithLeader(scheduler, header)
       )
     ),
-    pdUnary(pd, methods.ScanRegions, ({ endKey, header, limit, startKey }, call) =>
+    byKey(pd, methods.ScanRegions, ({ endKey, header, limit, startKey }, call) =>
       Effect.map(
         lookupsFor(scheduler, call, header, boundsOf({ startKey, endKey })).scanRegions(startKey, endKey, limit),
         (regions) => {
@@ -81,7 +86,7 @@ export const regionBindings = (pd: PdContext): ReadonlyArray<Binding> => {
         }
       )
     ),
-    pdUnary(pd, methods.BatchScanRegions, ({ containAllKeyRange, header, limit, ranges }, call) =>
+    byKey(pd, methods.BatchScanRegions, ({ containAllKeyRange, header, limit, ranges }, call) =>
       Effect.map(
         lookupsFor(scheduler, call, header, ranges.flatMap(boundsOf)).batchScanRegions(ranges, limit, {
           containAllKeyRange

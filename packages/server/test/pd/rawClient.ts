@@ -3,6 +3,7 @@ import * as grpc from "@grpc/grpc-js"
 import { decode, encode, type Method } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import { makePdServer, type PdServer } from "../../src/PdServer.ts"
+import { ClientGate } from "../../src/pd/ClientGate.ts"
 import { CLUSTER_ID, type MemoryScheduler, makeMemoryScheduler, region, store } from "./memoryScheduler.ts"
 
 /** The timeout of everything that these tests wait for. */
@@ -123,13 +124,15 @@ export interface Fixture {
 /** A PD port with the memory scheduler; closed at the end of the test. */
 export const withPd = async (
   use: (fixture: Fixture) => Promise<void>,
-  options: { readonly bootstrap?: boolean } = {}
+  options: { readonly bootstrap?: boolean; readonly gate?: ClientGate } = {}
 ): Promise<void> => {
   const memory = makeMemoryScheduler()
   if (options.bootstrap !== false) await Effect.runPromise(memory.service.bootstrap(store(1), region(2, "", "")))
   const scope = Scope.makeUnsafe()
   const server = await Effect.runPromise(
-    Scope.provide(makePdServer(memory.service, { host: "127.0.0.1", port: 0, name: "pd-test" }), scope)
+    Scope.provide(makePdServer(memory.service, { host: "127.0.0.1", port: 0, name: "pd-test" }), scope).pipe(
+      Effect.provideService(ClientGate, options.gate ?? ClientGate.defaultValue())
+    )
   )
   const client = rawClient(server.address)
   try {

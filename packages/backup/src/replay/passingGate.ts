@@ -1,0 +1,7 @@
+/** While a new cluster is restored, its scheduler serves only the client of the restore (`ClientGate` of the server). */
+import { CallerId, RESTORE_CALLER_ID } from "@reefkv/wire/internal"
+import { Effect } from "effect"
+
+/** The connections that `connect` opens are served also while the gate is closed. */
+export const passingGate = <A, E, R>(connect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.provideService(connect, CallerId, RESTORE_CALLER_ID)
