@@ -8,7 +8,7 @@
  * - Windows syncs with `FlushFileBuffers`, which needs a handle with write access. It documents no sync of a directory; NTFS
  *   writes names to its own journal.
  */
-import { closeSync, fdatasync, fdatasyncSync, fsyncSync, openSync } from "node:fs"
+import { closeSync, fdatasync, fdatasyncSync, fsync, fsyncSync, openSync } from "node:fs"
 import { codeOf } from "./codeOf.ts"
 import { loadFcntl } from "./fcntl.ts"
 
@@ -61,6 +61,9 @@ export const syncFile = (path: string): void => {
   }
 }
 
+/** The file system cannot sync a directory, like the shared folders of some virtual machines. No write has failed. */
+const cannotSyncDirectories = (cause: unknown): boolean => ["EINVAL", "ENOTSUP"].includes(codeOf(cause))
+
 /** Makes the names in a directory durable: those that were created, renamed or removed. */
 export const syncDirectory = (path: string): void => {
   if (process.platform === "win32") return
@@ -68,9 +71,20 @@ export const syncDirectory = (path: string): void => {
   try {
     syncWith(fsyncSync, fd)
   } catch (error) {
-    // The file system cannot sync a directory, like the shared folders of some virtual machines. No write has failed.
-    const isUnsupported = error instanceof Error && ["EINVAL", "ENOTSUP"].includes(codeOf(error.cause))
-    if (!isUnsupported) throw error
+    if (!(error instanceof Error && cannotSyncDirectories(error.cause))) throw error
+  } finally {
+    closeSync(fd)
+  }
+}
+
+/** The same on a thread of the runtime's pool. */
+export const syncDirectoryLater = async (path: string): Promise<void> => {
+  if (process.platform === "win32") return
+  const fd = openSync(path, "r")
+  try {
+    const cause = await new Promise((done) => fsync(fd, done))
+    if (!cause) emptyDriveCache(fd)
+    else if (!cannotSyncDirectories(cause)) throw syncError(cause)
   } finally {
     closeSync(fd)
   }

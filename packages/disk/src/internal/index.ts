@@ -1,4 +1,5 @@
 /** These names serve only our own packages. The offered names are included, so that a file needs only one import. */
+export { isDenied } from "../codeOf.ts"
 export { DescriptorRoom, descriptorLimit } from "../DescriptorRoom.ts"
 export { fileIdentity } from "../fileIdentity.ts"
 export * from "../index.ts"
@@ -12,3 +13,4 @@ export {
   openNoFollow,
   refuseForeignLinks
 } from "../ownership.ts"
+export { syncDirectoryLater } from "../sync.ts"

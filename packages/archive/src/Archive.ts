@@ -1,0 +1,81 @@
+/** What every place for backups promises. It holds named objects, which are created once and never changed. */
+import { Effect, Schema, type Scope, type Stream } from "effect"
+
+/**
+ * The message names the archive and the cause, and never contains a secret.
+ *
+ * | reason | meaning |
+ * | --- | --- |
+ * | `unreachable` | The archive did not answer, or cannot work at the moment. A `create` or `delete` may have happened. |
+ * | `denied` | The credentials are wrong, or they lack a right. |
+ * | `damaged` | An object is not what was written. |
+ * | `wrong-key` | None of the given keys fits the object, or only one of the two is encrypted. |
+ * | `unsupported` | The server lacks a feature, or a later release has written the object. |
+ * | `invalid` | The location, a name or an option is wrong. |
+ *
+ * Only `unreachable` can pass without an action of the user.
+ */
+export class ArchiveError extends Schema.TaggedError<ArchiveError>()("ArchiveError", {
+  reason: Schema.Literals(["unreachable", "denied", "damaged", "wrong-key", "unsupported", "invalid"]),
+  message: Schema.String
+}) {}
+
+/** Each run gives the next piece of an object, or undefined after the last one. A piece can be empty. */
+export type Chunks<E> = Effect.Effect<Uint8Array | undefined, E>
+
+export interface ListedObject {
+  readonly name: string
+  /** The stored size. Encryption makes it larger than the content. */
+  readonly bytes: number
+}
+
+/** A name is a relative path with `/` between its parts (`checkName`). A part that begins with a dot hides it from lists. */
+export interface Archive {
+  /** The folder or `s3://bucket/prefix`, for messages. */
+  readonly name: string
+  /**
+   * Creates an object unless its name is taken. The object appears whole or not at all, and it is durable on return. The result
+   * can also be "exists" if this call created the object and an answer was lost, so the caller must compare the content.
+   * The archive has finished with a piece when it asks for the next one. It may stop asking when it finds the name taken.
+   */
+  create<E = never>(
+    name: string,
+    content: Uint8Array | Chunks<E>
+  ): Effect.Effect<"created" | "exists", ArchiveError | E>
+  /** The result is undefined only if the archive answered that the object is absent. The pieces belong to the caller. */
+  read(name: string): Effect.Effect<Chunks<ArchiveError> | undefined, ArchiveError, Scope.Scope>
+  /** The objects whose names begin with `prefix` and sort after `after`, in the order of their names' UTF-8 bytes. */
+  list(prefix: string, options?: { readonly after?: string | undefined }): Stream.Stream<ListedObject, ArchiveError>
+  /** Succeeds also if the object is absent. */
+  delete(name: string): Effect.Effect<void, ArchiveError>
+  /**
+   * Frees the space of the creations under `prefix` that a killed process left unfinished, and that began at least `ageMs` ago.
+   * If one of them is still running, it fails as `unreachable`.
+   */
+  removeUnfinished(prefix: string, ageMs: number): Effect.Effect<void, ArchiveError>
+}
+
+const isPart = (part: string): boolean => part !== "" && part !== "." && part !== ".." && !/[\\\p{Cc}]/u.test(part)
+
+export const isName = (name: string): boolean => name.isWellFormed() && name.split("/").every(isPart)
+
+/** Names come from manifests too, so a name must not be able to lead out of the archive. */
+export const checkName = (archive: string, name: string): Effect.Effect<void, ArchiveError> =>
+  isName(name)
+    ? Effect.void
+    : Effect.fail(
+        new ArchiveError({
+          reason: "invalid",
+          message: `${archive}: ${JSON.stringify(name)} is not a name of an object`
+        })
+      )
+
+/** A prefix is the beginning of a name. */
+export const checkPrefix = (archive: string, prefix: string): Effect.Effect<void, ArchiveError> =>
+  isName(`${prefix}x`) ? Effect.void : checkName(archive, prefix)
+
+export const isHidden = (name: string): boolean => name.startsWith(".") || name.includes("/.")
+
+/** JavaScript compares UTF-16 units, which gives another order than S3's for characters beyond U+FFFF. */
+export const compareNames = (a: string, b: string): number =>
+  /[\ud800-\udfff]/.test(a + b) ? Buffer.compare(Buffer.from(a), Buffer.from(b)) : a < b ? -1 : a > b ? 1 : 0

@@ -1,0 +1,146 @@
+/** An archive in memory that fails like one behind a network. Its chance and time are Effect's, so a simulation can repeat them. */
+import { Effect, Option, Random, Stream } from "effect"
+import {
+  type Archive,
+  ArchiveError,
+  type Chunks,
+  checkName,
+  checkPrefix,
+  compareNames,
+  isHidden,
+  type ListedObject
+} from "./Archive.ts"
+import { chunksOf, joinChunks } from "./chunks.ts"
+
+/** The rates are probabilities for each request. One piece of a read is a request, and so is one page of a list. */
+export interface ArchiveFaults {
+  /** Every request fails. */
+  isAway: boolean
+  /** The request fails without an effect. */
+  failureRate: number
+  /** The request has its effect. Then it fails, or a creation answers "exists", as it does after a repeated request. */
+  lostAnswerRate: number
+  /** The request fails, and has its effect up to `lateMsMax` afterwards, like one that was held up in the network. */
+  lateRate: number
+  lateMsMax: number
+  /** A request waits up to this time before its effect, and again before its answer. */
+  delayMsMax: number
+  /** `create` overwrites, like a server without conditional writes. */
+  ignoresConditions: boolean
+}
+
+export interface MemoryArchive extends Archive {
+  /** A test may change the objects and the faults at any time. */
+  readonly objects: Map<string, Uint8Array>
+  readonly faults: ArchiveFaults
+  /** The requests so far, also those that failed. */
+  readonly requests: Record<"create" | "read" | "list" | "delete", number>
+}
+
+export interface MemoryArchiveOptions extends Partial<ArchiveFaults> {
+  readonly name?: string
+  /** Archives with the same map are one archive, which each of them reaches with faults of its own. */
+  readonly objects?: Map<string, Uint8Array>
+  readonly pageObjects?: number
+  readonly pieceBytes?: number
+}
+
+const happens = (rate: number): Effect.Effect<boolean> =>
+  rate === 0 ? Effect.succeed(false) : Effect.map(Random.next, (drawn) => drawn < rate)
+
+const waitUpTo = (ms: number): Effect.Effect<void> =>
+  ms === 0 ? Effect.void : Effect.flatMap(Random.nextIntBetween(0, ms), Effect.sleep)
+
+export const makeMemoryArchive = ({
+  name: archiveName = "memory",
+  objects = new Map(),
+  pageObjects = 1000,
+  pieceBytes = 64 * 1024,
+  ...given
+}: MemoryArchiveOptions = {}): MemoryArchive => {
+  const faults: ArchiveFaults = {
+    isAway: false,
+    failureRate: 0,
+    lostAnswerRate: 0,
+    lateRate: 0,
+    lateMsMax: 5000,
+    delayMsMax: 0,
+    ignoresConditions: false,
+    ...given
+  }
+  const requests = { create: 0, read: 0, list: 0, delete: 0 }
+  const unreachable = (why: string) => new ArchiveError({ reason: "unreachable", message: `${archiveName}: ${why}` })
+
+  const request = Effect.fnUntraced(function* <A>(perform: () => A) {
+    yield* waitUpTo(faults.delayMsMax)
+    if (faults.isAway) return yield* unreachable("the archive is away")
+    if (yield* happens(faults.failureRate)) return yield* unreachable("the request failed")
+    if (yield* happens(faults.lateRate)) {
+      // A request in the network outlives its caller.
+      yield* Effect.forkDetach(Effect.map(waitUpTo(faults.lateMsMax), perform))
+      return yield* unreachable("the request timed out")
+    }
+    const answer = perform()
+    yield* waitUpTo(faults.delayMsMax)
+    if (!(yield* happens(faults.lostAnswerRate))) return answer
+    return (yield* Random.nextBoolean) ? perform() : yield* unreachable("the answer was lost")
+  })
+
+  const piecesOf = (content: Uint8Array): Chunks<ArchiveError> => {
+    let at = 0
+    const next = Effect.map(
+      request(() => Buffer.from(content.subarray(at, at + pieceBytes))),
+      (piece) => {
+        at += piece.length
+        return piece
+      }
+    )
+    return Effect.suspend(() => (at < content.length ? next : Effect.undefined))
+  }
+
+  const page = (prefix: string, after: string): Array<ListedObject> =>
+    [...objects]
+      .filter(([name]) => name.startsWith(prefix) && !isHidden(name) && compareNames(name, after) > 0)
+      .sort(([a], [b]) => compareNames(a, b))
+      .slice(0, pageObjects)
+      .map(([name, content]) => ({ name, bytes: content.length }))
+
+  return {
+    name: archiveName,
+    objects,
+    faults,
+    requests,
+    create: Effect.fnUntraced(function* <E>(name: string, content: Uint8Array | Chunks<E>) {
+      yield* checkName(archiveName, name)
+      const whole = yield* joinChunks(chunksOf(content))
+      requests.create++
+      return yield* request(() => {
+        if (objects.has(name) && !faults.ignoresConditions) return "exists" as const
+        objects.set(name, whole)
+        return "created" as const
+      })
+    }),
+    read: Effect.fnUntraced(function* (name) {
+      yield* checkName(archiveName, name)
+      requests.read++
+      const content = yield* request(() => objects.get(name))
+      return content && piecesOf(content)
+    }),
+    list: (prefix, options) =>
+      Stream.paginate(
+        options?.after ?? "",
+        Effect.fnUntraced(function* (after) {
+          yield* checkPrefix(archiveName, prefix)
+          requests.list++
+          const found = yield* request(() => page(prefix, after))
+          return [found, Option.fromUndefinedOr(found[pageObjects - 1]?.name)] as const
+        })
+      ),
+    delete: Effect.fnUntraced(function* (name) {
+      yield* checkName(archiveName, name)
+      requests.delete++
+      yield* request(() => objects.delete(name))
+    }),
+    removeUnfinished: (prefix) => checkPrefix(archiveName, prefix)
+  }
+}
