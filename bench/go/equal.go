@@ -60,9 +60,9 @@ func (db equalEtcd) Update(ctx context.Context, table string, key string, change
 	return err
 }
 
-// etcd counts all keys up to the end of the range. So the range ends with the table, and the other driver's records cost nothing.
+// The request is that of go-ycsb's driver, which returns before it has decoded the rows.
 func (db equalEtcd) Scan(ctx context.Context, table string, start string, count int, _ []string) ([]record, error) {
-	found, err := db.client.Get(ctx, table+":"+start, etcd.WithRange(table+";"), etcd.WithLimit(int64(count)))
+	found, err := db.client.Get(ctx, table+":"+start, etcd.WithFromKey(), etcd.WithLimit(int64(count)))
 	if err != nil {
 		return nil, err
 	}

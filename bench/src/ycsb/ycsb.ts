@@ -53,12 +53,20 @@ interface Row {
 
 const equalSuffix = ", equal work"
 
-/** Its table sorts before go-ycsb's own, because etcd's published driver counts all keys after the start of each scan. */
 const withEqualWork = ({ name, pids, settings }: Contestant): Contestant => ({
   name: `${name}${equalSuffix}`,
   pids,
   settings: { ...settings, equalwork: true, table: "equal" }
 })
+
+const startEtcd = async (parent: string, stack: AsyncDisposableStack): Promise<Contestant> => {
+  const { clientPorts, leader, spawn } = await planEtcd(await mkdtemp(join(parent, "etcd-")))
+  const children = clientPorts.map((_, i) => spawn(i))
+  stack.defer(async () => void (await Promise.all(children.map((child) => child.stop()))))
+  // Only the leader, which is faster than all three.
+  const settings = { db: "etcd", "etcd.endpoints": `127.0.0.1:${clientPorts[await leader()]}` }
+  return { name: etcdName, pids: children.map(({ pid }) => pid), settings }
+}
 
 const start = async (
   system: SystemName,
@@ -66,13 +74,8 @@ const start = async (
   stack: AsyncDisposableStack
 ): Promise<Array<Contestant>> => {
   if (system === etcdName) {
-    const { clientPorts, leader, spawn } = await planEtcd(directory)
-    const children = clientPorts.map((_, i) => spawn(i))
-    stack.defer(async () => void (await Promise.all(children.map((child) => child.stop()))))
-    // Only the leader, which is faster than all three.
-    const settings = { db: "etcd", "etcd.endpoints": `127.0.0.1:${clientPorts[await leader()]}` }
-    const published = { name: etcdName, pids: children.map(({ pid }) => pid), settings }
-    return [published, withEqualWork(published)]
+    // Each driver has its own cluster, because etcd counts all keys after the start of a scan, also those of another table.
+    return [await startEtcd(directory, stack), withEqualWork(await startEtcd(directory, stack))]
   }
   const cluster = await startReef({ engine: system, directory: join(directory, system), stores: 3 })
   await keepRegions(cluster)
