@@ -5,7 +5,7 @@
  *
  * Its safe points follow the same rules as those of a cluster (gc/SafePoints.ts, gc/Holders.ts), with these differences:
  *
- * - The life time is the history that the program wants. There are no barriers.
+ * - The life time is the history that the program wants. The only barriers are the holds of continuous backups.
  * - GC is always automatic: also after a program has moved the safe point, and in a directory of an earlier release.
  * - A target for the GC safe point is lowered to the txn safe point, where a cluster refuses it.
  */
@@ -13,10 +13,11 @@
 import { Engine } from "@reefkv/engine"
 import { type ClusterId, composeTimestamp, KEYSPACE_ID_NONE, metapb, type pdpb, type RegionId } from "@reefkv/wire"
 import { Clock, Effect, Semaphore, Stream } from "effect"
-import { earlier } from "./common/later.ts"
+import { earlier, later } from "./common/later.ts"
 import { type SchedulerError, schedulerError } from "./common/SchedulerError.ts"
 import { defaultSchedulerConfig } from "./config/SchedulerConfig.ts"
 import type { LocalSchedulerClient } from "./contract/localClient.ts"
+import { isBinding, isLogHold, makeBackupState, type UpdateBackupState } from "./gc/backupState.ts"
 import { automaticCommand, clusterCommands, loadGcRecords } from "./gc/gcRecords.ts"
 import { Holders, hasOldVersions, isStep, lockOrders, stepMsOf } from "./gc/Holders.ts"
 import { refuseFuture, SafePoints, type SafePointTarget } from "./gc/SafePoints.ts"
@@ -47,6 +48,7 @@ export interface SingleStoreScheduler {
    */
   readonly advanceTxnSafePoint: (target: bigint) => Effect.Effect<bigint, SchedulerError>
   readonly advanceGcSafePoint: (target: bigint) => Effect.Effect<bigint, SchedulerError>
+  readonly updateBackupState: UpdateBackupState
   /** A `reportResolved` for the client. With it both safe points follow the time, `historyMs` behind it. */
   readonly collecting: (historyMs: () => number) => NonNullable<LocalSchedulerClient["reportResolved"]>
 }
@@ -88,9 +90,27 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
       points.raise(target, ({ gc, txn }) =>
         log.write([clusterCommands.txnSafePoint(txn), clusterCommands.gcSafePoint(gc), ...others], options)
       )
-    const advanceTxnSafePoint = Effect.fnUntraced(function* (txn: bigint) {
+
+    const openedMs = tso.nowMs()
+    const barriers = new Map(persisted.gcHolds["global-barrier"].filter(isLogHold).map((hold) => [hold.id, hold]))
+    const belowBarriers = (target: bigint): bigint =>
+      [...barriers.values()]
+        .filter((hold) => isBinding(hold, tso.nowMs(), openedMs))
+        .reduce((lowest, { ts }) => earlier(lowest, ts), target)
+    const setBarrier = Effect.fnUntraced(function* (id: string, ts: bigint, ttlSeconds: bigint) {
+      const hold = { id, ts: later(ts, points.txn), expiresUnixMs: tso.nowMs() + Number(ttlSeconds) * 1_000 }
+      const kind = "global-barrier"
+      const command = ttlSeconds > 0n ? clusterCommands.hold(kind, hold) : clusterCommands.holdGone(kind, id)
+      yield* log.write([command], { sync: true })
+      if (ttlSeconds > 0n) barriers.set(id, hold)
+      else barriers.delete(id)
+    }, Effect.uninterruptible)
+
+    const advanceTxnSafePoint = Effect.fnUntraced(function* (target: bigint) {
+      if (target <= points.txn) return points.txn
+      yield* refuseFuture(target, tso.physicalMs())
+      const txn = belowBarriers(target)
       if (txn <= points.txn) return points.txn
-      yield* refuseFuture(txn, tso.physicalMs())
       yield* raise({ txn }, { sync: true })
       return txn
     })
@@ -101,7 +121,6 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
     })
 
     const holders = new Holders()
-    const openedMs = tso.nowMs()
     const onReport = Effect.fnUntraced(function* (
       report: pdpb.GcReport,
       historyMs: number
@@ -110,7 +129,7 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
       const gcLifeTimeMs = Math.ceil(Math.min(nowMs, Math.max(historyMs, Math.min(historyMsMin, nowMs - openedMs + 1))))
       const lives = { gcLifeTimeMs, gcHoldMaxMs: defaultSchedulerConfig.gcHoldMaxMs }
       holders.note(report, nowMs, lives)
-      const { ts } = holders.limit(nowMs, lives)
+      const ts = belowBarriers(holders.limit(nowMs, lives).ts)
       if (hasOldVersions(nowMs, foundedMs, lives) && isStep(points.gc, ts, lives)) {
         // This needs no sync, because the store's Raft log has the safe point of each delete. The record of automatic GC is for
         // the case that the directory becomes the first node of a cluster.
@@ -125,6 +144,7 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
     return {
       clusterId,
       time: tso,
+      updateBackupState: makeBackupState(log, (...hold) => changing.withPermit(setBarrier(...hold))),
       collecting: (historyMs) => (_storeId, _ts, report) => changing.withPermit(onReport(report, historyMs())),
       timestampUnsafe: () => {
         const ts = tso.nextUnsafe(1)

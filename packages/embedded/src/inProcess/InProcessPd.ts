@@ -86,6 +86,7 @@ export const makeInProcessPd = (
     advanceTxnSafePoint: (target) => asked(scheduler.advanceTxnSafePoint(target)),
     gcSafePoint: () => asked(scheduler.client.gcSafePoint),
     advanceGcSafePoint: (target) => asked(Effect.asVoid(scheduler.advanceGcSafePoint(target))),
+    updateBackupState: (request) => asked(Effect.map(scheduler.updateBackupState(request), ({ records }) => records)),
     call: (method) =>
       Effect.fail(new KvError({ reason: "refused", message: `an embedded store has no ${method.name}` }))
   }

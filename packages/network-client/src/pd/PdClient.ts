@@ -63,6 +63,11 @@ export interface PdClient {
   readonly gcSafePoint: (deadlineMs: number) => Effect.Effect<bigint, KvError>
   /** Lets the stores delete versions that only reads below `target` can see. No lock of an older transaction may be left. */
   readonly advanceGcSafePoint: (target: bigint, deadlineMs: number) => Effect.Effect<void, KvError>
+  /** Only an embedded store has it. A cluster's scheduler gets the same request through `call`. */
+  readonly updateBackupState?: (
+    request: pdpb.UpdateBackupStateRequest,
+    deadlineMs: number
+  ) => Effect.Effect<ReadonlyArray<pdpb.BackupRecord>, KvError>
   /** Calls any other method. The request's header is filled in. */
   readonly call: <Request extends { header: pdpb.RequestHeader | undefined }, Response>(
     method: Method<Request, Response>,

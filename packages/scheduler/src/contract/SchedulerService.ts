@@ -355,6 +355,10 @@ export interface SchedulerServiceShape extends Records {
     barrierId: string,
     options: { readonly global: boolean; readonly keyspaceId?: number | undefined }
   ): Effect.Effect<pdpb.GCBarrierInfo | undefined, SchedulerError>
+  /** Changes and lists the records of backups, and sets the hold of a continuous backup. */
+  updateBackupState?(
+    request: Omit<pdpb.UpdateBackupStateRequest, "header">
+  ): Effect.Effect<Omit<pdpb.UpdateBackupStateResponse, "header">, SchedulerError>
 
   /** Keys, leases and watches for clients of TiKV and TiDB. They need no bootstrap. */
   readonly etcd: EtcdService

@@ -20,6 +20,7 @@ import type { EtcdRefusal } from "../etcd/EtcdRefusal.ts"
 import { nullKeyspaceId } from "../keyspaces/Keyspaces.ts"
 import type { Command, CommandLog, GcHold, GcHoldKind, Persisted } from "../records/persist.ts"
 import type { Tso } from "../time/Tso.ts"
+import { isBinding } from "./backupState.ts"
 import type { ScopeCommands } from "./gcRecords.ts"
 import { refuseFuture, SafePoints, type SafePointTarget } from "./SafePoints.ts"
 import { type SavedSafePoint, safePointIn } from "./savedSafePoint.ts"
@@ -102,17 +103,20 @@ export const makeGcState = (
     "global-barrier": globalBarriers
   }
   const now = (): number => tso.nowMs()
+  const startedMs = now()
   const live = (kind: GcHoldKind): Array<GcHold> =>
-    [...holds[kind].values()].filter((hold) => hold.expiresUnixMs > now())
+    [...holds[kind].values()].filter((hold) => isBinding(hold, now(), startedMs))
   const expiry = (ttlSeconds: bigint): number =>
     ttlSeconds >= ttlForever / 1_000n ? Number.POSITIVE_INFINITY : now() + Number(ttlSeconds) * 1_000
   const ttlOf = (hold: GcHold): bigint =>
-    Number.isFinite(hold.expiresUnixMs) ? BigInt(Math.ceil((hold.expiresUnixMs - now()) / 1_000)) : ttlForever
+    Number.isFinite(hold.expiresUnixMs)
+      ? BigInt(Math.max(1, Math.ceil((hold.expiresUnixMs - now()) / 1_000)))
+      : ttlForever
   const infoOf = (hold: GcHold): pdpb.GCBarrierInfo =>
     pdpb.GCBarrierInfo.create({ barrierId: hold.id, barrierTs: hold.ts, ttlSeconds: ttlOf(hold) })
 
   const putHold = Effect.fnUntraced(function* (kind: GcHoldKind, hold: GcHold) {
-    const expired = [...holds[kind].values()].filter((other) => other.expiresUnixMs <= now())
+    const expired = [...holds[kind].values()].filter((other) => !isBinding(other, now(), startedMs))
     if (!holds[kind].has(hold.id) && holds[kind].size - expired.length >= gcHoldsMax) {
       return yield* schedulerError("refused", `there are already ${gcHoldsMax} of kind ${kind}: delete some first`)
     }

@@ -10,6 +10,7 @@ import type { Records } from "../records/Records.ts"
 import { fromMemory, type Parts, whenBootstrapped } from "../state/Parts.ts"
 import type { Tso } from "../time/Tso.ts"
 import { makeAutomaticGc } from "./AutomaticGc.ts"
+import { makeBackupState } from "./backupState.ts"
 import { type GcStateService, gcWorker } from "./GcState.ts"
 import { loadGcRecords } from "./gcRecords.ts"
 import { guardedEtcd } from "./guardedEtcd.ts"
@@ -46,6 +47,11 @@ export const makeGcMethods = Effect.fnUntraced(function* (
     readonly keyspaceId?: number | undefined
   }) => (global ? (["global-barrier", cluster] as const) : (["barrier", scopes.of(keyspaceId)] as const))
 
+  const setBackupHold = Effect.fnUntraced(function* (id: string, ts: bigint, ttlSeconds: bigint) {
+    const { minSafePoint } = yield* cluster.updateService(id, ttlSeconds, ts)
+    if (ttlSeconds > 0n && minSafePoint > ts) yield* cluster.updateService(id, ttlSeconds, minSafePoint)
+  })
+
   const methods = {
     gcSafePoint: fromMemory(parts, cluster.gcSafePoint),
     updateGcSafePoint: (ts) => move(undefined, ts, (state) => state.updateGcSafePoint(ts)),
@@ -71,6 +77,7 @@ export const makeGcMethods = Effect.fnUntraced(function* (
         const [kind, state] = barriersOf(options)
         return state.deleteBarrier(kind, id)
       }),
+    updateBackupState: makeBackupState(log, setBackupHold),
     collection: Effect.sync(automatic.status),
     forgetGcMover: automatic.forgetMover,
     reportResolvedTs: Effect.fnUntraced(function* (storeId, ts, report) {

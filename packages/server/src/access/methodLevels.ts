@@ -87,6 +87,7 @@ const levels: Readonly<Record<Level | "keys", ReadonlyArray<Served>>> = {
     PD.methods.DeleteGCBarrier,
     PD.methods.SetGlobalGCBarrier,
     PD.methods.DeleteGlobalGCBarrier,
+    PD.methods.UpdateBackupState,
     Keyspace.methods.UpdateKeyspaceState,
     Keyspace.methods.GetAllKeyspaces,
     Cluster.methods.MemberAdd,

@@ -4,7 +4,7 @@
  */
 
 import type { Binding } from "@reefkv/grpc"
-import { idOfKeyspace, nullKeyspaceId } from "@reefkv/scheduler"
+import { idOfKeyspace, nullKeyspaceId, schedulerError } from "@reefkv/scheduler"
 import { keyspacepb, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type PdContext, pdUnary } from "./pdCall.ts"
@@ -27,6 +27,13 @@ export const safePointBindings = (pd: PdContext): ReadonlyArray<Binding> => {
           minSafePoint: smallest.minSafePoint
         }))
       )
+    ),
+    pdUnary(
+      pd,
+      methods.UpdateBackupState,
+      (request) =>
+        scheduler.updateBackupState?.(request) ??
+        Effect.fail(schedulerError("refused", "this scheduler keeps no state of backups"))
     ),
     pdUnary(pd, methods.GetGCState, (request) =>
       Effect.gen(function* () {

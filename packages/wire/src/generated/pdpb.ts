@@ -7925,6 +7925,278 @@ export const DeleteGlobalGCBarrierResponse: Codec<DeleteGlobalGCBarrierResponse>
   decode: readDeleteGlobalGCBarrierResponse
 }
 
+/** Not in kvproto. A record that a backup or a restore keeps in the scheduler. */
+export interface BackupRecord {
+  name: string
+  text: string
+}
+
+function makeBackupRecord(partial: Partial<BackupRecord> = {}): BackupRecord {
+  return {
+    name: partial.name ?? "",
+    text: partial.text ?? ""
+  }
+}
+
+export function writeBackupRecord(m: BackupRecord, w: Writer): void {
+  if (m.text !== "") {
+    w.string(m.text)
+    w.tag(18)
+  }
+  if (m.name !== "") {
+    w.string(m.name)
+    w.tag(10)
+  }
+}
+
+export function readBackupRecord(r: Reader, end: number): BackupRecord {
+  const m: BackupRecord = {
+    name: "",
+    text: ""
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10:
+        m.name = r.string()
+        break
+      case 18:
+        m.text = r.string()
+        break
+      default:
+        r.unknown(tag, "pdpb.BackupRecord", [1, 2])
+    }
+  }
+  return m
+}
+
+export const BackupRecord: Codec<BackupRecord> = {
+  name: "pdpb.BackupRecord",
+  create: makeBackupRecord,
+  encode: writeBackupRecord,
+  decode: readBackupRecord
+}
+
+/** Not in kvproto. The hold of a continuous backup on the versions after `ts`. A TTL of 0 ends it. */
+export interface BackupHold {
+  id: string
+  ts: bigint
+  ttlSeconds: bigint
+}
+
+function makeBackupHold(partial: Partial<BackupHold> = {}): BackupHold {
+  return {
+    id: partial.id ?? "",
+    ts: partial.ts ?? 0n,
+    ttlSeconds: partial.ttlSeconds ?? 0n
+  }
+}
+
+export function writeBackupHold(m: BackupHold, w: Writer): void {
+  if (m.ttlSeconds !== 0n) {
+    w.int64(m.ttlSeconds)
+    w.tag(24)
+  }
+  if (m.ts !== 0n) {
+    w.uint64(m.ts)
+    w.tag(16)
+  }
+  if (m.id !== "") {
+    w.string(m.id)
+    w.tag(10)
+  }
+}
+
+export function readBackupHold(r: Reader, end: number): BackupHold {
+  const m: BackupHold = {
+    id: "",
+    ts: 0n,
+    ttlSeconds: 0n
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10:
+        m.id = r.string()
+        break
+      case 16:
+        m.ts = r.uint64()
+        break
+      case 24:
+        m.ttlSeconds = r.int64()
+        break
+      default:
+        r.unknown(tag, "pdpb.BackupHold", [1, 2, 3])
+    }
+  }
+  return m
+}
+
+export const BackupHold: Codec<BackupHold> = {
+  name: "pdpb.BackupHold",
+  create: makeBackupHold,
+  encode: writeBackupHold,
+  decode: readBackupHold
+}
+
+/** Not in kvproto. The records change atomically. Then the hold is set, and then the records are listed. */
+export interface UpdateBackupStateRequest {
+  header: RequestHeader | undefined
+  put: BackupRecord[]
+  remove: string[]
+  hold: BackupHold | undefined
+  listPrefixes: string[]
+}
+
+function makeUpdateBackupStateRequest(partial: Partial<UpdateBackupStateRequest> = {}): UpdateBackupStateRequest {
+  return {
+    header: partial.header,
+    put: partial.put ?? [],
+    remove: partial.remove ?? [],
+    hold: partial.hold,
+    listPrefixes: partial.listPrefixes ?? []
+  }
+}
+
+export function writeUpdateBackupStateRequest(m: UpdateBackupStateRequest, w: Writer): void {
+  for (let i = m.listPrefixes.length - 1; i >= 0; i--) {
+    w.string(m.listPrefixes[i]!)
+    w.tag(42)
+  }
+  if (m.hold !== undefined) {
+    const start = w.mark()
+    writeBackupHold(m.hold, w)
+    w.lengthSince(start)
+    w.tag(34)
+  }
+  for (let i = m.remove.length - 1; i >= 0; i--) {
+    w.string(m.remove[i]!)
+    w.tag(26)
+  }
+  for (let i = m.put.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeBackupRecord(m.put[i]!, w)
+    w.lengthSince(start)
+    w.tag(18)
+  }
+  if (m.header !== undefined) {
+    const start = w.mark()
+    writeRequestHeader(m.header, w)
+    w.lengthSince(start)
+    w.tag(10)
+  }
+}
+
+export function readUpdateBackupStateRequest(r: Reader, end: number): UpdateBackupStateRequest {
+  const m: UpdateBackupStateRequest = {
+    header: undefined,
+    put: [],
+    remove: [],
+    hold: undefined,
+    listPrefixes: []
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10: {
+        const to = r.enter()
+        m.header = readRequestHeader(r, to)
+        r.leave(to)
+        break
+      }
+      case 18: {
+        const to = r.enter()
+        m.put.push(readBackupRecord(r, to))
+        r.leave(to)
+        break
+      }
+      case 26:
+        m.remove.push(r.string())
+        break
+      case 34: {
+        const to = r.enter()
+        m.hold = readBackupHold(r, to)
+        r.leave(to)
+        break
+      }
+      case 42:
+        m.listPrefixes.push(r.string())
+        break
+      default:
+        r.unknown(tag, "pdpb.UpdateBackupStateRequest", [1, 2, 3, 4, 5])
+    }
+  }
+  return m
+}
+
+export const UpdateBackupStateRequest: Codec<UpdateBackupStateRequest> = {
+  name: "pdpb.UpdateBackupStateRequest",
+  create: makeUpdateBackupStateRequest,
+  encode: writeUpdateBackupStateRequest,
+  decode: readUpdateBackupStateRequest
+}
+
+export interface UpdateBackupStateResponse {
+  header: ResponseHeader | undefined
+  records: BackupRecord[]
+}
+
+function makeUpdateBackupStateResponse(partial: Partial<UpdateBackupStateResponse> = {}): UpdateBackupStateResponse {
+  return {
+    header: partial.header,
+    records: partial.records ?? []
+  }
+}
+
+export function writeUpdateBackupStateResponse(m: UpdateBackupStateResponse, w: Writer): void {
+  for (let i = m.records.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    writeBackupRecord(m.records[i]!, w)
+    w.lengthSince(start)
+    w.tag(18)
+  }
+  if (m.header !== undefined) {
+    const start = w.mark()
+    writeResponseHeader(m.header, w)
+    w.lengthSince(start)
+    w.tag(10)
+  }
+}
+
+export function readUpdateBackupStateResponse(r: Reader, end: number): UpdateBackupStateResponse {
+  const m: UpdateBackupStateResponse = {
+    header: undefined,
+    records: []
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10: {
+        const to = r.enter()
+        m.header = readResponseHeader(r, to)
+        r.leave(to)
+        break
+      }
+      case 18: {
+        const to = r.enter()
+        m.records.push(readBackupRecord(r, to))
+        r.leave(to)
+        break
+      }
+      default:
+        r.unknown(tag, "pdpb.UpdateBackupStateResponse", [1, 2])
+    }
+  }
+  return m
+}
+
+export const UpdateBackupStateResponse: Codec<UpdateBackupStateResponse> = {
+  name: "pdpb.UpdateBackupStateResponse",
+  create: makeUpdateBackupStateResponse,
+  encode: writeUpdateBackupStateResponse,
+  decode: readUpdateBackupStateResponse
+}
+
 export interface GlobalGCBarrierInfo {
   barrierId: string
   barrierTs: bigint

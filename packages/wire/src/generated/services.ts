@@ -693,6 +693,14 @@ export const PD = {
       requestStream: false,
       responseStream: false
     },
+    UpdateBackupState: {
+      name: "UpdateBackupState",
+      path: "/pdpb.PD/UpdateBackupState",
+      request: pdpb.UpdateBackupStateRequest,
+      response: pdpb.UpdateBackupStateResponse,
+      requestStream: false,
+      responseStream: false
+    },
     GetGCState: {
       name: "GetGCState",
       path: "/pdpb.PD/GetGCState",

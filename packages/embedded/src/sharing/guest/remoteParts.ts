@@ -146,7 +146,7 @@ const feedOf =
     }
   }
 
-const pdOf = (owner: OwnerConnection, part: number, clusterId: bigint): PdClient => {
+const pdOf = (owner: OwnerConnection, part: number, clusterId: bigint, welcome: Welcome): PdClient => {
   const askOwner: AskPd = (method, args) =>
     Effect.callback((resume) => {
       const id = owner.ask(Kind.scheduler, part, encodeJson([method, args]), {
@@ -157,19 +157,24 @@ const pdOf = (owner: OwnerConnection, part: number, clusterId: bigint): PdClient
       return Effect.sync(() => owner.forget(id))
     })
   // `timestampAtOnce` always fails: it has no deadline, so it would wait forever for an owner that is stopped.
-  return forwardedPd(clusterId, askOwner, (_, onFail) => onFail())
+  const pd = forwardedPd(clusterId, askOwner, (_, onFail) => onFail())
+  if (welcome.keepsBackupState === true) return pd
+  const message = `process ${welcome.pid} owns this directory with an earlier release of reefkv, which cannot record a backup or a restore: close that process first`
+  return {
+    ...pd,
+    updateBackupState: ({ hold, put }) =>
+      hold === undefined && put.length === 0
+        ? Effect.succeed([])
+        : Effect.fail(new KvError({ reason: "refused", message }))
+  }
 }
 
-export const remoteParts = (
-  owner: OwnerConnection,
-  { parts, pid }: Welcome,
-  inFlight: InFlight
-): ReadonlyArray<StorePart> =>
-  parts.map(({ apiVersion, clusterId, storeId }, part) => {
+export const remoteParts = (owner: OwnerConnection, welcome: Welcome, inFlight: InFlight): ReadonlyArray<StorePart> =>
+  welcome.parts.map(({ apiVersion, clusterId, storeId }, part) => {
     const lane = laneOf({ owner, part, inFlight })
     const connection: StoreConnection = {
       storeId,
-      address: `process ${pid}`,
+      address: `process ${welcome.pid}`,
       call: callOf({ owner, part, inFlight }),
       feed: feedOf(owner, part),
       lane: () => lane
@@ -177,7 +182,7 @@ export const remoteParts = (
     const find = (id: StoreId): StoreConnection | undefined => (id === storeId ? connection : undefined)
     return {
       apiVersion,
-      pd: pdOf(owner, part, clusterId),
+      pd: pdOf(owner, part, clusterId, welcome),
       stores: {
         connected: find,
         resolve: (id, done) => done(Result.succeed(find(id))),

@@ -19,13 +19,19 @@ const methods: Record<PdMethod, true> = {
   timestamp: true,
   advanceTxnSafePoint: true,
   gcSafePoint: true,
-  advanceGcSafePoint: true
+  advanceGcSafePoint: true,
+  updateBackupState: true
 }
 
 export const isPdMethod = (name: string): name is PdMethod => Object.hasOwn(methods, name)
 
-export const askPd = (pd: PdClient, method: PdMethod, args: ReadonlyArray<unknown>): ReturnType<AskPd> =>
-  Reflect.apply(pd[method], pd, args)
+const hasNo = (name: string) =>
+  Effect.fail(new KvError({ reason: "refused", message: `an embedded store has no ${name}` }))
+
+export const askPd = (pd: PdClient, method: PdMethod, args: ReadonlyArray<unknown>): ReturnType<AskPd> => {
+  const ask = pd[method]
+  return ask === undefined ? hasNo(method) : Reflect.apply(ask, pd, args)
+}
 
 export const forwardedPd = (
   clusterId: ClusterId,
@@ -39,6 +45,6 @@ export const forwardedPd = (
     ...(asking as Record<PdMethod, unknown> as Pick<PdClient, PdMethod>),
     clusterId,
     timestampAtOnce,
-    call: ({ name }) => Effect.fail(new KvError({ reason: "refused", message: `an embedded store has no ${name}` }))
+    call: ({ name }) => hasNo(name)
   }
 }

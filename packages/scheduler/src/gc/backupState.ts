@@ -1,0 +1,55 @@
+/**
+ * What backups keep in a database beside its data: small named records, and the hold of a continuous backup on old versions.
+ * A cluster and an embedded store share these rules. The records are `backup/<name>`, and the hold is a global GC barrier.
+ */
+import type { pdpb } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { SchedulerError } from "../common/SchedulerError.ts"
+import type { Command, CommandLog, GcHold } from "../records/persist.ts"
+import { checkRecord } from "../records/Records.ts"
+
+const recordPrefix = "backup/"
+const recordsMax = 4_096
+const holdPrefix = "reefkv-backup-log-"
+/** The time that the writer of a continuous backup has after a start to renew a hold that has expired. */
+export const graceMs = 10 * 60_000
+/** A hold that has expired longer ago gets no such time. Otherwise a program that always exits early would never run GC again. */
+export const expiredMsMax = 30 * 86_400_000
+
+export const isLogHold = ({ id }: GcHold): boolean => id.startsWith(holdPrefix)
+
+/**
+ * True if the barrier binds GC. No writer can renew its hold while the database is stopped, so the hold of a continuous backup
+ * binds again for a while after a start. Otherwise the first GC after a long stop would cause a gap in the archive.
+ */
+export const isBinding = (hold: GcHold, nowMs: number, startedMs: number): boolean =>
+  hold.expiresUnixMs > nowMs ||
+  (isLogHold(hold) && nowMs < startedMs + graceMs && nowMs < hold.expiresUnixMs + expiredMsMax)
+
+export type BackupStateRequest = Omit<pdpb.UpdateBackupStateRequest, "header">
+export type BackupStateResponse = Omit<pdpb.UpdateBackupStateResponse, "header">
+export type UpdateBackupState = (request: BackupStateRequest) => Effect.Effect<BackupStateResponse, SchedulerError>
+
+/** `setHold` removes the barrier if the TTL is 0. It places a barrier that would be below the safe point at the safe point. */
+export const makeBackupState = (
+  log: CommandLog,
+  setHold: (id: string, ts: bigint, ttlSeconds: bigint) => Effect.Effect<void, SchedulerError>
+): UpdateBackupState =>
+  Effect.fnUntraced(function* ({ hold, listPrefixes, put, remove }) {
+    const commands: Array<Command> = remove.map((name) => ({ type: "recordGone", key: recordPrefix + name }))
+    for (const { name, text } of put) {
+      const record = { key: recordPrefix + name, value: new TextEncoder().encode(text) }
+      const refusal = checkRecord(record.key, record.value)
+      if (refusal !== undefined) return yield* refusal
+      commands.push({ type: "record", ...record })
+    }
+    // The records come first: they say from where the writer continues, and the hold must never be above that.
+    if (commands.length > 0) yield* log.write(commands, { sync: true })
+    if (hold !== undefined) yield* setHold(holdPrefix + hold.id, hold.ts, hold.ttlSeconds)
+    const found = yield* Effect.forEach(listPrefixes, (prefix) => log.records(recordPrefix + prefix, recordsMax))
+    return {
+      records: found
+        .flat()
+        .map(({ key, value }) => ({ name: key.slice(recordPrefix.length), text: new TextDecoder().decode(value) }))
+    }
+  })
