@@ -1,7 +1,11 @@
 export {
+  type CommitFeed,
+  type Commits,
   isInsideTransaction,
   isolationOf,
   makeClients,
+  type OpenCommitFeed,
+  openCommitFeedOf,
   outsideTransaction,
   ownTransaction,
   type PdClient,

@@ -74,6 +74,15 @@ export class ChangeOrder {
     return this.newestTs > this.orderedTs ? this.newestTs : undefined
   }
 
+  /** `ts`, or the ceiling if that is lower: no span resolves more until the reader has taken changes. */
+  reachable(ts: bigint): bigint {
+    return this.ceiling !== undefined && ts > this.ceiling ? this.ceiling : ts
+  }
+  /** True if all changes up to the ceiling are in order, so that only the reader can make progress. */
+  get isFull(): boolean {
+    return this.ceiling !== undefined && this.orderedTs >= this.ceiling
+  }
+
   /** `take` has returned all changes up to this timestamp, and no later one. */
   get takenTs(): bigint {
     const [first] = this.ordered
@@ -96,7 +105,7 @@ export class ChangeOrder {
 
   /** The span has sent all changes up to `ts`. */
   resolve(span: Span, ts: bigint): void {
-    const upTo = this.ceiling !== undefined && ts > this.ceiling ? this.ceiling : ts
+    const upTo = this.reachable(ts)
     if (upTo <= span.resolvedTs) return
     span.resolvedTs = upTo
     const later: Array<ChangeRow> = []

@@ -41,6 +41,13 @@ export interface WatcherParts {
   readonly clearLocks: (range: Range, ts: bigint) => Effect.Effect<void, KvError>
 }
 
+/** For a reader that takes changes in large batches. The stores then resolve timestamps only after `Watcher.demand`. */
+export interface OnDemand {
+  readonly bytesMax: number
+  /** Called after each message of a store, and when the watch fails. */
+  readonly onProgress: () => void
+}
+
 interface StoreStream {
   readonly storeId: StoreId
   readonly connection: StoreConnection
@@ -81,10 +88,13 @@ export class Watcher {
   private failure: KvError | undefined
   private isClosed = false
   private reader: (() => void) | undefined
+  private readonly onDemand: OnDemand | undefined
+  private demandedTs = 0n
 
-  constructor(parts: WatcherParts, range: Range, sinceTs: bigint) {
+  constructor(parts: WatcherParts, range: Range, sinceTs: bigint, onDemand?: OnDemand) {
     this.parts = parts
-    this.order = new ChangeOrder(range, sinceTs, parts.routing.settings.watchBytesMax)
+    this.onDemand = onDemand
+    this.order = new ChangeOrder(range, sinceTs, onDemand?.bytesMax ?? parts.routing.settings.watchBytesMax)
     this.finder = new SpanFinder({
       ...parts,
       fork: (effect) => this.fork(effect),
@@ -113,6 +123,23 @@ export class Watcher {
   get takenTs(): bigint {
     return this.order.takenTs
   }
+  /** All changes up to this timestamp have arrived. It also rises while nothing changes. */
+  get orderedTs(): bigint {
+    return this.order.orderedTs
+  }
+  get waitingBytes(): number {
+    return this.order.size
+  }
+  /** See `ChangeOrder.isFull`. */
+  get isFull(): boolean {
+    return this.order.isFull
+  }
+  /** Asks the stores to resolve a timestamp of the scheduler. Only for a Watcher with `OnDemand`. */
+  demand(ts: bigint): void {
+    if (ts > this.demandedTs) this.demandedTs = ts
+    this.askOthers()
+  }
+
   get hasEnded(): boolean {
     return this.isClosed
   }
@@ -159,6 +186,7 @@ export class Watcher {
     this.failure = error
     this.close()
     this.wakeReader()
+    this.onDemand?.onProgress()
   }
 
   // ---- a span gets its changes from a store
@@ -272,9 +300,13 @@ export class Watcher {
         if (registration.region.id === regionId) this.onResolved(registration, batch?.ts ?? 0n)
       }
     }
-    if (this.isClosed) return
+    if (!this.isClosed) this.advance()
+  }
+
+  private advance(): void {
     if (this.order.advance()) this.wakeReader()
     this.askOthers()
+    this.onDemand?.onProgress()
   }
 
   private onRow(registration: Registration, row: cdcpb.Event_Row): void {
@@ -289,7 +321,7 @@ export class Watcher {
     if (type !== Event_LogType.COMMIT && type !== Event_LogType.COMMITTED) return
     const isPut = opType === Event_Row_OpType.PUT
     const hasValue = isPut && (type === Event_LogType.COMMITTED || value.length > 0)
-    if (commitTs > registration.sentTs) registration.sentTs = commitTs
+    if (this.onDemand === undefined && commitTs > registration.sentTs) registration.sentTs = commitTs
     this.order.add(registration.span, {
       type: isPut ? "put" : "delete",
       key: own(this.parts.routing.codec.decodeKey(key)),
@@ -421,15 +453,15 @@ export class Watcher {
       registration.isChecked = true
       this.resolve(registration)
     }
-    if (this.order.advance()) this.wakeReader()
-    this.askOthers()
+    this.advance()
   }
 
   // ---- changes that wait for other regions
 
   private askOthers(): void {
-    const { awaitedTs } = this.order
-    if (awaitedTs === undefined) return
+    const { order } = this
+    const awaitedTs = this.onDemand === undefined ? order.awaitedTs : order.reachable(this.demandedTs)
+    if (awaitedTs === undefined || awaitedTs <= order.orderedTs || this.isClosed) return
     for (const stream of this.streams.values()) {
       let lowestTs = awaitedTs
       let isWanted = false
@@ -460,13 +492,15 @@ export class Watcher {
   }
 
   private spansBelow(ts: bigint): ReadonlyArray<Span> {
-    return this.order.orderedTs >= ts ? [] : this.order.spans.filter(({ resolvedTs }) => resolvedTs < ts)
+    const { order } = this
+    return order.orderedTs >= order.reachable(ts) ? [] : order.spans.filter(({ resolvedTs }) => resolvedTs < ts)
   }
 
-  /** `schedulerTs`: see `notify_txn_status` in the store's ChangeFeed.ts. */
+  /** Without `ts` it is the first request of a stream. For that and for `schedulerTs`, see `notify_txn_status` in the store's ChangeFeed.ts. */
   private ask(stream: StoreStream, ts: bigint | undefined, schedulerTs = 0n): void {
     if (ts !== undefined && ts > stream.askedTs) stream.askedTs = ts
-    const txnStatus = ts === undefined ? [] : [TxnStatus.create({ commitTs: ts, startTs: schedulerTs })]
+    const first = this.onDemand === undefined ? [] : [TxnStatus.create({ isRolledBack: true })]
+    const txnStatus = ts === undefined ? first : [TxnStatus.create({ commitTs: ts, startTs: schedulerTs })]
     const value = ChangeDataRequest_NotifyTxnStatus.create({ txnStatus })
     stream.requests.write(ChangeDataRequest.create({ request: { case: "notifyTxnStatus", value } }))
   }

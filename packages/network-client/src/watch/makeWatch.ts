@@ -12,6 +12,7 @@ import { SnapshotReads } from "../txn/SnapshotReads.ts"
 import type { TxnClientService } from "../txn/TxnClient.ts"
 import type { TxnParts } from "../txn/TxnParts.ts"
 import { lacksValue, type OrderedRow } from "./ChangeOrder.ts"
+import { commitFeedsOf, type OpenCommitFeed } from "./CommitFeed.ts"
 import { FeedMonitor } from "./FeedMonitor.ts"
 import { SharedWatchers } from "./SharedWatchers.ts"
 import { Watcher, type WatcherParts } from "./Watcher.ts"
@@ -29,6 +30,10 @@ type OpenWatch = (options: WatchOptions) => Effect.Effect<NextChanges, KvError, 
 const withPromises = new WeakMap<TxnClientService["watch"], OpenWatch>()
 /** The same watches for callers that use promises. Undefined if a program has supplied its own `watch`. */
 export const openWatchOf = ({ watch }: TxnClientService): OpenWatch | undefined => withPromises.get(watch)
+
+const commitFeeds = new WeakMap<TxnClientService["watch"], OpenCommitFeed>()
+/** Undefined if a program has supplied its own `watch`. */
+export const openCommitFeedOf = ({ watch }: TxnClientService): OpenCommitFeed | undefined => commitFeeds.get(watch)
 
 const changeOf = ({ key, revision, type, value }: OrderedRow): Change => ({ type, key, value, revision })
 
@@ -164,5 +169,6 @@ export const makeWatch = Effect.fnUntraced(function* (
   withPromises.set(watch, (options) =>
     Effect.zipWith(start(options), Effect.scope, (reader, scope) => () => nextChanges(reader, scope))
   )
+  commitFeeds.set(watch, commitFeedsOf({ ...watcherParts, monitor }, readValue))
   return watch
 })

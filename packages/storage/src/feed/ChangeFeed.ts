@@ -8,7 +8,8 @@
  * of the region up to one of them have been sent. They cost a timestamp of the scheduler and a read of the region, so they are
  * sent when a client waits for them:
  *
- *   - at once after a commit, to the clients that got its row;
+ *   - at once after a commit, to the clients that got its row. A client that reads in large batches turns this off with a
+ *     `notify_txn_status` that has `is_rolled_back` and no timestamps;
  *   - after a request `notify_txn_status`, with which a client says that another region has sent it a commit. Its `start_ts`
  *     is 0, or a new timestamp of the scheduler, for a store that cannot get one itself;
  *   - otherwise every second, or every 10 seconds to clients that send such requests.
@@ -164,7 +165,8 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
         return
       case "notifyTxnStatus":
         stream.isAsking = true
-        for (const { commitTs, startTs } of what.value.txnStatus) {
+        for (const { commitTs, isRolledBack, startTs } of what.value.txnStatus) {
+          if (isRolledBack && commitTs === 0n && startTs === 0n) stream.isOnDemand = true
           this.owe(stream, commitTs)
           if (startTs > 0n) this.resolver.resolveFor(stream, startTs)
         }
@@ -394,7 +396,9 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
         )
         registration.stream.rows(registration, wanted)
         if (isOver(registration)) this.forget(registration)
-        for (const { commitTs } of wanted) if (commitTs > registration.owedTs) registration.owedTs = commitTs
+        if (!registration.stream.isOnDemand) {
+          for (const { commitTs } of wanted) if (commitTs > registration.owedTs) registration.owedTs = commitTs
+        }
         // Also without a row: the end of a lock may be what a client waits for.
         if (registration.owedTs > registration.resolvedTs) isOwed = true
       }

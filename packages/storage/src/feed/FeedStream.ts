@@ -56,6 +56,8 @@ export class FeedStream {
   readonly registrations = new Map<string, Registration>()
   /** The client says when it waits for a timestamp, so idle regions need few. See ChangeFeed.ts. */
   isAsking = false
+  /** The client gets no resolved timestamp after a commit unless it asks for one. */
+  isOnDemand = false
   private readonly output: FeedOutput
   private readonly onEvent: (stream: FeedStream) => void
   private waiting: Array<Waiting> = []

@@ -1,0 +1,70 @@
+/**
+ * All commits of a client's keys, for a continuous backup. It differs from a watch in three ways:
+ *
+ * - The stores resolve timestamps only when the reader asks, and not after each commit. That makes it cheap under load.
+ * - The reader learns up to which timestamp it has all commits, also when there were none.
+ * - It does not hold old versions while it waits. The backup has a durable hold of its own.
+ */
+import { EMPTY } from "@reefkv/wire"
+import { Effect, type Scope } from "effect"
+import { KvError } from "../contract/KvError.ts"
+import { lacksValue, type OrderedRow } from "./ChangeOrder.ts"
+import type { FeedMonitor } from "./FeedMonitor.ts"
+import { Watcher, type WatcherParts } from "./Watcher.ts"
+
+/** The memory for changes that the reader has not taken. Beyond it the stores send the changes again later, from their data. */
+const bytesMax = 32 * 1_048_576
+
+export interface Commits {
+  /** In the order of their commits. A change without a value is a delete. */
+  readonly changes: ReadonlyArray<Pick<OrderedRow, "commitTs" | "key" | "value">>
+  /** With these changes the reader has all commits up to this timestamp. */
+  readonly untilTs: bigint
+}
+
+export interface CommitFeed {
+  /** The approximate memory of the changes that have arrived and were not taken. */
+  readonly waitingBytes: () => number
+  /** True if `take` would return all commits up to `ts`, as many as the feed has room for, or an error. */
+  readonly hasReached: (ts: bigint) => boolean
+  readonly hasFailed: () => boolean
+  /** Asks the stores for all commits up to a timestamp of the scheduler. */
+  readonly demand: (ts: bigint) => void
+  /** Does not wait for more changes. Fails with `too-old` if the stores have deleted some that the reader has not had. */
+  readonly take: Effect.Effect<Commits, KvError>
+}
+
+/** `onProgress` is called whenever one of the feed's answers may have changed. */
+export type OpenCommitFeed = (sinceTs: bigint, onProgress: () => void) => Effect.Effect<CommitFeed, never, Scope.Scope>
+
+export const commitFeedsOf = (
+  parts: WatcherParts & { readonly monitor: FeedMonitor },
+  readValue: (row: OrderedRow) => Effect.Effect<Uint8Array, KvError>
+): OpenCommitFeed =>
+  Effect.fnUntraced(function* (sinceTs, onProgress) {
+    const watcher = new Watcher(parts, { start: EMPTY, end: EMPTY }, sinceTs, { bytesMax, onProgress })
+    parts.monitor.add(watcher)
+    yield* Effect.addFinalizer(() =>
+      Effect.sync(() => {
+        parts.monitor.delete(watcher)
+        watcher.close()
+      })
+    )
+    const withValue = (row: OrderedRow) =>
+      lacksValue(row) ? Effect.map(readValue(row), (value) => ({ ...row, value })) : Effect.succeed(row)
+    const feed: CommitFeed = {
+      waitingBytes: () => watcher.waitingBytes,
+      hasReached: (ts) => watcher.hasEnded || watcher.orderedTs >= ts || watcher.isFull,
+      hasFailed: () => watcher.hasEnded,
+      demand: (ts) => watcher.demand(ts),
+      take: Effect.suspend(() => {
+        const rows = watcher.take(() => {}) ?? []
+        if (rows instanceof KvError) return Effect.fail(rows)
+        const untilTs = watcher.orderedTs
+        return rows.some(lacksValue)
+          ? Effect.map(Effect.forEach(rows, withValue), (changes) => ({ changes, untilTs }))
+          : Effect.succeed({ changes: rows, untilTs })
+      })
+    }
+    return feed
+  })
