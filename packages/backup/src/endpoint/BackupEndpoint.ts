@@ -3,6 +3,7 @@ import type { KvError } from "@reefkv/client"
 import type { KeyRange } from "@reefkv/wire"
 import type { Effect, Scope } from "effect"
 import type { BackupError } from "../common/BackupError.ts"
+import type { BackupRecords } from "./BackupRecords.ts"
 import type { ClusterData } from "./clusterData.ts"
 
 export interface Hold {
@@ -24,6 +25,7 @@ export interface BackupEndpoint {
   readonly noun: "cluster" | "database"
   readonly data: ClusterData
   readonly clusterId: bigint
+  readonly records: BackupRecords
   /** In the form of region bounds, with an estimate of the keys. */
   readonly regions: Effect.Effect<
     ReadonlyArray<{ readonly bounds: KeyRange; readonly keys: number }>,

@@ -6,6 +6,7 @@
  * keys that the regions begin and end with, and refuses a mixture.
  */
 import type { Block, BlockSince, Clients, Entry, KvError, RawClientService, TxnClientService } from "@reefkv/client"
+import { type OpenCommitFeed, openCommitFeedOf } from "@reefkv/client/internal"
 import {
   type ApiVersion,
   type Item,
@@ -56,6 +57,8 @@ export interface ClusterData {
   readonly timestamp: Effect.Effect<bigint, KvError>
   /** A new timestamp, whose versions in the range are kept until the scope closes. */
   readonly heldTimestamp: (range: KeyRange) => Effect.Effect<bigint, KvError, Scope.Scope>
+  /** For a continuous backup. Undefined if the client is not one of ours. */
+  readonly openCommitFeed: OpenCommitFeed | undefined
   /** The time of the cluster, by which keys expire. The clock of this machine may differ. */
   readonly nowSeconds: () => number
 }
@@ -187,6 +190,7 @@ export const dataOf = Effect.fnUntraced(function* (form: KeyForm, { raw, txn }: 
     kinds: form.apiVersion === "V2" || form.apiVersion === "DUAL" ? [ofTxn, ofRaw] : [isRaw ? ofRaw : ofTxn],
     kindsFor: (wanted) => [ofTxn, ofRaw].filter(({ kind }) => wanted.includes(kind)),
     timestamp: withRetries(Effect.suspend(() => txn.snapshot().timestamp)),
+    openCommitFeed: openCommitFeedOf(txn),
     heldTimestamp: ({ start }) =>
       Effect.suspend(() => {
         const snapshot = txn.snapshot()

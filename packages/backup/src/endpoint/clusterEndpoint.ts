@@ -3,6 +3,7 @@ import type { PdClient } from "@reefkv/client/internal"
 import { EMPTY, type KeyRange } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { BackupEndpoint } from "./BackupEndpoint.ts"
+import { recordsOf } from "./BackupRecords.ts"
 import type { ClusterData } from "./clusterData.ts"
 import { holdVersions } from "./holdVersions.ts"
 import { answerDeadline } from "./schedulerCalls.ts"
@@ -24,6 +25,7 @@ export const clusterEndpoint = (pd: PdClient, data: ClusterData): BackupEndpoint
   noun: "cluster",
   data,
   clusterId: pd.clusterId,
+  records: recordsOf(pd),
   regions: regionsOf(pd),
   hold: (timestamp, since) => holdVersions(pd, timestamp, since)
 })

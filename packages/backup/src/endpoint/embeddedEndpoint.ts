@@ -5,6 +5,7 @@ import { KEYSPACE_ID_DEFAULT } from "@reefkv/wire"
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import { type BackupEndpoint, cannotGoOn } from "./BackupEndpoint.ts"
+import { recordsOf } from "./BackupRecords.ts"
 import { dataOf } from "./clusterData.ts"
 import { regionsOf } from "./clusterEndpoint.ts"
 import { answerDeadline } from "./schedulerCalls.ts"
@@ -17,6 +18,7 @@ export const embeddedEndpoint = Effect.fnUntraced(function* (clients: Clients, {
     noun: "database",
     data: yield* dataOf({ apiVersion: "V2", keyspace }, clients),
     clusterId: pd.clusterId,
+    records: recordsOf(pd),
     regions: regionsOf(pd),
     hold: Effect.fnUntraced(function* (timestamp, since) {
       yield* holdHistory

@@ -1,0 +1,45 @@
+/**
+ * Small named records that a database keeps durably in its scheduler. They are no user's keys: no backup contains them, no watch
+ * shows them, and a database that has only such records is empty.
+ */
+import { KvError } from "@reefkv/client"
+import type { PdClient } from "@reefkv/client/internal"
+import { pdpb, services } from "@reefkv/wire"
+import { Effect } from "effect"
+import { answerDeadline } from "./schedulerCalls.ts"
+
+export interface RecordChanges {
+  readonly put?: ReadonlyArray<pdpb.BackupRecord>
+  readonly remove?: ReadonlyArray<string>
+  /** Keeps the versions after `ts` from GC. A TTL of 0 ends the hold. It is set after the records are durable. */
+  readonly hold?: pdpb.BackupHold
+}
+
+export interface BackupRecords {
+  get(name: string): Effect.Effect<string | undefined, KvError>
+  /** Undefined removes the record. */
+  set(name: string, text: string | undefined): Effect.Effect<void, KvError>
+  list(prefix: string): Effect.Effect<ReadonlyArray<pdpb.BackupRecord>, KvError>
+  /** The records change atomically. */
+  update(changes: RecordChanges): Effect.Effect<void, KvError>
+}
+
+export const recordsOf = (pd: PdClient): BackupRecords => {
+  const call = Effect.fnUntraced(function* (fields: Partial<pdpb.UpdateBackupStateRequest>) {
+    const request = pdpb.UpdateBackupStateRequest.create(fields)
+    const deadlineMs = yield* answerDeadline
+    if (pd.updateBackupState !== undefined) return yield* pd.updateBackupState(request, deadlineMs)
+    const { header, records } = yield* pd.call(services.PD.methods.UpdateBackupState, request, deadlineMs)
+    const refusal = header?.error?.message ?? ""
+    return refusal === "" ? records : yield* new KvError({ reason: "refused", message: `the scheduler: ${refusal}` })
+  })
+  const list: BackupRecords["list"] = (prefix) => call({ listPrefixes: [prefix] })
+  const update: BackupRecords["update"] = ({ hold, put = [], remove = [] }) =>
+    Effect.asVoid(call({ put: [...put], remove: [...remove], hold }))
+  return {
+    list,
+    update,
+    get: (name) => Effect.map(list(name), (found) => found.find((record) => record.name === name)?.text),
+    set: (name, text) => update(text === undefined ? { remove: [name] } : { put: [{ name, text }] })
+  }
+}

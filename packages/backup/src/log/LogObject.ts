@@ -1,0 +1,152 @@
+/**
+ * One object of a continuous backup's log, and its bytes. docs/formats.md has an example.
+ *
+ *   "RKVL" │ length of the head (4 bytes) │ head, as JSON │ changes │ SHA-256 of all bytes before it (32)
+ *
+ *   a change:  commit timestamp (8) │ length of the key (4) │ length of the value (4), all ones for a delete │ key │ value
+ */
+import { createHash } from "node:crypto"
+import { hex } from "@reefkv/wire"
+import { Result, Schema } from "effect"
+
+const format = 1
+const magic = 0x524b564c
+const headOffset = 8
+const checksumBytes = 32
+const changeHeadBytes = 16
+const deleted = 0xffff_ffff
+
+const Timestamp = Schema.BigIntFromString
+
+const BaseEntry = Schema.Struct({
+  timestamp: Timestamp,
+  /** The checksum of the base's manifest. */
+  sha256: Schema.String,
+  /** A checksum of its other files, which is the same for two bases of the same data. */
+  content: Schema.String,
+  /** No object before this one has a change after the base. */
+  firstLog: Schema.Int,
+  bytes: Schema.Int,
+  items: Schema.Int,
+  /** The log continues this base only up to this timestamp. A gap follows, for this reason. */
+  end: Schema.optionalKey(Schema.Struct({ timestamp: Timestamp, reason: Schema.String }))
+})
+export type BaseEntry = typeof BaseEntry.Type
+
+const Head = Schema.Struct({
+  format: Schema.Literal(format),
+  /** The objects of a log are numbered from 1, without holes. */
+  number: Schema.Int,
+  /** A random id that all objects of one archive have. */
+  log: Schema.String,
+  cluster: Schema.String,
+  keyspace: Schema.optionalKey(Schema.String),
+  /** A random id that a writer chooses at each start. See writer/marks.ts. */
+  run: Schema.String,
+  /** The checksum of the object before; empty in the first. */
+  previous: Schema.String,
+  /** The `to` of the object before. It is higher only after a gap. */
+  from: Timestamp,
+  /**
+   * With this object the log has all changes up to this timestamp. If a transaction is too large for one object, the object ends
+   * with changes above `to`. A later writer may write those changes again.
+   */
+  to: Timestamp,
+  /** The bytes of changes in this object and in all before it. */
+  logBytes: Schema.Int,
+  /** `logBytes` when the newest base began. */
+  baseLogBytes: Schema.Int,
+  /** The number of the newest object that has a catalog. */
+  catalogAt: Schema.Int,
+  /** All bases that can be restored, oldest first. An object has it only if it has changed. */
+  catalog: Schema.optionalKey(Schema.Array(BaseEntry))
+})
+export type HeadFields = Omit<typeof Head.Type, "format">
+
+export interface LogHead extends HeadFields {
+  readonly sha256: string
+}
+
+export interface LogChange {
+  readonly commitTs: bigint
+  readonly key: Uint8Array
+  /** Undefined for a delete. */
+  readonly value: Uint8Array | undefined
+}
+
+export interface LogObject extends LogHead {
+  /** In the order of their commit timestamps. */
+  readonly changes: ReadonlyArray<LogChange>
+}
+
+export const encodedBytesOf = ({ key, value }: LogChange): number => changeHeadBytes + key.length + (value?.length ?? 0)
+
+const headText = Schema.fromJsonString(Head)
+const encodeHead = Schema.encodeSync(headText)
+const decodeHead = Schema.decodeUnknownResult(headText)
+const decodeFormat = Schema.decodeUnknownResult(Schema.fromJsonString(Schema.Struct({ format: Schema.Int })))
+const checksumOf = (bytes: Uint8Array): Uint8Array => createHash("sha256").update(bytes).digest()
+
+export const encodeLogObject = (
+  fields: HeadFields,
+  changes: ReadonlyArray<LogChange>
+): { readonly head: LogHead; readonly bytes: Uint8Array } => {
+  const head = new TextEncoder().encode(encodeHead({ format, ...fields }))
+  let at = headOffset + head.length
+  let end = at
+  for (const change of changes) end += encodedBytesOf(change)
+  const bytes = new Uint8Array(end + checksumBytes)
+  const view = new DataView(bytes.buffer)
+  view.setUint32(0, magic)
+  view.setUint32(4, head.length)
+  bytes.set(head, headOffset)
+  for (const { commitTs, key, value } of changes) {
+    view.setBigUint64(at, commitTs)
+    view.setUint32(at + 8, key.length)
+    view.setUint32(at + 12, value?.length ?? deleted)
+    at += changeHeadBytes
+    bytes.set(key, at)
+    at += key.length
+    if (value === undefined) continue
+    bytes.set(value, at)
+    at += value.length
+  }
+  const checksum = checksumOf(bytes.subarray(0, end))
+  bytes.set(checksum, end)
+  return { head: { ...fields, sha256: hex(checksum) }, bytes }
+}
+
+/** The keys and values of the result are views of `bytes`. A failure is the end of a sentence that begins with the object's name. */
+export const decodeLogObject = (bytes: Uint8Array): Result.Result<LogObject, string> => {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  const end = bytes.length - checksumBytes
+  if (end < headOffset) return Result.fail(`is cut: it has only ${bytes.length} bytes`)
+  if (view.getUint32(0) !== magic) return Result.fail("is damaged, or is not an object of a backup's log")
+  const sha256 = hex(bytes.subarray(end))
+  if (hex(checksumOf(bytes.subarray(0, end))) !== sha256) {
+    return Result.fail("is damaged: it was cut or changed, because its checksum is wrong")
+  }
+  let at = headOffset + view.getUint32(4)
+  const text = new TextDecoder().decode(bytes.subarray(headOffset, at))
+  const head = decodeHead(text)
+  if (Result.isFailure(head)) {
+    const found = Result.getOrElse(decodeFormat(text), () => ({ format })).format
+    return Result.fail(
+      found > format
+        ? `has format ${found}, which only a later release of ReefKV reads`
+        : "is damaged: its head is not valid"
+    )
+  }
+  const changes: Array<LogChange> = []
+  while (at + changeHeadBytes <= end) {
+    const commitTs = view.getBigUint64(at)
+    const keyEnd = at + changeHeadBytes + view.getUint32(at + 8)
+    const valueBytes = view.getUint32(at + 12)
+    const key = bytes.subarray(at + changeHeadBytes, keyEnd)
+    at = valueBytes === deleted ? keyEnd : keyEnd + valueBytes
+    changes.push({ commitTs, key, value: valueBytes === deleted ? undefined : bytes.subarray(keyEnd, at) })
+  }
+  if (at !== end) return Result.fail("is damaged: its last change is not complete")
+  const { format: _, ...fields } = head.success
+  return Result.succeed({ ...fields, sha256, changes })
+}

@@ -1,0 +1,83 @@
+/**
+ * Which times an archive can restore. The status of a writer and a restore both use this file, so they always agree.
+ *
+ *   base ──── log ──── base ──── log ────┤ gap ├ base ──── log ────▶ `to` of the last object
+ */
+import type { Archive } from "@reefkv/archive/internal"
+import { composeTimestamp, physicalMsOf } from "@reefkv/wire"
+import { Effect } from "effect"
+import { BackupError } from "../common/BackupError.ts"
+import type { BaseEntry, LogHead } from "./LogObject.ts"
+import { findLastNumber, logName, readLogObject } from "./readLog.ts"
+
+export const basesPrefix = "base/"
+export const basePrefix = (timestamp: bigint): string => `${basesPrefix}${timestamp}/`
+
+export interface Timeline {
+  readonly last: LogHead
+  /** Oldest first. It is empty until the first base is complete. */
+  readonly bases: ReadonlyArray<BaseEntry>
+}
+
+/** Unix milliseconds. Both ends can be restored. */
+export interface Interval {
+  readonly from: number
+  readonly until: number
+}
+
+/** Undefined if the archive has no log. It reads the last object, and the object with the newest catalog. */
+export const readTimeline = Effect.fnUntraced(function* (archive: Archive) {
+  const number = yield* findLastNumber(archive)
+  if (number === undefined) return undefined
+  const { changes: _, ...last } = yield* readLogObject(archive, number)
+  const { catalog, log } = last.catalogAt === number ? last : yield* readLogObject(archive, last.catalogAt)
+  if (catalog === undefined || log !== last.log) {
+    const message = `${logName(last.catalogAt)} and ${logName(number)} in ${archive.name} are not of the same backup: one of them was replaced`
+    return yield* new BackupError({ message })
+  }
+  const timeline: Timeline = { last, bases: catalog }
+  return timeline
+})
+
+const endOf = ({ last }: Timeline, base: BaseEntry): bigint => base.end?.timestamp ?? last.to
+
+export const restorableOf = (timeline: Timeline): ReadonlyArray<Interval> => {
+  const intervals: Array<Interval> = []
+  for (const base of timeline.bases) {
+    const before = intervals.at(-1)
+    const from = physicalMsOf(base.timestamp)
+    const until = physicalMsOf(endOf(timeline, base))
+    if (before !== undefined && from <= before.until) intervals[intervals.length - 1] = { from: before.from, until }
+    else intervals.push({ from, until })
+  }
+  return intervals
+}
+
+const timeText = (ms: number): string => new Date(ms).toISOString()
+
+export interface RestorePlan {
+  readonly base: BaseEntry
+  /** The restore applies the changes after the base up to this timestamp. */
+  readonly target: bigint
+}
+
+/** Without a time it plans the newest state. A time includes all commits of its millisecond. */
+export const planRestore = (timeline: Timeline, atMs: number | undefined): Effect.Effect<RestorePlan, BackupError> => {
+  const fail = (message: string) => Effect.fail(new BackupError({ message }))
+  const newest = timeline.bases.at(-1)
+  if (newest === undefined) return fail("the archive has nothing to restore, because its first base was not completed")
+  if (atMs === undefined) return Effect.succeed({ base: newest, target: endOf(timeline, newest) })
+  const base = timeline.bases.findLast(({ timestamp }) => physicalMsOf(timestamp) <= atMs)
+  if (base !== undefined && atMs <= physicalMsOf(endOf(timeline, base))) {
+    const [wanted, end] = [composeTimestamp(Math.floor(atMs) + 1, 0) - 1n, endOf(timeline, base)]
+    return Effect.succeed({ base, target: wanted < end ? wanted : end })
+  }
+  const where =
+    base === undefined
+      ? "before the archive's oldest base"
+      : base.end === undefined
+        ? "after the archive's last entry"
+        : `in a gap of the archive, because ${base.end.reason}`
+  const times = restorableOf(timeline).map(({ from, until }) => `from ${timeText(from)} until ${timeText(until)}`)
+  return fail(`${timeText(atMs)} is ${where}. The archive can restore the times ${times.join(", and ")}`)
+}

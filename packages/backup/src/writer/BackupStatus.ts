@@ -1,0 +1,26 @@
+/** What the writer of a continuous backup reports. */
+import type { Interval } from "../log/Timeline.ts"
+
+export interface BackupStatus {
+  /** The folder or `s3://bucket/prefix`. */
+  readonly to: string
+  /**
+   * - `starting`: the writer looks for its place in the archive.
+   * - `base`: it copies all data, and the present cannot be restored until it has finished.
+   * - `following`: it sends each change. It may write a further base meanwhile.
+   * - `failing`: an attempt has failed, and the writer tries again.
+   * - `stopped`: the writer must not continue this archive, or it was closed.
+   */
+  readonly state: "starting" | "base" | "following" | "failing" | "stopped"
+  /** The age of the oldest commit that the archive cannot restore yet. It is 0 if there is none. */
+  readonly lagMs: number
+  /** The times that a restore accepts, oldest first. An idle database writes nothing, so `until` then stands still. */
+  readonly restorable: ReadonlyArray<Interval>
+  /** Why the state is `failing` or `stopped`. */
+  readonly problem?: string
+}
+
+export interface WriterEvent {
+  readonly type: "base" | "gap" | "failing" | "recovered" | "stopped"
+  readonly message: string
+}

@@ -1,0 +1,92 @@
+/**
+ * How a database knows its place in an archive. The marks are records of the database (endpoint/BackupRecords.ts):
+ *
+ *   log/<id>/run/<run>    the number of the last object that this run of a writer has begun to create
+ *   log/<id>/position     an object, and the timestamp up to which the log is complete with it, because nothing changed afterwards
+ *   log/<id>/restored     the database was restored from this archive, and has not written to it yet
+ *
+ * A run claims a number after it has read the object's changes, and before it creates the object. So a database has all data of
+ * the archive exactly if it has a claim for the last object. An empty or foreign database has no claim of that run, and an older
+ * copy of the database has a lower one. Each run writes only its own claim, so two writers need no lock for the marks.
+ */
+import { createHash } from "node:crypto"
+import type { Archive } from "@reefkv/archive/internal"
+import { Effect, Option, Schema } from "effect"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import type { RecordChanges } from "../endpoint/BackupRecords.ts"
+import type { LogHead } from "../log/LogObject.ts"
+import type { Timeline } from "../log/Timeline.ts"
+
+/** A hold ends this long after its last renewal. */
+export const holdMs = 86_400_000
+
+type WithRecords = Pick<BackupEndpoint, "records">
+
+const Position = Schema.fromJsonString(
+  Schema.Struct({
+    log: Schema.String,
+    /** A checksum of the archive's name. With it a writer finds its hold while the archive is away. */
+    archive: Schema.String,
+    /** The checksum of the object. */
+    sha256: Schema.String,
+    untilTs: Schema.BigIntFromString
+  })
+)
+export type Position = typeof Position.Type
+
+const runsPrefix = (log: string): string => `log/${log}/run/`
+const positionName = (log: string): string => `log/${log}/position`
+export const restoredName = (log: string): string => `log/${log}/restored`
+const idOf = ({ name }: Pick<Archive, "name">): string => createHash("sha256").update(name).digest("hex").slice(0, 16)
+
+export const claimOf = ({ log, number, run }: LogHead) => ({ name: runsPrefix(log) + run, text: String(number) })
+
+export const holdOf = (log: string, ts: bigint) => ({ id: log, ts, ttlSeconds: BigInt(holdMs / 1_000) })
+export const noHoldOf = (log: string) => ({ id: log, ts: 0n, ttlSeconds: 0n })
+
+/** Records that the log is complete up to `untilTs` with the object `last`, and moves the hold there. */
+export const positionAt = (archive: Archive, { log, sha256 }: LogHead, untilTs: bigint): RecordChanges => ({
+  put: [
+    { name: positionName(log), text: Schema.encodeSync(Position)({ log, archive: idOf(archive), sha256, untilTs }) }
+  ],
+  hold: holdOf(log, untilTs)
+})
+
+export const readMarks = Effect.fnUntraced(function* ({ records }: WithRecords) {
+  const all = yield* records.list("log/")
+  const textOf = (name: string) => all.find((record) => record.name === name)?.text
+  const positions = all
+    .filter(({ name }) => name.endsWith("/position"))
+    .flatMap(({ text }) => Option.toArray(Schema.decodeUnknownOption(Position)(text)))
+  return {
+    /** True if the database has all changes of the log up to this object. */
+    hasClaimed: (head: LogHead): boolean => Number(textOf(claimOf(head).name) ?? 0) >= head.number,
+    wasRestoredFrom: (log: string): boolean => textOf(restoredName(log)) !== undefined,
+    knows: (log: string): boolean => all.some(({ name }) => name.startsWith(runsPrefix(log))),
+    /** The timestamp up to which the log is complete with this object. */
+    untilTsAfter: (head: LogHead): bigint => positions.find(({ sha256 }) => sha256 === head.sha256)?.untilTs ?? head.to,
+    positionsIn: (archive: Pick<Archive, "name">) => positions.filter((position) => position.archive === idOf(archive)),
+    /** The names of the claims of the runs that can write no more, because the given object of another run exists. */
+    fencedBy: (head: LogHead): ReadonlyArray<string> =>
+      all
+        .filter(({ name, text }) => name.startsWith(runsPrefix(head.log)) && Number(text) <= head.number)
+        .map(({ name }) => name)
+        .filter((name) => name !== claimOf(head).name)
+  }
+})
+export type Marks = Effect.Success<ReturnType<typeof readMarks>>
+
+/** Lets a database that was restored from an archive continue it. Its writer then begins with a new base. */
+export const markRestored = ({ records }: WithRecords, { last }: Timeline) =>
+  records.set(restoredName(last.log), String(last.number))
+
+/** Ends the hold of a log. The claims stay, so the database may continue the archive later, after a gap. */
+export const forgetLog = ({ records }: WithRecords, log: string) =>
+  records.update({ remove: [positionName(log)], hold: noHoldOf(log) })
+
+/** Ends the database's hold on old versions for an archive, without contacting it. Returns false if it had none. */
+export const forgetArchive = Effect.fnUntraced(function* (endpoint: WithRecords, archive: Pick<Archive, "name">) {
+  const positions = (yield* readMarks(endpoint)).positionsIn(archive)
+  for (const { log } of positions) yield* forgetLog(endpoint, log)
+  return positions.length > 0
+})
