@@ -84,6 +84,10 @@ export const schedulerKeys = {
       d.hotRegionKeyRate,
       "A region is hot if this many keys are read or written in it per second. A hot region may move to a store with less load, and at twice this rate it may be split. Two regions merge only if together they have less than half this rate."
     ),
+    hotRegionCpuRatio: ratio(
+      d.hotRegionCpuRatio,
+      "A hot region is moved or split only if its store's thread uses this share of the CPU time that it can get, and another store has CPU time to spare. With 0, the keys per second alone decide."
+    ),
     useJointConsensus: flag(
       d.useJointConsensus,
       "Whether joint consensus changes several voters in one step. Without it, a region that grows from one voter to three has two voters for a moment, and it stops if one of them fails then."

@@ -3,6 +3,7 @@ import fc from "fast-check"
 import { balanceLeader } from "../src/balancers/balanceLeader.ts"
 import { balanceRegion } from "../src/balancers/balanceRegion.ts"
 import { balanceHotRegion } from "../src/balancers/hotRegion.ts"
+import { cpuReadingsAfter } from "../src/cluster/cpu.ts"
 import { judgeHeartbeat } from "../src/cluster/heartbeat.ts"
 import { Regions } from "../src/cluster/Regions.ts"
 import { DecisionWorld, descOf, words } from "./decisions.ts"
@@ -111,4 +112,70 @@ test("the load outlasts a change of the leader, and is unknown after a split", (
   expect(report(makeRegion(1, "k", "", { peers, version: 2 }), 2, 2_000, { leader: peers[1], term: 7 })).toEqual([
     0, 0, 0
   ])
+})
+
+/** Each store's readings are pairs of its thread's use and its spare time. One pair stands for three equal heartbeats. */
+const withCpu = (world, ...readingsOfStores) => {
+  for (const [i, readings] of readingsOfStores.entries()) {
+    if (readings === undefined) continue
+    for (const [threadPercent, sparePercent] of Array.isArray(readings[0])
+      ? readings
+      : [readings, readings, readings]) {
+      const store = world.cluster.store(i + 1)
+      const cpuReadings = cpuReadingsAfter(store, { cpu: { threadPercent, sparePercent } })
+      world.cluster.putStore({ ...store, cpuReadings })
+    }
+  }
+  return world
+}
+
+const idle = [5, 300]
+const full = [95, 200]
+
+test.each([
+  ["a full thread, and idle stores", true, full, idle],
+  ["a thread with time left", false, [60, 200], idle],
+  ["stores on one busy machine", false, [80, 30], [20, 30]],
+  ["stores in one thread", false, full, full],
+  ["a store that has used up its quota", true, [45, 2], [3, 46]],
+  ["other stores that have used up their quotas", false, full, [30, 5]],
+  ["a quiet store on a machine that other programs fill", false, [4, 0], idle],
+  ["a short burst", false, [idle, full, full], idle],
+  ["a machine that was idle only a moment ago", false, full, [idle, [20, 10], [20, 10]]],
+  ["a store that has just started", false, [full], idle],
+  ["a source without readings", true, undefined, idle],
+  ["a source without readings, and busy machines", false, undefined, [20, 10]],
+  ["targets without readings", true, full, undefined],
+  ["targets without readings, and a thread with time left", false, [30, 200], undefined]
+])("with %s, it is %p that load is spread", (_, spreads, source, others) => {
+  const decide = (...regions) =>
+    descOf(balanceHotRegion(withCpu(worldOf(three, ...regions), source, others, others).view))
+  expect(decide(hot(three, 3_000, divisible))).toBe(spreads ? "split-hot-region" : "nothing")
+  expect(decide(hot(three, 1_000), hot(three, 1_000))).toBe(spreads ? "transfer-hot-leader" : "nothing")
+})
+
+test("a hot leader goes to the store that has CPU time, although another one has fewer keys", () => {
+  const world = worldOf(three, hot(three, 2_000), hot(three, 2_000), hot([3, 1, 2], 500))
+  expect(words(balanceHotRegion(withCpu(world, full, [5, 10], idle).view))).toEqual([
+    "transfer leader from store 1 to store 3"
+  ])
+})
+
+test("a follower moves only from a full thread to a store with room", () => {
+  const writes = { writeLoad: 900 }
+  const decide = (third, fourth) => {
+    const world = worldOf([1, 2, 3, 4], hot(three, 0, writes), hot([2, 1, 3], 0, writes))
+    return descOf(balanceHotRegion(withCpu(world, idle, idle, third, fourth).view))
+  }
+  expect([decide(full, idle), decide(idle, idle), decide(full, [5, 10])]).toEqual([
+    "move-hot-peer",
+    "nothing",
+    "nothing"
+  ])
+})
+
+test("with hot-region-cpu-ratio 0, the keys alone decide", () => {
+  const world = withCpu(worldOf(three, hot(three, 3_000, divisible)), [5, 0], [5, 0], [5, 0])
+  world.config = { ...world.config, hotRegionCpuRatio: 0 }
+  expect(descOf(balanceHotRegion(world.view))).toBe("split-hot-region")
 })

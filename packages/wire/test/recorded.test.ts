@@ -47,7 +47,7 @@ test("the recorded bytes contain most messages", () => {
   const ofKvproto = codecs.filter(
     ({ name }) =>
       !/^(denokv|grouppb)\.|^pdpb\.(GcReport|ResolvedRange|TimestampUse|GcOrders|KeyspaceSafePoint)$/.test(name) &&
-      !/^metapb\.(HealthReport|LinkReport|Notice)$|^raft_serverpb\.Probe$/.test(name)
+      !/^metapb\.(CpuReport|HealthReport|LinkReport|Notice)$|^raft_serverpb\.Probe$/.test(name)
   )
   expect(seen.size).toBeGreaterThan(0.9 * ofKvproto.length)
 })

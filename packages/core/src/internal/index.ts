@@ -1,1 +1,2 @@
+export { CpuMeter, type ReadCpu } from "../raftstore/contract/CpuMeter.ts"
 export { readRegionState } from "../raftstore/disk/records.ts"

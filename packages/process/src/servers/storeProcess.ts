@@ -5,6 +5,7 @@ import { layerNotices } from "@reefkv/scheduler/internal"
 import { GrpcSchedulerClient, StoreServer, storeServerLayerInDirectory } from "@reefkv/server"
 import { type ApiVersion, metapb } from "@reefkv/wire"
 import { Effect, Layer } from "effect"
+import { layerCpuMeter } from "../runtime/cpuMeter.ts"
 import { version } from "../runtime/version.ts"
 import { securityLayer } from "../security/security.ts"
 import { parseAddress } from "../settings/address.ts"
@@ -78,6 +79,7 @@ export const storeProcess = (values: StoreValues, nodeAddress?: string) =>
       ).pipe(
         Layer.provide(GrpcSchedulerClient.layer({ endpoints: values.pd.endpoints })),
         Layer.provide(securityLayer(values.security, server.advertiseAddr || server.addr)),
+        Layer.provide(layerCpuMeter()),
         Layer.provide(layerNotices())
       )
     })

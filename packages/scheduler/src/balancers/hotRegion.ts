@@ -1,5 +1,6 @@
 /**
- * Spreads the load of hot regions (cluster/load.ts) over the stores. The first of these that is possible makes the plan:
+ * Spreads the load of hot regions (cluster/load.ts) over the stores. Load leaves only a store that is short of CPU time, and
+ * goes only to a store that has some to spare (cluster/cpu.ts). The first of these that is possible makes the plan:
  *
  * 1. Transfer a hot leader to a quieter store, with its replica if that store has none.
  * 2. Split a hot region whose store has more than its share of the load, and that is too hot for any other store. Its leader
@@ -11,6 +12,7 @@
  */
 import { keyInRange, pdpb, type StoreId } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
+import { hasRoomFor, needsRelief } from "../cluster/cpu.ts"
 import { isHealthy, moveTargets, whyNotAllAlive, whyNotLeaderOf, whyNotLeaderTarget } from "../cluster/filters.ts"
 import { isHot, loadOf } from "../cluster/load.ts"
 import { isInJoint, isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
@@ -57,6 +59,7 @@ export const balanceHotRegion = (view: ClusterView): Decision => {
     return nothing("hot-region-schedule-limit is reached")
   const hot = view.hotRegions()
   if (hot.length === 0) return nothing("no region is hot")
+  if (!view.stores.some((store) => needsRelief(store, view.config))) return nothing("no store is short of CPU time")
   const byLeader = Map.groupBy(
     hot.filter((region) => isFree(view, region)),
     (region) => region.leader?.storeId ?? 0
@@ -76,7 +79,7 @@ export const balanceHotRegion = (view: ClusterView): Decision => {
     }
   }
   return nothing(
-    `no move or split of the ${hot.length === 1 ? "hot region" : `${hot.length} hot regions`} makes the load more even`
+    `no move or split of the ${hot.length === 1 ? "hot region" : `${hot.length} hot regions`} makes the load more even among the stores with spare CPU time`
   )
 }
 
@@ -91,8 +94,17 @@ type Rule = (
   leading: ReadonlyArray<StoreId>
 ) => Decision | undefined
 
+/** Those of `targets` that can relieve the store `from`. There are none if it needs no relief. */
+const relieving = (view: ClusterView, from: StoreId, targets: ReadonlyArray<StoreId>): ReadonlyArray<StoreId> => {
+  const source = view.store(from)
+  if (!needsRelief(source, view.config)) return []
+  return targets.filter((to) => to !== from && hasRoomFor(view.store(to), source, view.config))
+}
+
 const quieter = (view: ClusterView, region: RegionInfo, from: StoreId, leading: ReadonlyArray<StoreId>) =>
-  leading.filter((to) => view.leaderLoad(to) + loadOf(region) <= improvement * view.leaderLoad(from))
+  relieving(view, from, leading).filter(
+    (to) => view.leaderLoad(to) + loadOf(region) <= improvement * view.leaderLoad(from)
+  )
 
 const transferLeader: Rule = (view, region, from, leading) => {
   const to = quieter(view, region, from, leading).find((storeId) => whyNotLeaderOf(view, region, storeId) === undefined)
@@ -115,6 +127,7 @@ const split: Rule = (view, region, from, leading) => {
   const mean = leading.reduce((sum, storeId) => sum + view.leaderLoad(storeId), 0) / leading.length
   if (view.leaderLoad(from) <= shareMax * mean || quieter(view, region, from, leading).length > 0) return undefined
   if (loadOf(region) < splitShareMin * mean) return undefined
+  if (!relieving(view, from, leading).some((to) => view.leaderLoad(to) < mean)) return undefined
   // After a split that failed. One that succeeded has changed the range.
   if (view.sinceOperatorMs(id, "hot", "timeout") < restMs) return undefined
   return planFor(region, {
@@ -130,9 +143,8 @@ const moveFollower: Rule = (view, region, leaderStoreId) => {
     .filter((peer) => isVoter(peer) && peer.storeId !== leaderStoreId)
     .sort((a, b) => view.writeLoad(b.storeId) - view.writeLoad(a.storeId))
   for (const { storeId: from } of followers) {
-    const [to] = moveTargets(view, region, from)
-      .map(({ meta }) => meta.id)
-      .sort((a, b) => view.writeLoad(a) - view.writeLoad(b))
+    const able = moveTargets(view, region, from).map(({ meta }) => meta.id)
+    const [to] = relieving(view, from, able).toSorted((a, b) => view.writeLoad(a) - view.writeLoad(b))
     if (to !== undefined && view.writeLoad(to) + region.writeLoad <= improvement * view.writeLoad(from)) {
       return planReplace(view, region, from, to, words("move-hot-peer"))
     }

@@ -22,6 +22,8 @@ export interface StoreInfo {
   readonly run?: metapb.StoreRun | undefined
   /** How far its clock was ahead of the scheduler's in its last heartbeats. */
   readonly clockReadings?: ReadonlyArray<number>
+  /** The CPU readings of its last heartbeats, the newest last. Absent for stores that send none. */
+  readonly cpuReadings?: ReadonlyArray<metapb.CpuReport> | undefined
 }
 
 const clockReadingsKept = 4

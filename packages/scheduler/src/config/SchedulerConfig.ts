@@ -49,6 +49,8 @@ export interface SchedulerConfig {
   readonly hotRegionScheduleLimit: number
   /** A region is hot from this number of keys read and written per second on. */
   readonly hotRegionKeyRate: number
+  /** Hot regions leave a store only if its thread uses this share of the CPU time that it can get. 0: the keys alone decide. */
+  readonly hotRegionCpuRatio: number
   /**
    * Changes several voters in one joint change. Without it a region that grows from one voter to three has two voters
    * during one conf change, and stops if a store fails in this moment.
@@ -151,6 +153,7 @@ export const defaultSchedulerConfig: SchedulerConfig = {
   splitMergeIntervalMs: 2 * minute,
   hotRegionScheduleLimit: 4,
   hotRegionKeyRate: 200,
+  hotRegionCpuRatio: 0.7,
   useJointConsensus: true,
   storeDisconnectedMs: 20 * second,
   storeUnhealthyMs: 10 * minute,
@@ -224,7 +227,13 @@ const notNegative = [
   "splitMergeIntervalMs",
   "hotRegionScheduleLimit"
 ] as const
-const ratios = ["prepareRegionsRatio", "lowSpaceRatio", "leaderToleranceRatio", "regionToleranceRatio"] as const
+const ratios = [
+  "prepareRegionsRatio",
+  "lowSpaceRatio",
+  "leaderToleranceRatio",
+  "regionToleranceRatio",
+  "hotRegionCpuRatio"
+] as const
 
 /**
  * A restart skips the rest of the reserved timestamps and ids, and that cannot be undone. With larger steps, timestamps would

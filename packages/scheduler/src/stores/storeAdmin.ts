@@ -4,6 +4,7 @@
  */
 import { findPeer, isMarkBehind, metapb, pdpb, type StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
+import { cpuReadingsAfter } from "../cluster/cpu.ts"
 import { checkRegionShape } from "../cluster/heartbeat.ts"
 import { regionCountOf } from "../cluster/Regions.ts"
 import {
@@ -251,7 +252,8 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
           return region === undefined ? 0 : (findPeer(region.meta, stats.storeId)?.id ?? 0)
         }),
         heardUnixMs: parts.nowUnixMs(),
-        clockReadings: clockReadingsAfter(store, stats, parts.nowUnixMs())
+        clockReadings: clockReadingsAfter(store, stats, parts.nowUnixMs()),
+        cpuReadings: cpuReadingsAfter(store, stats)
       })
       if (run !== undefined && store.run !== undefined && isMarkBehind(store.run, run))
         yield* changing(saveRun(stats.storeId))

@@ -10,6 +10,7 @@ import {
   StoreEvents,
   type StoreHandle
 } from "@reefkv/core"
+import { CpuMeter, type ReadCpu } from "@reefkv/core/internal"
 import { Engine, EngineError, type EngineService, RaftLog, type RaftLogService } from "@reefkv/engine"
 import { deadlockBinding, makeDeadlockLink } from "@reefkv/server/deadlock"
 import { schedulerClientOver } from "@reefkv/server/parts"
@@ -81,6 +82,8 @@ export class SimStore {
   storeId: StoreId = 0
   /** How often the process has ended because of its disk. */
   diskFailures = 0
+  /** The CPU readings of its heartbeats. Without them, the scheduler judges the store by its keys alone. */
+  cpu: ReadCpu | undefined
   /** False before the store joins the cluster and after its removal. It is not started then, and the checkers ignore it. */
   wanted = true
   /** True after a request to the scheduler to remove the store. */
@@ -196,6 +199,7 @@ export class SimStore {
             client.belongTo?.(clusterId)
           }
         }),
+        Context.add(CpuMeter, () => self.cpu?.()),
         Context.add(StoreEvents, { listening: () => true, emit: (event: StoreEvent) => env.onEvent(self, event) })
       )
       const { clocks, router, storage, store } = yield* assembleStore({

@@ -676,6 +676,60 @@ export const HealthReport: Codec<HealthReport> = {
   decode: readHealthReport
 }
 
+/** ReefKV's own: the CPU time of a store since its last heartbeat. 100 is one core. */
+export interface CpuReport {
+  /** What the store's thread has used. */
+  threadPercent: number
+  /** What the store could have used in addition: the idle time of its machine, within the quota of its container. */
+  sparePercent: number
+}
+
+function makeCpuReport(partial: Partial<CpuReport> = {}): CpuReport {
+  return {
+    threadPercent: partial.threadPercent ?? 0,
+    sparePercent: partial.sparePercent ?? 0
+  }
+}
+
+export function writeCpuReport(m: CpuReport, w: Writer): void {
+  if (m.sparePercent !== 0) {
+    w.uint32(m.sparePercent)
+    w.tag(16)
+  }
+  if (m.threadPercent !== 0) {
+    w.uint32(m.threadPercent)
+    w.tag(8)
+  }
+}
+
+export function readCpuReport(r: Reader, end: number): CpuReport {
+  const m: CpuReport = {
+    threadPercent: 0,
+    sparePercent: 0
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.threadPercent = r.uint32()
+        break
+      case 16:
+        m.sparePercent = r.uint32()
+        break
+      default:
+        r.unknown(tag, "metapb.CpuReport", [1, 2])
+    }
+  }
+  return m
+}
+
+export const CpuReport: Codec<CpuReport> = {
+  name: "metapb.CpuReport",
+  create: makeCpuReport,
+  encode: writeCpuReport,
+  decode: readCpuReport
+}
+
 /** ReefKV's own: what a store sees of another store. */
 export interface LinkReport {
   storeId: number

@@ -4963,6 +4963,7 @@ export interface StoreStats {
   /** ReefKV's own. */
   run: metapb.StoreRun | undefined
   health: metapb.HealthReport | undefined
+  cpu: metapb.CpuReport | undefined
 }
 
 function makeStoreStats(partial: Partial<StoreStats> = {}): StoreStats {
@@ -5000,11 +5001,18 @@ function makeStoreStats(partial: Partial<StoreStats> = {}): StoreStats {
     dfs: partial.dfs ?? [],
     isStopping: partial.isStopping ?? false,
     run: partial.run,
-    health: partial.health
+    health: partial.health,
+    cpu: partial.cpu
   }
 }
 
 export function writeStoreStats(m: StoreStats, w: Writer): void {
+  if (m.cpu !== undefined) {
+    const start = w.mark()
+    metapb.writeCpuReport(m.cpu, w)
+    w.lengthSince(start)
+    w.tag(16018)
+  }
   if (m.health !== undefined) {
     const start = w.mark()
     metapb.writeHealthReport(m.health, w)
@@ -5211,7 +5219,8 @@ export function readStoreStats(r: Reader, end: number): StoreStats {
     dfs: [],
     isStopping: false,
     run: undefined,
-    health: undefined
+    health: undefined,
+    cpu: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -5378,8 +5387,14 @@ export function readStoreStats(r: Reader, end: number): StoreStats {
         r.leave(to)
         break
       }
+      case 16018: {
+        const to = r.enter()
+        m.cpu = metapb.readCpuReport(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "pdpb.StoreStats", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 2000, 2001])
+        r.unknown(tag, "pdpb.StoreStats", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 2000, 2001, 2002])
     }
   }
   return m

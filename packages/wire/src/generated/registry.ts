@@ -343,6 +343,7 @@ export const codecs: readonly Codec<object>[] = [
   metapb.StoreRun,
   metapb.StoreAbilities,
   metapb.HealthReport,
+  metapb.CpuReport,
   metapb.LinkReport,
   metapb.Notice,
   metapb.RegionEpoch,

@@ -25,6 +25,7 @@ import {
 } from "@reefkv/wire"
 import { Context, Deferred, Effect, Exit, Layer, Random, Result, type Scope, Stream } from "effect"
 import { EntryKind } from "../../raft/index.ts"
+import { CpuMeter } from "../contract/CpuMeter.ts"
 import { SchedulerClient, type SchedulerError } from "../contract/SchedulerClient.ts"
 import { validateStoreConfig } from "../contract/StoreConfig.ts"
 import { Transport } from "../contract/Transport.ts"
@@ -146,6 +147,7 @@ export const startStore = Effect.fnUntraced(function* (
     transport,
     scheduler,
     workers,
+    readCpu: yield* CpuMeter,
     random: () => random.nextDoubleUnsafe(),
     incarnation,
     run

@@ -1,5 +1,5 @@
 /**
- * Store heartbeats to the scheduler: disk, load, health, damaged peers, and the mark of the directory (state/Run.ts). Their worker keeps
+ * Store heartbeats to the scheduler: disk, load, CPU, health, damaged peers, and the mark of the directory (state/Run.ts). Their worker keeps
  * only its newest task, so the loop never waits for the scheduler.
  */
 import { EngineError, roomOnDisk } from "@reefkv/engine"
@@ -60,6 +60,7 @@ export const heartbeatStore = (store: StoreState): void => {
     isStopping: store.stopping !== undefined,
     slowScore: slowScoreOf(health),
     health,
+    cpu: store.services.readCpu(),
     run
   })
   store.services.workers.storeHeartbeat.submit(store.lastHeartbeat, (answer) => {

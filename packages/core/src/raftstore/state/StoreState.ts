@@ -11,6 +11,7 @@ import type { EngineError, EngineService, RaftLogService, TruncationMark } from 
 import type { ClusterId, metapb, pdpb, RegionId, raft_serverpb, StoreId } from "@reefkv/wire"
 import { Cause, type Clock, Fiber, Latch, type Scope } from "effect"
 import type { Config } from "../../raft/index.ts"
+import type { ReadCpu } from "../contract/CpuMeter.ts"
 import type { RecoveryDue } from "../contract/Recovery.ts"
 import type { WriteObserver, WriteTrace } from "../contract/Router.ts"
 import type { SchedulerClientService } from "../contract/SchedulerClient.ts"
@@ -50,6 +51,7 @@ export interface StoreServices {
   readonly transport: TransportService
   readonly scheduler: SchedulerClientService
   readonly workers: StoreWorkers
+  readonly readCpu: ReadCpu
   /** Uniform in [0, 1). */
   readonly random: () => number
   /** A random number, drawn at each start. It distinguishes this store's read contexts from those before a restart. */

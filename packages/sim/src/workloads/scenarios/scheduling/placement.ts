@@ -24,6 +24,16 @@ const startLoad = (s: Steps, keys: ReadonlyArray<string>) =>
 const numbered = (prefix: string, count: number): Array<string> =>
   Array.from({ length: count }, (_, n) => `${prefix}${String(n).padStart(2, "0")}`)
 
+/** Each key that a store leads takes `keyPercent` of its thread. */
+const reportCpu = (s: Steps, keys: ReadonlyArray<string>, keyPercent: number, sparePercent: number): void => {
+  for (const store of s.stores) {
+    store.cpu = () => {
+      const led = keys.filter((key) => s.leads(key)?.store === store).length
+      return { threadPercent: Math.min(100, Math.round(led * keyPercent)), sparePercent }
+    }
+  }
+}
+
 export const placement: Scenarios = {
   "zone-dies": {
     what: "replicas move into three zones, stay apart while they are balanced, and all keys are served when a zone dies",
@@ -85,6 +95,31 @@ export const placement: Scenarios = {
       const started = events.flatMap((event) => (event.type === "OperatorStarted" ? [event.desc] : []))
       s.assert(started.length <= 10 && !started.includes("merge-region"), `the operators were ${started.join(", ")}`)
       s.assert(leastKeys() >= keys.length / 8, `a store leads only ${leastKeys()} of the hot keys again`)
+      load.stop()
+    }
+  },
+
+  "hot-range-waits-for-cpu": {
+    what: "a hot range stays whole while its store has time left or the machines have none, and is spread otherwise",
+    options: underLoad,
+    plot: (s) => {
+      const keys = numbered("h", 60)
+      const events = s.schedulerEvents()
+      const started = () => events.flatMap((event) => (event.type === "OperatorStarted" ? [event.desc] : []))
+      reportCpu(s, keys, 0.5, 300)
+      s.haltScheduling(false)
+      const load = startLoad(s, keys)
+      s.forMs(8_000)
+      s.assert(started().length === 0, `the leader has time left, but the operators were ${started().join(", ")}`)
+      reportCpu(s, keys, 1.5, 10)
+      s.forMs(4_000)
+      s.assert(started().length === 0, `the machines are full, but the operators were ${started().join(", ")}`)
+      reportCpu(s, keys, 1.5, 300)
+      s.until(
+        "two stores lead the range",
+        () => new Set(keys.flatMap((key) => s.leads(key)?.store ?? [])).size === 2,
+        30_000
+      )
       load.stop()
     }
   },

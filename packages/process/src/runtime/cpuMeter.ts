@@ -1,0 +1,138 @@
+/**
+ * Measures the CPU time of a store's thread, and the CPU time that the store could still get. The latter is the idle time of the
+ * cores that the process may run on, but at most what the quotas of its control groups leave, as in a container.
+ *
+ * Source: Linux's proc_stat(5) and proc_pid_status(5), and its documents on cgroup v2 and on CFS bandwidth control.
+ */
+import { readFileSync } from "node:fs"
+import { cpus } from "node:os"
+import { posix } from "node:path"
+import { CpuMeter, type ReadCpu } from "@reefkv/core/internal"
+import { Layer } from "effect"
+
+/** All times are milliseconds since some start. */
+export interface CpuSource {
+  readonly nowMs: () => number
+  /** The CPU time of the calling thread. */
+  readonly threadMs: () => number
+  /** The idle time of all cores together, for systems without /proc. */
+  readonly idleMs: () => number
+  /** Returns undefined if the file cannot be read. */
+  readonly read: (path: string) => string | undefined
+}
+
+const thisMachine: CpuSource = {
+  nowMs: () => performance.now(),
+  threadMs: () => {
+    // Older runtimes measure only the whole process, which includes the thread.
+    const { system, user } = process.threadCpuUsage?.() ?? process.cpuUsage()
+    return (system + user) / 1000
+  },
+  idleMs: () => cpus().reduce((sum, { times }) => sum + times.idle, 0),
+  read: (path) => {
+    try {
+      return readFileSync(path, "latin1")
+    } catch {
+      // Which of these files exist depends on the system, and a sandbox may forbid them.
+      return undefined
+    }
+  }
+}
+
+/** /proc/stat counts in hundredths of a second. */
+const msPerTick = 10
+/** The system's counters are too coarse for a shorter time, so the last report is repeated. */
+const intervalMsMin = 250
+
+/** Reads a list such as `0-3,8`. Without a list, the process may run on all cores. */
+const allowedCoresOf = (status: string | undefined): ((core: number) => boolean) => {
+  const list = /^Cpus_allowed_list:\s*(\S+)/m.exec(status ?? "")?.[1]
+  const ranges = list?.split(",").map((range) => range.split("-").map(Number))
+  return (core) => ranges?.some(([first = 0, last = first]) => core >= first && core <= last) ?? true
+}
+
+const readIdleMs = (source: CpuSource): number => {
+  const stat = source.read("/proc/stat")
+  if (stat === undefined) return source.idleMs()
+  const isAllowed = allowedCoresOf(source.read("/proc/self/status"))
+  let ticks = 0
+  // A core that waits for a disk is idle too.
+  for (const [, core, idle, ioWait] of stat.matchAll(/^cpu(\d+) \d+ \d+ \d+ (\d+) (\d+)/gm)) {
+    if (isAllowed(Number(core))) ticks += Number(idle) + Number(ioWait)
+  }
+  return ticks * msPerTick
+}
+
+interface Quota {
+  readonly cores: number
+  readonly usedMs: number
+}
+
+/** Returns undefined while the control group has no quota. */
+type ReadQuota = () => Quota | undefined
+
+const quotaOf = (quota: number, period: number, readUsedMs: () => number): Quota | undefined => {
+  if (!(quota > 0 && period > 0)) return undefined
+  const usedMs = readUsedMs()
+  return Number.isFinite(usedMs) ? { cores: quota / period, usedMs } : undefined
+}
+
+const withParents = (path: string): ReadonlyArray<string> =>
+  path === "/" ? [""] : [path, ...withParents(posix.dirname(path))]
+
+/**
+ * The quota of each parent group applies too. A container may see its own group as the root, under another path than
+ * /proc/self/cgroup names. The walk to the root finds that group as well.
+ */
+const findQuotas = ({ read }: CpuSource): ReadonlyArray<ReadQuota> => {
+  const quotas: Array<ReadQuota> = []
+  for (const [, controllers = "", path = "/"] of (read("/proc/self/cgroup") ?? "").matchAll(/^\d+:([^:]*):(\/.*)$/gm)) {
+    for (const group of withParents(path)) {
+      const [v1, v2] = [`/sys/fs/cgroup/cpu${group}`, `/sys/fs/cgroup${group}`]
+      if (controllers === "" && read(`${v2}/cpu.max`) !== undefined) {
+        const usedMs = () => Number(/^usage_usec (\d+)/m.exec(read(`${v2}/cpu.stat`) ?? "")?.[1]) / 1e3
+        quotas.push(() => {
+          const [quota, period] = (read(`${v2}/cpu.max`) ?? "").split(" ")
+          return quotaOf(Number(quota), Number(period), usedMs)
+        })
+      } else if (controllers.split(",").includes("cpu") && read(`${v1}/cpu.cfs_quota_us`) !== undefined) {
+        const usedMs = () => Number(read(`/sys/fs/cgroup/cpuacct${group}/cpuacct.usage`)) / 1e6
+        quotas.push(() =>
+          quotaOf(Number(read(`${v1}/cpu.cfs_quota_us`)), Number(read(`${v1}/cpu.cfs_period_us`)), usedMs)
+        )
+      }
+    }
+  }
+  return quotas
+}
+
+export const makeCpuMeter = (source: CpuSource = thisMachine): ReadCpu => {
+  const quotas = findQuotas(source)
+  const sample = () => ({
+    atMs: source.nowMs(),
+    threadMs: source.threadMs(),
+    idleMs: readIdleMs(source),
+    quotas: quotas.map((readQuota) => readQuota())
+  })
+  let before = sample()
+  // Until the first measurement, the store neither needs relief nor offers room.
+  let report = { threadPercent: 0, sparePercent: 0 }
+  return () => {
+    if (source.nowMs() - before.atMs < intervalMsMin) return report
+    const now = sample()
+    const elapsedMs = now.atMs - before.atMs
+    let spareMs = now.idleMs - before.idleMs
+    for (const [i, quota] of now.quotas.entries()) {
+      if (quota === undefined) continue
+      const usedMs = quota.usedMs - (before.quotas[i]?.usedMs ?? 0)
+      spareMs = Math.min(spareMs, quota.cores * elapsedMs - usedMs)
+    }
+    const percentOf = (ms: number): number => Math.max(0, Math.round((100 * ms) / elapsedMs))
+    report = { threadPercent: percentOf(now.threadMs - before.threadMs), sparePercent: percentOf(spareMs) }
+    before = now
+    return report
+  }
+}
+
+/** Each call makes a layer of its own, because stores in one process must not share a meter. */
+export const layerCpuMeter = () => Layer.sync(CpuMeter, () => makeCpuMeter())
