@@ -27,6 +27,7 @@ import { benchRestart, restartDefaults } from "./restart/restart.ts"
 import { benchScaling } from "./scaling/scaling.ts"
 import { benchScheduler, schedulerDefaults } from "./scheduler/scheduler.ts"
 import { benchSplits, splitDefaults } from "./split/split.ts"
+import { benchSpread, spreadDefaults, spreadParts } from "./spread/spread.ts"
 import { benchStores, storesDefaults } from "./stores/stores.ts"
 import { benchTxn, txnDefaults } from "./txn/txn.ts"
 import { usage } from "./usage.ts"
@@ -214,6 +215,18 @@ const benches = {
       directory: values.directory,
       json
     }),
+  spread: (json: string | undefined) =>
+    benchSpread({
+      parts: listOf("only", values.only, spreadParts),
+      concurrency: number("concurrency", values.concurrency, spreadDefaults.concurrency),
+      rounds: number("rounds", values.rounds, spreadDefaults.rounds),
+      seconds: number("seconds", values.seconds, spreadDefaults.seconds),
+      windowSeconds: number("window", values.window, spreadDefaults.windowSeconds),
+      keys: number("keys", values.keys, spreadDefaults.keys),
+      against: values.against,
+      directory: values.directory,
+      json
+    }),
   stores: (json: string | undefined) =>
     benchStores({
       concurrency: number("concurrency", values.concurrency, storesDefaults.concurrency),
@@ -321,6 +334,7 @@ const names = [
   "scaling",
   "scheduler",
   "split",
+  "spread",
   "stores",
   "pressure",
   "txn",

@@ -20,17 +20,18 @@ import { pressureDefaults } from "./pressure/pressure.ts"
 import { restartDefaults } from "./restart/restart.ts"
 import { schedulerDefaults } from "./scheduler/scheduler.ts"
 import { splitDefaults } from "./split/split.ts"
+import { spreadDefaults, spreadParts } from "./spread/spread.ts"
 import { storesDefaults } from "./stores/stores.ts"
 import { txnDefaults } from "./txn/txn.ts"
 import { watchDefaults } from "./watch/watch.ts"
 import { ycsbDefaults } from "./ycsb/ycsb.ts"
 
-export const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|ycsb|embedded|owners|newest|idle|memory|restart|scaling|scheduler|split|stores|pressure|txn|watch|backup|aging|failover] [options]
+export const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|ycsb|embedded|owners|newest|idle|memory|restart|scaling|scheduler|split|spread|stores|pressure|txn|watch|backup|aging|failover] [options]
 
   --json FILE            also write the results to FILE; if several benchmarks run, to NAME-FILE for each
   --directory DIR        parent of the data directories (default: the system's temporary directory)
   --against DIR          another checkout of the project, to compare two versions in one run; for cluster, path, fill, mixed,
-                         embedded, idle, memory, pressure, txn
+                         embedded, idle, memory, pressure, spread, txn
 
 micro
   --only TEXT            only benchmarks whose name contains TEXT
@@ -102,6 +103,14 @@ scheduler
 split
   --engine NAME          ${engineKinds.join(" or ")} (default all)
   --keys N               keys to put (default ${splitDefaults.keys})
+
+spread
+  --only LIST            of ${spreadParts.join(", ")} (default all)
+  --concurrency N        callers that put (default ${spreadDefaults.concurrency})
+  --rounds N             interleaved rounds (default ${spreadDefaults.rounds})
+  --seconds N            duration of a round of puts (default ${spreadDefaults.seconds})
+  --window N             seconds of load before the nodes with default settings are measured (default ${spreadDefaults.windowSeconds})
+  --keys N               scattered keys of the part fill (default ${spreadDefaults.keys})
 
 stores
   --concurrency N        callers at the same time (default ${storesDefaults.concurrency})

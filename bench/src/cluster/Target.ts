@@ -1,4 +1,5 @@
 /** The interface of a measured system for the load generator. */
+import type { DefaultCluster } from "./defaultNodes.ts"
 
 export type OperationKind = "put" | "get" | "batchPut" | "batchGet"
 
@@ -17,7 +18,7 @@ export interface Target {
   /** Writes all keys with the system's own batch request. */
   batchPut(keys: ReadonlyArray<Uint8Array>, values: ReadonlyArray<Uint8Array>, done: Done): void
   batchGet(keys: ReadonlyArray<Uint8Array>, done: Done): void
-  /** Splits the data at these keys; only for ReefKV. */
-  readonly split?: (keys: ReadonlyArray<Uint8Array>) => Promise<void>
+  /** The nodes of ReefKV, if `withTargets` has started them. */
+  readonly cluster?: DefaultCluster
   close(): Promise<void>
 }

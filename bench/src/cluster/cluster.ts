@@ -1,16 +1,17 @@
 /**
- * `bench cluster`: three etcd processes, three stores on SQLite and three on memory, loaded in turns by one client in one
+ * `bench cluster`: three etcd processes and three nodes with default settings on each engine, loaded in turns by one client in one
  * run. The turns alternate (A B C A B C …), so that other load on the machine affects all systems equally. Shows medians and
  * the ratio of each ReefKV cluster to etcd.
  */
 import { memoryOf } from "../process/procfs.ts"
-import { keyOf, seedDefault } from "../process/seeded.ts"
+import { seedDefault } from "../process/seeded.ts"
 import { type Environment, environment, environmentLine, table, writeJson } from "../report.ts"
 import { etcdVersion } from "./etcd.ts"
 import { type ClusterRow, inTurns, ratioToEtcd } from "./inTurns.ts"
 import { isBatch, Load } from "./load.ts"
+import { splitEvenly } from "./splitEvenly.ts"
 import { entrantsOf, type SystemName, systemNames, withTargets } from "./systems.ts"
-import type { OperationKind, Target } from "./Target.ts"
+import type { OperationKind } from "./Target.ts"
 import { versionTable } from "./versions.ts"
 
 export interface ClusterBenchOptions {
@@ -22,7 +23,7 @@ export interface ClusterBenchOptions {
   readonly seconds: number
   readonly keys: number
   readonly valueBytes: number
-  /** Number of regions for the keys; not used by etcd. */
+  /** With more than one, the keys are split into this many regions, which then stay as they are. Not used by etcd. */
   readonly regions: number
   /** The directory of another checkout, whose clusters are measured in the same run. */
   readonly against: string | undefined
@@ -63,7 +64,7 @@ export const benchCluster = async (options: ClusterBenchOptions): Promise<void> 
   await withTargets({ entrants, parent: options.directory }, async (targets) => {
     const loads: Array<Load> = []
     for (const target of targets) {
-      await makeRegions(target, options)
+      if (options.regions > 1 && target.cluster) await splitEvenly(target.cluster, options.keys, options.regions)
       const load = new Load(target, { keys: options.keys, valueBytes: options.valueBytes, seed: seedDefault })
       await load.fill(options.batchSize)
       loads.push(load)
@@ -82,14 +83,6 @@ export const benchCluster = async (options: ClusterBenchOptions): Promise<void> 
     await writeJson(options.json, resultOf(env, options, rows, memory))
   })
 }
-
-const makeRegions = async (target: Target, { keys, regions }: ClusterBenchOptions): Promise<void> => {
-  if (regions === 1 || target.split === undefined) return
-  await target.split(Array.from({ length: regions - 1 }, (_, i) => keyOf(Math.floor(((i + 1) * keys) / regions))))
-  // Wait until the scheduler has distributed the leaders.
-  await Bun.sleep(leaderSpreadMs)
-}
-const leaderSpreadMs = 15_000
 
 const measure = async (
   loads: ReadonlyArray<Load>,
@@ -118,7 +111,7 @@ const targetOf = (row: ClusterRow): number | undefined =>
 const print = (rows: ReadonlyArray<ClusterRow>, options: ClusterBenchOptions): void => {
   console.log(
     `\n${options.valueBytes}-byte values, ${options.keys} keys, ${options.rounds} interleaved rounds of ${options.seconds} s, medians, ` +
-      `${options.regions} region${options.regions === 1 ? "" : "s"}; CPU time per key in µs, of all servers and of the client`
+      `${options.regions === 1 ? "default settings" : `${options.regions} regions`}; CPU time per key in µs, of all servers and of the client`
   )
   console.log(
     table(

@@ -121,7 +121,6 @@ export const reefTarget = async (
       )
     },
     scan,
-    split: cluster.control.split,
     batchPut: (keys, values, done) =>
       callEach(keys, commandKind.rawBatchPut, (i) => pairField(keys[i]!, values[i]!), isEmpty, done),
     batchGet: (keys, done) => {

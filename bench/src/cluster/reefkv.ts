@@ -50,6 +50,14 @@ const start = (
     ...Object.entries(flags).flatMap(([key, value]) => [`--${key}`, value])
   ])
 
+export const untilReplicated = (control: Control, stores: number): Promise<true> =>
+  until("every region on every store", settleTimeoutMs, async () => {
+    const regions = await control.regions()
+    const whole = ({ region }: Route): boolean =>
+      region.peers.length === Math.min(replicas, stores) && region.peers.every(({ role }) => role === voter)
+    return regions.length > 0 && regions.every(whole) ? true : undefined
+  })
+
 /** Starts the cluster. It is ready when every store has a replica of every region and every region has a leader. */
 export const startReef = async (options: ReefOptions): Promise<ReefCluster> => {
   const { directory, engine } = options
@@ -82,12 +90,7 @@ export const startReef = async (options: ReefOptions): Promise<ReefCluster> => {
   const rest = await Promise.all(Array.from({ length: options.stores - 1 }, (_, i) => startStore(i + 2)))
   const stores = [first, ...rest]
   const control = await openControl(schedulerAddress)
-  await until("every region on every store", settleTimeoutMs, async () => {
-    const regions = await control.regions()
-    const whole = ({ region }: Route): boolean =>
-      region.peers.length === Math.min(replicas, options.stores) && region.peers.every(({ role }) => role === voter)
-    return regions.length > 0 && regions.every(whole) ? true : undefined
-  })
+  await untilReplicated(control, options.stores)
   return {
     scheduler,
     schedulerAddress,

@@ -7,9 +7,9 @@ import { mkdtemp } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 import { engineKinds } from "@reefkv/config"
+import { startDefaultNodes } from "./defaultNodes.ts"
 import { etcdVersion, startEtcd } from "./etcd.ts"
-import { keepRegions } from "./keepRegions.ts"
-import { type Engine, startReef } from "./reefkv.ts"
+import type { Engine } from "./reefkv.ts"
 import { reefTarget } from "./reefTarget.ts"
 import type { Target } from "./Target.ts"
 
@@ -64,7 +64,7 @@ export interface WithTargetsOptions {
   readonly parent: string | undefined
 }
 
-/** Starts three servers of each system for `use`. Afterwards they are stopped, and their data is deleted. */
+/** Starts three servers of each system, with default settings, for `use`. Afterwards they are stopped, and their data is deleted. */
 export const withTargets = async <A>(
   { entrants, parent }: WithTargetsOptions,
   use: (targets: ReadonlyArray<Target>) => Promise<A>
@@ -86,7 +86,6 @@ export const withTargets = async <A>(
 
 const start = async ({ name, root, system }: Entrant, directory: string): Promise<Target> => {
   if (system === etcdName) return startEtcd(directory)
-  const cluster = await startReef({ engine: system, directory: join(directory, name), stores: 3, root })
-  await keepRegions(cluster)
-  return reefTarget(cluster, name)
+  const cluster = await startDefaultNodes({ engine: system, directory: join(directory, name), root })
+  return { ...(await reefTarget(cluster, name)), cluster }
 }

@@ -11,6 +11,7 @@ import { median } from "../cluster/closedLoop.ts"
 import { keepRegions } from "../cluster/keepRegions.ts"
 import { type Engine, type ReefCluster, startReef } from "../cluster/reefkv.ts"
 import { reefTarget } from "../cluster/reefTarget.ts"
+import { readStoreCounters } from "../cluster/storeCounters.ts"
 import { versionsOf } from "../cluster/systems.ts"
 import type { Target } from "../cluster/Target.ts"
 import { cpuSeconds, threadWaits, writtenBytes } from "../process/procfs.ts"
@@ -50,9 +51,7 @@ const columns = [...counted.map(([title]) => title), "thread waits", "bytes writ
 const readStores = (cluster: ReefCluster, leader: string): Promise<ReadonlyArray<Reading>> =>
   Promise.all(
     cluster.stores.map(async ({ address, child: { pid }, statusAddress }) => {
-      const metrics = await (await fetch(`http://${statusAddress}/metrics`, { proxy: false })).text()
-      const counter = (name: string): number =>
-        Number(new RegExp(`event="${name}"\\} (\\d+)`).exec(metrics)?.[1] ?? Number.NaN)
+      const counter = await readStoreCounters(statusAddress)
       const values = [
         ...counted.map(([, name]) => counter(name)),
         threadWaits(pid),

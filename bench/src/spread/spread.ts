@@ -1,0 +1,160 @@
+/**
+ * `bench spread`: what more regions and more leaders cost on three nodes. It has three parts:
+ *
+ * - `default`: puts on nodes with default settings after a long load, beside nodes that keep one region.
+ * - `regions`: puts into 16 and 256 regions with three leaders, beside one region.
+ * - `fill`: scattered keys into new nodes with default settings, beside another checkout.
+ */
+import { median } from "../cluster/closedLoop.ts"
+import type { DefaultCluster } from "../cluster/defaultNodes.ts"
+import { inTurns } from "../cluster/inTurns.ts"
+import { keepRegions } from "../cluster/keepRegions.ts"
+import { Load } from "../cluster/load.ts"
+import { splitEvenly } from "../cluster/splitEvenly.ts"
+import { readStoreCounters } from "../cluster/storeCounters.ts"
+import { type Entrant, versionsOf, withTargets } from "../cluster/systems.ts"
+import { writeAll } from "../cluster/writeAll.ts"
+import { cpuSeconds } from "../process/procfs.ts"
+import { keyOf, scattered, seedDefault, seededRandom, valuesOf } from "../process/seeded.ts"
+import { type Cell, environment, environmentLine, table, writeJson } from "../report.ts"
+
+export const spreadParts = ["default", "regions", "fill"] as const
+
+export interface SpreadOptions {
+  readonly parts: ReadonlyArray<(typeof spreadParts)[number]>
+  readonly concurrency: number
+  readonly rounds: number
+  readonly seconds: number
+  /** How long the nodes with default settings are loaded before they are measured. */
+  readonly windowSeconds: number
+  /** The keys of the part `fill`. */
+  readonly keys: number
+  /** The directory of another checkout, which is measured in the same run. */
+  readonly against: string | undefined
+  readonly directory: string | undefined
+  readonly json: string | undefined
+}
+
+export const spreadDefaults = { concurrency: 64, rounds: 5, seconds: 1, windowSeconds: 60, keys: 400_000 } as const
+
+const putKeys = 20_000
+const valueBytes = 256
+const batchSize = 64
+const fillCallers = 16
+/** The runtime compiles the hot code in the first seconds of a load. */
+const warmUpSeconds = 3
+
+interface Table {
+  readonly title: string
+  readonly header: ReadonlyArray<string>
+  readonly rows: ReadonlyArray<ReadonlyArray<Cell>>
+}
+
+/** A number of regions that stays as it is, or `default` for a cluster whose scheduler decides. */
+type Layout = number | "default"
+
+const countedEvents = ["proposedWrites", "entriesApplied", "logAppends", "raftMessagesSent"] as const
+
+/** The sums over all stores, in the order of `countedEvents`. */
+const countsOf = async ({ stores }: DefaultCluster): Promise<ReadonlyArray<number>> => {
+  const counters = await Promise.all(stores.map(({ statusAddress }) => readStoreCounters(statusAddress)))
+  return countedEvents.map((name) => counters.reduce((sum, counter) => sum + counter(name), 0))
+}
+
+/** Measures each version with one region, and with each of the layouts. */
+const comparePuts = (
+  versions: ReadonlyArray<Entrant>,
+  layouts: ReadonlyArray<Layout>,
+  options: SpreadOptions
+): Promise<Table> => {
+  const { concurrency, rounds, seconds } = options
+  const entrants = versions.flatMap((version) =>
+    [1, ...layouts].map((layout) => ({ ...version, name: `${version.name}, ${layout}`, layout }))
+  )
+  return withTargets({ entrants, parent: options.directory }, async (targets) => {
+    const clusters = targets.map(({ cluster }) => cluster!)
+    await Promise.all(
+      entrants.map(({ layout }, i) => {
+        if (layout === "default") return undefined
+        return layout === 1 ? keepRegions(clusters[i]!) : splitEvenly(clusters[i]!, putKeys, layout)
+      })
+    )
+    const contestants = targets.map((target) => {
+      const load = new Load(target, { keys: putKeys, valueBytes, seed: seedDefault })
+      const run = (seconds: number) => load.run({ operation: "put", concurrency, batchSize, seconds })
+      return { name: target.name, run }
+    })
+    for (const [i, { run }] of contestants.entries()) {
+      await run(entrants[i]!.layout === "default" ? options.windowSeconds : warmUpSeconds)
+    }
+    const before = await Promise.all(clusters.map(countsOf))
+    const results = await inTurns(contestants, { operation: "put", concurrency, rounds, seconds })
+    const rows = results.map(async (row, i) => {
+      const [puts = 0, applied = 0, ...counts] = (await countsOf(clusters[i]!)).map(
+        (count, at) => count - before[i]![at]!
+      )
+      const oneRegion = results[i - (i % (layouts.length + 1))]!
+      const ratio = median(row.rounds.map((round, at) => round.keysPerSecond / oneRegion.rounds[at]!.keysPerSecond))
+      const regions = (await clusters[i]!.control.regions()).length
+      // Each store applies each entry.
+      const perPut = [applied / clusters[i]!.stores.length, ...counts].map((count) => count / puts)
+      return [row.system, String(regions), row.keysPerSecond, ratio, row.p99Ms, row.serverCpuMicros, ...perPut]
+    })
+    return {
+      title: `puts from ${concurrency} callers, medians of ${rounds} interleaved rounds of ${seconds} s; the last four columns are per put`,
+      header: ["system", "regions", "puts/s", "÷ one region", "p99 ms", "server µs", "entries", "syncs", "messages"],
+      rows: await Promise.all(rows)
+    }
+  })
+}
+
+const fillOnce = (entrant: Entrant, { directory, keys }: SpreadOptions) =>
+  withTargets({ entrants: [entrant], parent: directory }, async ([target]) => {
+    const { cluster, pids } = target!
+    const value = valuesOf(seededRandom(seedDefault), valueBytes)
+    const [startedMs, cpuBefore] = [performance.now(), cpuSeconds(pids)]
+    await writeAll(target!, { keys, batchSize, callers: fillCallers, keyAt: (i) => keyOf(scattered(i)), value })
+    return {
+      keysPerSecond: (1000 * keys) / (performance.now() - startedMs),
+      serverMicros: (1e6 * (cpuSeconds(pids) - cpuBefore)) / keys,
+      regions: (await cluster!.control.regions()).length
+    }
+  })
+
+const compareFills = async (versions: ReadonlyArray<Entrant>, options: SpreadOptions): Promise<Table> => {
+  const runs = versions.map((): Array<Awaited<ReturnType<typeof fillOnce>>> => [])
+  for (let round = 0; round < options.rounds; round++) {
+    for (const [i, version] of versions.entries()) runs[i]!.push(await fillOnce(version, options))
+  }
+  const [own = [], other] = runs
+  const ratio = other && median(own.map((run, round) => run.keysPerSecond / other[round]!.keysPerSecond))
+  return {
+    title: `${options.keys} scattered keys in batches of ${batchSize} from ${fillCallers} callers, medians of ${options.rounds} interleaved runs`,
+    header: ["system", "regions", "keys/s", "÷ the other", "server µs a key"],
+    rows: runs.map((ofVersion, i) => [
+      versions[i]!.name,
+      String(Math.max(...ofVersion.map(({ regions }) => regions))),
+      median(ofVersion.map(({ keysPerSecond }) => keysPerSecond)),
+      i === 0 ? ratio : undefined,
+      median(ofVersion.map(({ serverMicros }) => serverMicros))
+    ])
+  }
+}
+
+export const benchSpread = async (options: SpreadOptions): Promise<void> => {
+  const env = environment(undefined)
+  console.log(environmentLine(env))
+  const versions = await versionsOf("sqlite", options.against)
+  const measure = {
+    default: () => comparePuts(versions, ["default"], options),
+    regions: () => comparePuts(versions, [16, 256], options),
+    fill: () => compareFills(versions, options)
+  }
+  const results: Array<Table> = []
+  for (const part of options.parts) {
+    const result = await measure[part]()
+    console.log(`\n${result.title}\n${table(result.header, result.rows)}`)
+    results.push(result)
+  }
+  await writeJson(options.json, { bench: "spread", environment: env, options, results })
+}
