@@ -19,7 +19,7 @@ export type EmbeddedEngine = "memory" | "sqlite"
 
 /** Files at the top of a data directory of a store or scheduler process. An embedded store has only folders there. */
 const PROCESS_FILES = ["data.db", "raft.db", "engine"]
-const PARTS = ["store", "scheduler"]
+export const PARTS = ["store", "scheduler"]
 /** An engine creates a lock file first, so a part has one of these files also after a crash during its creation. */
 const PART_FILES = ["data.lock", "raft.lock", "data.db", "raft.db"]
 
@@ -27,6 +27,18 @@ const PART_FILES = ["data.lock", "raft.lock", "data.db", "raft.db"]
 export const nodeMark = ".node"
 /** It exists while a directory of the first release becomes a node's: see joinParts.ts. */
 export const replacedFolder = ".first-release"
+/** One of these folders exists until a restore into the directory is complete: see staging.ts. */
+export const restoringFolder = ".restoring"
+export const restoredFolder = ".restored"
+
+/** Without this check, a new and empty database would take the place of the one that is being restored. */
+const refuseUnfinishedRestore = (directory: string): Effect.Effect<void, KvError> =>
+  Effect.suspend(() => {
+    const advice = "Let it finish, or repeat it with `reefkv ctl restore` or the option restoreIfEmpty"
+    const refuse = (more: string) => cannotOpen(directory, `a restore into it has not finished. ${advice}${more}`)
+    if (existsSync(join(directory, restoringFolder))) return refuse(`. To give it up, delete its folder ${restoringFolder}`)
+    return existsSync(join(directory, restoredFolder)) ? refuse("") : Effect.void
+  })
 
 /** Alone, one replica would serve old data, and its writes would be lost. */
 export const nodeRefusal = (directory: string | undefined): KvError =>
@@ -69,6 +81,7 @@ export const engineLayers = (engine: EmbeddedEngine, directory?: string): Effect
           return yield* invalidArgument(`a path cannot contain a NUL character, this is ${JSON.stringify(directory)}`)
         }
         yield* checkRuntime
+        yield* refuseUnfinishedRestore(directory)
         yield* checkDirectory(directory)
         const { engineFactory, peekSqlite, SqliteEngine } = yield* load(() => import("@reefkv/engine-sqlite"))
         return {
@@ -101,7 +114,7 @@ export const makeParts = (directory: string, isInner: boolean): Effect.Effect<vo
     }
   })
 
-const load = <A>(module: () => Promise<A>): Effect.Effect<A, KvError> =>
+export const load = <A>(module: () => Promise<A>): Effect.Effect<A, KvError> =>
   Effect.tryPromise({
     try: module,
     catch: (cause) => {
@@ -119,7 +132,7 @@ const checkRuntime: Effect.Effect<void, KvError> = Effect.suspend(() => {
 })
 
 /** Rejects a path that is not the directory of an embedded store, before anything is written to it. */
-const checkDirectory = (directory: string): Effect.Effect<void, KvError> =>
+export const checkDirectory = (directory: string): Effect.Effect<void, KvError> =>
   Effect.suspend(() => {
     if (!existsSync(directory)) return Effect.void
     if (!statSync(directory).isDirectory()) {
@@ -150,9 +163,13 @@ const foreignContent = (directory: string): string | undefined => {
   return part === undefined ? undefined : `${part} exists and is not part of a store`
 }
 
-/** True for a folder that is empty or has files of an engine. An empty file system has `lost+found`. */
+/** An empty file system has `lost+found`, which is left out. */
+export const namesInPart = (path: string): ReadonlyArray<string> =>
+  readdirSync(path).filter((name) => name !== "lost+found")
+
+/** True for a folder that is empty or has files of an engine. */
 const isPart = (path: string): boolean => {
   if (!statSync(path).isDirectory()) return false
-  const names = readdirSync(path).filter((name) => name !== "lost+found")
+  const names = namesInPart(path)
   return names.length === 0 || names.some((name) => PART_FILES.includes(name.replace(/\.[\d-]+\.creating$/, "")))
 }

@@ -6,7 +6,7 @@ export const cannotOpen = (directory: string | undefined, why: string, cause?: u
   new KvError({ reason: "refused", message: `cannot open the store in ${directory}: ${why}`, cause })
 
 /** Runs `change`. If it throws, the message of the error begins with `problem`. */
-export const changeFiles = (problem: string, change: () => void): Effect.Effect<void, KvError> =>
+export const changeFiles = <A>(problem: string, change: () => A): Effect.Effect<A, KvError> =>
   Effect.try({
     try: change,
     catch: (cause) => new KvError({ reason: "refused", message: `${problem}: ${cause}`, cause })

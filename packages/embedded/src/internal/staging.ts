@@ -1,0 +1,1 @@
+export { hasDatabase, hasStage, openStage } from "../directory/staging.ts"
