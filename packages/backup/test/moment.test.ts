@@ -25,10 +25,9 @@ test.each([
   ["an hour ago", "2026-06-10T22:30Z"],
   ["1h30m ago", "2026-06-10T22:00Z"],
   ["2 days 5sec ago", "2026-06-08T23:29:55Z"]
-])("%p is the time %s", (text, time) => expect(parsed(text)).toEqual({ ms: Date.parse(time) }))
+])("%p is the time %s", (text, time) => expect(parsed(text)).toEqual(Date.parse(time)))
 
-test("a timestamp keeps all its digits", () =>
-  expect(parsed("466915713024000001")).toEqual({ timestamp: 466915713024000001n }))
+test("a timestamp keeps all its digits", () => expect(parsed("466915713024000001")).toEqual(466915713024000001n))
 
 test.each([
   ["2026-10-25 02:30", "occurs twice in the local time zone, because the clocks were set back. Write 2026-10-25T00:30"],

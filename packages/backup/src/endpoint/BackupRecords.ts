@@ -13,6 +13,8 @@ export interface RecordChanges {
   readonly remove?: ReadonlyArray<string>
   /** Keeps the versions after `ts` from GC. A TTL of 0 ends the hold. It is set after the records are durable. */
   readonly hold?: pdpb.BackupHold
+  /** The records change only if this record has this text, or is absent and the text is empty. Read them to learn the outcome. */
+  readonly onlyIf?: pdpb.BackupRecord
 }
 
 export interface BackupRecords {
@@ -34,8 +36,8 @@ export const recordsOf = (pd: PdClient): BackupRecords => {
     return refusal === "" ? records : yield* new KvError({ reason: "refused", message: `the scheduler: ${refusal}` })
   })
   const list: BackupRecords["list"] = (prefix) => call({ listPrefixes: [prefix] })
-  const update: BackupRecords["update"] = ({ hold, put = [], remove = [] }) =>
-    Effect.asVoid(call({ put: [...put], remove: [...remove], hold }))
+  const update: BackupRecords["update"] = ({ hold, onlyIf, put = [], remove = [] }) =>
+    Effect.asVoid(call({ put: [...put], remove: [...remove], hold, onlyIf }))
   return {
     list,
     update,

@@ -28,7 +28,11 @@ export interface Interval {
 /** Undefined if the archive has no log. It reads the last object, and the object with the newest catalog. */
 export const readTimeline = Effect.fnUntraced(function* (archive: Archive) {
   const number = yield* findLastNumber(archive)
-  if (number === undefined) return undefined
+  return number === undefined ? undefined : yield* readTimelineAt(archive, number)
+})
+
+/** The timeline as it was when the object with this number was the last one. */
+export const readTimelineAt = Effect.fnUntraced(function* (archive: Archive, number: number) {
   const { changes: _, ...last } = yield* readLogObject(archive, number)
   const { catalog, log } = last.catalogAt === number ? last : yield* readLogObject(archive, last.catalogAt)
   if (catalog === undefined || log !== last.log) {
@@ -39,7 +43,7 @@ export const readTimeline = Effect.fnUntraced(function* (archive: Archive) {
   return timeline
 })
 
-const endOf = ({ last }: Timeline, base: BaseEntry): bigint => base.end?.timestamp ?? last.to
+export const endOf = ({ last }: Timeline, base: BaseEntry): bigint => base.end?.timestamp ?? last.to
 
 export const restorableOf = (timeline: Timeline): ReadonlyArray<Interval> => {
   const intervals: Array<Interval> = []
@@ -53,7 +57,8 @@ export const restorableOf = (timeline: Timeline): ReadonlyArray<Interval> => {
   return intervals
 }
 
-const timeText = (ms: number): string => new Date(ms).toISOString()
+/** `ctl restore --at` accepts this text, so users can copy a time from a message. */
+export const timeText = (ms: number): string => new Date(ms).toISOString()
 
 export interface RestorePlan {
   readonly base: BaseEntry
@@ -61,23 +66,38 @@ export interface RestorePlan {
   readonly target: bigint
 }
 
-/** Without a time it plans the newest state. A time includes all commits of its millisecond. */
-export const planRestore = (timeline: Timeline, atMs: number | undefined): Effect.Effect<RestorePlan, BackupError> => {
+/** A sentence for messages. */
+export const restorableText = (intervals: ReadonlyArray<Interval>): string => {
+  const times = intervals.map(({ from, until }) => `from ${timeText(from)} until ${timeText(until)}`)
+  return times.length === 0
+    ? "The archive can restore no time"
+    : `The archive can restore the times ${times.join(", and ")}`
+}
+
+/** `at` is a time in milliseconds, which includes all their commits, or an exact timestamp. Without it, the newest state is planned. */
+export const planRestore = (
+  timeline: Timeline,
+  at: number | bigint | undefined
+): Effect.Effect<RestorePlan, BackupError> => {
   const fail = (message: string) => Effect.fail(new BackupError({ message }))
   const newest = timeline.bases.at(-1)
   if (newest === undefined) return fail("the archive has nothing to restore, because its first base was not completed")
-  if (atMs === undefined) return Effect.succeed({ base: newest, target: endOf(timeline, newest) })
-  const base = timeline.bases.findLast(({ timestamp }) => physicalMsOf(timestamp) <= atMs)
-  if (base !== undefined && atMs <= physicalMsOf(endOf(timeline, base))) {
-    const [wanted, end] = [composeTimestamp(Math.floor(atMs) + 1, 0) - 1n, endOf(timeline, base)]
-    return Effect.succeed({ base, target: wanted < end ? wanted : end })
+  if (at === undefined) return Effect.succeed({ base: newest, target: endOf(timeline, newest) })
+  const [first, last] =
+    typeof at === "bigint"
+      ? [at, at]
+      : [composeTimestamp(Math.floor(at), 0), composeTimestamp(Math.floor(at) + 1, 0) - 1n]
+  const base = timeline.bases.findLast(({ timestamp }) => timestamp <= last)
+  if (base !== undefined && first <= endOf(timeline, base)) {
+    const end = endOf(timeline, base)
+    return Effect.succeed({ base, target: last < end ? last : end })
   }
   const where =
     base === undefined
       ? "before the archive's oldest base"
       : base.end === undefined
-        ? "after the archive's last entry"
+        ? "after the archive's last entry (without a time, a restore gives the newest state)"
         : `in a gap of the archive, because ${base.end.reason}`
-  const times = restorableOf(timeline).map(({ from, until }) => `from ${timeText(from)} until ${timeText(until)}`)
-  return fail(`${timeText(atMs)} is ${where}. The archive can restore the times ${times.join(", and ")}`)
+  const asked = typeof at === "bigint" ? `the timestamp ${at} (${timeText(physicalMsOf(at))})` : timeText(at)
+  return fail(`${asked} is ${where}. ${restorableText(restorableOf(timeline))}`)
 }

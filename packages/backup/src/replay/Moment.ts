@@ -1,9 +1,10 @@
 /** The moment of a restore, and its syntax on the command line. */
 import { parseDuration, shown, unitMs } from "@reefkv/wire/internal"
 import { Result } from "effect"
+import { timeText } from "../log/Timeline.ts"
 
 /** A time in Unix milliseconds, which includes all commits of that millisecond, or an exact timestamp of the database. */
-export type Moment = { readonly ms: number } | { readonly timestamp: bigint }
+export type Moment = number | bigint
 
 const examples =
   'Write a time such as "2026-03-01T14:30:00Z", "2026-03-01 15:30" (local time), "yesterday 15:30" or "10 minutes ago"'
@@ -65,19 +66,19 @@ const parseTime = (match: RegExpExecArray, nowMs: number, local: Zone): Result.R
   const sinceMidnight = Number(hours) * unitMs.h + Number(minutes) * unitMs.m + Number(seconds) * unitMs.s
   const [ms, second] = instantsOf(midnight + sinceMidnight + Number(fraction.padEnd(3, "0").slice(0, 3)), zone)
   if (ms === undefined) return Result.fail("does not exist in the local time zone, because the clocks were set forward")
-  if (second === undefined) return Result.succeed({ ms })
+  if (second === undefined) return Result.succeed(ms)
   return Result.fail(
     `occurs twice in the local time zone, because the clocks were set back. Write ${timeText(ms)} or ${timeText(second)}`
   )
 }
 
 const parse = (text: string, nowMs: number, local: Zone): Result.Result<Moment, string> => {
-  if (timestampSyntax.test(text)) return Result.succeed({ timestamp: BigInt(text) })
+  if (timestampSyntax.test(text)) return Result.succeed(BigInt(text))
   const time = timeSyntax.exec(text)
   if (time !== null) return parseTime(time, nowMs, local)
   const agoMs = text.endsWith(" ago") ? durationOf(text.slice(0, -" ago".length)) : undefined
   if (agoMs !== undefined) {
-    return agoMs > nowMs ? Result.fail("is before 1970") : Result.succeed({ ms: Math.floor(nowMs - agoMs) })
+    return agoMs > nowMs ? Result.fail("is before 1970") : Result.succeed(Math.floor(nowMs - agoMs))
   }
   if (/^\d+$/.test(text)) return Result.fail(`is no timestamp of a database, which has 18 or 19 digits. ${examples}`)
   if (new RegExp(`^(${dateSyntax}|today|yesterday)$`).test(text)) {
@@ -92,6 +93,3 @@ const parse = (text: string, nowMs: number, local: Zone): Result.Result<Moment, 
 /** Fails with a message for the user. A time that could mean two moments is refused. */
 export const parseMoment = (text: string, nowMs: number, local = localZone): Result.Result<Moment, string> =>
   Result.mapError(parse(text.trim().toLowerCase().replace(/\s+/g, " "), nowMs, local), (why) => `${shown(text)} ${why}`)
-
-/** `parseMoment` accepts this text, so users can copy a time from a message. */
-export const timeText = (ms: number): string => new Date(ms).toISOString()

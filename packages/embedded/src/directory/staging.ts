@@ -58,7 +58,7 @@ export const hasStage = (directory: string): boolean =>
 
 /** A part that exists can be a mount point or a link, so its files are moved one by one. The step is safe to repeat. */
 const movePart = (from: string, to: string): void => {
-  if (!existsSync(to)) return renameSync(from, to)
+  if (!existsSync(to)) return void renameSync(from, to)
   for (const name of readdirSync(from)) {
     try {
       renameSync(join(from, name), join(to, name))

@@ -3,7 +3,7 @@
  * A cluster and an embedded store share these rules. The records are `backup/<name>`, and the hold is a global GC barrier.
  */
 import type { pdpb } from "@reefkv/wire"
-import { Effect } from "effect"
+import { Effect, Semaphore } from "effect"
 import type { SchedulerError } from "../common/SchedulerError.ts"
 import type { Command, CommandLog, GcHold } from "../records/persist.ts"
 import { checkRecord } from "../records/Records.ts"
@@ -34,8 +34,16 @@ export type UpdateBackupState = (request: BackupStateRequest) => Effect.Effect<B
 export const makeBackupState = (
   log: CommandLog,
   setHold: (id: string, ts: bigint, ttlSeconds: bigint) => Effect.Effect<void, SchedulerError>
-): UpdateBackupState =>
-  Effect.fnUntraced(function* ({ hold, listPrefixes, put, remove }) {
+): UpdateBackupState => {
+  const changing = Semaphore.makeUnsafe(1)
+  const writeIf = Effect.fnUntraced(
+    function* ({ name, text }: pdpb.BackupRecord, commands: ReadonlyArray<Command>) {
+      const found = (yield* log.records(recordPrefix + name, recordsMax)).find(({ key }) => key === recordPrefix + name)
+      if (new TextDecoder().decode(found?.value) === text) yield* log.write(commands, { sync: true })
+    },
+    (write) => changing.withPermit(write)
+  )
+  return Effect.fnUntraced(function* ({ hold, listPrefixes, onlyIf, put, remove }) {
     const commands: Array<Command> = remove.map((name) => ({ type: "recordGone", key: recordPrefix + name }))
     for (const { name, text } of put) {
       const record = { key: recordPrefix + name, value: new TextEncoder().encode(text) }
@@ -44,7 +52,7 @@ export const makeBackupState = (
       commands.push({ type: "record", ...record })
     }
     // The records come first: they say from where the writer continues, and the hold must never be above that.
-    if (commands.length > 0) yield* log.write(commands, { sync: true })
+    if (commands.length > 0) yield* onlyIf ? writeIf(onlyIf, commands) : log.write(commands, { sync: true })
     if (hold !== undefined) yield* setHold(holdPrefix + hold.id, hold.ts, hold.ttlSeconds)
     const found = yield* Effect.forEach(listPrefixes, (prefix) => log.records(recordPrefix + prefix, recordsMax))
     return {
@@ -53,3 +61,4 @@ export const makeBackupState = (
         .map(({ key, value }) => ({ name: key.slice(recordPrefix.length), text: new TextDecoder().decode(value) }))
     }
   })
+}

@@ -8061,6 +8061,8 @@ export interface UpdateBackupStateRequest {
   remove: string[]
   hold: BackupHold | undefined
   listPrefixes: string[]
+  /** The records change only if this record has this text. An empty text stands for an absent record. */
+  onlyIf: BackupRecord | undefined
 }
 
 function makeUpdateBackupStateRequest(partial: Partial<UpdateBackupStateRequest> = {}): UpdateBackupStateRequest {
@@ -8069,11 +8071,18 @@ function makeUpdateBackupStateRequest(partial: Partial<UpdateBackupStateRequest>
     put: partial.put ?? [],
     remove: partial.remove ?? [],
     hold: partial.hold,
-    listPrefixes: partial.listPrefixes ?? []
+    listPrefixes: partial.listPrefixes ?? [],
+    onlyIf: partial.onlyIf
   }
 }
 
 export function writeUpdateBackupStateRequest(m: UpdateBackupStateRequest, w: Writer): void {
+  if (m.onlyIf !== undefined) {
+    const start = w.mark()
+    writeBackupRecord(m.onlyIf, w)
+    w.lengthSince(start)
+    w.tag(50)
+  }
   for (let i = m.listPrefixes.length - 1; i >= 0; i--) {
     w.string(m.listPrefixes[i]!)
     w.tag(42)
@@ -8108,7 +8117,8 @@ export function readUpdateBackupStateRequest(r: Reader, end: number): UpdateBack
     put: [],
     remove: [],
     hold: undefined,
-    listPrefixes: []
+    listPrefixes: [],
+    onlyIf: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -8137,8 +8147,14 @@ export function readUpdateBackupStateRequest(r: Reader, end: number): UpdateBack
       case 42:
         m.listPrefixes.push(r.string())
         break
+      case 50: {
+        const to = r.enter()
+        m.onlyIf = readBackupRecord(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "pdpb.UpdateBackupStateRequest", [1, 2, 3, 4, 5])
+        r.unknown(tag, "pdpb.UpdateBackupStateRequest", [1, 2, 3, 4, 5, 6])
     }
   }
   return m
