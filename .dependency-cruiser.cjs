@@ -112,7 +112,7 @@ module.exports = {
   forbidden: [
     only("checksum", "packages/checksum", []),
     only("disk", "packages/disk", []),
-    only("archive", "packages/archive", ["disk"]),
+    only("archive", "packages/archive", ["disk", "wire"]),
     only("engine", "packages/engine", ["checksum", "disk"]),
     only("wire", "packages/wire", ["checksum"]),
     only("engine-memory", "packages/engine-memory", ["engine"]),

@@ -29,6 +29,13 @@ export interface ListedObject {
   readonly bytes: number
 }
 
+export interface ListOptions {
+  /** Only names that sort after this one are listed. */
+  readonly after?: string | undefined
+  /** The list ends after this number of objects, and the archive reads no more than it needs for them. */
+  readonly limit?: number | undefined
+}
+
 /** A name is a relative path with `/` between its parts (`checkName`). A part that begins with a dot hides it from lists. */
 export interface Archive {
   /** The folder or `s3://bucket/prefix`, for messages. */
@@ -44,8 +51,8 @@ export interface Archive {
   ): Effect.Effect<"created" | "exists", ArchiveError | E>
   /** The result is undefined only if the archive answered that the object is absent. The pieces belong to the caller. */
   read(name: string): Effect.Effect<Chunks<ArchiveError> | undefined, ArchiveError, Scope.Scope>
-  /** The objects whose names begin with `prefix` and sort after `after`, in the order of their names' UTF-8 bytes. */
-  list(prefix: string, options?: { readonly after?: string | undefined }): Stream.Stream<ListedObject, ArchiveError>
+  /** The objects whose names begin with `prefix`, in the order of their names' UTF-8 bytes. */
+  list(prefix: string, options?: ListOptions): Stream.Stream<ListedObject, ArchiveError>
   /** Succeeds also if the object is absent. */
   delete(name: string): Effect.Effect<void, ArchiveError>
   /**

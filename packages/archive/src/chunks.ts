@@ -20,3 +20,31 @@ export const joinChunks = Effect.fnUntraced(function* <E>(chunks: Chunks<E>) {
 /** For objects that fit into memory. The result is undefined if the object is absent. */
 export const readWhole = (archive: Archive, name: string): Effect.Effect<Uint8Array | undefined, ArchiveError> =>
   Effect.scoped(Effect.flatMap(archive.read(name), (chunks) => (chunks ? joinChunks(chunks) : Effect.undefined)))
+
+/** Cuts pieces of any size into blocks of the sizes that a caller needs. */
+export class BlockReader<E> {
+  private readonly chunks: Chunks<E>
+  private piece: Uint8Array | undefined = new Uint8Array(0)
+
+  constructor(chunks: Chunks<E>) {
+    this.chunks = chunks
+  }
+
+  /** Copies the next bytes into `buffer`, and returns the filled part. That is shorter than `buffer` only at the end. */
+  readonly fill = Effect.fnUntraced({ self: this }, function* (buffer: Uint8Array): Effect.fn.Return<Uint8Array, E> {
+    let filled = 0
+    while (this.piece !== undefined && filled < buffer.length) {
+      const taken = this.piece.subarray(0, buffer.length - filled)
+      buffer.set(taken, filled)
+      filled += taken.length
+      this.piece = taken.length === 0 ? yield* this.chunks : this.piece.subarray(taken.length)
+    }
+    return buffer.subarray(0, filled)
+  })
+}
+
+/** Gives `first`, and then the pieces of `rest`. */
+export const prepend = <E>(first: Uint8Array, rest: Chunks<E>): Chunks<E> => {
+  const pieces = [first]
+  return Effect.suspend(() => (pieces.length > 0 ? Effect.succeed(pieces.pop()) : rest))
+}

@@ -135,7 +135,7 @@ export const makeMemoryArchive = ({
           const found = yield* request(() => page(prefix, after))
           return [found, Option.fromUndefinedOr(found[pageObjects - 1]?.name)] as const
         })
-      ),
+      ).pipe(Stream.take(options?.limit ?? Infinity)),
     delete: Effect.fnUntraced(function* (name) {
       yield* checkName(archiveName, name)
       requests.delete++

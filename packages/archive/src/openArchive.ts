@@ -1,28 +1,32 @@
-/** From what a user writes to an archive. */
+/** From a user's options to an archive. */
+import { fileURLToPath } from "node:url"
 import { Effect } from "effect"
-import { type Archive, ArchiveError } from "./Archive.ts"
+import type { Archive, ArchiveError } from "./Archive.ts"
+import { keysOf } from "./encryption/keys.ts"
+import { withKeys } from "./encryption/withKeys.ts"
 import { makeFolderArchive } from "./folder/folderArchive.ts"
+import { type ArchiveOptions, type Environment, invalidOption } from "./options.ts"
+import { makeS3Archive } from "./s3/s3Archive.ts"
+import { s3SettingsOf } from "./s3/settings.ts"
 
-export interface S3Options {
-  readonly endpoint?: string | undefined
-  readonly region?: string | undefined
-  readonly accessKeyId?: string | undefined
-  readonly secretAccessKey?: string | undefined
-  readonly sessionToken?: string | undefined
-}
+const expected = "An archive is a folder or s3://bucket/prefix"
 
-export interface ArchiveOptions {
-  /** A folder, or `s3://bucket/prefix`. */
-  readonly location: string
-  readonly key?: string | Uint8Array | undefined
-  readonly oldKeys?: ReadonlyArray<string | Uint8Array> | undefined
-  readonly s3?: S3Options | undefined
-}
+const placeOf = Effect.fnUntraced(function* ({ location, s3 }: ArchiveOptions, environment: Environment) {
+  if (typeof location !== "string" || location === "" || location.includes("\0")) {
+    return yield* invalidOption(`${expected}, and its location must be given as text`)
+  }
+  // A single letter is a drive of Windows.
+  const scheme = /^\s*([a-z][a-z0-9+]{1,15}):\//i.exec(location)?.[1]?.toLowerCase()
+  if (scheme === undefined) return makeFolderArchive(location)
+  if (scheme === "s3") return makeS3Archive(yield* s3SettingsOf(location, s3 ?? {}, environment))
+  if (scheme !== "file") {
+    const hint = "For another server with the S3 protocol, put its URL into AWS_ENDPOINT_URL"
+    return yield* invalidOption(`${expected}, but this location begins with ${scheme}://. ${hint}`)
+  }
+  const notLocal = () => invalidOption("The file: URL of the archive does not name a folder of this machine")
+  return makeFolderArchive(yield* Effect.try({ try: () => fileURLToPath(location), catch: notLocal }))
+})
 
-export type Environment = Readonly<Record<string, string | undefined>>
-
-/** Checks the options, and sends no request. */
+/** Checks the options. It sends no request, and creates no folder. */
 export const openArchive = (options: ArchiveOptions, environment: Environment): Effect.Effect<Archive, ArchiveError> =>
-  options.location.includes("://") || (options.key ?? environment["REEFKV_BACKUP_KEY"]) !== undefined
-    ? Effect.fail(new ArchiveError({ reason: "unsupported", message: "An archive must be a folder without a key" }))
-    : Effect.sync(() => makeFolderArchive(options.location))
+  Effect.zipWith(placeOf(options, environment), keysOf(options, environment), withKeys)

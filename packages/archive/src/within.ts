@@ -11,7 +11,7 @@ export const within = (archive: Archive, folder: string): Archive => {
     read: (name) => archive.read(start + name),
     list: (prefix, options) =>
       Stream.map(
-        archive.list(start + prefix, { after: options?.after === undefined ? undefined : start + options.after }),
+        archive.list(start + prefix, { ...options, after: options?.after && start + options.after }),
         ({ bytes, name }) => ({ name: name.slice(start.length), bytes })
       ),
     delete: (name) => archive.delete(start + name),

@@ -153,6 +153,8 @@ export const makeFolderArchive = (folder: string): Archive => {
 
     list: (prefix, options) =>
       Stream.suspend(() => {
+        const limit = options?.limit ?? Infinity
+        const wanted = Math.min(limit, pageObjects)
         const names = filesOf(prefix, options?.after ?? "", (fileName) => !fileName.startsWith("."))
         const sized = async (name: string): Promise<Array<ListedObject>> => {
           const found = await unlessAbsent(stat(join(root.path, name)))
@@ -161,7 +163,7 @@ export const makeFolderArchive = (folder: string): Archive => {
         const nextPage = onFile("", async () => {
           root.exists()
           const page: Array<string> = []
-          while (page.length < pageObjects) {
+          while (page.length < wanted) {
             const next = await names.next()
             if (next.done) break
             page.push(next.value)
@@ -169,9 +171,10 @@ export const makeFolderArchive = (folder: string): Archive => {
           const objects = (await Promise.all(page.map(sized))).flat()
           // Without this check, a volume that went away meanwhile would look like the end of the list.
           root.exists()
-          return [objects, page.length === pageObjects ? Option.some(undefined) : Option.none()] as const
+          return [objects, page.length === wanted ? Option.some(undefined) : Option.none()] as const
         })
-        return Stream.paginate(undefined, () => Effect.andThen(checkPrefix(folder, prefix), nextPage))
+        const pages = Stream.paginate(undefined, () => Effect.andThen(checkPrefix(folder, prefix), nextPage))
+        return Stream.take(pages, limit)
       }),
 
     delete: Effect.fnUntraced(function* (name) {

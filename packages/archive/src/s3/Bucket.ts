@@ -1,0 +1,150 @@
+/**
+ * Sends signed requests to one bucket, and repeats those that fail for a passing reason. It learns the bucket's region and the
+ * server's time from refusals, as Amazon's own clients do. Text from the server or the runtime is cleared of the credentials.
+ */
+import { createHash } from "node:crypto"
+import { terminalLine } from "@reefkv/wire"
+import { AwsV4Signer } from "aws4fetch"
+import { Clock, Effect, Random, Result } from "effect"
+import { ArchiveError } from "../Archive.ts"
+import { type Answer, exchange } from "./exchange.ts"
+import { meaningOf } from "./refusals.ts"
+import { bucketUrl, isRegion, type S3Settings } from "./settings.ts"
+import { rootOf, textOf, type XmlElement } from "./xml.ts"
+
+export const attemptsMax = 4
+/** The longest pause before the second attempt. It doubles for each further one. */
+const firstPauseMs = 400
+/** The first attempt gives up below this speed. Each further one accepts half of it, so that a slow line still succeeds. */
+const uploadBytesPerMsMin = 256
+/** A body is hashed in slices, so that the thread can serve a store in between. */
+const hashSliceBytes = 1024 * 1024
+const quotedLengthMax = 300
+/** aws4fetch keeps a signing key for each day and region. */
+const signingKeysMax = 8
+
+export interface S3Request<A> {
+  /** For messages, such as "read log/1". */
+  readonly action: string
+  readonly method: "GET" | "PUT" | "POST" | "DELETE"
+  /** The object's name in the archive. A request without one is for the bucket. */
+  readonly name?: string
+  readonly query?: Readonly<Record<string, string | undefined>>
+  readonly headers?: Readonly<Record<string, string | undefined>>
+  readonly body?: Uint8Array
+  /** The result of an answer with a status of success. Undefined if the answer is not what S3 would send. */
+  readonly onSuccess: (answer: Answer) => A | undefined
+  /** The result of an error that the caller expects. Undefined for all others. */
+  readonly onRefusal?: (status: number, code: string) => A | undefined
+}
+
+/** Signatures need every character but the unreserved ones escaped. */
+const escapeUrl = (text: string): string =>
+  encodeURIComponent(text).replace(/[!'()*]/g, (letter) => `%${letter.charCodeAt(0).toString(16).toUpperCase()}`)
+
+const present = (fields: S3Request<unknown>["query"]): Array<[string, string]> =>
+  Object.entries(fields ?? {}).filter((field): field is [string, string] => field[1] !== undefined)
+
+/** With this header the server refuses a body that was damaged on its way. Buckets with Object Lock require it. */
+const md5Of = Effect.fnUntraced(function* (body: Uint8Array) {
+  const hash = createHash("md5")
+  for (let at = 0; at < body.length; at += hashSliceBytes) {
+    if (at > 0) yield* Effect.yieldNow
+    hash.update(body.subarray(at, at + hashSliceBytes))
+  }
+  return hash.digest("base64")
+})
+
+export class Bucket {
+  readonly settings: S3Settings
+  private region: string
+  /** How far the server's clock is ahead of this machine's. */
+  private skewMs = 0
+  private readonly signingKeys = new Map<string, ArrayBuffer>()
+
+  constructor(settings: S3Settings) {
+    this.settings = settings
+    this.region = settings.region
+  }
+
+  failure(reason: ArchiveError["reason"], action: string, problem: string): ArchiveError {
+    return new ArchiveError({ reason, message: `${this.settings.name}: cannot ${action}: ${problem}` })
+  }
+
+  send<A>(request: S3Request<A>): Effect.Effect<A, ArchiveError> {
+    return Effect.gen({ self: this }, function* () {
+      const md5 = request.body && (yield* md5Of(request.body))
+      const checked = { ...request, headers: { ...request.headers, "content-md5": md5 } }
+      for (let failures = 0; ; failures++) {
+        const result = yield* Effect.result(this.attempt(checked, failures))
+        if (Result.isSuccess(result)) return result.success
+        if (result.failure.reason !== "unreachable" || failures + 1 === attemptsMax) return yield* result.failure
+        yield* Effect.sleep((yield* Random.nextBetween(0.5, 1)) * firstPauseMs * 2 ** failures)
+      }
+    })
+  }
+
+  private attempt<A>(request: S3Request<A>, failures: number): Effect.Effect<A, ArchiveError> {
+    return Effect.gen({ self: this }, function* () {
+      const { action, body, method } = request
+      const { region } = this
+      const { headers, url } = yield* this.sign(request, yield* Clock.currentTimeMillis)
+      // A compressed answer would not have the bytes that its range names. Proxies change this header, so it is not signed.
+      headers.set("accept-encoding", "identity")
+      const uploadMs = ((body?.length ?? 0) / uploadBytesPerMsMin) * 2 ** failures
+      const answer = yield* Effect.mapError(
+        exchange(url.href, { method, headers, body: body ?? null }, uploadMs),
+        ({ isForbidden, why }) =>
+          this.failure(
+            isForbidden ? "denied" : "unreachable",
+            action,
+            `${url.origin} cannot be reached: ${this.quote(why)}`
+          )
+      )
+      const { status } = answer
+      const success = status < 300 ? request.onSuccess(answer) : undefined
+      if (success !== undefined) return success
+      const root = rootOf(answer.body)
+      const error = root?.name === "Error" ? root : undefined
+      const code = textOf(error, "Code") ?? ""
+      const expected = request.onRefusal?.(status, code)
+      if (expected !== undefined) return expected
+      this.learn(answer, error, yield* Clock.currentTimeMillis)
+      const { advice, reason } = meaningOf(status, code)
+      const said = error ? this.quote(`${code}: ${textOf(error, "Message") ?? ""}`) : "without a valid answer of S3"
+      const problem = `${url.origin} answered ${status} ${said.replace(/[.: ]+$/, "")}${advice ? `. ${advice}` : ""}`
+      return yield* this.failure(region === this.region ? reason : "unreachable", action, problem)
+    })
+  }
+
+  private sign({ headers, method, name, query }: S3Request<unknown>, nowMs: number) {
+    const { credentials, prefix } = this.settings
+    const path = name === undefined ? "" : (prefix + name).split("/").map(escapeUrl).join("/")
+    const search = present(query).map(([field, value]) => `${field}=${escapeUrl(value)}`)
+    if (this.signingKeys.size > signingKeysMax) this.signingKeys.clear()
+    const signer = new AwsV4Signer({
+      ...credentials,
+      method,
+      url: `${bucketUrl(this.settings, this.region)}/${path}${search.length > 0 ? "?" : ""}${search.join("&")}`,
+      headers: present(headers),
+      service: "s3",
+      region: this.region,
+      cache: this.signingKeys,
+      datetime: new Date(nowMs + this.skewMs).toISOString().replace(/[:-]|\.\d+/g, "")
+    })
+    return Effect.promise(() => signer.sign())
+  }
+
+  private learn({ headers, status }: Answer, error: XmlElement | undefined, nowMs: number): void {
+    const region = headers.get("x-amz-bucket-region") ?? textOf(error, "Region") ?? ""
+    if ([301, 307, 400].includes(status) && isRegion(region)) this.region = region
+    const serverMs = Date.parse(headers.get("date") ?? "")
+    if (textOf(error, "Code") === "RequestTimeTooSkewed" && !Number.isNaN(serverMs)) this.skewMs = serverMs - nowMs
+  }
+
+  private quote(text: string): string {
+    const secrets = Object.values<string>({ ...this.settings.credentials }).sort((a, b) => b.length - a.length)
+    const cleared = secrets.reduce((rest, secret) => rest.replaceAll(secret, "[hidden]"), text)
+    return terminalLine(cleared.slice(0, quotedLengthMax).toWellFormed())
+  }
+}

@@ -1,0 +1,106 @@
+/** The paged lists of a bucket: its objects, and its unfinished uploads. A page can be short or empty without being the last. */
+import { unescape as unescapeQuery } from "node:querystring"
+import { Effect, Option, Stream } from "effect"
+import { type ArchiveError, compareNames, isHidden, isName, type ListedObject, type ListOptions } from "../Archive.ts"
+import type { Bucket } from "./Bucket.ts"
+import { childrenOf, rootOf, textOf, type XmlElement } from "./xml.ts"
+
+/** The limit of S3. */
+const pageObjectsMax = 1000
+
+type Query = Readonly<Record<string, string | undefined>>
+
+/** XML cannot hold every character of a key, so the request asks for URL encoding. Not all servers use it. A space is then `+`. */
+const keyIn = (page: XmlElement, parent: XmlElement, field: string): string => {
+  const text = textOf(parent, field) ?? ""
+  return textOf(page, "EncodingType") === "url" ? unescapeQuery(text.replaceAll("+", " ")) : text
+}
+
+/** `positionAfter` gives the query fields that ask for the next page. */
+const pagesOf = (
+  bucket: Bucket,
+  action: string,
+  rootName: string,
+  query: Query,
+  positionAfter: (page: XmlElement) => Query
+): Stream.Stream<XmlElement, ArchiveError> =>
+  Stream.paginate(
+    {},
+    Effect.fnUntraced(function* (position: Query) {
+      const page = yield* bucket.send({
+        action,
+        method: "GET",
+        query: { ...query, ...position, "encoding-type": "url" },
+        onSuccess: ({ body }) => {
+          const root = rootOf(body)
+          return root?.name === rootName ? root : undefined
+        }
+      })
+      if (textOf(page, "IsTruncated") !== "true") return [[page], Option.none()] as const
+      const next = positionAfter(page)
+      if (Object.entries(next).every(([field, value]) => !value || value === position[field])) {
+        return yield* bucket.failure("unsupported", action, "the server does not say where the list continues")
+      }
+      return [[page], Option.some(next)] as const
+    })
+  )
+
+export const listObjects = (
+  bucket: Bucket,
+  prefix: string,
+  { after = "", limit = Infinity }: ListOptions
+): Stream.Stream<ListedObject, ArchiveError> => {
+  const action = prefix === "" ? "list the objects" : `list ${prefix}`
+  const root = bucket.settings.prefix
+  const query = {
+    "list-type": "2",
+    prefix: root + prefix,
+    "start-after": after === "" ? undefined : root + after,
+    "max-keys": String(Math.min(limit, pageObjectsMax))
+  }
+  let last = after
+  const objectsIn = Effect.fnUntraced(function* (page: XmlElement) {
+    const objects: Array<ListedObject> = []
+    for (const entry of childrenOf(page, "Contents")) {
+      const key = keyIn(page, entry, "Key")
+      const name = key.slice(root.length)
+      // Consoles show an empty folder by an object whose name ends with a slash.
+      if (key.startsWith(query.prefix) && (!isName(name) || isHidden(name))) continue
+      // Callers search the list for the end of a log, and would find a wrong one.
+      if (!key.startsWith(query.prefix) || compareNames(name, last) <= 0) {
+        return yield* bucket.failure("unsupported", action, "the server does not list the wanted objects in order")
+      }
+      last = name
+      objects.push({ name, bytes: Number(textOf(entry, "Size")) })
+    }
+    return objects
+  })
+  return pagesOf(bucket, action, "ListBucketResult", query, (page) => ({
+    "continuation-token": textOf(page, "NextContinuationToken")
+  })).pipe(Stream.mapEffect(objectsIn), Stream.flattenIterable, Stream.take(limit))
+}
+
+export interface UnfinishedUpload {
+  readonly name: string
+  readonly uploadId: string
+  readonly startedMs: number
+}
+
+/** MinIO lists uploads only for the whole name of an object. It removes old uploads by itself. */
+export const listUploads = (bucket: Bucket, prefix: string): Stream.Stream<UnfinishedUpload, ArchiveError> => {
+  const root = bucket.settings.prefix
+  const query = { uploads: "", prefix: root + prefix }
+  const uploadsIn = (page: XmlElement) =>
+    childrenOf(page, "Upload").flatMap((entry) => {
+      const key = keyIn(page, entry, "Key")
+      const name = key.slice(root.length)
+      const uploadId = textOf(entry, "UploadId")
+      const startedMs = Date.parse(textOf(entry, "Initiated") ?? "")
+      // A request to abort without an id would delete the object.
+      return key.startsWith(query.prefix) && isName(name) && uploadId ? [{ name, uploadId, startedMs }] : []
+    })
+  return pagesOf(bucket, "list the unfinished uploads", "ListMultipartUploadsResult", query, (page) => ({
+    "key-marker": keyIn(page, page, "NextKeyMarker"),
+    "upload-id-marker": textOf(page, "NextUploadIdMarker")
+  })).pipe(Stream.map(uploadsIn), Stream.flattenIterable)
+}

@@ -1,0 +1,48 @@
+/** What an error of S3 means for the caller. Source: "Error responses" in the API reference of Amazon S3. */
+import type { ArchiveError } from "../Archive.ts"
+
+interface Meaning {
+  readonly reason: ArchiveError["reason"]
+  /** What the user can do. */
+  readonly advice?: string
+}
+
+const again: Meaning = { reason: "unreachable" }
+const wrongToken: Meaning = { reason: "denied", advice: "The credentials need a valid session token" }
+
+const byCode: ReadonlyMap<string, Meaning> = new Map([
+  // These have status 400, but the request was only too slow or was damaged on its way.
+  ["RequestTimeout", again],
+  ["IncompleteBody", again],
+  ["BadDigest", again],
+  // `removeUnfinished` or a lifecycle rule has removed the upload.
+  ["NoSuchUpload", again],
+  ["RequestTimeTooSkewed", { reason: "unreachable", advice: "Set the clock of this machine" }],
+  ["InvalidAccessKeyId", { reason: "denied", advice: "Check the credentials: the access key id and the endpoint" }],
+  ["SignatureDoesNotMatch", { reason: "denied", advice: "Check the credentials: the secret access key" }],
+  ["ExpiredToken", wrongToken],
+  ["InvalidToken", wrongToken],
+  ["TokenRefreshRequired", wrongToken],
+  [
+    "AccessDenied",
+    // Without s3:ListBucket, S3 also denies the read of an object that does not exist.
+    { reason: "denied", advice: "The credentials need s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject" }
+  ],
+  ["InvalidObjectState", { reason: "unsupported", advice: "Restore the object from its cold storage class first" }],
+  ["NoSuchBucket", { reason: "invalid", advice: "Create the bucket, or check its name and the endpoint" }]
+])
+
+/** `code` is empty if the answer has no error of S3, like that of a proxy. */
+export const meaningOf = (status: number, code: string): Meaning => {
+  const known = byCode.get(code)
+  if (known !== undefined) return known
+  if (status === 501) return { reason: "unsupported", advice: "A backup needs a server with conditional writes" }
+  if (status === 401 || status === 403) return { reason: "denied", advice: "Check the credentials" }
+  // An error with status 200 has happened after S3 began its answer. 409 is a conflict with a concurrent request.
+  if (status < 300 || status >= 500 || [307, 408, 409, 429].includes(status)) return again
+  if (status < 400)
+    return { reason: "invalid", advice: "Redirects are not followed. Check the endpoint and the region" }
+  // A proxy answers 404 while the server behind it restarts.
+  if (code === "") return { reason: "unreachable", advice: "Check that the endpoint is that of an S3 server" }
+  return { reason: "invalid" }
+}

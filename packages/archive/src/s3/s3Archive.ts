@@ -1,0 +1,37 @@
+/** An archive under a prefix of an S3 bucket. It needs only `fetch`, so it works on Bun, Node and Deno. */
+import { Clock, Effect, Stream } from "effect"
+import { type Archive, checkName, checkPrefix } from "../Archive.ts"
+import { Bucket } from "./Bucket.ts"
+import { download } from "./download.ts"
+import { listObjects, listUploads } from "./lists.ts"
+import type { S3Settings } from "./settings.ts"
+import { abortUpload, upload } from "./upload.ts"
+
+export const makeS3Archive = (settings: S3Settings): Archive => {
+  const bucket = new Bucket(settings)
+  return {
+    name: settings.name,
+    create: (name, content) => Effect.andThen(checkName(settings.name, name), upload(bucket, name, content)),
+    read: (name) => Effect.andThen(checkName(settings.name, name), download(bucket, name)),
+    list: (prefix, options = {}) =>
+      Stream.unwrap(Effect.map(checkPrefix(settings.name, prefix), () => listObjects(bucket, prefix, options))),
+    delete: Effect.fnUntraced(function* (name) {
+      yield* checkName(settings.name, name)
+      yield* bucket.send({
+        action: `delete ${name}`,
+        method: "DELETE",
+        name,
+        onSuccess: () => true,
+        // Amazon answers 204 for an absent object, and some other servers 404.
+        onRefusal: (_, code) => code === "NoSuchKey" || undefined
+      })
+    }),
+    removeUnfinished: Effect.fnUntraced(function* (prefix, ageMs) {
+      yield* checkPrefix(settings.name, prefix)
+      const latestMs = (yield* Clock.currentTimeMillis) - ageMs
+      yield* Stream.runForEach(listUploads(bucket, prefix), ({ name, startedMs, uploadId }) =>
+        startedMs <= latestMs ? abortUpload(bucket, name, uploadId) : Effect.void
+      )
+    })
+  }
+}

@@ -1,0 +1,105 @@
+/** Where a bucket is, and how requests to it are signed. Credentials come only from the options and the environment. */
+import { Effect } from "effect"
+import { ArchiveError, isName } from "../Archive.ts"
+import { type Environment, invalidOption, type S3Options } from "../options.ts"
+
+export interface Credentials {
+  readonly accessKeyId: string
+  readonly secretAccessKey: string
+  readonly sessionToken?: string
+}
+
+export interface S3Settings {
+  /** `s3://bucket/prefix`, for messages. */
+  readonly name: string
+  readonly bucket: string
+  /** Empty, or with a `/` at its end. */
+  readonly prefix: string
+  /** The URL of the bucket, without a `/` at its end. Undefined for Amazon, where it depends on the region. */
+  readonly url: string | undefined
+  readonly region: string
+  readonly credentials: Credentials
+}
+
+const optionNames = ["endpoint", "region", "accessKeyId", "secretAccessKey", "sessionToken"]
+
+/** A region becomes a part of a host name. */
+export const isRegion = (text: string): boolean => /^[\w-]{1,32}$/.test(text)
+
+/** Amazon's certificates do not cover a host name with a bucket that has dots, and the oldest buckets are no host names at all. */
+export const bucketUrl = ({ bucket, url }: S3Settings, region: string): string => {
+  const host = `s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`
+  return url ?? (/^[a-z0-9-]+$/.test(bucket) ? `https://${bucket}.${host}` : `https://${host}/${bucket}`)
+}
+
+/** The first value that is not empty. A secret from a file often ends with a line break. */
+const firstOf = (...values: ReadonlyArray<string | undefined>): string | undefined =>
+  values.map((value) => value?.trim()).find((value) => value !== undefined && value !== "")
+
+/** Other servers than Amazon's get the bucket in the path, unless the endpoint has a place for it. */
+const urlAt = (endpoint: string, bucket: string): Effect.Effect<string, ArchiveError> => {
+  const url = URL.parse(endpoint.replace("{bucket}", bucket))
+  if (url === null || !["http:", "https:"].includes(url.protocol)) {
+    return Effect.fail(invalidOption("The S3 endpoint must be a URL that begins with https:// or http://"))
+  }
+  if (/[@?#]/.test(endpoint)) {
+    return Effect.fail(invalidOption("The S3 endpoint must not contain a user, a password or a query"))
+  }
+  return Effect.succeed(url.href.replace(/\/+$/, "") + (endpoint.includes("{bucket}") ? "" : `/${bucket}`))
+}
+
+/** The three values belong together, so they never come from both sources. */
+const credentialsOf = (name: string, options: S3Options, environment: Environment) => {
+  const isGiven = options.accessKeyId !== undefined || options.secretAccessKey !== undefined
+  const accessKeyId = firstOf(isGiven ? options.accessKeyId : environment["AWS_ACCESS_KEY_ID"])
+  const secretAccessKey = firstOf(isGiven ? options.secretAccessKey : environment["AWS_SECRET_ACCESS_KEY"])
+  const sessionToken = firstOf(options.sessionToken, isGiven ? undefined : environment["AWS_SESSION_TOKEN"])
+  if (accessKeyId === undefined || secretAccessKey === undefined) {
+    const message = isGiven
+      ? `${name} needs both s3.accessKeyId and s3.secretAccessKey`
+      : `${name} needs credentials. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; profiles and instance roles are not read`
+    return Effect.fail(new ArchiveError({ reason: "denied", message }))
+  }
+  // The runtime would refuse such a header with an error that repeats its value.
+  if (/[^ -~]/.test(accessKeyId + (sessionToken ?? ""))) {
+    return Effect.fail(
+      invalidOption(`${name}: the access key id or the session token has a character that is not ASCII text`)
+    )
+  }
+  return Effect.succeed<Credentials>({ accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) })
+}
+
+export const s3SettingsOf = Effect.fnUntraced(function* (
+  location: string,
+  options: S3Options,
+  environment: Environment
+): Effect.fn.Return<S3Settings, ArchiveError> {
+  const isKnown = ([option, value]: [string, unknown]) =>
+    optionNames.includes(option) && (value === undefined || typeof value === "string")
+  // A misspelled `endpoint` would send the backup to Amazon.
+  if (typeof options !== "object" || !Object.entries(options).every(isKnown)) {
+    return yield* invalidOption(`The option s3 can have only ${optionNames.join(", ")}, each as a string`)
+  }
+  const [, bucket, path = ""] = /^s3:\/\/([a-z0-9][\w.-]{1,254})(?:\/([^?#]*?)\/*)?$/i.exec(location.trim()) ?? []
+  if (bucket === undefined || (path !== "" && (!isName(path) || path.startsWith(".") || path.includes("/.")))) {
+    return yield* invalidOption(
+      "An S3 location has the form s3://bucket/prefix, without credentials, a port or a query. No part of the prefix may be empty or begin with a dot"
+    )
+  }
+  const name = path === "" ? `s3://${bucket}` : `s3://${bucket}/${path}`
+  if (bucket.endsWith("--x-s3")) {
+    const message = `${name} is a directory bucket, which does not list objects in order. Use a general purpose bucket`
+    return yield* new ArchiveError({ reason: "unsupported", message })
+  }
+  const region = firstOf(options.region, environment["AWS_REGION"], environment["AWS_DEFAULT_REGION"]) ?? "us-east-1"
+  if (!isRegion(region)) return yield* invalidOption(`${name}: the region must be a name such as eu-central-1`)
+  const endpoint = firstOf(options.endpoint, environment["AWS_ENDPOINT_URL_S3"], environment["AWS_ENDPOINT_URL"])
+  return {
+    name,
+    bucket,
+    prefix: path === "" ? "" : `${path}/`,
+    url: endpoint === undefined ? undefined : yield* urlAt(endpoint, bucket),
+    region,
+    credentials: yield* credentialsOf(name, options, environment)
+  }
+})

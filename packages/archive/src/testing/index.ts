@@ -1,0 +1,1 @@
+export { type Minio, minioPath, startMinio, withMinio } from "./minio.ts"
