@@ -234,6 +234,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     allocId: (count = 1) => ids.alloc(count),
     tso: (count) => tso.next(count),
     tsoUnsafe: (count) => tso.nextUnsafe(count),
+    raiseTimestamps: (above) => tso.raise(above),
 
     isBootstrapped: Effect.sync(() => cluster.bootstrapped),
     bootstrap: (store, region) =>

@@ -58,6 +58,7 @@ export const bigintFields: ReadonlySet<string> = new Set([
   "start_ts",
   "start_version",
   "ts",
+  "pdpb.RaiseTimestampsRequest.timestamp",
   "pdpb.SetExternalTimestampRequest.timestamp",
   "pdpb.GetExternalTimestampResponse.timestamp",
   "deadlock.WaitForEntry.txn",

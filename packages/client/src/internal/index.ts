@@ -3,6 +3,7 @@ export {
   type Commits,
   isInsideTransaction,
   isolationOf,
+  isUnimplemented,
   makeClients,
   type OpenCommitFeed,
   openCommitFeedOf,

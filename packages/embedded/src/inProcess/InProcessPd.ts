@@ -83,6 +83,7 @@ export const makeInProcessPd = (
       else onTimestamp(ts)
     },
     timestamp: () => asked(scheduler.client.timestamp),
+    raiseTimestamps: (above) => asked(Effect.as(scheduler.time.raise(above), true)),
     advanceTxnSafePoint: (target) => asked(scheduler.advanceTxnSafePoint(target)),
     gcSafePoint: () => asked(scheduler.client.gcSafePoint),
     advanceGcSafePoint: (target) => asked(Effect.asVoid(scheduler.advanceGcSafePoint(target))),

@@ -10,7 +10,7 @@ export { invalidArgument, KvError, type KvErrorReason } from "../contract/KvErro
 export { partlyWritten } from "../contract/partlyWritten.ts"
 export type { Retried } from "../contract/Retries.ts"
 export { formInKeyspace, type KeyForm, plainForm } from "../keyForm/KeyForm.ts"
-export { type PdClient, pdClientOver, type RegionInfo } from "../pd/PdClient.ts"
+export { isUnimplemented, type PdClient, pdClientOver, type RegionInfo } from "../pd/PdClient.ts"
 export { rawClientOver } from "../raw/makeRawClient.ts"
 export { RawClient, type RawClientService, type RegionDescription } from "../raw/RawClient.ts"
 export type { Command, RegionReply } from "../routing/Command.ts"

@@ -54,6 +54,8 @@ export interface PdClient {
   readonly timestamp: (deadlineMs: number) => Effect.Effect<bigint, KvError>
   /** `timestamp` for the most frequent calls, without a fiber. `onFail`: nothing was found out, so ask `timestamp`. */
   readonly timestampAtOnce: (onTimestamp: (ts: bigint) => void, onFail: () => void) => void
+  /** Makes all later timestamps greater than `above`. False if the scheduler cannot: it is PD, or of an earlier release. */
+  readonly raiseTimestamps: (above: bigint, deadlineMs: number) => Effect.Effect<boolean, KvError>
   /**
    * Raises the timestamp below which no read may begin, and returns it. It can be lower than `target`, if a backup or another
    * service needs older data.
@@ -295,6 +297,11 @@ export const pdClientOver = Effect.fnUntraced(function* (
       if (response.header?.error?.message.includes("not found") === true) return undefined
       return (yield* checked("GetStore", response)).store
     }),
+    raiseTimestamps: (above, deadlineMs) =>
+      ask(methods.RaiseTimestamps, pdpb.RaiseTimestampsRequest.create({ timestamp: above }), deadlineMs).pipe(
+        Effect.as(true),
+        Effect.catchIf(isUnimplemented, () => Effect.succeed(false))
+      ),
     // Both in the older form, which every version of PD has.
     advanceTxnSafePoint: Effect.fnUntraced(function* (safePoint, deadlineMs) {
       const request = pdpb.UpdateServiceGCSafePointRequest.create({ serviceId: gcWorker, ttl: forever, safePoint })
@@ -322,5 +329,6 @@ const leaderIn = (leader: metapb.Peer | undefined): metapb.Peer | undefined =>
 const regionsOf = (regions: ReadonlyArray<pdpb.Region>): ReadonlyArray<RegionInfo> =>
   regions.flatMap(({ region, leader }) => (region === undefined ? [] : [{ region, leader: leaderIn(leader) }]))
 
-const isUnimplemented = (error: KvError): boolean =>
+/** The scheduler does not have the method that was called. */
+export const isUnimplemented = (error: KvError): boolean =>
   error.cause instanceof GrpcError && error.cause.code === GrpcCode.unimplemented

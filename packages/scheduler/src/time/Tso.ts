@@ -8,8 +8,10 @@
  *   starting there at once would shorten every TTL by the rest of the window.
  * - The window below the limit grows with the age of the process. So one that crashes again and again waits little.
  * - When half of the window is used, `saveEarly` saves the next limit, so that callers do not wait for the disk.
+ * - Restore: `raise` moves the time ahead in one step. From there it approaches the wall clock like any other gap.
  * - Counter full: the caller waits for one millisecond. If the time is still the same, `physical` rises by one.
  */
+import { physicalMsOf } from "@reefkv/wire"
 import { type Clock, Effect, Latch, Semaphore } from "effect"
 import { type SchedulerError, schedulerError } from "../common/SchedulerError.ts"
 import type { CommandLog, Persisted } from "../records/persist.ts"
@@ -27,6 +29,9 @@ export interface Timestamp {
 const logicalBits = 18
 export const logicalEnd = 2 ** logicalBits
 
+/** The year 3000. A later time leaves too few timestamps in the 63 bits that clients expect. */
+const raisedMsMax = Date.UTC(3_000, 0)
+
 /** The window of a process that has just started. */
 const windowMsMin = 100
 /** The window of releases that saved no time, unless it was configured. */
@@ -39,6 +44,8 @@ export interface Tso {
   next(count: number): Effect.Effect<Timestamp, SchedulerError>
   /** As `next`, at once. Undefined if that is not possible: `next` waits, or says why it fails. */
   nextUnsafe(count: number): Timestamp | undefined
+  /** All later timestamps are greater than `above`, also after a restart. TTLs, delays and leases lose the skipped time. */
+  raise(above: bigint): Effect.Effect<void, SchedulerError>
   /** The time in Unix milliseconds. Directly after a crash it is below the next timestamp. */
   nowMs(): number
   /** The physical part of a timestamp that is allocated now. */
@@ -142,11 +149,27 @@ export const makeTso = Effect.fnUntraced(function* (
     return { physical, logical }
   }
 
+  const raise = Effect.fnUntraced(function* (above: bigint) {
+    const toMs = physicalMsOf(above) + 1
+    if (toMs > raisedMsMax) return yield* schedulerError("refused", `the timestamp ${above} is after the year 3000`)
+    yield* ready
+    if (isClosed) return yield* schedulerError("unavailable", "the scheduler is closed")
+    if (toMs > physical) {
+      // The time moves too. If only `physical` did, timestamps would stand still, and no lock would expire.
+      const skippedMs = Math.max(0, toMs - nowMs())
+      time.aheadMs += skippedMs
+      physical = toMs
+      logical = 0
+    }
+    yield* saveIfDue
+  })
+
   if (resumed.isStopUnknown) yield* warn(stopUnknownText)
   yield* warnOfGap
 
   return {
     nextUnsafe,
+    raise,
     nowMs,
     physicalMs: () => Math.max(physical, nowMs()),
     aheadMs: () => nowMs() - Math.floor(wallMs()),

@@ -78,6 +78,7 @@ const levels: Readonly<Record<Level | "keys", ReadonlyArray<Served>>> = {
     PD.methods.SplitAndScatterRegions,
     PD.methods.GetOperator,
     PD.methods.SetExternalTimestamp,
+    PD.methods.RaiseTimestamps,
     PD.methods.UpdateGCSafePoint,
     PD.methods.UpdateServiceGCSafePoint,
     PD.methods.GetAllKeyspacesGCStates,

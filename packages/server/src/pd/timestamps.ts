@@ -26,6 +26,9 @@ export const timestampBindings = (pd: PdContext): ReadonlyArray<Binding> => {
     pdUnary(pd, methods.GetMinTS, () =>
       Effect.map(scheduler.tso(1), ({ logical, physical }) => ({ timestamp: { physical, logical, suffixBits: 0 } }))
     ),
+    pdUnary(pd, methods.RaiseTimestamps, ({ timestamp }) =>
+      Effect.as(scheduler.raiseTimestamps?.(timestamp) ?? schedulerError("refused", "timestamps cannot be raised"), {})
+    ),
     pdUnary(pd, methods.GetExternalTimestamp, () => Effect.map(external, (timestamp) => ({ timestamp }))),
     pdUnary(pd, methods.SetExternalTimestamp, ({ timestamp }) =>
       oneAtATime.withPermit(

@@ -9856,3 +9856,106 @@ export const KeyspaceSafePoint: Codec<KeyspaceSafePoint> = {
   encode: writeKeyspaceSafePoint,
   decode: readKeyspaceSafePoint
 }
+
+/** ReefKV's own: before a restore, all later timestamps become greater than this one. */
+export interface RaiseTimestampsRequest {
+  header: RequestHeader | undefined
+  timestamp: bigint
+}
+
+function makeRaiseTimestampsRequest(partial: Partial<RaiseTimestampsRequest> = {}): RaiseTimestampsRequest {
+  return {
+    header: partial.header,
+    timestamp: partial.timestamp ?? 0n
+  }
+}
+
+export function writeRaiseTimestampsRequest(m: RaiseTimestampsRequest, w: Writer): void {
+  if (m.timestamp !== 0n) {
+    w.uint64(m.timestamp)
+    w.tag(16)
+  }
+  if (m.header !== undefined) {
+    const start = w.mark()
+    writeRequestHeader(m.header, w)
+    w.lengthSince(start)
+    w.tag(10)
+  }
+}
+
+export function readRaiseTimestampsRequest(r: Reader, end: number): RaiseTimestampsRequest {
+  const m: RaiseTimestampsRequest = {
+    header: undefined,
+    timestamp: 0n
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10: {
+        const to = r.enter()
+        m.header = readRequestHeader(r, to)
+        r.leave(to)
+        break
+      }
+      case 16:
+        m.timestamp = r.uint64()
+        break
+      default:
+        r.unknown(tag, "pdpb.RaiseTimestampsRequest", [1, 2])
+    }
+  }
+  return m
+}
+
+export const RaiseTimestampsRequest: Codec<RaiseTimestampsRequest> = {
+  name: "pdpb.RaiseTimestampsRequest",
+  create: makeRaiseTimestampsRequest,
+  encode: writeRaiseTimestampsRequest,
+  decode: readRaiseTimestampsRequest
+}
+
+export interface RaiseTimestampsResponse {
+  header: ResponseHeader | undefined
+}
+
+function makeRaiseTimestampsResponse(partial: Partial<RaiseTimestampsResponse> = {}): RaiseTimestampsResponse {
+  return {
+    header: partial.header
+  }
+}
+
+export function writeRaiseTimestampsResponse(m: RaiseTimestampsResponse, w: Writer): void {
+  if (m.header !== undefined) {
+    const start = w.mark()
+    writeResponseHeader(m.header, w)
+    w.lengthSince(start)
+    w.tag(10)
+  }
+}
+
+export function readRaiseTimestampsResponse(r: Reader, end: number): RaiseTimestampsResponse {
+  const m: RaiseTimestampsResponse = {
+    header: undefined
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10: {
+        const to = r.enter()
+        m.header = readResponseHeader(r, to)
+        r.leave(to)
+        break
+      }
+      default:
+        r.unknown(tag, "pdpb.RaiseTimestampsResponse", [1])
+    }
+  }
+  return m
+}
+
+export const RaiseTimestampsResponse: Codec<RaiseTimestampsResponse> = {
+  name: "pdpb.RaiseTimestampsResponse",
+  create: makeRaiseTimestampsResponse,
+  encode: writeRaiseTimestampsResponse,
+  decode: readRaiseTimestampsResponse
+}

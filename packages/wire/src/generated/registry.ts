@@ -484,6 +484,8 @@ export const codecs: readonly Codec<object>[] = [
   pdpb.TimestampUse,
   pdpb.GcOrders,
   pdpb.KeyspaceSafePoint,
+  pdpb.RaiseTimestampsRequest,
+  pdpb.RaiseTimestampsResponse,
   raft_cmdpb.GetRequest,
   raft_cmdpb.GetResponse,
   raft_cmdpb.PutRequest,

@@ -748,6 +748,14 @@ export const PD = {
       response: pdpb.ReportMinResolvedTsResponse,
       requestStream: false,
       responseStream: false
+    },
+    RaiseTimestamps: {
+      name: "RaiseTimestamps",
+      path: "/pdpb.PD/RaiseTimestamps",
+      request: pdpb.RaiseTimestampsRequest,
+      response: pdpb.RaiseTimestampsResponse,
+      requestStream: false,
+      responseStream: false
     }
   }
 } as const satisfies Service

@@ -162,6 +162,7 @@ const pdOf = (owner: OwnerConnection, part: number, clusterId: bigint, welcome: 
   const message = `process ${welcome.pid} owns this directory with an earlier release of reefkv, which cannot record a backup or a restore: close that process first`
   return {
     ...pd,
+    raiseTimestamps: () => Effect.succeed(false),
     updateBackupState: ({ hold, put }) =>
       hold === undefined && put.length === 0
         ? Effect.succeed([])

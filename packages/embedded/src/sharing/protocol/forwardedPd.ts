@@ -17,6 +17,7 @@ const methods: Record<PdMethod, true> = {
   store: true,
   allStores: true,
   timestamp: true,
+  raiseTimestamps: true,
   advanceTxnSafePoint: true,
   gcSafePoint: true,
   advanceGcSafePoint: true,

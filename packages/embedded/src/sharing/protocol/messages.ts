@@ -13,7 +13,7 @@ export interface Welcome {
   readonly pid: number
   /** The owner accepts the frames `registration`, `writeHeader` and `givenHistory`. An owner of an earlier release does not. */
   readonly takesArrivals?: true
-  /** The owner's scheduler has the method `updateBackupState`. An owner of an earlier release would end the connection. */
+  /** The owner's scheduler has the methods `updateBackupState` and `raiseTimestamps`. An owner of an earlier release would end the connection. */
   readonly keepsBackupState?: true
   readonly parts: ReadonlyArray<{
     readonly apiVersion: EmbeddedVersion
