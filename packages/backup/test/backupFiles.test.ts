@@ -2,10 +2,11 @@ import { afterAll, expect, test } from "bun:test"
 import { appendFileSync, mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { makeFolderArchive } from "@reefkv/archive/internal"
 import { crc32 } from "@reefkv/checksum"
 import { watchSyncs } from "@reefkv/disk/testing"
 import { Effect } from "effect"
-import { isIntact, writeDataFile } from "../src/base/dataFile.ts"
+import { checkDataFile, writeDataFile } from "../src/base/dataFile.ts"
 import { filesIn } from "../src/base/layerPages.ts"
 import { type FileEntry, type Layer, writeManifest } from "../src/base/Manifest.ts"
 import { Kind } from "../src/common/Kind.ts"
@@ -14,34 +15,32 @@ const folder = mkdtempSync(join(tmpdir(), "reefkv-backup-files-"))
 afterAll(() => rmSync(folder, { recursive: true }))
 
 test("a file is intact only with its length and its checksum", async () => {
-  const path = join(folder, "file")
+  const archive = makeFolderArchive(folder)
   const chunks = [{ bytes: Uint8Array.of(1, 2, 3), count: 1 }]
   const written = await Effect.runPromise(
     writeDataFile(
-      path,
+      archive,
+      "file",
       Effect.sync(() => chunks.shift())
     )
   )
-  const check = (expected: typeof written) => Effect.runPromise(isIntact(path, expected))
-  expect(await check(written)).toBe(true)
-  expect(await check({ ...written, crc32: written.crc32 ^ 1 })).toBe(false)
+  const check = (expected: typeof written) => Effect.runPromise(checkDataFile(archive, "file", expected))
+  expect(await check(written)).toBe("intact")
+  expect(await check({ ...written, crc32: written.crc32 ^ 1 })).toBe("damaged")
   const more = Uint8Array.of(0)
-  appendFileSync(path, more)
-  expect(await check({ ...written, crc32: crc32(more, written.crc32) })).toBe(false)
+  appendFileSync(join(folder, "file"), more)
+  expect(await check({ ...written, crc32: crc32(more, written.crc32) })).toBe("damaged")
 })
 
 test("after a failed sync a file of a backup and its manifest do not get their names", async () => {
   using syncs = watchSyncs()
   const empty = mkdtempSync(join(folder, "failed-"))
-  syncs.failOnce(() => true)
-  await expect(Effect.runPromise(writeDataFile(join(empty, "1.raw"), Effect.undefined))).rejects.toThrow("EIO")
-  // The names of the files, the manifest, and its name.
-  for (const nth of [1, 2, 3]) {
-    let left = nth
-    syncs.failOnce(() => --left === 0)
-    await expect(Effect.runPromise(writeManifest(empty, { files: [] }))).rejects.toThrow("EIO")
+  const archive = makeFolderArchive(empty)
+  for (const write of [writeDataFile(archive, "1.raw", Effect.undefined), writeManifest(archive, { files: [] })]) {
+    syncs.failOnce(() => true)
+    await expect(Effect.runPromise(write)).rejects.toThrow("EIO")
   }
-  expect(readdirSync(empty)).toEqual(["1.raw.part"])
+  expect(readdirSync(empty)).toEqual([])
 })
 
 test("the files of a range are those of its kind that overlap it", () => {
@@ -54,7 +53,7 @@ test("the files of a range are those of its kind that overlap it", () => {
       )
   )
   const layer: Layer = {
-    folder,
+    archive: makeFolderArchive(folder),
     sha256: "",
     manifest: { format: 2, cluster: "1", apiVersion: "V2", timestamp: "1", files }
   }

@@ -3,14 +3,12 @@
  * folder without it holds no complete backup.
  */
 import { createHash } from "node:crypto"
-import { readFile } from "node:fs/promises"
-import { join, resolve } from "node:path"
-import { writeWholeFile } from "@reefkv/disk"
+import { type Archive, readWhole } from "@reefkv/archive/internal"
 import { apiVersions, textOfFile } from "@reefkv/wire"
 import { Effect, Schema } from "effect"
 import { BackupError } from "../common/BackupError.ts"
-import { Kind } from "../common/Kind.ts"
-import { isIntact, onFile, syncFolder } from "./dataFile.ts"
+import { DataKind, Kind } from "../common/Kind.ts"
+import { pathOf } from "./dataFile.ts"
 
 /** How much of a region's log the file has: for the next incremental backup. */
 const Mark = Schema.Struct({
@@ -24,7 +22,7 @@ export type Mark = typeof Mark.Type
 
 export const FileEntry = Schema.Struct({
   name: Schema.String,
-  kind: Kind,
+  kind: DataKind,
   /** `[start, end)` in hex; an empty end is the end of all keys. */
   start: Schema.String,
   end: Schema.String,
@@ -38,7 +36,7 @@ export const FileEntry = Schema.Struct({
 export type FileEntry = typeof FileEntry.Type
 
 const Since = Schema.Struct({
-  /** The folder of the backup before, relative to this one. */
+  /** The folder of the backup before, relative to this one, or its whole location if there is no relative path. */
   folder: Schema.String,
   /** The checksum of its manifest. */
   sha256: Schema.String
@@ -54,92 +52,55 @@ export const Manifest = Schema.Struct({
   timestamp: Schema.String,
   /** An incremental backup has only what has changed since this one. */
   since: Schema.optionalKey(Since),
-  /** In the order of `Kind`, and then of their keys. */
+  /** What the source had and the backup does not. Each is a text that continues "Left out: ". */
+  leftOut: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** In the order of `DataKind`, and then of their keys. */
   files: Schema.Array(FileEntry)
 })
 export type Manifest = typeof Manifest.Type
 
+/** Earlier releases know only two kinds in `files`. The other files have a list of their own, which those releases ignore. */
+const Stored = Schema.Struct({ ...Manifest.fields, moreFiles: Schema.optionalKey(Schema.Array(FileEntry)) })
 const Sealed = Schema.Struct({ sha256: Schema.String, backup: Schema.Unknown })
 
-const manifestName = "manifest.json"
-/** The most backups that build on each other. */
-const layersMax = 1_000
+export const manifestName = "manifest.json"
 
 export const sha256Of = (text: string): string => createHash("sha256").update(text).digest("hex")
 
-export const writeManifest = Effect.fnUntraced(function* (folder: string, manifest: Manifest) {
-  const path = join(folder, manifestName)
-  const sha256 = sha256Of(JSON.stringify(manifest))
-  // A manifest must not outlive the names of its files.
-  yield* syncFolder(folder)
-  const text = `${JSON.stringify({ sha256, backup: manifest }, null, 1)}\n`
-  yield* onFile(path, async () => writeWholeFile(path, text))
-  return sha256
-})
-
 export interface Layer {
-  readonly folder: string
+  readonly archive: Archive
   readonly manifest: Manifest
   readonly sha256: string
 }
 
-const readLayer = Effect.fnUntraced(function* (folder: string) {
-  const path = join(folder, manifestName)
-  const text = yield* onFile(path, async () => textOfFile(await readFile(path))).pipe(
-    Effect.mapError(({ message }) =>
-      message.includes("ENOENT")
-        ? new BackupError({
-            message: `${folder} has no ${manifestName}: it holds no backup, or one that is not complete`
-          })
-        : new BackupError({ message })
-    )
-  )
+/** Undefined if the archive has no manifest. */
+export const readManifest = Effect.fnUntraced(function* (archive: Archive) {
+  const bytes = yield* readWhole(archive, manifestName)
+  if (bytes === undefined) return undefined
+  const path = pathOf(archive, manifestName)
   const damaged = (why: string) => new BackupError({ message: `${path} is damaged; nothing was written. ${why}` })
-  const { backup, sha256 } = yield* Schema.decodeUnknownEffect(Schema.fromJsonString(Sealed))(text).pipe(
+  const { backup, sha256 } = yield* Effect.try(() => textOfFile(bytes)).pipe(
+    Effect.flatMap(Schema.decodeUnknownEffect(Schema.fromJsonString(Sealed))),
     Effect.mapError(() => damaged("It is not JSON with the fields sha256 and backup"))
   )
   if (sha256Of(JSON.stringify(backup)) !== sha256)
     return yield* damaged("It does not fit its checksum: a value or the order of its fields was changed")
-  const manifest = yield* Schema.decodeUnknownEffect(Manifest)(backup).pipe(
+  const { moreFiles = [], ...manifest } = yield* Schema.decodeUnknownEffect(Stored)(backup).pipe(
     Effect.mapError((error) => new BackupError({ message: `${path} is of another version: ${error.message}` }))
   )
-  const layer: Layer = { folder, manifest, sha256 }
+  const layer: Layer = { archive, manifest: { ...manifest, files: [...manifest.files, ...moreFiles] }, sha256 }
   return layer
 })
 
-/** The backup in the folder and those that it builds on, the newest first. */
-export const readLayers = Effect.fnUntraced(function* (folder: string) {
-  const layers: Array<Layer> = [yield* readLayer(folder)]
-  for (let since = layers[0]?.manifest.since; since !== undefined; since = layers.at(-1)?.manifest.since) {
-    const last = layers.at(-1)?.folder ?? folder
-    const layer = yield* readLayer(resolve(last, since.folder))
-    if (layer.sha256 !== since.sha256) {
-      return yield* new BackupError({
-        message: `${last} builds on another backup than the one that is now in ${layer.folder}`
-      })
-    }
-    if (layers.length === layersMax)
-      return yield* new BackupError({ message: `more than ${layersMax} backups in a row` })
-    layers.push(layer)
-  }
-  return layers
-})
-
-/** Fails with the names of the files that are damaged or absent. */
-export const checkFiles = Effect.fnUntraced(function* (
-  layers: ReadonlyArray<Layer>,
-  onFileDone: (done: number, total: number) => void
-) {
-  const files = layers.flatMap(({ folder, manifest }) =>
-    manifest.files.map((file) => ({ path: join(folder, file.name), file }))
-  )
-  const damaged: Array<string> = []
-  for (const [index, { file, path }] of files.entries()) {
-    const found = yield* Effect.result(isIntact(path, file))
-    if (found._tag === "Failure") damaged.push(found.failure.message)
-    else if (!found.success) damaged.push(`${path} is damaged`)
-    onFileDone(index + 1, files.length)
-  }
-  if (damaged.length > 0)
-    return yield* new BackupError({ message: `${damaged.join("\n       ")}\n       Nothing was written.` })
+export const writeManifest = Effect.fnUntraced(function* (archive: Archive, manifest: Manifest) {
+  const isUsual = ({ kind }: FileEntry) => Schema.is(Kind)(kind)
+  const moreFiles = manifest.files.filter((file) => !isUsual(file))
+  const backup = { ...manifest, files: manifest.files.filter(isUsual), ...(moreFiles.length > 0 && { moreFiles }) }
+  const layer: Layer = { archive, manifest, sha256: sha256Of(JSON.stringify(backup)) }
+  const text = `${JSON.stringify({ sha256: layer.sha256, backup }, null, 1)}\n`
+  if ((yield* archive.create(manifestName, Buffer.from(text))) === "created") return layer
+  // An answer was lost, or a second writer has finished the same plan.
+  const present = yield* readManifest(archive)
+  if (present?.manifest.timestamp === manifest.timestamp) return present
+  return yield* new BackupError({ message: `another backup has written ${pathOf(archive, manifestName)}` })
 })

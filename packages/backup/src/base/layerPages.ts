@@ -1,10 +1,10 @@
 /** A range of keys as a backup has it, together with the backups that it builds on. */
-import { join } from "node:path"
+import type { ArchiveError } from "@reefkv/archive/internal"
 import { compareBytes, fromHex, type KeyRange } from "@reefkv/wire"
 import { firstNotBelow } from "@reefkv/wire/internal"
 import { Effect, Scope } from "effect"
 import type { BackupError } from "../common/BackupError.ts"
-import { Kind } from "../common/Kind.ts"
+import { DataKind } from "../common/Kind.ts"
 import { merged, type Pages } from "../common/pages.ts"
 import { readDataFile } from "./dataFile.ts"
 import type { FileEntry, Layer } from "./Manifest.ts"
@@ -21,11 +21,11 @@ export type Span = Pick<FileEntry, "kind" | "start" | "end">
 
 /** The files that overlap the span, in key order. It is called for each region, so a linear search would take quadratic time. */
 export const filesIn = ({ manifest: { files } }: Layer, { end, kind, start }: Span): ReadonlyArray<FileEntry> => {
-  const kindOrder = Kind.literals.indexOf(kind)
+  const kindOrder = DataKind.literals.indexOf(kind)
   const firstNot = (isEarlier: (file: FileEntry) => boolean): number =>
     firstNotBelow(files.length, (at) => {
       const file = files[at]!
-      return file.kind === kind ? isEarlier(file) : Kind.literals.indexOf(file.kind) < kindOrder
+      return file.kind === kind ? isEarlier(file) : DataKind.literals.indexOf(file.kind) < kindOrder
     })
   return files.slice(
     firstNot((file) => file.end !== "" && file.end <= start),
@@ -37,16 +37,19 @@ const layerPages = Effect.fnUntraced(function* (layer: Layer, span: Span) {
   const range = rangeOf(span)
   const files = [...filesIn(layer, span)]
   const scope = yield* Effect.scope
-  let current: Pages<BackupError> | undefined
-  const next: Pages<BackupError> = Effect.gen(function* () {
+  let current: Pages<ArchiveError | BackupError> | undefined
+  let isInside = false
+  const next: Pages<ArchiveError | BackupError> = Effect.gen(function* () {
     for (;;) {
       if (current === undefined) {
         const file = files.shift()
         if (file === undefined) return undefined
-        current = yield* Effect.provideService(readDataFile(join(layer.folder, file.name)), Scope.Scope, scope)
+        current = yield* Effect.provideService(readDataFile(layer.archive, file.name, file), Scope.Scope, scope)
+        isInside = file.start >= span.start && (span.end === "" || (file.end !== "" && file.end <= span.end))
       }
       const page = yield* current
       if (page !== undefined) {
+        if (isInside) return page
         return page.filter(({ key }) => compareBytes(key, range.start) >= 0 && isBefore(key, range.end))
       }
       current = undefined
@@ -57,5 +60,7 @@ const layerPages = Effect.fnUntraced(function* (layer: Layer, span: Span) {
 
 /** `layers`: the newest first. The files stay open until the scope closes. */
 export const backedUp = Effect.fnUntraced(function* (layers: ReadonlyArray<Layer>, span: Span) {
-  return merged(yield* Effect.forEach(layers, (layer) => layerPages(layer, span)))
+  const all = yield* Effect.forEach(layers, (layer) => layerPages(layer, span))
+  // A full backup has no deleted keys.
+  return all.length === 1 ? all[0]! : merged(all)
 })

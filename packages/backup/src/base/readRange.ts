@@ -4,19 +4,21 @@
  */
 import type { Block, KvError } from "@reefkv/client"
 import { backuppb, type KeyRange, metapb } from "@reefkv/wire"
-import { Effect } from "effect"
+import { Data, Effect } from "effect"
+import type { DataKind } from "../common/Kind.ts"
 import type { KindData } from "../endpoint/clusterData.ts"
 import { type Chunks, encoded } from "./dataFile.ts"
 import type { Mark } from "./Manifest.ts"
 
+/** A range was deleted while its changes were read, so they are not complete. */
+export class RangeDeleted extends Data.TaggedError("RangeDeleted") {}
+
 export interface RangeReading {
-  readonly chunks: Chunks<KvError>
+  readonly chunks: Chunks<KvError | RangeDeleted>
   /** The chunks have what has changed since the earlier backup, with deleted keys. Otherwise all keys. */
   readonly hasChangesOnly: boolean
   /** After the last chunk: undefined if the range is in several regions. */
   readonly mark: () => Mark | undefined
-  /** After the last chunk: true if a range was deleted meanwhile, so that the changes are not complete. */
-  readonly isBroken: () => boolean
 }
 
 export interface Earlier {
@@ -45,7 +47,7 @@ const combined = (first: Mark | undefined, next: Mark | undefined): Mark | undef
     : undefined
 
 export const readRange = Effect.fnUntraced(function* (
-  data: KindData,
+  { block: readBlock, pages }: KindData<DataKind>,
   range: KeyRange,
   timestamp: bigint,
   earlier: Earlier | undefined
@@ -59,16 +61,15 @@ export const readRange = Effect.fnUntraced(function* (
       hasNewer: earlier.mark.hasNewer
     })
   }
-  const first = yield* Effect.result(data.block(range, timestamp, since))
+  const inPages = () => ({ chunks: encoded(pages(range, timestamp)), hasChangesOnly: false, mark: () => undefined })
+  if (readBlock === undefined) return inPages()
+  const first = yield* Effect.result(readBlock(range, timestamp, since))
   if (first._tag === "Failure") {
-    if (first.failure.reason !== "refused") return yield* first.failure
     // TiKV's stores have no blocks. If there is another reason, the pages fail with it.
-    const chunks = encoded(data.pages(range, timestamp))
-    return { chunks, hasChangesOnly: false, mark: () => undefined, isBroken: () => false }
+    return first.failure.reason === "refused" ? inPages() : yield* first.failure
   }
   const { hasChangesOnly } = first.success
   let mark = markOf(first.success)
-  let isBroken = false
   let next: Effect.Effect<Block, KvError> | undefined = Effect.succeed(first.success)
   return {
     chunks: Effect.gen(function* () {
@@ -76,12 +77,11 @@ export const readRange = Effect.fnUntraced(function* (
       const block: Block = yield* next
       const { rest } = block
       mark = combined(mark, markOf(block))
-      isBroken = block.hasChangesOnly !== hasChangesOnly
-      next = rest === undefined || isBroken ? undefined : data.block(rest, timestamp, since)
+      if (block.hasChangesOnly !== hasChangesOnly) return yield* new RangeDeleted()
+      next = rest === undefined ? undefined : readBlock(rest, timestamp, since)
       return { bytes: block.items, count: block.count }
     }),
     hasChangesOnly,
-    mark: () => mark,
-    isBroken: () => isBroken
+    mark: () => mark
   }
 })

@@ -3,11 +3,19 @@
  * together with `join`, in memory for a page of each. Merging the files of several backups, finding what has changed, and
  * comparing a restored range with its backup are three choices of `pick`.
  */
-import { compareBytes, type Item } from "@reefkv/wire"
+import { compareBytes, EMPTY, type Item, type KeyRange } from "@reefkv/wire"
 import { Effect } from "effect"
 
 /** The next page, in ascending key order; undefined after the last one. It can be empty. */
 export type Pages<E> = Effect.Effect<ReadonlyArray<Item> | undefined, E>
+
+export const everything: KeyRange = { start: EMPTY, end: EMPTY }
+
+/** Undefined if all pages are empty. */
+export const firstItem = Effect.fnUntraced(function* <E>(pages: Pages<E>) {
+  for (let page = yield* pages; page !== undefined; page = yield* pages) if (page.length > 0) return page[0]
+  return undefined
+})
 
 interface Cursor<E> {
   readonly pages: Pages<E>

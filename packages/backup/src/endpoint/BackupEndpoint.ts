@@ -4,7 +4,7 @@ import type { KeyRange } from "@reefkv/wire"
 import type { Effect, Scope } from "effect"
 import type { BackupError } from "../common/BackupError.ts"
 import type { BackupRecords } from "./BackupRecords.ts"
-import type { ClusterData } from "./clusterData.ts"
+import type { ClusterData, KindData } from "./clusterData.ts"
 
 export interface Hold {
   /** The stores still have all versions since `since`. */
@@ -26,6 +26,12 @@ export interface BackupEndpoint {
   readonly data: ClusterData
   readonly clusterId: bigint
   readonly records: BackupRecords
+  /** The keys of etcd's API. Absent for an embedded store, and for any keyspace but the default one. */
+  readonly etcd?: KindData<"etcd">
+  /** What a backup of this endpoint does not have. Each is a text that continues "Left out: ". */
+  readonly leftOut: Effect.Effect<ReadonlyArray<string>, BackupError | KvError>
+  /** Afterwards all new timestamps are greater than `above`. Fails if the target is far behind and its time cannot be moved. */
+  readonly raiseTimestamps: (above: bigint) => Effect.Effect<void, BackupError | KvError>
   /** In the form of region bounds, with an estimate of the keys. */
   readonly regions: Effect.Effect<
     ReadonlyArray<{ readonly bounds: KeyRange; readonly keys: number }>,

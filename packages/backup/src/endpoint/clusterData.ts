@@ -5,7 +5,17 @@
  * With API version V1 both kinds are in the same regions, and a store cannot tell them apart. `findKind` looks at the form of the
  * keys that the regions begin and end with, and refuses a mixture.
  */
-import type { Block, BlockSince, Clients, Entry, KvError, RawClientService, TxnClientService } from "@reefkv/client"
+
+import type {
+  Block,
+  BlockSince,
+  CallOptions,
+  Clients,
+  Entry,
+  KvError,
+  RawClientService,
+  TxnClientService
+} from "@reefkv/client"
 import { type OpenCommitFeed, openCommitFeedOf } from "@reefkv/client/internal"
 import {
   type ApiVersion,
@@ -19,7 +29,7 @@ import {
 import { Clock, Effect, type Scope, Stream } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import { Batch } from "../common/Batch.ts"
-import type { Kind } from "../common/Kind.ts"
+import type { DataKind, Kind } from "../common/Kind.ts"
 import type { Pages } from "../common/pages.ts"
 import { withRetries } from "../common/withRetries.ts"
 import { holdInScope } from "./holdInScope.ts"
@@ -39,12 +49,12 @@ export interface KeyForm {
   readonly keyspace: { readonly id: number; readonly name: string } | undefined
 }
 
-export interface KindData {
-  readonly kind: Kind
+export interface KindData<K extends DataKind = Kind> {
+  readonly kind: K
   readonly pages: (range: KeyRange, timestamp: bigint) => Pages<KvError>
   /** Faster than `pages`, but TiKV's stores do not have it. */
-  readonly block: (range: KeyRange, timestamp: bigint, since?: BlockSince) => Effect.Effect<Block, KvError>
-  /** Stores the values of the items, and returns how many. Expired ones are left out. */
+  readonly block?: (range: KeyRange, timestamp: bigint, since?: BlockSince) => Effect.Effect<Block, KvError>
+  /** Stores the values of the items, and returns how many. It deletes the keys without a value, and leaves out expired ones. */
   readonly write: (items: ReadonlyArray<Item>) => Effect.Effect<number, KvError>
 }
 
@@ -54,6 +64,8 @@ export interface ClusterData {
   readonly kinds: ReadonlyArray<KindData>
   /** For an empty cluster, which can take either kind. */
   readonly kindsFor: (kinds: ReadonlyArray<Kind>) => ReadonlyArray<KindData>
+  /** The further column families of raw keys, if the API version has them. With V1 they belong to either kind. */
+  readonly families: ReadonlyArray<KindData<DataKind>>
   readonly timestamp: Effect.Effect<bigint, KvError>
   /** A new timestamp, whose versions in the range are kept until the scope closes. */
   readonly heldTimestamp: (range: KeyRange) => Effect.Effect<bigint, KvError, Scope.Scope>
@@ -108,45 +120,62 @@ const txnData = (txn: TxnClientService): KindData => ({
     withRetries(
       txn.transaction((own) =>
         Effect.sync(() => {
-          for (const { key, value } of items) if (value !== undefined) own.put(key, value)
+          for (const { key, value } of items) {
+            if (value === undefined) own.delete(key)
+            else own.put(key, value)
+          }
           return items.filter(({ value }) => value !== undefined).length
         })
       )
     )
 })
 
-const rawData = (raw: RawClientService, hasTtl: boolean, nowSeconds: () => number): KindData => ({
-  kind: "raw",
+/** `family`: the options that name a column family. */
+const rawData = (
+  raw: RawClientService,
+  hasTtl: boolean,
+  nowSeconds: () => number,
+  family: CallOptions = {}
+): Pick<KindData, "pages" | "write"> => ({
   pages: (range) =>
-    pagesOf(range, raw.scan, (entries) => {
-      if (!hasTtl) return Effect.succeed(entries.map(([key, value]) => ({ key, value, expiresAt: 0 })))
-      return Effect.map(
-        Effect.forEach(entries, ([key]) => withRetries(raw.getKeyTtl(key)), { concurrency: callsMax }),
-        (ttls) =>
-          entries.flatMap(([key, value], i) => {
-            const ttl = ttls[i]
-            // It has expired or was deleted since the scan.
-            if (ttl === undefined) return []
-            return [{ key, value, expiresAt: Number.isFinite(ttl) ? nowSeconds() + ttl : 0 }]
-          })
-      )
-    }),
-  block: (range, _, since) => withRetries(raw.readBlock(range, since)),
+    pagesOf(
+      range,
+      (page) => raw.scan({ ...page, ...family }),
+      (entries) => {
+        if (!hasTtl) return Effect.succeed(entries.map(([key, value]) => ({ key, value, expiresAt: 0 })))
+        return Effect.map(
+          Effect.forEach(entries, ([key]) => withRetries(raw.getKeyTtl(key, family)), { concurrency: callsMax }),
+          (ttls) =>
+            entries.flatMap(([key, value], i) => {
+              const ttl = ttls[i]
+              // It has expired or was deleted since the scan.
+              if (ttl === undefined) return []
+              return [{ key, value, expiresAt: Number.isFinite(ttl) ? nowSeconds() + ttl : 0 }]
+            })
+        )
+      }
+    ),
   write: (items) => {
     const lasting: Array<readonly [Uint8Array, Uint8Array]> = []
     const expiring: Array<readonly [key: Uint8Array, value: Uint8Array, ttlSeconds: number]> = []
+    const deleted: Array<Uint8Array> = []
     for (const { expiresAt, key, value } of items) {
-      if (value === undefined) continue
-      if (expiresAt === 0) lasting.push([key, value])
+      if (value === undefined) deleted.push(key)
+      else if (expiresAt === 0) lasting.push([key, value])
       else if (expiresAt > nowSeconds()) expiring.push([key, value, expiresAt - nowSeconds()])
     }
-    return Effect.andThen(
-      lasting.length === 0 ? Effect.void : withRetries(raw.batchPut(lasting)),
-      Effect.forEach(expiring, ([key, value, ttlSeconds]) => withRetries(raw.put(key, value, { ttlSeconds })), {
-        concurrency: callsMax,
-        discard: true
-      })
-    ).pipe(Effect.as(lasting.length + expiring.length))
+    return Effect.as(
+      Effect.all([
+        deleted.length === 0 ? Effect.void : withRetries(raw.batchDelete(deleted, family)),
+        lasting.length === 0 ? Effect.void : withRetries(raw.batchPut(lasting, family)),
+        Effect.forEach(
+          expiring,
+          ([key, value, ttlSeconds]) => withRetries(raw.put(key, value, { ...family, ttlSeconds })),
+          { concurrency: callsMax, discard: true }
+        )
+      ]),
+      lasting.length + expiring.length
+    )
   }
 })
 
@@ -165,9 +194,13 @@ export const findKind = Effect.fnUntraced(function* (raw: RawClientService) {
     .map(([key]) => key)
   // In this order: a transaction writes its value together with a lock, which then becomes a write record.
   const first = (columnFamily: string) => Stream.runCollect(raw.scan({ columnFamily, limit: 1, keysOnly: true }))
-  const hasTxn = (yield* first("lock")).length + (yield* first("write")).length > 0
-  if (!hasTxn) return keys.length > 0 ? "raw" : "txn"
-  const rawKey = keys.find((key) => !isOfTransaction(key))
+  const [[lock], [write]] = [yield* first("lock"), yield* first("write")]
+  // Raw keys can be in these column families too.
+  const rawLock = lock === undefined || isMemcomparable(lock[0]) ? undefined : lock[0]
+  const rawWrite = write === undefined || isOfTransaction(write[0]) ? undefined : write[0]
+  const hasTxn = (lock !== undefined && rawLock === undefined) || (write !== undefined && rawWrite === undefined)
+  if (!hasTxn) return keys.length > 0 || (lock ?? write) !== undefined ? "raw" : "txn"
+  const rawKey = keys.find((key) => !isOfTransaction(key)) ?? rawLock ?? rawWrite
   if (rawKey !== undefined) {
     return yield* new BackupError({
       message: `the cluster has raw and transactional keys in the same regions. With API version V1 they cannot be told apart. One raw key is ${keyText(rawKey)}`
@@ -176,21 +209,41 @@ export const findKind = Effect.fnUntraced(function* (raw: RawClientService) {
   return "txn"
 })
 
-export const dataOf = Effect.fnUntraced(function* (form: KeyForm, { raw, txn }: Clients) {
+export const dataOf = Effect.fnUntraced(function* (
+  form: KeyForm,
+  { raw, txn }: Clients,
+  { hasFamilies = form.apiVersion !== "V2" } = {}
+) {
   const ofTxn = txnData(txn)
   const clock = yield* Clock.Clock
   const monotonicMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-  const origin = physicalMsOf(yield* withRetries(Effect.suspend(() => txn.snapshot().timestamp))) - monotonicMs()
+  let origin = 0
+  // Each timestamp sets the time again, because a restore can move it.
+  const timestamp = Effect.tap(withRetries(Effect.suspend(() => txn.snapshot().timestamp)), (now) =>
+    Effect.sync(() => {
+      origin = physicalMsOf(now) - monotonicMs()
+    })
+  )
+  yield* timestamp
   const nowSeconds = () => Math.floor((origin + monotonicMs()) / 1_000)
-  const ofRaw = rawData(raw, form.apiVersion !== "V1", nowSeconds)
+  const hasTtl = form.apiVersion !== "V1"
+  const ofRaw: KindData = {
+    kind: "raw",
+    ...rawData(raw, hasTtl, nowSeconds),
+    block: (range, _, since) => withRetries(raw.readBlock(range, since))
+  }
   const isRaw = form.apiVersion === "V1TTL" || (form.apiVersion === "V1" && (yield* findKind(raw)) === "raw")
   const cluster: ClusterData = {
     form,
     nowSeconds,
     kinds: form.apiVersion === "V2" || form.apiVersion === "DUAL" ? [ofTxn, ofRaw] : [isRaw ? ofRaw : ofTxn],
     kindsFor: (wanted) => [ofTxn, ofRaw].filter(({ kind }) => wanted.includes(kind)),
-    timestamp: withRetries(Effect.suspend(() => txn.snapshot().timestamp)),
     openCommitFeed: openCommitFeedOf(txn),
+    families: (hasFamilies ? (["lock", "write"] as const) : []).map((columnFamily) => ({
+      kind: `raw-${columnFamily}` as const,
+      ...rawData(raw, hasTtl, nowSeconds, { columnFamily })
+    })),
+    timestamp,
     heldTimestamp: ({ start }) =>
       Effect.suspend(() => {
         const snapshot = txn.snapshot()
@@ -202,7 +255,7 @@ export const dataOf = Effect.fnUntraced(function* (form: KeyForm, { raw, txn }: 
 
 /** Writes pages of any size. `onItems` does not count expired keys. */
 export const writeAll = Effect.fnUntraced(function* <E>(
-  data: KindData,
+  data: Pick<KindData, "write">,
   pages: Pages<E>,
   onItems: (items: number) => void
 ) {

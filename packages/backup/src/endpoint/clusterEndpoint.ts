@@ -5,7 +5,10 @@ import { Effect } from "effect"
 import type { BackupEndpoint } from "./BackupEndpoint.ts"
 import { recordsOf } from "./BackupRecords.ts"
 import type { ClusterData } from "./clusterData.ts"
+import { etcdData } from "./etcdData.ts"
 import { holdVersions } from "./holdVersions.ts"
+import { isWholeCluster, leftOutOfCluster, otherKeyspaces } from "./leftOut.ts"
+import { raiseTimestamps } from "./raiseTimestamps.ts"
 import { answerDeadline } from "./schedulerCalls.ts"
 
 const regionsPerCall = 1_024
@@ -26,6 +29,12 @@ export const clusterEndpoint = (pd: PdClient, data: ClusterData): BackupEndpoint
   data,
   clusterId: pd.clusterId,
   records: recordsOf(pd),
+  ...(isWholeCluster(data.form) && { etcd: etcdData(pd, data.nowSeconds) }),
+  leftOut: leftOutOfCluster(pd, data),
+  raiseTimestamps: (above) => {
+    const isShared = Effect.map(otherKeyspaces(pd, data.form), ({ length }) => length > 0)
+    return raiseTimestamps({ timestamp: data.timestamp, schedulers: [pd], isShared }, above)
+  },
   regions: regionsOf(pd),
   hold: (timestamp, since) => holdVersions(pd, timestamp, since)
 })

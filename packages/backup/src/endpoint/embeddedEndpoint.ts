@@ -8,15 +8,21 @@ import { type BackupEndpoint, cannotGoOn } from "./BackupEndpoint.ts"
 import { recordsOf } from "./BackupRecords.ts"
 import { dataOf } from "./clusterData.ts"
 import { regionsOf } from "./clusterEndpoint.ts"
+import { raiseTimestamps } from "./raiseTimestamps.ts"
 import { answerDeadline } from "./schedulerCalls.ts"
 
 export const embeddedEndpoint = Effect.fnUntraced(function* (clients: Clients, { holdHistory, parts }: EmbeddedStore) {
   // With two parts the ranges of raw keys follow no regions, which only makes their files larger.
   const { pd } = parts.at(-1)!
   const keyspace = { id: KEYSPACE_ID_DEFAULT, name: "DEFAULT" }
+  // A directory of the first release keeps its raw keys in a store of API version V1TTL.
+  const data = yield* dataOf({ apiVersion: "V2", keyspace }, clients, { hasFamilies: parts.length > 1 })
+  const time = { timestamp: data.timestamp, schedulers: parts.map((part) => part.pd), isShared: Effect.succeed(false) }
   const endpoint: BackupEndpoint = {
     noun: "database",
-    data: yield* dataOf({ apiVersion: "V2", keyspace }, clients),
+    data,
+    leftOut: Effect.succeed([]),
+    raiseTimestamps: (above) => raiseTimestamps(time, above),
     clusterId: pd.clusterId,
     records: recordsOf(pd),
     regions: regionsOf(pd),

@@ -1,4 +1,7 @@
 /** What all calls of a backup to the scheduler share. */
+import type { KvError } from "@reefkv/client"
+import type { PdClient } from "@reefkv/client/internal"
+import type { Method } from "@reefkv/wire"
 import { Effect } from "effect"
 
 /** Long enough for an election among the schedulers. */
@@ -8,3 +11,13 @@ export const answerMs = 15_000
 export const answerDeadline: Effect.Effect<number> = Effect.clockWith((clock) =>
   Effect.sync(() => Number(clock.monotonicTimeNanosUnsafe()) / 1e6 + answerMs)
 )
+
+/** Calls a method of etcd's API on the scheduler's leader. Its request has no header, so the encoder ignores that field. */
+export const callEtcd = <Request extends object, Response>(
+  pd: PdClient,
+  method: Method<Request, Response>,
+  request: Request
+): Effect.Effect<Response, KvError> =>
+  Effect.flatMap(answerDeadline, (deadlineMs) =>
+    pd.call(method as unknown as Method<{ header: undefined }, Response>, { ...request, header: undefined }, deadlineMs)
+  )

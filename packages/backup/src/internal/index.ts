@@ -1,4 +1,7 @@
 /** Backups and restores. Import this entry on first use only. */
+export { type Base, checkBase, readBase } from "../base/readBase.ts"
+export { restoreBase } from "../base/restoreBase.ts"
+export { writeBase } from "../base/writeBase.ts"
 export { BackupError } from "../common/BackupError.ts"
 export type { BackupEndpoint, ShownProgress } from "../endpoint/BackupEndpoint.ts"
 export { dataOf } from "../endpoint/clusterData.ts"
@@ -9,6 +12,7 @@ export type { BaseEntry, LogChange, LogHead, LogObject } from "../log/LogObject.
 export { logName, readLogObject } from "../log/readLog.ts"
 export { type Interval, planRestore, readTimeline, restorableOf, type Timeline } from "../log/Timeline.ts"
 export { type BackupOptions, backUp } from "../manual/backUp.ts"
+export { type Access, isFolder } from "../manual/locations.ts"
 export { type RestoreOptions, restore } from "../manual/restore.ts"
 export { passingGate } from "../replay/passingGate.ts"
 export type { BackupStatus, WriterEvent } from "../writer/BackupStatus.ts"

@@ -9,8 +9,8 @@ import { hostname } from "node:os"
 import { join } from "node:path"
 import { inheritRights } from "@reefkv/disk/internal"
 import { Effect } from "effect"
-import { onFile } from "../base/dataFile.ts"
 import { BackupError } from "../common/BackupError.ts"
+import { onFile } from "./onFile.ts"
 
 export const lockName = "running"
 

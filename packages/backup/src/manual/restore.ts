@@ -1,163 +1,68 @@
 /**
- * Restores a backup into an empty cluster of any size and engine:
+ * The command `restore` for a manual backup:
  *
- *   checksums of all files ─▶ several ranges at a time: write, read again, compare ─▶ done
+ *   checksums of all files ─▶ the target is empty ─▶ mark it as unfinished ─▶ write and compare ─▶ remove the mark
  *
- * Nothing is written before all checksums are right. The journal, by default in the folder of the backup, has the finished
- * ranges.
+ * Nothing is written before all checksums are right.
  */
-import { join, resolve } from "node:path"
-import { makeDirectory } from "@reefkv/disk"
-import { EMPTY, keyText } from "@reefkv/wire"
-import { Effect, Schema } from "effect"
-import { onFile } from "../base/dataFile.ts"
-import { openJournal, readJournal } from "../base/Journal.ts"
-import { backedUp, filesIn, rangeOf } from "../base/layerPages.ts"
-import { checkFiles, type FileEntry, type Layer, readLayers } from "../base/Manifest.ts"
+import { join } from "node:path"
+import { Effect } from "effect"
+import { checkBase } from "../base/readBase.ts"
+import { checkTarget, refuseUnlessEmpty, restoreBase } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
-import { join as joinPages, type Pages } from "../common/pages.ts"
-import { plural } from "../common/units.ts"
 import type { BackupEndpoint, ShownProgress } from "../endpoint/BackupEndpoint.ts"
-import { type ClusterData, type KindData, writeAll } from "../endpoint/clusterData.ts"
-
-/** The checksum of the manifest, and where its keys are restored to. */
-const Plan = Schema.Struct({ backup: Schema.String, keyspace: Schema.String })
-const Part = Schema.Struct({ name: Schema.String, items: Schema.Int })
-
-const everything = { start: EMPTY, end: EMPTY }
-
-const refuseUnlessEmpty = Effect.fnUntraced(function* ({ data: { kinds, timestamp }, noun }: BackupEndpoint) {
-  for (const data of kinds) {
-    const first = yield* data.pages(everything, yield* timestamp)
-    const key = first?.[0]?.key
-    if (key === undefined) continue
-    return yield* new BackupError({
-      message: `the ${noun} is not empty: it has the key ${keyText(key)}. A backup is restored into an empty ${noun}`
-    })
-  }
-})
-
-/** The data of the cluster for each kind of keys that the backup has. */
-const targetsOf = Effect.fnUntraced(function* (layers: ReadonlyArray<Layer>, cluster: ClusterData) {
-  const kinds = new Set(
-    layers.flatMap(({ manifest }) => manifest.files.flatMap(({ items, kind }) => (items > 0 ? kind : [])))
-  )
-  const { apiVersion } = cluster.form
-  if (apiVersion === "V1" && kinds.size > 1) {
-    return yield* new BackupError({
-      message: "the backup has raw and transactional keys, which only a cluster with API version dual or V2 keeps apart"
-    })
-  }
-  if (apiVersion === "V1TTL" && kinds.has("txn")) {
-    return yield* new BackupError({
-      message:
-        'the backup has transactional keys, and the cluster has only raw ones: start its stores with storage.api-version = "dual", "v1" or "v2"'
-    })
-  }
-  if (apiVersion === "V1" && kinds.has("raw") && layers.some(({ manifest }) => manifest.apiVersion !== "V1")) {
-    return yield* new BackupError({
-      message:
-        'the backup has raw keys that can expire: start the stores of the cluster with storage.api-version = "dual", "v1ttl" or "v2"'
-    })
-  }
-  return cluster.kindsFor([...kinds])
-})
-
-/** Reads the range again. Keys that expire are left out, because they may have. */
-const compare = Effect.fnUntraced(function* <E>(expected: Pages<E>, found: Pages<E>) {
-  const different = joinPages([expected, found], ([wanted, stored]) => {
-    if ((wanted?.expiresAt ?? 0) > 0 || (stored?.expiresAt ?? 0) > 0) return undefined
-    const isSame =
-      wanted?.value !== undefined && stored?.value !== undefined && Buffer.compare(wanted.value, stored.value) === 0
-    return isSame ? undefined : (wanted ?? stored)
-  })
-  for (let page = yield* different; page !== undefined; page = yield* different) {
-    const [item] = page
-    if (item === undefined) continue
-    return yield* new BackupError({
-      message: `${keyText(item.key)} is not as it was restored: does another program write to this cluster?`
-    })
-  }
-})
+import { halfRestored, readRestoreMark, setRestoreMark } from "../endpoint/restoreMark.ts"
+import { type Access, isFolder, readBackup, withErrorsAt } from "./locations.ts"
+import { journalInMark, openJournalFile, readJournalFile } from "./restoreJournal.ts"
 
 export interface RestoreOptions {
+  /** A folder, or `s3://bucket/prefix`. */
   readonly folder: string
+  readonly access?: Access | undefined
   readonly jobs: number
-  /** The folder for the journal. */
-  readonly progressDir: string
+  /** The folder for the journal. The default is the backup's folder. For a backup in S3 the target keeps the journal. */
+  readonly progressDir?: string | undefined
   readonly progressOf: (label: string) => ShownProgress
 }
 
-/** `openEndpoint` runs after the files have been checked. */
-export const restore = Effect.fnUntraced(function* <E, R>(
+const run = Effect.fnUntraced(function* <E, R>(
   openEndpoint: Effect.Effect<BackupEndpoint, E, R>,
-  { folder, jobs, progressDir, progressOf }: RestoreOptions
+  { access, folder, jobs, progressDir = isFolder(folder) ? folder : undefined, progressOf }: RestoreOptions
 ) {
-  const layers = yield* readLayers(resolve(folder))
-  const newest = layers[0]!
-  const checking = progressOf("check  ")
-  yield* checkFiles(layers, (done, total) => checking.show(done, total, `${done} of ${plural(total, "file")}`)).pipe(
-    Effect.ensuring(Effect.sync(() => checking.end()))
-  )
+  const base = yield* readBackup(folder, access)
+  const [{ archive, manifest, sha256 }] = base
+  yield* checkBase(base, progressOf("check  "))
 
   const endpoint = yield* openEndpoint
-  const { clusterId, data: cluster } = endpoint
-  const journalPath = join(progressDir, `restore-${clusterId}.jsonl`)
-  const found = yield* Effect.mapError(readJournal(journalPath, { plan: Plan, part: Part }), withProgressAdvice)
-  const plan = { backup: newest.sha256, keyspace: cluster.form.keyspace?.name ?? "" }
-  const earlier = found?.plan.backup === plan.backup && found.plan.keyspace === plan.keyspace ? found : undefined
-  if (earlier === undefined) yield* refuseUnlessEmpty(endpoint)
-  const targets = yield* targetsOf(layers, cluster)
-  const journal = yield* onFile(progressDir, async () => makeDirectory(progressDir)).pipe(
-    Effect.andThen(openJournal<typeof Plan.Type, typeof Part.Type>(journalPath, earlier, plan)),
-    Effect.mapError(withProgressAdvice)
-  )
-
-  const isDone = new Set(journal.done.map(({ name }) => name))
-  let items = journal.done.reduce((sum, part) => sum + part.items, 0)
-  const parts = newest.manifest.files.map((file) => ({
-    file,
-    /** At most; a value can be in several backups. */
-    keys: layers.reduce((sum, layer) => filesIn(layer, file).reduce((so, one) => so + one.items, sum), 0)
-  }))
-  const total = parts.reduce((sum, { keys }) => sum + keys + 1, 0)
-  const progress = progressOf("restore")
-  let written = 0
-  const show = () => progress.show(written, total, plural(items, "key"))
-
-  const restorePart = Effect.fnUntraced(function* (file: FileEntry, keys: number, data: KindData) {
-    const range = rangeOf(file)
-    let own = 0
-    yield* writeAll(data, yield* backedUp(layers, file), (count) => {
-      own += count
-      items += count
-      written += Math.min(count, keys)
-      show()
-    })
-    yield* compare<Effect.Error<ReturnType<KindData["pages"]>> | BackupError>(
-      yield* backedUp(layers, file),
-      data.pages(range, yield* cluster.timestamp)
+  const path = progressDir && join(progressDir, `restore-${endpoint.clusterId}.jsonl`)
+  const plan = { backup: sha256, keyspace: endpoint.data.form.keyspace?.name ?? "" }
+  const inFile = path === undefined ? undefined : yield* readJournalFile(path, plan)
+  const found = yield* readRestoreMark(endpoint)
+  const inMark = found?.manual?.sha256 === sha256 ? found.manual : undefined
+  if (inMark === undefined && (inFile === undefined || found !== undefined)) {
+    // Another restore that has written nothing can be replaced.
+    yield* Effect.catchTag(refuseUnlessEmpty(endpoint), "BackupError", (error) =>
+      found === undefined ? error : halfRestored(endpoint, found)
     )
-    yield* journal.add({ name: file.name, items: own })
-    written += keys + 1 - Math.min(own, keys)
-    show()
-  }, Effect.scoped)
+  }
+  yield* checkTarget(base, endpoint)
+  yield* endpoint.raiseTimestamps(BigInt(manifest.timestamp))
 
-  yield* Effect.forEach(
-    parts,
-    ({ file, keys }) => {
-      const data = targets.find(({ kind }) => kind === file.kind)
-      if (!isDone.has(file.name) && data !== undefined) return restorePart(file, keys, data)
-      written += keys + 1
-      return Effect.void
-    },
-    { concurrency: jobs, discard: true }
-  ).pipe(Effect.ensuring(Effect.sync(() => progress.end())))
-  yield* journal.remove
-  return { folder, keys: items }
+  const mark = { from: archive.name, manual: inMark ?? { sha256, files: 0, items: 0 } }
+  const file = path === undefined ? undefined : yield* openJournalFile(path, plan, inFile)
+  const isMarked = yield* setRestoreMark(endpoint, mark)
+  if (file === undefined && !isMarked) {
+    return yield* new BackupError({
+      message: `this ${endpoint.noun} cannot note the progress of a restore: name a folder for it with --progress-dir, or in a program with progressDir`
+    })
+  }
+  const journal = file ?? journalInMark(endpoint, mark, manifest.files)
+  const { keys, leftOut } = yield* restoreBase(base, endpoint, { journal, jobs, progress: progressOf("restore") })
+  if (file !== undefined) yield* file.remove
+  if (isMarked) yield* setRestoreMark(endpoint, undefined)
+  return { folder, keys, left_out: leftOut }
 })
 
-const withProgressAdvice = ({ message }: BackupError): BackupError =>
-  new BackupError({
-    message: `${message}. A restore notes its progress in this file: name a folder that can be written with --progress-dir, or in a program with progressDir`
-  })
+/** `openEndpoint` runs after the files have been checked. */
+export const restore = <E, R>(openEndpoint: Effect.Effect<BackupEndpoint, E, R>, options: RestoreOptions) =>
+  withErrorsAt(options.folder, run(openEndpoint, options))

@@ -1,69 +1,98 @@
 /**
- * What a backup or a restore has done so far, as JSON lines: its plan, then a line for each finished part. A command that was
- * interrupted is run again and goes on after the last line. A line that was cut by a crash does not count.
+ * What a restore has done so far, so that it can continue. A file has JSON lines: the plan, then a line for each finished part. A line
+ * that was cut by a crash does not count. Without a folder for that file, the target's mark has the progress.
  */
-import { readFile, rm } from "node:fs/promises"
+import { constants, open, readFile, rm } from "node:fs/promises"
 import { dirname } from "node:path"
-import { Effect, Option, Schema, type Scope, Semaphore } from "effect"
-import type { BackupError } from "../common/BackupError.ts"
-import { onFile, openNewFile, openToAppend, syncContent, syncFolder } from "./dataFile.ts"
+import { promisify } from "node:util"
+import { createEmptyFile, makeDirectory, syncDataLater, syncDirectory } from "@reefkv/disk/internal"
+import { Effect, Option, Schema, Semaphore } from "effect"
+import type { FileEntry } from "../base/Manifest.ts"
+import type { RestoredPart, RestoreJournal } from "../base/restoreBase.ts"
+import { BackupError } from "../common/BackupError.ts"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { type RestoreMark, setRestoreMark } from "../endpoint/restoreMark.ts"
+import { onFile } from "./onFile.ts"
 
-export interface Journal<Plan, Part> {
-  readonly plan: Plan
-  /** Finished before this start. */
-  readonly done: ReadonlyArray<Part>
-  readonly add: (part: Part) => Effect.Effect<void, BackupError>
-  readonly remove: Effect.Effect<void, BackupError>
-}
+/** The checksum of the manifest, and where its keys are restored to. */
+const Plan = Schema.Struct({ backup: Schema.String, keyspace: Schema.String })
+type Plan = typeof Plan.Type
+const planIn = Schema.decodeUnknownOption(Schema.fromJsonString(Plan))
+const partIn = Schema.decodeUnknownOption(
+  Schema.fromJsonString(Schema.Struct({ name: Schema.String, items: Schema.Int }))
+)
 
-const isAbsent = ({ message }: BackupError): boolean => message.includes("ENOENT")
+const withAdvice = Effect.mapError(
+  ({ message }: BackupError) =>
+    new BackupError({
+      message: `${message}. A restore notes its progress in this file: name a folder that can be written with --progress-dir, or in a program with progressDir`
+    })
+)
 
-/** The lines of an earlier start; undefined if there is no valid plan. */
-export const readJournal = Effect.fnUntraced(function* <Plan, Part>(
-  path: string,
-  schemas: {
-    readonly plan: Schema.ConstraintDecoder<Plan, never>
-    readonly part: Schema.ConstraintDecoder<Part, never>
-  }
-) {
-  const text = yield* Effect.catch(
-    onFile(path, () => readFile(path, "utf8")),
-    (error) => (isAbsent(error) ? Effect.succeed("") : Effect.fail(error))
+/** The finished parts of an earlier start; undefined if there was none with this plan. */
+export const readJournalFile = Effect.fnUntraced(function* (path: string, { backup, keyspace }: Plan) {
+  const text = yield* onFile(path, () => readFile(path, "utf8")).pipe(
+    Effect.catchIf(
+      ({ message }) => message.includes("ENOENT"),
+      () => Effect.succeed("")
+    ),
+    withAdvice
   )
-  const [first = "", ...rest] = text.split("\n")
-  const plan = Schema.decodeUnknownOption(Schema.fromJsonString(schemas.plan))(first)
-  if (Option.isNone(plan)) return undefined
-  const decode = Schema.decodeUnknownOption(Schema.fromJsonString(schemas.part))
-  return { plan: plan.value, done: rest.flatMap((line) => Option.toArray(decode(line))) }
+  const [first, ...rest] = text.split("\n")
+  const isSame = Option.exists(planIn(first), (found) => found.backup === backup && found.keyspace === keyspace)
+  return isSame ? rest.flatMap((line) => Option.toArray(partIn(line))) : undefined
 })
 
-/** Opens the journal to add to it; a new one begins with `plan`. */
-export const openJournal = Effect.fnUntraced(function* <Plan, Part>(
+/** Without `done` a new file replaces any other, or a link. */
+export const openJournalFile = Effect.fnUntraced(function* (
   path: string,
-  earlier: { readonly plan: Plan; readonly done: ReadonlyArray<Part> } | undefined,
-  plan: Plan
-): Effect.fn.Return<Journal<Plan, Part>, BackupError, Scope.Scope> {
-  const file = yield* Effect.acquireRelease(
-    onFile(path, () => (earlier === undefined ? openNewFile(path) : openToAppend(path))),
-    (opened) => Effect.promise(() => opened.close())
-  )
+  plan: Plan,
+  done: ReadonlyArray<RestoredPart> | undefined
+) {
+  const opening = onFile(path, async () => {
+    if (done === undefined) {
+      makeDirectory(dirname(path))
+      await rm(path, { force: true })
+      createEmptyFile(path)
+      syncDirectory(dirname(path))
+    }
+    return open(path, constants.O_WRONLY | constants.O_APPEND | constants.O_NOFOLLOW)
+  })
+  const file = yield* Effect.acquireRelease(withAdvice(opening), (opened) => Effect.promise(() => opened.close()))
   // Writes take turns, because only one of two concurrent syncs would report a failure.
   const turn = Semaphore.makeUnsafe(1)
-  const write = (value: unknown) =>
-    turn.withPermit(
-      Effect.andThen(
-        onFile(path, () => file.appendFile(`${JSON.stringify(value)}\n`)),
-        syncContent(path, file)
-      )
-    )
-  // A folder with files but without this one cannot be continued.
-  if (earlier === undefined) yield* Effect.andThen(write(plan), syncFolder(dirname(path)))
-  // The last line may have been cut.
-  else yield* onFile(path, () => file.appendFile("\n"))
+  const writeLine = (line: string) =>
+    onFile(path, async () => {
+      await file.appendFile(`${line}\n`)
+      await promisify(syncDataLater)(file.fd)
+    }).pipe(Effect.uninterruptible, (write) => turn.withPermit(write))
+  // The last line of an earlier start may have been cut.
+  yield* withAdvice(writeLine(done === undefined ? JSON.stringify(plan) : ""))
   return {
-    plan: earlier?.plan ?? plan,
-    done: earlier?.done ?? [],
-    add: write,
+    done: done ?? [],
+    add: (part: RestoredPart) => writeLine(JSON.stringify(part)),
     remove: onFile(path, () => rm(path))
   }
 })
+
+/** The mark counts only the first files without a gap, so it stays small. Later ones are restored again after an interruption. */
+export const journalInMark = (
+  endpoint: BackupEndpoint,
+  { from, manual }: Required<RestoreMark>,
+  files: ReadonlyArray<FileEntry>
+): RestoreJournal => {
+  const finished = new Map<string | undefined, number>()
+  const turn = Semaphore.makeUnsafe(1)
+  const first = { ...manual }
+  const save = Effect.suspend(() => setRestoreMark(endpoint, { from, manual: first }))
+  return {
+    done: files.slice(0, manual.files).map(({ name }, index) => ({ name, items: index === 0 ? manual.items : 0 })),
+    add: Effect.fnUntraced(function* ({ items, name }) {
+      finished.set(name, items)
+      for (; finished.has(files[first.files]?.name); first.files++) {
+        first.items += finished.get(files[first.files]?.name) ?? 0
+      }
+      yield* turn.withPermit(save)
+    })
+  }
+}

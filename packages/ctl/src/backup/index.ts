@@ -1,15 +1,7 @@
 /** Backups of an embedded store, without the command line. */
 import * as backups from "@reefkv/backup/internal"
-import { Effect } from "effect"
-import { CtlError } from "../CtlError.ts"
-
-/** Callers of this entry match errors by the tag `CtlError`. */
-const withCtlErrors = <A, E, R>(work: Effect.Effect<A, E, R>) =>
-  Effect.mapError(work, (error) =>
-    error instanceof backups.BackupError
-      ? new CtlError({ message: error.message, ...(error.reason && { reason: error.reason }) })
-      : (error as Exclude<E, backups.BackupError>)
-  )
+import type { Effect } from "effect"
+import { withCtlErrors } from "./withCtlErrors.ts"
 
 /** `openEndpoint` runs after the folder has been checked. */
 export const backUp = <E, R>(

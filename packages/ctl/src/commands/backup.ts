@@ -3,6 +3,7 @@
 import { bytesText, plural } from "@reefkv/backup/internal/data"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { withCtlErrors } from "../backup/withCtlErrors.ts"
 import { CtlError } from "../CtlError.ts"
 import { countFlag } from "../flags.ts"
 import { backups, openEndpoint } from "../openEndpoint.ts"
@@ -39,27 +40,31 @@ export const backup = Command.make(
     ),
     jobs
   },
-  Effect.fnUntraced(function* ({ folder, jobs, keepHours, since }) {
-    if (keepHours > 0 && Option.isSome((yield* root).data)) {
-      return yield* new CtlError({
-        message: "--keep-hours: an embedded database keeps versions by its option historyMs",
-        exitCode: 2
+  Effect.fnUntraced(
+    function* ({ folder, jobs, keepHours, since }) {
+      if (keepHours > 0 && Option.isSome((yield* root).data)) {
+        return yield* new CtlError({
+          message: "--keep-hours: an embedded database keeps versions by its option historyMs",
+          exitCode: 2
+        })
+      }
+      const done = yield* (yield* backups).backUp(openEndpoint(), {
+        progressOf,
+        folder,
+        jobs,
+        keepHours,
+        since: Option.getOrUndefined(since)
       })
-    }
-    const done = yield* (yield* backups).backUp(openEndpoint(), {
-      progressOf,
-      folder,
-      jobs,
-      keepHours,
-      since: Option.getOrUndefined(since)
-    })
-    yield* print(done, () => {
-      const what =
-        done.since === undefined ? plural(done.items, "key") : `${plural(done.items, "change")} since ${done.since}`
-      const raw = done.raw_items > 0 ? "\nRaw keys have no versions: each is as it was when it was read." : ""
-      return `${what}, ${bytesText(done.bytes)}, as of ${done.time} in ${folder}${raw}`
-    })
-  }, Effect.scoped)
+      yield* print(done, () => {
+        const what =
+          done.since === undefined ? plural(done.items, "key") : `${plural(done.items, "change")} since ${done.since}`
+        const raw = done.raw_items > 0 ? "\nRaw keys have no versions: each is as it was when it was read." : ""
+        return `${what}, ${bytesText(done.bytes)}, as of ${done.time} in ${folder}${raw}`
+      })
+    },
+    Effect.scoped,
+    withCtlErrors
+  )
 ).pipe(
   Command.withDescription(
     "Back up all data at one timestamp while the cluster keeps serving. After an interruption, run it again to continue"
@@ -85,15 +90,19 @@ export const restore = Command.make(
     ),
     jobs
   },
-  Effect.fnUntraced(function* ({ folder, jobs, progressDir }) {
-    const done = yield* (yield* backups).restore(openEndpoint({ mayCreate: true }), {
-      progressOf,
-      folder,
-      jobs,
-      progressDir: Option.getOrElse(progressDir, () => folder)
-    })
-    yield* print(done, () => `${plural(done.keys, "key")} restored, read again and found equal`)
-  }, Effect.scoped)
+  Effect.fnUntraced(
+    function* ({ folder, jobs, progressDir }) {
+      const done = yield* (yield* backups).restore(openEndpoint({ mayCreate: true }), {
+        progressOf,
+        folder,
+        jobs,
+        progressDir: Option.getOrUndefined(progressDir)
+      })
+      yield* print(done, () => `${plural(done.keys, "key")} restored, read again and found equal`)
+    },
+    Effect.scoped,
+    withCtlErrors
+  )
 ).pipe(
   Command.withDescription(
     "Restore a backup into an empty cluster or directory. After an interruption, run it again to continue"

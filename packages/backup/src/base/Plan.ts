@@ -1,0 +1,121 @@
+/**
+ * What an unfinished backup keeps beside its files, so that it can continue: `plan.json`, and `NAME.done` with the manifest's entry
+ * for each finished file. They are deleted after the manifest was written.
+ *
+ * Earlier releases kept both in `progress.jsonl`, a line for each. Such a backup can be continued too.
+ */
+import { type Archive, readWhole } from "@reefkv/archive/internal"
+import { compareBytes, EMPTY, hex, type KeyRange, makeKeyCodec, textOfFile } from "@reefkv/wire"
+import { Effect, Option, Schema, Stream } from "effect"
+import { BackupError } from "../common/BackupError.ts"
+import { DataKind, isRaw } from "../common/Kind.ts"
+import { everything, firstItem } from "../common/pages.ts"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import type { KindData } from "../endpoint/clusterData.ts"
+import { withArchiveRetries } from "./BaseError.ts"
+import { pathOf } from "./dataFile.ts"
+import { FileEntry, Manifest } from "./Manifest.ts"
+
+const planName = "plan.json"
+export const journalName = "progress.jsonl"
+const doneSuffix = ".done"
+/** Objects that are deleted at the same time. */
+const deletesMax = 16
+
+/** `keys` is an estimate. */
+const Part = Schema.Struct({ kind: DataKind, start: Schema.String, end: Schema.String, keys: Schema.Number })
+export type Part = typeof Part.Type
+const { files: _, ...head } = Manifest.fields
+const Plan = Schema.Struct({ ...head, parts: Schema.Array(Part) })
+export type Plan = typeof Plan.Type
+
+const planIn = Schema.decodeUnknownOption(Schema.fromJsonString(Plan))
+const entryIn = Schema.decodeUnknownOption(Schema.fromJsonString(FileEntry))
+
+const readText = (archive: Archive, name: string) =>
+  Effect.map(withArchiveRetries(readWhole(archive, name)), (bytes) => bytes && textOfFile(bytes))
+const createJson = (archive: Archive, name: string, value: unknown) =>
+  withArchiveRetries(archive.create(name, Buffer.from(JSON.stringify(value))))
+
+export interface Begun {
+  readonly plan: Plan
+  /** The finished files in the journal of an earlier release; undefined if this release began the backup. */
+  readonly inJournal: ReadonlyMap<string, FileEntry> | undefined
+}
+
+/** Undefined if no backup was begun in the archive. */
+export const readPlan = Effect.fnUntraced(function* (archive: Archive) {
+  const own = yield* readText(archive, planName)
+  const [first = "", ...rest] = (own ?? (yield* readText(archive, journalName)) ?? "").split("\n")
+  const plan = Option.getOrUndefined(planIn(first))
+  // A line that was cut by a crash does not count.
+  const entries = rest.flatMap((line) => Option.toArray(entryIn(line)))
+  const begun: Begun | undefined = plan && {
+    plan,
+    inJournal: own === undefined ? new Map(entries.map((file) => [file.name, file])) : undefined
+  }
+  return begun
+})
+
+export const writePlan = Effect.fnUntraced(function* (archive: Archive, plan: Plan) {
+  if ((yield* createJson(archive, planName, plan)) === "created") return
+  // The answer to an earlier attempt may have been lost.
+  if ((yield* readText(archive, planName)) === JSON.stringify(plan)) return
+  return yield* new BackupError({ message: `another backup has written ${pathOf(archive, planName)}` })
+})
+
+export const readDone = (archive: Archive, name: string) =>
+  Effect.map(readText(archive, name + doneSuffix), (text) => Option.getOrUndefined(entryIn(text)))
+
+/** An entry that exists describes the same file, because no file is overwritten. */
+export const noteDone = (archive: Archive, file: FileEntry) => createJson(archive, file.name + doneSuffix, file)
+
+/** Deletes a file and its entry. */
+export const discardFile = (archive: Archive, name: string) =>
+  withArchiveRetries(Effect.andThen(archive.delete(name + doneSuffix), archive.delete(name)))
+
+/** Also deletes the half-written files of earlier releases. */
+export const removePlan = Effect.fnUntraced(function* (archive: Archive) {
+  const names = (yield* Stream.runCollect(archive.list(""))).map(({ name }) => name)
+  const isLeftOver = (name: string) =>
+    name === planName || name === journalName || /^\d+\.[a-z-]+\.(done|part)$/.test(name)
+  yield* Effect.forEach(names.filter(isLeftOver), (name) => archive.delete(name), {
+    concurrency: deletesMax,
+    discard: true
+  })
+}, withArchiveRetries)
+
+/** The data that most databases do not have. It gets one file for each kind, and only if there is a key. */
+export const otherDataOf = ({ data, etcd }: BackupEndpoint): ReadonlyArray<KindData<DataKind>> => [
+  ...(data.kinds.some(({ kind }) => isRaw(kind)) ? data.families : []),
+  ...(etcd === undefined ? [] : [etcd])
+]
+
+/** For each kind of keys, parts that together cover all keys: one for each region. */
+export const partsOf = Effect.fnUntraced(function* (endpoint: BackupEndpoint, timestamp: bigint) {
+  const { form, kinds } = endpoint.data
+  const regions = yield* endpoint.regions
+  const parts = kinds.flatMap(({ kind }): Array<Part> => {
+    const codec = makeKeyCodec(form.apiVersion, kind, form.keyspace?.id)
+    const found = regions
+      .flatMap(({ bounds, keys }) => {
+        // A region can be outside the keyspace, or begin at a key of the other kind.
+        const range = Option.liftThrowable((): KeyRange => codec.decodeRegionRange(bounds))()
+        return Option.isNone(range) ? [] : [{ start: range.value.start, keys }]
+      })
+      .sort((a, b) => compareBytes(a.start, b.start))
+      .filter(({ start }, i, all) => i === 0 || compareBytes(start, all[i - 1]!.start) !== 0)
+    return (found.length === 0 ? [{ start: EMPTY, keys: 0 }] : found).map(({ keys, start }, i) => ({
+      kind,
+      // The ranges have no gaps, whatever the scheduler knows of the regions.
+      start: i === 0 ? "" : hex(start),
+      end: hex(found[i + 1]?.start ?? EMPTY),
+      keys
+    }))
+  })
+  for (const { kind, pages } of otherDataOf(endpoint)) {
+    if ((yield* firstItem(pages(everything, timestamp))) !== undefined)
+      parts.push({ kind, start: "", end: "", keys: 0 })
+  }
+  return parts
+})

@@ -1,0 +1,79 @@
+/** Finds a backup and those that it builds on, and checks their files. */
+import type { Archive, ArchiveError } from "@reefkv/archive/internal"
+import { Effect } from "effect"
+import { BackupError } from "../common/BackupError.ts"
+import { plural } from "../common/units.ts"
+import type { ShownProgress } from "../endpoint/BackupEndpoint.ts"
+import { withArchiveRetries } from "./BaseError.ts"
+import { checkDataFile, missingText, pathOf } from "./dataFile.ts"
+import { type Layer, manifestName, readManifest } from "./Manifest.ts"
+
+/** A backup and those that it builds on, the newest first. */
+export type Base = readonly [Layer, ...Array<Layer>]
+
+/** Opens the archive that a manifest of `from` names in its field `since`. */
+export type OpenEarlier = (from: Archive, folder: string) => Effect.Effect<Archive, ArchiveError | BackupError>
+
+/** The most backups that build on each other. */
+const layersMax = 1_000
+/** Files that are checked at the same time. */
+const checksMax = 4
+
+const noEarlier: OpenEarlier = ({ name }) => new BackupError({ message: `${name} is not a full backup` })
+
+const readLayer = Effect.fnUntraced(function* (archive: Archive) {
+  const layer = yield* withArchiveRetries(readManifest(archive))
+  if (layer !== undefined) return layer
+  return yield* new BackupError({
+    message: `${archive.name} has no ${manifestName}: it holds no backup, or one that is not complete`
+  })
+})
+
+export const readBase = Effect.fnUntraced(function* (
+  archive: Archive,
+  openEarlier: OpenEarlier = noEarlier
+): Effect.fn.Return<Base, ArchiveError | BackupError> {
+  let last = yield* readLayer(archive)
+  const layers: [Layer, ...Array<Layer>] = [last]
+  for (let { since } = last.manifest; since !== undefined; { since } = last.manifest) {
+    const layer: Layer = yield* readLayer(yield* openEarlier(last.archive, since.folder))
+    if (layer.sha256 !== since.sha256) {
+      return yield* new BackupError({
+        message: `${last.archive.name} builds on another backup than the one that is now in ${layer.archive.name}`
+      })
+    }
+    if (layers.length === layersMax) {
+      return yield* new BackupError({ message: `more than ${layersMax} backups in a row` })
+    }
+    layers.push(layer)
+    last = layer
+  }
+  return layers
+})
+
+/** Reads all files. Fails with the names of those that are damaged or absent. */
+export const checkBase = Effect.fnUntraced(function* (base: Base, progress?: ShownProgress) {
+  const files = base.flatMap(({ archive, manifest }) => manifest.files.map((file) => ({ archive, file })))
+  let done = 0
+  const problemsOf = Effect.fnUntraced(function* ({ archive, file }: (typeof files)[number]) {
+    const problems = yield* withArchiveRetries(checkDataFile(archive, file.name, file)).pipe(
+      Effect.map((found) => {
+        if (found === "intact") return []
+        return [found === "missing" ? missingText(archive, file.name) : `${pathOf(archive, file.name)} is damaged`]
+      }),
+      Effect.catchIf(
+        ({ reason }) => reason === "damaged",
+        ({ message }) => Effect.succeed([message])
+      )
+    )
+    progress?.show(++done, files.length, `${done} of ${plural(files.length, "file")}`)
+    return problems
+  })
+  const problems = yield* Effect.forEach(files, problemsOf, { concurrency: checksMax }).pipe(
+    Effect.map((all) => all.flat()),
+    Effect.ensuring(Effect.sync(() => progress?.end()))
+  )
+  if (problems.length > 0) {
+    return yield* new BackupError({ message: `${problems.join("\n       ")}\n       Nothing was written.` })
+  }
+})

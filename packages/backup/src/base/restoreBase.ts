@@ -1,0 +1,215 @@
+/**
+ * Writes a backup into a cluster of any size and engine, or into an embedded store:
+ *
+ *   raise the timestamps ─▶ several ranges at a time: write, read again, compare ─▶ done
+ *
+ * The caller checks the files and the target first, and keeps the journal.
+ */
+import { crc32 } from "@reefkv/checksum"
+import { keyText } from "@reefkv/wire"
+import { Effect } from "effect"
+import { BackupError } from "../common/BackupError.ts"
+import { type DataKind, isRaw, Kind } from "../common/Kind.ts"
+import { everything, firstItem, join, type Pages } from "../common/pages.ts"
+import { plural } from "../common/units.ts"
+import type { BackupEndpoint, ShownProgress } from "../endpoint/BackupEndpoint.ts"
+import { type KindData, writeAll } from "../endpoint/clusterData.ts"
+import { type BaseError, withArchiveRetries } from "./BaseError.ts"
+import { decoded, encodePage } from "./dataFile.ts"
+import { backedUp, filesIn, rangeOf } from "./layerPages.ts"
+import type { FileEntry } from "./Manifest.ts"
+import { otherDataOf } from "./Plan.ts"
+import type { Base } from "./readBase.ts"
+import { readRange } from "./readRange.ts"
+
+/** A file of the newest backup, whose range is restored. */
+export interface RestoredPart {
+  readonly name: string
+  readonly items: number
+}
+
+export interface RestoreJournal<E = BaseError> {
+  /** The parts that were finished before this start. */
+  readonly done: ReadonlyArray<RestoredPart>
+  readonly add: (part: RestoredPart) => Effect.Effect<void, E>
+}
+
+export interface RestoreBaseOptions<E> {
+  readonly journal: RestoreJournal<E>
+  /** Ranges at the same time. */
+  readonly jobs: number
+  readonly progress?: ShownProgress | undefined
+}
+
+export interface RestoredBase {
+  readonly keys: number
+  /** What the backup left out of its source, and what the restore left out of the backup. */
+  readonly leftOut: ReadonlyArray<string>
+}
+
+/** The keys of etcd do not count: other programs may use the scheduler. */
+export const refuseUnlessEmpty = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
+  const { data, noun } = endpoint
+  for (const { kind, pages } of [...data.kinds, ...otherDataOf(endpoint)]) {
+    const item = kind === "etcd" ? undefined : yield* firstItem(pages(everything, yield* data.timestamp))
+    if (item === undefined) continue
+    return yield* new BackupError({
+      message: `the ${noun} is not empty: it has the key ${keyText(item.key)}. A backup is restored into an empty ${noun}`
+    })
+  }
+})
+
+/** The kinds of which the backup may have keys. */
+const kindsOf = (base: Base): ReadonlySet<DataKind> => {
+  const withKeys = new Set(
+    base.flatMap(({ manifest }) => manifest.files.flatMap(({ items, kind }) => (items > 0 ? kind : [])))
+  )
+  return new Set(base[0].manifest.files.flatMap(({ kind }) => (withKeys.has(kind) ? kind : [])))
+}
+
+/** Fails if the API version of the target does not fit the keys of the backup. */
+export const checkTarget = Effect.fnUntraced(function* (base: Base, { data }: BackupEndpoint) {
+  const kinds = kindsOf(base)
+  const hasRaw = [...kinds].some(isRaw)
+  const { apiVersion } = data.form
+  if (apiVersion === "V1" && hasRaw && kinds.has("txn")) {
+    return yield* new BackupError({
+      message: "the backup has raw and transactional keys, which only a cluster with API version dual or V2 keeps apart"
+    })
+  }
+  if (apiVersion === "V1TTL" && kinds.has("txn")) {
+    return yield* new BackupError({
+      message:
+        'the backup has transactional keys, and the cluster has only raw ones: start its stores with storage.api-version = "dual", "v1" or "v2"'
+    })
+  }
+  if (apiVersion === "V1" && hasRaw && base.some(({ manifest }) => manifest.apiVersion !== "V1")) {
+    return yield* new BackupError({
+      message:
+        'the backup has raw keys that can expire: start the stores of the cluster with storage.api-version = "dual", "v1ttl" or "v2"'
+    })
+  }
+})
+
+const noPlaceText = (kind: DataKind): string =>
+  kind === "etcd"
+    ? "the backup's keys of etcd's API. Only a cluster takes them, in a restore without --keyspace."
+    : `the backup's raw keys in the column family ${kind.replace("raw-", "")}. Only a cluster with API version dual, v1 or v1ttl takes them.`
+
+/** Passes the pages on, and sums up their keys that do not expire. The others may be gone when they are read again. */
+const summing = <E>(source: Pages<E>) => {
+  let sum = 0
+  const pages: Pages<E> = Effect.map(source, (page) => {
+    if (page !== undefined) sum = crc32(encodePage(page.filter(({ expiresAt }) => expiresAt === 0)).bytes, sum)
+    return page
+  })
+  return { pages, sum: () => sum }
+}
+
+/** The keys that do not expire and differ. With `ofBackupOnly`, keys that only the target has do not count. */
+const differences = (expected: Pages<BaseError>, found: Pages<BaseError>, { ofBackupOnly = false } = {}) =>
+  join([expected, found], ([wanted, stored]) => {
+    if ((wanted?.expiresAt ?? 0) > 0 || (wanted === undefined && (ofBackupOnly || stored?.expiresAt !== 0))) {
+      return undefined
+    }
+    const isSame =
+      wanted?.value !== undefined && stored?.value !== undefined && Buffer.compare(wanted.value, stored.value) === 0
+    return isSame ? undefined : (wanted ?? stored)
+  })
+
+/** Returns the number of keys that were written. */
+const restoreRange = Effect.fnUntraced(function* (
+  base: Base,
+  endpoint: BackupEndpoint,
+  file: FileEntry,
+  data: KindData<DataKind>,
+  onItems: (items: number) => void
+) {
+  let items = 0
+  const written = summing(yield* backedUp(base, file))
+  yield* writeAll(data, written.pages, (count) => {
+    items += count
+    onItems(count)
+  })
+  if (data.kind === "etcd") return items
+  const [range, timestamp] = [rangeOf(file), yield* endpoint.data.timestamp]
+  const stored = summing(decoded((yield* readRange(data, range, timestamp, undefined)).chunks))
+  while ((yield* Effect.catchTag(stored.pages, "RangeDeleted", Effect.die)) !== undefined);
+  if (stored.sum() === written.sum()) return items
+  // The archive is read again only to name the key.
+  const item = yield* firstItem(differences(yield* backedUp(base, file), data.pages(range, timestamp)))
+  if (item === undefined) return items
+  return yield* new BackupError({
+    message: `${keyText(item.key)} is not as it was restored: does another program write to this ${endpoint.noun}?`
+  })
+}, Effect.scoped)
+
+/** A key that the scheduler had already keeps its value. */
+const keptInEtcd = Effect.fnUntraced(function* (base: Base, { pages }: KindData<"etcd">) {
+  const wanted = yield* backedUp(base, { kind: "etcd", start: "", end: "" })
+  const kept = differences(wanted, pages(everything, 0n), { ofBackupOnly: true })
+  let count = 0
+  let first: string | undefined
+  for (let page = yield* kept; page !== undefined; page = yield* kept) {
+    count += page.length
+    first ??= page[0] && keyText(page[0].key)
+  }
+  return count === 0
+    ? []
+    : [`${plural(count, "key")} of etcd's API that the cluster has with another value, such as ${first}.`]
+}, Effect.scoped)
+
+export const restoreBase = Effect.fnUntraced(function* <E = never>(
+  base: Base,
+  endpoint: BackupEndpoint,
+  { jobs, journal, progress }: RestoreBaseOptions<E>
+): Effect.fn.Return<RestoredBase, BaseError | E> {
+  const [{ manifest }] = base
+  const { data: cluster, etcd } = endpoint
+  yield* checkTarget(base, endpoint)
+  yield* endpoint.raiseTimestamps(BigInt(manifest.timestamp))
+  const kinds = kindsOf(base)
+  const targets = [...cluster.kindsFor(Kind.literals), ...cluster.families, ...(etcd ? [etcd] : [])]
+  const targetOf = (wanted: DataKind) => targets.find(({ kind }) => kind === wanted && kinds.has(kind))
+
+  const isDone = new Set(journal.done.map(({ name }) => name))
+  let keys = journal.done.reduce((sum, part) => sum + part.items, 0)
+  /** A key can be in several backups. */
+  const mostKeysOf = (file: FileEntry) =>
+    base.reduce((sum, layer) => filesIn(layer, file).reduce((so, one) => so + one.items, sum), 0)
+  const total = manifest.files.reduce((sum, file) => sum + mostKeysOf(file) + 1, 0)
+  let [passed, shownKeys] = [0, keys]
+  const show = () => progress?.show(passed, total, plural(shownKeys, "key"))
+
+  const restorePart = Effect.fnUntraced(function* (file: FileEntry) {
+    const most = mostKeysOf(file)
+    const data = targetOf(file.kind)
+    let own = 0
+    const onItems = (count: number): void => {
+      const more = Math.min(count, most - own)
+      own += more
+      passed += more
+      shownKeys += more
+      show()
+    }
+    if (!isDone.has(file.name)) {
+      const items = data ? yield* withArchiveRetries(restoreRange(base, endpoint, file, data, onItems)) : 0
+      yield* journal.add({ name: file.name, items })
+      keys += items
+      shownKeys += items - own
+    }
+    passed += most + 1 - own
+    show()
+  })
+  yield* Effect.forEach(manifest.files, restorePart, { concurrency: jobs, discard: true }).pipe(
+    Effect.ensuring(Effect.sync(() => progress?.end()))
+  )
+  return {
+    keys,
+    leftOut: [
+      ...[...kinds].filter((kind) => targetOf(kind) === undefined).map(noPlaceText),
+      ...(etcd && kinds.has("etcd") ? yield* withArchiveRetries(keptInEtcd(base, etcd)) : []),
+      ...(manifest.leftOut ?? [])
+    ]
+  }
+})

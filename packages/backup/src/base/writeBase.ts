@@ -1,0 +1,205 @@
+/**
+ * Writes the data of one timestamp into an archive, while the database serves:
+ *
+ *   plan: a range for each region ─▶ several ranges at a time, each into a file ─▶ manifest
+ *
+ * After an interruption it continues with the missing files. It overwrites nothing, so two writers cannot mix their bytes.
+ */
+import type { Archive } from "@reefkv/archive/internal"
+import { Effect } from "effect"
+import { BackupError } from "../common/BackupError.ts"
+import { type DataKind, isRaw } from "../common/Kind.ts"
+import { changes } from "../common/pages.ts"
+import { bytesText, plural } from "../common/units.ts"
+import type { BackupEndpoint, ShownProgress } from "../endpoint/BackupEndpoint.ts"
+import type { KindData } from "../endpoint/clusterData.ts"
+import { type BaseError, withArchiveRetries } from "./BaseError.ts"
+import { type Chunks, checkDataFile, decoded, describeDataFile, encoded, writeDataFile } from "./dataFile.ts"
+import { backedUp, filesIn, rangeOf } from "./layerPages.ts"
+import { type FileEntry, type Layer, readManifest, writeManifest } from "./Manifest.ts"
+import {
+  type Begun,
+  discardFile,
+  noteDone,
+  otherDataOf,
+  type Part,
+  type Plan,
+  partsOf,
+  readDone,
+  readPlan,
+  removePlan,
+  writePlan
+} from "./Plan.ts"
+import type { Base } from "./readBase.ts"
+import { type Earlier, type RangeDeleted, readRange } from "./readRange.ts"
+
+export interface WriteBaseOptions {
+  /** The caller keeps the versions of this timestamp. */
+  readonly timestamp: bigint
+  /** Ranges at the same time. */
+  readonly jobs: number
+  readonly progress?: ShownProgress | undefined
+  /** Only the changes since this backup are written. */
+  readonly since?:
+    | {
+        readonly base: Base
+        /** Its place, as the manifest names it. */
+        readonly folder: string
+        /** The stores have all versions since that backup. */
+        readonly hasAllSince: boolean
+      }
+    | undefined
+}
+
+export interface WrittenBase {
+  /** The checksum of the manifest. */
+  readonly sha256: string
+  /** Of all kinds. */
+  readonly items: number
+  readonly rawItems: number
+  readonly etcdItems: number
+  readonly bytes: number
+  readonly files: number
+  readonly leftOut: ReadonlyArray<string>
+}
+
+const summaryOf = ({ manifest: { files, leftOut = [] }, sha256 }: Layer): WrittenBase => {
+  const itemsOf = (isMeant: (kind: DataKind) => boolean) =>
+    files.reduce((sum, { items, kind }) => sum + (isMeant(kind) ? items : 0), 0)
+  return {
+    sha256,
+    items: itemsOf(() => true),
+    rawItems: itemsOf(isRaw),
+    etcdItems: itemsOf((kind) => kind === "etcd"),
+    bytes: files.reduce((sum, { bytes }) => sum + bytes, 0),
+    files: files.length,
+    leftOut
+  }
+}
+
+const beginPlan = Effect.fnUntraced(function* (
+  endpoint: BackupEndpoint,
+  archive: Archive,
+  { since, timestamp }: WriteBaseOptions
+) {
+  const { apiVersion, keyspace } = endpoint.data.form
+  const leftOut = yield* endpoint.leftOut
+  const plan: Plan = {
+    format: 2,
+    cluster: String(endpoint.clusterId),
+    apiVersion,
+    ...(keyspace && { keyspace: keyspace.name }),
+    timestamp: String(timestamp),
+    ...(since && { since: { folder: since.folder, sha256: since.base[0].sha256 } }),
+    ...(leftOut.length > 0 && { leftOut }),
+    parts: yield* partsOf(endpoint, timestamp)
+  }
+  yield* writePlan(archive, plan)
+  return plan
+})
+
+/** The entry of a file that an earlier start has finished. A file that was damaged since then is deleted. */
+const finishedFile = Effect.fnUntraced(function* (archive: Archive, { inJournal }: Begun, name: string) {
+  const file = (yield* readDone(archive, name)) ?? inJournal?.get(name)
+  // A file without an entry is complete, unless an earlier release wrote it.
+  if (file === undefined && inJournal === undefined) return undefined
+  const found =
+    file &&
+    (yield* withArchiveRetries(checkDataFile(archive, name, file)).pipe(
+      Effect.catchIf(
+        ({ reason }) => reason === "damaged",
+        () => Effect.succeed("damaged")
+      )
+    ))
+  return found === "intact" ? file : yield* Effect.as(discardFile(archive, name), undefined)
+})
+
+interface FileJob {
+  readonly archive: Archive
+  readonly name: string
+  readonly part: Part
+  readonly data: KindData<DataKind>
+  readonly onItems: (items: number) => void
+}
+
+const writeFile = ({ archive, data, name, onItems, part }: FileJob, { since, timestamp }: WriteBaseOptions) => {
+  const attempt = Effect.fnUntraced(function* (earlier: Earlier | undefined) {
+    const reading = yield* readRange(data, rangeOf(part), timestamp, earlier)
+    const now: Chunks<BaseError | RangeDeleted> = Effect.tap(reading.chunks, (chunk) =>
+      Effect.sync(() => onItems(chunk?.count ?? 0))
+    )
+    const chunks =
+      since === undefined || reading.hasChangesOnly
+        ? now
+        : encoded(changes<BaseError | RangeDeleted>(yield* backedUp(since.base, part), decoded(now)))
+    const written = yield* writeDataFile(archive, name, chunks)
+    const mark = written && reading.mark()
+    const { end, kind, start } = part
+    // The file exists after a lost answer or an interruption. Raw keys may have changed since, so it is read.
+    const content = written ?? (yield* describeDataFile(archive, name))
+    const file: FileEntry = { name, kind, start, end, ...content, ...(mark && { mark }) }
+    return file
+  }, Effect.scoped)
+  const [before] = since?.base ?? []
+  const mark = before && filesIn(before, part).find(({ end, start }) => start === part.start && end === part.end)?.mark
+  return attempt(mark && { mark, timestamp: since?.hasAllSince ? BigInt(before.manifest.timestamp) : 0n }).pipe(
+    Effect.catchTag("RangeDeleted", () => attempt(undefined)),
+    Effect.catchTag("RangeDeleted", () => new BackupError({ message: `${name} could not be read: try again` })),
+    withArchiveRetries
+  )
+}
+
+/** `archive` holds only this base. If it is complete already, nothing is written. */
+export const writeBase = Effect.fnUntraced(function* (
+  endpoint: BackupEndpoint,
+  archive: Archive,
+  options: WriteBaseOptions
+): Effect.fn.Return<WrittenBase, BaseError> {
+  const { jobs, progress, timestamp } = options
+  const complete = yield* withArchiveRetries(readManifest(archive))
+  const begun = complete === undefined ? yield* readPlan(archive) : undefined
+  const found = complete?.manifest ?? begun?.plan
+  if (found !== undefined && (found.timestamp !== String(timestamp) || found.cluster !== String(endpoint.clusterId))) {
+    return yield* new BackupError({ message: `${archive.name} holds another backup` })
+  }
+  if (complete !== undefined) return yield* Effect.as(removePlan(archive), summaryOf(complete))
+  const { parts, ...head } = begun?.plan ?? (yield* beginPlan(endpoint, archive, options))
+
+  const all = [...endpoint.data.kinds, ...otherDataOf(endpoint)]
+  const total = parts.reduce((sum, { keys }) => sum + keys + 1, 0)
+  let [read, finished, bytes] = [0, 0, 0]
+  const show = () =>
+    progress?.show(read, total, `${finished} of ${plural(parts.length, "region")}, ${bytesText(bytes)}`)
+
+  const backUpPart = Effect.fnUntraced(function* (part: Part, index: number) {
+    const name = `${String(index + 1).padStart(6, "0")}.${part.kind}`
+    let own = 0
+    // The estimate may be wrong, so a part counts as much as was estimated.
+    const onItems = (items: number): void => {
+      const more = Math.min(items, part.keys - own)
+      own += more
+      read += more
+      show()
+    }
+    let file = begun && (yield* finishedFile(archive, begun, name))
+    if (file === undefined) {
+      const data = all.find(({ kind }) => kind === part.kind)
+      if (data === undefined) {
+        return yield* new BackupError({ message: `the cluster has no more ${part.kind} keys: name a new folder` })
+      }
+      file = yield* writeFile({ archive, name, part, data, onItems }, options)
+      yield* noteDone(archive, file)
+    }
+    read += part.keys + 1 - own
+    finished++
+    bytes += file.bytes
+    show()
+    return file
+  })
+  const files = yield* Effect.forEach(parts, backUpPart, { concurrency: jobs }).pipe(
+    Effect.ensuring(Effect.sync(() => progress?.end()))
+  )
+  const layer = yield* withArchiveRetries(writeManifest(archive, { ...head, files }))
+  yield* removePlan(archive)
+  return summaryOf(layer)
+})

@@ -1,0 +1,64 @@
+/** What a cluster has and its backup does not. */
+import type { KvError } from "@reefkv/client"
+import { isUnimplemented, type PdClient } from "@reefkv/client/internal"
+import { KEYSPACE_ID_DEFAULT, keyspacepb, services } from "@reefkv/wire"
+import { Effect } from "effect"
+import { BackupError } from "../common/BackupError.ts"
+import { plural } from "../common/units.ts"
+import type { ClusterData, KeyForm } from "./clusterData.ts"
+import { hasEtcdKeys } from "./etcdData.ts"
+import { answerDeadline } from "./schedulerCalls.ts"
+
+const keyspacesPerCall = 1_000
+const namesShownMax = 20
+
+/** The names of the keyspaces that may have data, besides that of `form`. */
+export const otherKeyspaces = Effect.fnUntraced(function* (
+  pd: PdClient,
+  { keyspace: own }: KeyForm
+): Effect.fn.Return<ReadonlyArray<string>, BackupError | KvError> {
+  const names: Array<string> = []
+  if (own === undefined) return names
+  for (let startId = 0; ; ) {
+    const request = keyspacepb.GetAllKeyspacesRequest.create({
+      startKeyspace: { case: "startId", value: startId },
+      limit: keyspacesPerCall
+    })
+    const { header, keyspaces } = yield* pd
+      .call(services.Keyspace.methods.GetAllKeyspaces, request, yield* answerDeadline)
+      .pipe(Effect.catchIf(isUnimplemented, () => Effect.succeed(keyspacepb.GetAllKeyspacesResponse.create())))
+    const refusal = header?.error?.message ?? ""
+    if (refusal !== "")
+      return yield* new BackupError({ message: `the scheduler did not list its keyspaces: ${refusal}` })
+    for (const { keyspace, name, state } of keyspaces) {
+      if (name !== own.name && state !== keyspacepb.KeyspaceState.TOMBSTONE) names.push(name)
+      startId = 1 + (keyspace?.case === "id" ? keyspace.value : startId)
+    }
+    if (keyspaces.length < keyspacesPerCall) return names
+  }
+})
+
+/** The keys of etcd belong to the whole cluster, so only the backup of the default keyspace has them. */
+export const isWholeCluster = ({ keyspace }: KeyForm): boolean =>
+  (keyspace?.id ?? KEYSPACE_ID_DEFAULT) === KEYSPACE_ID_DEFAULT
+
+export const leftOutOfCluster = Effect.fnUntraced(function* (pd: PdClient, { form, kinds }: ClusterData) {
+  const leftOut: Array<string> = []
+  const others = yield* otherKeyspaces(pd, form)
+  if (others.length > 0) {
+    const names = others.slice(0, namesShownMax).join(", ") + (others.length > namesShownMax ? ", …" : "")
+    leftOut.push(`${plural(others.length, "other keyspace")} (${names}). Back up each with --keyspace.`)
+  }
+  if (!isWholeCluster(form)) {
+    leftOut.push("the keys of etcd's API and the resource groups. A backup without --keyspace has them.")
+  }
+  // TiDB keeps the version of its schema there.
+  if (form.apiVersion === "V2" && (yield* hasEtcdKeys(pd, "/tidb/ddl/"))) {
+    leftOut.push("the tables of TiDB, which are in no keyspace.")
+  }
+  if (form.apiVersion === "V1" && kinds.some(({ kind }) => kind === "txn")) {
+    leftOut.push("any raw keys among the transactional ones, because API version v1 does not keep them apart.")
+  }
+  leftOut.push("the cluster's settings, labels and placement rules. `ctl config` shows the settings.")
+  return leftOut
+})

@@ -1,0 +1,56 @@
+/**
+ * Makes the timestamps of a restore's target greater than those of the backup. Restored data contains timestamps: the tokens of
+ * locks, the order of queues, and users' own keys. If the source's clock was ahead, new ones would be smaller.
+ *
+ * A small gap is waited out. For a larger one the scheduler moves its time ahead, and then approaches its clock slowly.
+ */
+import type { KvError } from "@reefkv/client"
+import type { PdClient } from "@reefkv/client/internal"
+import { physicalMsOf } from "@reefkv/wire"
+import { Effect } from "effect"
+import { BackupError } from "../common/BackupError.ts"
+import { withRetries } from "../common/withRetries.ts"
+import type { ClusterData } from "./clusterData.ts"
+import { answerDeadline } from "./schedulerCalls.ts"
+
+/** A smaller gap is not worth a step of the time. */
+const stepMsMin = 1_000
+/** The longest wait for a target whose time cannot be moved. */
+export const waitMsMax = 60_000
+
+export interface TimeOfTarget {
+  readonly timestamp: ClusterData["timestamp"]
+  readonly schedulers: ReadonlyArray<PdClient>
+  /** Other data shares the time, and would expire early after a step. */
+  readonly isShared: Effect.Effect<boolean, BackupError | KvError>
+}
+
+/** Returns the reason if the time was not moved. */
+const step = Effect.fnUntraced(function* ({ isShared, schedulers }: TimeOfTarget, above: bigint) {
+  if (yield* isShared) return "moving it would end the TTLs and locks of its other keyspaces early"
+  for (const pd of schedulers) {
+    const raised = withRetries(Effect.flatMap(answerDeadline, (deadlineMs) => pd.raiseTimestamps(above, deadlineMs)))
+    if (!(yield* raised)) return "TiKV's PD and earlier releases of ReefKV cannot move it"
+  }
+  return undefined
+})
+
+export const raiseTimestamps = Effect.fnUntraced(function* (
+  target: TimeOfTarget,
+  above: bigint
+): Effect.fn.Return<void, BackupError | KvError> {
+  for (let now = yield* target.timestamp; now <= above; now = yield* target.timestamp) {
+    const gapMs = physicalMsOf(above) - physicalMsOf(now) + 1
+    if (gapMs >= stepMsMin) {
+      const whyNot = yield* step(target, above)
+      if (whyNot === undefined) continue
+      if (gapMs > waitMsMax) {
+        const [backup, own] = [above, now].map((timestamp) => new Date(physicalMsOf(timestamp)).toISOString())
+        return yield* new BackupError({
+          message: `the backup is of ${backup}, but the time of the target is ${own}, and ${whyNot}. New timestamps would be below the restored ones, so nothing was written. Check the target's clock, wait until then, or restore into a new cluster or directory`
+        })
+      }
+    }
+    yield* Effect.sleep(gapMs)
+  }
+})

@@ -1,0 +1,11 @@
+/** Callers of this package match errors by the tag `CtlError`. */
+import { BackupError } from "@reefkv/backup/internal/data"
+import { Effect } from "effect"
+import { CtlError } from "../CtlError.ts"
+
+export const withCtlErrors = <A, E, R>(work: Effect.Effect<A, E, R>) =>
+  Effect.mapError(work, (error) =>
+    error instanceof BackupError
+      ? new CtlError({ message: error.message, ...(error.reason && { reason: error.reason }) })
+      : (error as Exclude<E, BackupError>)
+  )
