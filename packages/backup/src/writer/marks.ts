@@ -44,12 +44,17 @@ export const claimOf = ({ log, number, run }: LogHead) => ({ name: runsPrefix(lo
 export const holdOf = (log: string, ts: bigint) => ({ id: log, ts, ttlSeconds: BigInt(holdMs / 1_000) })
 export const noHoldOf = (log: string) => ({ id: log, ts: 0n, ttlSeconds: 0n })
 
-/** Records that the log is complete up to `untilTs` with the object `last`, and moves the hold there. */
-export const positionAt = (archive: Archive, { log, sha256 }: LogHead, untilTs: bigint): RecordChanges => ({
+/** Records that the log is complete up to `untilTs` with the object `last`, and moves the hold to `heldTs`. */
+export const positionAt = (
+  archive: Archive,
+  { log, sha256 }: LogHead,
+  untilTs: bigint,
+  heldTs: bigint
+): RecordChanges => ({
   put: [
     { name: positionName(log), text: Schema.encodeSync(Position)({ log, archive: idOf(archive), sha256, untilTs }) }
   ],
-  hold: holdOf(log, untilTs)
+  hold: holdOf(log, heldTs)
 })
 
 export const readMarks = Effect.fnUntraced(function* ({ records }: WithRecords) {

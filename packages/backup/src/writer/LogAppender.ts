@@ -1,0 +1,166 @@
+/**
+ * Adds objects to the log for one run of a writer. Creating the next number is the fence between writers:
+ *
+ * 1. The run claims the number in the database (marks.ts).
+ * 2. It creates the object unless the name is taken. After a failure it sends the same bytes again.
+ * 3. If the name is taken, it reads the object. Its own checksum means that an answer was lost. Any other ends the run.
+ *
+ * A name can also be free because the object was deleted. Writer A freezes before it creates object 8. Writer B takes over, and
+ * weeks later its retention deletes the objects up to 500. A wakes and creates 8. So a run checks at intervals, and after every
+ * pause, that the object before its newest one exists and that none follows. Readers never look below the oldest base.
+ */
+import type { Archive } from "@reefkv/archive/internal"
+import { Clock, Effect, Stream } from "effect"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { type BaseEntry, encodedBytesOf, encodeLogObject, type LogChange, type LogHead } from "../log/LogObject.ts"
+import { listNumbers, logName, readLogObject } from "../log/readLog.ts"
+import type { Timeline } from "../log/Timeline.ts"
+import { claimOf, readMarks, restoredName } from "./marks.ts"
+import { Fenced, isFinal, type WriterError } from "./WriterError.ts"
+import type { WriterState } from "./WriterState.ts"
+
+/** An object ends after this many bytes of changes, also in the middle of a transaction. */
+export const objectBytesMax = 4 * 1_048_576
+const checkEveryMs = 10 * 60_000
+
+export interface WriterParts {
+  readonly endpoint: BackupEndpoint
+  readonly archive: Archive
+  readonly state: WriterState
+}
+
+interface Entry {
+  readonly to: bigint
+  readonly from?: bigint
+  readonly changes?: ReadonlyArray<LogChange>
+  readonly catalog?: ReadonlyArray<BaseEntry> | undefined
+}
+
+export class LogAppender implements Timeline {
+  /** In a new log it is a head with the number 0, which no object has. */
+  last: LogHead
+  bases: ReadonlyArray<BaseEntry>
+  /** The log has all changes up to this timestamp. It is above `last.to` if nothing has changed since. */
+  untilTs: bigint
+  /** See `LogHead.baseLogBytes`. */
+  baseLogBytes: number
+  /** The timestamp of the base that this run is writing. */
+  runningBaseTs: bigint | undefined
+  private readonly parts: WriterParts
+  private readonly run: string
+  private checkedAt: { readonly wallMs: number; readonly monotonicMs: number } | undefined
+
+  constructor(parts: WriterParts, run: string, { bases, last }: Timeline, untilTs: bigint) {
+    this.parts = parts
+    this.run = run
+    this.last = last
+    this.bases = bases
+    this.untilTs = untilTs
+    this.baseLogBytes = last.baseLogBytes
+  }
+
+  /** True once this run has created an object. All earlier runs are then fenced. */
+  get hasWritten(): boolean {
+    return this.last.run === this.run
+  }
+  /** The newest base, if the log continues it up to the present. */
+  get currentBase(): BaseEntry | undefined {
+    const newest = this.bases.at(-1)
+    return newest?.end === undefined ? newest : undefined
+  }
+
+  /** Writes at least one object. The last one has the catalog. */
+  readonly append = Effect.fnUntraced({ self: this }, function* ({ catalog, changes = [], to }: Omit<Entry, "from">) {
+    let first = 0
+    let bytes = 0
+    for (let i = 0; i < changes.length; i++) {
+      const change = changes[i] as LogChange
+      if (bytes >= objectBytesMax) {
+        yield* this.create({ changes: changes.slice(first, i), to: change.commitTs - 1n })
+        first = i
+        bytes = 0
+      }
+      bytes += encodedBytesOf(change)
+    }
+    yield* this.create({ changes: first === 0 ? changes : changes.slice(first), to, catalog })
+  })
+
+  /** Ends the current bases where the log is complete, and lets the log continue at `ts`. */
+  skipTo(ts: bigint, reason: string): Effect.Effect<void, WriterError> {
+    const end = { timestamp: this.untilTs, reason }
+    return this.create({ from: ts, to: ts, catalog: this.bases.map((base) => ({ end, ...base })) })
+  }
+
+  private readonly create = Effect.fnUntraced(
+    { self: this },
+    function* ({ catalog, changes = [], from, to }: Entry): Effect.fn.Return<void, WriterError> {
+      const { archive, endpoint, state } = this.parts
+      const { hasWritten, last } = this
+      const number = last.number + 1
+      const { bytes, head } = encodeLogObject(
+        {
+          number,
+          log: last.log,
+          cluster: String(endpoint.clusterId),
+          ...(endpoint.data.form.keyspace && { keyspace: endpoint.data.form.keyspace.name }),
+          run: this.run,
+          previous: last.sha256,
+          from: from ?? last.to,
+          to,
+          logBytes: changes.reduce((sum, change) => sum + encodedBytesOf(change), last.logBytes),
+          baseLogBytes: this.baseLogBytes,
+          catalogAt: catalog === undefined ? last.catalogAt : number,
+          ...(catalog && { catalog })
+        },
+        changes
+      )
+      const attempt = Effect.gen({ self: this }, function* () {
+        const answer = yield* archive.create(logName(number), bytes)
+        if (answer === "exists" && (yield* readLogObject(archive, number)).sha256 !== head.sha256) {
+          return yield* this.lost(number)
+        }
+        yield* this.checkNeighbors(number)
+      })
+      yield* state.retrying("log", endpoint.records.update({ put: [claimOf(head)] }), isFinal)
+      yield* state.retrying("log", attempt, isFinal)
+      this.last = head
+      this.bases = catalog ?? this.bases
+      this.untilTs = to
+      state.onTimeline({ last: head, bases: this.bases })
+      if (!hasWritten) yield* state.retrying("log", this.removeOldMarks(head), isFinal)
+    }
+  )
+
+  private lost(number: number): Fenced {
+    return new Fenced({
+      reason: this.hasWritten ? "replaced" : "overtaken",
+      message: `another writer has continued the backup in ${this.parts.archive.name} at ${logName(number)}. An archive can have only one writer`
+    })
+  }
+
+  private readonly checkNeighbors = Effect.fnUntraced({ self: this }, function* (number: number) {
+    const { archive, state } = this.parts
+    const { checkedAt } = this
+    // The monotonic clock stands still while a machine is suspended, and the wall clock can be set back.
+    const now = { wallMs: yield* Clock.currentTimeMillis, monotonicMs: state.monotonicMs() }
+    const ageMs = checkedAt && Math.max(now.wallMs - checkedAt.wallMs, now.monotonicMs - checkedAt.monotonicMs)
+    if (ageMs !== undefined && ageMs < Math.min(checkEveryMs, state.options.keepMs)) return
+    const found = yield* Stream.runCollect(Stream.take(listNumbers(archive, Math.max(0, number - 2)), 3))
+    const isStray = number > 1 && !found.includes(number - 1) && !found.includes(number + 1)
+    // The object would otherwise look like the end of a damaged log, if the whole archive was deleted.
+    if (isStray) yield* archive.delete(logName(number))
+    if (found.some((other) => other > number)) return yield* this.lost(number)
+    if (isStray) {
+      const message = `${logName(number - 1)} was deleted from ${archive.name} while the backup was running`
+      return yield* new Fenced({ reason: "replaced", message })
+    }
+    this.checkedAt = now
+  })
+
+  private readonly removeOldMarks = Effect.fnUntraced({ self: this }, function* (head: LogHead) {
+    const { endpoint } = this.parts
+    const marks = yield* readMarks(endpoint)
+    const remove = [...marks.fencedBy(head), ...(marks.wasRestoredFrom(head.log) ? [restoredName(head.log)] : [])]
+    if (remove.length > 0) yield* endpoint.records.update({ remove })
+  })
+}

@@ -1,0 +1,26 @@
+/** Which failures end a writer. It retries all others, because an outage ends and an operator can repair credentials. */
+import type { ArchiveError } from "@reefkv/archive/internal"
+import type { KvError } from "@reefkv/client"
+import { Schema } from "effect"
+import type { BackupError } from "../common/BackupError.ts"
+
+/** The writer must not add to the archive. `overtaken`: it may try again from the end of the log, because it has written nothing. */
+export class Fenced extends Schema.TaggedError<Fenced>()("Fenced", {
+  reason: Schema.Literals(["overtaken", "replaced", "refused"]),
+  message: Schema.String
+}) {}
+
+export type WriterError = ArchiveError | BackupError | Fenced | KvError
+
+export const isFinal = (error: WriterError): boolean => {
+  switch (error._tag) {
+    case "Fenced":
+      return true
+    case "ArchiveError":
+      return error.reason === "wrong-key" || error.reason === "unsupported" || error.reason === "invalid"
+    case "KvError":
+      return error.reason === "closed"
+    case "BackupError":
+      return false
+  }
+}

@@ -1,0 +1,181 @@
+/** What the fibers of one writer share: the facts behind its status, the waiting calls of `flush`, and one way to wait and retry. */
+import { physicalMsOf } from "@reefkv/wire"
+import { type Clock, Deferred, Effect, Random, Result } from "effect"
+import { BackupError } from "../common/BackupError.ts"
+import { restorableOf, type Timeline } from "../log/Timeline.ts"
+import type { BackupStatus, WriterEvent } from "./BackupStatus.ts"
+
+const firstPauseMs = 200
+const pauseMsMax = 10_000
+
+export interface WriterOptions {
+  /** For how long a time stays restorable. */
+  readonly keepMs: number
+  /** Called when the state, the problem or the restorable times have changed. */
+  readonly onStatus?: (status: BackupStatus) => void
+  readonly onEvent?: (event: WriterEvent) => void
+}
+
+/** The parts of the writer that fail and recover independently, the most important first. */
+const tasks = ["log", "feed", "base", "hold", "retention"] as const
+export type Task = (typeof tasks)[number]
+
+export interface Flush {
+  /** The commits up to this timestamp must be sent. Undefined until the writer has seen the call. */
+  ts: bigint | undefined
+  readonly done: Deferred.Deferred<void, BackupError>
+}
+
+export class WriterState {
+  readonly options: WriterOptions
+  readonly flushes = new Set<Flush>()
+  /** The time of the oldest commit that the log does not have, as far as the writer knows. */
+  behindSinceMs: number | undefined
+  private readonly to: string
+  private readonly clock: Clock.Clock
+  private readonly problems = new Map<Task, string>()
+  private readonly waiters = new Set<() => void>()
+  private timeline: Timeline | undefined
+  private stoppedBecause: string | undefined
+  private flushCalls = 0
+  private offsetMs: number
+  private startedMs: number
+
+  constructor(to: string, clock: Clock.Clock, options: WriterOptions) {
+    this.to = to
+    this.clock = clock
+    this.options = options
+    this.startedMs = clock.currentTimeMillisUnsafe()
+    this.offsetMs = this.startedMs - this.monotonicMs()
+    this.behindSinceMs = this.startedMs
+  }
+
+  monotonicMs(): number {
+    return Number(this.clock.monotonicTimeNanosUnsafe()) / 1e6
+  }
+  /** The time of the database's timestamps. The clock of this machine may differ. */
+  nowMs(): number {
+    return this.monotonicMs() + this.offsetMs
+  }
+  onTimestamp(ts: bigint): void {
+    this.offsetMs = physicalMsOf(ts) - this.monotonicMs()
+    this.startedMs = Math.min(this.startedMs, physicalMsOf(ts))
+  }
+
+  status(): BackupStatus {
+    const { stoppedBecause, timeline, to } = this
+    const newest = timeline?.bases.at(-1)
+    const needsBase = timeline !== undefined && (newest === undefined || newest.end !== undefined)
+    const uncoveredMs = newest?.end === undefined ? this.startedMs : physicalMsOf(newest.end.timestamp)
+    const sinceMs = needsBase ? uncoveredMs : this.behindSinceMs
+    const problem = stoppedBecause ?? tasks.flatMap((task) => this.problems.get(task) ?? [])[0]
+    const working = timeline === undefined ? "starting" : needsBase ? "base" : "following"
+    return {
+      to,
+      state: stoppedBecause !== undefined ? "stopped" : problem !== undefined ? "failing" : working,
+      lagMs: sinceMs === undefined ? 0 : Math.max(0, Math.round(this.nowMs() - sinceMs)),
+      restorable: timeline === undefined ? [] : restorableOf(timeline),
+      ...(problem !== undefined && { problem })
+    }
+  }
+
+  emit(type: WriterEvent["type"], message: string): void {
+    this.options.onEvent?.({ type, message })
+  }
+  private report(): void {
+    this.options.onStatus?.(this.status())
+  }
+
+  onTimeline(timeline: Timeline): void {
+    this.timeline = timeline
+    this.report()
+    this.wake()
+  }
+
+  isFailing(task: Task): boolean {
+    return this.problems.has(task)
+  }
+  onFailure(task: Task, message: string): void {
+    if (this.problems.get(task) === message) return
+    if (task === "log") this.behindSinceMs ??= this.nowMs()
+    if (this.problems.size === 0) this.emit("failing", message)
+    this.problems.set(task, message)
+    this.report()
+  }
+  onSuccess(task: Task): void {
+    if (!this.problems.delete(task)) return
+    if (this.problems.size === 0) this.emit("recovered", `the backup to ${this.to} works again`)
+    this.report()
+  }
+
+  /** The first reason stays. */
+  stop(reason: string): void {
+    if (this.stoppedBecause !== undefined) return
+    this.stoppedBecause = reason
+    this.behindSinceMs ??= this.nowMs()
+    const failure = Effect.fail(new BackupError({ message: reason }))
+    for (const { done } of [...this.flushes]) Deferred.doneUnsafe(done, failure)
+    this.report()
+  }
+
+  readonly flush: Effect.Effect<void, BackupError> = Effect.suspend(() => {
+    if (this.stoppedBecause !== undefined) return Effect.fail(new BackupError({ message: this.stoppedBecause }))
+    const flush: Flush = { ts: undefined, done: Deferred.makeUnsafe() }
+    this.flushes.add(flush)
+    this.flushCalls++
+    this.wake()
+    return Effect.ensuring(
+      Deferred.await(flush.done),
+      Effect.sync(() => this.flushes.delete(flush))
+    )
+  })
+
+  /** Lets each `waitUntil` test its condition. */
+  readonly wake = (): void => {
+    for (const check of [...this.waiters]) check()
+  }
+
+  /** Returns when the condition holds after a `wake`, or after `msMax`. */
+  waitUntil(condition: () => boolean, msMax: number): Effect.Effect<void> {
+    const met = Effect.callback<void>((resume) => {
+      const check = (): void => {
+        if (!condition()) return
+        this.waiters.delete(check)
+        // The caller of `wake` can be in the middle of a store's message.
+        resume(Effect.yieldNow)
+      }
+      this.waiters.add(check)
+      check()
+      return Effect.sync(() => this.waiters.delete(check))
+    })
+    const bounded = Number.isFinite(msMax) ? Effect.asVoid(Effect.timeoutOption(met, Math.ceil(msMax))) : met
+    return Effect.suspend(() => (msMax <= 0 || condition() ? Effect.void : bounded))
+  }
+
+  /** The pause after the given number of failures in a row. A call of `flush` ends it. */
+  readonly pause = Effect.fnUntraced({ self: this }, function* (failures: number) {
+    const { flushCalls } = this
+    const ms = Math.min(pauseMsMax, firstPauseMs * 2 ** (failures - 1)) * (0.5 + (yield* Random.next) / 2)
+    yield* this.waitUntil(() => this.flushCalls > flushCalls, ms)
+  })
+
+  /** Repeats `attempt` until it succeeds, or fails with an error that `isFinal` accepts. The status shows each failure. */
+  retrying<A, E extends { readonly message: string }, R>(
+    task: Task,
+    attempt: Effect.Effect<A, E, R>,
+    isFinal: (error: E) => boolean
+  ): Effect.Effect<A, E, R> {
+    return Effect.gen({ self: this }, function* () {
+      for (let failures = 1; ; failures++) {
+        const result = yield* Effect.result(attempt)
+        if (Result.isSuccess(result)) {
+          this.onSuccess(task)
+          return result.success
+        }
+        if (isFinal(result.failure)) return yield* Effect.fail(result.failure)
+        this.onFailure(task, result.failure.message)
+        yield* this.pause(failures)
+      }
+    })
+  }
+}

@@ -1,0 +1,102 @@
+/**
+ * The main loop of a writer. Each round takes a timestamp, reads the commits up to it, and appends them to the log. A round
+ * without changes writes nothing, and only shows that the log is still complete.
+ */
+import { KvError } from "@reefkv/client"
+import { physicalMsOf } from "@reefkv/wire"
+import { Deferred, Effect } from "effect"
+import { BackupError } from "../common/BackupError.ts"
+import { BaseSchedule } from "./BaseSchedule.ts"
+import { type LogAppender, objectBytesMax, type WriterParts } from "./LogAppender.ts"
+import { keptBases } from "./retention.ts"
+import { isFinal, type WriterError } from "./WriterError.ts"
+
+/** Between two objects, unless one is full. The rest of a second is left for the upload. */
+const objectEveryMs = 750
+/** Between two rounds of an idle database. */
+const idleRoundMs = 15_000
+/** A round waits this long for the stores. It then sends the commits that are complete. */
+const patienceMs = 1_000
+const stalledMs = 30_000
+/** A writer that has not reduced its lag in this time of reading old changes takes a base instead. */
+const catchUpMs = 10 * 60_000
+
+export const newTimestamp = ({ endpoint, state }: WriterParts): Effect.Effect<bigint, WriterError> =>
+  Effect.tap(state.retrying("log", endpoint.data.timestamp, isFinal), (ts) => Effect.sync(() => state.onTimestamp(ts)))
+
+/** Fails with KvError `too-old` if the log cannot be continued without a gap. */
+export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, log: LogAppender, needsBase: boolean) {
+  const { endpoint, state } = parts
+  const { openCommitFeed } = endpoint.data
+  if (openCommitFeed === undefined) return yield* new BackupError({ message: "this client has no feed of commits" })
+  const feed = yield* openCommitFeed(log.untilTs, state.wake)
+  const schedule = new BaseSchedule(parts, log, { isForced: needsBase })
+  yield* Effect.addFinalizer(() =>
+    Effect.sync(() => {
+      log.runningBaseTs = undefined
+    })
+  )
+  const isUrgent = (): boolean =>
+    feed.hasFailed() || schedule.hasNews || [...state.flushes].some(({ ts }) => ts === undefined)
+  let sentMs = Number.NEGATIVE_INFINITY
+  let progressMs = state.monotonicMs()
+  let catchUp: { readonly sinceMs: number; readonly lagMs: number } | undefined
+  /** A flush then writes an object also without new changes, so that each time before the flush can be restored. */
+  let hasWrittenSinceFlush = false
+
+  for (;;) {
+    const flushes = [...state.flushes]
+    const finished = schedule.look()
+    const ts = yield* newTimestamp(parts)
+    for (const flush of flushes) flush.ts ??= ts
+    yield* schedule.maybeStart(ts)
+    feed.demand(ts)
+    yield* state.waitUntil(() => feed.hasReached(ts), patienceMs)
+    const { changes, untilTs } = yield* feed.take
+    const isCurrent = untilTs >= ts
+    if (isCurrent || untilTs > log.untilTs) progressMs = state.monotonicMs()
+    if (changes[0] !== undefined) {
+      state.behindSinceMs = physicalMsOf(changes[0].commitTs)
+      sentMs = state.monotonicMs()
+    }
+
+    // A range deletion during the base fails the feed before it has passed the end of the base.
+    const added = finished !== undefined && untilTs >= finished.endTs ? finished : undefined
+    const all = added === undefined ? log.bases : [...log.bases, added.entry]
+    const kept = keptBases(all, physicalMsOf(ts), state.options.keepMs)
+    const catalog = kept === log.bases ? undefined : kept
+    const due = flushes.filter((flush) => flush.ts !== undefined && flush.ts <= untilTs)
+    if (added !== undefined) log.baseLogBytes = added.logBytes
+    if (changes.length > 0 || catalog !== undefined || (due.length > 0 && hasWrittenSinceFlush)) {
+      yield* log.append({ changes, to: untilTs, catalog })
+      hasWrittenSinceFlush = due.length === 0
+    }
+    log.untilTs = untilTs
+    if (added !== undefined) schedule.onAnnounced(added)
+
+    if (isCurrent) state.behindSinceMs = feed.waitingBytes() > 0 ? physicalMsOf(untilTs) : undefined
+    else if (changes.length > 0) state.behindSinceMs = physicalMsOf(untilTs)
+    else state.behindSinceMs ??= physicalMsOf(ts)
+    if (log.currentBase !== undefined) for (const { done } of due) yield* Deferred.succeed(done, undefined)
+
+    const nowMs = state.monotonicMs()
+    if (isCurrent || changes.length > 0) state.onSuccess("feed")
+    else if (nowMs - progressMs > stalledMs) {
+      state.onFailure("feed", "the stores do not send their commits: a region has no leader, or a transaction is stuck")
+    }
+    const lagMs = physicalMsOf(ts) - physicalMsOf(untilTs)
+    // Time in which the archive or a store was away does not count.
+    const wasHeldUp = nowMs - progressMs > stalledMs
+    if (lagMs < stalledMs || wasHeldUp || lagMs < (catchUp?.lagMs ?? 0)) catchUp = undefined
+    else catchUp ??= { sinceMs: nowMs, lagMs }
+    if (catchUp !== undefined && nowMs - catchUp.sinceMs > catchUpMs) {
+      return yield* new KvError({ reason: "too-old", message: "the backup could not catch up with the writes" })
+    }
+
+    if (!isCurrent) continue
+    yield* state.waitUntil(() => isUrgent() || feed.waitingBytes() > 0, idleRoundMs)
+    if (feed.waitingBytes() > 0) state.behindSinceMs ??= state.nowMs()
+    const isFull = (): boolean => feed.waitingBytes() >= objectBytesMax
+    yield* state.waitUntil(() => isUrgent() || isFull(), sentMs + objectEveryMs - state.monotonicMs())
+  }
+}, Effect.scoped)

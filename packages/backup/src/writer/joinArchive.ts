@@ -1,0 +1,73 @@
+/** The start of a run: it decides whether this database may continue the archive, and from where. marks.ts explains the rule. */
+import { checkConditions } from "@reefkv/archive/internal"
+import { Effect, Random, Stream } from "effect"
+import { BackupError } from "../common/BackupError.ts"
+import { readRestoreMark } from "../endpoint/restoreMark.ts"
+import type { LogHead } from "../log/LogObject.ts"
+import { basesPrefix, readTimeline } from "../log/Timeline.ts"
+import { LogAppender, type WriterParts } from "./LogAppender.ts"
+import { forgetLog, readMarks } from "./marks.ts"
+import { Fenced, type WriterError } from "./WriterError.ts"
+
+export interface Joined {
+  readonly log: LogAppender
+  /** Why the log cannot continue where it ends, if that is so. */
+  readonly gap: string | undefined
+  /** A restore has written data that the log does not have, such as raw keys. */
+  readonly needsBase: boolean
+}
+
+const randomId = Effect.map(Effect.all([Random.next, Random.next]), (halves) =>
+  halves.map((half) => `0000000${Math.floor(half * 2 ** 32).toString(16)}`.slice(-8)).join("")
+)
+
+const refuse = (message: string) => new Fenced({ reason: "refused", message })
+
+/** Retention would delete bases that a new log does not know, and a restore could not tell which backup is meant. */
+const refuseOtherBackups = Effect.fnUntraced(function* ({ archive }: WriterParts) {
+  const has = (prefix: string) =>
+    Effect.map(Stream.runCollect(Stream.take(archive.list(prefix), 1)), (found) => found.length > 0)
+  if (yield* has("manifest.json")) return yield* refuse(`${archive.name} holds a manual backup: name another archive`)
+  if (yield* has(basesPrefix)) {
+    return yield* refuse(`${archive.name} has bases of a backup, but its log is missing: name another archive`)
+  }
+})
+
+const beforeFirst = (log: string): LogHead => ({
+  ...{ number: 0, log, cluster: "", run: "", previous: "", sha256: "" },
+  ...{ from: 0n, to: 0n, logBytes: 0, baseLogBytes: 0, catalogAt: 0 }
+})
+
+export const joinArchive = Effect.fnUntraced(function* (parts: WriterParts): Effect.fn.Return<Joined, WriterError> {
+  const { archive, endpoint } = parts
+  const { noun } = endpoint
+  if ((yield* readRestoreMark(endpoint)) !== undefined) {
+    return yield* new BackupError({ message: `the backup waits, because a restore into this ${noun} is not complete` })
+  }
+  const found = yield* readTimeline(archive)
+  // The marks are read after the log, so that they have the claim of its last object.
+  const marks = yield* readMarks(endpoint)
+  const timeline = found ?? { last: beforeFirst(yield* randomId), bases: [] }
+  const { last } = timeline
+  const isSameKeyspace = last.keyspace === endpoint.data.form.keyspace?.name
+  const hasAll = isSameKeyspace && marks.hasClaimed(last)
+  const isRestored = marks.wasRestoredFrom(last.log)
+  if (found === undefined) yield* refuseOtherBackups(parts)
+  else if (!hasAll && !isRestored) {
+    const isRelated = isSameKeyspace && (last.cluster === String(endpoint.clusterId) || marks.knows(last.log))
+    const what = isRelated
+      ? `has changes that this ${noun} lacks: the ${noun} is an older copy, or a restored one has taken over the archive`
+      : `is the archive of another database`
+    return yield* refuse(`${archive.name} ${what}. Restore from it into an empty ${noun}, or name another archive`)
+  }
+  yield* checkConditions(archive)
+  // An archive that was emptied has a new log, and nothing needs the hold of the old one.
+  for (const { log } of marks.positionsIn(archive)) if (log !== last.log) yield* forgetLog(endpoint, log)
+  const log = new LogAppender(parts, yield* randomId, timeline, hasAll ? marks.untilTsAfter(last) : last.to)
+  const gap = !hasAll
+    ? `a restored ${noun} has taken over the archive`
+    : log.currentBase === undefined
+      ? "a base was interrupted"
+      : undefined
+  return { log, gap, needsBase: isRestored }
+})

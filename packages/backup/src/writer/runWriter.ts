@@ -1,0 +1,150 @@
+/**
+ * The writer of a continuous backup (docs/decisions/0042-continuous-backup.md). It only reads the database, so an archive that is
+ * slow or away never holds up a write.
+ *
+ *   join the archive ─▶ follow the commits, and write a base when one is due ──changes are lost──▶ record a gap ─▶ follow …
+ *
+ * Two more fibers renew the hold on old versions, and delete what retention has given up.
+ */
+import type { Archive } from "@reefkv/archive/internal"
+import { Cause, Clock, Effect, Result, type Scope } from "effect"
+import { type BackupError, messageOf } from "../common/BackupError.ts"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import type { BackupStatus } from "./BackupStatus.ts"
+import { followCommits, newTimestamp } from "./followCommits.ts"
+import { joinArchive } from "./joinArchive.ts"
+import type { LogAppender, WriterParts } from "./LogAppender.ts"
+import { holdOf, positionAt, readMarks } from "./marks.ts"
+import { sweep } from "./retention.ts"
+import { isFinal, type WriterError } from "./WriterError.ts"
+import { type WriterOptions, WriterState } from "./WriterState.ts"
+
+const renewHoldEveryMs = 60_000
+/** One range deletion reaches the regions one after the other, and each of them would end the next feed again. */
+const gapPauseMs = 1_000
+
+export interface Writer {
+  status(): BackupStatus
+  /**
+   * Returns when the archive can restore all that had committed before the call. So it waits for a first base, and through an outage.
+   * It fails only if the writer has stopped.
+   */
+  readonly flush: Effect.Effect<void, BackupError>
+}
+
+const savePosition = ({ archive, endpoint }: WriterParts, { last, runningBaseTs, untilTs }: LogAppender) => {
+  const heldTs = runningBaseTs !== undefined && runningBaseTs < untilTs ? runningBaseTs : untilTs
+  return endpoint.records.update(positionAt(archive, last, untilTs, heldTs))
+}
+
+/** While the log is stuck the hold is renewed only once. So it expires a day later, and old versions cannot fill the disk. */
+const renewHold = Effect.fnUntraced(function* (parts: WriterParts, currentLog: () => LogAppender | undefined) {
+  const { archive, endpoint, state } = parts
+  const renew = Effect.gen(function* () {
+    const log = currentLog()
+    if (log !== undefined) return yield* savePosition(parts, log)
+    for (const { log, untilTs } of (yield* readMarks(endpoint)).positionsIn(archive)) {
+      yield* endpoint.records.update({ hold: holdOf(log, untilTs) })
+    }
+  })
+  for (let wasStuck = false; ; ) {
+    yield* Effect.sleep(renewHoldEveryMs)
+    const isStuck = state.isFailing("log")
+    if (!(isStuck && wasStuck)) yield* state.retrying("hold", renew, isFinal)
+    wasStuck = isStuck
+  }
+})
+
+/** Sweeps after the first object of the run, and after each change of the catalog. */
+const keepSweeping = Effect.fnUntraced(function* ({ archive, state }: WriterParts, log: LogAppender) {
+  for (let swept: LogAppender["bases"] | undefined; ; ) {
+    yield* state.waitUntil(() => log.hasWritten && log.bases !== swept, Number.POSITIVE_INFINITY)
+    swept = log.bases
+    const attempt = Effect.suspend(() => sweep(archive, log))
+    // Credentials that may only add objects are a protection that users choose. The writer then keeps everything.
+    const allowed = Effect.catchIf(
+      attempt,
+      (error) => error._tag === "ArchiveError" && error.reason === "denied",
+      ({ message }) => Effect.logWarning(`the backup cannot delete its old parts: ${message}`)
+    )
+    yield* state.retrying("retention", allowed, isFinal)
+  }
+})
+
+const beginAfterGap = Effect.fnUntraced(function* (parts: WriterParts, log: LogAppender, reason: string) {
+  const { archive, endpoint, state } = parts
+  const hadBase = log.currentBase !== undefined
+  // The archive may have gone on after this database was restored from it, by the clock of another machine.
+  if ((yield* newTimestamp(parts)) <= log.last.to) yield* endpoint.raiseTimestamps(log.last.to)
+  yield* log.skipTo(yield* newTimestamp(parts), reason)
+  if (hadBase) state.emit("gap", `the backup in ${archive.name} has a gap until its next base, because ${reason}`)
+})
+
+const reasonOf = (lost: { readonly message: string }): string =>
+  lost.message.startsWith("watch: ") ? "the stores had deleted changes before the backup read them" : lost.message
+
+const runOnce = Effect.fnUntraced(function* (parts: WriterParts, onJoined: (log: LogAppender) => void) {
+  const { state } = parts
+  const { gap, log, needsBase } = yield* state.retrying("log", joinArchive(parts), isFinal)
+  if (gap !== undefined) yield* beginAfterGap(parts, log, gap)
+  else state.onTimeline({ last: log.last, bases: log.bases })
+  onJoined(log)
+  const follow = Effect.gen(function* () {
+    for (;;) {
+      yield* state.retrying("log", savePosition(parts, log), isFinal)
+      const lost = yield* Effect.flip(followCommits(parts, log, needsBase))
+      if (lost._tag !== "KvError" || lost.reason !== "too-old") return yield* lost
+      yield* beginAfterGap(parts, log, reasonOf(lost))
+      yield* Effect.sleep(gapPauseMs)
+    }
+  })
+  return yield* Effect.raceFirst(follow, keepSweeping(parts, log))
+})
+
+/** Ends only with an error that no further attempt can cure. */
+const keepWriting = (parts: WriterParts): Effect.Effect<never, WriterError> => {
+  const { state } = parts
+  let log: LogAppender | undefined
+  const runs = Effect.gen(function* () {
+    for (let failures = 1; ; failures++) {
+      const ended = yield* Effect.result(
+        runOnce(parts, (joined) => {
+          log = joined
+        })
+      )
+      if (log?.hasWritten === true) failures = 1
+      log = undefined
+      for (const task of ["feed", "base", "retention"] as const) state.onSuccess(task)
+      if (Result.isSuccess(ended)) continue
+      const error = ended.failure
+      const isOvertaken = error._tag === "Fenced" && error.reason === "overtaken"
+      if (isFinal(error) && !isOvertaken) return yield* error
+      // The last object of a killed writer can arrive late, so that is no problem to report.
+      if (!isOvertaken) state.onFailure("log", error.message)
+      yield* state.pause(failures)
+    }
+  })
+  return Effect.raceFirst(
+    runs,
+    renewHold(parts, () => log)
+  )
+}
+
+/** Returns at once. Closing the scope stops the writer without a flush. */
+export const runWriter = Effect.fnUntraced(function* (
+  endpoint: BackupEndpoint,
+  archive: Archive,
+  options: WriterOptions
+): Effect.fn.Return<Writer, never, Scope.Scope> {
+  const state = new WriterState(archive.name, yield* Clock.Clock, options)
+  yield* Effect.addFinalizer(() => Effect.sync(() => state.stop("the backup was closed")))
+  const onEnd = (cause: Cause.Cause<WriterError>) =>
+    Effect.sync(() => {
+      if (Cause.hasInterruptsOnly(cause)) return
+      const message = messageOf(Cause.squash(cause))
+      state.stop(message)
+      state.emit("stopped", message)
+    })
+  yield* Effect.forkScoped(Effect.catchCause(keepWriting({ endpoint, archive, state }), onEnd))
+  return { status: () => state.status(), flush: state.flush }
+})

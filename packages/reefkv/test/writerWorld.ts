@@ -1,0 +1,125 @@
+/** Embedded stores, an archive in memory and writers of a continuous backup, all on virtual time. */
+import { makeMemoryArchive, within } from "@reefkv/archive/internal"
+import {
+  basePrefix,
+  checkSuccessor,
+  embeddedEndpoint,
+  planRestore,
+  readBase,
+  readLogObject,
+  readTimeline,
+  restoreBase,
+  runWriter
+} from "@reefkv/backup/internal"
+import { makeEmbeddedClient } from "@reefkv/client/embedded"
+import { Clock, Effect, Exit, Scope, Stream } from "effect"
+import { virtualStore } from "./virtualStore.ts"
+
+export const dayMs = 86_400_000
+const text = (bytes: Uint8Array) => Buffer.from(bytes).toString()
+
+/** Runs `open` in a scope of its own, which the result can close early. */
+const closable = <A, E>(open: Effect.Effect<A, E, Scope.Scope>) =>
+  Effect.gen(function* () {
+    const scope = yield* Scope.fork(yield* Effect.scope)
+    return { ...(yield* Scope.provide(open, scope)), close: Scope.close(scope, Exit.void) }
+  })
+
+export const openStore = (options: Parameters<typeof makeEmbeddedClient>[0] = {}) =>
+  closable(
+    Effect.gen(function* () {
+      const clients = yield* makeEmbeddedClient(options)
+      const { txn } = clients
+      return {
+        ...clients,
+        endpoint: yield* embeddedEndpoint(clients, clients.embedded),
+        /** An undefined value deletes the key. */
+        write: (changes: Record<string, string | undefined>) =>
+          txn.transaction((own) =>
+            Effect.sync(() => {
+              for (const [key, value] of Object.entries(changes)) {
+                if (value === undefined) own.delete(key)
+                else own.put(key, value)
+              }
+            })
+          ),
+        all: Effect.suspend(() => Stream.runCollect(txn.snapshot().scan())).pipe(
+          Effect.map((entries) => Object.fromEntries(entries.map(([key, value]) => [text(key), text(value)])))
+        )
+      }
+    })
+  )
+export type Store = Effect.Success<ReturnType<typeof openStore>>
+type Archive = ReturnType<typeof makeMemoryArchive>
+
+export const startWriter = ({ endpoint }: Store, archive: Archive, keepMs = 30 * dayMs) =>
+  Effect.suspend(() => {
+    const events: Array<{ type: string; message: string }> = []
+    const writer = runWriter(endpoint, archive, { keepMs, onEvent: (event) => events.push(event) })
+    return closable(Effect.map(writer, (started) => ({ ...started, events })))
+  })
+
+/** Another connection to the same objects, without faults. */
+export const viewOf = ({ objects }: Archive) => makeMemoryArchive({ objects })
+
+/** The transactional keys at a time, by the plain rule of docs/formats.md. It shares no code with the replay of a restore. */
+export const keysAt = Effect.fnUntraced(function* (faulty: Archive, atMs?: number) {
+  const archive = viewOf(faulty)
+  const { base, target } = yield* planRestore((yield* readTimeline(archive))!, atMs)
+  const store = yield* openStore()
+  const journal = { done: [], add: () => Effect.void }
+  yield* restoreBase(yield* readBase(within(archive, basePrefix(base.timestamp))), store.endpoint, { journal, jobs: 1 })
+  const keys = yield* store.all
+  let previous: Effect.Success<ReturnType<typeof readLogObject>> | undefined
+  for (let number = base.firstLog; previous === undefined || previous.to < target; number++) {
+    const object = yield* readLogObject(archive, number)
+    if (previous !== undefined) yield* checkSuccessor(previous, object)
+    for (const { commitTs, key, value } of object.changes) {
+      if (commitTs <= base.timestamp || commitTs > target) continue
+      if (value === undefined) delete keys[text(key)]
+      else keys[text(key)] = text(value)
+    }
+    previous = object
+  }
+  return keys
+}, Effect.scoped)
+
+/** A time after all commits so far, and before all later ones. */
+export const moment = Effect.sleep(2).pipe(
+  Effect.andThen(Clock.currentTimeMillis),
+  Effect.tap(() => Effect.sleep(2))
+)
+
+export const until = Effect.fnUntraced(function* (what: string, isTrue: () => boolean, msMax = 120_000) {
+  for (let ms = 0; !isTrue(); ms += 250) {
+    if (ms > msMax) throw new Error(`waited in vain for ${what}`)
+    yield* Effect.sleep(250)
+  }
+})
+
+interface World {
+  readonly store: Store
+  readonly archive: Archive
+  /** Lets time pass without timers, and then runs for two minutes, in which everything that is due happens. */
+  readonly skip: (ms: number) => Effect.Effect<void>
+  readonly block: (ms: number) => void
+}
+
+export const inWorld = (story: (world: World) => Generator<any, void, any>) => async () => {
+  await using time = await virtualStore()
+  const { block } = time
+  const skip = (ms: number) =>
+    Effect.andThen(
+      Effect.sync(() => block(ms)),
+      Effect.sleep(125_000)
+    )
+  // Only the store's time is needed. Its ids would equal those of the first store of the story, which has the same seed.
+  await time.store.close()
+  await time.run(
+    Effect.scoped(
+      Effect.gen(function* () {
+        yield* story({ store: yield* openStore(), archive: makeMemoryArchive(), skip, block })
+      })
+    ) as Effect.Effect<void>
+  )
+}
