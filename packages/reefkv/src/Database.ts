@@ -3,6 +3,7 @@ import { hold } from "@reefkv/client"
 import type { ByteStore, KvTransaction, SnapshotOptions, TransactionOptions } from "@reefkv/client/facade"
 import { isInsideTransaction } from "@reefkv/client/internal"
 import { describeKey, type KeyPart } from "@reefkv/format"
+import type { Backups } from "./BackupCalls.ts"
 import type { Collection } from "./collections/Collection.ts"
 import { deleteAtIntervals } from "./collections/deleteExpired.ts"
 import { Indexer } from "./collections/Indexer.ts"
@@ -64,27 +65,6 @@ export interface DatabaseTransaction extends Counters {
   timestamp(): Promise<bigint>
 }
 
-export interface Backups {
-  /**
-   * Writes all data to a new folder while the database is in use. Collections are copied as of one moment, but each raw
-   * key is copied as it is when the backup reads it. If `since` names the folder of an earlier backup, only the changes
-   * are written.
-   *
-   * After an interruption, call `backup` again. For a cluster, use `ctl backup`.
-   */
-  backup(
-    folder: string,
-    options?: { readonly since?: string }
-  ): Promise<{ readonly keys: number; readonly bytes: number; readonly timestamp: bigint }>
-  /**
-   * Fills an empty database from a backup of a database or a cluster. The progress is saved in `progressDir`, which is
-   * the backup folder by default.
-   *
-   * After an interruption, call `restore` again. For a cluster, use `ctl restore`.
-   */
-  restore(folder: string, options?: { readonly progressDir?: string }): Promise<{ readonly keys: number }>
-}
-
 export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposable {
   /** Gives access to a collection. Each write is its own transaction, and each read sees the newest data. */
   in<K extends Key, I, O, F extends IndexFields, U extends F = F>(
@@ -133,14 +113,14 @@ export interface DatabaseOptions {
   readonly clock?: Clock
   /** No other program may come to clean the store, so closing does a little of that. */
   readonly isEmbedded?: boolean
-  /** Only an embedded store has them. */
-  readonly backups?: () => Promise<Backups>
+  /** A simulated database has none. The signal aborts when the database is closed. */
+  readonly backups?: (closing: AbortSignal) => Promise<Backups>
 }
 
 export const makeDatabase = (
   raw: ByteStore,
   {
-    backups = notOfCluster,
+    backups = notInSimulation,
     clock = realClock,
     isEmbedded = false,
     leaseMs,
@@ -259,16 +239,16 @@ export const makeDatabase = (
       })
       return hold(locking)
     },
-    backup: async (folder, options) => (await hold(backups())).backup(folder, options),
-    restore: async (folder, options) => (await hold(backups())).restore(folder, options),
+    backup: async (folder, options) => (await hold(backups(background.signal))).backup(folder, options),
+    restore: async (folder, options) => (await hold(backups(background.signal))).restore(folder, options),
     raw,
     close,
     [Symbol.asyncDispose]: close
   }
 }
 
-const notOfCluster = (): Promise<Backups> => {
-  const message = "a cluster is backed up and restored with `reefkv ctl backup` and `reefkv ctl restore`"
+const notInSimulation = (): Promise<Backups> => {
+  const message = "a simulated database cannot be backed up or restored"
   return Promise.reject(new KvError({ reason: "refused", message }))
 }
 

@@ -1,50 +1,91 @@
 /** `db.backup` and `db.restore`. It is imported by their first call. */
 import { resolve } from "node:path"
-import { backUp, embeddedEndpoint, restore } from "@reefkv/backup/internal"
-import type { Kv } from "@reefkv/client"
+import {
+  type BackupEndpoint,
+  backUp,
+  connectEndpoint,
+  embeddedEndpoint,
+  isFolder,
+  restore,
+  type ShownProgress
+} from "@reefkv/backup/internal"
+import type { Kv, NetworkClientOptions } from "@reefkv/client"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
-import { checkOptions } from "@reefkv/client/internal"
+import { checkOptions, endpointsOf, withSecurity } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
 import { Effect, type Scope } from "effect"
+import type { Backups, CallOptions } from "./BackupCalls.ts"
 import { errorIn, KvError } from "./common/errors.ts"
-import type { Backups } from "./Database.ts"
 
-/** Regions at the same time. The store shares its thread with the program. */
+/** Regions at the same time. The work shares its thread with the program. */
 const jobs = 2
-const progressOf = () => ({ show: () => {}, end: () => {} })
+const callOptionNames = ["key", "oldKeys", "s3", "onProgress"]
+
+type Work<A> = Effect.Effect<A, KvError | Error, Scope.Scope>
 
 const pathOf = (where: string, path: unknown): string => {
-  if (typeof path === "string" && path !== "") return resolve(path)
+  if (typeof path === "string" && path !== "") return isFolder(path) ? resolve(path) : path
   throw errorIn(where, `expected the path of a folder, this is ${path === "" ? "empty" : typeof path}`)
 }
 
-const run = <A>(where: string, work: Effect.Effect<A, KvError | Error, Scope.Scope>): Promise<A> =>
-  runCall(
-    Effect.mapError(Effect.scoped(work), (error) =>
-      error instanceof KvError ? error : errorIn(where, error.message, "refused")
-    )
-  )
+/** The options that both calls have. The archive checks the keys and `s3`. */
+const settingsOf = (where: string, { key, oldKeys, onProgress, s3 }: CallOptions) => {
+  if (onProgress !== undefined && typeof onProgress !== "function") {
+    throw errorIn(where, `onProgress must be a function, this is ${typeof onProgress}`)
+  }
+  const progressOf = (label: string): ShownProgress => {
+    const step = label.startsWith("check") ? "check-base" : "base"
+    return { show: (done, total, note) => onProgress?.({ step, done, total, note }), end: () => {} }
+  }
+  return { access: { key, oldKeys, s3 }, jobs, progressOf }
+}
 
-export const backupsOf = ({
-  client: raw,
-  embedded,
-  txnClient: txn
-}: Kv & { readonly embedded: EmbeddedStore }): Backups => {
-  const site = embeddedEndpoint({ raw, txn }, embedded)
+const ifAny = (leftOut: ReadonlyArray<string>) => (leftOut.length > 0 ? { leftOut } : {})
+
+const kvErrorOf = (where: string, error: Error): KvError => {
+  if (error instanceof KvError) return error
+  return errorIn(where, error.message, "reason" in error && error.reason === "unavailable" ? "unavailable" : "refused")
+}
+
+/** `closing` aborts when the database is closed. That ends the calls, which may have connections of their own. */
+const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backups => {
+  const run = <A>(where: string, work: Work<A>): Promise<A> => {
+    const closed = () => errorIn(where, "the database is closed", "closed")
+    if (closing.aborted) return Promise.reject(closed())
+    const untilClosed = Effect.callback<never, KvError>((resume, signal) =>
+      closing.addEventListener("abort", () => resume(Effect.fail(closed())), { signal })
+    )
+    return runCall(
+      Effect.mapError(Effect.raceFirst(untilClosed, Effect.scoped(work)), (error) => kvErrorOf(where, error))
+    )
+  }
   return {
-    backup: async (folder, options = {}) => {
-      checkOptions("backup", options, ["since"])
+    backup: async (to, options = {}) => {
+      checkOptions("backup", options, ["since", ...callOptionNames])
       const since = options.since === undefined ? undefined : pathOf("backup: since", options.since)
-      const work = backUp(site, { folder: pathOf("backup", folder), since, jobs, keepHours: 0, progressOf })
-      const { bytes, items, timestamp } = await run("backup", work)
-      return { keys: items, bytes, timestamp: BigInt(timestamp) }
+      const settings = { ...settingsOf("backup", options), folder: pathOf("backup", to), since, keepHours: 0 }
+      const { bytes, items, left_out, timestamp } = await run("backup", backUp(endpoint, settings))
+      return { keys: items, bytes, timestamp: BigInt(timestamp), ...ifAny(left_out) }
     },
-    restore: async (given, options = {}) => {
-      checkOptions("restore", options, ["progressDir"])
-      const folder = pathOf("restore", given)
-      const progressDir = pathOf("restore: progressDir", options.progressDir ?? folder)
-      const { keys } = await run("restore", restore(site, { folder, progressDir, jobs, progressOf }))
-      return { keys }
+    restore: async (from, options = {}) => {
+      checkOptions("restore", options, ["progressDir", ...callOptionNames])
+      const given = options.progressDir ?? undefined
+      const progressDir = given === undefined ? undefined : pathOf("restore: progressDir", given)
+      const settings = { ...settingsOf("restore", options), folder: pathOf("restore", from), progressDir }
+      const { keys, left_out } = await run("restore", restore(endpoint, settings))
+      return { keys, ...ifAny(left_out) }
     }
   }
+}
+
+export const embeddedBackups = (
+  { client: raw, embedded, txnClient: txn }: Kv & { readonly embedded: EmbeddedStore },
+  closing: AbortSignal
+): Backups => backupsOf(embeddedEndpoint({ raw, txn }, embedded), closing)
+
+/** `options` are those of the database's client, which warns of its certificates already. */
+export const clusterBackups = (options: NetworkClientOptions, closing: AbortSignal): Backups => {
+  const { apiVersion, endpoints, keyspace = apiVersion === "V2" ? "DEFAULT" : undefined } = options
+  const connecting = connectEndpoint({ endpoints: endpointsOf(endpoints) ?? [], keyspace })
+  return backupsOf(withSecurity({ ...options, onCertificateWarning: () => {} }, connecting), closing)
 }

@@ -12,6 +12,7 @@ export type {
   Watch
 } from "@reefkv/client/facade"
 export type { KeyOf, KeyPart, KeyPartType, PrefixOf } from "@reefkv/format"
+export type { ArchiveAccess, BackupProgress, Backups } from "./BackupCalls.ts"
 export type { ClusterOptions } from "./cluster/ClusterOptions.ts"
 export {
   type Collection,
@@ -40,7 +41,7 @@ export type { Duration } from "./common/duration.ts"
 export { CollectionError, type CollectionErrorReason, KvError, type KvErrorReason } from "./common/errors.ts"
 export type { DatabaseEvent } from "./common/events.ts"
 export type { AddOptions } from "./counters.ts"
-export type { Backups, Database, DatabaseTransaction } from "./Database.ts"
+export type { Database, DatabaseTransaction } from "./Database.ts"
 export type { DatabaseSnapshot } from "./DatabaseSnapshot.ts"
 export type { LiveOptions } from "./live/LiveOptions.ts"
 export type { Lease, LockOptions } from "./lock.ts"

@@ -1,7 +1,7 @@
 /** Opens a database: in this process, or on a cluster. */
 import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
-import { connect as connectStore, open as openStore } from "@reefkv/client"
+import { connect as connectStore, type NetworkClientOptions, open as openStore } from "@reefkv/client"
 import type { Isolation } from "@reefkv/client/facade"
 import { checkOptions, localProcess } from "@reefkv/client/internal"
 import type { ClusterOptions } from "./cluster/ClusterOptions.ts"
@@ -10,6 +10,7 @@ import { errorIn } from "./common/errors.ts"
 import { makeWarn, type OnEvent } from "./common/events.ts"
 import { type Database, makeDatabase } from "./Database.ts"
 import { embeddedOf } from "./embeddedOf.ts"
+import { warnIfHalfRestored } from "./warnIfHalfRestored.ts"
 
 export interface CommonOptions {
   /** The timeout of a call in milliseconds, including all of its retries. Default 15,000. */
@@ -87,6 +88,9 @@ const embeddedLeaseMs = 200
 /** As in SQLite and Deno KV. */
 export const inMemory = ":memory:"
 
+const backupsOfCluster = (client: NetworkClientOptions) => async (closing: AbortSignal) =>
+  (await import("./backups.ts")).clusterBackups(client, closing)
+
 type OpenArguments = [directoryOrOptions?: string | OpenOptions, options?: Omit<OpenOptions, "directory">]
 
 const openOptionNames = ["cluster", "historyMs", "isolation", "onEvent", "timeoutMs"]
@@ -119,7 +123,8 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   const { directory, onEvent = makeWarn(), ...others } = options
   if (cluster !== undefined) {
     const { openNode } = await import("./cluster/openNode.ts")
-    return makeDatabase(await openNode({ ...options, cluster, onEvent }), { leaseMs: clusterLeaseMs, onEvent })
+    const { client, store } = await openNode({ ...options, cluster, onEvent })
+    return makeDatabase(store, { leaseMs: clusterLeaseMs, onEvent, backups: backupsOfCluster(client) })
   }
   const report = (message: string) => onEvent({ type: "location", message })
   if (directory === undefined && ("directory" in options || (args.length > 0 && !given))) {
@@ -141,7 +146,8 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
     onClockWarning: (message) => onEvent({ type: "clock-set", message })
   })
   const { newestNow } = store.txnClient
-  const backups = async () => (await import("./backups.ts")).backupsOf(store)
+  const backups = async (closing: AbortSignal) => (await import("./backups.ts")).embeddedBackups(store, closing)
+  if (hasFiles) await warnIfHalfRestored(store.embedded, onEvent)
   const clock = makeRealClock()
   embeddedOf.set(store, {
     directory: hasFiles && directory !== undefined ? resolve(directory) : undefined,
@@ -184,5 +190,9 @@ export const connect = async (
   const { onEvent = makeWarn(), ...storeOptions } = options
   const onCertificateWarning = (message: string) => onEvent({ type: "certificate-ends", message })
   const store = await connectStore(endpoints, { ...storeOptions, onCertificateWarning })
-  return makeDatabase(store, { leaseMs: clusterLeaseMs, onEvent })
+  return makeDatabase(store, {
+    leaseMs: clusterLeaseMs,
+    onEvent,
+    backups: backupsOfCluster({ ...storeOptions, endpoints })
+  })
 }

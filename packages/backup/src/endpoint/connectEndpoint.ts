@@ -1,12 +1,12 @@
 /** Connects to a cluster on the network, with the certificates and the token of `Security`. */
 import { makeNetworkClient, type RawClientService, readApiVersion } from "@reefkv/client"
-import { makePdClient } from "@reefkv/client/internal"
+import { keyspaceForm, makePdClient, type PdClient } from "@reefkv/client/internal"
 import { KEYSPACE_ID_DEFAULT } from "@reefkv/wire"
 import { Effect } from "effect"
 import { withRetries } from "../common/withRetries.ts"
 import { dataOf, type KeyForm } from "./clusterData.ts"
 import { clusterEndpoint } from "./clusterEndpoint.ts"
-import { answerMs } from "./schedulerCalls.ts"
+import { answerDeadline, answerMs } from "./schedulerCalls.ts"
 
 const refusedMs = 500
 
@@ -47,9 +47,22 @@ export const connectData = Effect.fnUntraced(function* ({ endpoints, form }: Clu
   return yield* dataOf({ apiVersion: isV1Ttl ? "V1TTL" : told.apiVersion, keyspace }, { raw, txn })
 })
 
-/** The connections close with the scope. Calls follow the leader of the schedulers, which can change during a backup. */
-export const connectEndpoint = Effect.fnUntraced(function* (address: ClusterAddress) {
-  const data = yield* connectData(address)
+const formOfKeyspace = Effect.fnUntraced(function* (pd: PdClient, name: string) {
+  const { keyspace } = (yield* keyspaceForm(pd, yield* answerDeadline, name)).context
+  const id = keyspace?.case === "keyspaceId" ? keyspace.value : KEYSPACE_ID_DEFAULT
+  const form: KeyForm = { apiVersion: "V2", keyspace: { id, name } }
+  return form
+})
+
+/**
+ * The connections close with the scope. Calls follow the leader of the schedulers, which can change during a backup.
+ * `keyspace` replaces `form` for a caller that knows only the name.
+ */
+export const connectEndpoint = Effect.fnUntraced(function* ({
+  keyspace,
+  ...address
+}: ClusterAddress & { readonly keyspace?: string | undefined }) {
   const pd = yield* makePdClient({ endpoints: address.endpoints, timeoutMs: answerMs, refusedMs, keepsProcess: true })
-  return clusterEndpoint(pd, data)
+  const form = keyspace === undefined ? {} : { form: yield* formOfKeyspace(pd, keyspace) }
+  return clusterEndpoint(pd, yield* connectData({ ...address, ...form }))
 })

@@ -8,7 +8,8 @@ import { BackupError } from "../common/BackupError.ts"
 /** The keys and the access to S3. They apply to all backups of a chain. What is absent comes from the environment. */
 export type Access = Omit<ArchiveOptions, "location">
 
-export const isFolder = (location: string): boolean => !location.includes("://")
+/** `path.join` turns "s3://" into "s3:/". That is a mistake which the archive reports, and no folder. */
+export const isFolder = (location: string): boolean => !/^\s*[a-z][a-z0-9+]{1,15}:\//i.test(location)
 
 const bucketAndPath = (location: string) => {
   const [, bucket = "", path = ""] = /^(.*?:\/\/[^/]*)(.*)$/s.exec(location) ?? []

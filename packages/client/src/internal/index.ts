@@ -15,7 +15,7 @@ export {
   readSetBounds,
   recording
 } from "@reefkv/network-client/internal"
-export { makePdClient } from "@reefkv/network-client/internal/connect"
+export { endpointsOf, keyspaceForm, makePdClient, withSecurity } from "@reefkv/network-client/internal/connect"
 export { checkOptions } from "../facade/checkOptions.ts"
 export { enterProcess, type LocalProcess, localProcess } from "../facade/localProcess.ts"
 export { makePaced } from "../facade/paced.ts"

@@ -67,10 +67,16 @@ const CONNECTIONS_MAX = 64
 const BATCH_MAX = 128
 
 /** `keepsProcess` false: the connections do not keep the process alive; the caller does during calls. */
-export const makeNetworkClient = Effect.fnUntraced(function* (
+export const makeNetworkClient = (
   options: NetworkClientOptions,
   keepsProcess = true
-): Effect.fn.Return<ClientsAndRaw, KvError, Scope.Scope> {
+): Effect.Effect<ClientsAndRaw, KvError, Scope.Scope> => withSecurity(options, connect(options, keepsProcess))
+
+/** The connections that `work` opens use the certificates and the token of the options. */
+export const withSecurity = Effect.fnUntraced(function* <A, E, R>(
+  options: Pick<NetworkClientOptions, "endpoints" | "tls" | "token" | "onCertificateWarning">,
+  work: Effect.Effect<A, E, R>
+): Effect.fn.Return<A, E | KvError, R | Scope.Scope> {
   const isHttps = String(options.endpoints).startsWith("https://")
   // A command or a process of the cluster has provided its certificates already.
   const provided = yield* Security
@@ -83,15 +89,15 @@ export const makeNetworkClient = Effect.fnUntraced(function* (
       makeTokenSource(given),
       ({ message }) => new KvError({ reason: "denied", message: `there is no token: ${message}` })
     )
-    return yield* Effect.provideService(makeNetworkClient(others, keepsProcess), Security, { ...provided, token })
+    return yield* Effect.provideService(withSecurity(others, work), Security, { ...provided, token })
   }
   const files = options.tls ?? (isHttps && provided.tls === undefined ? {} : undefined)
-  if (files === undefined) return yield* connect(options, keepsProcess)
+  if (files === undefined) return yield* work
   const wrong = wrongTls(files)
   if (wrong !== undefined) return yield* invalidArgument(wrong)
   const tls = yield* Effect.mapError(makeTls(files), ({ message }) => invalidArgument(`tls: ${message}`))
   yield* warnOfCertificates(tls, options.onCertificateWarning)
-  return yield* Effect.provideService(connect(options, keepsProcess), Security, { ...provided, tls })
+  return yield* Effect.provideService(work, Security, { ...provided, tls })
 })
 
 /** For programs without types. */
@@ -139,7 +145,7 @@ const connect = Effect.fnUntraced(function* (
 })
 
 /** Undefined for anything else, which programs without types can pass. */
-const endpointsOf = (endpoints: unknown): ReadonlyArray<string> | undefined => {
+export const endpointsOf = (endpoints: unknown): ReadonlyArray<string> | undefined => {
   const all: ReadonlyArray<unknown> = Array.isArray(endpoints) ? endpoints : [endpoints]
   if (!all.every((endpoint) => typeof endpoint === "string")) return undefined
   return all

@@ -1,5 +1,5 @@
 /** `open` with the option `cluster`: a node in a thread of its own, and in this thread a client of its cluster. */
-import { type ByteStore, connect } from "@reefkv/client"
+import { type ByteStore, connect, type NetworkClientOptions } from "@reefkv/client"
 import type { Isolation } from "@reefkv/client/facade"
 import { isolationOf } from "@reefkv/client/internal"
 import { shown } from "@reefkv/format"
@@ -25,7 +25,10 @@ interface NodeOptions {
   readonly onEvent: OnEvent
 }
 
-export const openNode = async (options: NodeOptions): Promise<ByteStore> => {
+/** `client` has the options for further connections to the cluster. */
+export const openNode = async (
+  options: NodeOptions
+): Promise<{ readonly store: ByteStore; readonly client: NetworkClientOptions }> => {
   const { cluster, directory, historyMs, onEvent, timeoutMs } = options
   const isolation = isolationOf(options.isolation)
   const flags = nodeFlags(directory, cluster, historyMs)
@@ -35,11 +38,13 @@ export const openNode = async (options: NodeOptions): Promise<ByteStore> => {
   }
   const { release, thread } = await useNode(flags, onEvent)
   let store: ByteStore
+  let client: NetworkClientOptions
   try {
     const endpoints = await awaitCluster(thread, startTimeoutMs, onEvent)
     const given = { ...(tls === undefined ? {} : { tls }), ...(timeoutMs === undefined ? {} : { timeoutMs }) }
     const onCertificateWarning = (message: string) => onEvent({ type: "certificate-ends", message })
     store = await connect(endpoints, { ...given, isolation, onCertificateWarning })
+    client = { ...given, endpoints }
   } catch (error) {
     await release()
     throw error
@@ -55,7 +60,7 @@ export const openNode = async (options: NodeOptions): Promise<ByteStore> => {
     })
     return closing
   }
-  return { ...store, close, [Symbol.asyncDispose]: close }
+  return { store: { ...store, close, [Symbol.asyncDispose]: close }, client }
 }
 
 /** A write that is acknowledged before the replicas exist would depend on one machine, so a first start waits for them too. */

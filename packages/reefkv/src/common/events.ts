@@ -21,6 +21,8 @@ export type DatabaseEvent =
   | { readonly type: "index-unused"; readonly collection: string; readonly field: string; readonly message: string }
   /** Files of an embedded database are damaged. Calls that need these files fail. */
   | { readonly type: "damaged"; readonly message: string }
+  /** A restore into this directory was interrupted or is still running, so a part of the data is missing. */
+  | { readonly type: "half-restored"; readonly message: string }
   /** The system clock of an embedded database has jumped. TTLs, delays and leases do not follow the jump. */
   | { readonly type: "clock-set"; readonly message: string }
   /** A certificate in the option `tls` expires within four weeks. The event is repeated once a day. */
@@ -61,7 +63,7 @@ export const warn: OnEvent = (event) => {
   if (event.type === "index-unused") print(`${event.collection}: ${event.message}`)
   if (event.type === "damaged") print(`the data is damaged: ${event.message}`)
   if (event.type === "clock-set" || event.type === "location" || event.type === "node-waits") print(event.message)
-  if (event.type === "certificate-ends") print(event.message)
+  if (event.type === "certificate-ends" || event.type === "half-restored") print(event.message)
   if (event.type === "node-log" && event.level === "error") print(event.message)
   if (event.type === "node-stopped") print(`${event.error.message}; calls go on if enough other nodes run`)
   if (event.type === "failed") print(`${event.work}: ${textOf(event.error)}; it will be repeated`)
