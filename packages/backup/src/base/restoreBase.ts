@@ -48,15 +48,22 @@ export interface RestoredBase {
 }
 
 /** The keys of etcd do not count: other programs may use the scheduler. */
-export const refuseUnlessEmpty = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
-  const { data, noun } = endpoint
+export const firstKeyOf = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
+  const { data } = endpoint
   for (const { kind, pages } of [...data.kinds, ...otherDataOf(endpoint)]) {
     const item = kind === "etcd" ? undefined : yield* firstItem(pages(everything, yield* data.timestamp))
-    if (item === undefined) continue
-    return yield* new BackupError({
-      message: `the ${noun} is not empty: it has the key ${keyText(item.key)}. A backup is restored into an empty ${noun}`
-    })
+    if (item !== undefined) return item.key
   }
+  return undefined
+})
+
+export const refuseUnlessEmpty = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
+  const { noun } = endpoint
+  const key = yield* firstKeyOf(endpoint)
+  if (key === undefined) return
+  return yield* new BackupError({
+    message: `the ${noun} is not empty: it has the key ${keyText(key)}. A backup is restored into an empty ${noun}`
+  })
 })
 
 /** The kinds of which the backup may have keys. */
@@ -67,9 +74,13 @@ const kindsOf = (base: Base): ReadonlySet<DataKind> => {
   return new Set(base[0].manifest.files.flatMap(({ kind }) => (withKeys.has(kind) ? kind : [])))
 }
 
-/** Fails if the API version of the target does not fit the keys of the backup. */
-export const checkTarget = Effect.fnUntraced(function* (base: Base, { data }: BackupEndpoint) {
-  const kinds = kindsOf(base)
+/** Fails if the API version of the target does not fit the keys of the backup, and the kinds that its log adds. */
+export const checkTarget = Effect.fnUntraced(function* (
+  base: Base,
+  { data }: BackupEndpoint,
+  ofLog: ReadonlyArray<DataKind> = []
+) {
+  const kinds = new Set([...kindsOf(base), ...ofLog])
   const hasRaw = [...kinds].some(isRaw)
   const { apiVersion } = data.form
   if (apiVersion === "V1" && hasRaw && kinds.has("txn")) {

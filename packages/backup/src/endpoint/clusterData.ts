@@ -14,6 +14,7 @@ import type {
   Entry,
   KvError,
   RawClientService,
+  Transaction,
   TxnClientService
 } from "@reefkv/client"
 import { type OpenCommitFeed, openCommitFeedOf } from "@reefkv/client/internal"
@@ -56,6 +57,11 @@ export interface KindData<K extends DataKind = Kind> {
   readonly block?: (range: KeyRange, timestamp: bigint, since?: BlockSince) => Effect.Effect<Block, KvError>
   /** Stores the values of the items, and returns how many. It deletes the keys without a value, and leaves out expired ones. */
   readonly write: (items: ReadonlyArray<Item>) => Effect.Effect<number, KvError>
+  /** Like `write`, but it stores the items only if `check` succeeds, and no other transaction has written their keys since then. */
+  readonly writeIf?: (
+    items: ReadonlyArray<Item>,
+    check: Effect.Effect<unknown, KvError>
+  ) => Effect.Effect<number, KvError>
 }
 
 export interface ClusterData {
@@ -109,6 +115,14 @@ export const pagesOf = (
   })
 }
 
+const writeInto = (own: Transaction, items: ReadonlyArray<Item>): number => {
+  for (const { key, value } of items) {
+    if (value === undefined) own.delete(key)
+    else own.put(key, value)
+  }
+  return items.filter(({ value }) => value !== undefined).length
+}
+
 const txnData = (txn: TxnClientService): KindData => ({
   kind: "txn",
   pages: (range, timestamp) =>
@@ -116,17 +130,11 @@ const txnData = (txn: TxnClientService): KindData => ({
       Effect.succeed(entries.map(([key, value]) => ({ key, value, expiresAt: 0 })))
     ),
   block: (range, timestamp, since) => withRetries(txn.readBlock(range, timestamp, since)),
-  write: (items) =>
+  write: (items) => withRetries(txn.transaction((own) => Effect.sync(() => writeInto(own, items)))),
+  writeIf: (items, check) =>
     withRetries(
-      txn.transaction((own) =>
-        Effect.sync(() => {
-          for (const { key, value } of items) {
-            if (value === undefined) own.delete(key)
-            else own.put(key, value)
-          }
-          return items.filter(({ value }) => value !== undefined).length
-        })
-      )
+      // The start timestamp comes first, so that every write after the check is a conflict.
+      txn.transaction((own) => Effect.map(Effect.andThen(own.timestamp, check), () => writeInto(own, items)))
     )
 })
 

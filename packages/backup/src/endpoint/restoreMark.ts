@@ -17,11 +17,11 @@ const RestoreMark = Schema.Struct({
 export type RestoreMark = typeof RestoreMark.Type
 
 /** Each keyspace is restored on its own. */
-const nameOf = ({ data: { form } }: BackupEndpoint): string =>
+export const restoreMarkName = ({ data: { form } }: BackupEndpoint): string =>
   isWholeCluster(form) ? "restore" : `keyspace/${form.keyspace?.id}/restore`
 
 export const readRestoreMark = (endpoint: BackupEndpoint): Effect.Effect<RestoreMark | undefined, KvError> =>
-  endpoint.records.get(nameOf(endpoint)).pipe(
+  endpoint.records.get(restoreMarkName(endpoint)).pipe(
     Effect.catchIf(isUnimplemented, () => Effect.undefined),
     Effect.map((text) =>
       text === undefined
@@ -34,7 +34,7 @@ export const readRestoreMark = (endpoint: BackupEndpoint): Effect.Effect<Restore
 
 /** Undefined removes the mark. False if the target keeps no records: TiKV's PD, and earlier releases. */
 export const setRestoreMark = (endpoint: BackupEndpoint, mark: RestoreMark | undefined) =>
-  endpoint.records.set(nameOf(endpoint), mark && JSON.stringify(mark)).pipe(
+  endpoint.records.set(restoreMarkName(endpoint), mark && JSON.stringify(mark)).pipe(
     Effect.as(true),
     Effect.catchIf(
       (error) => isUnimplemented(error) || (endpoint.noun === "database" && error.reason === "refused"),

@@ -81,6 +81,9 @@ export const readMarks = Effect.fnUntraced(function* ({ records }: WithRecords) 
 })
 export type Marks = Effect.Success<ReturnType<typeof readMarks>>
 
+/** True if the database has written to any archive, or was restored from one. */
+export const hasMarks = ({ records }: WithRecords) => Effect.map(records.list("log/"), ({ length }) => length > 0)
+
 /** Lets a database that was restored from an archive continue it. Its writer then begins with a new base. */
 export const markRestored = ({ records }: WithRecords, { last }: Timeline) =>
   records.set(restoredName(last.log), String(last.number))

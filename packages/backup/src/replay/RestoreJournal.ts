@@ -1,0 +1,134 @@
+/**
+ * The journal of a restore from a continuous archive. It is the record "restore" of the target, so any machine can continue the
+ * restore, and the record also marks the target as incomplete.
+ *
+ * The record "restorer" is a fence. Each attempt puts a random id there, and changes the journal or the data only while that id is
+ * still there. This prevents the following:
+ *
+ * 1. The leader A of the schedulers restores a cluster, and is paused.
+ * 2. The leader B finishes the restore, and clients write new values.
+ * 3. A wakes up, and writes old values over them, or brings the journal back.
+ */
+import { KvError } from "@reefkv/client"
+import { isUnimplemented } from "@reefkv/client/internal"
+import { Effect, Option, Random, Schema, Semaphore } from "effect"
+import { BackupError } from "../common/BackupError.ts"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import type { RecordChanges } from "../endpoint/BackupRecords.ts"
+import { restoreMarkName } from "../endpoint/restoreMark.ts"
+
+/** The name of the fence begins with that of the journal, so that one request reads both. */
+const namesOf = (endpoint: BackupEndpoint) => {
+  const journalName = restoreMarkName(endpoint)
+  return { journalName, fenceName: `${journalName}r` }
+}
+
+const Journal = Schema.Struct({
+  /** The name of the archive, for messages. */
+  from: Schema.String,
+  /** The id of the archive's log. */
+  log: Schema.String,
+  base: Schema.BigIntFromString,
+  target: Schema.BigIntFromString,
+  /** The time as the user gave it. "10 minutes ago" means a later moment when the command is repeated. */
+  asked: Schema.optionalKey(Schema.String),
+  /** The restore was started by `restoreIfEmpty`. */
+  isAutomatic: Schema.Boolean,
+  /** The restored files of the base, as ranges `[first, end)` of their positions in the manifest. */
+  files: Schema.Array(Schema.Tuple([Schema.Int, Schema.Int])),
+  /** The keys of those files that are not transactional. */
+  otherKeys: Schema.Int,
+  /** It is present when the base is complete. All objects of the log before `next` are applied. */
+  replay: Schema.optionalKey(
+    Schema.Struct({ next: Schema.Int, changes: Schema.Int, leftOut: Schema.Array(Schema.String) })
+  )
+})
+export type Journal = typeof Journal.Type
+
+const JournalText = Schema.fromJsonString(Journal)
+const decodeSource = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Struct({ from: Schema.String })))
+
+export interface FoundJournal {
+  /** The source of an unfinished restore of any kind. It is undefined if there is none. */
+  readonly from: string | undefined
+  /** It is undefined also if the unfinished restore is that of a manual backup. */
+  readonly journal: Journal | undefined
+  readonly fence: string
+}
+
+export const findJournal = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
+  const { fenceName, journalName } = namesOf(endpoint)
+  const message = `this ${endpoint.noun} cannot record the progress of a restore from a continuous backup, because TiKV or an earlier release of ReefKV runs it. Upgrade it, or restore into a directory, back that up, and restore that backup`
+  const all = yield* Effect.catchIf(
+    endpoint.records.list(journalName),
+    isUnimplemented,
+    () => new BackupError({ message })
+  )
+  const textOf = (wanted: string) => all.find(({ name }) => name === wanted)?.text
+  const text = textOf(journalName)
+  const found: FoundJournal = {
+    from: text && (Option.getOrUndefined(decodeSource(text))?.from ?? "an unknown backup"),
+    journal: Option.getOrUndefined(Schema.decodeUnknownOption(JournalText)(text)),
+    fence: textOf(fenceName) ?? ""
+  }
+  return found
+})
+
+/** Adds a position to sorted ranges. Files finish almost in order, so the ranges stay few for a base of any size. */
+export const withPosition = (ranges: Journal["files"], position: number): Journal["files"] => {
+  const joined: Array<[number, number]> = []
+  for (const [first, end] of [...ranges, [position, position + 1] as const].sort(([a], [b]) => a - b)) {
+    const last = joined.at(-1)
+    if (last !== undefined && first <= last[1]) last[1] = Math.max(last[1], end)
+    else joined.push([first, end])
+  }
+  return joined
+}
+
+export interface OpenJournal {
+  readonly current: () => Journal
+  readonly change: (changed: (journal: Journal) => Journal) => Effect.Effect<void, KvError>
+  /** Fails if another attempt has taken the restore over. */
+  readonly checkFence: Effect.Effect<void, KvError>
+  readonly remove: Effect.Effect<void, KvError>
+}
+
+/** Begins a restore, or takes over the one that was found. It fails if another attempt has done so since `findJournal`. */
+export const openJournal = Effect.fnUntraced(function* (
+  endpoint: BackupEndpoint,
+  found: FoundJournal,
+  first: Journal
+): Effect.fn.Return<OpenJournal, KvError> {
+  const { noun, records } = endpoint
+  const { fenceName, journalName } = namesOf(endpoint)
+  const fence = { name: fenceName, text: `${yield* Random.nextInt}/${yield* Random.nextInt}` }
+  const recordOf = (journal: Journal) => ({ name: journalName, text: Schema.encodeSync(JournalText)(journal) })
+  const checkFence = Effect.flatMap(records.get(fenceName), (text) =>
+    text === fence.text
+      ? Effect.void
+      : new KvError({
+          reason: "refused",
+          message: `another restore into this ${noun} has taken over, so this one stops`
+        })
+  )
+  const update = (changes: RecordChanges) => Effect.andThen(records.update({ onlyIf: fence, ...changes }), checkFence)
+  yield* update({ put: [fence, recordOf(first)], onlyIf: { name: fenceName, text: found.fence } })
+  let current = first
+  const turn = Semaphore.makeUnsafe(1)
+  return {
+    current: () => current,
+    change: (changed) =>
+      turn.withPermit(
+        Effect.suspend(() => {
+          current = changed(current)
+          return update({ put: [recordOf(current)] })
+        })
+      ),
+    checkFence,
+    // The fence changes too, so that a delayed request of this attempt cannot bring the journal back.
+    remove: Effect.andThen(
+      records.update({ onlyIf: fence, remove: [journalName], put: [{ ...fence, text: `${fence.text} done` }] }),
+      Effect.flatMap(records.get(fenceName), (text) => (text === `${fence.text} done` ? Effect.void : checkFence))
+    )
+  }
+})

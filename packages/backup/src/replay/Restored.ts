@@ -1,0 +1,39 @@
+/** The result of a restore from a continuous archive. */
+import { physicalMsOf } from "@reefkv/wire"
+import type { Base } from "../base/readBase.ts"
+import { isRaw } from "../common/Kind.ts"
+import { plural } from "../common/units.ts"
+import { timeText } from "../log/Timeline.ts"
+import type { Source } from "./Source.ts"
+
+export interface Restored {
+  /** The name of the archive. */
+  readonly from: string
+  /** The number of keys that the target has received and still has. */
+  readonly keys: number
+  /** The target has exactly the transactions that had committed at this timestamp. */
+  readonly timestamp: bigint
+  /** The timestamp of the base, and the number of changes that were applied to it. */
+  readonly baseTimestamp: bigint
+  readonly changes: number
+  /** Sentences about the data that is not as of `timestamp`, or is not restored. */
+  readonly notes: ReadonlyArray<string>
+}
+
+export const restoredOf = (
+  { archive, base: { timestamp: baseTimestamp }, target }: Source,
+  [{ manifest }]: Base,
+  { changes, keys, leftOut }: Pick<Restored, "keys" | "changes"> & { readonly leftOut: ReadonlyArray<string> }
+): Restored => {
+  const { files } = manifest
+  // A base without raw keys needs the note too, because raw keys may have been written after it.
+  const rawKeys = files.reduce((sum, { items, kind }) => sum + (isRaw(kind) ? items : 0), 0)
+  const what = files.some(({ kind }) => kind === "etcd") ? "Raw keys and the keys of etcd's API" : "Raw keys"
+  const asOfBase = `${what} are as of the base of ${timeText(physicalMsOf(baseTimestamp))}, because the log has only transactions. That base has ${plural(rawKeys, "raw key")}.`
+  const notes = [asOfBase, ...leftOut.map((text) => `Left out: ${text}`)]
+  return { from: archive.name, keys, timestamp: target, baseTimestamp, changes, notes }
+}
+
+/** One line, and then a line for each note. */
+export const describeRestored = ({ from, keys, notes, timestamp }: Restored): string =>
+  [`${plural(keys, "key")} restored from ${from}, as of ${timeText(physicalMsOf(timestamp))}`, ...notes].join("\n")

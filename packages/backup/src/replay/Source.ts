@@ -1,0 +1,99 @@
+/** The part of an archive that one restore reads: a base, and the log up to a timestamp. Its errors name the times that are left. */
+import { type Archive, type ArchiveError, within } from "@reefkv/archive/internal"
+import { physicalMsOf } from "@reefkv/wire"
+import { Effect } from "effect"
+import { type Base, checkBase, readBase } from "../base/readBase.ts"
+import { BackupError } from "../common/BackupError.ts"
+import { plural } from "../common/units.ts"
+import type { BaseEntry, LogChange } from "../log/LogObject.ts"
+import { basePrefix, type RestorePlan, restorableOf, restorableText, type Timeline } from "../log/Timeline.ts"
+import { type Damage, findTimeline, isDamage, restorableDespite } from "./damage.ts"
+import { openLogReader, type ReadError } from "./LogReader.ts"
+import { type OnProgress, progressOfStep } from "./RestoreProgress.ts"
+
+export interface Source extends RestorePlan {
+  readonly archive: Archive
+  readonly timeline: Timeline
+}
+
+export const toBackupError = <E>(error: E | ArchiveError): Exclude<E, ArchiveError> | BackupError => {
+  if ((error as { readonly _tag?: string })._tag !== "ArchiveError") return error as Exclude<E, ArchiveError>
+  const { message, reason } = error as ArchiveError
+  return new BackupError({ message, ...(reason === "unreachable" && { reason: "unavailable" }) })
+}
+
+export const sentences = (...parts: ReadonlyArray<string>): string =>
+  parts.map((part) => part.replace(/\.$/, "")).join(". ")
+
+export const deletedText = (timeline: Timeline): string =>
+  sentences(
+    "the archive's writer has deleted the base of this restore, because it became older than `keep`",
+    restorableText(restorableOf(timeline))
+  )
+
+/** A writer may be at work, so the timeline is read again: retention can be the reason why an object is missing. */
+const explained = ({ archive, base }: Source, damage: Damage) =>
+  Effect.fnUntraced(function* (error: ReadError): Effect.fn.Return<never, ReadError> {
+    if (!isDamage(error) && error.reason !== "wrong-key") return yield* error
+    const found = yield* Effect.mapError(findTimeline(archive), () => error)
+    if (found === undefined) return yield* error
+    const { timeline } = found
+    const isDeleted = found.damage === undefined && !timeline.bases.some(({ sha256 }) => sha256 === base.sha256)
+    const left = `${restorableText(restorableDespite(timeline, damage))}, unless \`ctl backup verify\` finds further damage`
+    return yield* new BackupError({ message: isDeleted ? deletedText(timeline) : sentences(error.message, left) })
+  })
+
+const inBase = <A>(source: Source, read: Effect.Effect<A, ReadError>) =>
+  Effect.catch(read, explained(source, { bases: [source.base.timestamp], objects: [] }))
+
+/** Fails unless the manifest is the one that the log has announced. */
+export const readAnnouncedBase = Effect.fnUntraced(function* (archive: Archive, entry: BaseEntry) {
+  const base = yield* readBase(within(archive, basePrefix(entry.timestamp)))
+  if (base[0].sha256 === entry.sha256) return base
+  return yield* new BackupError({
+    message: `${base[0].archive.name} is not the base that the log names: it was replaced, perhaps by that of another database`
+  })
+})
+
+export const baseOf = (source: Source) => inBase(source, readAnnouncedBase(source.archive, source.base))
+
+export const checkBaseOf = (source: Source, base: Base, onProgress: OnProgress) =>
+  inBase(source, checkBase(base, progressOfStep("check-base", onProgress)))
+
+export interface Visited {
+  /** The changes of one object that the restore applies, in the order of their commits. */
+  readonly changes: ReadonlyArray<LogChange>
+  /** The number of the next object. It is undefined if this object reaches the target. */
+  readonly next: number | undefined
+}
+
+/** Calls `visit` for each object from `first` on, until one of them reaches the target. */
+export const walkLog = Effect.fnUntraced(function* <E>(
+  source: Source,
+  first: number,
+  step: { readonly name: "check-log" | "log"; readonly onProgress: OnProgress },
+  visit: (visited: Visited) => Effect.Effect<void, E>
+) {
+  const { archive, base, target, timeline } = source
+  const nextObject = yield* openLogReader(archive, first, timeline.last)
+  const total = physicalMsOf(target) - physicalMsOf(base.timestamp) + 1
+  let reached = base.timestamp
+  let count = 0
+  for (let number = first; reached < target && number <= timeline.last.number; number++) {
+    const damage = { bases: [], objects: [{ number, after: reached }] }
+    const object = yield* Effect.catch(nextObject, explained(source, damage))
+    const changes = object.changes.filter(({ commitTs }) => commitTs > base.timestamp && commitTs <= target)
+    if (object.to > reached) reached = object.to
+    yield* visit({ changes, next: reached < target ? number + 1 : undefined })
+    count += changes.length
+    const done = reached < target ? physicalMsOf(reached) - physicalMsOf(base.timestamp) : total
+    step.onProgress?.({ step: step.name, done, total, note: plural(count, "change") })
+  }
+}, Effect.scoped)
+
+/** Handles an error of the base's restore. If a file was deleted or damaged since the check, a new check names the cause. */
+export const explainInBase = (source: Source, base: Base) =>
+  Effect.fnUntraced(function* (error: ReadError) {
+    if (isDamage(error)) yield* checkBaseOf(source, base, undefined)
+    return yield* error
+  })

@@ -1,0 +1,87 @@
+/** Decides what a restore reads: the moment that the user asks for, or the moment of the restore that it continues. */
+import type { Archive } from "@reefkv/archive/internal"
+import { physicalMsOf } from "@reefkv/wire"
+import { Effect, Option, Result, Stream } from "effect"
+import { withArchiveRetries } from "../base/BaseError.ts"
+import { manifestName } from "../base/Manifest.ts"
+import { BackupError } from "../common/BackupError.ts"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { basesPrefix, endOf, planRestore, restorableOf, restorableText, timeText } from "../log/Timeline.ts"
+import { type FoundTimeline, findTimeline } from "./damage.ts"
+import type { Moment } from "./Moment.ts"
+import type { FoundJournal } from "./RestoreJournal.ts"
+import type { OnProgress } from "./RestoreProgress.ts"
+import { deletedText, type Source, sentences } from "./Source.ts"
+
+export interface ReplayOptions {
+  /** By default, the newest state is restored. */
+  readonly at?: Moment | undefined
+  /** The text from which `at` was parsed. A restore that was started with the same text is continued. */
+  readonly asked?: string | undefined
+  /** The number of writes at the same time. */
+  readonly jobs?: number | undefined
+  readonly onProgress?: OnProgress
+}
+
+const hasObject = (archive: Archive, prefix: string) =>
+  Effect.map(withArchiveRetries(Stream.runHead(archive.list(prefix))), Option.isSome)
+
+/** It reads and does not list, so that a manual backup can be restored with the right to read alone. */
+export const isManualBackup = (archive: Archive) =>
+  Effect.map(withArchiveRetries(Effect.scoped(archive.read(manifestName))), (content) => content !== undefined)
+
+/** Returns undefined only if the archive has answered that it holds no backup. */
+export const findLog = Effect.fnUntraced(function* (archive: Archive) {
+  // A writer creates its log before its first base, so this order is right also while one starts.
+  const hasBase = yield* hasObject(archive, basesPrefix)
+  const found = yield* findTimeline(archive)
+  if (found !== undefined || !hasBase) return found
+  return yield* new BackupError({
+    message: `${archive.name} has bases, but its folder log is missing. Each complete folder in ${basesPrefix} can be restored like a manual backup`
+  })
+})
+
+export const requireLog = Effect.fnUntraced(function* (archive: Archive) {
+  const found = yield* findLog(archive)
+  return found ?? (yield* new BackupError({ message: `${archive.name} holds no continuous backup` }))
+})
+
+/** Damage at the end of the log hides the newest state, so the user must then choose an earlier time. */
+export const newSource = Effect.fnUntraced(function* (
+  archive: Archive,
+  { damage, timeline }: FoundTimeline,
+  at: Moment | undefined
+): Effect.fn.Return<Source, BackupError> {
+  const plan = yield* Effect.result(planRestore(timeline, at))
+  if (damage !== undefined && (at === undefined || Result.isFailure(plan))) {
+    return yield* new BackupError({ message: sentences(damage, restorableText(restorableOf(timeline))) })
+  }
+  if (Result.isFailure(plan)) return yield* new BackupError({ message: `${archive.name}: ${plan.failure.message}` })
+  return { archive, timeline, ...plan.success }
+})
+
+/** Fails with the reason if the target's unfinished restore is not the one that is asked for, or cannot be continued. */
+export const resumedSource = Effect.fnUntraced(function* (
+  archive: Archive,
+  { damage, timeline }: FoundTimeline,
+  { noun }: BackupEndpoint,
+  { from, journal }: FoundJournal,
+  { asked, at }: ReplayOptions
+): Effect.fn.Return<Source, BackupError> {
+  const refuse = (...why: ReadonlyArray<string>) => new BackupError({ message: sentences(...why) })
+  const has = `the ${noun} has an unfinished restore from ${from}`
+  const orNew = `restore into a new ${noun}`
+  if (journal?.log !== timeline.last.log)
+    return yield* refuse(`${has}, which is another backup`, `Finish it, or ${orNew}`)
+  const base = timeline.bases.find(({ timestamp }) => timestamp === journal.base)
+  if (damage !== undefined && (base === undefined || journal.target > timeline.last.to)) return yield* refuse(damage)
+  if (base === undefined) return yield* refuse(deletedText(timeline), `The ${noun} has a part of the data, so ${orNew}`)
+  const targetMs = physicalMsOf(journal.target)
+  const isSame = at === journal.target || at === targetMs || (asked !== undefined && asked === journal.asked)
+  if (at !== undefined && !isSame) {
+    return yield* refuse(`${has} to the time ${timeText(targetMs)}`, `Finish it with that time, or ${orNew}`)
+  }
+  // An automatic restore has no moment of its own: it must not miss what the archive has gained since it began.
+  const target = journal.isAutomatic && at === undefined ? endOf(timeline, base) : journal.target
+  return { archive, timeline, base, target }
+})

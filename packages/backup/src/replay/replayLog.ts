@@ -1,0 +1,66 @@
+/**
+ * Applies the log to a restored base. It collects the last change of each key over many objects, writes them, and then records
+ * its position. After an interruption the objects since that position are applied again, which gives each key the same last value.
+ */
+import { compareBytes, type Item } from "@reefkv/wire"
+import { Effect } from "effect"
+import { Batch } from "../common/Batch.ts"
+import type { KindData } from "../endpoint/clusterData.ts"
+import { encodedBytesOf, type LogChange } from "../log/LogObject.ts"
+import type { OpenJournal } from "./RestoreJournal.ts"
+import type { OnProgress } from "./RestoreProgress.ts"
+import { type Source, walkLog } from "./Source.ts"
+
+/** The collected changes are views that keep their objects in memory, so these bounds count overwritten changes too. */
+const collectedBytesMax = 8 * 1024 * 1024
+const collectedObjectsMax = 1_000
+
+const textOf = (key: Uint8Array): string => Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1")
+
+/** Sorted keys let each transaction touch few regions. */
+const batchesOf = (changes: Iterable<LogChange>): ReadonlyArray<ReadonlyArray<Item>> => {
+  const batches: Array<ReadonlyArray<Item>> = []
+  const batch = new Batch()
+  for (const { key, value } of [...changes].sort((a, b) => compareBytes(a.key, b.key))) {
+    const item = { key, value, expiresAt: 0 }
+    if (!batch.hasRoomFor(item)) batches.push(batch.take())
+    batch.add(item)
+  }
+  return [...batches, batch.take()].filter(({ length }) => length > 0)
+}
+
+/** Returns the number of changes since the base, including those of earlier attempts. */
+export const replayLog = Effect.fnUntraced(function* (
+  source: Source,
+  data: KindData,
+  journal: OpenJournal,
+  { jobs, onProgress }: { readonly jobs: number; readonly onProgress?: OnProgress }
+) {
+  const start = journal.current().replay!
+  const lastChanges = new Map<string, LogChange>()
+  let count = start.changes
+  let bytes = 0
+  let objects = 0
+  const flush = Effect.suspend(() => {
+    const batches = batchesOf(lastChanges.values())
+    lastChanges.clear()
+    bytes = 0
+    objects = 0
+    return Effect.forEach(batches, (items) => data.write(items), { concurrency: jobs, discard: true })
+  })
+  yield* walkLog(source, start.next, { name: "log", onProgress }, ({ changes, next }) => {
+    for (const change of changes) {
+      lastChanges.set(textOf(change.key), change)
+      bytes += encodedBytesOf(change)
+    }
+    count += changes.length
+    if (next === undefined) return flush
+    if (++objects < collectedObjectsMax && bytes < collectedBytesMax) return Effect.void
+    return Effect.andThen(
+      flush,
+      journal.change((so) => ({ ...so, replay: { ...start, next, changes: count } }))
+    )
+  })
+  yield* flush
+  return count
+})

@@ -1,0 +1,89 @@
+/** Restores a continuous archive into the directory of an embedded database. The database appears whole or not at all. */
+import { resolve } from "node:path"
+import type { Archive } from "@reefkv/archive/internal"
+import type { KvError } from "@reefkv/client"
+import { makeEmbeddedClient } from "@reefkv/client/embedded"
+import { hasDatabase, hasStage, makeToolClient, openStage } from "@reefkv/client/internal/embedded"
+import { Effect, Result } from "effect"
+import { firstKeyOf } from "../base/restoreBase.ts"
+import { BackupError } from "../common/BackupError.ts"
+import { embeddedEndpoint } from "../endpoint/embeddedEndpoint.ts"
+import { newSource, type ReplayOptions, requireLog, resumedSource } from "./chooseSource.ts"
+import type { Restored } from "./Restored.ts"
+import { findJournal } from "./RestoreJournal.ts"
+import { restoreAt, restoreSource, type SourceOptions } from "./restoreAt.ts"
+import { findLogUnlessEmpty, type IfEmptyOptions } from "./restoreIfEmpty.ts"
+import { toBackupError } from "./Source.ts"
+
+/** The store shares its thread with the restore. */
+const jobsDefault = 2
+
+const openStaged = Effect.fnUntraced(function* (directory: string) {
+  const clients = yield* makeEmbeddedClient({ directory })
+  return yield* embeddedEndpoint(clients, clients.embedded)
+})
+
+/** Returns undefined if another process has given the directory a database meanwhile. */
+const restoreStaged = Effect.fnUntraced(function* (directory: string, archive: Archive, given: SourceOptions) {
+  const options = { ...given, jobs: given.jobs ?? jobsDefault, isHidden: true }
+  const note = "another process is restoring this directory"
+  const stage = yield* openStage(directory, () => given.onProgress?.({ step: "wait", done: 0, total: 1, note }))
+  if (stage === undefined) return undefined
+  const log = yield* requireLog(archive)
+  /** Returns undefined if the stage has other data than a beginning of this restore. No program has seen that data. */
+  const attempt = Effect.gen(function* () {
+    const endpoint = yield* openStaged(stage.path)
+    const found = yield* findJournal(endpoint)
+    if (found.from === undefined) {
+      if ((yield* firstKeyOf(endpoint)) !== undefined) return undefined
+      return yield* restoreSource(yield* newSource(archive, log, options.at), endpoint, found, options)
+    }
+    const source = yield* Effect.result(resumedSource(archive, log, endpoint, found, options))
+    return Result.isFailure(source) ? undefined : yield* restoreSource(source.success, endpoint, found, options)
+  }).pipe(Effect.scoped)
+  // A wrong time must not destroy the work of an earlier attempt.
+  const anew = newSource(archive, log, options.at).pipe(Effect.andThen(stage.clear), Effect.andThen(attempt))
+  const restored = (yield* attempt) ?? (yield* anew)
+  yield* stage.publish
+  return restored
+}, Effect.scoped)
+
+/** A directory that has a database is restored in place, and only if that database is empty. */
+export const restoreDirectory = Effect.fnUntraced(
+  function* (archive: Archive, path: string, options: ReplayOptions = {}) {
+    const directory = resolve(path)
+    if (yield* hasDatabase(directory)) {
+      const clients = yield* makeToolClient(directory)
+      return yield* restoreAt(archive, yield* embeddedEndpoint(clients, clients.embedded), options)
+    }
+    // A wrong archive or time must leave nothing behind.
+    if (!hasStage(directory)) yield* newSource(archive, yield* requireLog(archive), options.at)
+    const message = `another restore into ${directory} has finished first. To restore again, choose a new directory`
+    return (yield* restoreStaged(directory, archive, options)) ?? (yield* new BackupError({ message }))
+  },
+  (restore): Effect.Effect<Restored, BackupError | KvError> => Effect.mapError(Effect.scoped(restore), toBackupError)
+)
+
+/**
+ * Call it before the store opens. It returns undefined if the directory has a database, or if the archive is empty. In the first
+ * case the archive is not contacted. Any number of processes may call it at once: one restores, and the others wait.
+ */
+export const restoreDirectoryIfEmpty = Effect.fnUntraced(
+  function* (path: string, archive: Archive, options: IfEmptyOptions = {}) {
+    const directory = resolve(path)
+    if (yield* hasDatabase(directory)) return undefined
+    if (!hasStage(directory)) {
+      const source = yield* Effect.result(
+        Effect.flatMap(findLogUnlessEmpty(archive), (log) =>
+          log ? newSource(archive, log, undefined) : Effect.undefined
+        )
+      )
+      // Another process may have found the archive empty, created the database, and begun to write the archive.
+      if (yield* hasDatabase(directory)) return undefined
+      if (Result.isFailure(source)) return yield* source.failure
+      if (source.success === undefined) return undefined
+    }
+    return yield* restoreStaged(directory, archive, { ...options, isAutomatic: true })
+  },
+  (restore): Effect.Effect<Restored | undefined, BackupError | KvError> => Effect.mapError(restore, toBackupError)
+)

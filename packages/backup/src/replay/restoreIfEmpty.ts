@@ -1,0 +1,55 @@
+/** Fills a new cluster, or a store in memory, from the archive that it is going to write to. */
+import type { Archive } from "@reefkv/archive/internal"
+import type { KvError } from "@reefkv/client"
+import { Effect } from "effect"
+import { firstKeyOf } from "../base/restoreBase.ts"
+import { BackupError } from "../common/BackupError.ts"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { hasMarks } from "../writer/marks.ts"
+import { findLog, isManualBackup, newSource, type ReplayOptions, requireLog, resumedSource } from "./chooseSource.ts"
+import type { Restored } from "./Restored.ts"
+import { findJournal } from "./RestoreJournal.ts"
+import { restoreSource } from "./restoreAt.ts"
+import { toBackupError } from "./Source.ts"
+
+export type IfEmptyOptions = Pick<ReplayOptions, "jobs" | "onProgress">
+
+/** Returns undefined only if the archive has answered that it is empty. Every doubt is an error, never an empty database. */
+export const findLogUnlessEmpty = Effect.fnUntraced(function* (archive: Archive) {
+  const log = yield* findLog(archive)
+  if (log === undefined && (yield* isManualBackup(archive))) {
+    return yield* new BackupError({
+      message: `${archive.name} holds a manual backup. Restore it with \`reefkv ctl restore\`, and choose another place for the continuous backup`
+    })
+  }
+  if (log !== undefined && log.damage === undefined && log.timeline.bases.length === 0) {
+    return yield* new BackupError({
+      message: `${archive.name} cannot be restored, because the database that wrote to it has not completed its first base. To start with an empty database, delete the archive or choose another one`
+    })
+  }
+  return log
+})
+
+/**
+ * Returns undefined if the target has data, or if the archive is empty. In the first case the archive is not contacted. A target
+ * that has ever written to an archive does not count as empty, because its user may have deleted all keys on purpose.
+ */
+export const restoreIfEmpty = Effect.fnUntraced(
+  function* (endpoint: BackupEndpoint, archive: Archive, given: IfEmptyOptions = {}) {
+    const options = { ...given, isAutomatic: true }
+    const found = yield* findJournal(endpoint)
+    if (found.journal?.isAutomatic === true) {
+      const source = yield* resumedSource(archive, yield* requireLog(archive), endpoint, found, options)
+      return yield* restoreSource(source, endpoint, found, options)
+    }
+    if (found.from !== undefined) {
+      return yield* new BackupError({
+        message: `the ${endpoint.noun} has an unfinished restore from ${found.from}. If that restore has stopped, run it again`
+      })
+    }
+    if ((yield* hasMarks(endpoint)) || (yield* firstKeyOf(endpoint)) !== undefined) return undefined
+    const log = yield* findLogUnlessEmpty(archive)
+    return log && (yield* restoreSource(yield* newSource(archive, log, undefined), endpoint, found, options))
+  },
+  (restore): Effect.Effect<Restored | undefined, BackupError | KvError> => Effect.mapError(restore, toBackupError)
+)

@@ -1,0 +1,96 @@
+/** Reads all that a restore could need from a continuous archive, and tells which times can be restored. It changes nothing. */
+import type { Archive } from "@reefkv/archive/internal"
+import { Effect, Result } from "effect"
+import { checkBase } from "../base/readBase.ts"
+import type { BackupError } from "../common/BackupError.ts"
+import { plural } from "../common/units.ts"
+import { type Interval, restorableOf, type Timeline } from "../log/Timeline.ts"
+import { requireLog } from "./chooseSource.ts"
+import { isDamage, restorableDespite } from "./damage.ts"
+import { openLogReader, type ReadError } from "./LogReader.ts"
+import type { OnProgress } from "./RestoreProgress.ts"
+import { readAnnouncedBase, toBackupError } from "./Source.ts"
+
+/** A lost folder of the log has thousands of objects. */
+const problemsMax = 100
+
+export interface Verified {
+  readonly bases: number
+  readonly objects: number
+  readonly changes: number
+  /** With damage, these are the times that need no damaged object. */
+  readonly restorable: ReadonlyArray<Interval>
+  /** The timestamps at which the log was interrupted. A gap is no damage. */
+  readonly gaps: ReadonlyArray<{ readonly timestamp: bigint; readonly reason: string }>
+  /** It is empty if the archive is intact. */
+  readonly problems: ReadonlyArray<string>
+}
+
+/** An object that needs another key is a problem of that object. Any other failure ends the verification. */
+const problemOf = (error: ReadError) =>
+  isDamage(error) || error.reason === "wrong-key" ? Effect.succeed(error.message) : Effect.fail(error)
+
+const checkBases = Effect.fnUntraced(function* (archive: Archive, { bases }: Timeline, onProgress: OnProgress) {
+  const damaged: Array<{ readonly timestamp: bigint; readonly problem: string }> = []
+  for (const [index, entry] of bases.entries()) {
+    const note = `${index + 1} of ${plural(bases.length, "base")}`
+    const show = (done: number, total: number) =>
+      onProgress?.({ step: "check-base", done: index + done / total, total: bases.length, note })
+    const check = Effect.flatMap(readAnnouncedBase(archive, entry), (base) => checkBase(base, { show, end: () => {} }))
+    const result = yield* Effect.result(check)
+    if (Result.isFailure(result))
+      damaged.push({ timestamp: entry.timestamp, problem: yield* problemOf(result.failure) })
+  }
+  return damaged
+})
+
+const checkLog = Effect.fnUntraced(function* (archive: Archive, { bases, last }: Timeline, onProgress: OnProgress) {
+  const first = bases[0]?.firstLog ?? last.number
+  const total = Math.max(0, last.number - first + 1)
+  const next = yield* openLogReader(archive, first, last)
+  const damaged: Array<{ readonly number: number; readonly after: bigint; readonly problem: string }> = []
+  let after = 0n
+  let changes = 0
+  for (let done = 1; done <= total; done++) {
+    const object = yield* Effect.result(next)
+    if (Result.isFailure(object)) {
+      damaged.push({ number: first + done - 1, after, problem: yield* problemOf(object.failure) })
+    } else {
+      after = object.success.to
+      changes += object.success.changes.length
+    }
+    onProgress?.({ step: "check-log", done, total, note: `${done} of ${plural(total, "object")}` })
+  }
+  return { damaged, objects: total, changes }
+}, Effect.scoped)
+
+export const verifyArchive = Effect.fnUntraced(
+  function* (archive: Archive, onProgress?: OnProgress) {
+    const { damage, timeline: atStart } = yield* requireLog(archive)
+    const damagedBases = yield* checkBases(archive, atStart, onProgress)
+    const log = yield* checkLog(archive, atStart, onProgress)
+    // What the writer's retention has deleted meanwhile is no damage.
+    const oldest = (yield* requireLog(archive)).timeline.bases[0]
+    const timeline = { ...atStart, bases: atStart.bases.filter((base) => base.timestamp >= (oldest?.timestamp ?? 0n)) }
+    const bases = damagedBases.filter(({ timestamp }) => timestamp >= (oldest?.timestamp ?? 0n))
+    const objects = log.damaged.filter(({ number }) => number >= (oldest?.firstLog ?? 0))
+    const problems = [...[...bases, ...objects].map(({ problem }) => problem), ...(damage ? [damage] : [])]
+    const ends = timeline.bases.flatMap(({ end }) => end ?? [])
+    const verified: Verified = {
+      bases: atStart.bases.length,
+      objects: log.objects,
+      changes: log.changes,
+      restorable:
+        problems.length === 0
+          ? restorableOf(timeline)
+          : restorableDespite(timeline, { bases: bases.map(({ timestamp }) => timestamp), objects }),
+      gaps: ends.filter(({ timestamp }, index) => timestamp !== ends[index - 1]?.timestamp),
+      problems:
+        problems.length <= problemsMax
+          ? problems
+          : [...problems.slice(0, problemsMax), `and ${plural(problems.length - problemsMax, "further problem")}`]
+    }
+    return verified
+  },
+  (verify): Effect.Effect<Verified, BackupError> => Effect.mapError(verify, toBackupError)
+)

@@ -1,0 +1,54 @@
+import { expect, test } from "bun:test"
+import { existsSync, mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { makeMemoryArchive } from "@reefkv/archive/internal"
+import { restoreDirectoryIfEmpty, restoreIfEmpty } from "@reefkv/backup/internal"
+import { Effect } from "effect"
+import { inWorld, openStore, startWriter } from "../writerWorld.ts"
+
+const away = () => makeMemoryArchive({ isAway: true })
+
+test(
+  "an empty store gets the newest state and continues the archive, and a store with data does not need the archive",
+  inWorld(function* ({ archive, store }) {
+    expect(yield* restoreIfEmpty(store.endpoint, archive)).toBeUndefined()
+    yield* store.write({ a: "1", b: "1" })
+    expect(yield* restoreIfEmpty(store.endpoint, away())).toBeUndefined()
+    const first = yield* startWriter(store, archive)
+    yield* first.flush
+    yield* store.write({ a: undefined, c: "2" })
+    yield* first.flush
+    yield* first.close
+
+    const next = yield* openStore()
+    expect(yield* restoreIfEmpty(next.endpoint, archive)).toMatchObject({ keys: 2, changes: 2 })
+    expect(yield* next.all).toEqual({ b: "1", c: "2" })
+    yield* next.write({ b: undefined, c: undefined })
+    yield* (yield* startWriter(next, archive)).flush
+    // Its user has deleted all keys, so it is not new.
+    expect(yield* restoreIfEmpty(next.endpoint, away())).toBeUndefined()
+  })
+)
+
+test("a new directory gets the newest state once, however many ask at the same time", async () => {
+  const archive = makeMemoryArchive()
+  await inWorld(function* ({ store }) {
+    const writer = yield* startWriter(store, archive)
+    yield* writer.flush
+    yield* store.write({ a: "1" })
+    yield* writer.flush
+  })()
+  const parent = mkdtempSync(join(tmpdir(), "reefkv-restore-"))
+  const directory = join(parent, "app.db")
+  const story = Effect.gen(function* () {
+    expect(yield* restoreDirectoryIfEmpty(directory, makeMemoryArchive())).toBeUndefined()
+    expect(existsSync(directory)).toBe(false)
+    const restore = restoreDirectoryIfEmpty(directory, archive)
+    const results = yield* Effect.all([restore, restore], { concurrency: 2 })
+    expect(results.map((restored) => restored?.keys).sort()).toEqual([1, undefined])
+    expect(yield* restoreDirectoryIfEmpty(directory, away())).toBeUndefined()
+    expect(yield* (yield* openStore({ directory })).all).toEqual({ a: "1" })
+  })
+  await Effect.runPromise(Effect.scoped(story)).finally(() => rmSync(parent, { recursive: true }))
+})
