@@ -2,9 +2,10 @@ import { expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { makeMemoryArchive } from "@reefkv/archive/internal"
+import { ArchiveError, makeMemoryArchive } from "@reefkv/archive/internal"
 import { forgetArchive, logName, markRestored, readTimeline, restorableOf } from "@reefkv/backup/internal"
-import { physicalMsOf } from "@reefkv/wire"
+import { KvError } from "@reefkv/client"
+import { composeTimestamp, physicalMsOf } from "@reefkv/wire"
 import { Clock, Effect, Latch, Random } from "effect"
 import { dayMs, inWorld, keysAt, moment, openStore, startWriter, until, viewOf } from "./writerWorld.ts"
 
@@ -28,6 +29,14 @@ const gated = (archive, isGated) => {
     return Effect.andThen(latch.await, archive.create(name, content))
   }
   return { ...archive, create, latch, waiting }
+}
+
+/** The same store, but `replace` gets each feed that the writer opens, and the number of the earlier ones. */
+const withFeeds = ({ endpoint, ...store }, replace) => {
+  let opened = 0
+  const openCommitFeed = (sinceTs, onProgress) =>
+    Effect.map(endpoint.data.openCommitFeed(sinceTs, onProgress), (feed) => replace(feed, opened++, sinceTs))
+  return { ...store, endpoint: { ...endpoint, data: { ...endpoint.data, openCommitFeed } } }
 }
 
 test(
@@ -330,6 +339,91 @@ test(
     expect(yield* problemOf(first)).toContain("was deleted from")
     yield* (yield* startWriter(store, archive)).flush
     expect(yield* keysAt(archive)).toEqual({ a: "1" })
+  })
+)
+
+test(
+  "a busy writer notices that its base was deleted, and writes a new one",
+  inWorld(function* ({ archive, skip, store }) {
+    yield* store.write({ old: "1" })
+    const writer = yield* startWriter(store, archive)
+    yield* writer.flush
+    yield* store.write({ a: "1" })
+    yield* writer.flush
+    const deletedMs = yield* moment
+    for (const name of namesIn(archive, "").slice(0, -1)) archive.objects.delete(name)
+    yield* skip(600_000)
+    yield* store.write({ a: "2" })
+    yield* writer.flush
+    expect(yield* keysAt(archive)).toEqual({ old: "1", a: "2" })
+    expect(typesOf(writer)).toEqual(["base", "failing", "recovered", "gap", "base"])
+    expect(writer.status().restorable[0].from).toBeGreaterThan(deletedMs)
+  })
+)
+
+test(
+  "a feed that the stores refuse is one lasting problem, and adds no objects",
+  inWorld(function* ({ archive, store }) {
+    let isRefused = true
+    const refusal = Effect.fail(new KvError({ reason: "denied", message: "the token has expired" }))
+    const refusing = withFeeds(store, (feed) => (isRefused ? { ...feed, take: refusal } : feed))
+    const writer = yield* startWriter(refusing, archive)
+    yield* Effect.sleep(60_000)
+    expect(writer.status()).toMatchObject({ state: "failing", problem: "the token has expired" })
+    expect(namesIn(archive, "log/")).toHaveLength(1)
+    isRefused = false
+    yield* store.write({ a: "1" })
+    yield* writer.flush
+    expect(typesOf(writer)).toEqual(["failing", "recovered", "base"])
+    expect(yield* keysAt(archive)).toEqual({ a: "1" })
+    yield* until("the sweep of the bases that were given up", () => baseFolders(archive) === 1)
+  })
+)
+
+test.each([
+  ["slower than the writes takes a base", 30_000, ["base", "gap", "base"]],
+  ["faster than the writes goes on", 61_000, ["base"]]
+])("a writer that reads its backlog %s", (_, coveredMs, events) =>
+  inWorld(function* ({ archive, skip, store }) {
+    const first = yield* startWriter(store, archive)
+    yield* first.flush
+    yield* first.close
+    yield* skip(3_600_000)
+    // Each piece of the backlog takes a minute.
+    const slow = withFeeds(store, (feed, earlier, sinceTs) => {
+      let untilMs = physicalMsOf(sinceTs)
+      const take = Effect.map(Effect.sleep(60_000), () => {
+        untilMs += coveredMs
+        return { changes: [], untilTs: composeTimestamp(untilMs, 0) }
+      })
+      return earlier > 0 ? feed : { ...feed, hasReached: () => true, isFull: () => true, take }
+    })
+    const second = yield* startWriter(slow, archive)
+    yield* Effect.sleep(15 * 60_000)
+    expect([...typesOf(first), ...typesOf(second)]).toEqual(events)
+  })()
+)
+
+test(
+  "a base that cannot be finished leaves no files, and does not keep old versions for ever",
+  inWorld(function* ({ archive, skip, store }) {
+    let reason = "denied"
+    const create = (name, content) =>
+      name.endsWith("manifest.json") && reason !== undefined
+        ? Effect.fail(new ArchiveError({ reason, message: "no manifest" }))
+        : archive.create(name, content)
+    const writer = yield* startWriter(store, { ...archive, create })
+    yield* Effect.sleep(100_000)
+    expect(writer.status()).toMatchObject({ state: "failing", problem: "the base could not be written: no manifest" })
+    expect(baseFolders(archive)).toBe(0)
+    reason = "unreachable"
+    yield* Effect.sleep(60_000)
+    const stuckMs = yield* moment
+    for (let i = 0; i < 3; i++) yield* skip(3_600_000)
+    expect(yield* safePointMsOf(store)).toBeGreaterThan(stuckMs)
+    reason = undefined
+    yield* writer.flush
+    expect(writer.status().state).toBe("following")
   })
 )
 

@@ -105,21 +105,22 @@ interface World {
   readonly block: (ms: number) => void
 }
 
-export const inWorld = (story: (world: World) => Generator<any, void, any>) => async () => {
-  await using time = await virtualStore()
-  const { block } = time
-  const skip = (ms: number) =>
-    Effect.andThen(
-      Effect.sync(() => block(ms)),
-      Effect.sleep(125_000)
+export const inWorld =
+  (story: (world: World) => Generator<Effect.Effect<unknown, unknown, Scope.Scope>, void, never>) => async () => {
+    await using time = await virtualStore()
+    const { block } = time
+    const skip = (ms: number) =>
+      Effect.andThen(
+        Effect.sync(() => block(ms)),
+        Effect.sleep(125_000)
+      )
+    // Only the store's time is needed. Its ids would equal those of the first store of the story, which has the same seed.
+    await time.store.close()
+    await time.run(
+      Effect.scoped(
+        Effect.gen(function* () {
+          yield* story({ store: yield* openStore(), archive: makeMemoryArchive(), skip, block })
+        })
+      ) as Effect.Effect<void>
     )
-  // Only the store's time is needed. Its ids would equal those of the first store of the story, which has the same seed.
-  await time.store.close()
-  await time.run(
-    Effect.scoped(
-      Effect.gen(function* () {
-        yield* story({ store: yield* openStore(), archive: makeMemoryArchive(), skip, block })
-      })
-    ) as Effect.Effect<void>
-  )
-}
+  }

@@ -2,6 +2,7 @@
  * Decides when a base is due, and writes it beside the log. A base is due
  *
  * - if the log continues no base, as at the first start and after a gap;
+ * - if objects of the newest base were deleted from the archive;
  * - if the log has outgrown the last base, because a restore would then spend most of its time on the log;
  * - once a day. If the log has no change, the base is first only computed: raw keys can have changed, which the log does not have.
  */
@@ -15,7 +16,8 @@ import { bytesText, plural } from "../common/units.ts"
 import type { BaseEntry } from "../log/LogObject.ts"
 import { basePrefix } from "../log/Timeline.ts"
 import type { LogAppender, WriterParts } from "./LogAppender.ts"
-import type { WriterError } from "./WriterError.ts"
+import { deleteBase, isPresent } from "./retention.ts"
+import { isFinal, type WriterError } from "./WriterError.ts"
 
 const dayMs = 86_400_000
 /** These two bound the number of bases of a small database with many writes. */
@@ -24,6 +26,9 @@ const baseEveryMsMin = 10 * 60_000
 /** A program that exits sooner does not read all its data only to find that nothing has changed. */
 const compareAfterMs = 60_000
 const failedPauseMs = 30_000
+/** A base keeps old versions from GC, so it is given up if an outage lets it make no progress for this long. */
+const stuckMsMax = 3_600_000
+const checkEveryMs = 10 * 60_000
 /** Regions at the same time. The store's own work comes first. */
 const jobs = 1
 
@@ -59,14 +64,17 @@ const isOutage = (error: WriterError): boolean =>
   error.reason === "unreachable" || error.reason === "unavailable" || error.reason === "deadline"
 
 export class BaseSchedule {
-  /** A base has finished since the last `look`. */
+  /** A base has finished or was found missing since the last `look`. */
   hasNews = false
+  /** The catalog names a current base that the archive does not have. */
+  isBaseMissing = false
   private readonly parts: WriterParts
   private readonly log: LogAppender
   private isForced: boolean
   private finished: Finished | undefined
   private notBeforeMs = 0
   private compareAtMs: number
+  private checkAtMs = 0
 
   constructor(parts: WriterParts, log: LogAppender, options: { readonly isForced: boolean }) {
     this.parts = parts
@@ -81,11 +89,43 @@ export class BaseSchedule {
     return this.finished
   }
 
+  /** The catalog with a new base, and without the oldest bases if something else has deleted their objects. */
+  readonly catalogWith = Effect.fnUntraced({ self: this }, function* ({ entry }: Finished) {
+    const { archive, state } = this.parts
+    const { bases } = this.log
+    let first = 0
+    for (const base of bases) {
+      if (yield* state.retrying("log", isPresent(archive, base), isFinal)) break
+      first++
+    }
+    if (first > 0) {
+      state.emit("gap", `${archive.name} cannot restore its oldest times, because objects were deleted from it`)
+    }
+    return [...bases.slice(first), entry]
+  })
+
+  /** Call it after an object was written, so that an idle database makes no request. */
+  readonly checkCurrentBase = Effect.fnUntraced({ self: this }, function* () {
+    const { archive, state } = this.parts
+    const { currentBase, runningBaseTs } = this.log
+    if (currentBase === undefined || runningBaseTs !== undefined || state.nowMs() < this.checkAtMs) return
+    this.checkAtMs = state.nowMs() + checkEveryMs
+    if (yield* state.retrying("log", isPresent(archive, currentBase), isFinal)) return
+    this.isBaseMissing = true
+    this.hasNews = true
+    state.onFailure(
+      "base",
+      `objects of the newest base were deleted from ${archive.name}, so the backup writes a new base`
+    )
+  })
+
   onAnnounced({ entry, leftOut }: Finished): void {
     const { archive, state } = this.parts
     this.finished = undefined
     this.log.runningBaseTs = undefined
     this.isForced = false
+    this.isBaseMissing = false
+    this.checkAtMs = state.nowMs() + checkEveryMs
     const notes = leftOut.map((text) => `. Left out: ${text}`).join("")
     state.emit(
       "base",
@@ -107,7 +147,7 @@ export class BaseSchedule {
   private needAt(nowMs: number): { readonly unlessSameAs?: string } | undefined {
     const { baseLogBytes, currentBase, last } = this.log
     if (nowMs < this.notBeforeMs) return undefined
-    if (currentBase === undefined || this.isForced) return {}
+    if (currentBase === undefined || this.isForced || this.isBaseMissing) return {}
     const ageMs = nowMs - physicalMsOf(currentBase.timestamp)
     const grown = last.logBytes - baseLogBytes
     if (ageMs >= baseEveryMsMin && grown > Math.max(logBytesMin, currentBase.bytes)) return {}
@@ -118,13 +158,17 @@ export class BaseSchedule {
 
   private write(archive: Archive, timestamp: bigint) {
     const { endpoint, state } = this.parts
+    let furthest = { done: 0, atMs: state.nowMs() }
+    const show = (done: number): void => {
+      if (done > furthest.done) furthest = { done, atMs: state.nowMs() }
+    }
     const attempt = Effect.gen(function* () {
-      const written = yield* writeBase(endpoint, archive, { timestamp, jobs })
+      const written = yield* writeBase(endpoint, archive, { timestamp, jobs, progress: { show, end: () => {} } })
       const files = (yield* readManifest(archive))?.manifest.files ?? []
       const content = sha256Of(JSON.stringify(files.map(({ mark: _, ...file }) => file)))
       return { ...written, content, endTs: yield* endpoint.data.timestamp }
     })
-    return state.retrying("base", attempt, (error) => !isOutage(error))
+    return state.retrying("base", attempt, (error) => !isOutage(error) || state.nowMs() - furthest.atMs > stuckMsMax)
   }
 
   private take(
@@ -148,13 +192,15 @@ export class BaseSchedule {
       this.hasNews = true
       state.wake()
     })
-    return Effect.catchCause(work, (cause) =>
-      Effect.sync(() => {
-        if (Cause.hasInterruptsOnly(cause)) return
-        this.log.runningBaseTs = undefined
-        this.notBeforeMs = state.nowMs() + failedPauseMs
-        state.onFailure("base", `the base could not be written: ${messageOf(Cause.squash(cause))}`)
-      })
-    )
+    return Effect.catchCause(work, (cause) => {
+      if (Cause.hasInterruptsOnly(cause)) return Effect.void
+      this.log.runningBaseTs = undefined
+      this.notBeforeMs = state.nowMs() + failedPauseMs
+      state.onFailure("base", `the base could not be written: ${messageOf(Cause.squash(cause))}`)
+      // Repeated attempts would otherwise fill the archive. If this fails too, the sweep after the next base deletes the files.
+      return Effect.catch(deleteBase(archive, timestamp), ({ message }) =>
+        Effect.logDebug(`the files of an unfinished base were not deleted: ${message}`)
+      )
+    })
   }
 }

@@ -7,6 +7,7 @@ import { physicalMsOf } from "@reefkv/wire"
 import { Deferred, Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import { BaseSchedule } from "./BaseSchedule.ts"
+import { CatchUp } from "./CatchUp.ts"
 import { type LogAppender, objectBytesMax, type WriterParts } from "./LogAppender.ts"
 import { keptBases } from "./retention.ts"
 import { isFinal, type WriterError } from "./WriterError.ts"
@@ -18,8 +19,7 @@ const idleRoundMs = 15_000
 /** A round waits this long for the stores. It then sends the commits that are complete. */
 const patienceMs = 1_000
 const stalledMs = 30_000
-/** A writer that has not reduced its lag in this time of reading old changes takes a base instead. */
-const catchUpMs = 10 * 60_000
+const stalled = "the stores do not send their commits: a region has no leader, or a transaction is stuck"
 
 export const newTimestamp = ({ endpoint, state }: WriterParts): Effect.Effect<bigint, WriterError> =>
   Effect.tap(state.retrying("log", endpoint.data.timestamp, isFinal), (ts) => Effect.sync(() => state.onTimestamp(ts)))
@@ -39,8 +39,9 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
   const isUrgent = (): boolean =>
     feed.hasFailed() || schedule.hasNews || [...state.flushes].some(({ ts }) => ts === undefined)
   let sentMs = Number.NEGATIVE_INFINITY
-  let progressMs = state.monotonicMs()
-  let catchUp: { readonly sinceMs: number; readonly lagMs: number } | undefined
+  /** Since when the writer waits for the stores' next commits. */
+  let readingSinceMs = state.monotonicMs()
+  let catchUp = new CatchUp()
   /** A flush then writes an object also without new changes, so that each time before the flush can be restored. */
   let hasWrittenSinceFlush = false
 
@@ -52,9 +53,16 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
     yield* schedule.maybeStart(ts)
     feed.demand(ts)
     yield* state.waitUntil(() => feed.hasReached(ts), patienceMs)
+    const wasFull = feed.isFull()
     const { changes, untilTs } = yield* feed.take
     const isCurrent = untilTs >= ts
-    if (isCurrent || untilTs > log.untilTs) progressMs = state.monotonicMs()
+    const hasAdvanced = isCurrent || untilTs > log.untilTs
+    const readMs = state.monotonicMs() - readingSinceMs
+    // A region without a leader or a long transaction holds the feed up too, but then the feed is not full.
+    if (isCurrent) catchUp = new CatchUp()
+    else if (hasAdvanced && wasFull) catchUp.onPiece(physicalMsOf(untilTs) - physicalMsOf(log.untilTs), readMs)
+    if (hasAdvanced) state.onSuccess("feed")
+    else if (readMs > stalledMs) state.onFailure("feed", stalled)
     if (changes[0] !== undefined) {
       state.behindSinceMs = physicalMsOf(changes[0].commitTs)
       sentMs = state.monotonicMs()
@@ -62,7 +70,7 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
 
     // A range deletion during the base fails the feed before it has passed the end of the base.
     const added = finished !== undefined && untilTs >= finished.endTs ? finished : undefined
-    const all = added === undefined ? log.bases : [...log.bases, added.entry]
+    const all = added === undefined ? log.bases : yield* schedule.catalogWith(added)
     const kept = keptBases(all, physicalMsOf(ts), state.options.keepMs)
     const catalog = kept === log.bases ? undefined : kept
     const due = flushes.filter((flush) => flush.ts !== undefined && flush.ts <= untilTs)
@@ -70,6 +78,7 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
     if (changes.length > 0 || catalog !== undefined || (due.length > 0 && hasWrittenSinceFlush)) {
       yield* log.append({ changes, to: untilTs, catalog })
       hasWrittenSinceFlush = due.length === 0
+      yield* schedule.checkCurrentBase()
     }
     log.untilTs = untilTs
     if (added !== undefined) schedule.onAnnounced(added)
@@ -77,26 +86,18 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
     if (isCurrent) state.behindSinceMs = feed.waitingBytes() > 0 ? physicalMsOf(untilTs) : undefined
     else if (changes.length > 0) state.behindSinceMs = physicalMsOf(untilTs)
     else state.behindSinceMs ??= physicalMsOf(ts)
-    if (log.currentBase !== undefined) for (const { done } of due) yield* Deferred.succeed(done, undefined)
+    if (log.currentBase !== undefined && !schedule.isBaseMissing)
+      for (const { done } of due) yield* Deferred.succeed(done, undefined)
 
-    const nowMs = state.monotonicMs()
-    if (isCurrent || changes.length > 0) state.onSuccess("feed")
-    else if (nowMs - progressMs > stalledMs) {
-      state.onFailure("feed", "the stores do not send their commits: a region has no leader, or a transaction is stuck")
-    }
-    const lagMs = physicalMsOf(ts) - physicalMsOf(untilTs)
-    // Time in which the archive or a store was away does not count.
-    const wasHeldUp = nowMs - progressMs > stalledMs
-    if (lagMs < stalledMs || wasHeldUp || lagMs < (catchUp?.lagMs ?? 0)) catchUp = undefined
-    else catchUp ??= { sinceMs: nowMs, lagMs }
-    if (catchUp !== undefined && nowMs - catchUp.sinceMs > catchUpMs) {
+    if (catchUp.isHopeless) {
       return yield* new KvError({ reason: "too-old", message: "the backup could not catch up with the writes" })
     }
-
-    if (!isCurrent) continue
-    yield* state.waitUntil(() => isUrgent() || feed.waitingBytes() > 0, idleRoundMs)
-    if (feed.waitingBytes() > 0) state.behindSinceMs ??= state.nowMs()
-    const isFull = (): boolean => feed.waitingBytes() >= objectBytesMax
-    yield* state.waitUntil(() => isUrgent() || isFull(), sentMs + objectEveryMs - state.monotonicMs())
+    if (isCurrent) {
+      yield* state.waitUntil(() => isUrgent() || feed.waitingBytes() > 0, idleRoundMs)
+      if (feed.waitingBytes() > 0) state.behindSinceMs ??= state.nowMs()
+      const hasObject = (): boolean => feed.waitingBytes() >= objectBytesMax
+      yield* state.waitUntil(() => isUrgent() || hasObject(), sentMs + objectEveryMs - state.monotonicMs())
+    }
+    if (hasAdvanced) readingSinceMs = state.monotonicMs()
   }
 }, Effect.scoped)

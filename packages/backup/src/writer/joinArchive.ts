@@ -1,12 +1,14 @@
 /** The start of a run: it decides whether this database may continue the archive, and from where. marks.ts explains the rule. */
 import { checkConditions } from "@reefkv/archive/internal"
-import { Effect, Random, Stream } from "effect"
+import { Effect, Random } from "effect"
+import { manifestName } from "../base/Manifest.ts"
 import { BackupError } from "../common/BackupError.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"
 import type { LogHead } from "../log/LogObject.ts"
 import { basesPrefix, readTimeline } from "../log/Timeline.ts"
 import { LogAppender, type WriterParts } from "./LogAppender.ts"
 import { forgetLog, readMarks } from "./marks.ts"
+import { hasPrefix } from "./retention.ts"
 import { Fenced, type WriterError } from "./WriterError.ts"
 
 export interface Joined {
@@ -25,10 +27,9 @@ const refuse = (message: string) => new Fenced({ reason: "refused", message })
 
 /** Retention would delete bases that a new log does not know, and a restore could not tell which backup is meant. */
 const refuseOtherBackups = Effect.fnUntraced(function* ({ archive }: WriterParts) {
-  const has = (prefix: string) =>
-    Effect.map(Stream.runCollect(Stream.take(archive.list(prefix), 1)), (found) => found.length > 0)
-  if (yield* has("manifest.json")) return yield* refuse(`${archive.name} holds a manual backup: name another archive`)
-  if (yield* has(basesPrefix)) {
+  if (yield* hasPrefix(archive, manifestName))
+    return yield* refuse(`${archive.name} holds a manual backup: name another archive`)
+  if (yield* hasPrefix(archive, basesPrefix)) {
     return yield* refuse(`${archive.name} has bases of a backup, but its log is missing: name another archive`)
   }
 })
@@ -44,7 +45,9 @@ export const joinArchive = Effect.fnUntraced(function* (parts: WriterParts): Eff
   if ((yield* readRestoreMark(endpoint)) !== undefined) {
     return yield* new BackupError({ message: `the backup waits, because a restore into this ${noun} is not complete` })
   }
-  const found = yield* readTimeline(archive)
+  const found = yield* Effect.catchTag(readTimeline(archive), "BackupError", ({ message }) =>
+    Effect.fail(new BackupError({ message: `${message}. Put that object back, or name another archive` }))
+  )
   // The marks are read after the log, so that they have the claim of its last object.
   const marks = yield* readMarks(endpoint)
   const timeline = found ?? { last: beforeFirst(yield* randomId), bases: [] }

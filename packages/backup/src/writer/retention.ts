@@ -4,12 +4,13 @@
  * 1. An object of the log gets a catalog without the old bases.
  * 2. `sweep` deletes what the catalog does not need. That includes the files of bases that were never completed.
  */
-import type { Archive } from "@reefkv/archive/internal"
+import type { Archive, ArchiveError } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
+import { manifestName } from "../base/Manifest.ts"
 import type { BaseEntry } from "../log/LogObject.ts"
 import { listNumbers, logName, readLogObject } from "../log/readLog.ts"
-import { basesPrefix } from "../log/Timeline.ts"
+import { basePrefix, basesPrefix } from "../log/Timeline.ts"
 import type { LogAppender } from "./LogAppender.ts"
 
 const deletesAtOnce = 8
@@ -21,6 +22,26 @@ export const keptBases = (bases: ReadonlyArray<BaseEntry>, nowMs: number, keepMs
   const first = bases.findLastIndex(({ timestamp }) => physicalMsOf(timestamp) <= nowMs - keepMs)
   return first <= 0 ? bases : bases.slice(first)
 }
+
+export const hasPrefix = (archive: Archive, prefix: string) =>
+  Effect.map(Stream.runCollect(archive.list(prefix, { limit: 1 })), (found) => found.length > 0)
+
+/** Notices an archive that was emptied, and a bucket's rule that deletes old objects. Only `ctl backup verify` reads all objects. */
+export const isPresent = Effect.fnUntraced(function* (archive: Archive, { firstLog, timestamp }: BaseEntry) {
+  return (
+    (yield* hasPrefix(archive, basePrefix(timestamp) + manifestName)) && (yield* hasPrefix(archive, logName(firstLog)))
+  )
+})
+
+const deleteAll = (archive: Archive, names: Stream.Stream<string, ArchiveError>) =>
+  Stream.runDrain(Stream.mapEffect(names, (name) => archive.delete(name), { concurrency: deletesAtOnce }))
+
+/** For a base that was given up, and that no catalog has. */
+export const deleteBase = (archive: Archive, timestamp: bigint) =>
+  deleteAll(
+    archive,
+    Stream.map(archive.list(basePrefix(timestamp)), ({ name }) => name)
+  )
 
 /**
  * The run must have written the last object. It is safe also if another writer takes over meanwhile: that one begins with this
@@ -37,9 +58,7 @@ export const sweep = Effect.fnUntraced(function* (archive: Archive, { bases, las
   const files = Stream.map(archive.list(basesPrefix), ({ name }) => name).pipe(Stream.filter(isGarbage))
   const firstLog = bases[0]?.firstLog ?? 0
   const objects = Stream.takeWhile(listNumbers(archive, 0), (number) => number < firstLog).pipe(Stream.map(logName))
-  yield* Stream.runDrain(
-    Stream.mapEffect(Stream.concat(files, objects), (name) => archive.delete(name), { concurrency: deletesAtOnce })
-  )
+  yield* deleteAll(archive, Stream.concat(files, objects))
   yield* Effect.catch(archive.removeUnfinished("", unfinishedMs), ({ message }) =>
     Effect.logWarning(`the backup could not remove unfinished uploads: ${message}`)
   )

@@ -7,7 +7,7 @@
  * Two more fibers renew the hold on old versions, and delete what retention has given up.
  */
 import type { Archive } from "@reefkv/archive/internal"
-import { Cause, Clock, Effect, Result, type Scope } from "effect"
+import { Cause, Clock, Effect, type Scope } from "effect"
 import { type BackupError, messageOf } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import type { BackupStatus } from "./BackupStatus.ts"
@@ -49,7 +49,7 @@ const renewHold = Effect.fnUntraced(function* (parts: WriterParts, currentLog: (
   })
   for (let wasStuck = false; ; ) {
     yield* Effect.sleep(renewHoldEveryMs)
-    const isStuck = state.isFailing("log")
+    const isStuck = state.isFailing("log") || state.isFailing("feed")
     if (!(isStuck && wasStuck)) yield* state.retrying("hold", renew, isFinal)
     wasStuck = isStuck
   }
@@ -89,13 +89,23 @@ const runOnce = Effect.fnUntraced(function* (parts: WriterParts, onJoined: (log:
   if (gap !== undefined) yield* beginAfterGap(parts, log, gap)
   else state.onTimeline({ last: log.last, bases: log.bases })
   onJoined(log)
+  const joinedBaseTs = log.bases.at(-1)?.timestamp
   const follow = Effect.gen(function* () {
-    for (;;) {
-      yield* state.retrying("log", savePosition(parts, log), isFinal)
-      const lost = yield* Effect.flip(followCommits(parts, log, needsBase))
-      if (lost._tag !== "KvError" || lost.reason !== "too-old") return yield* lost
-      yield* beginAfterGap(parts, log, reasonOf(lost))
-      yield* Effect.sleep(gapPauseMs)
+    const hold = Effect.suspend(() => state.retrying("log", savePosition(parts, log), isFinal))
+    yield* hold
+    for (let failures = 0; ; ) {
+      const hasNewBase = log.bases.at(-1)?.timestamp !== joinedBaseTs
+      const error = yield* Effect.flip(followCommits(parts, log, needsBase && !hasNewBase))
+      if (isFinal(error)) return yield* error
+      if (error._tag === "KvError" && error.reason === "too-old") {
+        yield* beginAfterGap(parts, log, reasonOf(error))
+        yield* hold
+        yield* Effect.sleep(gapPauseMs)
+      } else {
+        failures = state.isFailing("feed") ? failures + 1 : 1
+        state.onFailure("feed", error.message)
+        yield* state.pause(failures)
+      }
     }
   })
   return yield* Effect.raceFirst(follow, keepSweeping(parts, log))
@@ -107,16 +117,13 @@ const keepWriting = (parts: WriterParts): Effect.Effect<never, WriterError> => {
   let log: LogAppender | undefined
   const runs = Effect.gen(function* () {
     for (let failures = 1; ; failures++) {
-      const ended = yield* Effect.result(
+      const error = yield* Effect.flip(
         runOnce(parts, (joined) => {
           log = joined
         })
       )
-      if (log?.hasWritten === true) failures = 1
       log = undefined
-      for (const task of ["feed", "base", "retention"] as const) state.onSuccess(task)
-      if (Result.isSuccess(ended)) continue
-      const error = ended.failure
+      state.onSuccess("base")
       const isOvertaken = error._tag === "Fenced" && error.reason === "overtaken"
       if (isFinal(error) && !isOvertaken) return yield* error
       // The last object of a killed writer can arrive late, so that is no problem to report.

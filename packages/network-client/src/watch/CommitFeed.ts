@@ -27,6 +27,8 @@ export interface CommitFeed {
   readonly waitingBytes: () => number
   /** True if `take` would return all commits up to `ts`, as many as the feed has room for, or an error. */
   readonly hasReached: (ts: bigint) => boolean
+  /** True if the feed had no room for later commits, and will read them from the stores' data after the next `take`. */
+  readonly isFull: () => boolean
   readonly hasFailed: () => boolean
   /** Asks the stores for all commits up to a timestamp of the scheduler. */
   readonly demand: (ts: bigint) => void
@@ -55,6 +57,7 @@ export const commitFeedsOf = (
     const feed: CommitFeed = {
       waitingBytes: () => watcher.waitingBytes,
       hasReached: (ts) => watcher.hasEnded || watcher.orderedTs >= ts || watcher.isFull,
+      isFull: () => watcher.isFull,
       hasFailed: () => watcher.hasEnded,
       demand: (ts) => watcher.demand(ts),
       take: Effect.suspend(() => {
