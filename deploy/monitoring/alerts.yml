@@ -96,6 +96,18 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "old versions are not deleted ({{ $labels.kind }}): `reefkv ctl status` says why"
+      - alert: BackupStandsStill
+        expr: sum(reefkv_cluster_problems{kind="backup-stands"}) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "the continuous backup fails, lags, or has no writer: `reefkv ctl status` says why"
+      - alert: BackupFarBehind
+        expr: max by (archive) (reefkv_backup_lag_seconds) > 3600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "the archive {{ $labels.archive }} lacks the changes of the last {{ $value | humanizeDuration }}"
       - alert: DiskSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(tikv_raftstore_append_log_duration_seconds_bucket[5m]))) > 0.5
         for: 5m

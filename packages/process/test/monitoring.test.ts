@@ -26,6 +26,17 @@ beforeAll(async () => {
   const context = await calls.contextOf(bytes("k"))
   const leader = cluster.stores.find(({ storeId }) => storeId === context.peer?.storeId) ?? cluster.stores[0]!
   await calls.put(leader, context, "k", "v")
+  const restorable = [{ from_ms: 1, until_ms: 2 }]
+  const backup = {
+    to: "archive",
+    source: "follow",
+    writer: "test",
+    state: "following",
+    lag_ms: 0,
+    restorable,
+    reported_ms: 0
+  }
+  await fetch(`http://${cluster.scheduler.address}/backups`, { method: "PUT", body: JSON.stringify(backup) })
   for (const address of [leader.statusAddress, cluster.scheduler.address]) {
     const text = await (await fetch(`http://${address}/metrics`)).text()
     for (const [, name = "", labels = ""] of text.matchAll(/^([a-z_]+)(?:\{(.*)\})? \S+$/gm)) {

@@ -28,6 +28,7 @@ import { makeRecords } from "./records/Records.ts"
 import { batchScan, query, scan, toRegionStatus, toWireRegion } from "./regions/lookups.ts"
 import { makeRegionReports } from "./regions/regionReports.ts"
 import { makeRequests } from "./regions/requests.ts"
+import { loadBackupReports } from "./state/BackupReports.ts"
 import { makeHeardTimes, silentBefore } from "./state/HeardTimes.ts"
 import { loadMergeGate } from "./state/MergeGate.ts"
 import { fromMemory, type Parts, whenBootstrapped } from "./state/Parts.ts"
@@ -123,6 +124,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     fork: (timer) => void runTimer(timer)
   })
   const records = makeRecords(log)
+  const backups = yield* loadBackupReports(records, () => clock.currentTimeMillisUnsafe())
   const streams = new StepStreams((storeId) => operators.onListening(storeId))
   yield* Effect.addFinalizer(() => Effect.sync(() => streams.end()))
   const operators: OperatorController = new OperatorController({
@@ -310,6 +312,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
         nowMs: nowMs(),
         aheadOfClockMs: tso.aheadMs(),
         gc: gc.automatic.status(),
+        backups: backups.all(),
         stores: cluster.stores,
         livenessOf: (store) => livenessOf(store, nowMs(), config),
         regions: cluster.regions.all()
@@ -334,6 +337,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     enableScheduler: (name, storeId) => switchBalancer(name, storeId, true),
     disableScheduler: (name, storeId) => switchBalancer(name, storeId, false),
 
+    backups,
     ...gc.methods,
     resourceGroups: makeResourceGroups(gc.methods.etcd, records),
     ...records

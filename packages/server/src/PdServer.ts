@@ -15,6 +15,7 @@ import { type DashboardOptions, isDashboardPath, makeDashboard } from "./dashboa
 import { isForeign } from "./dashboard/guard.ts"
 import { eventsRoute } from "./events/eventsRoute.ts"
 import { makeProcessEvents, type ProcessEvents } from "./events/ProcessEvent.ts"
+import { backupRoutes, type FlushBackup } from "./pd/http/backupRoutes.ts"
 import { pdRoutes } from "./pd/http/pdRoutes.ts"
 import { PdCounts } from "./pd/PdCounts.ts"
 import { makePdService } from "./pd/PdService.ts"
@@ -25,6 +26,7 @@ import { routesHandler } from "./port/Routes.ts"
 
 /** How long open calls may take when the server closes. */
 export const PD_CLOSE_GRACE_MS = 1_000
+const PORT_POLL_MS = 20
 
 export interface PdServerOptions {
   readonly host: string
@@ -38,6 +40,16 @@ export interface PdServerOptions {
   /** The member name, for logs and member lists; must not be empty. */
   readonly name?: string | undefined
   readonly dashboard?: DashboardOptions | undefined
+  /**
+   * Starts the continuous backup, which runs until the scope closes: in a group, for one term of this leader. It must return at
+   * once. `endpoint` is the address of this port, once it is open.
+   */
+  readonly startBackup?:
+    | ((
+        scheduler: SchedulerServiceShape,
+        endpoint: Effect.Effect<string>
+      ) => Effect.Effect<FlushBackup, never, Scope.Scope>)
+    | undefined
 }
 
 export interface PdServer extends OnePort {
@@ -93,16 +105,23 @@ export const makePdHandlers = Effect.fnUntraced(function* (
   const { tls } = yield* Security
   const { bindings } = yield* makePdService(scheduler, counts)
   const routes = pdRoutes({ scheduler, portCounters: () => port()?.counters, counts, startSeconds, tls })
-  const pd = routesHandler([...routes, eventsRoute(events)])
+  const endpoint = () => {
+    const local = reachable(options.host, port()?.port ?? options.port)
+    // A certificate may have only the name for clients.
+    return tls === undefined ? local : options.advertiseAddress || local
+  }
+  const whenOpen: Effect.Effect<string> = Effect.suspend(() =>
+    port() === undefined ? Effect.delay(whenOpen, PORT_POLL_MS) : Effect.succeed(endpoint())
+  )
+  const flush =
+    (yield* options.startBackup?.(scheduler, whenOpen) ?? Effect.undefined) ??
+    Effect.succeed("this scheduler runs no backup")
+  const pd = routesHandler([...routes, ...backupRoutes(scheduler, flush), eventsRoute(events)])
   const dashboard = yield* makeDashboard({
     scheduler,
     events,
     hostNames: () => hostNamesOf(options),
-    endpoint: () => {
-      const local = reachable(options.host, port()?.port ?? options.port)
-      // A certificate may have only the name for clients.
-      return tls === undefined ? local : options.advertiseAddress || local
-    },
+    endpoint,
     dashboard: options.dashboard ?? {}
   })
   const http: HttpHandler = (request) => {

@@ -40,7 +40,7 @@ import { type HttpHandler, type HttpRequest, json } from "./port/HttpServer.ts"
 import { listen, type OnePort } from "./port/OnePort.ts"
 import { GrpcTransport } from "./store/transport/index.ts"
 
-export interface MemberServerOptions extends Pick<PdServerOptions, "host" | "port" | "dashboard"> {
+export interface MemberServerOptions extends Pick<PdServerOptions, "host" | "port" | "dashboard" | "startBackup"> {
   /** The name and the advertised address; one of `initialMembers`, unless it is a node's. */
   readonly seat: Seat
   readonly initialMembers: ReadonlyArray<Seat>

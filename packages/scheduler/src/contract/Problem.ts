@@ -27,6 +27,8 @@ export const problemSeverities = {
   "unreported-region": "warning",
   unmeasured: "warning",
   "low-space": "warning",
+  "backup-stands": "warning",
+  "backup-begins": "warning",
   "history-kept": "warning",
   "safe-point-stands": "warning",
   "clock-set": "warning",

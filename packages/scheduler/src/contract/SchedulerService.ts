@@ -17,6 +17,7 @@ import type { Keyspaces } from "../keyspaces/Keyspaces.ts"
 import type { ResourceGroups } from "../keyspaces/ResourceGroups.ts"
 import type { Records } from "../records/Records.ts"
 import type { Timestamp } from "../time/Tso.ts"
+import type { BackupReports } from "./BackupReports.ts"
 import type { CollectionStatus } from "./CollectionStatus.ts"
 import type { Problem } from "./Problem.ts"
 
@@ -281,6 +282,7 @@ export interface SchedulerServiceShape extends Records {
   observeRegions(observer: (region: RegionStatus, replaced: ReadonlyArray<RegionId>) => void): () => void
   /** What is wrong now, most urgent first; empty if all is well. It looks at every region. */
   readonly problems: Effect.Effect<ReadonlyArray<Problem>>
+  readonly backups?: BackupReports
 
   // Requests of control tools and clients.
   /** Asks the leaders to split at the keys, and waits until each key starts a region, at most `splitRegionsTimeoutMs`. */

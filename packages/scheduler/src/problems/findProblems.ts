@@ -4,6 +4,7 @@
  */
 
 import type { RegionId, StoreId } from "@reefkv/wire"
+import { type BackupReport, findBackupProblem } from "@reefkv/wire/internal/backupReport"
 import type { RegionInfo } from "../cluster/RegionInfo.ts"
 import { votersAmong } from "../cluster/replicaCounts.ts"
 import { isDiskFull, isOffline, isTombstone, type StoreInfo, usedRatioOf } from "../cluster/StoreInfo.ts"
@@ -31,6 +32,7 @@ export interface ClusterNow {
   /** How far the time of the timestamps is ahead of the wall clock; negative if it is behind. */
   readonly aheadOfClockMs?: number
   readonly gc?: CollectionStatus
+  readonly backups?: ReadonlyArray<BackupReport>
   readonly stores: ReadonlyArray<StoreInfo>
   readonly livenessOf: (store: StoreInfo) => Liveness
   readonly regions: Iterable<RegionInfo>
@@ -210,6 +212,10 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
       "It gets no more replicas. Free space, or add a store.",
       { storeIds: [store.meta.id] }
     )
+  }
+  for (const report of now.backups ?? []) {
+    const ofBackup = findBackupProblem(report, "cluster")
+    if (ofBackup !== undefined) add(ofBackup.kind, ofBackup.text, ofBackup.advice)
   }
   const ofGc = now.gc && findGcProblem(now.gc, config)
   if (ofGc !== undefined) add(ofGc.kind, ofGc.text, ofGc.advice, ofGc)

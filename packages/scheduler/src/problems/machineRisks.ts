@@ -14,7 +14,10 @@ export const isFragile = ({ kind }: { readonly kind: ProblemKind }): boolean =>
 
 /** These kinds describe how the cluster is laid out or set up. Nothing has failed, so `ctl status` exits with 0. */
 export const isRisk = (problem: { readonly kind: ProblemKind }): boolean =>
-  isFragile(problem) || problem.kind === "history-kept" || problem.kind === "certificate-ends"
+  isFragile(problem) ||
+  problem.kind === "history-kept" ||
+  problem.kind === "certificate-ends" ||
+  problem.kind === "backup-begins"
 
 export const thisMachine = "127.0.0.1"
 

@@ -24,6 +24,8 @@ export interface ClusterState {
   readonly stores: ReadonlyArray<StoreRow>
   /** The scheduler processes, by name. */
   readonly members?: ReadonlyArray<MemberRow>
+  /** The continuous backups, by the name of the archive. */
+  readonly backups?: ReadonlyArray<BackupRow>
   /** In key order. */
   readonly regions: ReadonlyArray<RegionRow>
   readonly operators: ReadonlyArray<OperatorRow>
@@ -38,6 +40,7 @@ export interface ClusterChange {
   readonly problems?: ReadonlyArray<Problem>
   readonly stores?: ReadonlyArray<StoreRow>
   readonly members?: ReadonlyArray<MemberRow>
+  readonly backups?: ReadonlyArray<BackupRow>
   /** Regions that are new or changed. */
   readonly regions?: ReadonlyArray<RegionRow>
   readonly removedRegionIds?: ReadonlyArray<number>
@@ -56,6 +59,13 @@ export interface Problem {
   readonly storeIds: ReadonlyArray<number>
   /** At most 100. */
   readonly regionIds: ReadonlyArray<number>
+}
+
+export interface BackupRow {
+  readonly to: string
+  readonly lagMs: number
+  /** The times that can be restored, oldest first. */
+  readonly restorable: ReadonlyArray<{ readonly fromMs: number; readonly untilMs: number }>
 }
 
 export interface MemberRow {

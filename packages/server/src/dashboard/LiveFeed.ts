@@ -21,7 +21,7 @@ import type { HttpRequest, HttpResponse, HttpStream } from "../port/HttpServer.t
 import { type HttpRefusal, refuse } from "../port/Routes.ts"
 import { type Change, ChangeLog } from "./ChangeLog.ts"
 import { ClusterEvents } from "./ClusterEvents.ts"
-import { operatorRow, schedulerRow, storeRow } from "./rows.ts"
+import { backupRow, operatorRow, schedulerRow, storeRow } from "./rows.ts"
 import { Snapshot } from "./Snapshot.ts"
 import { makeStoreStreams } from "./StoreStreams.ts"
 
@@ -73,7 +73,12 @@ export const makeLiveFeed = Effect.fnUntraced(function* (
       operators: (yield* scheduler.operators).map(operatorRow),
       schedulers: (yield* scheduler.schedulers).map(schedulerRow)
     }
-    return turn++ % problemsEvery === 0 ? { problems: yield* problemsWithRisks(scheduler), ...lists } : lists
+    if (turn++ % problemsEvery !== 0) return lists
+    return {
+      problems: yield* problemsWithRisks(scheduler),
+      backups: (scheduler.backups?.all() ?? []).map(backupRow),
+      ...lists
+    }
   })
 
   /** Sends to all pages what has changed since the last call. */

@@ -1,7 +1,8 @@
 /** The scheduler's stores, regions and operators as rows of the dashboard. */
 import type { OperatorStatus, RegionStatus, SchedulerStatus, StoreStatus } from "@reefkv/scheduler"
 import { boundText, fullBoundText, metapb } from "@reefkv/wire"
-import type { OperatorRow, PeerRow, RegionRow, SchedulerRow, StoreRow } from "../contract/dashboard.ts"
+import type { BackupReport } from "@reefkv/wire/internal/backupReport"
+import type { BackupRow, OperatorRow, PeerRow, RegionRow, SchedulerRow, StoreRow } from "../contract/dashboard.ts"
 
 const { PeerRole, StoreState } = metapb
 
@@ -81,4 +82,10 @@ export const schedulerRow = ({ diagnostic, enabled, isBusy, name }: SchedulerSta
   name,
   paused: !enabled,
   idleBecause: isBusy ? "" : diagnostic
+})
+
+export const backupRow = ({ lag_ms, restorable, to }: BackupReport): BackupRow => ({
+  to,
+  lagMs: lag_ms,
+  restorable: restorable.map(({ from_ms, until_ms }) => ({ fromMs: from_ms, untilMs: until_ms }))
 })

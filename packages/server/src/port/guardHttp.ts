@@ -14,6 +14,7 @@ const openPaths: ReadonlySet<string> = new Set([
   "/version",
   "/metrics",
   "/status",
+  "/backups",
   "/config",
   "/pd/api/v1/stores",
   "/pd/api/v1/members",

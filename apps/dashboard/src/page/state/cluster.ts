@@ -21,6 +21,7 @@ const applyChange = (state: ClusterState, change: ClusterChange): ClusterState =
   problems: change.problems ?? state.problems,
   stores: change.stores ?? state.stores,
   members: change.members ?? state.members ?? [],
+  backups: change.backups ?? state.backups ?? [],
   operators: change.operators ?? state.operators,
   schedulers: change.schedulers ?? state.schedulers,
   regions: changeRegions(state.regions, change.regions ?? [], change.removedRegionIds ?? []),

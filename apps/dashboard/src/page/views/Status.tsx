@@ -1,5 +1,5 @@
 /** The first line of the page: what is wrong and what to do, or that all is well. */
-import type { Problem } from "@reefkv/server/dashboard"
+import type { BackupRow, Problem } from "@reefkv/server/dashboard"
 import { useMemo } from "react"
 import { counted, rate, sentence } from "../parts/format.ts"
 import { keepsText } from "../parts/words.ts"
@@ -29,8 +29,19 @@ const ProblemLine = ({ problem }: { readonly problem: Problem }) => (
   </li>
 )
 
+const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19).replace("T", " ")} UTC`
+
+const BackupLine = ({ backup: { lagMs, restorable, to } }: { readonly backup: BackupRow }) => (
+  <p className="backup">
+    The backup to {to} is {(lagMs / 1_000).toFixed(1)} s behind.{" "}
+    {restorable.length === 0
+      ? "Nothing can be restored yet."
+      : `It can restore ${restorable.map(({ fromMs, untilMs }) => `${timeText(fromMs)} to ${timeText(untilMs)}`).join(", and ")}.`}
+  </p>
+)
+
 export const Status = ({ lost }: { readonly lost: boolean }) => {
-  const { problems, regions, stores, replicas, nowMs, members = [] } = useCluster()
+  const { problems, regions, stores, replicas, nowMs, members = [], backups = [] } = useCluster()
   const sum = (of: "readKeysRate" | "writeKeysRate"): number => regions.reduce((total, region) => total + region[of], 0)
   // Only another problem is spoken, not each second of its age.
   const first = lost ? "The scheduler does not answer" : (problems[0]?.text ?? "All is well")
@@ -79,6 +90,9 @@ export const Status = ({ lost }: { readonly lost: boolean }) => {
           </ul>
         </details>
       )}
+      {backups.map((backup) => (
+        <BackupLine key={backup.to} backup={backup} />
+      ))}
     </section>
   )
 }

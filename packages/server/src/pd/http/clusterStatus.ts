@@ -13,11 +13,13 @@ import {
 } from "@reefkv/scheduler"
 import { isFragile, isOnOneMachine } from "@reefkv/scheduler/internal/health"
 import { metapb } from "@reefkv/wire"
+import type { BackupReport } from "@reefkv/wire/internal/backupReport"
 import { Effect } from "effect"
 import type { MemberRow } from "../../contract/dashboard.ts"
 import { memberRows, problemsWithRisks } from "../../monitoring/memberRows.ts"
 
 export interface ClusterFacts {
+  readonly backups: ReadonlyArray<BackupReport>
   readonly cluster: ClusterStatus
   readonly config: SchedulerConfig
   readonly problems: ReadonlyArray<Problem>
@@ -29,6 +31,7 @@ export interface ClusterFacts {
 export const clusterFacts = (scheduler: SchedulerServiceShape): Effect.Effect<ClusterFacts> => {
   const { config, regions, status: cluster, stores } = scheduler
   return Effect.all({
+    backups: Effect.sync(() => scheduler.backups?.all() ?? []),
     cluster,
     config,
     problems: problemsWithRisks(scheduler),
@@ -38,7 +41,15 @@ export const clusterFacts = (scheduler: SchedulerServiceShape): Effect.Effect<Cl
   })
 }
 
-export const clusterStatusJson = ({ cluster, config, problems, regions, schedulers, stores }: ClusterFacts) => {
+export const clusterStatusJson = ({
+  backups,
+  cluster,
+  config,
+  problems,
+  regions,
+  schedulers,
+  stores
+}: ClusterFacts) => {
   const members = stores.filter(({ store }) => store.state !== metapb.StoreState.Tombstone)
   const alive = members.filter(({ liveness }) => liveness === "alive")
   const sum = (of: (store: StoreStatus) => number | undefined): number =>
@@ -63,6 +74,7 @@ export const clusterStatusJson = ({ cluster, config, problems, regions, schedule
       related_kinds: [...new Set(parts.map((part) => part.kind))].filter((other) => other !== kind)
     })),
     schedulers: schedulers.map(({ address, isSilent, name, role }) => ({ name, address, role, is_silent: isSilent })),
+    backups,
     stores: {
       count: members.length,
       alive: alive.length,

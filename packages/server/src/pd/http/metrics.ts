@@ -14,20 +14,22 @@ import {
 } from "@reefkv/scheduler"
 import { unfoldProblems } from "@reefkv/scheduler/internal/health"
 import { metapb, type StoreId } from "@reefkv/wire"
+import type { BackupReport } from "@reefkv/wire/internal/backupReport"
 import type { MemberRow } from "../../contract/dashboard.ts"
 import { leadershipMetrics } from "../../monitoring/leadershipMetrics.ts"
 import { processMetrics } from "../../monitoring/processMetrics.ts"
 import { byLabel, counter, type Family, gauge, histogram, type Sample } from "../../monitoring/prometheus.ts"
 import type { PortCounters } from "../../port/OnePort.ts"
 import type { PdCounts } from "../PdCounts.ts"
+import { backupMetrics } from "./backupRoutes.ts"
+import { healthMetrics } from "./healthMetrics.ts"
 
 const MIB = 1024 * 1024
 /** PD's limit for an empty region. */
 const emptyBytesMax = MIB
 
-import { healthMetrics } from "./healthMetrics.ts"
-
 export interface MetricsInput {
+  readonly backups?: ReadonlyArray<BackupReport>
   readonly cluster: ClusterStatus
   readonly config: SchedulerConfig
   readonly schedulers: ReadonlyArray<MemberRow>
@@ -51,6 +53,7 @@ export const pdMetrics = (input: MetricsInput): ReadonlyArray<Family> => [
   ),
   ...storeMetrics(input),
   ...healthMetrics(input.stores),
+  ...backupMetrics(input.backups ?? []),
   regionMetrics(input),
   hotspotMetrics(input),
   settingMetrics(input),

@@ -1,0 +1,58 @@
+/** The last report of each continuous backup. It is saved, so the next leader notices if no writer continues the backup. */
+import {
+  type BackupReport,
+  backupAsOf,
+  continueReport,
+  hasNewState,
+  parseBackupReport,
+  replacesReport
+} from "@reefkv/wire/internal/backupReport"
+import { Effect, Result, Semaphore } from "effect"
+import { schedulerError } from "../common/SchedulerError.ts"
+import type { BackupReports } from "../contract/BackupReports.ts"
+import type { Records } from "../records/Records.ts"
+
+const recordKey = "backup-reports"
+const reportsMax = 8
+/** A new leader sees reports of at most this age. It must be well below `backupSilentMs`. */
+const saveEveryMs = 10_000
+
+/** A record that cannot be read must not stop the scheduler. Each running writer reports again within seconds. */
+const parseRecord = (bytes: Uint8Array | undefined): ReadonlyArray<BackupReport> => {
+  if (bytes === undefined) return []
+  const parsed = Result.getOrUndefined(Result.try((): unknown => JSON.parse(Buffer.from(bytes).toString())))
+  return Array.isArray(parsed) ? parsed.flatMap((one) => parseBackupReport(one) ?? []) : []
+}
+
+export const loadBackupReports = Effect.fnUntraced(function* (records: Records, nowUnixMs: () => number) {
+  let reports = parseRecord(yield* records.getRecord(recordKey))
+  let savedMs = 0
+  const oneAtATime = Semaphore.makeUnsafe(1)
+  // A write must not be interrupted: the memory would stay behind the record.
+  const change = <A, E>(effect: Effect.Effect<A, E>) => oneAtATime.withPermit(Effect.uninterruptible(effect))
+  const save = Effect.fnUntraced(function* (next: ReadonlyArray<BackupReport>) {
+    yield* records.putRecord(recordKey, Buffer.from(JSON.stringify(next)))
+    reports = next
+    savedMs = nowUnixMs()
+  })
+  const backups: BackupReports = {
+    all: () => reports.map((report) => backupAsOf(report, nowUnixMs())),
+    report: Effect.fnUntraced(function* (given) {
+      const last = reports.find(({ to }) => to === given.to)
+      const report = continueReport(last, { ...given, reported_ms: nowUnixMs() })
+      const others = reports.filter((one) => !replacesReport(report, one))
+      if (others.length >= reportsMax) {
+        return yield* schedulerError("refused", `the cluster has ${reportsMax} continuous backups: forget one first`)
+      }
+      const next = [...others, report].sort((a, b) => (a.to < b.to ? -1 : 1))
+      if (hasNewState(last, report) || Math.abs(report.reported_ms - savedMs) >= saveEveryMs) yield* save(next)
+      else reports = next
+    }, change),
+    forget: Effect.fnUntraced(function* (to) {
+      const others = reports.filter((one) => one.to !== to)
+      if (others.length < reports.length) return yield* save(others)
+      return yield* schedulerError("notFound", `the cluster has no continuous backup to ${to}`)
+    }, change)
+  }
+  return backups
+})

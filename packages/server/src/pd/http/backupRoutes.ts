@@ -1,0 +1,64 @@
+/** The reports of continuous backups over HTTP, and their metrics. */
+import type { SchedulerServiceShape } from "@reefkv/scheduler"
+import { type BackupReport, parseBackupReport } from "@reefkv/wire/internal/backupReport"
+import { Effect } from "effect"
+import { type Family, gauge } from "../../monitoring/prometheus.ts"
+import { json } from "../../port/HttpServer.ts"
+import { jsonBody, type Route, refuse } from "../../port/Routes.ts"
+
+/** Sends all committed transactions to the archive. Returns the reason if that fails. */
+export type FlushBackup = Effect.Effect<string | undefined>
+
+export const backupRoutes = ({ backups }: SchedulerServiceShape, flush: FlushBackup): ReadonlyArray<Route> => {
+  const route =
+    (method: Route["method"]) =>
+    (path: string, handler: Route["handler"]): Route => ({ method, path, handler })
+  const [get, put, post, del] = [route("GET"), route("PUT"), route("POST"), route("DELETE")]
+  if (backups === undefined) return []
+  return [
+    /** The state, the lag and the restorable times of each continuous backup. */
+    get("/backups", () => Effect.sync(() => json(backups.all()))),
+    /** Takes the report of a writer that runs in another process, such as `ctl backup --follow`. */
+    put("/backups", (request) =>
+      Effect.gen(function* () {
+        const report = parseBackupReport(yield* jsonBody(request))
+        if (report === undefined) return yield* refuse(400, "the body is not the report of a continuous backup")
+        yield* backups.report({ ...report, is_complete: undefined })
+        return json("The report is saved.")
+      })
+    ),
+    /** Removes the backup with the archive `to` from the status. */
+    del("/backups", ({ query }) => Effect.as(backups.forget(query.get("to") ?? ""), json("The backup is forgotten."))),
+    /** Answers when the archive of `backup.to` has all committed transactions, or with status 504 and the reason. */
+    post("/backups/flush", () =>
+      Effect.flatMap(flush, (why) =>
+        why === undefined ? Effect.succeed(json("The archive is current.")) : refuse(504, why)
+      )
+    )
+  ]
+}
+
+export const backupMetrics = (reports: ReadonlyArray<BackupReport>): ReadonlyArray<Family> => {
+  const seconds = (msOf: (report: BackupReport) => number | undefined) =>
+    reports.flatMap((report) => {
+      const ms = msOf(report)
+      return ms === undefined ? [] : [{ labels: { archive: report.to }, value: ms / 1_000 }]
+    })
+  return [
+    gauge(
+      "reefkv_backup_lag_seconds",
+      "How far the archive of a continuous backup is behind the cluster. It also grows while no writer runs.",
+      seconds(({ lag_ms }) => lag_ms)
+    ),
+    gauge(
+      "reefkv_backup_restorable_from_seconds",
+      "The Unix time from which every moment can be restored, up to the newest one.",
+      seconds(({ restorable }) => restorable.at(-1)?.from_ms)
+    ),
+    gauge(
+      "reefkv_backup_restorable_until_seconds",
+      "The Unix time of the newest moment that can be restored.",
+      seconds(({ restorable }) => restorable.at(-1)?.until_ms)
+    )
+  ]
+}

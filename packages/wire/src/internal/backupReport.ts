@@ -1,0 +1,143 @@
+/**
+ * What the writer of a continuous backup has last reported, and what follows from it. The scheduler, or an embedded directory,
+ * keeps the report, so a backup whose writer is gone shows as a problem too. The fields have the names of the HTTP API.
+ */
+
+const states = ["restoring", "starting", "base", "following", "failing", "stopped"] as const
+
+export interface BackupReport {
+  /** The folder or `s3://bucket/prefix`. */
+  readonly to: string
+  /** `option`: the option of `open` or the setting `backup.to`. `follow`: `ctl backup --follow`. */
+  readonly source: "option" | "follow"
+  /** The process that runs the writer, for messages. */
+  readonly writer: string
+  readonly state: (typeof states)[number]
+  /** Transactions that are older than this are in the archive. */
+  readonly lag_ms: number
+  /** Unix milliseconds, oldest first. */
+  readonly restorable: ReadonlyArray<{ readonly from_ms: number; readonly until_ms: number }>
+  readonly problem?: string | undefined
+  /** The writer has sent everything, and the directory was closed. */
+  readonly is_complete?: boolean | undefined
+  /** Unix milliseconds, by the clock of the process that keeps the report. */
+  readonly reported_ms: number
+}
+
+/** A writer that has not reported for this long counts as stopped. It is longer than an election or a takeover. */
+export const backupSilentMs = 30_000
+/** A larger lag is a problem. */
+export const backupLagMsMax = 30_000
+/** A report has only the newest intervals. */
+export const backupIntervalsMax = 32
+
+const isTime = (value: unknown): value is number => typeof value === "number" && value >= 0 && value <= 8.64e15
+const fieldsOf = (value: unknown): Record<string, unknown> => (typeof value === "object" ? { ...value } : {})
+const textLengthMax = 2_000
+
+/** Returns undefined if the value is no report. Unknown fields are dropped, and long texts are cut. */
+export const parseBackupReport = (value: unknown): BackupReport | undefined => {
+  const { is_complete, lag_ms, problem, reported_ms, restorable, source, state, to, writer } = fieldsOf(value)
+  const known = states.find((one) => one === state)
+  if (known === undefined || (source !== "option" && source !== "follow")) return undefined
+  if (typeof to !== "string" || to === "" || to.length > textLengthMax || typeof writer !== "string") return undefined
+  if (!isTime(lag_ms) || !isTime(reported_ms) || !Array.isArray(restorable)) return undefined
+  const intervals: Array<BackupReport["restorable"][number]> = []
+  for (const { from_ms, until_ms } of restorable.slice(-backupIntervalsMax).map(fieldsOf)) {
+    if (!isTime(from_ms) || !isTime(until_ms)) return undefined
+    intervals.push({ from_ms, until_ms })
+  }
+  return {
+    to,
+    source,
+    writer: writer.slice(0, textLengthMax),
+    state: known,
+    lag_ms,
+    restorable: intervals,
+    ...(typeof problem === "string" && { problem: problem.slice(0, textLengthMax) }),
+    ...(is_complete === true && { is_complete }),
+    reported_ms
+  }
+}
+
+/** A database has one option, so a report of the option also replaces that of the option's earlier archive. */
+export const replacesReport = (next: BackupReport, last: BackupReport): boolean =>
+  next.to === last.to || (next.source === "option" && last.source === "option")
+
+/** The report as it holds at `nowMs`: a silent writer has stopped, and the lag of a stopped writer grows. */
+export const backupAsOf = (report: BackupReport, nowMs: number): BackupReport => {
+  const ageMs = Math.max(0, nowMs - report.reported_ms)
+  if (report.is_complete === true || (report.state !== "stopped" && ageMs <= backupSilentMs)) return report
+  const silent = `${report.writer} has stopped reporting, and no other process runs the writer`
+  const problem = report.state === "stopped" ? (report.problem ?? silent) : silent
+  return { ...report, state: "stopped", problem, lag_ms: report.lag_ms + ageMs, reported_ms: nowMs }
+}
+
+/**
+ * A new writer knows nothing until it has read the archive. It inherits the last report, because otherwise a process that
+ * restarts again and again, and never reaches the archive, would always show a small lag.
+ */
+export const continueReport = (last: BackupReport | undefined, next: BackupReport): BackupReport => {
+  if (last?.to !== next.to || next.restorable.length > 0 || next.state === "base" || next.state === "following")
+    return next
+  const lagMs = last.is_complete === true ? 0 : last.lag_ms + Math.max(0, next.reported_ms - last.reported_ms)
+  return { ...next, restorable: last.restorable, lag_ms: Math.max(next.lag_ms, lagMs) }
+}
+
+/** Only these changes are saved at once. Lag and times are saved at intervals. */
+export const hasNewState = (last: BackupReport | undefined, next: BackupReport): boolean =>
+  last?.to !== next.to ||
+  last.state !== next.state ||
+  last.writer !== next.writer ||
+  last.is_complete !== next.is_complete ||
+  last.restorable.length !== next.restorable.length
+
+export const lagText = (ms: number): string => {
+  if (ms < 10_000) return `${(ms / 1_000).toFixed(1)} s`
+  if (ms < 120_000) return `${Math.round(ms / 1_000)} s`
+  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`
+}
+
+export interface BackupProblem {
+  /** `backup-begins` is no failure: the first copy of a large database takes time. */
+  readonly kind: "backup-stands" | "backup-begins"
+  readonly text: string
+  readonly advice: string
+}
+
+/** `report` comes from `backupAsOf`. */
+export const findBackupProblem = (report: BackupReport, place: "cluster" | "directory"): BackupProblem | undefined => {
+  const { lag_ms, problem, restorable, source, state, to } = report
+  if (report.is_complete === true) return undefined
+  const because = problem === undefined ? "" : `: ${problem}`
+  const stands = (text: string, advice: string): BackupProblem => ({ kind: "backup-stands", text, advice })
+  const begins = (text: string, advice: string): BackupProblem => ({ kind: "backup-begins", text, advice })
+  if (state === "restoring") {
+    const text = `the ${place} is being restored from ${to}`
+    return problem === undefined
+      ? begins(text, "Wait for the restore before you use the data.")
+      : stands(`the ${place} cannot be restored from ${to}${because}`, "Remove the cause. The restore is retried.")
+  }
+  const behind = restorable.length === 0 ? "has nothing to restore" : `is ${lagText(lag_ms)} behind`
+  const text = `the backup to ${to} stands still, and ${behind}${because}`
+  if (state === "failing") return stands(text, "Remove the cause. The writer retries, and catches up by itself.")
+  if (state === "stopped") {
+    const option =
+      place === "cluster"
+        ? "Start every node or scheduler with backup.to"
+        : "Open the directory with the option backup in every process"
+    const start = source === "follow" ? "Start `ctl backup --follow` again" : option
+    return stands(text, `${start}. If this backup is not wanted any more, run \`ctl backup ${to} --forget\`.`)
+  }
+  if (state === "base" && (restorable.length === 0 || lag_ms > backupLagMsMax)) {
+    return begins(
+      `the backup to ${to} writes a base, and ${behind}`,
+      "New changes can be restored when the base is complete."
+    )
+  }
+  if (lag_ms <= backupLagMsMax) return undefined
+  return stands(
+    `the backup to ${to} ${behind}${because}`,
+    "Check the speed of the archive, and look for a region without a leader or a transaction that stays open."
+  )
+}
