@@ -82,14 +82,16 @@ const roomRules = [
     ["log", "manual"],
     ["writer"],
     ["replay"],
+    ["service"],
     ["internal"]
   ]),
   ...rooms("process", "packages/process/src", [
     ["settings", "runtime"],
     ["security", "dashboard"],
+    ["backup"],
     ["servers"],
     ["node", "local"],
-    ["testing"]
+    ["testing", "internal"]
   ]),
   ...rooms("server-store", "packages/server/src/store", [
     ["transport", "schedulerClient"],

@@ -42,6 +42,8 @@ export interface EmbeddedStore {
   readonly holdHistory: Effect.Effect<void, never, Scope.Scope>
   /** Moves the time of timestamps and TTLs ahead. False if another process or thread owns the directory. */
   readonly advanceClock: (ms: number) => boolean
+  /** False while another process or thread owns the directory. An owner stays the owner. */
+  readonly isOwner?: () => boolean
 }
 
 type EmbeddedClient = ClientsAndRaw & { readonly embedded: EmbeddedStore }
@@ -82,6 +84,7 @@ const openClient = Effect.fnUntraced(function* (
   const embedded: EmbeddedStore = {
     parts,
     holdHistory: Effect.acquireRelease(changeHolds(1), () => changeHolds(-1)),
+    isOwner: () => access()?.role === "owner",
     advanceClock: (ms) => {
       const now = access()
       if (now?.role !== "owner") return false

@@ -1,0 +1,160 @@
+/**
+ * Keeps a writer running until the scope closes, and says how it is doing. A directory's owner, the leader of the schedulers and
+ * `ctl backup --follow` all use it.
+ *
+ *    connect ─▶ restore, if asked ─▶ the writer runs;   after a failure: pause ─▶ connect
+ */
+import type { Archive } from "@reefkv/archive/internal"
+import { type BackupReport, backupIntervalsMax } from "@reefkv/wire/internal/backupReport"
+import { Cause, Clock, Effect, Latch, type Scope } from "effect"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import type { WriterEvent } from "../writer/BackupStatus.ts"
+import { runWriter } from "../writer/runWriter.ts"
+
+/** How long a process that stops waits for the archive. Docker kills a container after 10 s, and the message must come first. */
+export const flushMsMax = 8_000
+const pauseMsMin = 500
+const pauseMsMax = 30_000
+const checkEveryMs = 250
+const flushCheckMs = 25
+/** A cluster that is starting fails some calls. That is reported only if it lasts. */
+const quietFailuresMax = 3
+
+interface Failure {
+  readonly _tag: string
+  readonly message: string
+}
+
+export interface KeepOptions<R> extends Pick<BackupReport, "source" | "writer"> {
+  readonly archive: Archive
+  readonly connect: Effect.Effect<BackupEndpoint, Failure, R | Scope.Scope>
+  /** Runs before the first writer, and is repeated until it succeeds. */
+  readonly restore?: Effect.Effect<void, Failure, R | Scope.Scope> | undefined
+  readonly keepMs: number
+  readonly onNotice: (notice: BackupNotice) => void
+}
+
+/** Something that the writer has done. A warning means that some times cannot be restored. */
+export interface BackupNotice {
+  readonly isWarning: boolean
+  readonly message: string
+}
+
+export interface KeptBackup {
+  report(): BackupReport
+  /** Sends all that has committed. If the archive is refused, or after `flushMsMax`, it returns the reason. */
+  readonly flush: Effect.Effect<string | undefined>
+}
+
+export const keepBackup = Effect.fnUntraced(function* <R>(
+  options: KeepOptions<R>
+): Effect.fn.Return<KeptBackup, never, R | Scope.Scope> {
+  const { archive, keepMs, source, writer } = options
+  const clock = yield* Clock.Clock
+  const nowMs = () => clock.currentTimeMillisUnsafe()
+  let restore = options.restore
+  let running: Effect.Success<ReturnType<typeof runWriter>> | undefined
+  /** The last failure, until a writer works again. */
+  let problem: string | undefined
+  let failures = 0
+  /** The number of attempts that have begun, and the last one whose writer has stopped. */
+  let attempts = 0
+  let stoppedAttempt = 0
+  const endOfPause = Latch.makeUnsafe(false)
+  /** What the earlier writers have reached. */
+  let currentAtMs = nowMs()
+  let restorable: BackupReport["restorable"] = []
+
+  const report = (): BackupReport => {
+    const status = running?.status()
+    const works = status?.state === "base" || status?.state === "following"
+    if (works) problem = undefined
+    if (status?.state === "following") failures = 0
+    if (status !== undefined && (works || status.restorable.length > 0)) {
+      currentAtMs = nowMs() - status.lagMs
+      restorable = status.restorable
+        .slice(-backupIntervalsMax)
+        .map(({ from, until }) => ({ from_ms: from, until_ms: until }))
+    }
+    const cause = status?.problem ?? problem
+    const failing = status?.state === "failing" || status?.state === "stopped" || problem !== undefined
+    return {
+      to: archive.name,
+      source,
+      writer,
+      state: restore !== undefined ? "restoring" : failing ? "failing" : (status?.state ?? "starting"),
+      lag_ms: Math.max(0, Math.round(nowMs() - currentAtMs)),
+      restorable,
+      ...(cause !== undefined && { problem: cause }),
+      reported_ms: nowMs()
+    }
+  }
+
+  const onEvent = ({ message, type }: WriterEvent): void => {
+    // The other events are changes of the state, which the report shows.
+    if (type === "base" || type === "gap") options.onNotice({ isWarning: type === "gap", message })
+  }
+  const attempt = Effect.gen(function* () {
+    attempts++
+    if (restore !== undefined) {
+      yield* Effect.scoped(restore)
+      restore = undefined
+      problem = undefined
+      currentAtMs = nowMs()
+    }
+    const endpoint = yield* options.connect
+    const started = yield* runWriter(endpoint, archive, { keepMs, onEvent })
+    running = started
+    // A writer stops if it finds an object of another one, such as the last object of the previous leader.
+    while (started.status().state !== "stopped") yield* Effect.sleep(checkEveryMs)
+    problem = report().problem ?? "the writer has stopped"
+    stoppedAttempt = attempts
+  }).pipe(
+    Effect.scoped,
+    Effect.catch(({ _tag, message }) =>
+      Effect.sync(() => {
+        if (_tag !== "KvError" || failures >= quietFailuresMax) problem = message
+      })
+    ),
+    // A bug in the backup must not stop the store, and must not pass unnoticed.
+    Effect.catchDefect((defect) =>
+      Effect.sync(() => {
+        problem = `the writer has failed: ${Cause.pretty(Cause.die(defect))}`
+      })
+    )
+  )
+  const pause = Effect.suspend(() => {
+    running = undefined
+    return Effect.timeoutOption(endOfPause.await, Math.min(pauseMsMax, pauseMsMin * 2 ** failures++))
+  })
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(attempt, pause)))
+
+  const flushOnce = Effect.suspend(() => {
+    const current = running
+    if (current === undefined) return Effect.succeed(false)
+    const replaced = Effect.gen(function* () {
+      while (running === current) yield* Effect.sleep(checkEveryMs)
+      return false
+    })
+    return Effect.raceFirst(Effect.isSuccess(current.flush), replaced)
+  })
+  const flush = Effect.gen(function* () {
+    // No client can commit before the restore has finished.
+    if (restore !== undefined) return undefined
+    const earlier = attempts
+    while (!(yield* flushOnce)) {
+      // A writer that has begun since this call was refused too, so waiting cannot help.
+      if (stoppedAttempt > earlier) return problem
+      if (attempts === earlier) yield* endOfPause.release
+      yield* Effect.sleep(flushCheckMs)
+    }
+    return undefined
+  })
+  const whyNot = Effect.sync(() => {
+    const { problem, state } = report()
+    if (problem !== undefined) return problem
+    const work = state === "base" ? "the base was not complete" : "the changes were not sent"
+    return `${work} within ${flushMsMax / 1_000} s`
+  })
+  return { report, flush: Effect.timeoutOrElse(flush, { duration: flushMsMax, orElse: () => whyNot }) }
+})
