@@ -50,6 +50,8 @@ const othersVariables: ReadonlySet<string> = new Set([
   "REEFKV_CERT",
   "REEFKV_KEY",
   "REEFKV_TOKEN",
+  "REEFKV_BACKUP_KEY",
+  "REEFKV_BACKUP_OLD_KEYS",
   "REEFKV_KV_CONNECT_TOKEN"
 ])
 

@@ -14,6 +14,8 @@ export interface Key<A> {
   readonly schema: Schema.Codec<A, string>
   /** In TOML the value may also be a table. */
   readonly isPairs?: true
+  /** On the command line, the flag without a value means true. */
+  readonly isSwitch?: true
   /** For a key with rules: its value, from the values of those keys of its section that are set. */
   readonly resolve?: (given: Readonly<Record<string, unknown>>) => A
 }

@@ -52,6 +52,7 @@ export const nodeKeys = {
   tracing,
   security,
   raftstore,
+  backup: schedulerKeys.backup,
   recovery: {
     clusterId: text(
       "",

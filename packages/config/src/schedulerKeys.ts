@@ -7,6 +7,7 @@ import {
   schedulerNames,
   withinReserveLimits
 } from "@reefkv/scheduler"
+import { backupKeys } from "./backupKeys.ts"
 import { choice, durationMs, flag, following, integer, list, ratio, sizeMib, storeIds, text } from "./key.ts"
 import { securityKeys } from "./securityKeys.ts"
 import { engineKinds, storeKeys } from "./storeKeys.ts"
@@ -29,6 +30,7 @@ export const schedulerKeys = {
   },
   log: storeKeys.log,
   security: securityKeys,
+  backup: backupKeys,
   recovery: {
     clusterId: text(
       "",

@@ -5,6 +5,7 @@ import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Layer } from "effect"
 import { Command } from "effect/cli"
+import { attendBackup } from "./backup/attendBackup.ts"
 import { furtherStoreArgument, receiveFurtherStore, runFurtherStore, tellNodeOfServing } from "./node/furtherStores.ts"
 import { startNodeWith } from "./node/startNode.ts"
 import { keepMemoryTarget } from "./runtime/memoryTarget.ts"
@@ -58,8 +59,11 @@ const announceScheduler = (server: SchedulerServer["Service"], dashboardFiles: D
 
 /** `dashboardFiles`: the page, which an app provides. */
 export const schedulerCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]) => {
-  const announce = ({ security, server: { addr } }: SchedulerValues, server: SchedulerServer["Service"]) =>
-    Effect.andThen(announceScheduler(server, dashboardFiles), tellReach(security, [addr]))
+  const announce = (values: SchedulerValues, server: SchedulerServer["Service"]) =>
+    attendBackup(values, server.advertiseAddress).pipe(
+      Effect.andThen(announceScheduler(server, dashboardFiles)),
+      Effect.andThen(tellReach(values.security, [values.server.addr]))
+    )
   const serveAlone = (values: SchedulerValues) =>
     Layer.launch(
       Layer.provide(
@@ -69,7 +73,7 @@ export const schedulerCommand = (env: Env, dashboardFiles?: DashboardOptions["fi
     )
   const serveInGroup = (values: SchedulerValues) =>
     Effect.provide(
-      Effect.flatMap(MemberServer, (server) => Effect.andThen(announce(values, server), server.failed)),
+      Effect.flatMap(MemberServer, (server) => Effect.scoped(Effect.andThen(announce(values, server), server.failed))),
       memberProcess(values, dashboardFiles)
     )
   return configCommand("scheduler", "Run the scheduler of a cluster", schedulerKeys, env, (values, adjustments) =>

@@ -5,6 +5,7 @@ import { type SchedulerEvent, SchedulerEvents } from "@reefkv/scheduler"
 import { MemberServer } from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
+import { attendBackup } from "../backup/attendBackup.ts"
 import { keepMemoryTarget } from "../runtime/memoryTarget.ts"
 import type { EngineKind } from "../servers/engines.ts"
 import { memberProcess, SchedulerServer, schedulerProcess } from "../servers/schedulerProcess.ts"
@@ -49,6 +50,9 @@ export const startLocalCluster = Effect.fnUntraced(function* (options: LocalClus
     Array.from({ length: options.stores - 1 }, (_, i) => i + 2),
     (number) => startStore(options, endpoints.join(), number),
     { concurrency: "unbounded", discard: true }
+  ).pipe(
+    // After the stores, so that they still serve when the backup sends its last changes.
+    Effect.andThen(Effect.flatMap(schedulerValues(options, {}), (values) => attendBackup(values, endpoints[0]!)))
   )
   return { schedulerAddress: endpoints[0]!, endpoints, startRest }
 })

@@ -84,6 +84,7 @@ export const nodeParts = Effect.fnUntraced(function* (
     storage: { engine: storage.engine, dataDir: join(directory, "scheduler") },
     log,
     security,
+    backup: values.backup,
     recovery: { clusterId: "" },
     schedule
   }

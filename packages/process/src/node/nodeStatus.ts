@@ -19,6 +19,8 @@ export interface NodeStatus {
   readonly serves: boolean
   /** What is missing until the cluster serves, or until it has the replicas that its peers allow. */
   readonly waitsFor: string | undefined
+  /** Why the cluster will not serve: `backup.restore-if-empty` cannot read its archive. */
+  readonly failure?: string
 }
 
 const decodeAnswer = Schema.decodeUnknownEffect(
@@ -27,6 +29,11 @@ const decodeAnswer = Schema.decodeUnknownEffect(
       Schema.String,
       Schema.Struct({
         problems: Schema.Array(Schema.Struct({ kind: Schema.String, text: Schema.String })),
+        backups: Schema.optional(
+          Schema.Array(
+            Schema.Struct({ to: Schema.String, state: Schema.String, problem: Schema.optional(Schema.String) })
+          )
+        ),
         schedulers: Schema.Array(Schema.Struct({ role: Schema.String })),
         stores: Schema.Struct({ count: Schema.Number }),
         regions: Schema.Struct({ replicas_wanted: Schema.Number })
@@ -40,6 +47,12 @@ const statusOf = (answer: Answer, peers: number, isFirstStart: boolean): NodeSta
   if (typeof answer === "string") return { serves: false, waitsFor: answer }
   const { problems, regions, schedulers, stores } = answer
   const textOf = (...kinds: ReadonlyArray<string>) => problems.find(({ kind }) => kinds.includes(kind))?.text
+  const restoring = answer.backups?.find(({ state }) => state === "restoring")
+  if (restoring !== undefined) {
+    const { problem, to } = restoring
+    const failure = problem === undefined ? {} : { failure: `the cluster cannot be restored from ${to}: ${problem}` }
+    return { serves: false, waitsFor: textOf("no-store") ?? `the cluster is being restored from ${to}`, ...failure }
+  }
   const noStore = textOf("no-store")
   if (noStore !== undefined || !isFirstStart) return { serves: noStore === undefined, waitsFor: noStore }
   const voters = schedulers.filter(({ role }) => role !== "learner").length

@@ -11,6 +11,8 @@ import { validateStoreConfig } from "@reefkv/core"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import type { ClusterId } from "@reefkv/wire"
 import { Context, Effect, FileSystem, Layer, Scope } from "effect"
+import { attendBackup } from "../backup/attendBackup.ts"
+import { backupArchive } from "../backup/backupArchive.ts"
 import type { memberProcess } from "../servers/schedulerProcess.ts"
 import { StoreServer, storeProcess } from "../servers/storeProcess.ts"
 import type { StartError } from "../settings/command.ts"
@@ -100,6 +102,7 @@ export const startNodeWith = Effect.fnUntraced(function* (
   const entries = yield* entriesOf(directory)
   // Before the scheduler writes anything.
   yield* obeyRules("raftstore", values.raftstore, validateStoreConfig)
+  yield* backupArchive(values.backup)
   yield* checkStores(values, entries)
   if (values.node.stores > 1 && runStore === inNoProcess) {
     return yield* new ConfigProblems({ problems: ["node.stores: only the command `reefkv node` runs several stores"] })
@@ -122,9 +125,10 @@ export const startNodeWith = Effect.fnUntraced(function* (
   const further = yield* furtherStoresOf(values, parts)
   for (const one of further) yield* prepareNodeFolder(one.values.storage)
   const ends = yield* Effect.forEach(further, (one) => inOwnScope(runStore(one)), { concurrency: further.length || 1 })
-  // This runs first. The regions' new leaders need the scheduler, so it must have moved before them.
+  // This runs before the stores stop. The regions' new leaders need the scheduler, so it must have moved before them.
   yield* Effect.addFinalizer(() => member.retire)
   yield* markAsNode(directory)
+  yield* attendBackup(values, parts.address)
   return {
     clusterId: store.clusterId,
     address: parts.address,

@@ -16,6 +16,8 @@ export interface Shell {
   readonly isTerminal?: boolean
   /** After this, a stop by a signal is a failure. For a server it is the normal end. */
   readonly mustFinish: Effect.Effect<void>
+  /** Takes back `mustFinish`, for a command that runs until it is stopped and has ended in good order. */
+  readonly hasFinished?: Effect.Effect<void>
 }
 
 export const Shell = Context.Reference<Shell>("@reefkv/process/Shell", {

@@ -66,6 +66,9 @@ export const runProcess = <
     isTerminal: process.stdout.isTTY === true,
     mustFinish: Effect.sync(() => {
       mustFinish = true
+    }),
+    hasFinished: Effect.sync(() => {
+      mustFinish = false
     })
   }
   const failed = (cause: Cause.Cause<unknown>): number => {

@@ -11,6 +11,7 @@ import {
 } from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { Effect, Layer } from "effect"
+import { makeLeaderBackup } from "../backup/leaderBackup.ts"
 import { connectKeys } from "../dashboard/connectKeys.ts"
 import { layerMachineTime } from "../runtime/machineTime.ts"
 import { ownNameOnly } from "../security/rights.ts"
@@ -49,6 +50,7 @@ export const schedulerProcess = (values: SchedulerValues, dashboardFiles?: Dashb
       const { host, port } = yield* parseAddress("server.addr", values.server.addr)
       yield* obeyRules("schedule", values.schedule, validateSchedulerConfig)
       const clusterId = yield* parseClusterId(values.recovery.clusterId)
+      const { gate, startBackup } = yield* makeLeaderBackup(values.backup, values.server.name)
       const engine = yield* loadEngine(values.storage.engine)
       const files = { directory: expandHome(values.storage.dataDir), cacheBytes: schedulerCacheBytes }
       return schedulerServerLayerInDirectory(
@@ -58,11 +60,12 @@ export const schedulerProcess = (values: SchedulerValues, dashboardFiles?: Dashb
           name: values.server.name,
           advertiseAddress: values.server.advertiseAddr === "" ? undefined : values.server.advertiseAddr,
           scheduler: { config: values.schedule, ...(clusterId === undefined ? {} : { clusterId, isRecovery: true }) },
-          dashboard: { connectKeys, files: dashboardFiles }
+          dashboard: { connectKeys, files: dashboardFiles },
+          startBackup
         },
         engine,
         files
-      ).pipe(Layer.provide(servicesOf(values)))
+      ).pipe(Layer.provide([servicesOf(values), gate]))
     })
   )
 
@@ -96,8 +99,9 @@ export const memberProcess = (
           ? undefined
           : yield* Effect.mapError(ownNameOnly(tls), (text) => new ConfigProblems({ problems: [`security: ${text}`] }))
       const dashboard = { connectKeys, files: dashboardFiles, publicNames }
-      const options = { host, port, ...seats, config: values.schedule, dashboard, peers }
-      return memberServerLayerInDirectory(options, engine, files)
+      const { gate, startBackup } = yield* makeLeaderBackup(values.backup, seats.seat.name)
+      const options = { host, port, ...seats, config: values.schedule, dashboard, peers, startBackup }
+      return Layer.provide(memberServerLayerInDirectory(options, engine, files), gate)
     })
   ).pipe(Layer.provide(servicesOf(values)))
 

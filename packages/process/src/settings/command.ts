@@ -31,7 +31,8 @@ const keyFlags = (table: Table, aliases: Aliases): Record<string, Flag.Flag<Opti
     for (const [key, spec] of Object.entries(keys)) {
       const name = keyName(section, key)
       const alias = aliases[name]
-      flags[name] = (alias === undefined ? Flag.String(name) : Flag.withAlias(Flag.String(name), alias)).pipe(
+      const flag: Flag.Flag<string> = spec.isSwitch ? Flag.map(Flag.Boolean(name), String) : Flag.String(name)
+      flags[name] = (alias === undefined ? flag : Flag.withAlias(flag, alias)).pipe(
         Flag.withDescription(
           `${spec.doc} The value is ${spec.expects}. The default is ${spec.defaultText || "empty"}. The environment variable is ${envName(section, key)}`
         ),

@@ -1,0 +1,30 @@
+/** The configuration keys of the continuous backup, of nodes and schedulers. No key has a secret as its value. */
+import { durationMs, flag, list, text } from "./key.ts"
+
+export const backupKeys = {
+  to: text(
+    "",
+    "The archive of a continuous backup: s3://bucket/prefix, or a folder that all machines share. Give every node or scheduler the same value, because the leader of the schedulers writes the backup. The credentials for S3 come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
+  ),
+  keepMs: durationMs(
+    30 * 86_400_000,
+    "Every moment of this period can be restored. Older parts of the archive are deleted."
+  ),
+  restoreIfEmpty: {
+    ...flag(false, "Whether a cluster without data first restores the newest state of the archive."),
+    isSwitch: true as const
+  },
+  keyFile: text(
+    "",
+    "A file with the key that encrypts the archive. Without it, the key comes from REEFKV_BACKUP_KEY. Without any key, the archive is not encrypted."
+  ),
+  oldKeyFiles: list(
+    [],
+    "Files with earlier keys, which only decrypt. Without them, the keys come from REEFKV_BACKUP_OLD_KEYS."
+  ),
+  s3Endpoint: text(
+    "",
+    "The URL of the S3 server. Without it, the URL comes from AWS_ENDPOINT_URL, or is that of Amazon S3."
+  ),
+  s3Region: text("", "The region of the bucket. Without it, the region comes from AWS_REGION.")
+}

@@ -1,0 +1,90 @@
+/** The routes `/backups` of the schedulers' leader. Any scheduler forwards them. TLS and the token come from `Security`. */
+import { request as plainRequest } from "node:http"
+import { request as secureRequest } from "node:https"
+import { KvError } from "@reefkv/client"
+import { headerOfToken, Security, tokenHeader } from "@reefkv/grpc"
+import { type BackupReport, parseBackupReport } from "@reefkv/wire/internal/backupReport"
+import { Effect, Result } from "effect"
+
+const answerMs = 5_000
+const answerLengthMax = 1024 ** 2
+
+export interface LeaderRequest {
+  readonly method: "GET" | "PUT" | "POST" | "DELETE"
+  readonly path: string
+  readonly body?: unknown
+  readonly timeoutMs?: number
+}
+
+const unavailable = (message: string) => new KvError({ reason: "unavailable", message })
+
+const exchange = Effect.fnUntraced(function* (
+  address: string,
+  { body, method, path, timeoutMs = answerMs }: LeaderRequest
+) {
+  const { tls, token } = yield* Security
+  const isSecure = tls !== undefined || address.startsWith("https://")
+  const url = `${isSecure ? "https" : "http"}://${address.replace(/^https?:\/\/|\/+$/g, "")}${path}`
+  const { ca, cert, key } = tls?.current() ?? {}
+  const headers = token === undefined ? {} : { [tokenHeader]: headerOfToken(token.current()) }
+  const { status, text } = yield* Effect.callback<{ status: number; text: string }, KvError>((resume, signal) => {
+    const fail = (error: Error) => resume(Effect.fail(unavailable(`${address} does not answer: ${error.message}`)))
+    // Without an agent, no proxy is used and no idle connection keeps the process alive.
+    const request = (isSecure ? secureRequest : plainRequest)(url, {
+      agent: false,
+      ca,
+      cert,
+      headers,
+      key,
+      method,
+      signal
+    })
+    request.on("error", fail).on("response", (response) => {
+      let text = ""
+      response.setEncoding("utf8").on("error", fail)
+      response.on("data", (part: string) => {
+        text += part
+        if (text.length > answerLengthMax) request.destroy(new Error("the answer is too long"))
+      })
+      response.on("end", () => resume(Effect.succeed({ status: response.statusCode ?? 0, text })))
+    })
+    request.end(body === undefined ? undefined : JSON.stringify(body))
+  }).pipe(
+    Effect.timeoutOrElse({
+      duration: timeoutMs,
+      orElse: () => unavailable(`${address} has not answered within ${timeoutMs} ms`)
+    })
+  )
+  const answer = Result.getOrElse(
+    Result.try((): unknown => JSON.parse(text)),
+    () => text
+  )
+  if (status === 200) return answer
+  const said = typeof answer === "string" && answer !== "" ? answer : `${address} answers with status ${status}`
+  const message = said.startsWith("unknown path")
+    ? "the leader of the schedulers runs a release without continuous backups"
+    : said
+  return yield* new KvError({ reason: status === 403 ? "denied" : status === 503 ? "unavailable" : "refused", message })
+})
+
+/** Tries the addresses in turn, so the request must be safe to repeat. */
+export const askLeader = Effect.fnUntraced(function* (addresses: ReadonlyArray<string>, request: LeaderRequest) {
+  let failure = unavailable("no address of a scheduler is known")
+  for (const address of addresses) {
+    const result = yield* Effect.result(exchange(address, request))
+    if (Result.isSuccess(result)) return result.success
+    failure = result.failure
+    if (failure.reason !== "unavailable") break
+  }
+  return yield* failure
+})
+
+export const askReports = (addresses: ReadonlyArray<string>): Effect.Effect<ReadonlyArray<BackupReport>, KvError> =>
+  Effect.flatMap(askLeader(addresses, { method: "GET", path: "/backups" }), (answer) =>
+    Array.isArray(answer)
+      ? Effect.succeed(answer.flatMap((one) => parseBackupReport(one) ?? []))
+      : Effect.fail(new KvError({ reason: "refused", message: "the scheduler's answer is no list of backups" }))
+  )
+
+export const sendReport = (addresses: ReadonlyArray<string>, report: BackupReport): Effect.Effect<void, KvError> =>
+  Effect.asVoid(askLeader(addresses, { method: "PUT", path: "/backups", body: report }))

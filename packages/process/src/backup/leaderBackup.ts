@@ -1,0 +1,124 @@
+/**
+ * The continuous backup of a cluster. The leader of the schedulers runs the writer for the time of its term, as a client of its own
+ * port, and reports to itself once a second. A leader without `backup.to` reports that nothing continues the backup.
+ */
+import type { Archive, BackupNotice } from "@reefkv/backup/internal"
+import type { SchedulerServiceShape } from "@reefkv/scheduler"
+import type { MemberServerOptions } from "@reefkv/server"
+import { ClientGate } from "@reefkv/server/internal"
+import { type BackupReport, findBackupProblem } from "@reefkv/wire/internal/backupReport"
+import { Effect, Layer, Queue } from "effect"
+import { type BackupValues, backupArchive, loadBackups } from "./backupArchive.ts"
+
+const reportEveryMs = 1_000
+/** While a backup stands still, the log repeats that at this interval. */
+const warnEveryMs = 600_000
+const bootstrapPollMs = 50
+const noticesMax = 64
+/** Set when `restore-if-empty` has done its work. Later leaders then serve at once, and need no archive for that. */
+const restoredRecord = "backup-restore-checked"
+
+/** A report fails if the term is ending or the disk is full. Both have their own lines in the log. */
+const report = (scheduler: SchedulerServiceShape, next: BackupReport) =>
+  Effect.catch(scheduler.backups?.report(next) ?? Effect.void, ({ message }) =>
+    Effect.logDebug(`the backup's report was not saved: ${message}`)
+  )
+
+/** Also for backups of `ctl backup --follow`. */
+const logProblems = Effect.fnUntraced(function* (scheduler: SchedulerServiceShape) {
+  const warned = new Map<string, number>()
+  for (;;) {
+    for (const one of scheduler.backups?.all() ?? []) {
+      const found = findBackupProblem(one, "cluster")
+      if (found?.kind === "backup-stands") {
+        if (one.reported_ms - (warned.get(one.to) ?? 0) < warnEveryMs) continue
+        warned.set(one.to, one.reported_ms)
+        yield* Effect.logWarning(`${found.text}. ${found.advice}`)
+      } else if (one.state === "following" && warned.delete(one.to)) {
+        yield* Effect.logInfo(`the backup to ${one.to} has caught up`)
+      }
+    }
+    yield* Effect.sleep(reportEveryMs)
+  }
+})
+
+const reportNoWriter = Effect.fnUntraced(function* (scheduler: SchedulerServiceShape, name: string) {
+  const last = scheduler.backups?.all().find(({ source }) => source === "option")
+  const problem = `${name} leads the schedulers, and has no backup.to`
+  if (last !== undefined) yield* report(scheduler, { ...last, state: "stopped", problem, restorable: [] })
+  return Effect.succeed(problem)
+})
+
+/** Fails if the settings are wrong. `name` says which process this is. `gate` keeps clients away during a restore. */
+export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValues, name: string) {
+  const archive = yield* backupArchive(values)
+  let whyClosed = values.restoreIfEmpty ? `the cluster is being restored from ${archive?.name}` : undefined
+
+  const restoreOnce = Effect.fnUntraced(function* (
+    scheduler: SchedulerServiceShape,
+    from: Archive,
+    connect: Connect,
+    onNotice: (notice: BackupNotice) => void
+  ) {
+    const { describeRestored, restoreIfEmpty, restoreMessages } = yield* loadBackups
+    const onProgress = restoreMessages(
+      from.name,
+      (message) => onNotice({ isWarning: false, message }),
+      () => performance.now()
+    )
+    const restored = yield* restoreIfEmpty(yield* connect, from, { onProgress })
+    if (restored !== undefined) {
+      for (const line of `the cluster was empty: ${describeRestored(restored)}`.split("\n"))
+        yield* Effect.logWarning(line)
+    }
+    yield* scheduler.putRecord(restoredRecord, Uint8Array.of(1))
+    whyClosed = undefined
+  })
+
+  const runWriter = Effect.fnUntraced(function* (
+    scheduler: SchedulerServiceShape,
+    to: Archive,
+    endpoint: Effect.Effect<string>
+  ) {
+    const { keepBackup } = yield* loadBackups
+    const connect = connectTo(scheduler, endpoint)
+    // If the record cannot be read, the restore checks again that the cluster has data.
+    const isChecked = yield* Effect.orElseSucceed(scheduler.getRecord(restoredRecord), () => undefined)
+    if (isChecked !== undefined) whyClosed = undefined
+    const notices = yield* Queue.sliding<BackupNotice>(noticesMax)
+    const onNotice = (notice: BackupNotice): void => void Queue.offerUnsafe(notices, notice)
+    const logNotice = ({ isWarning, message }: BackupNotice) =>
+      isWarning ? Effect.logWarning(message) : Effect.logInfo(message)
+    yield* Effect.forkScoped(Effect.forever(Effect.flatMap(Queue.take(notices), logNotice)))
+    const kept = yield* keepBackup({
+      archive: to,
+      connect,
+      restore: whyClosed === undefined ? undefined : restoreOnce(scheduler, to, connect, onNotice),
+      keepMs: values.keepMs,
+      source: "option",
+      writer: name,
+      onNotice
+    })
+    const reportNow = Effect.suspend(() => report(scheduler, kept.report()))
+    // The first report precedes the first request of the term, so `open` cannot miss a restore.
+    yield* reportNow
+    yield* Effect.forkScoped(Effect.forever(Effect.delay(reportNow, reportEveryMs)))
+    return Effect.tap(kept.flush, () => reportNow)
+  })
+
+  const startBackup: MemberServerOptions["startBackup"] = Effect.fnUntraced(function* (scheduler, endpoint) {
+    const flush = yield* archive === undefined
+      ? reportNoWriter(scheduler, name)
+      : runWriter(scheduler, archive, endpoint)
+    yield* Effect.forkScoped(logProblems(scheduler))
+    return flush
+  })
+  return { startBackup, gate: Layer.succeed(ClientGate, { whyClosed: () => whyClosed }) }
+})
+
+const connectTo = Effect.fnUntraced(function* (scheduler: SchedulerServiceShape, endpoint: Effect.Effect<string>) {
+  const { connectEndpoint, passingGate } = yield* loadBackups
+  while (!(yield* scheduler.isBootstrapped)) yield* Effect.sleep(bootstrapPollMs)
+  return yield* passingGate(connectEndpoint({ endpoints: [yield* endpoint] }))
+})
+type Connect = ReturnType<typeof connectTo>
