@@ -122,6 +122,8 @@ export const ClusterHealth = Schema.Struct({
       Schema.Struct({ name: Schema.String, address: Schema.String, role: Schema.String, is_silent: Schema.Boolean })
     )
   ),
+  /** Earlier releases have no such field. `parseBackupReport` reads its elements. */
+  backups: Schema.optional(Schema.Array(Schema.Unknown)),
   stores: Schema.Struct({
     count: Schema.Number,
     alive: Schema.Number,

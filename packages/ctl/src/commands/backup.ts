@@ -11,6 +11,7 @@ import { countFlag } from "../flags.ts"
 import { backups, openEndpoint } from "../openEndpoint.ts"
 import { Progress } from "../Progress.ts"
 import { print, root } from "../root.ts"
+import { continuousBackup, followFlags, isContinuous } from "./followBackup.ts"
 
 const jobs = countFlag("jobs", 1, 64).pipe(
   Flag.withDescription(
@@ -44,10 +45,12 @@ export const backup = Command.make(
       Flag.withDefault(0)
     ),
     jobs,
+    ...followFlags,
     ...archiveFlags
   },
   Effect.fnUntraced(
     function* ({ folder, jobs, keepHours, since, ...flags }) {
+      if (isContinuous(flags)) return yield* continuousBackup(folder, flags, Option.isSome(since) || keepHours > 0)
       if (keepHours > 0 && Option.isSome((yield* root).data)) {
         return yield* new CtlError({
           message: "--keep-hours: an embedded database keeps versions by its option historyMs",
@@ -83,7 +86,8 @@ export const backup = Command.make(
       command: "ctl backup tuesday --since monday",
       description: "Back up only the changes. A restore needs both folders"
     },
-    { command: "ctl backup s3://bucket/monday --key-file backup.key", description: "Back up to S3, encrypted" }
+    { command: "ctl backup s3://bucket/monday --key-file backup.key", description: "Back up to S3, encrypted" },
+    { command: "ctl backup s3://bucket/shop --follow", description: "Keep a continuous backup until Ctrl-C" }
   ])
 )
 

@@ -2,11 +2,14 @@
 
 import { bytesText, plural } from "@reefkv/backup/internal/data"
 import { terminalLine } from "@reefkv/wire"
-import { Effect } from "effect"
+import { parseBackupReport } from "@reefkv/wire/internal/backupReport"
+import { Effect, Option } from "effect"
 import { Command } from "effect/cli"
+import { backupLine } from "../backupLine.ts"
 import { CtlError } from "../CtlError.ts"
 import type { ClusterHealth } from "../pdFormats.ts"
-import { pdApi, print } from "../root.ts"
+import { pdApi, print, root } from "../root.ts"
+import { directoryHealth } from "./directoryStatus.ts"
 
 /** Ids in one line; the rest is counted. `--json` has up to 100. */
 const idsMax = 10
@@ -28,6 +31,20 @@ const memberLines = (members: NonNullable<ClusterHealth["schedulers"]>): Readonl
   if (members.length < 2) return []
   const texts = members.map(({ is_silent, name, role }) => `${name} ${role}${is_silent ? " (silent)" : ""}`)
   return [`members   ${terminalLine(texts.join(", "))}`]
+}
+
+const backupLines = (reports: ReadonlyArray<unknown>): ReadonlyArray<string> =>
+  reports
+    .flatMap((one) => parseBackupReport(one) ?? [])
+    .map((report) => `backup    ${terminalLine(backupLine(report))}`)
+
+const showDirectory = ({ backups, problems }: Effect.Success<ReturnType<typeof directoryHealth>>): string => {
+  if (backups.length === 0) return "The directory has no continuous backup."
+  return [
+    ...(problems.length === 0 ? ["All is well."] : problems.flatMap(problemLines)),
+    "",
+    ...backupLines(backups)
+  ].join("\n")
 }
 
 const headline = ({ is_fragile, is_well }: ClusterHealth): ReadonlyArray<string> => {
@@ -58,6 +75,7 @@ const show = (health: ClusterHealth): string => {
     `stores    ${stores.count === 0 ? "none" : storeParts.join(", ")}`,
     `regions   ${regionParts.join(", ")}${silent > 0 ? " (as last reported)" : ""}`,
     ...memberLines(schedulers),
+    ...backupLines(health.backups ?? []),
     ...(is_on_one_machine === true ? ["machines  1, so the cluster stops with it"] : [])
   ].join("\n")
 }
@@ -66,12 +84,13 @@ export const status = Command.make(
   "status",
   {},
   Effect.fnUntraced(function* () {
-    const health = yield* (yield* pdApi).health
-    yield* print(health, () => show(health))
+    const { data } = yield* root
+    const health = Option.isSome(data) ? yield* directoryHealth(data.value) : yield* (yield* pdApi).health
+    yield* print(health, () => ("stores" in health ? show(health) : showDirectory(health)))
     if (!health.is_well) return yield* new CtlError({ message: "" })
   })
 ).pipe(
   Command.withDescription(
-    "Show the cluster's problems and what to do about them. The exit code is 0 if nothing has failed (warnings do not count), 1 after a failure, and 3 if the cluster does not answer"
+    "Show the cluster's problems and what to do about them. With --data, show the continuous backup of a directory. The exit code is 0 if nothing has failed (warnings do not count), 1 after a failure, and 3 if the cluster does not answer"
   )
 )

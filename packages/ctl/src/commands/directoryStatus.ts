@@ -1,0 +1,22 @@
+/** `status` with `--data`: the continuous backups of a directory. It reads their reports, and does not open the store. */
+import { existsSync } from "node:fs"
+import { join } from "node:path"
+import { backupAsOf, findBackupProblem } from "@reefkv/wire/internal/backupReport"
+import { Clock, Effect } from "effect"
+import { CtlError } from "../CtlError.ts"
+
+export const directoryHealth = Effect.fnUntraced(function* (directory: string) {
+  if (!existsSync(join(directory, "store"))) {
+    return yield* new CtlError({ message: `${directory} is not the directory of an embedded database` })
+  }
+  const { readReports } = yield* Effect.promise(() => import("@reefkv/backup/internal/reports"))
+  const nowMs = yield* Clock.currentTimeMillis
+  const backups = yield* Effect.try({
+    try: () => readReports(directory).map((report) => backupAsOf(report, nowMs)),
+    catch: (error) => new CtlError({ message: error instanceof Error ? error.message : String(error) })
+  })
+  const problems = backups
+    .flatMap((report) => findBackupProblem(report, "directory") ?? [])
+    .map((problem) => ({ ...problem, severity: "warning" as const, store_ids: [], region_ids: [] }))
+  return { is_well: problems.every(({ kind }) => kind !== "backup-stands"), problems, backups }
+})

@@ -1,0 +1,176 @@
+/** `backup --follow` and `backup --forget`: a continuous backup whose writer is this command. */
+import { hostname } from "node:os"
+import { resolve } from "node:path"
+import type { Archive } from "@reefkv/backup/internal"
+import { Shell } from "@reefkv/process"
+import { askLeader, askReports, sendReport } from "@reefkv/process/internal/backup"
+import { terminalLine } from "@reefkv/wire"
+import { parseDuration } from "@reefkv/wire/internal"
+import { type BackupReport, backupAsOf, findBackupProblem } from "@reefkv/wire/internal/backupReport"
+import { Console, Effect, Option } from "effect"
+import { Flag } from "effect/cli"
+import { type ArchiveFlags, accessOf } from "../archiveFlags.ts"
+import { backupLine } from "../backupLine.ts"
+import { CtlError } from "../CtlError.ts"
+import { switchFlag } from "../flags.ts"
+import { backups, openEndpoint } from "../openEndpoint.ts"
+import { addressesIn } from "../PdApi.ts"
+import { print, root } from "../root.ts"
+
+const reportEveryMs = 1_000
+const startCheckMs = 50
+const keepMsDefault = 30 * 86_400_000
+
+export const followFlags = {
+  follow: switchFlag(
+    "follow",
+    "Keep running, and send every change to the archive: a continuous backup. Ctrl-C sends the rest and ends it"
+  ),
+  keep: Flag.String("keep").pipe(
+    Flag.withDescription("With --follow: every moment of this period can be restored. The default is 30d"),
+    Flag.optional
+  ),
+  forget: switchFlag(
+    "forget",
+    "End a continuous backup whose writer was stopped. The status stops reporting it, and the archive stays as it is"
+  )
+}
+
+const failedWith = (message: string) => (error: unknown) =>
+  new CtlError({ message: `${message}: ${error instanceof Error ? error.message : String(error)}` })
+
+const knownReports = Effect.gen(function* () {
+  const { data, pd } = yield* root
+  if (Option.isNone(data)) return yield* askReports(addressesIn(pd))
+  const { readReports } = yield* backups
+  return yield* Effect.try({
+    try: () => readReports(data.value).map((report) => backupAsOf(report, Date.now())),
+    catch: failedWith(data.value)
+  })
+})
+
+/** The database keeps the reports, so its status shows the backup also when this command has died. */
+const makeSaver = Effect.gen(function* () {
+  const { data, pd } = yield* root
+  if (Option.isNone(data))
+    return (report: BackupReport) =>
+      Effect.mapError(sendReport(addressesIn(pd), report), failedWith("the cluster's status cannot show this backup"))
+  const saver = new (yield* backups).ReportSaver(resolve(data.value))
+  return (report: BackupReport) =>
+    Effect.try({ try: () => saver.save(report), catch: failedWith("the directory's status cannot show this backup") })
+})
+
+const follow = Effect.fnUntraced(function* (archive: Archive, keep: Option.Option<string>) {
+  const keepMs = Option.isSome(keep) ? parseDuration(keep.value) : keepMsDefault
+  if (keepMs === undefined || keepMs < 1_000) {
+    return yield* new CtlError({
+      message: `--keep: expected a time such as 12h or 30d, found ${JSON.stringify(Option.getOrNull(keep))}`,
+      exitCode: 2
+    })
+  }
+  const place = Option.isSome((yield* root).data) ? "directory" : "cluster"
+  const endpoint = yield* openEndpoint()
+  // Two writers would fence each other in turn. A leader of an earlier release has no reports, and the fence still holds.
+  const reports = yield* Effect.orElseSucceed(knownReports, () => [])
+  const other = reports.find(
+    ({ source, state, to }) => to === archive.name && source === "option" && state !== "stopped"
+  )
+  if (other !== undefined) {
+    return yield* new CtlError({
+      message: `${other.writer} already writes the backup to ${other.to}: name another archive`
+    })
+  }
+  const save = yield* makeSaver
+  const kept = yield* (yield* backups).keepBackup({
+    archive,
+    connect: Effect.succeed(endpoint),
+    keepMs,
+    source: "follow",
+    writer: `\`ctl backup --follow\` on ${hostname()}`,
+    onNotice: ({ isWarning, message }) => console.error(terminalLine(isWarning ? `warning: ${message}` : message))
+  })
+  // A wrong archive or key is an error of the command. Only a backup that has begun waits for its archive.
+  while (kept.report().state === "starting") yield* Effect.sleep(startCheckMs)
+  const first = kept.report()
+  if (first.state === "failing") return yield* new CtlError({ message: first.problem ?? "the backup cannot begin" })
+  let lastWarning = ""
+  const warnOnce = ({ message }: CtlError) => {
+    const isNew = message !== lastWarning
+    lastWarning = message
+    return isNew ? Console.error(`warning: ${terminalLine(message)}`) : Effect.void
+  }
+  yield* Effect.addFinalizer(
+    Effect.fnUntraced(function* () {
+      const why = yield* kept.flush
+      const report = kept.report()
+      yield* Effect.catch(save({ ...report, state: "stopped", problem: `${report.writer} was stopped` }), warnOnce)
+      if (why !== undefined) {
+        // The exit code then says that the command was cut short.
+        return yield* Console.error(
+          terminalLine(`error: the backup to ${archive.name} may lack the last changes: ${why}`)
+        )
+      }
+      yield* Console.error(`the backup to ${terminalLine(archive.name)} has all changes`)
+      yield* (yield* Shell).hasFinished ?? Effect.void
+    })
+  )
+  for (let told = ""; ; yield* Effect.sleep(reportEveryMs)) {
+    const report = kept.report()
+    yield* Effect.catch(save(report), warnOnce)
+    const found = findBackupProblem(report, place)
+    const state = `${report.state} ${found?.kind} ${report.problem}`
+    if (state !== told)
+      yield* print(report, () => terminalLine(found?.kind === "backup-stands" ? found.text : backupLine(report)))
+    told = state
+  }
+})
+
+const forget = Effect.fnUntraced(function* (archive: Archive) {
+  const { data, pd } = yield* root
+  const { forgetArchive, forgetReport } = yield* backups
+  const to = archive.name
+  const reports = yield* knownReports
+  const found = reports.find((report) => report.to === to)
+  if (found !== undefined && found.state !== "stopped") {
+    return yield* new CtlError({
+      message: `${found.writer} still writes the backup to ${to}: stop it, or remove its option, first`
+    })
+  }
+  const endpoint = yield* openEndpoint()
+  yield* forgetArchive(endpoint, archive)
+  if (found === undefined) {
+    const known = reports.length === 0 ? "" : `, but to ${reports.map((report) => report.to).join(" and ")}`
+    return yield* new CtlError({ message: `the status has no continuous backup to ${to}${known}` })
+  }
+  yield* Option.isSome(data)
+    ? Effect.try({ try: () => forgetReport(data.value, to), catch: failedWith(data.value) })
+    : askLeader(addressesIn(pd), { method: "DELETE", path: `/backups?to=${encodeURIComponent(to)}` })
+  yield* print({ forgotten: to }, () => `The backup to ${to} is forgotten. The archive is unchanged.`)
+})
+
+interface FollowFlags {
+  readonly follow: boolean
+  readonly forget: boolean
+  readonly keep: Option.Option<string>
+}
+
+export const isContinuous = (flags: FollowFlags): boolean => flags.follow || flags.forget || Option.isSome(flags.keep)
+
+/** `hasManualFlags`: the command line also has flags of a manual backup. */
+export const continuousBackup = Effect.fnUntraced(function* (
+  location: string,
+  flags: FollowFlags & ArchiveFlags,
+  hasManualFlags: boolean
+) {
+  const usage = (message: string) => new CtlError({ message, exitCode: 2 })
+  if (flags.follow && flags.forget) return yield* usage("--follow and --forget exclude each other")
+  if (!flags.follow && Option.isSome(flags.keep)) return yield* usage("--keep needs --follow")
+  if (hasManualFlags) return yield* usage("--since and --keep-hours are for a manual backup, not for a continuous one")
+  const { isFolder, openLocation } = yield* backups
+  const opening = openLocation(
+    isFolder(location) && location !== "" ? resolve(location) : location,
+    yield* accessOf(flags)
+  )
+  const archive = yield* Effect.mapError(opening, ({ message }) => usage(message))
+  return yield* flags.follow ? follow(archive, flags.keep) : forget(archive)
+})
