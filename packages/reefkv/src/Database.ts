@@ -4,6 +4,7 @@ import type { ByteStore, KvTransaction, SnapshotOptions, TransactionOptions } fr
 import { isInsideTransaction } from "@reefkv/client/internal"
 import { describeKey, type KeyPart } from "@reefkv/format"
 import type { Backups } from "./BackupCalls.ts"
+import type { BackupStatus } from "./backup/BackupOptions.ts"
 import type { Collection } from "./collections/Collection.ts"
 import { deleteAtIntervals } from "./collections/deleteExpired.ts"
 import { Indexer } from "./collections/Indexer.ts"
@@ -99,11 +100,17 @@ export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposa
    * `raw.snapshot` use the same key space as collections.
    */
   readonly raw: ByteStore
+  /**
+   * Returns the state and the lag of the continuous backup, and the times that can be restored. Returns undefined if the
+   * database has no continuous backup.
+   */
+  backupStatus(): Promise<BackupStatus | undefined>
   /** Stops the consumers and background work, and closes the files or connections. Later calls fail with `closed`. */
   close(): Promise<void>
 }
 
 export interface DatabaseOptions {
+  readonly backupStatus?: Database["backupStatus"] | undefined
   /** How long writes may rely on what they know of the indexes; see shapes.ts. */
   readonly leaseMs: number
   readonly onEvent: OnEvent
@@ -121,6 +128,7 @@ export const makeDatabase = (
   raw: ByteStore,
   {
     backups = notInSimulation,
+    backupStatus = async () => undefined,
     clock = realClock,
     isEmbedded = false,
     leaseMs,
@@ -241,6 +249,7 @@ export const makeDatabase = (
     },
     backup: async (folder, options) => (await hold(backups(background.signal))).backup(folder, options),
     restore: async (folder, options) => (await hold(backups(background.signal))).restore(folder, options),
+    backupStatus: () => hold(backupStatus()),
     raw,
     close,
     [Symbol.asyncDispose]: close

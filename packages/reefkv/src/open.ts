@@ -4,6 +4,8 @@ import { join, resolve } from "node:path"
 import { connect as connectStore, type NetworkClientOptions, open as openStore } from "@reefkv/client"
 import type { Isolation } from "@reefkv/client/facade"
 import { checkOptions, localProcess } from "@reefkv/client/internal"
+import type { BackupOptions } from "./backup/BackupOptions.ts"
+import { clusterReader, withoutBackup } from "./backup/statusReaders.ts"
 import type { ClusterOptions } from "./cluster/ClusterOptions.ts"
 import { makeRealClock } from "./common/Clock.ts"
 import { errorIn } from "./common/errors.ts"
@@ -37,6 +39,8 @@ export interface OpenOptions extends CommonOptions {
   readonly historyMs?: number
   /** Makes this process a node of a cluster, with its replicas in `directory`. */
   readonly cluster?: ClusterOptions
+  /** Keeps a copy in a folder or in S3 that is seconds old, and from which any moment can be restored. */
+  readonly backup?: BackupOptions | undefined
 }
 
 export interface ConnectOptions extends CommonOptions {
@@ -88,12 +92,14 @@ const embeddedLeaseMs = 200
 /** As in SQLite and Deno KV. */
 export const inMemory = ":memory:"
 
-const backupsOfCluster = (client: NetworkClientOptions) => async (closing: AbortSignal) =>
-  (await import("./backups.ts")).clusterBackups(client, closing)
+const backupsOfCluster = (client: NetworkClientOptions) => ({
+  backups: async (closing: AbortSignal) => (await import("./backups.ts")).clusterBackups(client, closing),
+  backupStatus: clusterReader(client)
+})
 
 type OpenArguments = [directoryOrOptions?: string | OpenOptions, options?: Omit<OpenOptions, "directory">]
 
-const openOptionNames = ["cluster", "historyMs", "isolation", "onEvent", "timeoutMs"]
+const openOptionNames = ["backup", "cluster", "historyMs", "isolation", "onEvent", "timeoutMs"]
 
 const optionsOf = ([first, second]: OpenArguments): OpenOptions => {
   // `directories.map(open)` passes an index.
@@ -119,12 +125,12 @@ const optionsOf = ([first, second]: OpenArguments): OpenOptions => {
 export const open = async (...args: OpenArguments): Promise<Database> => {
   localProcess.refuseRealDatabase?.("open")
   const [given] = args
-  const { cluster, ...options } = optionsOf(args)
+  const { backup, cluster, ...options } = optionsOf(args)
   const { directory, onEvent = makeWarn(), ...others } = options
   if (cluster !== undefined) {
     const { openNode } = await import("./cluster/openNode.ts")
-    const { client, store } = await openNode({ ...options, cluster, onEvent })
-    return makeDatabase(store, { leaseMs: clusterLeaseMs, onEvent, backups: backupsOfCluster(client) })
+    const { client, store } = await openNode({ ...options, backup, cluster, onEvent })
+    return makeDatabase(store, { leaseMs: clusterLeaseMs, onEvent, ...backupsOfCluster(client) })
   }
   const report = (message: string) => onEvent({ type: "location", message })
   if (directory === undefined && ("directory" in options || (args.length > 0 && !given))) {
@@ -140,17 +146,23 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
     )
   }
   const storeOptions = hasFiles && directory !== undefined ? { ...others, directory } : others
-  const store = await openStore({
-    ...storeOptions,
-    onDamage: (message) => onEvent({ type: "damaged", message }),
-    onClockWarning: (message) => onEvent({ type: "clock-set", message })
-  })
+  const path = hasFiles && directory ? resolve(directory) : undefined
+  const openAlone = () =>
+    openStore({
+      ...storeOptions,
+      onDamage: (message) => onEvent({ type: "damaged", message }),
+      onClockWarning: (message) => onEvent({ type: "clock-set", message })
+    })
+  const { backupStatus, store } =
+    backup === undefined
+      ? await withoutBackup(await openAlone(), path, onEvent)
+      : await (await import("./backup/openWithBackup.ts")).openWithBackup(backup, path, openAlone, onEvent)
   const { newestNow } = store.txnClient
   const backups = async (closing: AbortSignal) => (await import("./backups.ts")).embeddedBackups(store, closing)
   if (hasFiles) await warnIfHalfRestored(store.embedded, onEvent)
   const clock = makeRealClock()
   embeddedOf.set(store, {
-    directory: hasFiles && directory !== undefined ? resolve(directory) : undefined,
+    directory: path,
     advanceClock: (ms) => {
       if (!store.embedded.advanceClock(ms)) return false
       clock.advance(ms)
@@ -163,6 +175,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
     onEvent,
     newestNow,
     clock,
+    backupStatus,
     backups
   })
 }
@@ -193,6 +206,6 @@ export const connect = async (
   return makeDatabase(store, {
     leaseMs: clusterLeaseMs,
     onEvent,
-    backups: backupsOfCluster({ ...storeOptions, endpoints })
+    ...backupsOfCluster({ ...storeOptions, endpoints })
   })
 }

@@ -76,6 +76,24 @@ const flags = {
     Flag.withDescription("How long old versions are kept before GC deletes them, such as 30s. The default is 10m"),
     Flag.optional
   ),
+  backupTo: Flag.String("backup.to").pipe(
+    Flag.withDescription("Keep a continuous backup in this folder, or in s3://bucket/prefix"),
+    Flag.optional
+  ),
+  backupKeep: Flag.String("backup.keep").pipe(
+    Flag.withDescription("Every moment of this period can be restored. The default is 30d"),
+    Flag.optional
+  ),
+  backupKeyFile: Flag.String("backup.key-file").pipe(
+    Flag.withDescription(
+      "A file with the key that encrypts the archive. The default is the variable REEFKV_BACKUP_KEY"
+    ),
+    Flag.optional
+  ),
+  restoreIfEmpty: Flag.Boolean("backup.restore-if-empty").pipe(
+    Flag.withDescription("Whether a cluster without data first restores the newest state of the archive"),
+    Flag.withDefault(false)
+  ),
   verbose: Flag.Boolean("verbose").pipe(
     Flag.withDescription("Print the events of the cluster"),
     Flag.withDefault(false)
@@ -141,7 +159,11 @@ export const start = Command.make("start", flags, (input) =>
         schedulerFlags: {
           // These stores share one thread, so spreading a hot region over them would only cost time.
           "schedule.hot-region-schedule-limit": "0",
-          ...(Option.isSome(input.gcLifeTime) ? { "schedule.gc-life-time": input.gcLifeTime.value } : {})
+          ...(Option.isSome(input.gcLifeTime) ? { "schedule.gc-life-time": input.gcLifeTime.value } : {}),
+          "backup.to": Option.getOrElse(input.backupTo, () => ""),
+          "backup.key-file": Option.getOrElse(input.backupKeyFile, () => ""),
+          "backup.restore-if-empty": String(input.restoreIfEmpty),
+          ...(Option.isSome(input.backupKeep) ? { "backup.keep": input.backupKeep.value } : {})
         },
         storeFlags: {
           "storage.api-version": apiVersion,

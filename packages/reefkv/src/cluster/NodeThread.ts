@@ -7,7 +7,7 @@ import { existsSync } from "node:fs"
 import { Worker } from "node:worker_threads"
 import { errorIn, type KvError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
-import type { FromNode, NodeFlags, ToNode } from "./messages.ts"
+import type { FromNode, NodeStart, ToNode } from "./messages.ts"
 
 /** Beside this file: in the sources, and in the package. */
 const programs = ["./nodeWorker.ts", "./nodeWorker.js"]
@@ -35,7 +35,8 @@ export class NodeThread {
   isEnding = false
   private readonly worker: Worker
 
-  constructor(flags: NodeFlags) {
+  constructor(start: NodeStart) {
+    const { flags } = start
     const where = `the node ${flags["node.host"]} in ${flags["node.data-dir"]}`
     const serves = Promise.withResolvers<ReadonlyArray<string>>()
     const replicated = Promise.withResolvers<void>()
@@ -46,7 +47,7 @@ export class NodeThread {
     let failure: KvError | undefined
     let hasReported = false
     // The application's flags, such as --import or --input-type, are not meant for this program.
-    this.worker = new Worker(findProgram(), { workerData: flags, execArgv: [] })
+    this.worker = new Worker(findProgram(), { workerData: start, execArgv: [] })
     const onExit = (): void => {
       this.isEnding = true
       ended.resolve(hasReported ? failure : (failure ?? errorIn(where, "its thread was ended", "unavailable")))
@@ -62,6 +63,8 @@ export class NodeThread {
       else if (message.type === "replicated") replicated.resolve()
       else if (message.type === "log") {
         for (const { onEvent } of this.listeners) onEvent({ ...message, type: "node-log" })
+      } else if (message.type === "backup-incomplete") {
+        for (const { onEvent } of this.listeners) onEvent(message)
       } else {
         hasReported = true
         failure = message.failure && errorIn(where, message.failure.message, message.failure.reason)

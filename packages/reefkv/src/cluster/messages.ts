@@ -1,8 +1,15 @@
 /** What the application's thread and the node's thread send to each other. */
+import type { CheckedBackup } from "../backup/checkBackup.ts"
 import type { KvErrorReason } from "../common/errors.ts"
 
-/** The `workerData` of the node's thread: keys of `reefkv node`, as flags. */
+/** Keys of `reefkv node`, as flags. */
 export type NodeFlags = Readonly<Record<string, string>>
+
+/** The `workerData` of the node's thread. The keys and credentials of the backup are no flags, which errors may quote. */
+export interface NodeStart {
+  readonly flags: NodeFlags
+  readonly backupSecrets: CheckedBackup["secrets"]
+}
 
 export type ToNode = "stop"
 
@@ -14,5 +21,7 @@ export type FromNode =
   | { readonly type: "serves"; readonly endpoints: ReadonlyArray<string> }
   /** All replicas that the peers allow exist, or the node has run before. */
   | { readonly type: "replicated" }
+  /** An event for the application, as it is. */
+  | { readonly type: "backup-incomplete"; readonly message: string }
   /** The last message: files and ports are closed. */
   | { readonly type: "ended"; readonly failure?: { readonly reason: KvErrorReason; readonly message: string } }

@@ -2,6 +2,7 @@
 import { resolve } from "node:path"
 import { checkOptions } from "@reefkv/client/internal"
 import { shown } from "@reefkv/format"
+import type { CheckedBackup } from "../backup/checkBackup.ts"
 import { errorIn } from "../common/errors.ts"
 import type { ClusterOptions } from "./ClusterOptions.ts"
 import type { NodeFlags } from "./messages.ts"
@@ -60,7 +61,12 @@ const historyFlags = (historyMs: number | undefined): NodeFlags => {
 }
 
 /** Throws KvError. */
-export const nodeFlags = (directory: string | undefined, cluster: ClusterOptions, historyMs?: number): NodeFlags => {
+export const nodeFlags = (
+  directory: string | undefined,
+  cluster: ClusterOptions,
+  historyMs?: number,
+  backup?: CheckedBackup
+): NodeFlags => {
   checkOptions(where, cluster, ["host", "insecure", "peers", "settings", "startTimeoutMs", "tls"])
   if (!isText(directory) || directory === ":memory:" || directory.includes("\0")) {
     throw invalid(`a node needs a directory for its replicas, this is ${shown(directory)}`)
@@ -74,6 +80,11 @@ export const nodeFlags = (directory: string | undefined, cluster: ClusterOptions
     "log.level": "warning",
     ...historyFlags(historyMs),
     ...settingFlags(cluster),
+    ...(backup && {
+      "backup.to": backup.location,
+      "backup.keep": `${backup.keepMs}ms`,
+      "backup.restore-if-empty": String(backup.restoreIfEmpty)
+    }),
     ...tlsFlags(cluster, [host, ...peers]),
     "node.data-dir": resolve(directory),
     "node.host": host,

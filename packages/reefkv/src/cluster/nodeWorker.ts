@@ -1,10 +1,11 @@
 /** The program of the node's thread. It is an entry of the package, and shares its chunks with the command `reefkv`. */
 import { parentPort, workerData } from "node:worker_threads"
 import { decodeNodeFlags, layerLogTo, makeNodeStatus, startNodeWith } from "@reefkv/process"
+import { BackupSecrets, OnBackupIncomplete } from "@reefkv/process/internal"
 import { Cause, Effect, Exit, Predicate } from "effect"
 import { dashboardFiles } from "../cli/dashboardFiles.ts"
 import type { KvErrorReason } from "../common/errors.ts"
-import type { FromNode, NodeFlags } from "./messages.ts"
+import type { FromNode, NodeStart } from "./messages.ts"
 
 if (parentPort === null) throw new Error("nodeWorker runs as a thread of `open` only")
 const port = parentPort
@@ -32,7 +33,7 @@ const makeLogSender = () => {
   }
 }
 
-const run = Effect.fnUntraced(function* (flags: NodeFlags) {
+const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
   const values = yield* decodeNodeFlags(flags)
   const serve = Effect.gen(function* () {
     const status = yield* makeNodeStatus(values)
@@ -45,7 +46,11 @@ const run = Effect.fnUntraced(function* (flags: NodeFlags) {
     )
     const report = Effect.gen(function* () {
       for (let asks = 0, isServing = false; ; asks++) {
-        const { serves, waitsFor } = yield* status
+        const { failure, serves, waitsFor } = yield* status
+        if (failure !== undefined && !isServing) {
+          // The other nodes must read the cause too, and this one may be their leader.
+          return yield* Effect.delay(Effect.fail({ reason: "refused", message: failure }), 4 * explainEveryMs)
+        }
         if (serves && !isServing) send({ type: "serves", endpoints: node.endpoints })
         isServing ||= serves
         if (waitsFor === undefined) return send({ type: "replicated" })
@@ -53,9 +58,13 @@ const run = Effect.fnUntraced(function* (flags: NodeFlags) {
         yield* Effect.sleep(asks < quickAsks ? askEveryMs : explainEveryMs)
       }
     })
-    yield* Effect.forkScoped(report)
-    return yield* node.failed
-  })
+    return yield* Effect.raceFirst(node.failed, Effect.andThen(report, Effect.never))
+  }).pipe(
+    Effect.provideService(BackupSecrets, backupSecrets),
+    Effect.provideService(OnBackupIncomplete, (message) =>
+      Effect.sync(() => send({ type: "backup-incomplete", message }))
+    )
+  )
   return yield* Effect.provide(Effect.scoped(serve), layerLogTo(values.log.level, makeLogSender()))
 })
 

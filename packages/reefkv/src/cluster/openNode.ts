@@ -3,6 +3,9 @@ import { type ByteStore, connect, type NetworkClientOptions } from "@reefkv/clie
 import type { Isolation } from "@reefkv/client/facade"
 import { isolationOf } from "@reefkv/client/internal"
 import { shown } from "@reefkv/format"
+import type { BackupOptions } from "../backup/BackupOptions.ts"
+import { checkBackup } from "../backup/checkBackup.ts"
+import { clusterReader, withBackupEvents } from "../backup/statusReaders.ts"
 import { errorIn } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
 import type { ClusterOptions } from "./ClusterOptions.ts"
@@ -18,6 +21,7 @@ const tellEveryMs = 5_000
 
 interface NodeOptions {
   readonly cluster: ClusterOptions
+  readonly backup?: BackupOptions | undefined
   readonly directory?: string
   readonly historyMs?: number
   readonly timeoutMs?: number
@@ -31,12 +35,13 @@ export const openNode = async (
 ): Promise<{ readonly store: ByteStore; readonly client: NetworkClientOptions }> => {
   const { cluster, directory, historyMs, onEvent, timeoutMs } = options
   const isolation = isolationOf(options.isolation)
-  const flags = nodeFlags(directory, cluster, historyMs)
+  const backup = options.backup === undefined ? undefined : checkBackup(options.backup, directory)
+  const flags = nodeFlags(directory, cluster, historyMs, backup)
   const { startTimeoutMs = startTimeoutMsDefault, tls } = cluster
   if (typeof startTimeoutMs !== "number" || !(startTimeoutMs > 0)) {
     throw errorIn("open: cluster", `startTimeoutMs must be a number above 0, this is ${shown(startTimeoutMs)}`)
   }
-  const { release, thread } = await useNode(flags, onEvent)
+  const { release, thread } = await useNode({ flags, backupSecrets: backup?.secrets ?? {} }, onEvent)
   let store: ByteStore
   let client: NetworkClientOptions
   try {
@@ -45,6 +50,7 @@ export const openNode = async (
     const onCertificateWarning = (message: string) => onEvent({ type: "certificate-ends", message })
     store = await connect(endpoints, { ...given, isolation, onCertificateWarning })
     client = { ...given, endpoints }
+    if (flags["backup.to"] !== undefined) store = await withBackupEvents(store, clusterReader(client), onEvent)
   } catch (error) {
     await release()
     throw error

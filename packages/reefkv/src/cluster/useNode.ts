@@ -1,7 +1,7 @@
 /** One thread for each directory, which ends with its last user. So a module that is loaded again can open its node again. */
 import { errorIn, type KvError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
-import type { NodeFlags } from "./messages.ts"
+import type { NodeStart } from "./messages.ts"
 import { NodeThread } from "./NodeThread.ts"
 
 interface Running {
@@ -21,9 +21,9 @@ export interface NodeUse {
   readonly release: () => Promise<KvError | undefined>
 }
 
-export const useNode = async (given: NodeFlags, onEvent: OnEvent): Promise<NodeUse> => {
-  const directory = given["node.data-dir"] ?? ""
-  const flags = JSON.stringify(Object.entries(given).sort())
+export const useNode = async (given: NodeStart, onEvent: OnEvent): Promise<NodeUse> => {
+  const directory = given.flags["node.data-dir"] ?? ""
+  const flags = JSON.stringify(Object.entries(given.flags).sort())
   let found = running.get(directory)
   for (; found?.thread.isEnding; found = running.get(directory)) await found.thread.ended
   if (found !== undefined && found.flags !== flags) {

@@ -2,6 +2,7 @@
 
 import { shown, textOf } from "@reefkv/format"
 import { terminalLine } from "@reefkv/wire"
+import type { BackupStatus } from "../backup/BackupOptions.ts"
 import type { CollectionError, KvError } from "./errors.ts"
 
 interface JobFailure {
@@ -48,10 +49,40 @@ export type DatabaseEvent =
   | ({ readonly type: "job-failed" } & JobFailure)
   /** The message of the preceding `job-failed` event has become a dead letter. */
   | ({ readonly type: "job-dead" } & JobFailure)
+  /**
+   * The continuous backup stands still: it fails, it is more than 30 seconds behind, or no process runs its writer. The
+   * event is repeated every ten minutes.
+   */
+  | { readonly type: "backup-stalled"; readonly message: string; readonly status: BackupStatus }
+  /** The continuous backup sends each change: for the first time since `open`, or again after `backup-stalled`. */
+  | { readonly type: "backup-current"; readonly status: BackupStatus }
+  /** The continuous backup of an embedded database has written a base, which is a copy of all data. */
+  | { readonly type: "backup-base"; readonly message: string }
+  /** The archive of an embedded database has a gap: some times cannot be restored. The message says why. */
+  | { readonly type: "backup-gap"; readonly message: string }
+  /** The progress of `restoreIfEmpty` in an embedded database, every five seconds. */
+  | { readonly type: "backup-restoring"; readonly message: string }
+  /** `restoreIfEmpty` has filled the database from the archive. */
+  | { readonly type: "backup-restored"; readonly message: string }
+  /** `close` could not send the last changes to the archive. They are still in the database. */
+  | { readonly type: "backup-incomplete"; readonly message: string }
   /** Background work has failed and will be retried. */
   | { readonly type: "failed"; readonly work: string; readonly error: unknown }
 
 export type OnEvent = (event: DatabaseEvent) => void
+
+/** An exception of the program's listener must not end the work that sends the event. It is thrown as that of a timer is. */
+export const guarded =
+  (onEvent: OnEvent): OnEvent =>
+  (event) => {
+    try {
+      onEvent(event)
+    } catch (error) {
+      queueMicrotask(() => {
+        throw error
+      })
+    }
+  }
 
 export const print = (text: string): void => process.emitWarning(terminalLine(`reefkv: ${text}`))
 
@@ -64,6 +95,9 @@ export const warn: OnEvent = (event) => {
   if (event.type === "damaged") print(`the data is damaged: ${event.message}`)
   if (event.type === "clock-set" || event.type === "location" || event.type === "node-waits") print(event.message)
   if (event.type === "certificate-ends" || event.type === "half-restored") print(event.message)
+  if (event.type === "backup-stalled" || event.type === "backup-incomplete") print(event.message)
+  if (event.type === "backup-restoring" || event.type === "backup-restored") print(event.message)
+  if (event.type === "backup-gap") print(event.message)
   if (event.type === "node-log" && event.level === "error") print(event.message)
   if (event.type === "node-stopped") print(`${event.error.message}; calls go on if enough other nodes run`)
   if (event.type === "failed") print(`${event.work}: ${textOf(event.error)}; it will be repeated`)

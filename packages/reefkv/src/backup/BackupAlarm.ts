@@ -1,0 +1,53 @@
+/** Turns the reports of a backup into what an application sees: its status, and events. */
+import { terminalLine } from "@reefkv/wire"
+import { type BackupReport, findBackupProblem } from "@reefkv/wire/internal/backupReport"
+import type { OnEvent } from "../common/events.ts"
+import type { BackupStatus } from "./BackupOptions.ts"
+
+type Place = Parameters<typeof findBackupProblem>[1]
+
+/** While a backup stands still, its event is repeated at this interval. */
+const repeatMs = 600_000
+/** An archive that fails every other request gives at most one pair of events in this time. */
+const calmMs = 60_000
+
+export const statusOf = (report: BackupReport, place: Place): BackupStatus => {
+  const found = findBackupProblem(report, place)
+  return {
+    to: report.to,
+    state: report.state,
+    lagMs: report.lag_ms,
+    restorable: report.restorable.map(({ from_ms, until_ms }) => ({
+      from: new Date(from_ms),
+      until: new Date(until_ms)
+    })),
+    ...(found?.kind === "backup-stands" && { problem: terminalLine(`${found.text}. ${found.advice}`) })
+  }
+}
+
+/** The backup of the option, or else one of `ctl backup --follow`. */
+export const mainReport = (reports: ReadonlyArray<BackupReport>): BackupReport | undefined =>
+  reports.find(({ source }) => source === "option") ?? reports[0]
+
+export class BackupAlarm {
+  private readonly onEvent: OnEvent
+  private told: "nothing" | "current" | "stalled" = "nothing"
+  private stalledAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(onEvent: OnEvent) {
+    this.onEvent = onEvent
+  }
+
+  /** `nowMs` is monotonic. */
+  check(status: BackupStatus, nowMs: number): void {
+    if (status.problem !== undefined) {
+      if (nowMs - this.stalledAtMs < (this.told === "stalled" ? repeatMs : calmMs)) return
+      this.told = "stalled"
+      this.stalledAtMs = nowMs
+      this.onEvent({ type: "backup-stalled", message: status.problem, status })
+    } else if (status.state === "following" && this.told !== "current") {
+      this.told = "current"
+      this.onEvent({ type: "backup-current", status })
+    }
+  }
+}

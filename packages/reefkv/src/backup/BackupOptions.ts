@@ -1,0 +1,38 @@
+import type { ArchiveAccess } from "../BackupCalls.ts"
+import type { Duration } from "../common/duration.ts"
+
+/** The option `backup` of `open`. */
+export interface BackupOptions extends ArchiveAccess {
+  /**
+   * The archive: a folder, or `s3://bucket/prefix`. Give the same value to every process that opens the directory, and
+   * to every node of a cluster. `undefined` is refused, so a variable that is not set cannot turn the backup off.
+   */
+  readonly to: string | undefined
+  /** Every moment of this period can be restored. Older parts of the archive are deleted. Default `"30d"`. */
+  readonly keep?: Duration | undefined
+  /**
+   * If the database is empty, `open` first restores the newest state of the archive. It rejects if the archive cannot
+   * be read.
+   */
+  readonly restoreIfEmpty?: boolean | undefined
+}
+
+export interface BackupStatus {
+  /** The folder or `s3://bucket/prefix`. */
+  readonly to: string
+  /**
+   * - `restoring`: `restoreIfEmpty` is filling the cluster.
+   * - `starting`: the writer is looking for its place in the archive.
+   * - `base`: the writer is copying all data.
+   * - `following`: the writer sends each change.
+   * - `failing`: the writer cannot go on, and retries.
+   * - `stopped`: no process runs the writer.
+   */
+  readonly state: "restoring" | "starting" | "base" | "following" | "failing" | "stopped"
+  /** How far the archive is behind the database, in milliseconds. */
+  readonly lagMs: number
+  /** The periods that `restore` accepts for `at`, oldest first. Between two periods the archive has a gap. */
+  readonly restorable: ReadonlyArray<{ readonly from: Date; readonly until: Date }>
+  /** What is wrong and what to do, if the backup stands still. */
+  readonly problem?: string
+}

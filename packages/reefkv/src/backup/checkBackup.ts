@@ -1,0 +1,36 @@
+/** Checks the option `backup` before anything is opened. */
+import { join, resolve, sep } from "node:path"
+import { checkOptions } from "@reefkv/client/internal"
+import { shown } from "@reefkv/format"
+import { millisOf } from "../common/duration.ts"
+import { errorIn } from "../common/errors.ts"
+import type { BackupOptions } from "./BackupOptions.ts"
+
+const where = "open: backup"
+
+/** Throws KvError. The archive checks the keys and `s3`. */
+export const checkBackup = (options: BackupOptions, directory: string | undefined) => {
+  // `checkOptions` would show a text, and a URL may contain credentials.
+  if (typeof options === "string") throw errorIn(where, 'expected an object such as { to: "s3://bucket/prefix" }')
+  checkOptions(where, options, ["to", "keep", "restoreIfEmpty", "key", "oldKeys", "s3"])
+  const { keep = "30d", restoreIfEmpty = false, to, ...secrets } = options
+  // With a variable that is not set, the program would run without a backup.
+  if (typeof to !== "string" || to.trim() === "") {
+    throw errorIn(where, `to must be a folder or s3://bucket/prefix, this is ${shown(to)}`)
+  }
+  if (typeof restoreIfEmpty !== "boolean") {
+    throw errorIn(where, `restoreIfEmpty must be true or false, this is ${shown(restoreIfEmpty)}`)
+  }
+  const keepMs = Math.round(millisOf(`${where}: keep`, keep, 1_000))
+  const location = to.includes("://") ? to : resolve(to)
+  if (
+    typeof directory === "string" &&
+    directory !== "" &&
+    join(location, sep).startsWith(join(resolve(directory), sep))
+  ) {
+    throw errorIn(where, `${location} is inside the database's directory, and would be lost with it`)
+  }
+  return { location, keepMs, restoreIfEmpty, secrets }
+}
+
+export type CheckedBackup = ReturnType<typeof checkBackup>

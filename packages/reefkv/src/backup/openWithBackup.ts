@@ -1,0 +1,126 @@
+/** `open` with the option `backup`, for an embedded database. It is imported only by such a call. */
+import {
+  type BackupNotice,
+  describeRestored,
+  embeddedEndpoint,
+  keepDirectoryBackup,
+  openLocation,
+  restoreDirectoryIfEmpty,
+  restoreIfEmpty,
+  restoreMessages
+} from "@reefkv/backup/internal"
+import type { open } from "@reefkv/client"
+import { hold } from "@reefkv/client"
+import { openClients } from "@reefkv/client/internal"
+import { runCall } from "@reefkv/client/parts"
+import { terminalLine } from "@reefkv/wire"
+import { Effect } from "effect"
+import { errorIn, KvError } from "../common/errors.ts"
+import { guarded, type OnEvent } from "../common/events.ts"
+import { BackupAlarm, statusOf } from "./BackupAlarm.ts"
+import type { BackupOptions, BackupStatus } from "./BackupOptions.ts"
+import { checkBackup } from "./checkBackup.ts"
+import { isOwner } from "./statusReaders.ts"
+
+type Store = Awaited<ReturnType<typeof open>>
+
+const where = "open: backup"
+
+const run = <A>(work: Effect.Effect<A, { readonly message: string; readonly reason?: unknown }>): Promise<A> =>
+  runCall(
+    Effect.mapError(work, (error) => {
+      if (error instanceof KvError) return error
+      const isAway = error.reason === "unreachable" || error.reason === "unavailable"
+      return errorIn(
+        where,
+        error.message,
+        isAway ? "unavailable" : error.reason === "invalid" ? "invalid-argument" : "refused"
+      )
+    })
+  )
+
+/** A program that never calls `close` ends when it has nothing to do. Its last changes are sent then. */
+const atExit = new Set<() => void>()
+const onBeforeExit = (): void => {
+  const all = [...atExit]
+  atExit.clear()
+  for (const sendRest of all) sendRest()
+}
+
+/** `directory` is undefined for a database in memory. */
+export const openWithBackup = async (
+  options: BackupOptions,
+  directory: string | undefined,
+  openStore: () => Promise<Store>,
+  onEvent: OnEvent
+): Promise<{ readonly store: Store; readonly backupStatus: () => Promise<BackupStatus> }> => {
+  const { keepMs, location, restoreIfEmpty: mayRestore, secrets } = checkBackup(options, directory)
+  const archive = await run(openLocation(location, secrets))
+  const tell = guarded(onEvent)
+  const tellRestored = (restored: Parameters<typeof describeRestored>[0] | undefined): void => {
+    if (restored === undefined) return
+    tell({
+      type: "backup-restored",
+      message: terminalLine(describeRestored(restored).replace("\n", ". ").replaceAll("\n", " "))
+    })
+  }
+  const onProgress = restoreMessages(
+    archive.name,
+    (message) => tell({ type: "backup-restoring", message: terminalLine(message) }),
+    () => performance.now()
+  )
+  if (mayRestore && directory !== undefined) {
+    tellRestored(await run(restoreDirectoryIfEmpty(directory, archive, { onProgress })))
+  }
+  const store = await openStore()
+  try {
+    const connect = embeddedEndpoint({ raw: store.client, txn: store.txnClient }, store.embedded)
+    if (mayRestore && directory === undefined) {
+      tellRestored(
+        await run(
+          Effect.scoped(Effect.flatMap(connect, (endpoint) => restoreIfEmpty(endpoint, archive, { onProgress })))
+        )
+      )
+    }
+    const alarm = new BackupAlarm(tell)
+    const { clients: kept, close: stop } = await openClients(
+      keepDirectoryBackup({
+        archive,
+        connect,
+        directory,
+        keepMs,
+        isOwner: () => isOwner(store),
+        onReport: (report) => alarm.check(statusOf(report, "directory"), performance.now()),
+        onNotice: ({ isWarning, message }: BackupNotice) =>
+          tell({ type: isWarning ? "backup-gap" : "backup-base", message: terminalLine(message) }),
+        onFailure: (error) => tell({ type: "failed", work: "saving the status of the backup", error })
+      })
+    )
+    const sendRest = async (): Promise<void> => {
+      const why = await runCall(kept.finish)
+      if (why === undefined) return
+      const next = directory === undefined ? "" : `. They are sent when ${directory} is opened with the option backup`
+      tell({
+        type: "backup-incomplete",
+        message: terminalLine(`the backup to ${archive.name} may lack the last changes: ${why}${next}`)
+      })
+    }
+    const sendAtExit = (): void => void sendRest()
+    atExit.add(sendAtExit)
+    process.off("beforeExit", onBeforeExit).on("beforeExit", onBeforeExit)
+    let closing: Promise<void> | undefined
+    const close = (): Promise<void> => {
+      atExit.delete(sendAtExit)
+      closing ??= hold(sendRest().finally(stop).finally(store.close))
+      return closing
+    }
+    const backupStatus = async (): Promise<BackupStatus> => {
+      if (closing !== undefined) throw errorIn("backupStatus", "the database is closed", "closed")
+      return statusOf(kept.report(), "directory")
+    }
+    return { store: { ...store, close, [Symbol.asyncDispose]: close }, backupStatus }
+  } catch (error) {
+    await store.close()
+    throw error
+  }
+}

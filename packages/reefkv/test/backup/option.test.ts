@@ -1,0 +1,127 @@
+/** The option `backup` of an embedded database, with an archive in a folder. */
+import { expect, test } from "bun:test"
+import { existsSync, rmSync, writeFileSync } from "node:fs"
+import { awaitCondition } from "@reefkv/process/testing"
+import { BackupAlarm } from "../../src/backup/BackupAlarm.ts"
+import { open } from "../../src/index.ts"
+import { makePrograms } from "./programs.ts"
+import { look, order } from "./shop.ts"
+
+const timeoutMs = 60_000
+const failureOf = (opening) =>
+  opening.then(
+    () => "opened",
+    ({ message, reason }) => `${reason}: ${message}`
+  )
+const eventOf = (events, type) => awaitCondition(type, () => events.find((event) => event.type === type))
+
+test("a wrong option is refused before anything is created, and the error shows no secret", async () => {
+  await using files = makePrograms()
+  const [directory, to] = [files.at("db"), files.at("archive")]
+  const cases = [
+    [{ to: undefined }, /to must be a folder or s3:/],
+    ["s3://me:hunter2@bucket", /expected an object/],
+    [{ to: "s3://me:hunter2@bucket/x", s3: { endpoint: "http://127.0.0.1:1" } }, /backup: /],
+    [{ to, keep: 30 }, /keep must be a time/],
+    [{ to, restoreIfEmpty: "false" }, /restoreIfEmpty must be true or false/],
+    [{ to, restoreIfempty: true }, /restoreIfempty/],
+    [{ to, key: "hunter2" }, /key/],
+    [{ to: files.at("db", "archive") }, /inside the database's directory/]
+  ]
+  for (const [backup, pattern] of cases) {
+    const failure = await failureOf(open(directory, { backup }))
+    expect(failure).toStartWith("invalid-argument: ")
+    expect(failure).toMatch(pattern)
+    expect(failure).not.toContain("hunter2")
+  }
+  expect([directory, to].filter(existsSync)).toEqual([])
+})
+
+test(
+  "close sends the rest, an owner without the option is noticed, and a fresh disk starts with all data",
+  async () => {
+    await using files = makePrograms()
+    const directory = files.at("db")
+    const events = []
+    const onEvent = (event) => events.push(event)
+    const options = { backup: { to: files.at("archive"), restoreIfEmpty: true }, onEvent }
+    {
+      await using db = await open(directory, options)
+      // A module that is loaded again must not start a second writer.
+      await using again = await open(directory, options)
+      await using plain = await open(directory, { onEvent })
+      await order(db)
+      const { status } = await eventOf(events, "backup-current")
+      expect(status).toEqual({
+        to: files.at("archive"),
+        state: "following",
+        lagMs: expect.any(Number),
+        restorable: [{ from: expect.any(Date), until: expect.any(Date) }]
+      })
+      await order(again)
+      expect((await plain.backupStatus()).problem).toBeUndefined()
+    }
+    expect(events.filter(({ type }) => type !== "backup-current").map(({ type }) => type)).toEqual(["backup-base"])
+    {
+      await using script = await open(directory, { onEvent })
+      expect(events.at(-1)).toMatchObject({
+        type: "backup-stalled",
+        message: expect.stringContaining("without the option backup")
+      })
+      await order(script)
+    }
+    await (await open(directory, options)).close()
+    rmSync(directory, { recursive: true })
+    await using db = await open(directory, options)
+    expect(await look(db)).toMatchObject({ rows: 3, counter: 3 })
+    expect(events.map(({ type }) => type)).toContain("backup-restored")
+  },
+  timeoutMs
+)
+
+test(
+  "an archive that is away stops only the restore of an empty database",
+  async () => {
+    await using files = makePrograms()
+    const directory = files.at("db")
+    writeFileSync(files.at("mount"), "")
+    const backup = { to: files.at("mount", "archive"), restoreIfEmpty: true }
+    expect(await failureOf(open(directory, { backup }))).toContain(backup.to)
+    {
+      await using db = await open(directory)
+      expect(await db.backupStatus()).toBeUndefined()
+      await order(db)
+    }
+    const events = []
+    await using db = await open(directory, { backup, onEvent: (event) => events.push(event) })
+    await order(db)
+    expect((await eventOf(events, "backup-stalled")).message).toContain("stands still, and has nothing to restore")
+    rmSync(files.at("mount"))
+    await eventOf(events, "backup-current")
+    await db.close()
+    await using copy = await open({ backup, onEvent: () => {} })
+    expect(await look(copy)).toMatchObject({ rows: 2 })
+  },
+  timeoutMs
+)
+
+test("the event of a stalled backup is repeated every ten minutes, and a flapping archive gives few events", () => {
+  const told = []
+  let seconds = 0
+  const alarm = new BackupAlarm(({ type }) => told.push(`${seconds} ${type}`))
+  for (; seconds < 1_400; seconds++) {
+    const isStalled = seconds < 100 ? seconds % 2 === 1 : seconds < 1_300
+    alarm.check(isStalled ? { state: "failing", problem: "away" } : { state: "following" }, seconds * 1_000)
+  }
+  const [current, stalled] = ["backup-current", "backup-stalled"]
+  expect(told).toEqual([
+    `0 ${current}`,
+    `1 ${stalled}`,
+    `2 ${current}`,
+    `61 ${stalled}`,
+    `62 ${current}`,
+    `121 ${stalled}`,
+    `721 ${stalled}`,
+    `1300 ${current}`
+  ])
+})
