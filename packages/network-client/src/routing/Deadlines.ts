@@ -2,6 +2,7 @@
  * A single timer for all open calls. It is set to the earliest deadline; when it fires, it checks all calls and is set
  * again. A timer per call would cost more than the call.
  */
+import { ChurnSet } from "@reefkv/wire/internal"
 import { type Clock, Effect, type Fiber } from "effect"
 import { monotonicMs } from "../time/monotonicMs.ts"
 
@@ -14,7 +15,7 @@ export interface Timed {
 export class Deadlines<T extends Timed> {
   private readonly clock: Clock.Clock
   private readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
-  private readonly open = new Set<T>()
+  private readonly open = new ChurnSet<T>()
   private ringsMs = Number.POSITIVE_INFINITY
   private alarm: Fiber.Fiber<void> | undefined
 
@@ -36,7 +37,7 @@ export class Deadlines<T extends Timed> {
   }
 
   all(): ReadonlyArray<T> {
-    return [...this.open]
+    return this.open.values()
   }
 
   /** Must be called after `add`, and when `dueMs` of a call has become earlier. */
@@ -57,8 +58,9 @@ export class Deadlines<T extends Timed> {
     this.ringsMs = Number.POSITIVE_INFINITY
     const now = monotonicMs(this.clock)
     let next = Number.POSITIVE_INFINITY
-    for (const timed of this.open) {
-      if (timed.dueMs <= now) timed.onDue(now)
+    for (const timed of this.open.values()) {
+      // The `onDue` of one call can end another.
+      if (timed.dueMs <= now && this.open.has(timed)) timed.onDue(now)
       // After `onDue` a call that continues has a later due time.
       if (this.open.has(timed) && timed.dueMs < next) next = timed.dueMs
     }

@@ -2,6 +2,7 @@
  * Keeps the versions that open transactions, scans and waiting watches of this client still need. A read holds the safe point for one
  * life time, so while such a holder waits, the client reads one key at its timestamp at intervals.
  */
+import { ChurnSet } from "@reefkv/wire/internal"
 import { Effect, Latch } from "effect"
 import type { Routing } from "../routing/makeRouting.ts"
 import { getCommand, plainRead } from "./commands.ts"
@@ -30,7 +31,7 @@ export interface Hold {
 
 export class Holds {
   private readonly routing: Routing
-  private readonly holders = new Set<Holder>()
+  private readonly holders = new ChurnSet<Holder>()
   private readonly hasHolders = Latch.makeUnsafe()
   /** The highest timestamp that a store has refused. Holders that have lost their versions must not take the reads of the others. */
   private collectedTs = -1n
@@ -61,7 +62,7 @@ export class Holds {
       yield* Effect.sleep(holdEveryMs)
       if (this.holders.size === 0) this.hasHolders.closeUnsafe()
       const nowMs = this.routing.runner.nowMs()
-      const held = [...this.holders].flatMap((holder) => holder.held(nowMs) ?? [])
+      const held = this.holders.values().flatMap((holder) => holder.held(nowMs) ?? [])
       const oldest = held
         .filter(({ ts }) => ts > this.collectedTs)
         .sort((a, b) => Number(a.ts - b.ts))

@@ -6,6 +6,7 @@
  * the client and all stores additional messages, also for later transactions.
  */
 import { mapKey } from "@reefkv/wire"
+import { ChurnMap } from "@reefkv/wire/internal"
 import type { KeyItem } from "../contract/keys.ts"
 
 /** More transactions do not wait for one other here. They wait in the store, or get a conflict. */
@@ -18,7 +19,7 @@ interface Turn {
 }
 
 export class KeyTurns {
-  private readonly turns = new Map<string, Turn>()
+  private readonly turns = new ChurnMap<string, Turn>()
 
   /**
    * Calls `run` when no other turn has one of the keys. `run` must call `end` once, by the deadline. A caller does not wait for a

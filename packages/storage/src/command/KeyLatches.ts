@@ -7,6 +7,7 @@
  * command checks itself.
  */
 import { Histogram } from "@reefkv/core"
+import { ChurnMap } from "@reefkv/wire/internal"
 
 interface Waiter {
   readonly keys: ReadonlyArray<string>
@@ -17,7 +18,7 @@ interface Waiter {
 }
 
 export class KeyLatches {
-  private readonly queues = new Map<string, Array<Waiter>>()
+  private readonly queues = new ChurnMap<string, Array<Waiter>>()
   private readonly waitersMax: number
   private readonly runnable: Array<Waiter> = []
   private draining = false

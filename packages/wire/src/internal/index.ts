@@ -1,3 +1,4 @@
+export { ChurnMap, ChurnSet } from "../churn.ts"
 export type { KvErrorReason } from "../errors/KvErrorReason.ts"
 export { FORWARDED_HOST_HEADER } from "../forwarding.ts"
 export { firstNotBelow } from "../keys/firstNotBelow.ts"
