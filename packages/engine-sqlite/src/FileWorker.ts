@@ -22,6 +22,12 @@ const programs = [
 const findProgram = (): URL | undefined =>
   programs.map((name) => new URL(name, import.meta.url)).find((url) => existsSync(url))
 
+/**
+ * The thread keeps nothing of a request, so a small young generation is enough. V8 would let it grow as large as that of
+ * the main thread. The limit applies to this thread alone, and reaching it only starts a collection.
+ */
+const resourceLimits = { maxYoungGenerationSizeMb: 6 }
+
 type Done = (answer: WorkerAnswer) => void
 
 export class FileWorker {
@@ -107,7 +113,7 @@ export class FileWorker {
       // Not imported above: Node takes 5 ms to load it, and a small store never starts a thread.
       const threads = process.getBuiltinModule("node:worker_threads")
       const workerData: WorkerFile = { ...this.file, statements: writerStatements() }
-      const worker = new threads.Worker(program, { workerData })
+      const worker = new threads.Worker(program, { workerData, resourceLimits })
       worker.on("message", (answer: WorkerAnswer) => this.onAnswer(answer))
       worker.on("error", () => this.onLost(worker))
       worker.on("exit", () => this.onLost(worker))

@@ -8,7 +8,7 @@
 import type { ColumnFamily } from "../ColumnFamily.ts"
 import { type Derive, type Derived, type ReadView, type ScanOptions, type Visit, versionBytes } from "../Engine.ts"
 import { EngineError } from "../EngineError.ts"
-import { compareBytes, successor } from "../tree/index.ts"
+import { compareBytes, successor, type TreeEntry } from "../tree/index.ts"
 import type { WriteOp } from "../WriteBatch.ts"
 import { FewRows } from "./FewRows.ts"
 import { absent, RowCache } from "./RowCache.ts"
@@ -139,7 +139,7 @@ export class CachedReads implements ReadView {
 
   private scanVersions(options: ScanOptions, visit: Visit): void {
     const { end, limit, start } = options
-    const known = this.versions.of(start)
+    const known = this.versions.of(start, this.readFirst)
     this.scanning++
     try {
       let at = known.from(start)
@@ -159,6 +159,17 @@ export class CachedReads implements ReadView {
     } finally {
       this.scanning--
     }
+  }
+
+  /** Mostly the newest version is the one that a read needs. */
+  private readonly readFirst = (versioned: Uint8Array): TreeEntry | undefined => {
+    let first: TreeEntry | undefined
+    const range = { start: keyWith(versioned, 0), end: successor(keyWith(versioned, 255)), limit: 1 }
+    this.view.scan("write", range, (key, value) => {
+      first = { key: owned(key), value: owned(value) }
+      return false
+    })
+    return first
   }
 
   /** Reads rows after the known ones, up to the first at or after `until`. */

@@ -19,6 +19,14 @@ export const versionsMax = 2
 const rowBytes = 120
 const keyBytes = 150
 
+/**
+ * Each write of a new key first finds that the key has no version. A load of many new keys would fill the cache with rows
+ * that are not read, and replace those that are. So only this many such keys are kept in a row. Each hit allows one more,
+ * and so does each `refusalsPerNewKey`th refusal, so that a key that is asked for again and again is kept at last.
+ */
+export const newKeysMax = 4_096
+const refusalsPerNewKey = 64
+
 const lengthOf = (versioned: Uint8Array): number => versioned.length - versionBytes
 const sizeOf = ({ key, value }: TreeEntry): number => rowBytes + key.length + value.length
 
@@ -53,6 +61,10 @@ export class KnownVersions {
   }
 }
 
+/** Stands for each key without a version that is not kept. */
+const noVersions = new KnownVersions(new Uint8Array(0), 0)
+noVersions.isAll = true
+
 const memoryOf = ({ derived, key, rows }: KnownVersions): number => {
   let bytes = keyBytes + key.length + (derived?.bytes ?? 0)
   for (const row of rows) bytes += sizeOf(row)
@@ -70,25 +82,34 @@ export class VersionRows {
   /** The next older keys to forget. A new iterator would pass the places of all that were deleted, for each key. */
   private oldest = this.older.values()
   private bytes = 0
+  private newKeysLeft = newKeysMax
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax
   }
 
-  /** The known versions of the key of `versioned`. The caller may add rows that it has read, with `add`. */
-  of(versioned: Uint8Array): KnownVersions {
+  /**
+   * The known versions of the key of `versioned`. For an unknown key it calls `readFirst`, which returns the first row in
+   * the engine. The caller may add further rows that it has read, with `add`.
+   */
+  of(versioned: Uint8Array, readFirst: (versioned: Uint8Array) => TreeEntry | undefined): KnownVersions {
     const length = lengthOf(versioned)
     const hash = hashOf(versioned, length)
     const known = this.find(versioned, length, hash)
-    if (known !== undefined) return known
+    if (known !== undefined) return this.onHit(known)
+    const first = readFirst(versioned)
+    if (first === undefined && !this.admitsNewKey()) return noVersions
     const fresh = new KnownVersions(new Uint8Array(versioned.subarray(0, length)), hash)
+    if (first === undefined) fresh.isAll = true
+    else fresh.rows.push(first)
     this.keep(fresh)
     return fresh
   }
 
   /** The known versions of a key, given without the bytes of a version; undefined if there are none. */
   at(key: Uint8Array): KnownVersions | undefined {
-    return this.find(key, key.length)
+    const known = this.find(key, key.length)
+    return known && this.onHit(known)
   }
 
   /** `derived` was made of the first row, or is undefined if that row has changed. */
@@ -126,6 +147,17 @@ export class VersionRows {
     if (known.derive === undefined || known.rows[0] === first) return undefined
     this.keepDerived(known, undefined)
     return known
+  }
+
+  private onHit(known: KnownVersions): KnownVersions {
+    if (this.newKeysLeft < newKeysMax) this.newKeysLeft += 1
+    return known
+  }
+
+  private admitsNewKey(): boolean {
+    const admits = this.newKeysLeft >= 1
+    this.newKeysLeft += admits ? -1 : 1 / refusalsPerNewKey
+    return admits
   }
 
   private put(known: KnownVersions, key: Uint8Array, value: Uint8Array): void {
