@@ -34,6 +34,7 @@ export const makeInProcessStores = (storeId: StoreId, storage: Storage, damage: 
     newestNow: (key) => (damage.ofStore() === undefined ? storage.newestNow(key) : undefined),
     suspect: () => {},
     answersAll: true,
+    isEmbedded: true,
     // Waiting requests are counted by the store itself.
     stats: () => ({ openRequests: 0, lookUps: 0 })
   }

@@ -3,7 +3,7 @@ import { compareBytes, type KeyCodec } from "@reefkv/wire"
 
 export interface KeyItem {
   readonly key: Uint8Array
-  readonly value?: Uint8Array
+  readonly value?: Uint8Array | undefined
 }
 export interface PairItem extends KeyItem {
   readonly value: Uint8Array

@@ -6,6 +6,7 @@
 import { Effect, Result } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import { type KeyItem, sizeOf } from "../contract/keys.ts"
+import type { Stores } from "../store/Stores.ts"
 import type { BatchCommand, RegionReply } from "./Command.ts"
 import type { Locator } from "./Locator.ts"
 import { type CachedRegion, holds, type RegionCache } from "./RegionCache.ts"
@@ -13,6 +14,11 @@ import type { Runner } from "./Runner.ts"
 
 /** The most concurrent requests of one call. */
 export const BATCH_CONCURRENCY = 32
+/**
+ * The most keys of one call that an embedded store works on at a time. It runs all requests that it has in one pass, on
+ * the thread of a program, so more keys would hold that program's event loop for longer and save only a few syncs.
+ */
+export const EMBEDDED_ITEMS_MAX = 1_024
 /** The most keys or pairs in one request. */
 const ITEMS_MAX = 512
 /** The most bytes of keys and values in one request. A request becomes one raft entry, whose limit is much higher. */
@@ -24,6 +30,7 @@ export interface BatchRunner {
   readonly runner: Runner
   readonly locator: Locator
   readonly cache: RegionCache
+  readonly stores: Pick<Stores, "isEmbedded">
 }
 
 export interface Batch<Reply extends RegionReply, Item extends KeyItem> {
@@ -47,9 +54,13 @@ export const runBatch = Effect.fnUntraced(function* <Reply extends RegionReply, 
   let itemsMax = ITEMS_MAX
   let rest = batch.items
   while (rest.length > 0) {
+    const isPaced = parts.stores.isEmbedded === true && rest.length > EMBEDDED_ITEMS_MAX
+    // The caller has just gone through all items, and the grouping does that again.
+    if (isPaced) yield* Effect.yieldNow
     const located = yield* locateAll(parts, rest, deadlineMs)
     const groups = located.flatMap((group) => chunks(group, itemsMax))
     const left: Array<Item> = []
+    const concurrency = isPaced ? embeddedConcurrency(groups) : BATCH_CONCURRENCY
     yield* Effect.forEach(
       groups,
       (group) => {
@@ -60,7 +71,7 @@ export const runBatch = Effect.fnUntraced(function* <Reply extends RegionReply, 
           left.push(...group)
           return Effect.void
         }
-        return Effect.matchEffect(parts.runner.runUntil(command, deadlineMs), {
+        const answered = Effect.matchEffect(parts.runner.runUntil(command, deadlineMs), {
           onFailure: (error) => (error.reason === "refused" ? onRefusal(error) : Effect.fail(error)),
           onSuccess: ({ region, reply }) => {
             const items = taken()
@@ -72,12 +83,19 @@ export const runBatch = Effect.fnUntraced(function* <Reply extends RegionReply, 
             return Effect.void
           }
         })
+        // An embedded store answers a read within the call, so nothing else would end the turn of the event loop.
+        return isPaced ? Effect.andThen(answered, Effect.yieldNow) : answered
       },
-      { concurrency: BATCH_CONCURRENCY, discard: true }
+      { concurrency, discard: true }
     )
     rest = left
   }
 })
+
+const embeddedConcurrency = (groups: ReadonlyArray<ReadonlyArray<KeyItem>>): number => {
+  const longest = groups.reduce((most, { length }) => Math.max(most, length), 1)
+  return Math.min(BATCH_CONCURRENCY, Math.floor(EMBEDDED_ITEMS_MAX / longest))
+}
 
 /** True if `runBatch` would send the items in a single request. */
 export const fitsOneRequest = (cache: RegionCache, items: ReadonlyArray<KeyItem>): boolean => {

@@ -57,6 +57,8 @@ export interface Stores {
   readonly stats: () => Pick<ClientStats, "openRequests" | "lookUps">
   /** The store answers each request unless its connection ends, and there is no other one. So an attempt is never given up for its time. */
   readonly answersAll?: boolean
+  /** The store runs on the thread of a program: this one, or the owner of a shared directory. */
+  readonly isEmbedded?: boolean
   /** Only of a store in this process. Undefined: the store cannot answer now, so the request must be sent. */
   readonly getNow?: (request: kvrpcpb.GetRequest) => kvrpcpb.GetResponse | undefined
   /** The same for a scan. Absent while the store is in another process. */

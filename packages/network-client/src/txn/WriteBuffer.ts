@@ -4,24 +4,19 @@ import { mapKey } from "@reefkv/wire"
 import { own } from "../contract/Bytes.ts"
 import type { KeyItem, Range } from "../contract/keys.ts"
 import type { Entry } from "../contract/options.ts"
+import type { Mutation } from "./Mutation.ts"
+import { PackedMutations } from "./PackedMutations.ts"
 import { endId, nextId, RangeSet } from "./RangeSet.ts"
 import { SortedIds } from "./SortedIds.ts"
-
-export interface Mutation extends KeyItem {
-  /** `lock`: the key stays as it is, and no other transaction may change it meanwhile. */
-  readonly op: "put" | "insert" | "delete" | "lock"
-  /**
-   * The key was locked when the transaction wrote it first. After a lock that came later, the key may have changed between the
-   * start of the transaction and the lock, so the store must still compare its version.
-   */
-  readonly isLocked: boolean
-}
 
 /** How many keys a buffer had at some moment. */
 export interface BufferMark {
   readonly written: number
   readonly locked: number
 }
+
+/** A buffer packs its mutations once it has this many, so a small transaction allocates no block. */
+export const unpackedMax = 1_024
 
 type Places = ReadonlyMap<string, number>
 const placesOf = (ids: Iterable<string>): Places => new Map(Array.from(ids, (id, place) => [id, place]))
@@ -42,13 +37,17 @@ export class WriteBuffer {
   private places: { readonly written: Places; readonly locked: Places } | undefined
   /** The result of `mutations`, until the next change. */
   private ordered: ReadonlyArray<Mutation> | undefined
+  private packed: PackedMutations | undefined
 
   set(op: "put" | "insert" | "delete", key: Uint8Array, value?: Uint8Array): void {
     const id = mapKey(key)
     const before = this.items.get(id)
     const isLocked = before?.isLocked ?? this.locked.has(id)
     const kept = op === "put" && before?.op === "insert" ? before.op : op
-    this.items.set(id, value === undefined ? { key, op: kept, isLocked } : { key, op: kept, isLocked, value })
+    const mutation = value === undefined ? { key, op: kept, isLocked } : { key, op: kept, isLocked, value }
+    if (this.items.size === unpackedMax) this.packed ??= new PackedMutations()
+    // Only the first write of a key is packed. Otherwise a loop that changes a few keys could fill block after block.
+    this.items.set(id, before === undefined && this.packed !== undefined ? this.packed.pack(mutation) : mutation)
     this.onChange(id)
   }
 

@@ -6,7 +6,7 @@ import { type BatchCommand, batchCommand, type Command, type RegionReply } from 
 import type { CachedRegion } from "../routing/RegionCache.ts"
 import type { PageOptions } from "../scan/pages.ts"
 import type { BatchedRequest, ReplyOf, RequestOf } from "../store/BatchLane.ts"
-import type { Mutation } from "./WriteBuffer.ts"
+import type { Mutation } from "./Mutation.ts"
 
 const { Op, PessimisticLockWakeUpMode: WakeUpMode, PrewriteRequest_PessimisticAction: Action } = kvrpcpb
 

@@ -24,11 +24,11 @@ import type { ClearLocks } from "./clearLocks.ts"
 import { commitCommand, heartBeatCommand, type Prewriting, prewriteCommand, rollbackCommand } from "./commands.ts"
 import { type Begun, isSmall, makeCheckedPrewriting, makePrewriting, PrewriteRound } from "./commitAtOnce.ts"
 import { checkLimits, staleView, timeIsOver } from "./commitConditions.ts"
+import type { Mutation } from "./Mutation.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
 import { checkRecordsKept, settleSmall, undetermined } from "./settleCommit.ts"
 import { timeForWrites } from "./TimeLimit.ts"
 import { conflictAt, isAboutRequest, refusalOf, type TxnParts } from "./TxnParts.ts"
-import type { Mutation } from "./WriteBuffer.ts"
 
 /**
  * Returns the conflict that prevented the commit, or undefined after success. Must not be interrupted. `begun` is what

@@ -8,10 +8,10 @@ import type { BatchedReply } from "../store/BatchLane.ts"
 import { needsCheck } from "./checkReads.ts"
 import { canCheckNow, isUnchangedNow } from "./checkReadsNow.ts"
 import { type Prewriting, prewriteCommand } from "./commands.ts"
+import type { Mutation } from "./Mutation.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
 import type { CommitLimit } from "./TxnClient.ts"
 import type { TxnParts } from "./TxnParts.ts"
-import type { Mutation } from "./WriteBuffer.ts"
 
 /** Limits of a small transaction, since the lock of its primary key names all others. Source: client-go `config`, AsyncCommit. */
 const smallKeysMax = 256

@@ -128,6 +128,7 @@ export const followOwner = Effect.fnUntraced(function* (
       newestNow: (key) => now()?.stores.newestNow?.(key),
       suspect: () => {},
       answersAll: true,
+      isEmbedded: true,
       stats: () => now()?.stores.stats() ?? { openRequests: 0, lookUps: 0 }
     }
     const atOnce: StorePart["pd"]["timestampAtOnce"] = (onTimestamp, onFail) => {
