@@ -19,3 +19,29 @@ test("a burst waits while many transactions are open, and begins even if none of
   await Promise.all(all)
   expect(begun).toBe(count)
 })
+
+test("a burst of local writes begins in order, with few in its own turn and a bounded number open", async () => {
+  const { promise, resolve } = Promise.withResolvers<void>()
+  const begun: Array<number> = []
+  const all = Array.from({ length: 1_000 }, (_, i) =>
+    paced(() => {
+      begun.push(i)
+      return promise
+    }, true)
+  )
+  for (let microtask = 0; microtask < 10; microtask++) await Promise.resolve()
+  expect(begun.length).toBe(16)
+  for (let turn = 0; turn < 20; turn++) await nextTurn()
+  expect(begun.length).toBe(256)
+  resolve()
+  await Promise.all(all)
+  expect(begun).toEqual(all.map((_, i) => i))
+})
+
+test("local writes that are no burst wait for no turn of the event loop", async () => {
+  let begun = 0
+  const all = Array.from({ length: 200 }, () => paced(async () => void begun++, true))
+  for (let microtask = 0; microtask < 10; microtask++) await Promise.resolve()
+  expect(begun).toBe(200)
+  await Promise.all(all)
+})

@@ -38,7 +38,9 @@ export const openClients = async <A>(opening: Effect.Effect<A, KvError, Scope.Sc
 }
 
 /** `close` is called at most once. */
-export const makeKv = ({ raw: client, txn: txnClient }: Clients, close: () => Promise<void>): Kv => {
+export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
+  const { raw: client, txn: txnClient } = clients
+  const isEmbedded = "embedded" in clients
   let closing: Promise<void> | undefined
   const closeOnce = (): Promise<void> => {
     closing ??= hold(close())
@@ -53,7 +55,7 @@ export const makeKv = ({ raw: client, txn: txnClient }: Clients, close: () => Pr
     txnClient,
     transaction: (body, options) =>
       (options === ownTransaction ? undefined : refused("transaction", options, names.transaction)) ??
-      hold(runTransaction(txnClient, body, options)),
+      hold(runTransaction(txnClient, body, options, isEmbedded)),
     collectGarbage: async (options) => {
       checkOptions("collectGarbage", options, names.garbage)
       return run(txnClient.collectGarbage(options))

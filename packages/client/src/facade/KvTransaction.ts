@@ -3,6 +3,7 @@
 import {
   invalidArgument,
   KvError,
+  ownTransaction,
   type Snapshot,
   type Transaction,
   type TxnClientService,
@@ -129,12 +130,14 @@ const renewalOf = (renew: () => Promise<bigint>): Effect.Effect<bigint, KvError>
 export const runTransaction = <A>(
   client: TxnClientService,
   body: (txn: KvTransaction) => A | Promise<A>,
-  options: TransactionOptions | undefined
+  options: TransactionOptions | undefined,
+  isEmbedded: boolean
 ): Promise<A> => {
   if (typeof body !== "function") {
     return Promise.reject(invalidArgument(`transaction needs a function, this is ${typeof body}`))
   }
   const transaction = () => client.transactionAsync((txn) => body(new PromisedTransaction(txn)), options)
   // A call with a deadline of its own must not wait behind a burst: it may be the renewal of a lease.
-  return options?.timeoutMs === undefined ? localProcess.paced(transaction) : transaction()
+  if (options?.timeoutMs !== undefined) return transaction()
+  return localProcess.paced(transaction, isEmbedded && options === ownTransaction)
 }

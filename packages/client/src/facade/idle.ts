@@ -33,3 +33,6 @@ export const hold = <A>(call: Promise<A>): Promise<A> => localProcess.hold(call)
 /** Runs an Effect as a call. */
 export const run = <A, E>(effect: Effect.Effect<A, E>): Promise<A> =>
   localProcess.hold(Effect.runPromiseWith(localProcess.context)(effect))
+
+/** Resolves in a later turn of the event loop, also in a simulated process and while a test has faked the timers. */
+export const nextTurn = (): Promise<void> => run(Effect.yieldNow)

@@ -14,13 +14,21 @@ const waitingMax = 1_048_576
 const openMax = 256
 const startsPerTurn = 64
 const firstLimit = 2_048
+/**
+ * Small writes to an embedded store get only this share of the limit. They wait for no network, so more of them would
+ * not be faster. Each would only stay open for so long that the garbage collector moves it into the old generation.
+ */
+const localShare = 1 / 8
+/** Further local transactions begin a microtask later, unless they turn out to be part of a burst. */
+const localAtOnceMax = 16
 /** At the limit, the interval of the checks for free places. */
 const checkMs = 10
 const checksPerSecond = 1_000 / checkMs
 /** The limit doubles if less than this share of it has ended in a second. */
 const endedShareMin = 1 / 4
 
-export type Paced = <A>(transaction: () => Promise<A>) => Promise<A>
+/** `isLocal`: the transaction is a write of the library to an embedded store. */
+export type Paced = <A>(transaction: () => Promise<A>, isLocal?: boolean) => Promise<A>
 
 interface Timers {
   setTimeout(task: () => void, ms: number): unknown
@@ -30,7 +38,8 @@ interface Timers {
 /** Each process has one. */
 export const makePaced = (timers: Timers): Paced => {
   let open = 0
-  let waiting: Array<() => void> = []
+  let waiting: Array<(() => void) | undefined> = []
+  let areLocal: Array<boolean> = []
   /** The position of the first one in `waiting` that has not begun. */
   let next = 0
 
@@ -38,47 +47,93 @@ export const makePaced = (timers: Timers): Paced => {
   /** Both are counted since the last decision about the limit. */
   let checks = 0
   let ended = 0
+  let isTurnDue = false
+  let isCheckDue = false
+
+  const startInNextTurn = (): void => {
+    if (isTurnDue) return
+    isTurnDue = true
+    timers.setImmediate(() => {
+      isTurnDue = false
+      startSome()
+    })
+  }
 
   const checkLater = (): void => {
+    if (isCheckDue) return
+    isCheckDue = true
     if (checks === 0) ended = 0
     if (++checks === checksPerSecond) {
       if (ended < limit * endedShareMin) limit *= 2
       checks = 0
     }
-    timers.setTimeout(startSome, checkMs)
+    timers.setTimeout(() => {
+      isCheckDue = false
+      if (!isTurnDue) startSome()
+    }, checkMs)
   }
 
   const startSome = (): void => {
-    const starts = Math.min(startsPerTurn, limit - open)
-    for (const end = Math.min(waiting.length, next + starts); next < end; next++) waiting[next]?.()
+    let starts = 0
+    const hasPlace = (): boolean => open + starts < (areLocal[next] === true ? limit * localShare : limit)
+    for (; starts < startsPerTurn && next < waiting.length && hasPlace(); starts++) {
+      waiting[next]?.()
+      // It would keep its promise, and so the result of the transaction.
+      waiting[next++] = undefined
+    }
     if (next * 2 >= waiting.length) {
       waiting = waiting.slice(next)
+      areLocal = areLocal.slice(next)
       next = 0
     }
     if (waiting.length === 0) return
     if (starts < startsPerTurn) checkLater()
-    else timers.setImmediate(startSome)
+    else startInNextTurn()
   }
 
-  return async <A>(transaction: () => Promise<A>): Promise<A> => {
-    if (waiting.length - next >= waitingMax) {
-      const message = `transaction: ${waitingMax} others have not begun yet; wait for some of them`
-      throw new KvError({ reason: "unavailable", message })
-    }
-    if (open >= openMax || waiting.length > 0) {
-      await new Promise<void>((resolve) => {
-        if (waiting.push(resolve) === 1) timers.setImmediate(startSome)
-      })
-    } else {
-      limit = firstLimit
-      checks = 0
-    }
+  const run = async <A>(transaction: () => Promise<A>): Promise<A> => {
     open++
     try {
       return await transaction()
     } finally {
       open--
       ended++
+      // The few local transactions end long before the next check.
+      if (areLocal[next] === true) startInNextTurn()
     }
+  }
+
+  /** It runs one microtask after the first has begun to wait. By then the rest of a burst has arrived. */
+  const startUnlessBurst = (): void => {
+    if (open + waiting.length > openMax) {
+      // The first of a burst would stay open until all others are queued. V8 would conclude that the objects of a
+      // transaction live long, and allocate those of all later ones in the old generation.
+      startInNextTurn()
+      return
+    }
+    for (const start of waiting) start?.()
+    waiting = []
+    areLocal = []
+    next = 0
+  }
+
+  return (transaction, isLocal = false) => {
+    if (waiting.length - next >= waitingMax) {
+      const message = `transaction: ${waitingMax} others have not begun yet; wait for some of them`
+      return Promise.reject(new KvError({ reason: "unavailable", message }))
+    }
+    const hasRoom = open < openMax && waiting.length === 0
+    if (hasRoom) {
+      limit = firstLimit
+      checks = 0
+      if (!isLocal || open < localAtOnceMax) return run(transaction)
+    }
+    areLocal.push(isLocal)
+    // With `then` the transaction begins in the asynchronous context of its caller.
+    return new Promise<void>((resolve) => {
+      if (waiting.push(resolve) > 1) return
+      if (hasRoom) void Promise.resolve().then(startUnlessBurst)
+      else startInNextTurn()
+    }).then(() => run(transaction))
   }
 }
