@@ -22,6 +22,7 @@ import { withNamedKeys } from "./common/namedKeys.ts"
 import { makeSequence } from "./common/sequence.ts"
 import { withSnapshotIsolation } from "./common/snapshotIsolation.ts"
 import { storedKey } from "./common/storedKey.ts"
+import { Turns } from "./common/Turns.ts"
 import { Adder, type AddOptions, add, expiresIn, total } from "./counters.ts"
 import type { DatabaseSnapshot } from "./DatabaseSnapshot.ts"
 import type { LiveOptions } from "./live/LiveOptions.ts"
@@ -157,7 +158,9 @@ export const makeDatabase = (
   const transactionOf = (txn: KvTransaction): DatabaseTransaction => {
     // A write reads the row and its index entries first, so a write that starts meanwhile would not see it.
     const inOrder = makeSequence()
-    const write = <A>(change: (txn: KvTransaction) => Promise<A>) => inOrder(() => change(txn))
+    const turns = new Turns()
+    const write = <A>(change: (txn: KvTransaction) => Promise<A>) =>
+      inOrder(() => turns.before(1)?.then(() => change(txn)) ?? change(txn))
     const access = { shapes, reader: () => txn, getNow: txn.getNow, write, isAtomic: true }
     const tx: DatabaseTransaction = {
       in: <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>) => {

@@ -2,6 +2,7 @@
 
 import { type Row, rowsOf, shown, unpackKey } from "@reefkv/format"
 import { errorIn } from "../common/errors.ts"
+import { Turns } from "../common/Turns.ts"
 import { readValue } from "./readValue.ts"
 import type { AnyCollection } from "./shapes.ts"
 import type { FindOptions, List } from "./Table.ts"
@@ -26,8 +27,11 @@ export const listOf = <Key, Value>(
     last = undefined
     if (limit === 0) return
     let left = limit ?? Number.POSITIVE_INFINITY
+    const turns = new Turns()
     // One row more tells whether there is another page.
     for await (const page of await read(limit === undefined ? undefined : limit + 1)) {
+      const turn = turns.before(page.length)
+      if (turn !== undefined) await turn
       if (page.length > left) {
         yield page.slice(0, left)
         return
@@ -64,7 +68,11 @@ export const listOf = <Key, Value>(
     },
     count: async () => {
       let count = 0
-      for await (const page of await read(limit)) count += page.length
+      const turns = new Turns()
+      for await (const page of await read(limit)) {
+        count += page.length
+        await turns.before(page.length)
+      }
       return count
     },
     get cursor() {

@@ -9,11 +9,13 @@ import { PageSize } from "../common/PageSize.ts"
 import { hasExpired, readPage } from "../common/storedRows.ts"
 import { updatedKeepingUnknowns } from "../schemas/keepingUnknowns.ts"
 import { isUnchecked } from "../schemas/parts.ts"
-import { encoded, inTime, validated } from "../schemas/validated.ts"
+import { encoded, inTime, validatedNow } from "../schemas/validated.ts"
 import type { Collection } from "./Collection.ts"
+import { encodeRows } from "./encodeRows.ts"
 import type { IndexFields } from "./indexEntries.ts"
 import { inWrittenForm } from "./inWrittenForm.ts"
 import { makeTableReader, type ReadAccess } from "./makeTableReader.ts"
+import { PackedRows } from "./PackedRows.ts"
 import { readValue } from "./readValue.ts"
 import { checkIterable, keyIn, packedKey, rangeOf } from "./rowKeys.ts"
 import type { Shape } from "./shapes.ts"
@@ -32,9 +34,8 @@ export interface WriteAccess extends ReadAccess {
 
 type Key = ReadonlyArray<KeyPart>
 
-/** The limits of one call with many rows. The rows are one transaction, which is in memory until it commits. */
+/** The most rows of one call. They are one transaction, which is in memory until it commits. */
 const manyRowsMax = 100_000
-const manyBytesMax = 64 * 2 ** 20
 /** The most rows that one step of `clear` deletes. */
 const clearedRowsMax = 512
 
@@ -46,13 +47,14 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
 ): Table<K, I, O, F> => {
   const { limits, name: collection, schema } = definition
   const rows = rowsOf(collection)
+  const isOwn = access.isAtomic !== true
   const encode = (value: unknown, details: CollectionErrorDetails): Uint8Array => {
     access.shapes.onValue(definition, value)
     if (value !== undefined) return encoded(value, details, limits)
     throw new CollectionError("invalid-value", "undefined cannot be stored; use delete", details)
   }
   const wait = <A>(checking: Promise<A>, count = 1): Promise<A> => {
-    if (access.isAtomic === true) return checking
+    if (!isOwn) return checking
     const transaction = (body: () => Promise<A>) =>
       access.write((txn) => {
         txn.allowTimeFor(count, 0)
@@ -60,23 +62,24 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       })
     return inTime(transaction, checking)
   }
-  const encodeInput = (key: Key, value: unknown): Promise<Uint8Array> => {
+  const encodeInput = (key: Key, value: unknown): Uint8Array | Promise<Uint8Array> => {
     const details = { collection, key }
-    return validated(schema, value, details, (output) => encode(output, details), wait)
+    return validatedNow(schema, value, details, (output) => encode(output, details), wait)
   }
 
-  const write = async <A>(body: (txn: KvTransaction, shape: Shape) => Promise<A>): Promise<A> => {
-    await access.shapes.beforeWrite(definition)
-    return access.write(async (txn) => {
-      const shape = await access.shapes.forWrite(definition)
-      txn.limitCommit(shape.limit)
-      try {
-        return await body(txn, shape)
-      } catch (error) {
-        throw withWayOut(error, definition)
-      }
-    })
-  }
+  // `write` and `putOne` do not await. A suspended function takes over 500 bytes, and a burst has one for each waiting call.
+  const write = <A>(body: (txn: KvTransaction, shape: Shape) => Promise<A>): Promise<A> =>
+    Promise.resolve(access.shapes.beforeWrite(definition)).then(() =>
+      access.write(async (txn) => {
+        const shape = await access.shapes.forWrite(definition)
+        txn.limitCommit(shape.limit)
+        try {
+          return await body(txn, shape)
+        } catch (error) {
+          throw withWayOut(error, definition)
+        }
+      })
+    )
 
   const putRow = async (
     txn: RowStore,
@@ -96,47 +99,36 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       version
     })
   }
-  const putOne = async (mode: Mode, key: Key, value: unknown, options: PutOptions | undefined): Promise<void> => {
-    const ttlMs = ttlOf(collection, options)
-    const row = { packed: packedKey(rows, definition, key), encoded: await encodeInput(key, value) }
-    await write(async (txn, shape) => {
-      const [written = row] = hasSeveralForms(definition, shape)
-        ? await inWrittenForm(txn, definition, shape, [row])
-        : []
-      await putRow(txn, shape, mode, written, ttlMs)
-    })
+  const putOne = (mode: Mode, key: Key, value: unknown, options: PutOptions | undefined): Promise<void> => {
+    try {
+      const ttlMs = ttlOf(collection, options)
+      const packed = packedKey(rows, definition, key)
+      return Promise.resolve(encodeInput(key, value)).then((encoded) =>
+        write(async (txn, shape) => {
+          const row = { packed, encoded }
+          const [written = row] = hasSeveralForms(definition, shape)
+            ? await inWrittenForm(txn, definition, shape, [row])
+            : []
+          await putRow(txn, shape, mode, written, ttlMs)
+        })
+      )
+    } catch (error) {
+      return Promise.reject(error)
+    }
   }
   const putMany = async (mode: Mode, given: Iterable<unknown>, options: PutOptions | undefined): Promise<void> => {
     const call = `${mode}Many`
     const ttlMs = ttlOf(collection, options)
-    let bytes = 0
-    let isAsync = false
-    const onAsync = <A>(checking: Promise<A>): Promise<A> => {
-      isAsync = true
-      return checking
-    }
-    const encoding = listed(collection, call, given, "[key, value]").map(async (pair) => {
-      if (!Array.isArray(pair) || pair.length !== 2) throw errorIn(collection, `${call}: a row is [key, value]`)
-      const packed = packedKey(rows, definition, pair[0])
-      const details = { collection, key: pair[0] }
-      return validated(
-        schema,
-        pair[1],
-        details,
-        (output) => {
-          const encoded = bytes > manyBytesMax ? undefined : encode(output, details)
-          bytes += packed.length + (encoded?.length ?? 0)
-          if (encoded !== undefined && bytes <= manyBytesMax) return { packed, encoded }
-          throw errorIn(collection, `${call} takes ${manyBytesMax} bytes at most; divide the rows into several calls`)
-        },
-        onAsync
-      )
-    })
-    const writes = await (isAsync ? wait(Promise.all(encoding), encoding.length) : Promise.all(encoding))
+    const pairs = listed(collection, call, given, "[key, value]")
+    const encoding = encodeRows(definition, call, pairs, encode)
+    // A `put` waits once for its value too. Without this wait, the rows would overtake an earlier `put`.
+    const writes = await (encoding instanceof Promise ? wait(encoding, pairs.length) : encoding)
     await write(async (txn, shape) => {
       const { target } = shape
-      const written = hasSeveralForms(definition, shape) ? await inWrittenForm(txn, definition, shape, writes) : writes
-      await writeMany(txn, target, written, { readsRows: readsRows(mode, target) }, (store, row) =>
+      const written = hasSeveralForms(definition, shape)
+        ? PackedRows.from(await inWrittenForm(txn, definition, shape, writes.slice()))
+        : writes
+      await writeMany(txn, target, written, { isOwn, readsRows: readsRows(mode, target) }, (store, row) =>
         putRow(store, shape, mode, row, ttlMs)
       )
     })
@@ -178,10 +170,11 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     },
     deleteMany: async (keys) => {
       const all = listed(collection, "deleteMany", keys, "keys")
-      const writes = all.map((key) => ({ packed: packedKey(rows, definition, key) }))
+      const writes = new PackedRows(all.length)
+      for (const [index, key] of all.entries()) writes.set(index, packedKey(rows, definition, key))
       return write(async (txn, { target }) => {
         let count = 0
-        await writeMany(txn, target, writes, { readsRows: true }, async (store, { packed }) => {
+        await writeMany(txn, target, writes, { isOwn, readsRows: true }, async (store, { packed }) => {
           if (await deleteRow(store, target, packed)) count += 1
         })
         return count
@@ -200,7 +193,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
         const cleared = await write((txn, { target }) => clearPage(txn, target, range, size)).catch(
           (error: unknown) => {
             // In a transaction of the program, the earlier steps are not committed yet.
-            throw access.isAtomic === true ? error : afterDeletes(error, count)
+            throw isOwn ? afterDeletes(error, count) : error
           }
         )
         count += cleared.count

@@ -1,8 +1,9 @@
 /** Reads the rows of a collection. */
 import type { FoundNow, KvSnapshot } from "@reefkv/client/facade"
-import { checkOptions } from "@reefkv/client/internal"
+import { checkOptions, nextTurn } from "@reefkv/client/internal"
 import { decodeRow, type KeyPart, rowsOf, unpackKey } from "@reefkv/format"
 import { hasExpired, holding, rowIn, scanRows } from "../common/storedRows.ts"
+import { rowsPerTurn } from "../common/Turns.ts"
 import type { Collection } from "./Collection.ts"
 import type { IndexFields } from "./indexEntries.ts"
 import { listOf } from "./listOf.ts"
@@ -64,12 +65,16 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
       await shapes.check(definition)
       const snapshot = reader()
       const found = await snapshot.getMany(packed)
-      return Promise.all(
-        packed.map(async (key, i) => {
-          const row = await rowIn(key, found[i], snapshot)
+      const values: Array<O | undefined> = []
+      for (let at = 0; at < packed.length; at += rowsPerTurn) {
+        if (at > 0) await nextTurn()
+        const reading = packed.slice(at, at + rowsPerTurn).map(async (key, i) => {
+          const row = await rowIn(key, found[at + i], snapshot)
           return row && (readValue(definition, row, key) as O)
         })
-      )
+        values.push(...(await Promise.all(reading)))
+      }
+      return values
     },
     list,
     count: async (range = {}) => {

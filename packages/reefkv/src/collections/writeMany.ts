@@ -3,39 +3,42 @@ import type { KvTransaction } from "@reefkv/client/facade"
 import { decodeValue, join, rowsOf } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
 import { PageSize } from "../common/PageSize.ts"
+import { Turns } from "../common/Turns.ts"
 import { entriesOf } from "./indexEntries.ts"
+import type { PackedRow, PackedRows } from "./PackedRows.ts"
 import type { RowStore, Target } from "./writeRow.ts"
 
 /** The most rows that one request reads. */
 const pageRowsMax = 512
 
-export interface RowWrite {
-  readonly packed: Uint8Array
-  /** The new value, if there is one. */
-  readonly encoded?: Uint8Array
+interface ManyOptions {
+  /** The transaction was begun for this call, and ends with its error. */
+  readonly isOwn: boolean
+  /** `write` needs the row as it was. */
+  readonly readsRows: boolean
 }
 
 /**
- * Calls `write` for each row, after what it will read was read in pages. If it throws, nothing is written, because the program may catch
- * the error and go on with its transaction. `readsRows`: whether `write` needs the row as it was.
+ * Calls `write` for each row, after what it will read was read in pages. If it throws, nothing is written. A program may
+ * catch the error and go on with its transaction, so such a transaction gets the writes only at the end.
  */
-export const writeMany = async <Write extends RowWrite>(
+export const writeMany = async (
   txn: KvTransaction,
   { collection, indexes }: Target,
-  writes: ReadonlyArray<Write>,
-  { readsRows }: { readonly readsRows: boolean },
-  write: (store: RowStore, one: Write) => Promise<void>
+  writes: PackedRows,
+  { isOwn, readsRows }: ManyOptions,
+  write: (store: RowStore, one: PackedRow) => Promise<void>
 ): Promise<void> => {
   const rows = rowsOf(collection)
   const unique = indexes.filter(({ isUnique }) => isUnique)
-  const keysOf = ({ encoded, packed }: Write): Array<Uint8Array> => {
-    const value = unique.length > 0 && encoded !== undefined ? decodeValue(encoded) : undefined
+  const keysOf = ({ encoded, packed }: PackedRow): Array<Uint8Array> => {
+    const value = unique.length > 0 && encoded.length > 0 ? decodeValue(encoded) : undefined
     const entries = unique.flatMap((index) => entriesOf(collection, index, value, packed))
     return readsRows ? [join(rows, packed), ...entries] : entries
   }
   type Known = Map<string, readonly [key: Uint8Array, value: Uint8Array | undefined]>
-  const written: Known = new Map()
-  const read: Known = new Map()
+  let written: Known = new Map()
+  let read: Known = new Map()
   let timestamp: Promise<bigint> | undefined
   const store: RowStore = {
     inner: txn,
@@ -48,25 +51,33 @@ export const writeMany = async <Write extends RowWrite>(
     delete: (key) => void written.set(mapKey(key), [key, undefined]),
     timestamp: () => (timestamp ??= txn.timestamp())
   }
+  const handOver = (): void => {
+    for (const [key, value] of written.values()) {
+      if (value === undefined) txn.delete(key)
+      else txn.put(key, value)
+    }
+    // A cleared map would keep its entries in memory for longer; see `ChurnMap`.
+    written = new Map()
+  }
   // Each row can have an expiry and an entry in each index.
   const keysOfRow = 2 + indexes.length
-  const bytes = writes.reduce((sum, { encoded, packed }) => sum + keysOfRow * packed.length + (encoded?.length ?? 0), 0)
-  txn.allowTimeFor(keysOfRow * writes.length, bytes)
+  txn.allowTimeFor(keysOfRow * writes.length, keysOfRow * writes.keyBytes + writes.valueBytes)
+  // The rows were encoded in this turn.
+  const turns = new Turns(writes.length)
   const size = new PageSize(pageRowsMax)
   for (let at = 0; at < writes.length; ) {
     const page = writes.slice(at, at + size.rows)
     at += page.length
+    await turns.before(page.length * (1 + indexes.length))
     const keys = page.flatMap(keysOf)
     const values = keys.length === 0 ? [] : await txn.getMany(keys)
     const bytesRead = values.reduce((sum, value) => sum + (value?.length ?? 0), 0)
     txn.allowTimeFor(0, bytesRead)
-    read.clear()
+    read = new Map()
     for (const [i, key] of keys.entries()) read.set(mapKey(key), [key, values[i]])
     size.cut(page, ({ packed }) => packed.length + (read.get(mapKey(join(rows, packed)))?.[1]?.length ?? 0))
     for (const one of page) await write(store, one)
+    if (isOwn) handOver()
   }
-  for (const [key, value] of written.values()) {
-    if (value === undefined) txn.delete(key)
-    else txn.put(key, value)
-  }
+  handOver()
 }

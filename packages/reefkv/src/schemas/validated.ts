@@ -27,22 +27,44 @@ export const validated = async <Output, A>(
   value: unknown,
   details: CollectionErrorDetails,
   use: (output: Output) => A,
-  wait: <B>(checking: Promise<B>) => Promise<B> = (checking) => checking
-): Promise<A> => {
+  wait?: Wait
+): Promise<A> => validatedNow(schema, value, details, use, wait)
+
+type Wait = <A>(checking: Promise<A>) => Promise<A>
+
+/** Works like `validated`, but returns a promise only if the schema is asynchronous. Otherwise it throws its errors. */
+export const validatedNow = <Output, A>(
+  schema: StandardSchemaV1<unknown, Output>,
+  value: unknown,
+  details: CollectionErrorDetails,
+  use: (output: Output) => A,
+  wait?: Wait
+): A | Promise<A> => {
   if (!isUnchecked(schema) && refusing(details, () => expandsBeyond(value))) {
     throw new CollectionError("invalid-value", tooLarge(valueLimits), details)
   }
-  let result: StandardSchemaV1.Result<Output>
+  let checking: StandardSchemaV1.Result<Output> | Promise<StandardSchemaV1.Result<Output>>
   try {
-    const checking = schema["~standard"].validate(value)
-    result = "then" in checking ? await wait(checking) : checking
+    checking = schema["~standard"].validate(value)
   } catch (error) {
-    if (!(error instanceof RangeError && /call stack/i.test(error.message))) throw error
-    // A recursive schema overflows the stack at a cycle, and can do so below the limit of the depth.
-    refusing(details, () => new Copier().copy(value))
-    throw new CollectionError("invalid-value", "it is nested too deeply for its schema", details)
+    return onThrown(error, value, details)
   }
-  if (result.issues === undefined) return use(result.value)
+  if (!("then" in checking)) return use(outputOf(checking, details))
+  return Promise.resolve(wait === undefined ? checking : wait(checking)).then(
+    (result) => use(outputOf(result, details)),
+    (error: unknown) => onThrown(error, value, details)
+  )
+}
+
+const onThrown = (error: unknown, value: unknown, details: CollectionErrorDetails): never => {
+  if (!(error instanceof RangeError && /call stack/i.test(error.message))) throw error
+  // A recursive schema overflows the stack at a cycle, and can do so below the limit of the depth.
+  refusing(details, () => new Copier().copy(value))
+  throw new CollectionError("invalid-value", "it is nested too deeply for its schema", details)
+}
+
+const outputOf = <Output>(result: StandardSchemaV1.Result<Output>, details: CollectionErrorDetails): Output => {
+  if (result.issues === undefined) return result.value
   const { issues } = result
   const where = issues.slice(0, issuesShownMax).map((issue) => {
     const names = shownPath(pathOf(issue))

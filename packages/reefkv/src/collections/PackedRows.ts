@@ -1,0 +1,78 @@
+/**
+ * The keys and values of one call with many rows, copied into blocks. In V8 each array of bytes takes about 200 bytes
+ * besides its content, and the garbage collector copies it twice if it lives long.
+ */
+
+/** Blocks double up to this size, so a call with few rows allocates little. A longer row has a block of its own. */
+const blockBytesMax = 256 * 1024
+/** The numbers of each row in `places`: its block, the start of its key, the start of its value, and its end. */
+const fields = 4
+
+export interface PackedRow {
+  readonly packed: Uint8Array
+  /** It is empty if the row has no new value. */
+  readonly encoded: Uint8Array
+}
+
+export class PackedRows {
+  readonly length: number
+  keyBytes = 0
+  valueBytes = 0
+  private readonly places: Uint32Array
+  private readonly blocks: Array<Uint8Array> = []
+  /** The used bytes of the last block. */
+  private used = 0
+
+  constructor(length: number) {
+    this.length = length
+    this.places = new Uint32Array(fields * length)
+  }
+
+  static from(rows: ReadonlyArray<PackedRow>): PackedRows {
+    const all = new PackedRows(rows.length)
+    for (const [index, { encoded, packed }] of rows.entries()) all.set(index, packed, encoded)
+    return all
+  }
+
+  /** Set each row once, in any order. */
+  set(index: number, packed: Uint8Array, encoded?: Uint8Array): void {
+    const valueBytes = encoded?.length ?? 0
+    const block = this.blockFor(packed.length + valueBytes)
+    const { places, used } = this
+    const at = fields * index
+    block.set(packed, used)
+    if (encoded !== undefined) block.set(encoded, used + packed.length)
+    this.used += packed.length + valueBytes
+    places[at] = this.blocks.length - 1
+    places[at + 1] = used
+    places[at + 2] = used + packed.length
+    places[at + 3] = this.used
+    this.keyBytes += packed.length
+    this.valueBytes += valueBytes
+  }
+
+  /** Returns views of the rows from `start` to before `end`. */
+  slice(start = 0, end = this.length): Array<PackedRow> {
+    const { blocks, places } = this
+    const rows: Array<PackedRow> = []
+    for (let at = fields * start; at < fields * Math.min(end, this.length); at += fields) {
+      const block = blocks[places[at] as number] as Uint8Array
+      rows.push({
+        packed: block.subarray(places[at + 1], places[at + 2]),
+        encoded: block.subarray(places[at + 2], places[at + 3])
+      })
+    }
+    return rows
+  }
+
+  private blockFor(bytes: number): Uint8Array {
+    const last = this.blocks.at(-1)
+    if (last !== undefined && this.used + bytes <= last.length) return last
+    const size = Math.min(blockBytesMax, 2 * (last?.length ?? bytes))
+    // Whole rows of this size fill the block, so rows of equal size leave nothing unused.
+    const block = new Uint8Array(bytes * Math.max(1, Math.floor(size / bytes)))
+    this.blocks.push(block)
+    this.used = 0
+    return block
+  }
+}

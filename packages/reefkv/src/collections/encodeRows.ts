@@ -1,0 +1,58 @@
+/**
+ * Checks and encodes the rows of `putMany` and `insertMany`. Unless the schema is asynchronous, this happens within the
+ * call, because the program may change its values afterwards. It holds the event loop, so a row gets no promise.
+ */
+import { type KeyPart, rowsOf } from "@reefkv/format"
+import { type CollectionErrorDetails, errorIn } from "../common/errors.ts"
+import { validatedNow } from "../schemas/validated.ts"
+import { PackedRows } from "./PackedRows.ts"
+import { packedKey } from "./rowKeys.ts"
+import type { AnyCollection } from "./shapes.ts"
+
+/** The rows are one transaction, which is in memory until it commits. */
+const manyBytesMax = 64 * 2 ** 20
+
+/** Returns a promise only if the schema is asynchronous. A wrong key is reported before a wrong value. */
+export const encodeRows = (
+  definition: AnyCollection,
+  call: string,
+  pairs: ReadonlyArray<unknown>,
+  encode: (value: unknown, details: CollectionErrorDetails) => Uint8Array
+): PackedRows | Promise<PackedRows> => {
+  const { name: collection, schema } = definition
+  const prefix = rowsOf(collection)
+  const rows = new PackedRows(pairs.length)
+  let bytes = 0
+  const add = (index: number, packed: Uint8Array, value: unknown, details: CollectionErrorDetails): void => {
+    const encoded = bytes > manyBytesMax ? undefined : encode(value, details)
+    bytes += packed.length + (encoded?.length ?? 0)
+    if (bytes > manyBytesMax) {
+      throw errorIn(collection, `${call} takes ${manyBytesMax} bytes at most; divide the rows into several calls`)
+    }
+    rows.set(index, packed, encoded)
+  }
+  const checking: Array<Promise<void>> = []
+  let wrongValue: { readonly error: unknown } | undefined
+  try {
+    for (let index = 0; index < pairs.length; index++) {
+      const pair = pairs[index]
+      if (!Array.isArray(pair) || pair.length !== 2) throw errorIn(collection, `${call}: a row is [key, value]`)
+      const key: ReadonlyArray<KeyPart> = pair[0]
+      const packed = packedKey(prefix, definition, key)
+      if (wrongValue !== undefined) continue
+      const details = { collection, key }
+      try {
+        const adding = validatedNow(schema, pair[1], details, (output) => add(index, packed, output, details))
+        if (adding !== undefined) checking.push(adding)
+      } catch (error) {
+        wrongValue = { error }
+      }
+    }
+    if (wrongValue !== undefined) throw wrongValue.error
+  } catch (error) {
+    // The call reports one error. The rejections of other rows must not count as unhandled.
+    void Promise.allSettled(checking)
+    throw error
+  }
+  return checking.length === 0 ? rows : Promise.all(checking).then(() => rows)
+}

@@ -1,0 +1,71 @@
+/** Work on many rows is divided into turns of the event loop, and programs see no difference. */
+import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
+import { WriteBuffer } from "../../network-client/src/txn/WriteBuffer.ts"
+import { rowsPerTurn } from "../src/common/Turns.ts"
+import { collection, type Database, unchecked } from "../src/index.ts"
+import { type VirtualStore, virtualStore } from "./virtualStore.ts"
+
+const items = collection("items", { key: [Number], value: unchecked<{ n: number }>() })
+const count = 2 * rowsPerTurn + 500
+const rowsOf = (length: number) => Array.from({ length }, (_, n): [[number], { n: number }] => [[n], { n }])
+
+let world: VirtualStore
+let db: Database
+beforeEach(async () => {
+  world = await virtualStore()
+  db = world.process()
+})
+afterEach(() => world.close())
+
+/** The most that `progress` grows within one turn of the event loop while `work` runs. */
+const mostPerTurn = async (progress: () => number, work: () => Promise<unknown>): Promise<number> => {
+  let [last, most, isRunning] = [progress(), 0, true]
+  const look = () => {
+    most = Math.max(most, progress() - last)
+    last = progress()
+    if (isRunning) setImmediate(look)
+  }
+  look()
+  await work().finally(() => {
+    isRunning = false
+  })
+  look()
+  return most
+}
+
+test("putMany writes a bounded number of rows in a turn, with the values that they had at the call", async () => {
+  const table = db.in(items)
+  await table.put([0], { n: 0 })
+  const rows = rowsOf(count)
+  using set = spyOn(WriteBuffer.prototype, "set")
+  const most = await mostPerTurn(
+    () => set.mock.calls.length,
+    () => {
+      const writing = table.putMany(rows)
+      for (const [, value] of rows) value.n = -1
+      return writing
+    }
+  )
+  expect(set.mock.calls.length).toBeGreaterThanOrEqual(count)
+  expect(most).toBeLessThanOrEqual(rowsPerTurn)
+  expect(await table.getMany(rows.map(([key]) => key))).toEqual(rowsOf(count).map(([, value]) => value))
+})
+
+test("a refused row in a later turn writes none, also if the transaction goes on", async () => {
+  const table = db.in(items)
+  await table.put([count - 1], { n: -1 })
+  await expect(table.insertMany(rowsOf(count))).rejects.toMatchObject({ reason: "exists" })
+  await db.transaction(async (tx) => {
+    await expect(tx.in(items).insertMany(rowsOf(count))).rejects.toMatchObject({ reason: "exists" })
+    await tx.in(items).put([-1], { n: -1 })
+  })
+  expect(await table.count()).toBe(2)
+})
+
+test("the writes of a transaction keep their order across turns", async () => {
+  await db.transaction((tx) => {
+    const table = tx.in(items)
+    return Promise.all([table.put([1], { n: -1 }), table.putMany(rowsOf(count)), table.put([2], { n: -2 })])
+  })
+  expect(await db.in(items).getMany([[1], [2]])).toEqual([{ n: 1 }, { n: -2 }])
+})
