@@ -3,6 +3,7 @@ import { parseArgs } from "node:util"
 import { engineKinds } from "@reefkv/config"
 import { agingDefaults, agingEngines, agingLoads, agingSystems, benchAging } from "./aging/aging.ts"
 import { backupDefaults, benchBackup } from "./backup/backup.ts"
+import { benchBurst, burstDefaults, burstNames } from "./burst/burst.ts"
 import { benchCluster, clusterDefaults } from "./cluster/cluster.ts"
 import { systemNames } from "./cluster/systems.ts"
 import type { OperationKind } from "./cluster/Target.ts"
@@ -175,6 +176,16 @@ const benches = {
       directory: values.directory,
       json
     }),
+  burst: (json: string | undefined) =>
+    benchBurst({
+      bursts: values.workloads === undefined ? burstDefaults.bursts : listOf("workloads", values.workloads, burstNames),
+      keys: number("keys", values.keys, burstDefaults.keys),
+      rounds: number("rounds", values.rounds, burstDefaults.rounds),
+      node: values.node,
+      against: values.against,
+      directory: values.directory,
+      json
+    }),
   idle: (json: string | undefined) =>
     benchIdle({
       regions: number("regions", values.regions, idleDefaults.regions),
@@ -326,6 +337,7 @@ const names = [
   "mixed",
   "ycsb",
   "embedded",
+  "burst",
   "owners",
   "newest",
   "idle",

@@ -1,6 +1,7 @@
 import { engineKinds } from "@reefkv/config"
 import { agingDefaults, agingEngines, agingLoads, agingSystems } from "./aging/aging.ts"
 import { backupDefaults } from "./backup/backup.ts"
+import { burstDefaults, burstNames } from "./burst/burst.ts"
 import { clusterDefaults } from "./cluster/cluster.ts"
 import { systemNames } from "./cluster/systems.ts"
 import { embeddedDefaults } from "./embedded/embedded.ts"
@@ -26,12 +27,12 @@ import { txnDefaults } from "./txn/txn.ts"
 import { watchDefaults } from "./watch/watch.ts"
 import { ycsbDefaults } from "./ycsb/ycsb.ts"
 
-export const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|ycsb|embedded|owners|newest|idle|memory|restart|scaling|scheduler|split|spread|stores|pressure|txn|watch|backup|aging|failover] [options]
+export const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|ycsb|embedded|burst|owners|newest|idle|memory|restart|scaling|scheduler|split|spread|stores|pressure|txn|watch|backup|aging|failover] [options]
 
   --json FILE            also write the results to FILE; if several benchmarks run, to NAME-FILE for each
   --directory DIR        parent of the data directories (default: the system's temporary directory)
   --against DIR          another checkout of the project, to compare two versions in one run; for cluster, path, fill, mixed,
-                         embedded, idle, memory, pressure, spread, txn
+                         embedded, burst, idle, memory, pressure, spread, txn
 
 micro
   --only TEXT            only benchmarks whose name contains TEXT
@@ -71,6 +72,12 @@ embedded
   --rounds N             interleaved rounds (default ${embeddedDefaults.rounds})
   --starts N             new processes for each library, to measure its first write (default ${embeddedDefaults.starts})
   --node FILE            the Node for that (default: the one on PATH, if it can run TypeScript)
+
+burst
+  --workloads A,B        of ${burstNames.join(", ")} (default ${burstDefaults.bursts.join(",")})
+  --keys N               rows of each burst (default ${burstDefaults.keys})
+  --rounds N             interleaved rounds (default ${burstDefaults.rounds})
+  --node FILE            the runtime to measure (default: the Node on PATH if it can run TypeScript, or else Bun)
 
 owners
   --kills N              times that the owner of the directory is killed (default ${ownersDefaults.kills})
