@@ -11,7 +11,7 @@
  */
 import { GrpcCode, GrpcError, isDenial } from "@reefkv/grpc"
 import { type ClusterId, pdpb, services } from "@reefkv/wire"
-import { CallerId } from "@reefkv/wire/internal"
+import { CallerId } from "@reefkv/wire/internal/CallerId"
 import { Clock, Deferred, Effect, Exit, FiberSet, Scope } from "effect"
 import { addressOf, isAddress } from "./address.ts"
 import { endingWith, type PdChannel, throughFollower } from "./leaderChannel.ts"

@@ -7,7 +7,7 @@
  */
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import type { pdpb } from "@reefkv/wire"
-import { RESTORE_CALLER_ID } from "@reefkv/wire/internal"
+import { RESTORE_CALLER_ID } from "@reefkv/wire/internal/CallerId"
 import { Context, Effect } from "effect"
 
 export interface ClientGate {

@@ -19,7 +19,7 @@ import {
   type RegionId,
   roundedRegion
 } from "@reefkv/wire"
-import { RESTORE_CALLER_ID } from "@reefkv/wire/internal"
+import { RESTORE_CALLER_ID } from "@reefkv/wire/internal/CallerId"
 import { Effect } from "effect"
 import { FORWARDED_HEADER } from "../contract/forwarded.ts"
 

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { pdpb, services } from "@reefkv/wire"
-import { RESTORE_CALLER_ID } from "@reefkv/wire/internal"
+import { RESTORE_CALLER_ID } from "@reefkv/wire/internal/CallerId"
 import { header, withPd } from "./rawClient.ts"
 
 const PD = services.PD.methods
