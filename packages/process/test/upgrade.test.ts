@@ -62,11 +62,13 @@ describe.each(archives)("data of release %s on %s", (_release, engine, archive) 
     }
   }, 60_000)
 
+  // A RocksDB directory has version 2 while it has a journal.
+  const newest = engine === "rocksdb" ? 2 : 1
   test.each([
-    ["9", "the data has format version 9, this program knows versions up to 1; use the newer program"],
+    ["9", `the data has format version 9, this program knows versions up to ${newest}; use the newer program`],
     [
       "0",
-      "the data has format version 0, this program knows versions from 1 to 1; start it once with a release in between"
+      `the data has format version 0, this program knows versions from 1 to ${newest}; start it once with a release in between`
     ]
   ])(
     "is refused with format version %s, and not changed",

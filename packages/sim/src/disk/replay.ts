@@ -19,20 +19,7 @@
  * write ends. The crash tests of engine-sqlite test shorter
  * sequences with both.
  */
-import {
-  closeSync,
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  truncateSync,
-  writeSync
-} from "node:fs"
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, truncateSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import type { EngineService, RaftLogService } from "@reefkv/engine"
@@ -51,6 +38,7 @@ import {
   Rng
 } from "@reefkv/sim-world/internal"
 import { Effect, Exit, Scope } from "effect"
+import { journalOf, lengthOf, logJournalOf, loseTail } from "./journalFiles.ts"
 import type { ReplayOptions } from "./ReplayOptions.ts"
 import { replayRocksdb } from "./replayRocksdb.ts"
 import { flipBoth, verdicts } from "./rotFiles.ts"
@@ -89,35 +77,12 @@ const openMemory = (disk: MemoryDisk): Pick<Open, "engine" | "raftLog"> => ({
   raftLog: makeMemoryRaftLog({ disk })
 })
 
-/** The files that a power loss can shorten. */
-const journalOf = (directory: string): string => join(directory, "data.journal0")
-const logJournalOf = (directory: string): string => join(directory, "raft.journal0")
-const lengthOf = (path: string): number => (existsSync(path) ? statSync(path).size : 0)
-
 /** Copies the files that remain after a crash: without locks and the memory that connections share. */
 const copyFiles = (from: string, to: string): void => {
   mkdirSync(to, { recursive: true })
   for (const name of readdirSync(from)) {
     if (/\.(db|db-wal|journal[01])$|^engine$/.test(name)) copyFileSync(join(from, name), join(to, name))
   }
-}
-
-/** Damages the end of a file as a power loss can: it is missing, or contains zeros or random bytes. */
-const loseTail = (path: string, at: number, rng: Rng): void => {
-  const length = lengthOf(path)
-  if (at >= length) return
-  const kind = rng.pick(["gone", "zeros", "noise"] as const)
-  if (kind === "gone") {
-    truncateSync(path, at)
-    return
-  }
-  const tail = new Uint8Array(length - at)
-  if (kind === "noise") for (let i = 0; i < tail.length; i++) tail[i] = rng.below(256)
-  // The byte at `at` must be lost. Zeros over the end of an empty entry, which is zeros, would leave its record complete.
-  if (tail[0] === readFileSync(path)[at]) tail[0]! ^= 1
-  const fd = openSync(path, "r+")
-  writeSync(fd, tail, 0, tail.length, at)
-  closeSync(fd)
 }
 
 const dump = ({ engine, raftLog }: Pick<Open, "engine" | "raftLog">): string =>

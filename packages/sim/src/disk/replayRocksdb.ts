@@ -2,22 +2,25 @@
  * Replays the data calls of a simulated store on RocksDB and on the memory engine. Both must give the same answers (see the
  * Mirror), and have the same content after each crash.
  *
- * RocksDB has no write-ahead log here, so a crash leaves the writes up to the last flush. At seeded times a flush is added, and
- * the files are copied and opened: the copy must have exactly the writes up to the flush. After a crash of the run the writes
- * that survived it are repeated, as a store does from its raft log.
+ * At seeded times the files are copied and opened. After a killed process the copy must have all writes. After a power loss the
+ * journal ends at a random byte after the last sync, and the copy must have exactly the batches that end before this byte. At other
+ * seeded times the engine is closed and opened, which moves the journal's batches into RocksDB's files.
  *
  * The raft log of this engine is that of SQLite, which replay.ts tests.
  */
-import { mkdirSync, rmSync } from "node:fs"
+import { mkdirSync, rmSync, truncateSync } from "node:fs"
 import { join } from "node:path"
+import type { EngineService } from "@reefkv/engine"
 import { copyRunningStore, dumpView, makeMirrorEngine } from "@reefkv/engine/testing"
 import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
 import { type Binding, openRocksdbEngine, type RocksdbEngineHandle } from "@reefkv/engine-rocksdb"
 import { batchOf, type DiskCall, Rng } from "@reefkv/sim-world/internal"
 import { Effect } from "effect"
+import { journalOf, lengthOf, loseTail } from "./journalFiles.ts"
 import type { ReplayOptions } from "./ReplayOptions.ts"
 
-type Write = Extract<DiskCall, { readonly type: "write" }>
+/** This also keeps the journal too small for a flush in the background, so its first file has all batches. */
+const reopenChance = 0.03
 
 /** Returns the number of copies that were tested. Throws at the first difference. */
 export const replayRocksdb = (binding: Binding, calls: ReadonlyArray<DiskCall>, options: ReplayOptions): number =>
@@ -47,10 +50,11 @@ class RocksdbReplay {
   private directory: string
   private life = 0
   private rocksdb: RocksdbEngineHandle | undefined
-  private both: ReturnType<typeof makeMirrorEngine> | undefined
-  /** The writes since the last sync of the run; the first `flushed` of them are in RocksDB's files. */
-  private unsynced: Array<Write> = []
-  private flushed = 0
+  private memory: EngineService | undefined
+  private both: EngineService | undefined
+  /** The length of the journal at the last sync or flush, and after each write since then. */
+  private syncedEnd = 0
+  private ends: Array<number> = []
   private copies = 0
 
   constructor(binding: Binding, calls: ReadonlyArray<DiskCall>, options: ReplayOptions) {
@@ -71,7 +75,7 @@ class RocksdbReplay {
         if (call.type === "rot") break
         try {
           this.do(call)
-          if (this.rocksdb !== undefined && rng.chance(options.copies / calls.length)) this.tryCopy()
+          if (this.rocksdb !== undefined && rng.chance(options.copies / calls.length)) this.tryCrash()
         } catch (cause) {
           const problem = cause instanceof Error ? cause.message : cause
           throw new Error(`call ${i} of ${calls.length}, ${call.type}: ${problem}`, { cause })
@@ -87,15 +91,14 @@ class RocksdbReplay {
   private do(call: DiskCall): void {
     switch (call.type) {
       case "open":
-        this.close()
-        this.open()
-        this.noteSynced()
+        this.memory = makeMemoryEngine({ disk: this.disk })
+        this.reopen()
         return
       case "write":
         Effect.runSync(this.both!.write(batchOf(call.ops), { sync: call.sync }))
         if (call.sync) this.noteSynced()
-        else this.unsynced.push(call)
-        if (!this.lost.has(call) && this.rng.chance(0.1)) this.flush()
+        else this.ends.push(lengthOf(journalOf(this.directory)))
+        if (!this.lost.has(call) && this.rng.chance(reopenChance)) this.reopen()
         return
       case "sync":
         Effect.runSync(this.both!.sync)
@@ -108,58 +111,64 @@ class RocksdbReplay {
   }
 
   private noteSynced(): void {
-    this.unsynced = []
-    this.flushed = 0
-  }
-  private flush(): void {
-    Effect.runSync(this.rocksdb!.sync)
-    this.flushed = this.unsynced.length
+    this.syncedEnd = lengthOf(journalOf(this.directory))
+    this.ends = []
   }
 
   private openFiles(directory: string): RocksdbEngineHandle {
     return openRocksdbEngine(this.binding, { directory, syncThread: false })
   }
-  private open(): void {
+  private reopen(): void {
+    this.close()
     this.rocksdb = this.openFiles(this.directory)
-    this.both = makeMirrorEngine(makeMemoryEngine({ disk: this.disk }), this.rocksdb)
-    this.compare(this.rocksdb, this.disk.fork(), this.disk.pendingWrites, "after opening")
+    this.both = makeMirrorEngine(this.memory!, this.rocksdb)
+    this.noteSynced()
+    this.compare(this.rocksdb, this.disk.pendingWrites, "after opening")
   }
   private close(): void {
     if (this.rocksdb !== undefined) Effect.runSync(this.rocksdb.close)
     this.rocksdb = undefined
   }
 
-  private compare(found: RocksdbEngineHandle, disk: MemoryDisk, keepWrites: number, when: string): void {
+  private compare(found: RocksdbEngineHandle, keepWrites: number, when: string): void {
+    const disk = this.disk.fork()
     disk.crash({ keepWrites })
     const has = dumpView(found.latest).join("\n")
     const wanted = dumpView(makeMemoryEngine({ disk }).latest).join("\n")
     if (has !== wanted) throw new Error(`${when} RocksDB holds\n${has}\nand should hold\n${wanted}`)
   }
 
+  /** Repeats a crash of the run: the same number of unsynced writes remains. The next open compares the content. */
   private crash(keepWrites: number): void {
     if (this.rocksdb === undefined) return
     const next = join(this.options.directory, String(++this.life))
     copyRunningStore(this.directory, next)
+    const kept = this.ends.length - Math.max(0, this.disk.pendingWrites - keepWrites)
+    truncateSync(journalOf(next), kept === 0 ? this.syncedEnd : this.ends[kept - 1]!)
     this.close()
     rmSync(this.directory, { recursive: true })
     this.directory = next
-    const engine = this.openFiles(next)
-    this.compare(engine, this.disk.fork(), this.flushed, "after a crash")
-    for (const { ops } of this.unsynced.slice(this.flushed, keepWrites)) {
-      Effect.runSync(engine.write(batchOf(ops), { sync: false }))
-    }
-    Effect.runSync(engine.close)
     this.disk.crash({ keepWrites })
   }
 
-  /** Opens a copy of the files, as after a crash at this moment. */
-  private tryCopy(): void {
+  /** Tests copies of the current files after a killed process and after a power loss. */
+  private tryCrash(): void {
+    const { disk, ends, rng, syncedEnd } = this
     this.copies++
+    const end = ends.at(-1) ?? syncedEnd
+    this.tryCopy("killed:", end, disk.pendingWrites)
+    const at = syncedEnd + rng.below(end - syncedEnd + 1)
+    const lost = ends.filter((one) => one > at).length
+    this.tryCopy(`without power at byte ${at} of ${syncedEnd} to ${end}:`, at, disk.pendingWrites - lost)
+  }
+
+  private tryCopy(how: string, journalEnd: number, keepWrites: number): void {
     const copy = join(this.options.directory, "copy")
     copyRunningStore(this.directory, copy)
+    loseTail(journalOf(copy), journalEnd, this.rng)
     const engine = this.openFiles(copy)
     try {
-      this.compare(engine, this.disk.fork(), this.flushed, "a copy of the files after a crash: ")
+      this.compare(engine, keepWrites, how)
     } finally {
       Effect.runSync(engine.close)
       rmSync(copy, { recursive: true })

@@ -1,0 +1,26 @@
+/** The journals of a store's directory, and the damage that a power loss can do to them. */
+import { closeSync, existsSync, openSync, readFileSync, statSync, truncateSync, writeSync } from "node:fs"
+import { join } from "node:path"
+import type { Rng } from "@reefkv/sim-world/internal"
+
+export const journalOf = (directory: string): string => join(directory, "data.journal0")
+export const logJournalOf = (directory: string): string => join(directory, "raft.journal0")
+export const lengthOf = (path: string): number => (existsSync(path) ? statSync(path).size : 0)
+
+/** Damages the end of a file as a power loss can: it is missing, or contains zeros or random bytes. */
+export const loseTail = (path: string, at: number, rng: Rng): void => {
+  const length = lengthOf(path)
+  if (at >= length) return
+  const kind = rng.pick(["gone", "zeros", "noise"] as const)
+  if (kind === "gone") {
+    truncateSync(path, at)
+    return
+  }
+  const tail = new Uint8Array(length - at)
+  if (kind === "noise") for (let i = 0; i < tail.length; i++) tail[i] = rng.below(256)
+  // The byte at `at` must be lost. Zeros over the end of an empty entry, which is zeros, would leave its record complete.
+  if (tail[0] === readFileSync(path)[at]) tail[0]! ^= 1
+  const fd = openSync(path, "r+")
+  writeSync(fd, tail, 0, tail.length, at)
+  closeSync(fd)
+}
