@@ -1,4 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { packKey } from "@reefkv/format"
+import { kvrpcpb, services } from "@reefkv/wire"
 import fc from "fast-check"
 import { collection, type Database, type DatabaseSnapshot, KvError, open, queue, unchecked } from "../src/index.ts"
 import { readsMax } from "../src/live/Dependencies.ts"
@@ -396,6 +398,19 @@ describe("on virtual time", () => {
       const seen = follow((q) => q.in(plain).get(1))
       await steps(put(1, "c"), () => settle(1_000), put(1, "d"))
       expect([seen.results, seen.error, watches.length]).toEqual([["b", "c", "d"], undefined, 2])
+    })
+
+    test("after a range deletion the query runs again, and goes on", async () => {
+      const { pd, stores } = world.parts.at(-1)
+      const known = await world.run(pd.allStores(Infinity))
+      // An embedded store has API version V2, whose transactional keys begin with "x" and the keyspace.
+      const [startKey, endKey] = [1, 2].map((id) => Buffer.concat([Buffer.from("x\0\0\0"), packKey(["plain", 0n, id])]))
+      const row = kvrpcpb.UnsafeDestroyRangeRequest.create({ startKey, endKey })
+      const destroy = () => world.run(stores.connected(known[0].id).call(services.Tikv.methods.UnsafeDestroyRange, row))
+      await put(1, "a")()
+      const seen = follow((q) => q.in(plain).get(1))
+      await steps(destroy, () => settle(2_000), put(1, "b"))
+      expect([seen.results, seen.error]).toEqual([["a", undefined, "b"], undefined])
     })
 
     test("a later run waits for the store, also if the query catches the error; the first run fails", async () => {

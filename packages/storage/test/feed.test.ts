@@ -4,7 +4,9 @@ import type { WriteObserver } from "@reefkv/core"
 import { cdcpb, encodeMemcomparable } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
-import type { FeedInput, StorageConfig } from "../src/index.ts"
+import { deletedRangesMax } from "../src/feed/DeletedRanges.ts"
+import { type FeedInput, type StorageConfig, unsafeDestroyRange } from "../src/index.ts"
+import { kvDeleteRange } from "../src/txn/deleteRange.ts"
 import { makeTxnWorld, type TxnWorld } from "./support/txns.ts"
 import { bytes, text } from "./support/world.ts"
 
@@ -316,4 +318,38 @@ feedTest("a client that leaves while a batch is written does not hold up the nex
   reader.register(50)
   await pass(10)
   expect(reader.read()).toEqual(["INITIALIZED", "resolved 90"])
+})
+
+feedTest("range deletions end only the registrations that ask for them", async (world, reader, pass) => {
+  await world.prewrite(10, { b: "1" })
+  await world.commit(10, 20, ["b"])
+  const unaware = readerOf(world)
+  const wanting = { wantsRangeDeletions: true }
+  unaware.register(20)
+  reader.register(20, wanting)
+  await pass(1)
+  expect([unaware.read(), reader.read()]).toEqual([["INITIALIZED"], ["INITIALIZED"]])
+  world.clock.timestamp = 30n
+  const range = (start: string) => ({ startKey: bytes(start), endKey: bytes(`${start}~`) })
+  await world.call(unsafeDestroyRange, range("b"))
+  await pass(0)
+  expect([unaware.read(), reader.read()]).toEqual([[], ["error congested"]])
+  const answerAt = async (since: number) => {
+    const next = readerOf(world)
+    next.register(since, {
+      ...wanting,
+      startKey: encodeMemcomparable(bytes("b")),
+      endKey: encodeMemcomparable(bytes("c"))
+    })
+    await pass(1)
+    next.input.close()
+    return next.read()[0]
+  }
+  expect([await answerAt(29), await answerAt(30)]).toEqual(["error rangeDeleted", "INITIALIZED"])
+  // More deletions than the store remembers one by one.
+  for (let i = 0; i <= deletedRangesMax; i++) {
+    await world.call(kvDeleteRange, { context: world.context(), notifyOnly: false, ...range(`x${i}`) })
+  }
+  expect(await answerAt(29)).toBe("error rangeDeleted")
+  unaware.input.close()
 })

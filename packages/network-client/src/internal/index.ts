@@ -31,3 +31,4 @@ export { type Snapshot, type Transaction, TxnClient, type TxnClientService } fro
 export { refusalOf, TxnParts } from "../txn/TxnParts.ts"
 export type { CommitFeed, Commits, OpenCommitFeed } from "../watch/CommitFeed.ts"
 export { type NextChanges, openCommitFeedOf, openWatchOf } from "../watch/makeWatch.ts"
+export { isRangeDeletion } from "../watch/rangeDeletion.ts"

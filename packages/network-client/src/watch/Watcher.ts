@@ -25,6 +25,7 @@ import { type Held, someKey } from "../txn/Holds.ts"
 import { gcSafePointOf } from "../txn/safePoints.ts"
 import { ChangeOrder, type OrderedRow, type Span } from "./ChangeOrder.ts"
 import type { FeedMonitor, QuietFeed } from "./FeedMonitor.ts"
+import { rangeDeletionError } from "./rangeDeletion.ts"
 import { SpanFinder } from "./SpanFinder.ts"
 import { unblock } from "./unblock.ts"
 
@@ -259,6 +260,7 @@ export class Watcher {
         checkpointTs: resolvedTs,
         startKey: start,
         endKey: end,
+        wantsRangeDeletions: true,
         requestId
       })
     )
@@ -357,6 +359,10 @@ export class Watcher {
     this.registered.delete(span)
     this.order.restart(span)
     const { congested, epochNotMatch, notLeader, regionNotFound, serverIsBusy } = error
+    if (error.rangeDeleted !== undefined) {
+      this.fail(rangeDeletionError(span.resolvedTs))
+      return
+    }
     if (congested !== undefined) {
       this.finder.findLater(span, backoffs.notReady)
       return

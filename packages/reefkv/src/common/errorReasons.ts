@@ -58,7 +58,7 @@ export const kvErrorReasons: Readonly<Record<KvErrorReason, ReasonFacts>> = {
   },
   "too-old": {
     meaning:
-      "A watch needs changes that garbage collection has deleted: `since` is too old, or the watch has fallen behind.",
+      "A watch needs changes that garbage collection has deleted: `since` is too old, or the watch has fallen behind. Or a range deletion of another TiKV client has removed watched keys.",
     mayBeWritten: false,
     retry: "Not from the same revision. Read a new snapshot, and watch from its timestamp."
   }

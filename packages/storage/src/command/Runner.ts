@@ -103,9 +103,9 @@ const ownHeader = (region: metapb.Region): RequestHeader => ({
 })
 
 const bothObservers = (first: WriteObserver, second: WriteObserver): WriteObserver => ({
-  onApply: (regionId, writes) => {
-    first.onApply(regionId, writes)
-    second.onApply(regionId, writes)
+  onApply: (regionId, writes, batch) => {
+    first.onApply(regionId, writes, batch)
+    second.onApply(regionId, writes, batch)
   },
   onWritten: () => {
     first.onWritten()
@@ -191,8 +191,7 @@ export class Runner {
     router.observe({ onChange: onEveryChange((regionId) => deletedSpans.forget(regionId)) })
     // The router has one observer of writes, and the feed needs one only while clients watch.
     const observeWrites = (feed: WriteObserver | undefined) =>
-      router.observeWrites(feed === undefined ? deletedSpans : bothObservers(deletedSpans, feed))
-    observeWrites(undefined)
+      router.observeWrites(feed === undefined ? always : bothObservers(always, feed))
     this.feed = new ChangeFeed({
       config,
       router,
@@ -203,6 +202,8 @@ export class Runner {
       monotonicMs,
       fork
     })
+    const always = bothObservers(deletedSpans, this.feed.deletedRanges)
+    observeWrites(undefined)
   }
 
   /** Gauges for /metrics; all 0 when no request is under way. */
@@ -284,8 +285,9 @@ export class Runner {
           return
         }
         this.router.write({ header, commands: plan.writes, isAllowedOnFullDisk }, (result) => {
-          if (result._tag === "Written") done(plan.reply)
-          else refuse(toErrorpb(result))
+          if (result._tag !== "Written") refuse(toErrorpb(result))
+          else if (plan.writes[0]?.type === "deleteRange") this.feed.deletedRanges.whenDated(() => done(plan.reply))
+          else done(plan.reply)
         })
         return
       case "atomic":
@@ -302,7 +304,11 @@ export class Runner {
         return
       case "store": {
         const answer = (exit: Exit.Exit<Response>) =>
-          Effect.sync(() => (Exit.isSuccess(exit) ? done(exit.value) : refuse(fiberFailure(exit.cause))))
+          Effect.sync(() => {
+            if (!Exit.isSuccess(exit)) refuse(fiberFailure(exit.cause))
+            // UnsafeDestroyRange is such a request.
+            else this.feed.deletedRanges.whenDated(() => done(exit.value))
+          })
         const { monotonicMs } = this.clocks
         const lockWaits = () => this.lockWaits.entries()
         const work = plan.run({ router: this.router, deadlineMs, monotonicMs, lockWaits })

@@ -31,6 +31,7 @@ import {
   kvrpcpb,
   type metapb,
   type RegionId,
+  rangesOverlap,
   regionError
 } from "@reefkv/wire"
 import { Effect, Option, Semaphore } from "effect"
@@ -42,6 +43,7 @@ import { type Fork, snapshotNow } from "../region/SlicedReads.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
 import { ChangeScan } from "./ChangeScan.ts"
 import { type Change, changesIn, type RowForm, rowOf } from "./changes.ts"
+import { DeletedRanges } from "./DeletedRanges.ts"
 import { FeedResolver } from "./FeedResolver.ts"
 import { type FeedOutput, FeedStream, feedErrorOf, type Registration } from "./FeedStream.ts"
 
@@ -89,6 +91,8 @@ interface WatchedRegion {
 }
 
 export class ChangeFeed implements RegionObserver, WriteObserver {
+  /** It must observe all writes, also while no client watches. */
+  readonly deletedRanges: DeletedRanges
   private readonly parts: ChangeFeedParts
   private readonly regions = new Map<RegionId, WatchedRegion>()
   private readonly streams = new Set<FeedStream>()
@@ -111,6 +115,13 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
       else run()
     }
     this.resolver = new FeedResolver({ resolved, timestamp, monotonicMs, fork, regions, whenSent })
+    this.deletedRanges = new DeletedRanges({
+      engine: parts.engine,
+      timestamp,
+      fork,
+      regionEnd: (regionId) => parts.router.region(regionId)?.region.endKey,
+      onDeleted: (range) => this.onRangeDeleted(range)
+    })
     parts.router.observe(this)
   }
 
@@ -183,6 +194,7 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
       range: { start: startKey, end: endKey },
       sinceTs: checkpointTs,
       form: { commitsOnly: stream.isAsking, oldValues: extraOp === kvrpcpb.ExtraOp.ReadOldValue },
+      wantsRangeDeletions: request.wantsRangeDeletions,
       phase: "scanning",
       resolvedTs: checkpointTs,
       owedTs: 0n,
@@ -234,6 +246,13 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
       const header = { regionId, epoch: epoch ?? { confVer: 0, version: 0 }, peer: undefined, term: 0, deadlineMs: 0 }
       const checked = yield* router.readEffect({ header, keys: [], replicaRead: false }, () => undefined)
       if (checked !== undefined) return toErrorpb(checked)
+      // After that read, this store has applied every deletion that was answered. Later ones end the registration.
+      const history = registration.wantsRangeDeletions ? this.deletedRanges.since(sinceTs, range) : "intact"
+      if (history !== "intact") {
+        const error = history === "deleted" ? { rangeDeleted: { regionId } } : { congested: { regionId } }
+        this.end(registration, () => cdcpb.Error.create(error))
+        return undefined
+      }
       const attached = yield* Effect.callback<Attached | errorpb.Error>((resume) => {
         const isAccepted = router.betweenPasses(() => resume(Effect.succeed(this.attach(registration))))
         if (!isAccepted) resume(Effect.succeed(regionError.serverIsBusy("the store's loop has too much to do")))
@@ -332,6 +351,16 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
         return
       default:
         change satisfies never
+    }
+  }
+
+  /** The clients register again, as after any congestion, and are then refused because of the deletion. */
+  private onRangeDeleted({ end, start }: KeyRange): void {
+    for (const stream of this.streams) {
+      for (const one of [...stream.registrations.values()]) {
+        if (!one.wantsRangeDeletions || !rangesOverlap(start, end, one.range.start, one.range.end)) continue
+        this.end(one, () => cdcpb.Error.create({ congested: { regionId: one.regionId } }))
+      }
     }
   }
 

@@ -30,6 +30,8 @@ export interface Registration {
   readonly range: KeyRange
   readonly sinceTs: bigint
   readonly form: RowForm
+  /** See DeletedRanges.ts. */
+  readonly wantsRangeDeletions: boolean
   phase: "scanning" | "live" | "over"
   /** The last resolved timestamp that the client got. */
   resolvedTs: bigint

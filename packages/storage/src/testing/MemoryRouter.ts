@@ -163,7 +163,7 @@ export class MemoryRouter implements RouterService {
     }
     this.index++
     if (commands.some(({ type }) => type === "deleteRange")) this.lastDeleteRangeIndex = this.index
-    this.writeObserver?.onApply(region.id, commands)
+    this.writeObserver?.onApply(region.id, commands, batch)
     Effect.runSync(this.engine.write(batch, { sync: false }))
     this.writeObserver?.onWritten()
     const done: WriteDone = { _tag: "Written", index: this.index, term: this.term }

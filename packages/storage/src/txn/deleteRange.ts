@@ -1,4 +1,4 @@
-/** KvDeleteRange: deletes keys with all their versions and locks. Transactions that use the range notice nothing. */
+/** KvDeleteRange: deletes keys with all their versions and locks. Transactions that use the range notice nothing; watches fail. */
 
 import { compareBytes, kvrpcpb, services, toRegionBound } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"

@@ -272,6 +272,48 @@ export const Congested: Codec<Congested> = {
   decode: readCongested
 }
 
+/** ReefKV's own. */
+export interface RangeDeleted {
+  regionId: number
+}
+
+function makeRangeDeleted(partial: Partial<RangeDeleted> = {}): RangeDeleted {
+  return {
+    regionId: partial.regionId ?? 0
+  }
+}
+
+export function writeRangeDeleted(m: RangeDeleted, w: Writer): void {
+  if (m.regionId !== 0) {
+    w.uint53(m.regionId)
+    w.tag(8)
+  }
+}
+
+export function readRangeDeleted(r: Reader, end: number): RangeDeleted {
+  const m: RangeDeleted = {
+    regionId: 0
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.regionId = r.uint53()
+        break
+      default:
+        r.unknown(tag, "cdcpb.RangeDeleted", [1])
+    }
+  }
+  return m
+}
+
+export const RangeDeleted: Codec<RangeDeleted> = {
+  name: "cdcpb.RangeDeleted",
+  create: makeRangeDeleted,
+  encode: writeRangeDeleted,
+  decode: readRangeDeleted
+}
+
 /** Ends the registration of a region: the client registers again, from the last resolved timestamp. */
 export interface Error {
   notLeader: errorpb.NotLeader | undefined
@@ -282,6 +324,8 @@ export interface Error {
   clusterIdMismatch: ClusterIDMismatch | undefined
   serverIsBusy: errorpb.ServerIsBusy | undefined
   congested: Congested | undefined
+  /** ReefKV's own: a part of the range was deleted without a transaction after checkpoint_ts. */
+  rangeDeleted: RangeDeleted | undefined
 }
 
 function makeError(partial: Partial<Error> = {}): Error {
@@ -293,11 +337,18 @@ function makeError(partial: Partial<Error> = {}): Error {
     compatibility: partial.compatibility,
     clusterIdMismatch: partial.clusterIdMismatch,
     serverIsBusy: partial.serverIsBusy,
-    congested: partial.congested
+    congested: partial.congested,
+    rangeDeleted: partial.rangeDeleted
   }
 }
 
 export function writeError(m: Error, w: Writer): void {
+  if (m.rangeDeleted !== undefined) {
+    const start = w.mark()
+    writeRangeDeleted(m.rangeDeleted, w)
+    w.lengthSince(start)
+    w.tag(16002)
+  }
   if (m.congested !== undefined) {
     const start = w.mark()
     writeCongested(m.congested, w)
@@ -357,7 +408,8 @@ export function readError(r: Reader, end: number): Error {
     compatibility: undefined,
     clusterIdMismatch: undefined,
     serverIsBusy: undefined,
-    congested: undefined
+    congested: undefined,
+    rangeDeleted: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -410,8 +462,14 @@ export function readError(r: Reader, end: number): Error {
         r.leave(to)
         break
       }
+      case 16002: {
+        const to = r.enter()
+        m.rangeDeleted = readRangeDeleted(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "cdcpb.Error", [1, 2, 3, 4, 5, 6, 7, 8])
+        r.unknown(tag, "cdcpb.Error", [1, 2, 3, 4, 5, 6, 7, 8, 2000])
     }
   }
   return m
@@ -1115,6 +1173,8 @@ export interface ChangeDataRequest {
   kvApi: ChangeDataRequest_KvAPI
   filterLoop: boolean
   scanPriority: ScanPriority
+  /** ReefKV's own: the client understands the error range_deleted. Other clients learn nothing of range deletions, as with TiKV. */
+  wantsRangeDeletions: boolean
 }
 
 function makeChangeDataRequest(partial: Partial<ChangeDataRequest> = {}): ChangeDataRequest {
@@ -1130,11 +1190,16 @@ function makeChangeDataRequest(partial: Partial<ChangeDataRequest> = {}): Change
     request: partial.request,
     kvApi: partial.kvApi ?? 0,
     filterLoop: partial.filterLoop ?? false,
-    scanPriority: partial.scanPriority ?? 0
+    scanPriority: partial.scanPriority ?? 0,
+    wantsRangeDeletions: partial.wantsRangeDeletions ?? false
   }
 }
 
 export function writeChangeDataRequest(m: ChangeDataRequest, w: Writer): void {
+  if (m.wantsRangeDeletions) {
+    w.bool(m.wantsRangeDeletions)
+    w.tag(16000)
+  }
   if (m.scanPriority !== 0) {
     w.int32(m.scanPriority)
     w.tag(112)
@@ -1227,7 +1292,8 @@ export function readChangeDataRequest(r: Reader, end: number): ChangeDataRequest
     request: undefined,
     kvApi: 0,
     filterLoop: false,
-    scanPriority: 0
+    scanPriority: 0,
+    wantsRangeDeletions: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -1289,8 +1355,11 @@ export function readChangeDataRequest(r: Reader, end: number): ChangeDataRequest
       case 112:
         m.scanPriority = r.int32()
         break
+      case 16000:
+        m.wantsRangeDeletions = r.bool()
+        break
       default:
-        r.unknown(tag, "cdcpb.ChangeDataRequest", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14])
+        r.unknown(tag, "cdcpb.ChangeDataRequest", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 2000])
     }
   }
   return m

@@ -41,6 +41,7 @@ export const codecs: readonly Codec<object>[] = [
   cdcpb.Compatibility,
   cdcpb.ClusterIDMismatch,
   cdcpb.Congested,
+  cdcpb.RangeDeleted,
   cdcpb.Error,
   cdcpb.TxnInfo,
   cdcpb.TxnStatus,

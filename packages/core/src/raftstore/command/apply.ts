@@ -179,7 +179,7 @@ const applyWrites = (
       }
       applyCommand(pass, apply, command, index)
     }
-    store.writeObserver?.onApply(region.id, commands)
+    store.writeObserver?.onApply(region.id, commands, pass.batch)
   }
   return undefined
 }

@@ -6,7 +6,7 @@
  * under a valid lease, can be answered before the router's method returns. `answer` must not throw and must not wait.
  */
 
-import type { EngineError, ReadView } from "@reefkv/engine"
+import type { EngineError, ReadView, WriteBatch } from "@reefkv/engine"
 import type { ClusterId, kvrpcpb, metapb, PeerId, RegionId, raft_cmdpb, raft_serverpb, StoreId } from "@reefkv/wire"
 import type { Effect, Stream } from "effect"
 import { Context } from "effect"
@@ -69,8 +69,11 @@ export type WriteCommand =
  * throw, wait, or call the router.
  */
 export interface WriteObserver {
-  /** The writes of one log entry go into the store's next engine batch. Readers do not see them yet. */
-  readonly onApply: (regionId: RegionId, writes: ReadonlyArray<WriteCommand>) => void
+  /**
+   * The writes of one log entry go into the store's next engine batch. Readers do not see them yet. The observer may add records
+   * of its own to `batch`.
+   */
+  readonly onApply: (regionId: RegionId, writes: ReadonlyArray<WriteCommand>, batch?: WriteBatch) => void
   /** The batch is written: readers see all writes that `onApply` was called for. */
   readonly onWritten: () => void
 }

@@ -48,6 +48,7 @@ import { collection } from "./transactions/collection.ts"
 import { commits } from "./transactions/commits.ts"
 import { transactions } from "./transactions/locks.ts"
 import { lostAnswers } from "./transactions/lostAnswers.ts"
+import { rangeDeletions } from "./transactions/rangeDeletions.ts"
 import { waitingReaders } from "./transactions/waitingReaders.ts"
 
 const files = [
@@ -90,6 +91,7 @@ const files = [
   churn,
   commits,
   lostAnswers,
+  rangeDeletions,
   waitingReaders
 ]
 /** Known mistakes of systems like this one. Their names begin with `weak/`, and they run with `weakOptions`. */

@@ -1,0 +1,160 @@
+/**
+ * The ranges that KvDeleteRange and UnsafeDestroyRange have deleted on this store. Such a deletion leaves no versions, so the feed
+ * cannot send it as rows. Instead it refuses a client whose position is older than the deletion.
+ *
+ * A deletion has no timestamp of its own, so the store takes one after it has applied the deletion. A snapshot at a later timestamp
+ * shows the deletion. Followers keep this record too, because they may lead when the client comes back. A store that receives a
+ * region by a snapshot does not learn of the region's earlier deletions.
+ */
+import type { WriteCommand, WriteObserver } from "@reefkv/core"
+import { EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
+import { compareBytes, compareEnds, type KeyRange, type RegionId, rangesOverlap } from "@reefkv/wire"
+import { Effect, Schedule } from "effect"
+import type { TakeTimestamp } from "../command/CommitTimestamps.ts"
+import type { Fork } from "../region/SlicedReads.ts"
+
+/** Beyond this number, the two oldest ranges become one that covers both. That can refuse more clients, but never fewer. */
+export const deletedRangesMax = 256
+/** How long the answer to a deletion waits for its timestamp, and the pause before the store asks again. */
+const timestampMsMax = 1_000
+const recordKey = new TextEncoder().encode("store/deleted-ranges")
+
+interface Deletion extends KeyRange {
+  /** Undefined until the scheduler has answered. */
+  ts: bigint | undefined
+  /** Readers see the deletion. A timestamp from before that would let a snapshot with the deleted keys pass as current. */
+  isVisible: boolean
+}
+
+export interface DeletedRangesParts {
+  readonly engine: EngineService
+  readonly timestamp: TakeTimestamp
+  readonly fork: Fork
+  /** The end key of a region on this store. */
+  readonly regionEnd: (regionId: RegionId) => Uint8Array | undefined
+  /** Called by the store's loop, before readers can see the deletion. */
+  readonly onDeleted: (range: KeyRange) => void
+}
+
+const hex = (key: Uint8Array): string => Buffer.from(key).toString("hex")
+
+const encode = (deletions: ReadonlyArray<Deletion>): Uint8Array =>
+  Buffer.from(JSON.stringify(deletions.map(({ end, start, ts }) => [hex(start), hex(end), ts?.toString() ?? null])))
+
+const decode = (record: Uint8Array): Array<Deletion> =>
+  (JSON.parse(Buffer.from(record).toString()) as Array<[string, string, string | null]>).map(([start, end, ts]) => ({
+    start: Buffer.from(start, "hex"),
+    end: Buffer.from(end, "hex"),
+    ts: ts === null ? undefined : BigInt(ts),
+    isVisible: true
+  }))
+
+const load = (engine: EngineService): Array<Deletion> => {
+  try {
+    const record = engine.latest.get("raft", recordKey)
+    return record === undefined ? [] : decode(record)
+  } catch (error) {
+    if (!(error instanceof EngineError && error.reason === "corrupt")) throw error
+    // Without the record, any range may have been deleted until now.
+    return [{ start: new Uint8Array(0), end: new Uint8Array(0), ts: undefined, isVisible: true }]
+  }
+}
+
+const covering = (older: Deletion, newer: Deletion): Deletion => ({
+  ...newer,
+  start: compareBytes(older.start, newer.start) < 0 ? older.start : newer.start,
+  end: compareEnds(older.end, newer.end) > 0 ? older.end : newer.end
+})
+
+export class DeletedRanges implements WriteObserver {
+  private readonly parts: DeletedRangesParts
+  /** In the order of the deletions, and so of their timestamps. */
+  private readonly deletions: Array<Deletion>
+  /** Defined while a deletion has no timestamp. */
+  private waiting: Set<() => void> | undefined
+  private hasUnwritten = false
+
+  constructor(parts: DeletedRangesParts) {
+    this.parts = parts
+    this.deletions = load(parts.engine)
+    if (this.deletions.some(({ ts }) => ts === undefined)) this.startDating()
+  }
+
+  /** Whether a part of `range`, in stored form, was deleted after `sinceTs`. */
+  since(sinceTs: bigint, range: KeyRange): "deleted" | "intact" | "not-known-yet" {
+    const found = this.deletions.filter(({ end, start }) => rangesOverlap(start, end, range.start, range.end))
+    if (found.some(({ ts }) => ts !== undefined && ts > sinceTs)) return "deleted"
+    return found.some(({ ts }) => ts === undefined) ? "not-known-yet" : "intact"
+  }
+
+  /** Delays the answer to a deletion until it has its timestamp. Then a watch that starts after the answer is not refused. */
+  whenDated(answer: () => void): void {
+    const { waiting } = this
+    if (waiting === undefined) {
+      answer()
+      return
+    }
+    waiting.add(answer)
+    const giveUp = Effect.sync(() => waiting.delete(answer) && answer())
+    this.parts.fork(Effect.ensuring(Effect.sleep(timestampMsMax), giveUp))
+  }
+
+  readonly onApply = (regionId: RegionId, writes: ReadonlyArray<WriteCommand>, batch?: WriteBatch): void => {
+    for (const write of writes) {
+      // Only the write family has what transactions have committed.
+      if (write.type !== "deleteRange" || write.cf !== "write") continue
+      const end = write.end.length > 0 ? write.end : (this.parts.regionEnd(regionId) ?? write.end)
+      const deletion = {
+        start: Uint8Array.from(write.start),
+        end: Uint8Array.from(end),
+        ts: undefined,
+        isVisible: false
+      }
+      this.deletions.push(deletion)
+      const [oldest, next] = this.deletions
+      if (oldest && next && this.deletions.length > deletedRangesMax)
+        this.deletions.splice(0, 2, covering(oldest, next))
+      // The record is in the deletion's own batch, so no crash can separate the two.
+      batch?.put("raft", recordKey, encode(this.deletions))
+      this.hasUnwritten = true
+      this.parts.onDeleted(deletion)
+    }
+  }
+
+  readonly onWritten = (): void => {
+    if (!this.hasUnwritten) return
+    this.hasUnwritten = false
+    for (const deletion of this.deletions) deletion.isVisible = true
+    this.startDating()
+  }
+
+  private startDating(): void {
+    if (this.waiting !== undefined) return
+    this.waiting = new Set()
+    // The work must not run in the turn of the store's loop.
+    this.parts.fork(Effect.andThen(Effect.yieldNow, this.date()))
+  }
+
+  private date(): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function* () {
+      for (;;) {
+        const undated = this.deletions.filter(({ isVisible, ts }) => isVisible && ts === undefined)
+        if (undated.length === 0) break
+        // The retries have no limit, so this cannot fail.
+        const ts = yield* Effect.orDie(Effect.retry(this.parts.timestamp, Schedule.spaced(timestampMsMax)))
+        for (const deletion of undated) deletion.ts = ts
+        yield* this.save()
+      }
+      const { waiting } = this
+      this.waiting = undefined
+      for (const answer of waiting ?? []) if (waiting?.delete(answer)) answer()
+    })
+  }
+
+  private save(): Effect.Effect<void> {
+    const batch = new WriteBatch()
+    batch.put("raft", recordKey, encode(this.deletions))
+    // If this write is lost, the next start takes a later timestamp. The store's next write reports a failed disk.
+    return Effect.ignore(this.parts.engine.write(batch, { sync: true }))
+  }
+}
