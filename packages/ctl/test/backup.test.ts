@@ -93,8 +93,10 @@ test(
     const atNext = await dataOf(db, next.timestamp)
     expect(next.items).toBeLessThan(keys / 2)
 
-    expect(await restore("first", "full")).toEqual([
-      `${atFull.size.toLocaleString("en")} keys restored, read again and found equal`
+    expect(`${await restore("first", "full")}`.split("\n")).toEqual([
+      `${atFull.size.toLocaleString("en")} keys restored, read again and found equal`,
+      expect.stringMatching(/^Left out: any raw keys among the transactional ones/),
+      expect.stringMatching(/^Left out: the cluster's settings/)
     ])
     expect(await restoredIn("first")).toEqual(atFull)
     await restore("second", "next")
@@ -264,10 +266,19 @@ test(
     // Keys expire by the cluster's time, which a test cannot set.
     await awaitCondition("the key has expired", async () => (await kv.get("short")) === undefined || undefined)
     const printed = await restore("expired", "expiring")
-    expect(printed).toEqual(["1 key restored, read again and found equal"])
+    expect(`${printed}`).toStartWith(
+      "1 key restored, read again and found equal\nLeft out: 11 other keyspaces (DEFAULT, "
+    )
   },
   setupMs
 )
+
+test("a key that was given instead of its file is not shown", async () => {
+  const key = "a1".repeat(32)
+  const refusal = await runAt(source.scheduler.address, "backup", folder("unused"), "--key-file", key)
+  expect(refusal).toContain("the key file cannot be read (ENOENT)")
+  expect(refusal).not.toContain(key)
+})
 
 const clusterIdOf = async ({ scheduler }: TestCluster): Promise<string> => {
   const status = (await (await fetch(`http://${scheduler.address}/status`)).json()) as { cluster_id: string }

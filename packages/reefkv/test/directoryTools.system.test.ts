@@ -58,7 +58,7 @@ test("ctl names what is wrong, and creates no directory", async () => {
   expect(await inDirectory("rows", "orders", "ada", "one")).toMatch(
     /^\d error: .*\[string, number\].*part 2 cannot be "one"/
   )
-  expect(await inDirectory("status")).toMatch(/^2 error: this command is for a cluster/)
+  expect(await inDirectory("stores")).toMatch(/^2 error: this command is for a cluster/)
   expect(await ctl("--data", join(root, "typo"), "scan")).toMatch(
     /^1 error: .*not the directory of an embedded database/
   )
@@ -77,7 +77,7 @@ test("a backup by ctl is restored into a directory and into a cluster, whose das
   expect(await ctl("--pd", pd, "restore", folder)).toContain("restored, read again and found equal")
   await using client = await connect(pd)
   expect(await client.total(["visits"])).toBe(7n)
-  await expect(client.backup(folder)).rejects.toThrow("reefkv ctl backup")
+  expect((await client.backup(join(root, "of-cluster"))).keys).toBeGreaterThan(60)
   expect(await (await fetch(`http://${pd}/dashboard/api/collections`)).json()).toMatchObject([
     { rows: 61 },
     { rows: 1 }
