@@ -308,6 +308,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
         verdict: cluster.verdict,
         scheduler: options.isInGroup === true ? undefined : alone,
         bootstrapped: cluster.bootstrapped,
+        isHalfRestored: gc.isHalfRestored(),
         config,
         nowMs: nowMs(),
         aheadOfClockMs: tso.aheadMs(),

@@ -4,6 +4,7 @@ import type { RegionId, StoreId } from "@reefkv/wire"
 export const problemSeverities = {
   "no-store": "critical",
   "no-quorum": "critical",
+  "half-restored": "critical",
   "disk-full": "critical",
   "silent-scheduler": "warning",
   "silent-store": "warning",

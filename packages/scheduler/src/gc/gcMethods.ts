@@ -17,6 +17,7 @@ import { guardedEtcd } from "./guardedEtcd.ts"
 import { makeResolvedReports } from "./resolvedReports.ts"
 import { makeScopes } from "./Scopes.ts"
 import { areInOrder } from "./TimestampRanges.ts"
+import { trackRestore } from "./trackRestore.ts"
 
 export const makeGcMethods = Effect.fnUntraced(function* (
   parts: Parts,
@@ -52,6 +53,8 @@ export const makeGcMethods = Effect.fnUntraced(function* (
     if (ttlSeconds > 0n && minSafePoint > ts) yield* cluster.updateService(id, ttlSeconds, minSafePoint)
   })
 
+  const restore = yield* trackRestore(makeBackupState(log, setBackupHold))
+
   const methods = {
     gcSafePoint: fromMemory(parts, cluster.gcSafePoint),
     updateGcSafePoint: (ts) => move(undefined, ts, (state) => state.updateGcSafePoint(ts)),
@@ -77,7 +80,7 @@ export const makeGcMethods = Effect.fnUntraced(function* (
         const [kind, state] = barriersOf(options)
         return state.deleteBarrier(kind, id)
       }),
-    updateBackupState: makeBackupState(log, setBackupHold),
+    updateBackupState: restore.update,
     collection: Effect.sync(automatic.status),
     forgetGcMover: automatic.forgetMover,
     reportResolvedTs: Effect.fnUntraced(function* (storeId, ts, report) {
@@ -91,5 +94,5 @@ export const makeGcMethods = Effect.fnUntraced(function* (
     etcd: guardedEtcd(etcd, scopes, automatic.beforeMove),
     keyspaces: makeKeyspaces(from.records, scopes.create)
   } satisfies Partial<SchedulerServiceShape>
-  return { methods, automatic }
+  return { methods, automatic, isHalfRestored: restore.isUnfinished }
 })

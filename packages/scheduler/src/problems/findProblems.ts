@@ -26,6 +26,7 @@ import { findStoreFaults, machineOf } from "./storeFaults.ts"
 
 export interface ClusterNow {
   readonly bootstrapped: boolean
+  readonly isHalfRestored?: boolean
   readonly config: SchedulerConfig
   /** Monotonic milliseconds, as in `StoreInfo.heardMs`. */
   readonly nowMs: number
@@ -94,6 +95,13 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
           ? `Repair ${listOf(noQuorum.stores.filter(isOutOfService).map(addressOf))}: see the next lines.`
           : "Too many of their replicas are damaged or on removed stores. Restore them from a backup.",
       { count: noQuorum.total, storeIds: noQuorum.stores, regionIds: noQuorum.regionIds }
+    )
+  }
+  if (now.isHalfRestored === true) {
+    add(
+      "half-restored",
+      "a restore is not finished: a part of the data is missing",
+      "Keep applications away until it ends. If it was interrupted, run it again."
     )
   }
   for (const store of members) {

@@ -1,0 +1,26 @@
+/**
+ * Knows whether a restore into the cluster is unfinished, so that the status reports it without a read. A restore keeps the record
+ * "restore" from before its first write until after its last check.
+ */
+import { pdpb } from "@reefkv/wire"
+import { Effect, Semaphore } from "effect"
+import type { UpdateBackupState } from "./backupState.ts"
+
+const markName = "restore"
+
+export const trackRestore = Effect.fnUntraced(function* (update: UpdateBackupState) {
+  let isUnfinished = false
+  const oneAtATime = Semaphore.makeUnsafe(1)
+  const read = Effect.map(update(pdpb.UpdateBackupStateRequest.create({ listPrefixes: [markName] })), ({ records }) => {
+    isUnfinished = records.some(({ name }) => name === markName)
+  })
+  yield* read
+  const tracked: UpdateBackupState = (request) => {
+    const changesMark = request.remove.includes(markName) || request.put.some(({ name }) => name === markName)
+    // A client that disconnects must not interrupt the call between the write and the read.
+    return changesMark
+      ? oneAtATime.withPermit(Effect.uninterruptible(Effect.tap(update(request), read)))
+      : update(request)
+  }
+  return { update: tracked, isUnfinished: () => isUnfinished }
+})
