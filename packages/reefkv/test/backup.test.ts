@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from "bun:test"
-import { appendFileSync, mkdtempSync, readdirSync, rmSync } from "node:fs"
+import { appendFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { collection, open, queue, unchecked } from "../src/index.ts"
@@ -89,6 +89,66 @@ test("what cannot be done is a KvError with the cause, and changes nothing", asy
   )
   await expect(other.restore(folder)).rejects.toMatchObject(refusal(/is damaged/))
   expect(await other.in(users).count()).toBe(0)
+})
+
+test("a directory warns of an unfinished restore at each open, and refuses other backups until it is finished", async () => {
+  await using db = await open()
+  await db.in(users).put([1], { email: "ada@x.org" })
+  const [backup, other, directory] = [newFolder(), newFolder(), newFolder()]
+  await db.backup(backup)
+  await db.backup(other)
+  const events = []
+  const openTarget = () => open(directory, { onEvent: (event) => events.push(event) })
+  const cut = await openTarget()
+  const onProgress = ({ done, step }) => void (step === "base" && done > 1 && cut.close())
+  await expect(cut.restore(backup, { onProgress })).rejects.toMatchObject({ reason: "closed" })
+  await cut.close()
+  expect(events).toEqual([])
+  {
+    await using half = await openTarget()
+    expect(events.splice(0)).toEqual([{ type: "half-restored", message: expect.stringContaining(backup) }])
+    await expect(half.backup(newFolder())).rejects.toThrow("is not finished")
+    await expect(half.restore(other)).rejects.toThrow(`its restore from ${backup} is not finished`)
+    await half.restore(backup)
+  }
+  await using whole = await openTarget()
+  expect([events, await whole.in(users).count()]).toEqual([[], 1])
+})
+
+test("timestamps after a restore are above those of a backup whose clock was ahead", async () => {
+  await using db = await open()
+  advanceClock(db, "30d")
+  const folder = newFolder()
+  const { timestamp } = await db.backup(folder)
+  await using copy = await open()
+  await copy.restore(folder)
+  expect(await copy.transaction((tx) => tx.timestamp())).toBeGreaterThan(timestamp)
+})
+
+test("a backup with a key hides its data, and is restored only with that key", async () => {
+  await using db = await open()
+  await db.in(users).put([1], { email: "ada@x.org" })
+  const [folder, key] = [newFolder(), "ab".repeat(32)]
+  await db.backup(folder, { key })
+  const stored = readdirSync(folder).map((name) => readFileSync(join(folder, name), "latin1"))
+  expect(stored.join()).not.toMatch(/ada@x.org|timestamp/)
+  await using copy = await open()
+  await expect(copy.restore(folder)).rejects.toThrow("encrypted")
+  await expect(copy.restore(folder, { key: "cd".repeat(32) })).rejects.toThrow("key")
+  await copy.restore(folder, { key })
+  expect(await copy.in(users).count()).toBe(1)
+})
+
+test("a mistyped URL and a closed database create no folder", async () => {
+  const db = await open()
+  await using server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response(null, { status: 403 }) })
+  await expect(db.backup(join("s3://bucket", "monday"), { s3: { endpoint: server.url.origin } })).rejects.toThrow(
+    "s3://bucket"
+  )
+  await db.close()
+  const folder = newFolder()
+  await expect(db.backup(folder)).rejects.toMatchObject({ reason: "closed" })
+  expect([existsSync("s3:"), existsSync(folder)]).toEqual([false, false])
 })
 
 test("advanceClock refuses what is no duration, and what is no embedded database", async () => {
