@@ -19,8 +19,13 @@ export interface ArchiveAccess {
 }
 
 export interface BackupProgress {
-  /** `check-base`: the checksums of a backup's files are compared. `base`: the keys are copied. */
-  readonly step: "check-base" | "base"
+  /**
+   * - `check-base`, `check-log`: the checksums of the backup's files, or of its log, are compared.
+   * - `base`: the keys are copied.
+   * - `log`: the changes after the base are applied. Only a continuous backup has a log.
+   * - `wait`: another process is restoring the same directory.
+   */
+  readonly step: "check-base" | "check-log" | "base" | "log" | "wait"
   /** `done / total` is the finished share of the step. */
   readonly done: number
   readonly total: number
@@ -38,6 +43,26 @@ export interface Copied {
   readonly leftOut?: ReadonlyArray<string>
 }
 
+export interface RestoreOptions extends CallOptions {
+  /**
+   * The time to which a continuous backup is restored, or an exact timestamp of the database. The database gets exactly the
+   * transactions that had committed then. The default is the newest state.
+   */
+  readonly at?: Date | bigint | undefined
+  /**
+   * Where the restore of a manual backup saves its progress. By default that is the backup's folder, or the database if the
+   * backup is in S3.
+   */
+  readonly progressDir?: string
+}
+
+export interface Restored extends Copied {
+  /** The time of the restored transactions. Only the restore of a continuous backup has it. */
+  readonly at?: Date
+  /** The time of the restored raw keys, which the log of a continuous backup does not have. */
+  readonly rawKeysAt?: Date
+}
+
 export interface Backups {
   /**
    * Writes all data to a new folder, or to `s3://bucket/prefix`, while the database is in use. Collections are copied as
@@ -51,10 +76,9 @@ export interface Backups {
     options?: CallOptions & { readonly since?: string }
   ): Promise<Copied & { readonly bytes: number; readonly timestamp: bigint }>
   /**
-   * Fills an empty database from a backup of a database or a cluster. The progress is saved in `progressDir`. By default
-   * it is saved in the backup's folder, or in the database if the backup is in S3.
+   * Fills an empty database from a manual or a continuous backup of a database or a cluster.
    *
    * After an interruption, call `restore` again.
    */
-  restore(from: string, options?: CallOptions & { readonly progressDir?: string }): Promise<Copied>
+  restore(from: string, options?: RestoreOptions): Promise<Restored>
 }

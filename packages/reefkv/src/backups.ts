@@ -6,13 +6,17 @@ import {
   connectEndpoint,
   embeddedEndpoint,
   isFolder,
+  type Moment,
+  openContinuous,
   restore,
+  restoreAt,
   type ShownProgress
 } from "@reefkv/backup/internal"
 import type { Kv, NetworkClientOptions } from "@reefkv/client"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
 import { checkOptions, endpointsOf, withSecurity } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
+import { physicalMsOf, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import type { Backups, CallOptions } from "./BackupCalls.ts"
 import { errorIn, KvError } from "./common/errors.ts"
@@ -39,6 +43,16 @@ const settingsOf = (where: string, { key, oldKeys, onProgress, s3 }: CallOptions
   }
   return { access: { key, oldKeys, s3 }, jobs, progressOf }
 }
+
+const momentOf = (at: unknown): Moment | undefined => {
+  if (at === undefined || (typeof at === "bigint" && at >= 0n && at <= TIMESTAMP_MAX)) return at
+  if (at instanceof Date && at.getTime() >= 0) return at.getTime()
+  const found =
+    at instanceof Date ? "an invalid Date, or one before 1970" : typeof at === "bigint" ? "out of range" : typeof at
+  throw errorIn("restore", `at must be a Date, or a timestamp as a bigint, this is ${found}`)
+}
+
+const dateOf = (timestamp: bigint): Date => new Date(physicalMsOf(timestamp))
 
 const ifAny = (leftOut: ReadonlyArray<string>) => (leftOut.length > 0 ? { leftOut } : {})
 
@@ -68,12 +82,25 @@ const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backup
       return { keys: items, bytes, timestamp: BigInt(timestamp), ...ifAny(left_out) }
     },
     restore: async (from, options = {}) => {
-      checkOptions("restore", options, ["progressDir", ...callOptionNames])
+      checkOptions("restore", options, ["at", "progressDir", ...callOptionNames])
       const given = options.progressDir ?? undefined
       const progressDir = given === undefined ? undefined : pathOf("restore: progressDir", given)
       const settings = { ...settingsOf("restore", options), folder: pathOf("restore", from), progressDir }
-      const { keys, left_out } = await run("restore", restore(endpoint, settings))
-      return { keys, ...ifAny(left_out) }
+      const at = momentOf(options.at)
+      const work = Effect.gen(function* () {
+        const archive = yield* openContinuous(settings.folder, settings.access, at)
+        if (archive === undefined) {
+          const { keys, left_out } = yield* restore(endpoint, settings)
+          return { keys, ...ifAny(left_out) }
+        }
+        const { baseTimestamp, keys, leftOut, timestamp } = yield* restoreAt(archive, yield* endpoint, {
+          at,
+          jobs,
+          onProgress: options.onProgress
+        })
+        return { keys, at: dateOf(timestamp), rawKeysAt: dateOf(baseTimestamp), ...ifAny(leftOut) }
+      })
+      return await run("restore", work)
     }
   }
 }

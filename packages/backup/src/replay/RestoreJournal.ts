@@ -30,7 +30,7 @@ const Journal = Schema.Struct({
   log: Schema.String,
   base: Schema.BigIntFromString,
   target: Schema.BigIntFromString,
-  /** The time as the user gave it. "10 minutes ago" means a later moment when the command is repeated. */
+  /** The time as the user gave it, if any. "10 minutes ago" means a later moment when the command is repeated. */
   asked: Schema.optionalKey(Schema.String),
   /** The restore was started by `restoreIfEmpty`. */
   isAutomatic: Schema.Boolean,

@@ -16,14 +16,16 @@ export interface Restored {
   /** The timestamp of the base, and the number of changes that were applied to it. */
   readonly baseTimestamp: bigint
   readonly changes: number
-  /** Sentences about the data that is not as of `timestamp`, or is not restored. */
+  /** Each text names data that is not restored. */
+  readonly leftOut: ReadonlyArray<string>
+  /** Sentences about that data, and about the data that is not as of `timestamp`. */
   readonly notes: ReadonlyArray<string>
 }
 
 export const restoredOf = (
   { archive, base: { timestamp: baseTimestamp }, target }: Source,
   [{ manifest }]: Base,
-  { changes, keys, leftOut }: Pick<Restored, "keys" | "changes"> & { readonly leftOut: ReadonlyArray<string> }
+  { changes, keys, leftOut }: Pick<Restored, "keys" | "changes" | "leftOut">
 ): Restored => {
   const { files } = manifest
   // A base without raw keys needs the note too, because raw keys may have been written after it.
@@ -31,7 +33,7 @@ export const restoredOf = (
   const what = files.some(({ kind }) => kind === "etcd") ? "Raw keys and the keys of etcd's API" : "Raw keys"
   const asOfBase = `${what} are as of the base of ${timeText(physicalMsOf(baseTimestamp))}, because the log has only transactions. That base has ${plural(rawKeys, "raw key")}.`
   const notes = [asOfBase, ...leftOut.map((text) => `Left out: ${text}`)]
-  return { from: archive.name, keys, timestamp: target, baseTimestamp, changes, notes }
+  return { from: archive.name, keys, timestamp: target, baseTimestamp, changes, leftOut, notes }
 }
 
 /** One line, and then a line for each note. */

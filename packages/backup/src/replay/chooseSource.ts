@@ -23,8 +23,8 @@ export interface ReplayOptions {
   readonly onProgress?: OnProgress
 }
 
-const hasObject = (archive: Archive, prefix: string) =>
-  Effect.map(withArchiveRetries(Stream.runHead(archive.list(prefix))), Option.isSome)
+export const hasObject = (archive: Archive, prefix: string) =>
+  Effect.map(withArchiveRetries(Stream.runHead(archive.list(prefix, { limit: 1 }))), Option.isSome)
 
 /** It reads and does not list, so that a manual backup can be restored with the right to read alone. */
 export const isManualBackup = (archive: Archive) =>
@@ -66,7 +66,7 @@ export const resumedSource = Effect.fnUntraced(function* (
   { damage, timeline }: FoundTimeline,
   { noun }: BackupEndpoint,
   { from, journal }: FoundJournal,
-  { asked, at }: ReplayOptions
+  { asked, at, isAutomatic = false }: ReplayOptions & { readonly isAutomatic?: boolean }
 ): Effect.fn.Return<Source, BackupError> {
   const refuse = (...why: ReadonlyArray<string>) => new BackupError({ message: sentences(...why) })
   const has = `the ${noun} has an unfinished restore from ${from}`
@@ -78,7 +78,8 @@ export const resumedSource = Effect.fnUntraced(function* (
   if (base === undefined) return yield* refuse(deletedText(timeline), `The ${noun} has a part of the data, so ${orNew}`)
   const targetMs = physicalMsOf(journal.target)
   const isSame = at === journal.target || at === targetMs || (asked !== undefined && asked === journal.asked)
-  if (at !== undefined && !isSame) {
+  // A program that starts must get the time that its operator chose. An operator who names no time means the newest state.
+  if (at === undefined ? journal.asked !== undefined && !isAutomatic : !isSame) {
     return yield* refuse(`${has} to the time ${timeText(targetMs)}`, `Finish it with that time, or ${orNew}`)
   }
   // An automatic restore has no moment of its own: it must not miss what the archive has gained since it began.

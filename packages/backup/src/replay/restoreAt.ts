@@ -84,7 +84,7 @@ export const restoreSource = Effect.fnUntraced(function* (
   found: FoundJournal,
   options: SourceOptions
 ) {
-  const { asked, isAutomatic = false, isHidden = false, jobs = jobsDefault, onProgress } = options
+  const { at, asked = at?.toString(), isAutomatic = false, isHidden = false, jobs = jobsDefault, onProgress } = options
   const { archive, timeline } = source
   const base = yield* baseOf(source)
   yield* checkTarget(base, target)

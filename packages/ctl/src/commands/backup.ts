@@ -1,29 +1,17 @@
-/** `backup <folder>`, `restore <folder>`. */
+/** `backup <folder>`. */
 
 import { bytesText, plural } from "@reefkv/backup/internal/data"
-import { terminalLine } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { accessOf, archiveFlags } from "../archiveFlags.ts"
+import { jobs, leftOutLines, progressOf } from "../backup/copying.ts"
 import { withCtlErrors } from "../backup/withCtlErrors.ts"
 import { CtlError } from "../CtlError.ts"
 import { countFlag } from "../flags.ts"
 import { backups, openEndpoint } from "../openEndpoint.ts"
-import { Progress } from "../Progress.ts"
 import { print, root } from "../root.ts"
 import { continuousBackup, followFlags, isContinuous } from "./followBackup.ts"
-
-const jobs = countFlag("jobs", 1, 64).pipe(
-  Flag.withDescription(
-    "The number of regions that are copied at the same time. More jobs are faster, but slow down other clients"
-  ),
-  Flag.withDefault(4)
-)
-
-const progressOf = (label: string): Progress => new Progress(label)
-
-const leftOutLines = (leftOut: ReadonlyArray<string>): string =>
-  leftOut.map((text) => `\nLeft out: ${terminalLine(text)}`).join("")
+import { verifyBackup } from "./verifyBackup.ts"
 
 /** Old versions take space until then. */
 const keepHoursMax = 24 * 31
@@ -33,6 +21,11 @@ export const backup = Command.make(
   {
     folder: Argument.String("folder").pipe(
       Argument.withDescription("A new folder or s3://bucket/prefix, or the place of an interrupted backup")
+    ),
+    // `verify` is no subcommand, because `ctl backup verify` alone writes a backup into a folder of that name.
+    verified: Argument.String("archive").pipe(
+      Argument.withDescription("After the word verify: a manual or continuous backup to read through and check"),
+      Argument.optional
     ),
     since: Flag.String("since").pipe(
       Flag.withDescription("The place of the previous backup. The new backup stores only the changes since then"),
@@ -49,7 +42,14 @@ export const backup = Command.make(
     ...archiveFlags
   },
   Effect.fnUntraced(
-    function* ({ folder, jobs, keepHours, since, ...flags }) {
+    function* ({ folder, jobs, keepHours, since, verified, ...flags }) {
+      if (Option.isSome(verified)) {
+        if (folder === "verify") return yield* verifyBackup(verified.value, yield* accessOf(flags))
+        return yield* new CtlError({
+          message: "backup takes one folder. To check a backup, run: ctl backup verify ARCHIVE",
+          exitCode: 2
+        })
+      }
       if (isContinuous(flags)) return yield* continuousBackup(folder, flags, Option.isSome(since) || keepHours > 0)
       if (keepHours > 0 && Option.isSome((yield* root).data)) {
         return yield* new CtlError({
@@ -87,42 +87,10 @@ export const backup = Command.make(
       description: "Back up only the changes. A restore needs both folders"
     },
     { command: "ctl backup s3://bucket/monday --key-file backup.key", description: "Back up to S3, encrypted" },
+    {
+      command: "ctl backup verify s3://bucket/shop",
+      description: "Check a backup, and show the times that it can restore"
+    },
     { command: "ctl backup s3://bucket/shop --follow", description: "Keep a continuous backup until Ctrl-C" }
   ])
-)
-
-export const restore = Command.make(
-  "restore",
-  {
-    folder: Argument.String("folder").pipe(Argument.withDescription("The folder of a backup, or s3://bucket/prefix")),
-    progressDir: Flag.String("progress-dir").pipe(
-      Flag.withDescription(
-        "The directory in which the restore records its progress, so that it can continue after an interruption. The default is the folder of the backup. For a backup in S3, the target records it"
-      ),
-      Flag.optional
-    ),
-    jobs,
-    ...archiveFlags
-  },
-  Effect.fnUntraced(
-    function* ({ folder, jobs, progressDir, ...flags }) {
-      const done = yield* (yield* backups).restore(openEndpoint({ mayCreate: true }), {
-        progressOf,
-        folder,
-        access: yield* accessOf(flags),
-        jobs,
-        progressDir: Option.getOrUndefined(progressDir)
-      })
-      yield* print(
-        done,
-        () => `${plural(done.keys, "key")} restored, read again and found equal${leftOutLines(done.left_out)}`
-      )
-    },
-    Effect.scoped,
-    withCtlErrors
-  )
-).pipe(
-  Command.withDescription(
-    "Restore a backup into an empty cluster or directory. After an interruption, run it again to continue"
-  )
 )

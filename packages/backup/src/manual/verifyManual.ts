@@ -1,0 +1,17 @@
+/** Reads a manual backup through, and those that it builds on. */
+import { Effect } from "effect"
+import { checkBase } from "../base/readBase.ts"
+import type { ShownProgress } from "../endpoint/BackupEndpoint.ts"
+import { type Access, readBackup, withErrorsAt } from "./locations.ts"
+
+/** Fails with the names of the files that are damaged or missing. */
+export const verifyManual = (location: string, access: Access | undefined, progress: ShownProgress) =>
+  withErrorsAt(
+    location,
+    Effect.gen(function* () {
+      const base = yield* readBackup(location, access)
+      yield* checkBase(base, progress)
+      const files = base.reduce((sum, { manifest }) => sum + manifest.files.length, 0)
+      return { files, timestamp: BigInt(base[0].manifest.timestamp) }
+    })
+  )

@@ -1,0 +1,26 @@
+/** Tells the archive of a continuous backup from a manual backup, so that users name either one with the same command. */
+import { resolve } from "node:path"
+import { Effect } from "effect"
+import { BackupError } from "../common/BackupError.ts"
+import { logPrefix } from "../log/readLog.ts"
+import { basesPrefix } from "../log/Timeline.ts"
+import { type Access, isFolder, openLocation, withErrorsAt } from "../manual/locations.ts"
+import { hasObject, isManualBackup } from "./chooseSource.ts"
+import type { Moment } from "./Moment.ts"
+
+/** Returns undefined if the location has no continuous backup. That is an error if the user has asked for a time. */
+export const openContinuous = (location: string, access: Access | undefined, at?: Moment) =>
+  withErrorsAt(
+    location,
+    Effect.gen(function* () {
+      const archive = yield* openLocation(isFolder(location) ? resolve(location) : location, access)
+      const isManual = yield* isManualBackup(archive)
+      if (!isManual && ((yield* hasObject(archive, logPrefix)) || (yield* hasObject(archive, basesPrefix))))
+        return archive
+      if (at === undefined) return undefined
+      const what = isManual
+        ? "a manual backup, which has only one moment. Restore it without a time"
+        : "no continuous backup"
+      return yield* new BackupError({ message: `${archive.name} holds ${what}` })
+    })
+  )

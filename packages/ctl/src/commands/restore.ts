@@ -1,0 +1,89 @@
+/** `restore <folder>`, for a manual backup and for the archive of a continuous one. */
+import { plural } from "@reefkv/backup/internal/data"
+import { physicalMsOf, terminalLine } from "@reefkv/wire"
+import { Clock, Effect, Option, Result } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { accessOf, archiveFlags } from "../archiveFlags.ts"
+import { jobs, leftOutLines, progressOf } from "../backup/copying.ts"
+import { showSteps } from "../backup/showSteps.ts"
+import { withCtlErrors } from "../backup/withCtlErrors.ts"
+import { CtlError } from "../CtlError.ts"
+import { backups, openEndpoint } from "../openEndpoint.ts"
+import { print, root } from "../root.ts"
+
+const momentOf = Effect.fnUntraced(function* (text: string) {
+  const parsed = (yield* backups).parseMoment(text, yield* Clock.currentTimeMillis)
+  if (Result.isSuccess(parsed)) return parsed.success
+  return yield* new CtlError({ message: `--at: ${parsed.failure}`, exitCode: 2 })
+})
+
+export const restore = Command.make(
+  "restore",
+  {
+    folder: Argument.String("folder").pipe(
+      Argument.withDescription("The folder of a manual or a continuous backup, or s3://bucket/prefix")
+    ),
+    time: Flag.String("at").pipe(
+      Flag.withDescription(
+        'The time to which a continuous backup is restored, such as 2026-03-01T14:30:00Z, "yesterday 15:30" or "10 minutes ago". The default is its newest state'
+      ),
+      Flag.optional
+    ),
+    progressDir: Flag.String("progress-dir").pipe(
+      Flag.withDescription(
+        "The directory in which the restore of a manual backup records its progress, so that it can continue after an interruption. The default is the folder of the backup. For a backup in S3 and for a continuous backup, the target records it"
+      ),
+      Flag.optional
+    ),
+    jobs,
+    ...archiveFlags
+  },
+  Effect.fnUntraced(
+    function* ({ folder, jobs, progressDir, time, ...flags }) {
+      const { describeRestored, openContinuous, restore: restoreManual, restoreAt, restoreDirectory } = yield* backups
+      const asked = Option.getOrUndefined(time)
+      const at = asked === undefined ? undefined : yield* momentOf(asked)
+      const access = yield* accessOf(flags)
+      const archive = yield* openContinuous(folder, access, at)
+      if (archive === undefined) {
+        const options = { progressOf, folder, access, jobs, progressDir: Option.getOrUndefined(progressDir) }
+        const done = yield* restoreManual(openEndpoint({ mayCreate: true }), options)
+        const text = `${plural(done.keys, "key")} restored, read again and found equal${leftOutLines(done.left_out)}`
+        return yield* print(done, () => text)
+      }
+      const { data } = yield* root
+      const restored = yield* showSteps(
+        Effect.fnUntraced(function* (onProgress) {
+          const options = { at, asked, jobs, onProgress }
+          if (Option.isSome(data)) return yield* restoreDirectory(archive, data.value, options)
+          return yield* restoreAt(archive, yield* openEndpoint(), options)
+        })
+      )
+      const { baseTimestamp, changes, keys, leftOut, notes, timestamp } = restored
+      const result = {
+        folder,
+        keys,
+        time: new Date(physicalMsOf(timestamp)).toISOString(),
+        timestamp: String(timestamp),
+        base_timestamp: String(baseTimestamp),
+        changes,
+        left_out: leftOut,
+        notes
+      }
+      yield* print(result, () => describeRestored(restored).split("\n").map(terminalLine).join("\n"))
+    },
+    Effect.scoped,
+    withCtlErrors
+  )
+).pipe(
+  Command.withDescription(
+    "Restore a backup into an empty cluster or directory. After an interruption, run it again to continue"
+  ),
+  Command.withExamples([
+    { command: "ctl restore monday", description: "Restore a manual backup into the cluster" },
+    {
+      command: 'ctl --data restored.db restore s3://bucket/shop --at "10 minutes ago"',
+      description: "Restore a continuous backup to a time, into a new directory"
+    }
+  ])
+)
