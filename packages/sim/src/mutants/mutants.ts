@@ -1,5 +1,6 @@
 /** All planted bugs. */
 
+import { inBackups } from "./inBackups.ts"
 import { inClient } from "./inClient.ts"
 import { inCollection } from "./inCollection.ts"
 import { inDual } from "./inDual.ts"
@@ -34,6 +35,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   inSerializable,
   inCollection,
   inWatches,
+  inBackups,
   inLive,
   inRows,
   inJobs

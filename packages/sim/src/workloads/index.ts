@@ -2,6 +2,7 @@
 
 import type { Workload } from "../Workload.ts"
 import { append } from "./append.ts"
+import { backup } from "./backup/index.ts"
 import { bank } from "./bank.ts"
 import { dual } from "./dual.ts"
 import { genericWorkloads } from "./generic/index.ts"
@@ -37,6 +38,7 @@ export const workloads: ReadonlyArray<Workload> = [
   reshape,
   serializable,
   watch,
+  backup,
   dual,
   reads,
   elections,

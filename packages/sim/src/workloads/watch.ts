@@ -88,7 +88,7 @@ export const watch: Workload = {
 
 const keyOf = (number: number): string => `key/${String(number).padStart(3, "0")}`
 
-class Writer implements Acting {
+export class Writer implements Acting {
   isIdle = true
   private readonly run: Run
   private readonly process: TxnProcess
