@@ -3,6 +3,7 @@ import { parseArgs } from "node:util"
 import { engineKinds } from "@reefkv/config"
 import { agingDefaults, agingEngines, agingLoads, agingSystems, benchAging } from "./aging/aging.ts"
 import { backupDefaults, benchBackup } from "./backup/backup.ts"
+import { benchContinuous, continuousParts } from "./backup/continuous.ts"
 import { benchBurst, burstDefaults, burstNames } from "./burst/burst.ts"
 import { benchCluster, clusterDefaults } from "./cluster/cluster.ts"
 import { systemNames } from "./cluster/systems.ts"
@@ -317,15 +318,21 @@ const benches = {
       json,
       svg: values.svg
     }),
-  backup: (json: string | undefined) =>
-    benchBackup({
+  backup: async (json: string | undefined) => {
+    const only = listOf("only", values.only, ["manual", "continuous", ...continuousParts])
+    const parts = only.includes("continuous") ? continuousParts : only.filter((part) => part !== "manual")
+    const options = {
       engine: oneOf("engine", values.engine ?? backupDefaults.engine, engineKinds),
       megabytes: number("megabytes", values.megabytes, backupDefaults.megabytes),
       concurrency: number("concurrency", values.concurrency, backupDefaults.concurrency),
       rounds: number("rounds", values.rounds, backupDefaults.rounds),
       directory: values.directory,
       json
-    })
+    }
+    if (only.includes("manual")) await benchBackup(options)
+    const ownJson = json !== undefined && only.includes("manual") ? withPrefix("continuous", json) : json
+    if (parts.length > 0) await benchContinuous({ ...options, json: ownJson }, parts)
+  }
 } as const
 
 const names = [

@@ -12,6 +12,8 @@ export interface DefaultNodesOptions {
   readonly directory: string
   /** The directory of another checkout to run instead of this one. */
   readonly root?: string | undefined
+  /** Additional flags for each node. */
+  readonly flags?: ReadonlyArray<string>
 }
 
 const nodes = 3
@@ -33,7 +35,7 @@ export const startDefaultNodes = async (options: DefaultNodesOptions): Promise<D
       const child = spawnChild(`node ${i + 1}`, [
         ...[process.execPath, join(root, "packages/reefkv/src/cli/reefkv.ts"), "node"],
         ...["--data", join(directory, `node-${i + 1}`), "--host", host, "--peers", peers.join()],
-        ...["--storage.engine", engine]
+        ...["--storage.engine", engine, ...(options.flags ?? [])]
       ])
       const said = await child.line(/listening on ([^,\s]+), status on (\S+)/)
       return { child, address: said[1]!, statusAddress: said[2]! }

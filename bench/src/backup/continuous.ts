@@ -1,0 +1,154 @@
+/**
+ * `bench backup --only continuous`: what a continuous backup into a folder costs.
+ *
+ * - Two databases take turns under the same load, one with a backup and one without: embedded, and on three nodes.
+ * - The lag is computed afterwards from the archive's files, so it does not depend on what the writer reports.
+ * - The embedded database then stays open and idle until the end.
+ * - sizes.ts measures a backup and a restore of two sizes.
+ */
+import { mkdtemp, rm } from "node:fs/promises"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { connect, type Database, open } from "reefkv"
+import { median } from "../cluster/closedLoop.ts"
+import { startDefaultNodes } from "../cluster/defaultNodes.ts"
+import { until } from "../process/child.ts"
+import { keyOf, seedDefault, seededRandom, valuesOf } from "../process/seeded.ts"
+import { type Cell, environment, environmentLine, table, writeJson } from "../report.ts"
+import { loop } from "../txn/loop.ts"
+import type { BackupOptions } from "./backup.ts"
+import { filesIn, lagsOf, type Period } from "./lags.ts"
+import { measureSizes } from "./sizes.ts"
+
+export const continuousParts = ["embedded", "nodes", "sizes"] as const
+
+const keys = 20_000
+const valueBytes = 256
+/** A turn ends just after its third object of the log, so that it pays for nearly all of its own uploads. */
+const turnSeconds = 1.6
+const turnsPerRound = 3
+/** After the turns the load runs without a pause, so that a lag can build up. */
+const steadySecondsPerRound = 4
+const warmUpSeconds = 3
+const waitMsMax = 60_000
+/** The project's goals. */
+const rateGoal = 0.85
+const lagSecondsGoal = 3
+
+type Rows = Array<ReadonlyArray<Cell>>
+
+interface Contestant {
+  readonly db: Database
+  /** The processes of a cluster. */
+  readonly pids: ReadonlyArray<number>
+}
+
+interface Turn {
+  /** Transactions per second, and the CPU time of each. */
+  readonly rate: number
+  readonly micros: number
+}
+
+const untilCurrent = (db: Database) =>
+  until("a current backup", waitMsMax, async () => {
+    const status = await db.backupStatus()
+    return status?.state === "following" && status.lagMs === 0 ? true : undefined
+  })
+
+const compareRates = async (
+  name: string,
+  contestants: { readonly plain: Contestant; readonly backedUp: Contestant; readonly archive: string },
+  { concurrency, rounds }: BackupOptions
+): Promise<Rows> => {
+  const { archive, backedUp, plain } = contestants
+  const random = seededRandom(seedDefault)
+  const valueOf = valuesOf(random, valueBytes)
+  const periods: Array<Period> = []
+  const load = async ({ db, pids }: Contestant, seconds: number): Promise<Turn> => {
+    let next = Math.floor(random() * keys)
+    // Neighboring callers get distant keys, and no two transactions conflict.
+    const call = () => {
+      const key = keyOf((next++ * 7_919) % keys)
+      return db.raw.transaction((tx) => tx.put(key, valueOf()))
+    }
+    const fromMs = Date.now()
+    const round = await loop(call, concurrency, seconds, pids)
+    if (db === backedUp.db) periods.push({ fromMs, untilMs: Date.now() })
+    return { rate: round.keysPerSecond, micros: round.serverMicros + round.clientMicros }
+  }
+  await untilCurrent(backedUp.db)
+  for (const contestant of [backedUp, plain]) await load(contestant, warmUpSeconds)
+  const turns: Array<{ readonly during: Turn; readonly without: Turn }> = []
+  for (let turn = 0; turn < turnsPerRound * rounds; turn++) {
+    turns.push({ during: await load(backedUp, turnSeconds), without: await load(plain, turnSeconds) })
+  }
+  await load(backedUp, steadySecondsPerRound * rounds)
+  await untilCurrent(backedUp.db)
+  const lags = await lagsOf(archive, periods)
+  const of = (pick: (turn: (typeof turns)[number]) => number) => median(turns.map(pick))
+  return [
+    [`${name}: transactions per second without a backup`, of(({ without }) => without.rate)],
+    [
+      `${name}: transactions per second with a backup`,
+      of(({ during }) => during.rate),
+      of(({ during, without }) => during.rate / without.rate),
+      `at least ${rateGoal}`
+    ],
+    [
+      `${name}: CPU time per transaction with a backup, µs`,
+      of(({ during }) => during.micros),
+      of(({ during, without }) => during.micros / without.micros)
+    ],
+    [`${name}: lag in seconds, median`, median(lags) / 1_000],
+    [
+      `${name}: lag in seconds, 99th percentile`,
+      lags[Math.floor(lags.length * 0.99)]! / 1_000,
+      undefined,
+      `at most ${lagSecondsGoal}`
+    ]
+  ]
+}
+
+const onNodes = async (directory: string, options: BackupOptions): Promise<Rows> => {
+  const archive = join(directory, "archive-of-nodes")
+  await using stack = new AsyncDisposableStack()
+  const start = async (name: string, flags: ReadonlyArray<string>): Promise<Contestant> => {
+    const cluster = await startDefaultNodes({ engine: options.engine, directory: join(directory, name), flags })
+    stack.defer(() => cluster.stop())
+    const db = stack.use(await connect(cluster.schedulerAddress))
+    return { db, pids: cluster.stores.map(({ child }) => child.pid) }
+  }
+  const [plain, backedUp] = await Promise.all([start("plain-nodes", []), start("nodes", ["--backup.to", archive])])
+  return await compareRates("three nodes", { plain, backedUp, archive }, options)
+}
+
+export const benchContinuous = async (options: BackupOptions, parts: ReadonlyArray<string>): Promise<void> => {
+  console.log(environmentLine(environment(undefined)))
+  await using stack = new AsyncDisposableStack()
+  const directory = await mkdtemp(join(options.directory ?? tmpdir(), "reefkv-bench-continuous-"))
+  stack.defer(() => rm(directory, { recursive: true, force: true }))
+  const rows: Rows = []
+  const archive = join(directory, "archive")
+  let idle: { readonly sinceMs: number; readonly files: number } | undefined
+  if (parts.includes("embedded")) {
+    await using plain = await open(join(directory, "plain"))
+    const db = stack.use(await open(join(directory, "embedded"), { backup: { to: archive } }))
+    const contestants = { plain: { db: plain, pids: [] }, backedUp: { db, pids: [] }, archive }
+    rows.push(...(await compareRates("embedded", contestants, options)))
+    idle = { sinceMs: performance.now(), files: filesIn(archive).length }
+  }
+  if (parts.includes("nodes")) rows.push(...(await onNodes(directory, options)))
+  if (parts.includes("sizes")) rows.push(...(await measureSizes(directory, options.megabytes)))
+  if (idle !== undefined && parts.length > 1) {
+    const seconds = Math.round((performance.now() - idle.sinceMs) / 1_000)
+    rows.push([
+      `objects of an idle database in ${seconds} s`,
+      String(filesIn(archive).length - idle.files),
+      undefined,
+      "0"
+    ])
+  }
+  console.log(`\ncontinuous backup, ${options.concurrency} callers, medians of ${turnsPerRound * options.rounds} turns`)
+  console.log(table(["", "", "ratio", "goal"], rows))
+  await writeJson(options.json, { bench: "continuous backup", environment: environment(undefined), options, rows })
+}

@@ -1,0 +1,41 @@
+/** The lag of a continuous backup in a folder, from the times at which its files appeared. */
+import { readdirSync, statSync } from "node:fs"
+import { basename, join } from "node:path"
+import { makeFolderArchive } from "@reefkv/archive/internal"
+import { logName, readLogObject } from "@reefkv/backup/internal"
+import { physicalMsOf } from "@reefkv/wire"
+import { Effect } from "effect"
+
+const sampleEveryMs = 50
+
+export interface Period {
+  readonly fromMs: number
+  readonly untilMs: number
+}
+
+export const filesIn = (folder: string): ReadonlyArray<string> =>
+  readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile() && !entry.name.startsWith("."))
+    .map(({ name, parentPath }) => join(parentPath, name))
+
+/** The age of the oldest commit that the archive lacked, at many times of the periods. In milliseconds, ascending. */
+export const lagsOf = async (folder: string, periods: ReadonlyArray<Period>): Promise<ReadonlyArray<number>> => {
+  const archive = makeFolderArchive(folder)
+  const objects: Array<{ readonly firstCommitMs: number; readonly appearedMs: number }> = []
+  // The writer deletes the objects before its first base, so the numbers do not begin at 1.
+  const numbers = filesIn(join(folder, "log")).map((path) => Number(basename(path)))
+  for (const number of numbers.sort((a, b) => a - b)) {
+    const [first] = (await Effect.runPromise(readLogObject(archive, number))).changes
+    // The file gets its name after its sync, and that sets this time.
+    const appearedMs = statSync(join(folder, logName(number))).ctimeMs
+    if (first !== undefined) objects.push({ firstCommitMs: physicalMsOf(first.commitTs), appearedMs })
+  }
+  const lags: Array<number> = []
+  for (const { fromMs, untilMs } of periods) {
+    for (let ms = fromMs; ms < untilMs; ms += sampleEveryMs) {
+      const next = objects.find(({ appearedMs }) => appearedMs > ms)
+      lags.push(Math.max(0, ms - (next?.firstCommitMs ?? ms)))
+    }
+  }
+  return lags.sort((a, b) => a - b)
+}
