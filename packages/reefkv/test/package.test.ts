@@ -124,11 +124,21 @@ const runsNode = async (runtime: Runtime): Promise<void> => {
   expect(output).toBe("2 dashboard\n")
 }
 
+/** Three runs, each with a fresh disk. The last one is a node. */
+const backsUp = async (runtime: Runtime): Promise<void> => {
+  const to = mkdtempSync(join(root, "archive-"))
+  for (const [i, host] of [[], [], freeAddresses(1)].entries()) {
+    const output = await outputOf(runtime, "backup.mjs", mkdtempSync(join(root, "store-")), to, ...host)
+    expect(output).toBe(`${i + 1} true\n`)
+  }
+}
+
 const works = async (runtime: Runtime, program = "program.mjs"): Promise<void> => {
   await reopens(runtime, program)
   await connects(runtime, program)
   if (program === "program.mjs") await runsNode(runtime)
   if (program === "program.mjs") await keepsLock(runtime)
+  if (program === "program.mjs") await backsUp(runtime)
 }
 
 test(`Bun ${Bun.version}`, () => works([process.execPath]), installTimeoutMs)

@@ -1,0 +1,206 @@
+/** The writer moves with the owner of a directory and with the leader of the schedulers, and its absence is noticed. */
+import { expect, test } from "bun:test"
+import { readFileSync, renameSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { awaitCondition, freeAddresses } from "@reefkv/process/testing"
+import { filesIn, makeCertificateSet } from "../../../grpc/src/certificates/index.ts"
+import { signToken } from "../../../grpc/src/tokens/index.ts"
+import { connect, open } from "../../src/index.ts"
+import { makePrograms } from "./programs.ts"
+import { look, order } from "./shop.ts"
+
+const timeoutMs = 180_000
+const sharer = join(import.meta.dir, "sharer.ts")
+
+const rowsIn = async (archive, options = {}) => {
+  await using db = await open()
+  await db.restore(archive, options)
+  return (await look(db)).rows
+}
+const statusWith = (db, what, isMeant) =>
+  awaitCondition(
+    what,
+    async () => {
+      const status = await db.backupStatus()
+      if (status !== undefined && isMeant(status)) return status
+      throw new Error(JSON.stringify(status))
+    },
+    60_000
+  )
+const following = (db) => statusWith(db, "the backup follows", ({ state }) => state === "following")
+
+test(
+  "the next owner of a directory continues the backup, and one without the option is noticed",
+  async () => {
+    await using programs = makePrograms()
+    const to = programs.at("archive")
+    const start = async (...more) => {
+      const one = programs.start(sharer, ["db", ...more])
+      await one.waitForLine(/^order/)
+      return one
+    }
+    const first = await start(to)
+    await first.waitForLine(/^backup-current/)
+    const guest = await start(to)
+    expect((await guest.stop()).lines.join()).not.toMatch(/incomplete|stalled/)
+    expect(await rowsIn(to)).toBe(3)
+
+    const without = await start()
+    await first.kill()
+    await without.waitForLine(/^backup-stalled .* without the option backup/)
+    const last = await start(to)
+    expect(await programs.ctl("--data", "db", "status")).toEqual({
+      code: 1,
+      text: expect.stringContaining(`process ${without.pid} has opened`)
+    })
+    await without.kill()
+    await last.waitForLine(/^backup-current/)
+    await last.stop()
+    expect(await rowsIn(to)).toBe(6)
+    const { code, text } = await programs.ctl("--data", "db", "status")
+    expect(text).toMatch(/^All is well\.\n\nbackup .* closed after all changes were sent; restores \S+ to \S+$/)
+    expect(code).toBe(0)
+  },
+  timeoutMs
+)
+
+test(
+  "close gives up on an archive that is away, and says so",
+  async () => {
+    await using programs = makePrograms()
+    const to = programs.at("archive")
+    const events = []
+    const db = await open(programs.at("db"), { backup: { to }, onEvent: (event) => events.push(event) })
+    await following(db)
+    renameSync(to, `${to}.away`)
+    await order(db)
+    await db.close()
+    expect(events.at(-1)).toMatchObject({
+      type: "backup-incomplete",
+      message: expect.stringContaining("may lack the last changes")
+    })
+    expect(await programs.ctl("--data", "db", "status")).toMatchObject({ code: 1 })
+    expect(await programs.ctl("--data", "db", "backup", to, "--forget")).toMatchObject({ code: 0 })
+    await using again = await open(programs.at("db"))
+    expect(await again.backupStatus()).toBeUndefined()
+  },
+  timeoutMs
+)
+
+test(
+  "a directory that founds a cluster continues its archive, through changes of the leader",
+  async () => {
+    await using programs = makePrograms()
+    const key = "ab".repeat(32)
+    const backup = { to: programs.at("archive"), key }
+    {
+      await using alone = await open(programs.at("a"), { backup })
+      await order(alone)
+    }
+    const peers = freeAddresses(3)
+    const node = (i, ...more) =>
+      programs.reefkv(["node", "--data", `${i}`, "--host", peers[i], "--peers", peers.join(), ...more], {
+        REEFKV_BACKUP_KEY: key
+      })
+    const [second, without] = [node(1, "--backup.to", backup.to), node(2)]
+    const events = []
+    await using db = await open(programs.at("a"), {
+      backup,
+      cluster: { host: peers[0], peers },
+      onEvent: (event) => events.push(event)
+    })
+    const lead = (i) =>
+      awaitCondition(`${peers[i]} leads`, async () => {
+        await fetch(`http://${peers[0]}/pd/api/v1/leader/transfer/${peers[i]}`, { method: "POST" })
+        return (await (await fetch(`http://${peers[0]}/pd/api/v1/leader`)).json()).name === peers[i] || undefined
+      })
+    await lead(2)
+    await order(db)
+    await without.waitForLine(/stands still/)
+    await awaitCondition("the program is told", () => events.find(({ type }) => type === "backup-stalled"))
+    expect(await (await fetch(`http://${peers[2]}/metrics`)).text()).toMatch(/kind="backup-stands".* 1$/m)
+
+    await lead(1)
+    await following(db)
+    await order(db)
+    await second.kill()
+    await lead(0)
+    await order(db)
+    expect((await following(db)).restorable).toHaveLength(1)
+    await order(db)
+    await db.close()
+    expect(events.map(({ type }) => type)).not.toContain("backup-incomplete")
+    expect(await rowsIn(backup.to, { key })).toBe(5)
+    expect(JSON.stringify(events) + programs.output()).not.toContain(key)
+  },
+  timeoutMs
+)
+
+test(
+  "a separate scheduler and --follow work with TLS, rights and tokens",
+  async () => {
+    await using programs = makePrograms()
+    await makeCertificateSet(programs.at("tls"), { hosts: [], clients: [], days: 365 })
+    const { ca, cert, key } = filesIn(programs.at("tls"), "server")
+    const signer = filesIn(programs.at("tls"), "token")
+    writeFileSync(programs.at("rights.toml"), "")
+    const security = {
+      REEFKV_SECURITY_CA_PATH: ca,
+      REEFKV_SECURITY_CERT_PATH: cert,
+      REEFKV_SECURITY_KEY_PATH: key,
+      REEFKV_SECURITY_TOKEN_KEY_PATH: signer.cert,
+      REEFKV_SECURITY_RIGHTS_PATH: programs.at("rights.toml")
+    }
+    const [pd] = freeAddresses(1)
+    const scheduler = programs.reefkv(
+      `scheduler --server.addr ${pd} --schedule.max-replicas 1 --backup.to own`.split(" "),
+      security
+    )
+    const store = programs.reefkv(
+      `store --server.addr 127.0.0.1:0 --server.status-addr 127.0.0.1:0 --pd.endpoints ${pd}`.split(" "),
+      security
+    )
+    await store.waitForLine(/listening/)
+    const tokenWith = (rights) =>
+      signToken(readFileSync(signer.key, "utf8"), { sub: "shop", exp: Date.now() / 1_000 + 3_600, rights })
+    const token = tokenWith({ write: [".."] })
+    await using db = await connect(pd, { tls: { ca }, token })
+    await order(db)
+    await following(db)
+
+    const as = (given) => ["--pd", pd, "--ca", ca, "--token", given]
+    const admin = as(tokenWith({ admin: true }))
+    const follow = programs.reefkv(["ctl", ...admin, "backup", "followed", "--follow"])
+    await follow.waitForLine(/following/)
+    await order(db)
+    expect(await follow.stop()).toMatchObject({ code: 0, stderr: expect.stringContaining("has all changes") })
+    expect(await rowsIn(programs.at("followed"))).toBe(2)
+    expect(await programs.ctl(...as(token), "status")).toEqual({
+      code: 1,
+      text: expect.stringContaining("Start `ctl backup --follow` again")
+    })
+    expect(await programs.ctl(...as(token), "backup", "followed", "--forget")).toMatchObject({ code: 1 })
+    expect(await programs.ctl(...admin, "backup", "followed", "--forget")).toMatchObject({ code: 0 })
+
+    await order(db)
+    expect(await scheduler.stop()).toMatchObject({ code: 0, stderr: expect.stringContaining("has all changes") })
+    expect(await rowsIn(programs.at("own"))).toBe(3)
+  },
+  timeoutMs
+)
+
+test(
+  "a node with restoreIfEmpty does not open while its archive cannot be read",
+  async () => {
+    await using programs = makePrograms()
+    writeFileSync(programs.at("mount"), "")
+    const [host] = freeAddresses(1)
+    const options = {
+      cluster: { host, peers: host },
+      backup: { to: programs.at("mount", "archive"), restoreIfEmpty: true },
+      onEvent: () => {}
+    }
+    await expect(open(programs.at("db"), options)).rejects.toThrow(/cannot be restored from .*mount/)
+  },
+  timeoutMs
+)
