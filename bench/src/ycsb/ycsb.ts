@@ -7,9 +7,8 @@ import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { median } from "../cluster/closedLoop.ts"
+import { startDefaultNodes } from "../cluster/defaultNodes.ts"
 import { etcdVersion, planEtcd } from "../cluster/etcd.ts"
-import { keepRegions } from "../cluster/keepRegions.ts"
-import { startReef } from "../cluster/reefkv.ts"
 import { entrantsOf, etcdName, type SystemName } from "../cluster/systems.ts"
 import { type WorkloadName, workloadNames } from "../mixed/workloads.ts"
 import { cpuSeconds } from "../process/procfs.ts"
@@ -77,10 +76,9 @@ const start = async (
     // Each driver has its own cluster, because etcd counts all keys after the start of a scan, also those of another table.
     return [await startEtcd(directory, stack), withEqualWork(await startEtcd(directory, stack))]
   }
-  const cluster = await startReef({ engine: system, directory: join(directory, system), stores: 3 })
-  await keepRegions(cluster)
+  const cluster = await startDefaultNodes({ engine: system, directory: join(directory, system) })
   stack.defer(cluster.stop)
-  const pids = [cluster.scheduler.pid, ...cluster.stores.map(({ child }) => child.pid)]
+  const pids = cluster.stores.map(({ child }) => child.pid)
   // One connection to each store, as etcd's driver has; the driver's default is 128.
   const settings = { db: "tikv", "tikv.pd": cluster.schedulerAddress, "tikv.conncount": 1 }
   const driver = (type: string) => ({ name: `${system}, ${type}`, pids, settings: { ...settings, "tikv.type": type } })
