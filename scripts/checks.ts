@@ -11,6 +11,7 @@ export const checks: ReadonlyArray<Check> = [
   { name: "format and lint", command: ["bun", "run", "--silent", "lint"] },
   { name: "arrows between packages", command: ["bun", "run", "--silent", "arrows"] },
   { name: "generated code is current", command: ["bun", "packages/wire/scripts/generate.ts", "--check"] },
+  { name: "generated SQL is current", command: ["bun", "packages/engine-sqlite/scripts/generate.ts", "--check"] },
   { name: "example configuration is current", command: ["bun", "scripts/exampleConfig.ts", "--check"] },
   { name: "entries for git are current", command: ["bun", "packages/reefkv/scripts/gitEntries.ts", "--check"] },
   {

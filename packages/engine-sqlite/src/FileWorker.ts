@@ -6,8 +6,8 @@ import { existsSync } from "node:fs"
 import type { Worker } from "node:worker_threads"
 import type { Database } from "better-sqlite3"
 import { defaults } from "./options.ts"
-import { writerStatements } from "./statements/data.ts"
 import { FileServant, type Work, type WorkerAnswer, type WorkerFile, type WorkerRequest } from "./workerProtocol.ts"
+import { writerStatements } from "./writerStatements.ts"
 
 /**
  * Possible paths of the worker's program, relative to this file: beside it in the source tree, or below the common folder

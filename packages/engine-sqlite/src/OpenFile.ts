@@ -3,7 +3,7 @@ import { statSync } from "node:fs"
 import { type ByteRange, lockDescriptor } from "@reefkv/disk"
 import type { Database } from "better-sqlite3"
 import { connect } from "./connection.ts"
-import { type FileSchema, migrate } from "./schema/migrate.ts"
+import { type FileSchema, migrate } from "./migrate.ts"
 import { WriteAheadLog } from "./WriteAheadLog.ts"
 
 /** The bytes on which each connection has a shared lock: https://sqlite.org/walformat.html, section 2.3. */

@@ -11,9 +11,9 @@ import type { TableState } from "@reefkv/engine/table"
 import type { Database, Statement } from "better-sqlite3"
 import { Effect, type Scope } from "effect"
 import { connect } from "./connection.ts"
+import { allInfo } from "./generated/statements.ts"
 import { SqliteView } from "./SqliteView.ts"
 import { toEngineError } from "./sqliteError.ts"
-import { allInfo } from "./statements/info.ts"
 
 export interface ReaderPoolOptions {
   readonly path: string

@@ -7,9 +7,9 @@ import type { TableState } from "@reefkv/engine/table"
 import { deleted, Overlay } from "@reefkv/engine/table"
 import { compareBytes, successor } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
+import { keyAfter, rowSizes, rowSums } from "./generated/statements.ts"
+import { prepareRows, type RowStatement } from "./prepareRows.ts"
 import { scanInPieces } from "./RowScans.ts"
-import { keyAfter, rowSizes, rowSums } from "./statements/data.ts"
-import { prepareRows, type RowStatement } from "./statements/text.ts"
 
 type Sums = readonly [count: number, bytes: number | null, last: Uint8Array | null]
 type SizeRow = readonly [key: Uint8Array, bytes: number]

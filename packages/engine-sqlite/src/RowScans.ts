@@ -7,8 +7,8 @@ import type { ColumnFamily, ScanOptions } from "@reefkv/engine"
 import { restOfScan } from "@reefkv/engine/internal"
 import { successor } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
-import { joinedRows } from "./statements/data.ts"
-import { prepareRows, type RowStatement } from "./statements/text.ts"
+import { joinedRows } from "./generated/statements.ts"
+import { prepareRows, type RowStatement } from "./prepareRows.ts"
 
 /** The value is undefined with `keyOnly`, if it is long, or if it is corrupt and no blob. So is a key that is no blob. */
 export type UncheckedRow = readonly [key: Uint8Array | undefined, sum: number, value: Uint8Array | undefined]

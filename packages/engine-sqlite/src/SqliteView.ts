@@ -20,10 +20,10 @@ import {
 } from "@reefkv/engine"
 import type { FileView, VisitRow } from "@reefkv/engine/internal"
 import type { Database } from "better-sqlite3"
+import { getRow, neighbour } from "./generated/statements.ts"
+import { prepareRows, type RowStatement } from "./prepareRows.ts"
 import { RowScans, scanInPieces, type UncheckedRow } from "./RowScans.ts"
 import { toEngineError } from "./sqliteError.ts"
-import { getRow, neighbour } from "./statements/data.ts"
-import { prepareRows, type RowStatement } from "./statements/text.ts"
 
 type Row = readonly [key: Uint8Array, sum: number, value: Uint8Array | undefined]
 type ValueRow = readonly [value: Uint8Array, sum: number]

@@ -9,14 +9,13 @@ import { createEmptyFile, renameFile, syncFile } from "@reefkv/disk/internal"
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { prepareLogFiles } from "./connection.ts"
+import { dataMigrations, raftMigrations } from "./generated/migrations.ts"
+import { anyGroup, anyRow, randomId, setInfo } from "./generated/statements.ts"
 import { kind } from "./kind.ts"
+import { type FileSchema, migrate } from "./migrate.ts"
 import { busyTimeoutMs, pageBytes } from "./options.ts"
-import { type FileSchema, migrate } from "./schema/migrate.ts"
-import { dataVersions, raftVersions } from "./schema/versions.ts"
+import { type Progress, readInfo } from "./readInfo.ts"
 import { toEngineError } from "./sqliteError.ts"
-import { anyRow } from "./statements/data.ts"
-import { type Progress, randomId, readInfo, setInfo } from "./statements/info.ts"
-import { anyGroup } from "./statements/raft.ts"
 
 /** The differences between the two files of a store. */
 export interface FileRole extends FileSchema {
@@ -29,13 +28,13 @@ export interface FileRole extends FileSchema {
 export const dataRole: FileRole = {
   name: "data.db",
   applicationId: 0x52_4b_56_64,
-  versions: dataVersions,
+  migrations: dataMigrations,
   anyRow
 }
 export const raftRole: FileRole = {
   name: "raft.db",
   applicationId: 0x52_4b_56_72,
-  versions: raftVersions,
+  migrations: raftMigrations,
   anyRow: anyGroup
 }
 
@@ -104,7 +103,7 @@ const infoOf = (db: Database.Database, path: string, role: FileRole): FileInfo =
       path
     })
   }
-  const ours = role.versions.length
+  const ours = role.migrations.versions.length
   if (version > ours) {
     throw new EngineError({
       reason: "newer-version",

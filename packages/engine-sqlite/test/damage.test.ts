@@ -10,6 +10,8 @@ import { everything, failureReason, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Cause, Effect, Exit } from "effect"
 import { makeSqliteStore } from "../src/index.ts"
+import { migrationsOf } from "../src/schema/migrations.ts"
+import { dataVersions, raftVersions } from "../src/schema/versions.ts"
 import type { SqliteStore } from "../src/store.ts"
 import { createFile, dataRole, type FileRole, raftRole } from "../src/storeFile.ts"
 import { newPath } from "./temporary.ts"
@@ -211,7 +213,10 @@ test("files of format version 1, without checksums, get them when they are opene
     Effect.gen(function* () {
       const directory = yield* newPath
       mkdirSync(directory)
-      const first = (role: FileRole): FileRole => ({ ...role, versions: role.versions.slice(0, 1) })
+      const first = (role: FileRole): FileRole => ({
+        ...role,
+        migrations: migrationsOf(role.name, (role === dataRole ? dataVersions : raftVersions).slice(0, 1))
+      })
       const pairId = createFile(join(directory, "data.db"), first(dataRole), undefined)
       createFile(join(directory, "raft.db"), first(raftRole), pairId)
       const data = new Database(join(directory, "data.db"))

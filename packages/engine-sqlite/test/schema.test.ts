@@ -5,18 +5,25 @@ import { join } from "node:path"
 import { allFamilies, columnFamilies } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { integer, sqliteTable } from "drizzle-orm/sqlite-core"
-import { migrate } from "../src/schema/migrate.ts"
-import { fillFunctions } from "../src/schema/versions.ts"
-import * as data from "../src/statements/data.ts"
-import * as raft from "../src/statements/raft.ts"
+import * as statements from "../src/generated/statements.ts"
+import { migrate } from "../src/migrate.ts"
+import { fillFunctions } from "../src/schema/fillFunctions.ts"
+import { migrationsOf } from "../src/schema/migrations.ts"
+import { dataVersions, raftVersions } from "../src/schema/versions.ts"
 import { dataRole, raftRole } from "../src/storeFile.ts"
 
 const roles = [dataRole, raftRole]
 const releasedVersions = [1, 2, 3]
 
-const created = (role, version = role.versions.length) => {
+const versionsOf = { "data.db": dataVersions, "raft.db": raftVersions }
+
+/** The newest version is created by the generated SQL. */
+const created = (role, version?: number) => {
   const db = new Database(":memory:")
-  migrate(db, { ...role, versions: role.versions.slice(0, version) })
+  migrate(
+    db,
+    version ? { ...role, migrations: migrationsOf(role.name, versionsOf[role.name].slice(0, version)) } : role
+  )
   return db
 }
 
@@ -94,25 +101,25 @@ test("a migration on a full disk fails with SQLite's error and changes nothing",
 
 test("a schema with more than the definitions can write is refused", () => {
   const tables = [sqliteTable("counts", { count: integer("count").default(1) })]
-  expect(() => created({ name: "data.db", versions: [() => ({ tables, views: [] })] })).toThrow("cannot write")
+  expect(() => migrationsOf("data.db", [() => ({ tables, views: [] })])).toThrow("cannot write")
 })
 
 test("each read of rows searches an index and sorts nothing", () => {
   const both = [true, false]
   const reads = [
     ...allFamilies.flatMap((cf) => [
-      data.getRow(cf),
-      data.keyAfter(cf),
-      data.neighbour(cf, "below"),
-      data.neighbour(cf, "above"),
+      statements.getRow(cf),
+      statements.keyAfter(cf),
+      statements.neighbour(cf, "below"),
+      statements.neighbour(cf, "above"),
       ...both.flatMap((hasEnd) => [
-        data.rowSizes(cf, hasEnd),
-        data.rowSums(cf, hasEnd),
-        ...both.flatMap((reverse) => both.map((keyOnly) => data.joinedRows(cf, hasEnd, reverse, keyOnly)))
+        statements.rowSizes(cf, hasEnd),
+        statements.rowSums(cf, hasEnd),
+        ...both.flatMap((reverse) => both.map((keyOnly) => statements.joinedRows(cf, hasEnd, reverse, keyOnly)))
       ])
     ]),
-    raft.readEntries(),
-    raft.entryHeads()
+    statements.readEntries(),
+    statements.entryHeads()
   ]
   const [dataDb, raftDb] = roles.map((role) => created(role))
   for (const text of reads) {

@@ -84,7 +84,9 @@ export const engineLayers = (engine: EmbeddedEngine, directory?: string): Effect
         yield* checkRuntime
         yield* refuseUnfinishedRestore(directory)
         yield* checkDirectory(directory)
-        const { engineFactory, peekSqlite, SqliteEngine } = yield* load(() => import("@reefkv/engine-sqlite"))
+        const { engineFactory, peekSqlite, SqliteEngine } = yield* load(
+          () => import("@reefkv/engine-sqlite/internal/embedded")
+        )
         return {
           store: engineFactory.layer({ directory: join(directory, "store") }),
           scheduler: SqliteEngine.layer({ directory: join(directory, "scheduler") }),

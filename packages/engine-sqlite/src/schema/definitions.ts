@@ -1,7 +1,7 @@
 /** The SQL that makes one version of a file from the one before. Drizzle's own generator knows neither STRICT nor WITHOUT ROWID. */
 import { getTableColumns, getTableName, type SQL, sql } from "drizzle-orm"
 import { getTableConfig, type SQLiteColumn, type SQLiteTable } from "drizzle-orm/sqlite-core"
-import { textOf } from "../statements/text.ts"
+import { textOf } from "../queries/text.ts"
 import type { Version } from "./versions.ts"
 
 const columnsOf = (table: SQLiteTable): ReadonlyArray<SQLiteColumn> => Object.values(getTableColumns(table))

@@ -1,14 +1,16 @@
 /**
  * The versions of both files, oldest first; the last one is the schema of `data.ts` or `raft.ts`. A migration is the difference
- * between two of them (`migrate.ts`).
+ * between two of them (`migrations.ts`).
  *
- * To change a table: copy its present definition into the versions here that have it, change it in the schema, and add a version.
+ * To change a table: copy its present definition into the versions here that have it, change it in the schema, add a version, and run
+ * `bun run generate`.
  * A released version never changes; `test/schema.test.ts` compares each with what the releases wrote.
  */
-import { columnFamilies, entrySum, groupSum, rowSum } from "@reefkv/engine"
+import { columnFamilies } from "@reefkv/engine"
 import { type SQL, sql } from "drizzle-orm"
 import { blob, integer, type SQLiteTable, sqliteTable } from "drizzle-orm/sqlite-core"
 import { cfLock, cfRaft, cfWrite, familyTable, type KeyValueTable, readableKeys, tableOf } from "./data.ts"
+import type { fillFunctions } from "./fillFunctions.ts"
 import { raftEntry, raftGroup, readableEntries } from "./raft.ts"
 import { storeInfo } from "./storeInfo.ts"
 import type { View } from "./views.ts"
@@ -20,17 +22,7 @@ export interface Version {
   readonly fills?: Readonly<Record<string, Readonly<Record<string, SQL>>>>
 }
 
-/** Functions, because a start needs at most the last one. */
 export type Versions = ReadonlyArray<() => Version>
-
-/** What `fills` may call. No schema uses these, so that any SQLite tool can open the files. */
-export const fillFunctions = {
-  row_sum: (key: Uint8Array, value: Uint8Array) => rowSum(key, value),
-  entry_sum: (seq: number, groupId: number, index: number, term: number, kind: number, data: Uint8Array) =>
-    entrySum(seq, groupId, { index, term, kind, data }),
-  group_sum: (groupId: number, index: number, term: number, firstSeq: number, state: Uint8Array | null) =>
-    groupSum(groupId, { index, term }, firstSeq, state ?? undefined)
-}
 
 const call = (name: keyof typeof fillFunctions, ...columns: ReadonlyArray<{ readonly name: string }>): SQL =>
   sql`${sql.raw(name)}${columns.map((column) => sql.identifier(column.name))}`

@@ -37,7 +37,7 @@ type Sums = readonly [rows: number, bytes: number | null, last: unknown]
 const clearRowsMax = 8192
 const clearBytesMax = 64 * 1024 * 1024
 
-/** The SQL of statements/data.ts. */
+/** The SQL of queries/data.ts. */
 export interface WriterStatements {
   readonly families: Readonly<Record<ColumnFamily, Readonly<Record<keyof FamilyStatements | RareStatement, string>>>>
   readonly allInfo: string

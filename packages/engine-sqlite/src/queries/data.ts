@@ -1,10 +1,9 @@
 /** The statements on `data.db`. A range is a start and, with `hasEnd`, an end that is not part of it. */
-import { type ColumnFamily, columnFamilies, perFamily } from "@reefkv/engine"
+import { type ColumnFamily, columnFamilies } from "@reefkv/engine"
 import { and, count, desc, eq, gte, lt, type SQL, sql } from "drizzle-orm"
 import { type FamilyTable, tableOf } from "../schema/data.ts"
-import { putsAtOnce, type WriterStatements } from "../table/MemTableWriter.ts"
-import { allInfo, setInfo } from "./info.ts"
-import { build, countParam, param, statement } from "./text.ts"
+import { putsAtOnce } from "../table/MemTableWriter.ts"
+import { build, countParam, family, flag, oneOf, param, statement } from "./text.ts"
 
 /** Longer values are read one by one when they are needed. So the memory of a scan's call is bounded. */
 const joinedBytesMax = 4096
@@ -24,42 +23,52 @@ export const anyRow = statement(
 export const getRow = statement((cf: ColumnFamily) => {
   const table = tableOf[cf]
   return build.select({ value: table.value, sum: table.sum }).from(table).where(eq(table.key, param))
-})
+}, family)
 
 /** For a file of a version without sums. */
 export const getValue = statement((cf: ColumnFamily) => {
   const table = tableOf[cf]
   return build.select({ value: table.value }).from(table).where(eq(table.key, param))
-})
+}, family)
 
 /** Key and sum of the last row below a key, or of the first row at or after it. */
-export const neighbour = statement((cf: ColumnFamily, side: "below" | "above") => {
-  const table = tableOf[cf]
-  const { key, sum } = table
-  const [where, order] = side === "below" ? [lt(key, param), desc(key)] : [gte(key, param), key]
-  return build.select({ key, sum }).from(table).where(where).orderBy(order).limit(1)
-})
+export const neighbour = statement(
+  (cf: ColumnFamily, side: "below" | "above") => {
+    const table = tableOf[cf]
+    const { key, sum } = table
+    const [where, order] = side === "below" ? [lt(key, param), desc(key)] : [gte(key, param), key]
+    return build.select({ key, sum }).from(table).where(where).orderBy(order).limit(1)
+  },
+  family,
+  oneOf("side", "below", "above")
+)
 
 /**
  * The first rows of a range in one row, see RowScans.ts. Parameters: the range, the number of rows. Aggregates receive the rows of a
  * subquery with a LIMIT in its order.
  */
-export const joinedRows = statement((cf: ColumnFamily, hasEnd: boolean, reverse: boolean, keyOnly: boolean) => {
-  const table = tableOf[cf]
-  const { key, sum, value } = table
-  const k = sql`iif(typeof(${key}) = 'blob', ${key}, NULL)`.as("k")
-  const v = sql`iif(typeof(${value}) = 'blob' AND length(${value}) <= ${joinedBytesMax}, ${value}, NULL)`.as("v")
-  const rows = build
-    .select(keyOnly ? { sum, k } : { sum, k, v })
-    .from(table)
-    .where(inRange(table, hasEnd))
-    .orderBy(reverse ? desc(key) : key)
-    .limit(countParam)
-  const joined = (column: SQL.Aliased) =>
-    sql`, group_concat(coalesce(length(${column}), -1)), CAST(group_concat(${column}, '') AS BLOB)`
-  const sums = sql`group_concat(coalesce(CAST(${sql.identifier(sum.name)} AS INTEGER), -1))`
-  return sql`SELECT ${sums}${joined(k)}${keyOnly ? undefined : joined(v)} FROM ${rows}`
-})
+export const joinedRows = statement(
+  (cf: ColumnFamily, hasEnd: boolean, reverse: boolean, keyOnly: boolean) => {
+    const table = tableOf[cf]
+    const { key, sum, value } = table
+    const k = sql`iif(typeof(${key}) = 'blob', ${key}, NULL)`.as("k")
+    const v = sql`iif(typeof(${value}) = 'blob' AND length(${value}) <= ${joinedBytesMax}, ${value}, NULL)`.as("v")
+    const rows = build
+      .select(keyOnly ? { sum, k } : { sum, k, v })
+      .from(table)
+      .where(inRange(table, hasEnd))
+      .orderBy(reverse ? desc(key) : key)
+      .limit(countParam)
+    const joined = (column: SQL.Aliased) =>
+      sql`, group_concat(coalesce(length(${column}), -1)), CAST(group_concat(${column}, '') AS BLOB)`
+    const sums = sql`group_concat(coalesce(CAST(${sql.identifier(sum.name)} AS INTEGER), -1))`
+    return sql`SELECT ${sums}${joined(k)}${keyOnly ? undefined : joined(v)} FROM ${rows}`
+  },
+  family,
+  flag("hasEnd"),
+  flag("reverse"),
+  flag("keyOnly")
+)
 
 const sizesIn = (cf: ColumnFamily, hasEnd: boolean) => {
   const table = tableOf[cf]
@@ -72,13 +81,17 @@ const sizesIn = (cf: ColumnFamily, hasEnd: boolean) => {
 }
 
 /** Key and size of the first rows of a range. Parameters: the range, the number of rows. */
-export const rowSizes = statement(sizesIn)
+export const rowSizes = statement(sizesIn, family, flag("hasEnd"))
 
 /** Their number, their size and their last key. The inner query computes the lengths, so that SQLite does not read the values. */
-export const rowSums = statement((cf: ColumnFamily, hasEnd: boolean) => {
-  const rows = sizesIn(cf, hasEnd).as("rows")
-  return build.select({ count: count(), bytes: sql`sum(${rows.bytes})`, last: sql`max(${rows.key})` }).from(rows)
-})
+export const rowSums = statement(
+  (cf: ColumnFamily, hasEnd: boolean) => {
+    const rows = sizesIn(cf, hasEnd).as("rows")
+    return build.select({ count: count(), bytes: sql`sum(${rows.bytes})`, last: sql`max(${rows.key})` }).from(rows)
+  },
+  family,
+  flag("hasEnd")
+)
 
 /** The key so many rows after a start. Reads only the index. */
 export const keyAfter = statement((cf: ColumnFamily) => {
@@ -90,45 +103,33 @@ export const keyAfter = statement((cf: ColumnFamily) => {
     .orderBy(table.key)
     .limit(1)
     .offset(countParam)
-})
+}, family)
 
 /** With OR FAIL, SQLite keeps no copies of pages to undo the statement. After a failure the whole transaction is rolled back. */
-const putRows = statement((cf: ColumnFamily, rows: number) => {
+const upsert = (cf: ColumnFamily, rows: number) => {
   const table = tableOf[cf]
   const [key, sum, value] = [table.key, table.sum, table.value].map(({ name }) => sql.identifier(name))
   const values = sql.raw(Array(rows).fill("(?, ?, ?)").join())
   return sql`INSERT OR FAIL INTO ${table} (${key}, ${sum}, ${value}) VALUES ${values}
     ON CONFLICT (${key}) DO UPDATE SET ${sum} = excluded.${sum}, ${value} = excluded.${value}`
-})
-const deleteRow = statement((cf: ColumnFamily) => build.delete(tableOf[cf]).where(eq(tableOf[cf].key, param)))
-const deleteRange = statement((cf: ColumnFamily, hasEnd: boolean) =>
-  build.delete(tableOf[cf]).where(inRange(tableOf[cf], hasEnd))
+}
+export const putRow = statement((cf: ColumnFamily) => upsert(cf, 1), family)
+export const putRows = statement((cf: ColumnFamily) => upsert(cf, putsAtOnce), family)
+export const deleteRow = statement(
+  (cf: ColumnFamily) => build.delete(tableOf[cf]).where(eq(tableOf[cf].key, param)),
+  family
+)
+export const deleteRange = statement(
+  (cf: ColumnFamily, hasEnd: boolean) => build.delete(tableOf[cf]).where(inRange(tableOf[cf], hasEnd)),
+  family,
+  flag("hasEnd")
 )
 
-const rowsFrom = statement((cf: ColumnFamily) => {
+export const rowsFrom = statement((cf: ColumnFamily) => {
   const table = tableOf[cf]
   const { key, sum, value } = table
   return build.select({ key, sum, value }).from(table).where(inRange(table, false)).orderBy(key)
-})
-
-/** A worker thread gets these texts at its start, so that it does not load drizzle. */
-export const writerStatements = (): WriterStatements => ({
-  families: perFamily((cf) => ({
-    puts: putRows(cf, putsAtOnce),
-    put: putRows(cf, 1),
-    delete: deleteRow(cf),
-    deleteRange: deleteRange(cf, true),
-    deleteFrom: deleteRange(cf, false),
-    below: neighbour(cf, "below"),
-    above: neighbour(cf, "above"),
-    sumsOfRange: rowSums(cf, true),
-    sumsFrom: rowSums(cf, false),
-    rowsFrom: rowsFrom(cf)
-  })),
-  allInfo: allInfo(),
-  setInfo: setInfo(),
-  copyFile: copyFile()
-})
+}, family)
 
 /** Parameter: the path of the copy. */
-const copyFile = statement(() => sql`VACUUM INTO ${param}`)
+export const copyFile = statement(() => sql`VACUUM INTO ${param}`)

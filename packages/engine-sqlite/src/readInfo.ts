@@ -1,19 +1,7 @@
-/** The statements on `store_info`. */
+/** Reads the table `store_info` of either file. */
 import type { Database } from "better-sqlite3"
-import { sql } from "drizzle-orm"
-import { storeInfo } from "../schema/storeInfo.ts"
-import { build, param, prepareRows, statement } from "./text.ts"
-
-export const allInfo = statement(() => build.select().from(storeInfo))
-
-/** Parameters: name, value. */
-export const setInfo = statement(() => {
-  const columns = [storeInfo.name, storeInfo.value].map(({ name }) => sql.identifier(name))
-  return sql`REPLACE INTO ${storeInfo} ${columns} VALUES (${param}, ${param})`
-})
-
-/** 32 hex digits. */
-export const randomId = statement(() => sql`SELECT lower(hex(randomblob(16)))`)
+import { allInfo } from "./generated/statements.ts"
+import { prepareRows } from "./prepareRows.ts"
 
 /** How much of its journal a file has. A number that the file does not have is 0. */
 export interface Progress {

@@ -1,0 +1,42 @@
+/** Brings a file to the newest version in one transaction, with SQL that drizzle has generated. A new file gets it in one step. */
+import type { Database } from "better-sqlite3"
+import { fillFunctions } from "./schema/fillFunctions.ts"
+
+/** The SQL for one kind of file: see `schema/migrations.ts`. */
+export interface Migrations {
+  /** Creates the table in which drizzle's migrator records the migrations, if it is absent. */
+  readonly createRecords: string
+  /** Returns the last record. Its third column is the version. */
+  readonly lastRecord: string
+  /** Creates the newest version in an empty file. */
+  readonly create: string
+  /** From version 1 on: the script that makes it from the version before, and the statement that records this. */
+  readonly versions: ReadonlyArray<{ readonly script: string; readonly record: string }>
+}
+
+export interface FileSchema {
+  readonly name: "data.db" | "raft.db"
+  readonly migrations: Migrations
+}
+
+export const migrate = (db: Database, { migrations }: FileSchema): void => {
+  const { create, createRecords, lastRecord, versions } = migrations
+  const found = Number(db.pragma("user_version", { simple: true }))
+  if (found === versions.length) return
+  if (found > 0) {
+    for (const [functionName, fill] of Object.entries(fillFunctions))
+      db.function(functionName, { deterministic: true, directOnly: true }, fill as (...row: Array<unknown>) => number)
+  }
+  db.exec("BEGIN")
+  try {
+    db.exec(createRecords)
+    const recorded = Number(db.prepare<[], ReadonlyArray<unknown>>(lastRecord).raw().get()?.[2] ?? 0)
+    for (const script of found === 0 ? [create] : versions.slice(found).map(({ script }) => script)) db.exec(script)
+    for (const { record } of versions.slice(recorded)) db.exec(record)
+    // Older programs check this number, and refuse the file.
+    db.exec(`PRAGMA user_version = ${versions.length}; COMMIT`)
+  } finally {
+    // After some failures, a full disk for example, SQLite has rolled back already.
+    if (db.inTransaction) db.exec("ROLLBACK")
+  }
+}

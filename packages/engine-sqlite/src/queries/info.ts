@@ -1,0 +1,15 @@
+/** The statements on `store_info`. */
+import { sql } from "drizzle-orm"
+import { storeInfo } from "../schema/storeInfo.ts"
+import { build, param, statement } from "./text.ts"
+
+export const allInfo = statement(() => build.select().from(storeInfo))
+
+/** Parameters: name, value. */
+export const setInfo = statement(() => {
+  const columns = [storeInfo.name, storeInfo.value].map(({ name }) => sql.identifier(name))
+  return sql`REPLACE INTO ${storeInfo} ${columns} VALUES (${param}, ${param})`
+})
+
+/** 32 hex digits. */
+export const randomId = statement(() => sql`SELECT lower(hex(randomblob(16)))`)

@@ -1,0 +1,54 @@
+/**
+ * Turns drizzle's queries into SQL for `scripts/generate.ts`. The engine runs that SQL on better-sqlite3 directly, because each start
+ * would pay for loading drizzle, and each key for its mapping of parameters and rows.
+ */
+import { allFamilies, type ColumnFamily } from "@reefkv/engine"
+import { type Placeholder, type SQLWrapper, sql } from "drizzle-orm"
+import { drizzle } from "drizzle-orm/better-sqlite3"
+import { SQLiteSyncDialect } from "drizzle-orm/sqlite-core"
+
+export const dialect = new SQLiteSyncDialect()
+/** Builds queries without a connection. */
+export const build = drizzle.mock()
+
+/** A parameter. They are bound in the order in which they stand in the statement. */
+export const param = sql.raw("?")
+/** For a LIMIT or OFFSET that is just a parameter, SQLite prepares the statement again at each call. */
+export const countParam = sql.raw("+?") as unknown as Placeholder
+
+/** Constants become part of the text. */
+export const textOf = (query: SQLWrapper): string => dialect.sqlToQuery(query.getSQL().inlineParams()).sql
+
+/** An argument that chooses between the texts of a query. `type` is its type in the generated code. */
+export interface Choice<Value> {
+  readonly name: string
+  readonly type: string
+  readonly values: ReadonlyArray<Value>
+}
+
+export const family: Choice<ColumnFamily> = { name: "cf", type: "ColumnFamily", values: allFamilies }
+export const flag = (name: string): Choice<boolean> => ({ name, type: "boolean", values: [false, true] })
+export const oneOf = <const Value extends string>(name: string, ...values: ReadonlyArray<Value>): Choice<Value> => ({
+  name,
+  type: values.map((value) => JSON.stringify(value)).join(" | "),
+  values
+})
+
+export interface Query {
+  readonly choices: ReadonlyArray<Choice<unknown>>
+  /** For each combination of arguments, joined by commas. */
+  readonly texts: ReadonlyMap<string, string>
+}
+
+export const statement = <Args extends ReadonlyArray<unknown>>(
+  query: (...args: Args) => SQLWrapper,
+  ...choices: NoInfer<{ [Index in keyof Args]: Choice<Args[Index]> }>
+): Query => {
+  const all: ReadonlyArray<Choice<unknown>> = choices
+  const combinations = all.reduce<ReadonlyArray<ReadonlyArray<unknown>>>(
+    (heads, { values }) => heads.flatMap((head) => values.map((value) => [...head, value])),
+    [[]]
+  )
+  // Each combination has one value of each choice, in the order of the arguments.
+  return { choices: all, texts: new Map(combinations.map((args) => [args.join(), textOf(query(...(args as Args)))])) }
+}

@@ -1,0 +1,40 @@
+/** Makes the SQL that `migrate.ts` runs: the differences between the versions, and the records of drizzle's migrator. */
+import type { SQL } from "drizzle-orm"
+import type { FileSchema, Migrations } from "../migrate.ts"
+import { dialect, textOf } from "../queries/text.ts"
+import { noTables, statementsBetween } from "./definitions.ts"
+import type { Versions } from "./versions.ts"
+
+/** The statements with which the migrator records `count` migrations in a file that has none. */
+const recordingOf = (name: FileSchema["name"], count: number): ReadonlyArray<string> => {
+  const texts: Array<string> = []
+  const note = (query: SQL) => {
+    texts.push(textOf(query).trim().replace(/\s+/g, " "))
+    return []
+  }
+  const migrations = Array.from({ length: count }, (_, i) => ({
+    sql: [],
+    bps: false,
+    folderMillis: i + 1,
+    hash: name.replace(".db", `_${String(i + 1).padStart(4, "0")}`)
+  }))
+  // The migrator makes only these two calls of its session.
+  dialect.migrate(migrations, { run: note, values: note } as unknown as Parameters<typeof dialect.migrate>[1])
+  return texts.filter((text) => text !== "BEGIN" && text !== "COMMIT")
+}
+
+export const migrationsOf = (name: FileSchema["name"], versions: Versions): Migrations => {
+  const all = versions.map((version) => version())
+  const [createRecords, lastRecord, ...records] = recordingOf(name, all.length)
+  if (createRecords === undefined || lastRecord === undefined || records.length !== all.length) {
+    throw new Error("drizzle's migrator runs other statements than migrate.ts expects")
+  }
+  // A file without a version is created in one step, so the first version needs no script.
+  const scriptOf = (i: number): string => (i === 0 ? "" : statementsBetween(all[i - 1]!, all[i]!).join(";"))
+  return {
+    createRecords,
+    lastRecord,
+    create: statementsBetween(noTables, all.at(-1)!).join(";"),
+    versions: records.map((record, i) => ({ script: scriptOf(i), record }))
+  }
+}
