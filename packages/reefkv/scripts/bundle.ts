@@ -2,7 +2,8 @@
  * Makes the JavaScript modules of the package. Most of the time until a program's first write is spent on loading them, so they are
  * made to load fast:
  *
- *    sources ─▶ Bun: chunks, and what no entry needs is left out ─▶ parentheses around functions that run first (runAtStart.ts)
+ *    sources ─▶ Bun: chunks, and what no entry needs is left out ─▶ what an embedded store does not need is split off (splitChunks.ts)
+ *            ─▶ parentheses around functions that run first (runAtStart.ts)
  *            ─▶ calls that a program's bundler does not follow (forBundlers.ts) ─▶ esbuild: short lines, without comments and indentation
  */
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
@@ -12,6 +13,7 @@ import { transform } from "esbuild"
 import { byLines } from "./byLines.ts"
 import { withRuntime } from "./forBundlers.ts"
 import { markFunctionsAtStart } from "./runAtStart.ts"
+import { type StartModules, splitChunks } from "./splitChunks.ts"
 import { writeTraced } from "./traced.ts"
 
 const workspace = resolve(import.meta.dir, "../../..")
@@ -96,6 +98,14 @@ const withSqliteLoader: BunPlugin = {
   }
 }
 
+/** Node needs as long to find and link a module as to compile several kilobytes, so Bun joins smaller chunks where it can. */
+const chunkBytesMin = 30_000
+
+const startModules: StartModules = {
+  entries: ["index.js", "keyv.js", "unstorage.js", "checkpointWorker.js"],
+  importedByOpen: ["makeEmbeddedClient", "peekSqlite", "MemoryEngine"]
+}
+
 /** Not longer, because for an uncaught error Node prints the whole line. For the same reason names are kept. */
 const lineLengthMax = 160
 
@@ -134,10 +144,12 @@ export const bundle = async ({ entries, external, target, version, workers }: Bu
     target: "node",
     format: "esm",
     splitting: true,
+    minChunkSize: chunkBytesMin,
     sourcemap: "linked",
     external: [...external],
     plugins: [withVersion(version), withoutNamespaceObjects, withoutAssert, withoutGrpcServer, withSqliteLoader]
   })
+  splitChunks(target, startModules)
   copyFileSync(join(packed, "sqlite.cjs"), join(target, "sqlite.cjs"))
   const names = [...new Bun.Glob("*.js").scanSync(target)]
   // They are in `git`, because an installation from git needs them before it is built.
