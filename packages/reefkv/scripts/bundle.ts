@@ -106,15 +106,22 @@ const startModules: StartModules = {
   importedByOpen: ["makeEmbeddedClient", "peekSqlite", "MemoryEngine"]
 }
 
-/** Not longer, because for an uncaught error Node prints the whole line. For the same reason names are kept. */
+/** Not longer, because for an uncaught error Node prints the whole line. */
 const lineLengthMax = 160
 
+/** As splitChunks.ts and forBundlers.ts write them. They take effect from any line. */
+const importOrExport = /^(import (.* from )?"[^"]+"|export \{.*\});$/gm
+
 const shorten = async (path: string): Promise<void> => {
-  const code = withRuntime(readFileSync(path, "utf8").replace(/^\/\/# \w+=.*$/gm, ""))
+  const whole = withRuntime(readFileSync(path, "utf8").replace(/^\/\/# \w+=.*$/gm, ""))
+  // Without imports and exports esbuild shortens only local names, and stack traces keep those of the top level.
+  const code = whole.replace(importOrExport, "")
+  const links = (whole.match(importOrExport) ?? []).join("\n").replace(/ ([\w$]+) as \1(?=[ ,])/g, " $1")
+  const wrapped = links.replace(/(.{100,}?,) /g, "$1\n")
   const mapFromSources = readFileSync(`${path}.map`).toString("base64")
   const short = await transform(`${code}\n//# sourceMappingURL=data:application/json;base64,${mapFromSources}`, {
-    format: "esm",
     target: "node22",
+    minifyIdentifiers: true,
     minifyWhitespace: true,
     minifySyntax: true,
     lineLimit: lineLengthMax,
@@ -122,7 +129,7 @@ const shorten = async (path: string): Promise<void> => {
     sourcemap: "external",
     sourcesContent: false
   })
-  writeFileSync(path, `${short.code}//# sourceMappingURL=${path.slice(path.lastIndexOf("/") + 1)}.map\n`)
+  writeFileSync(path, `${short.code}${wrapped}\n//# sourceMappingURL=${path.slice(path.lastIndexOf("/") + 1)}.map\n`)
   writeFileSync(`${path}.map`, byLines(short.map))
 }
 
