@@ -1,10 +1,12 @@
 /** Gives disk space back in the background, by the steps that an engine or a log offers. */
+
 import { Clock, Effect, type Scope } from "effect"
 import type { EngineError } from "./EngineError.ts"
+import { Idleness } from "./Idleness.ts"
 
 /**
  * One bounded step. `worked`: another one should follow soon. `idle`: nothing is due. Steps that are `idle` are about a second
- * apart, so an engine can count them to let work gather.
+ * apart, so an engine can count them to let work gather. In an idle embedded store they are five seconds apart.
  */
 export type Reclaim = Effect.Effect<"worked" | "idle", EngineError>
 
@@ -21,9 +23,10 @@ const failurePauseMs = 30_000
 export const reclaimSpace = (step: Reclaim): Effect.Effect<void, never, Scope.Scope> =>
   Effect.gen(function* () {
     const clock = yield* Clock.Clock
+    const idleness = yield* Idleness
     const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
     for (let pauseMs = firstPauseMs; ; ) {
-      yield* Effect.sleep(pauseMs)
+      yield* pauseMs === idlePauseMs ? idleness.pause(pauseMs) : Effect.sleep(pauseMs)
       const startMs = nowMs()
       pauseMs = yield* Effect.matchEffect(step, {
         onSuccess: (result) =>

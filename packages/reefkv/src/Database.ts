@@ -15,7 +15,7 @@ import { Shapes } from "./collections/shapes.ts"
 import type { LiveTable, Table } from "./collections/Table.ts"
 import { watchRows } from "./collections/watchRows.ts"
 import { Background } from "./common/Background.ts"
-import { type Clock, realClock } from "./common/Clock.ts"
+import { type Clock, type PeekTime, realClock } from "./common/Clock.ts"
 import { KvError } from "./common/errors.ts"
 import type { OnEvent } from "./common/events.ts"
 import { withNamedKeys } from "./common/namedKeys.ts"
@@ -121,6 +121,7 @@ export interface DatabaseOptions {
   readonly clock?: Clock
   /** No other program may come to clean the store, so closing does a little of that. */
   readonly isEmbedded?: boolean
+  readonly peekTime?: PeekTime | undefined
   /** A simulated database has none. The signal aborts when the database is closed. */
   readonly backups?: (closing: AbortSignal) => Promise<Backups>
 }
@@ -132,6 +133,7 @@ export const makeDatabase = (
     backupStatus = async () => undefined,
     clock = realClock,
     isEmbedded = false,
+    peekTime,
     leaseMs,
     newestNow = () => undefined,
     onEvent
@@ -143,7 +145,9 @@ export const makeDatabase = (
   const shapes = new Shapes(store, clock, leaseMs, (definition) => indexer.fillInBackground(definition), onEvent)
   const work = { store, shapes, leaseMs, clock, signal: background.signal }
   const indexer: Indexer = new Indexer(work, background, onEvent)
-  const expiry = once(() => background.run(() => deleteAtIntervals(store, shapes, background, onEvent, isEmbedded)))
+  const expiry = once(() =>
+    background.run(() => deleteAtIntervals(store, shapes, background, onEvent, isEmbedded, peekTime))
+  )
   const adder = new Adder(store)
   const queries = new QueryContext()
   const reader = queries.outside("a read of db", () => store.snapshot())

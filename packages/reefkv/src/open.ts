@@ -174,6 +174,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
     isEmbedded: directory !== undefined,
     onEvent,
     newestNow,
+    peekTime: store.embedded.peekTime,
     clock,
     backupStatus,
     backups

@@ -111,7 +111,7 @@ export const changeCounter = async (
   return before
 }
 
-const dueCounters: ExpiryList = {
+export const dueCounters: ExpiryList = {
   between: countersDueBetween,
   // The parts are "", 0 and those of the counter's key.
   ownerOf: (entry) => String(unpackKey(counterOfDue(entry), [])[2]),

@@ -12,6 +12,7 @@ const startMs = Date.UTC(2027, 0, 1)
 
 const startTime = () => {
   let nowMs = 0
+  let rings = 0
   const timers = new Set<{ atMs: number; ring: () => void }>()
   const setTimer = (ms: number, ring: () => void) => {
     const timer = { atMs: nowMs + Math.max(0, ms), ring }
@@ -36,6 +37,7 @@ const startTime = () => {
       const first = [...timers].reduce((a, b) => (b.atMs < a.atMs ? b : a))
       timers.delete(first)
       nowMs = Math.max(nowMs, first.atMs)
+      rings++
       first.ring()
     }
     real(turn)
@@ -58,6 +60,7 @@ const startTime = () => {
   }
   return {
     forEffect,
+    rings: () => rings,
     clock: makeClock(() => nowMs, setTimer),
     block: (ms: number) => {
       nowMs += ms
@@ -74,7 +77,7 @@ export type VirtualStore = Awaited<ReturnType<typeof virtualStore>>
 
 /** Only one can be open at a time. */
 export const virtualStore = async (options: Parameters<typeof makeEmbeddedClient>[0] = {}) => {
-  const { block, clock, forEffect, stop } = startTime()
+  const { block, clock, forEffect, rings, stop } = startTime()
   const scope = Scope.makeUnsafe()
   const run = <A, E>(effect: Effect.Effect<A, E, Scope.Scope>) =>
     effect.pipe(
@@ -96,6 +99,9 @@ export const virtualStore = async (options: Parameters<typeof makeEmbeddedClient
     /** The client below `store`, as the tools have it. */
     txn: clients.txn,
     parts: clients.embedded.parts,
+    peekTime: clients.embedded.peekTime,
+    /** How many timers have rung. */
+    rings,
     /** Runs an effect on the virtual time, in the scope of the store. */
     run,
     clock,

@@ -11,7 +11,15 @@
  */
 
 import { Engine } from "@reefkv/engine"
-import { type ClusterId, composeTimestamp, KEYSPACE_ID_NONE, metapb, type pdpb, type RegionId } from "@reefkv/wire"
+import {
+  type ClusterId,
+  composeTimestamp,
+  KEYSPACE_ID_NONE,
+  metapb,
+  type pdpb,
+  physicalMsOf,
+  type RegionId
+} from "@reefkv/wire"
 import { Clock, Effect, Semaphore, Stream } from "effect"
 import { earlier, later } from "./common/later.ts"
 import { type SchedulerError, schedulerError } from "./common/SchedulerError.ts"
@@ -60,7 +68,15 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
     const persisted = yield* log.load
     const { clusterId } = yield* identify(log, persisted)
     const ids = makeIdAllocator(log, persisted.idWindowEnd, () => idStep)
-    const tso = yield* makeTso(log, clock, persisted, () => timestampStepMs)
+    /** Safe points that are raised only in memory. They are written with the next limit of timestamps, at the latest by `close`. */
+    let unsaved: ReadonlyArray<Command> = []
+    const writeWithUnsaved: typeof log.write = (commands, options) =>
+      Effect.suspend(() => {
+        const all = [...unsaved, ...commands]
+        unsaved = []
+        return log.write(all, options)
+      })
+    const tso = yield* makeTso({ ...log, write: writeWithUnsaved }, clock, persisted, () => timestampStepMs)
     const changing = Semaphore.makeUnsafe(1)
     const points = new SafePoints(persisted)
     let { bootstrapped } = persisted
@@ -86,10 +102,12 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
     const firstIf = (matches: boolean) =>
       matches && first !== undefined ? { region: first, leader: first.peers[0] } : undefined
 
-    const raise = (target: SafePointTarget, options: { readonly sync: boolean }, ...others: ReadonlyArray<Command>) =>
-      points.raise(target, ({ gc, txn }) =>
-        log.write([clusterCommands.txnSafePoint(txn), clusterCommands.gcSafePoint(gc), ...others], options)
-      )
+    const commandsOf = ({ gc, txn }: Pick<SafePoints, "gc" | "txn">) => [
+      clusterCommands.txnSafePoint(txn),
+      clusterCommands.gcSafePoint(gc)
+    ]
+    const raise = (target: SafePointTarget) =>
+      points.raise(target, (next) => writeWithUnsaved(commandsOf(next), { sync: true }))
 
     const openedMs = tso.nowMs()
     const barriers = new Map(persisted.gcHolds["global-barrier"].filter(isLogHold).map((hold) => [hold.id, hold]))
@@ -111,17 +129,18 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
       yield* refuseFuture(target, tso.physicalMs())
       const txn = belowBarriers(target)
       if (txn <= points.txn) return points.txn
-      yield* raise({ txn }, { sync: true })
+      yield* raise({ txn })
       return txn
     })
     const advanceGcSafePoint = Effect.fnUntraced(function* (target: bigint) {
       const gc = earlier(target, points.txn)
-      if (gc > points.gc) yield* raise({ gc }, { sync: true })
+      if (gc > points.gc) yield* raise({ gc })
       return points.gc
     })
 
     const holders = new Holders()
     const onReport = Effect.fnUntraced(function* (
+      resolvedTs: bigint,
       report: pdpb.GcReport,
       historyMs: number
     ): Effect.fn.Return<pdpb.GcOrders, SchedulerError> {
@@ -130,13 +149,18 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
       const lives = { gcLifeTimeMs, gcHoldMaxMs: defaultSchedulerConfig.gcHoldMaxMs }
       holders.note(report, nowMs, lives)
       const ts = belowBarriers(holders.limit(nowMs, lives).ts)
-      if (hasOldVersions(nowMs, foundedMs, lives) && isStep(points.gc, ts, lives)) {
-        // This needs no sync, because the store's Raft log has the safe point of each delete. The record of automatic GC is for
+      // The reports of an idle store stay at the limit of timestamps. So the step to that limit is made however short it is.
+      const isLastStep = physicalMsOf(ts) === physicalMsOf(resolvedTs) && physicalMsOf(ts) > physicalMsOf(points.gc)
+      if (hasOldVersions(nowMs, foundedMs, lives) && (isLastStep || isStep(points.gc, ts, lives))) {
+        // This needs no write, because the store's Raft log has the safe point of each delete. The record of automatic GC is for
         // the case that the directory becomes the first node of a cluster.
-        yield* raise({ gc: ts }, { sync: false }, automaticCommand(foundedMs))
+        yield* points.raise({ gc: ts }, (next) =>
+          Effect.sync(() => {
+            unsaved = [...commandsOf(next), automaticCommand(foundedMs)]
+          })
+        )
       }
       const safePoints = [{ keyspaceId: KEYSPACE_ID_NONE, ts: points.gc }]
-      // Each report takes a timestamp, and so writes to the disk.
       const intervalMs = Math.floor(stepMsOf(historyMs))
       return { safePoints, isImmediate: true, intervalMs, ...lockOrders(nowMs, lives) }
     })
@@ -145,7 +169,7 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
       clusterId,
       time: tso,
       updateBackupState: makeBackupState(log, (...hold) => changing.withPermit(setBarrier(...hold))),
-      collecting: (historyMs) => (_storeId, _ts, report) => changing.withPermit(onReport(report, historyMs())),
+      collecting: (historyMs) => (_storeId, ts, report) => changing.withPermit(onReport(ts, report, historyMs())),
       timestampUnsafe: () => {
         const ts = tso.nextUnsafe(1)
         return ts && composeTimestamp(ts.physical, ts.logical)
@@ -158,6 +182,10 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
         bootstrap,
         allocId: ids.alloc(1),
         timestamp: Effect.map(tso.next(1), ({ logical, physical }) => composeTimestamp(physical, logical)),
+        savedTimestamp: () => {
+          const ts = tso.nextSaved()
+          return ts && composeTimestamp(ts.physical, ts.logical)
+        },
         gcSafePoint: Effect.sync(() => points.gc),
         // This scheduler is copied with its store, so it cannot detect a restored copy, and needs no record of the run.
         putStore: (next) =>

@@ -5,6 +5,7 @@
  *    start: checks ─▶ engines ─▶ scheduler ─▶ router and store (bootstraps a cluster, or opens the existing one) ─▶ commands
  *    close: commands ─▶ store ─▶ scheduler ─▶ engines
  */
+
 import { join } from "node:path"
 import {
   defaultStoreConfig,
@@ -15,6 +16,7 @@ import {
   type TransportService
 } from "@reefkv/core"
 import { Engine, EngineError } from "@reefkv/engine"
+import { Idleness } from "@reefkv/engine/internal"
 import { KvError } from "@reefkv/network-client/internal"
 import { MachineTime, makeEmbeddedTime, makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
 import { assembleStore, type Storage } from "@reefkv/storage"
@@ -28,6 +30,7 @@ import { Damage, embeddedMessage } from "../inProcess/Damage.ts"
 import { makeInProcessPd } from "../inProcess/InProcessPd.ts"
 import { makeInProcessStores } from "../inProcess/InProcessStores.ts"
 import type { StorePart } from "../inProcess/StorePart.ts"
+import { makeIdleness } from "../time/idleness.ts"
 import { machineTime } from "../time/machineTime.ts"
 import { makeMovedClock } from "../time/movedClock.ts"
 import { withLongerLocks } from "./Outages.ts"
@@ -55,11 +58,18 @@ export interface Sharing {
   outageMs(): number
 }
 
+/** A timestamp that sees all commits and needs no write to the disk. Its own time can be long before `nowMs`. */
+export interface PeekedTime {
+  readonly timestamp: bigint
+  readonly nowMs: number
+}
+
 export interface HostedPart extends StorePart {
   readonly storeId: StoreId
   readonly storage: Storage
   /** Moves the time of timestamps and TTLs ahead. */
   readonly advanceClock: (ms: number) => void
+  readonly peekTime: () => PeekedTime | undefined
 }
 
 /** A closing store goes on with overdue cleaning for at most this long. */
@@ -77,7 +87,12 @@ const noTransport: TransportService = {
 
 /** Returns one part, or that of the raw keys and that of the transactions. */
 export const openHost = (options: HostOptions): Effect.Effect<ReadonlyArray<HostedPart>, KvError, Scope.Scope> =>
-  Effect.mapError(openParts(options), (error) => openError(error, options.directory))
+  Effect.clockWith((clock) =>
+    openParts(options).pipe(
+      Effect.provideService(Idleness, makeIdleness(clock)),
+      Effect.mapError((error) => openError(error, options.directory))
+    )
+  )
 
 /**
  * A store of API version V1TTL has no transactions, and V2 lacks its column families, so its data cannot be converted. It keeps
@@ -168,6 +183,10 @@ const start = Effect.fnUntraced(function* (
     ),
     storage,
     storeId,
+    peekTime: () => {
+      const timestamp = scheduler.client.savedTimestamp?.()
+      return timestamp === undefined ? undefined : { timestamp, nowMs: scheduler.time.nowMs() }
+    },
     advanceClock: clock.advance
   }
 })

@@ -24,6 +24,11 @@ export class Outages {
     this.checkedAtMs = nowMs()
   }
 
+  /** The checks begin with the first guest. The time before that is no outage. */
+  start(): void {
+    this.checkedAtMs = this.nowMs()
+  }
+
   onTakeover(): void {
     this.takeoverCountsUntilMs = this.nowMs() + recoveryMs
   }

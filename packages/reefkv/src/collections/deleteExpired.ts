@@ -2,9 +2,10 @@
 import type { ByteStore } from "@reefkv/client/facade"
 import { collectionIn, expiriesBetween, unpackKey } from "@reefkv/format"
 import type { Lifetime } from "../common/Background.ts"
+import type { PeekTime } from "../common/Clock.ts"
 import { deleteDue, type ExpiryList } from "../common/deleteDue.ts"
 import type { OnEvent } from "../common/events.ts"
-import { deleteExpiredCounters } from "../storedCounter.ts"
+import { deleteExpiredCounters, dueCounters } from "../storedCounter.ts"
 import type { Shapes } from "./shapes.ts"
 import { findRow, writeRow } from "./writeRow.ts"
 
@@ -46,22 +47,40 @@ export const deleteAtIntervals = async (
   shapes: Shapes,
   { clock, signal }: Lifetime,
   onEvent: OnEvent,
-  isEmbedded: boolean
+  isEmbedded: boolean,
+  peekTime: PeekTime | undefined
 ): Promise<void> => {
-  const sweepOf = (work: string, deleteFrom: (fromMs: number, isEnded: () => boolean) => Promise<number>) => ({
+  const sweepOf = (
+    work: string,
+    between: ExpiryList["between"],
+    deleteFrom: (fromMs: number, isEnded: () => boolean) => Promise<number>
+  ) => ({
     work,
+    between,
     deleteFrom,
     doneMs: 0
   })
   // Each has its own progress, so that the failure of one does not hold up the other.
   const sweeps = [
-    sweepOf("deleting expired rows", (fromMs, isEnded) => deleteExpired(store, shapes, fromMs, isEnded)),
-    sweepOf("deleting expired counters", (fromMs, isEnded) => deleteExpiredCounters(store, fromMs, isEnded))
+    sweepOf("deleting expired rows", expiriesBetween, (fromMs, isEnded) =>
+      deleteExpired(store, shapes, fromMs, isEnded)
+    ),
+    sweepOf("deleting expired counters", dueCounters.between, (fromMs, isEnded) =>
+      deleteExpiredCounters(store, fromMs, isEnded)
+    )
   ]
+  const mayHaveDue = async (between: ExpiryList["between"], fromMs: number): Promise<boolean> => {
+    const time = peekTime?.()
+    if (time === undefined) return true
+    const due = store.snapshot({ timestamp: time.timestamp }).scan({ ...between(fromMs, time.nowMs), limit: 1 })
+    return (await due.toArray()).length > 0
+  }
   const run = async (isEnded: () => boolean): Promise<void> => {
     for (const sweep of sweeps) {
       try {
-        sweep.doneMs = await sweep.deleteFrom(Math.max(0, sweep.doneMs - overlapMs), isEnded)
+        const fromMs = Math.max(0, sweep.doneMs - overlapMs)
+        if (sweep.doneMs > 0 && !(await mayHaveDue(sweep.between, fromMs))) continue
+        sweep.doneMs = await sweep.deleteFrom(fromMs, isEnded)
       } catch (error) {
         if (!signal.aborted) onEvent({ type: "failed", work: sweep.work, error })
       }

@@ -69,3 +69,6 @@ export const makeRealClock = (): MovableClock => {
 }
 
 export const realClock: Clock = makeRealClock()
+
+/** The time of an embedded store, and a timestamp that sees all commits and costs no write to the disk. */
+export type PeekTime = () => { readonly timestamp: bigint; readonly nowMs: number } | undefined

@@ -20,6 +20,8 @@ export interface LocalSchedulerClient {
   bootstrap(store: metapb.Store, region: metapb.Region): Effect.Effect<void, SchedulerError>
   readonly allocId: Effect.Effect<number, SchedulerError>
   readonly timestamp: Effect.Effect<bigint, SchedulerError>
+  /** A timestamp for which the scheduler writes nothing. It is above all earlier ones, but can be behind the time. */
+  readonly savedTimestamp?: () => bigint | undefined
   readonly gcSafePoint: Effect.Effect<bigint, SchedulerError>
   readonly reportResolved?: (
     storeId: StoreId,

@@ -8,6 +8,7 @@
  *   starting there at once would shorten every TTL by the rest of the window.
  * - The window below the limit grows with the age of the process. So one that crashes again and again waits little.
  * - When half of the window is used, `saveEarly` saves the next limit, so that callers do not wait for the disk.
+ * - Idle store: background work that needs no present time uses `nextSaved`, which stays below the limit and so writes nothing.
  * - Restore: `raise` moves the time ahead in one step. From there it approaches the wall clock like any other gap.
  * - Counter full: the caller waits for one millisecond. If the time is still the same, `physical` rises by one.
  */
@@ -46,6 +47,8 @@ export interface Tso {
   nextUnsafe(count: number): Timestamp | undefined
   /** All later timestamps are greater than `above`, also after a restart. TTLs, delays and leases lose the skipped time. */
   raise(above: bigint): Effect.Effect<void, SchedulerError>
+  /** One timestamp below the limit on disk, also if the time has passed that limit. Undefined if none is left. */
+  nextSaved(): Timestamp | undefined
   /** The time in Unix milliseconds. Directly after a crash it is below the next timestamp. */
   nowMs(): number
   /** The physical part of a timestamp that is allocated now. */
@@ -149,6 +152,17 @@ export const makeTso = Effect.fnUntraced(function* (
     return { physical, logical }
   }
 
+  const nextSaved = (): Timestamp | undefined => {
+    const savedNow = Math.min(nowMs(), saved - 1)
+    if (savedNow > physical) {
+      physical = savedNow
+      logical = 0
+    }
+    if (isEarly || isClosed || physical >= saved || logical + 1 >= logicalEnd) return undefined
+    logical++
+    return { physical, logical }
+  }
+
   const raise = Effect.fnUntraced(function* (above: bigint) {
     const toMs = physicalMsOf(above) + 1
     if (toMs > raisedMsMax) return yield* schedulerError("refused", `the timestamp ${above} is after the year 3000`)
@@ -169,6 +183,7 @@ export const makeTso = Effect.fnUntraced(function* (
 
   return {
     nextUnsafe,
+    nextSaved,
     raise,
     nowMs,
     physicalMs: () => Math.max(physical, nowMs()),

@@ -72,6 +72,7 @@ export interface RunnerParts {
 /** What storage asks of the scheduler. */
 export interface StorageScheduler {
   readonly timestamp: TakeTimestamp
+  readonly savedTimestamp?: SchedulerClientService["savedTimestamp"]
   /** Versions that only reads below it can see may be deleted. */
   readonly gcSafePoint: Effect.Effect<bigint, unknown>
   /** Without it the store only asks for the safe point. */

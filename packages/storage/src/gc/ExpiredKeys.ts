@@ -76,9 +76,21 @@ export class ExpiredKeys {
     const firstMs = cleanAtCloseMs > 0 ? Math.max(firstLapMs, this.progress.restMs) : ttlCheckPollIntervalMs
     for (let waitMs = firstMs; ; waitMs = ttlCheckPollIntervalMs) {
       yield* Effect.sleep(Math.min(waitMs, ttlCheckPollIntervalMs))
-      yield* this.lap(timestamp)
+      // A lap takes a timestamp, for which an embedded store writes to its disk.
+      if (cleanAtCloseMs === 0 || !this.isDone || this.mayHaveExpired()) yield* this.lap(timestamp)
     }
   })
+
+  private mayHaveExpired(): boolean {
+    const nowSeconds = this.clocks.nowSeconds()
+    return this.router
+      .regions()
+      .some(
+        ({ region }) =>
+          this.rawPartOf(region, EMPTY) !== undefined &&
+          this.runner.expiries.due(region.id, Number.POSITIVE_INFINITY, nowSeconds) !== undefined
+      )
+  }
 
   /** Goes on with the lap without pauses, until `endMs`. For a store that closes, after `run` has ended. */
   hurry(timestamp: TakeTimestamp, endMs: number): Effect.Effect<void> {

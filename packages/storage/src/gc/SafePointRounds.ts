@@ -101,7 +101,9 @@ export class SafePointRounds {
     const { ranges, runner, scheduler, storeId } = this.parts
     const { reportResolved } = scheduler
     if (reportResolved === undefined) return yield* Effect.as(this.ask(), true)
-    this.ts = yield* scheduler.timestamp
+    // An idle store writes nothing for its rounds. Only the present time can show that a lock has expired.
+    const saved = scheduler.savedTimestamp?.()
+    this.ts = saved !== undefined && ranges.locked(TIMESTAMP_MAX).length === 0 ? saved : yield* scheduler.timestamp
     const resolved = yield* ranges.resolve(this.ts)
     const ownMs = Math.max(runner.config.resolveEveryMs, resolved.regions * intervalMsPerRegion)
     const intervalMs = Math.ceil(Math.max(ownMs, this.orders?.intervalMs ?? 0))

@@ -50,6 +50,8 @@ export interface SchedulerClientService {
   readonly allocId: Effect.Effect<number, SchedulerError>
   /** A timestamp above all that the scheduler gave before, as `physical << 18 | logical`. */
   readonly timestamp: Effect.Effect<bigint, SchedulerError>
+  /** A timestamp for which the scheduler writes nothing. It is above all earlier ones, but can be behind the time. */
+  readonly savedTimestamp?: () => bigint | undefined
   /** Versions of transactional keys that only reads below it can see may be deleted. 0n: none. */
   readonly gcSafePoint: Effect.Effect<bigint, SchedulerError>
   /** Returns no orders if the scheduler is a PD or an older release: then `gcSafePoint` counts. */

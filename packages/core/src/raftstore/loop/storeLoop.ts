@@ -20,6 +20,7 @@
  */
 
 import type { EngineError, GroupAppend } from "@reefkv/engine"
+import { Idleness } from "@reefkv/engine/internal"
 import { Effect, Exit, Scope } from "effect"
 import type { Ready } from "../../raft/index.ts"
 import { applyPeer, failPass, publish } from "../command/apply.ts"
@@ -61,6 +62,7 @@ import { onTick } from "./tick.ts"
 
 /** Runs until the mailbox is closed. Fails if the engine or the log fails. `rejectOpenRequests` must follow. */
 export const runLoop = Effect.fnUntraced(function* (store: StoreState): Effect.fn.Return<void, EngineError> {
+  const idleness = yield* Idleness
   store.enterLoop()
   const { counters } = store
   /** True if this pass follows another one without a pause. */
@@ -72,6 +74,7 @@ export const runLoop = Effect.fnUntraced(function* (store: StoreState): Effect.f
     }
     const { entriesApplied } = counters
     yield* runPass(store)
+    if (counters.entriesApplied !== entriesApplied) idleness.onWrite()
     const isOnlyTouched = store.mailbox.isEmpty && store.hasTouched
     // The pass may have committed what it appended, as always with an only voter. Then apply it at once, because fibers wait for
     // the answers.

@@ -1,4 +1,5 @@
 /** Timers: the tick of every peer, and the periodic work of peers and store. All run inside the store's loop. */
+import { Idleness } from "@reefkv/engine/internal"
 import { Cause, Effect } from "effect"
 import { proposeCompactLog } from "../command/compactLog.ts"
 import { startConsistencyCheck } from "../command/consistency.ts"
@@ -26,7 +27,7 @@ import { chooseCompactIndex, isOverQuietSize, type LogGcTask, quietLogBytes } fr
 export const driveTicks = (store: StoreState): Effect.Effect<never> =>
   Effect.forever(
     Effect.andThen(
-      Effect.sleep(store.config.raftTickMs),
+      Effect.withFiber((fiber) => fiber.getRef(Idleness).pause(store.config.raftTickMs)),
       Effect.sync(() => {
         const isLoopStuck = !store.mailbox.putOnce("tick", { type: "tick" }) && store.mailbox.isOpen
         store.health.onTimer(store.readClockMs(), isLoopStuck)

@@ -1,7 +1,7 @@
 /** The owner's side of a shared directory. It hides a takeover, or a blocked event loop, from the calls of the guests. */
 import { rmSync } from "node:fs"
 import type { KvError } from "@reefkv/network-client/internal"
-import { Effect, Scope } from "effect"
+import { Effect, Latch, Scope } from "effect"
 import { cannotOpen } from "../../directory/fileErrors.ts"
 import type { HostedPart, Sharing } from "../../host/Host.ts"
 import { Outages } from "../../host/Outages.ts"
@@ -48,14 +48,17 @@ export class Ownership implements Sharing {
       const { directory } = this.options
       // This scope is closed after the fibers below have ended.
       const scope = yield* Scope.fork(yield* Effect.scope)
+      const hasGuests = Latch.makeUnsafe()
       const guests = Effect.gen({ self: this }, function* () {
         if (this.guests !== undefined) return this.guests
         const { GuestList, makeGuestServer } = yield* Effect.promise(() => import("./GuestServer.ts"))
         const list = yield* this.reading(() => new GuestList(directory, parts, this.nowMs))
         const isTakeover = this.mayHaveGuests && (this.wasGuest || list.isAwaiting)
         yield* list.recover(isTakeover)
+        this.outages.start()
         if (isTakeover) this.outages.onTakeover()
         this.guests = yield* makeGuestServer(directory, parts, list, (isOpening) => this.onHistory(isOpening))
+        hasGuests.openUnsafe()
         return this.guests
       }).pipe(Scope.provide(scope))
       if (this.mayHaveGuests) yield* guests
@@ -65,7 +68,8 @@ export class Ownership implements Sharing {
         this.outages.check()
         return this.guests?.list.check ?? Effect.void
       })
-      yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.sleep(checkEveryMs), check)))
+      const checks = Effect.forever(Effect.andThen(Effect.sleep(checkEveryMs), check))
+      yield* Effect.forkScoped(Effect.andThen(hasGuests.await, checks))
     })
   }
 

@@ -1,10 +1,21 @@
 /** The owner's side of socketDiscovery.ts: it polls for connect requests, and accepts the guests. */
-import { Effect, type Scope } from "effect"
+import { watch } from "node:fs"
+import { Effect, Latch, type Scope } from "effect"
 import { hasConnectRequest, refuseConnectRequest, removeLeftSockets } from "../protocol/socketDiscovery.ts"
 import type { GuestServer } from "./GuestServer.ts"
 
-/** A guest waits this long at most until the owner notices it. */
 const checkEveryMs = 100
+/** After so many checks the owner lets the system report changes of the directory. A short program never starts that watch. */
+const checksBeforeWatch = 10
+/** Some file systems accept a watch and report nothing, so a guest can wait for this long. */
+const watchedCheckEveryMs = 1_000
+
+/** Calls `onChange` until the scope closes. Fails if the system has no watch left. */
+const watchDirectory = (directory: string, onChange: () => void) =>
+  Effect.acquireRelease(
+    Effect.try(() => watch(directory, { persistent: false }, onChange).on("error", onChange)),
+    (watcher) => Effect.sync(() => watcher.close())
+  )
 
 /** The caller has the lock of the directory. `guests` is run for each connect request. */
 export const acceptGuests = Effect.fnUntraced(function* (
@@ -20,5 +31,16 @@ export const acceptGuests = Effect.fnUntraced(function* (
     (isAsked) => (isAsked ? Effect.catch(accept, refuse) : Effect.void)
   )
   // If the directory cannot be read or written, its store reports that, and a guest ends with its own timeout.
-  yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.ignore(check), Effect.sleep(checkEveryMs))))
+  const poll = Effect.andThen(Effect.ignore(check), Effect.sleep(checkEveryMs))
+  const changed = Latch.makeUnsafe()
+  const awaitChange = Effect.gen(function* () {
+    changed.closeUnsafe()
+    yield* Effect.ignore(check)
+    yield* Effect.timeoutOption(changed.await, watchedCheckEveryMs)
+  })
+  yield* Effect.gen(function* () {
+    for (let checks = 0; checks < checksBeforeWatch; checks++) yield* poll
+    const isWatched = yield* Effect.isSuccess(watchDirectory(directory, () => void changed.openUnsafe()))
+    return yield* Effect.forever(isWatched ? awaitChange : poll)
+  }).pipe(Effect.scoped, Effect.forkScoped)
 })

@@ -2,7 +2,7 @@
  * How a guest finds the socket of the process that owns a directory.
  *
  *   1. The guest creates the empty file `.knock`. This is the connect request.
- *   2. The owner polls for that file, and listens on `.socket`. If it cannot listen, it writes the reason into `.knock`.
+ *   2. The owner watches for that file, and listens on `.socket`. If it cannot listen, it writes the reason into `.knock`.
  *   3. The guest connects, and the owner removes both files.
  *
  * The socket exists only for a moment, because `fs.cp` and many other tools refuse to copy a socket. It is inside the directory,
