@@ -13,6 +13,7 @@ import * as cbor from "cbor-x/decode"
 import { Encoder } from "cbor-x/encode"
 import { Copier, type Limits, noLimits, tags } from "./Copier.ts"
 import { decodePlain, notPlain, plainBytesMax } from "./decodePlain.ts"
+import { encodePlain, plainDepthMax } from "./encodePlain.ts"
 
 // Records are an extension that only this library reads. A copy of bytes does not keep the whole received message alive.
 const options = { useRecords: false, mapsAsObjects: true, tagUint8Array: false, copyBuffers: true }
@@ -25,6 +26,9 @@ export const encodeValue = (value: unknown): Uint8Array => encoder.encode(value)
 
 /** For a value of a program. Throws Unstorable if `decodeValue` would return something else. */
 export const encodeExactly = (value: unknown, limits?: Limits): Uint8Array => {
+  const fitsPlain = limits === undefined || (limits.depthMax >= plainDepthMax && limits.bytesMax >= plainBytesMax)
+  const plain = fitsPlain ? encodePlain(value) : undefined
+  if (plain !== undefined) return plain
   const copier = new Copier(limits)
   const copy = copier.copy(value)
   return (copier.hasNegativeZero ? floatEncoder : encoder).encode(copy)

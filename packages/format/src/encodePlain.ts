@@ -1,0 +1,125 @@
+/**
+ * Checks and encodes what most rows are in one pass: short values of plain objects, arrays, text and numbers. `putMany`
+ * encodes all its rows within the call, so this decides how long it holds the event loop. `Copier` and the library
+ * handle all other values from their start, and report errors. The bytes are the library's, and the tests compare both.
+ */
+import { plainBytesMax } from "./decodePlain.ts"
+
+export const plainDepthMax = 8
+
+/** The initial bytes of RFC 8949, section 3, with an argument of 0. */
+const heads = { positive: 0x00, negative: 0x20, text: 0x60, array: 0x80 } as const
+/** The library gives each object a size of 16 bits. */
+const initialBytes = { object: 0xb9, false: 0xf4, true: 0xf5, null: 0xf6, undefined: 0xf7, double: 0xfb } as const
+/** `Copier` refuses the first of these names, and the library looks at the others. */
+const isSpecialName = (name: string): boolean => name === "__proto__" || name === "constructor" || name === "toJSON"
+
+const chunkBytes = 8 * 1024
+/** The longest head may be written past `end`. */
+const headBytesMax = 9
+
+/** Results are views of this chunk. */
+let chunk = Buffer.alloc(0)
+let at = 0
+let end = 0
+/** A getter of the value can encode another value. */
+let isEncoding = false
+
+/** Returns undefined if the library has to encode the value. */
+export const encodePlain = (value: unknown): Uint8Array | undefined => {
+  if (isEncoding) return undefined
+  if (at + plainBytesMax + headBytesMax > chunk.length) {
+    chunk = Buffer.alloc(chunkBytes)
+    at = 0
+  }
+  const start = at
+  end = start + plainBytesMax
+  let isPlain = false
+  isEncoding = true
+  try {
+    isPlain = item(value, 0) && at <= end
+  } finally {
+    isEncoding = false
+    if (!isPlain) at = start
+  }
+  return isPlain ? chunk.subarray(start, at) : undefined
+}
+
+const item = (value: unknown, depth: number): boolean => {
+  if (at >= end) return false
+  if (typeof value === "string") return text(value)
+  if (typeof value === "number") return number(value)
+  if (typeof value === "boolean") chunk[at++] = value ? initialBytes.true : initialBytes.false
+  else if (value === null) chunk[at++] = initialBytes.null
+  else if (value === undefined) chunk[at++] = initialBytes.undefined
+  else return typeof value === "object" && depth < plainDepthMax && container(value, depth + 1)
+  return true
+}
+
+/** The argument has at most 32 bits. */
+const head = (initial: number, argument: number): void => {
+  if (argument < 24) {
+    chunk[at++] = initial | argument
+    return
+  }
+  const size = argument < 0x100 ? 0 : argument < 0x10000 ? 1 : 2
+  chunk[at++] = initial | (24 + size)
+  for (let left = 1 << size; left > 0; left--) chunk[at++] = argument >>> (8 * left - 8)
+}
+
+const number = (value: number): boolean => {
+  if (Object.is(value, -0) || Number.isNaN(value)) return false
+  if (value >>> 0 === value) head(heads.positive, value)
+  else if (value >> 0 === value) head(heads.negative, ~value)
+  // The library has a rule of its own for the other integers.
+  else if (Number.isInteger(value) && Math.abs(value) <= 2 ** 32) return false
+  else {
+    chunk[at++] = initialBytes.double
+    at = chunk.writeDoubleBE(value, at)
+  }
+  return true
+}
+
+const text = (value: string): boolean => {
+  const { length } = value
+  const start = at
+  if (start + length >= end) return false
+  head(heads.text, length)
+  const bytes = chunk
+  const first = at
+  let bits = 0
+  for (let i = 0; i < length; i++) {
+    const code = value.charCodeAt(i)
+    bytes[first + i] = code
+    bits |= code
+  }
+  at += length
+  if (bits < 0x80) return true
+  const byteLength = Buffer.byteLength(value)
+  if (start + byteLength >= end || !value.isWellFormed()) return false
+  at = start
+  head(heads.text, byteLength)
+  at += chunk.write(value, at)
+  return true
+}
+
+const container = (value: object, depth: number): boolean => {
+  const isArray = Array.isArray(value)
+  if (Object.getPrototypeOf(value) !== (isArray ? Array.prototype : Object.prototype)) return false
+  if ((isArray && value.length > end - at) || Object.getOwnPropertySymbols(value).length > 0) return false
+  const names = Object.keys(value)
+  if (isArray) {
+    const { length } = value
+    if (names.length !== length) return false
+    head(heads.array, length)
+    for (let i = 0; i < length; i++) if (!(i in value && item(value[i], depth))) return false
+    return true
+  }
+  chunk[at++] = initialBytes.object
+  chunk[at++] = names.length >> 8
+  chunk[at++] = names.length
+  for (const name of names) {
+    if (isSpecialName(name) || !text(name) || !item((value as Record<string, unknown>)[name], depth)) return false
+  }
+  return true
+}
