@@ -26,7 +26,11 @@ const byCode: ReadonlyMap<string, Meaning> = new Map([
   [
     "AccessDenied",
     // Without s3:ListBucket, S3 also denies the read of an object that does not exist.
-    { reason: "denied", advice: "The credentials need s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject" }
+    {
+      reason: "denied",
+      advice:
+        "A restore needs the rights s3:ListBucket and s3:GetObject. A backup also needs s3:PutObject, s3:DeleteObject, s3:ListBucketMultipartUploads and s3:AbortMultipartUpload"
+    }
   ],
   ["InvalidObjectState", { reason: "unsupported", advice: "Restore the object from its cold storage class first" }],
   ["NoSuchBucket", { reason: "invalid", advice: "Create the bucket, or check its name and the endpoint" }]
