@@ -5,6 +5,7 @@ import { cdcpb, encodeMemcomparable } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { deletedRangesMax } from "../src/feed/DeletedRanges.ts"
+import { heldBytesMax, waitingBytesMax } from "../src/feed/FeedStream.ts"
 import { type FeedInput, type StorageConfig, unsafeDestroyRange } from "../src/index.ts"
 import { kvDeleteRange } from "../src/txn/deleteRange.ts"
 import { makeTxnWorld, type TxnWorld } from "./support/txns.ts"
@@ -168,6 +169,53 @@ feedTest("a transaction that commits in one phase is one row", async (world, rea
   await pass(0)
   expect(reader.read()).toEqual([`COMMITTED a 10-${onePcCommitTs} 1`])
 })
+
+feedTest("a commit in one phase has the right value for each key, long or short", async (world, reader, pass) => {
+  reader.notify()
+  reader.register(0)
+  await pass(1)
+  reader.read()
+  const values = { a: "a".repeat(300), aa: "short", b: undefined, bb: "b".repeat(400), c: "c".repeat(300) }
+  const { onePcCommitTs } = await world.prewrite(10, values, { tryOnePc: true })
+  await pass(0)
+  expect(reader.read()).toEqual(
+    Object.entries(values).map(([key, value]) => `COMMITTED ${key} 10-${onePcCommitTs} ${value ?? "deleted"}`)
+  )
+})
+
+feedTest(
+  "a client on demand gets its first rows at once, and further ones with a resolved timestamp or a full message",
+  async (world, reader, pass) => {
+    const value = ChangeDataRequest_NotifyTxnStatus.create({ txnStatus: [TxnStatus.create({ isRolledBack: true })] })
+    reader.input.request(ChangeDataRequest.create({ request: { case: "notifyTxnStatus", value } }))
+    reader.register(0)
+    await pass(1)
+    reader.read()
+    const commit = async (ts: number, values: Record<string, string>) => {
+      await world.prewrite(ts, values)
+      await world.commit(ts, ts + 1, Object.keys(values))
+      await pass(5)
+      return reader.read().map((row) => row.split(" ", 2).join(" "))
+    }
+    expect(await commit(10, { a: "1" })).toEqual(["COMMITTED a"])
+    expect(await commit(20, { b: "2" })).toEqual([])
+    world.clock.timestamp = 30n
+    reader.notify(25)
+    await pass(5)
+    expect(reader.read()).toEqual(["COMMITTED b 20-21 2", "resolved 30"])
+
+    expect(await commit(40, { c: "3" })).toEqual(["COMMITTED c"])
+    expect(await commit(50, { d: "4" })).toEqual([])
+    expect(await commit(60, { e: "x".repeat(heldBytesMax) })).toEqual(["COMMITTED d", "COMMITTED e"])
+
+    // A held row does not make a large commit look like congestion.
+    expect(await commit(70, { f: "5" })).toEqual([])
+    for (const key of "gh") await world.prewrite(80, { [key]: "x".repeat(waitingBytesMax / 2) })
+    await world.commit(80, 81, ["g", "h"])
+    await pass(5)
+    expect(reader.read().map((row) => row.slice(0, 11))).toEqual(["COMMITTED f", "COMMITTED g", "COMMITTED h"])
+  }
+)
 
 feedTest(
   "commits during the scan are sent once, and nothing is resolved before its end",

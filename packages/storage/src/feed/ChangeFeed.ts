@@ -9,7 +9,7 @@
  * sent when a client waits for them:
  *
  *   - at once after a commit, to the clients that got its row. A client that reads in large batches turns this off with a
- *     `notify_txn_status` that has `is_rolled_back` and no timestamps;
+ *     `notify_txn_status` that has `is_rolled_back` and no timestamps. It then gets its rows in large messages too (FeedStream.ts);
  *   - after a request `notify_txn_status`, with which a client says that another region has sent it a commit. Its `start_ts`
  *     is 0, or a new timestamp of the scheduler, for a store that cannot get one itself;
  *   - otherwise every second, or every 10 seconds to clients that send such requests.
@@ -42,7 +42,7 @@ import { readFailure } from "../region/readFailure.ts"
 import { type Fork, snapshotNow } from "../region/SlicedReads.ts"
 import type { StorageConfig } from "../StorageConfig.ts"
 import { ChangeScan } from "./ChangeScan.ts"
-import { type Change, changesIn, type RowForm, rowOf } from "./changes.ts"
+import { addChanges, type Change, rowOf } from "./changes.ts"
 import { DeletedRanges } from "./DeletedRanges.ts"
 import { FeedResolver } from "./FeedResolver.ts"
 import { type FeedOutput, FeedStream, feedErrorOf, type Registration } from "./FeedStream.ts"
@@ -378,9 +378,11 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
   readonly onApply = (regionId: RegionId, writes: ReadonlyArray<WriteCommand>): void => {
     const watched = this.regions.get(regionId)
     if (watched === undefined) return
-    const failure = readFailure(this.parts.router, regionId, () => {
-      watched.changes.push(...changesIn(this.parts.engine.latest, writes, watched.changes))
-    })
+    let commitsOnly = true
+    for (const { form } of watched.registrations) commitsOnly &&= form.commitsOnly
+    const failure = readFailure(this.parts.router, regionId, () =>
+      addChanges(watched.changes, this.parts.engine.latest, writes, commitsOnly)
+    )
     if (failure !== undefined) this.endRegion(regionId, () => feedErrorOf(regionId, failure))
     else this.unwritten.add(regionId)
   }
@@ -407,22 +409,22 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     const { changes } = watched
     watched.changes = []
     const reader = new MvccReader(this.parts.engine.latest)
-    const rows = new Map<string, Array<cdcpb.Event_Row | undefined>>()
-    const rowsFor = (form: RowForm): Array<cdcpb.Event_Row | undefined> => {
-      const id = `${form.commitsOnly} ${form.oldValues}`
-      const made = rows.get(id) ?? changes.map((change) => rowOf(reader, change, form))
-      rows.set(id, made)
-      return made
-    }
+    /** The rows of the changes, for each of the four forms. */
+    const rowsByForm: Array<Array<cdcpb.Event_Row | undefined>> = []
     let isOwed = false
     const failure = readFailure(this.parts.router, regionId, () => {
-      for (const registration of [...watched.registrations]) {
+      for (const registration of watched.registrations) {
         const { form, range } = registration
-        const made = changes.length === 0 ? [] : rowsFor(form)
-        const wanted = made.filter(
-          (row, i): row is cdcpb.Event_Row =>
-            row !== undefined && keyInRange((changes[i] as Change).key, range.start, range.end)
-        )
+        const formId = Number(form.commitsOnly) + 2 * Number(form.oldValues)
+        const rows = rowsByForm[formId] ?? []
+        rowsByForm[formId] = rows
+        const wanted: Array<cdcpb.Event_Row> = []
+        for (let i = 0; i < changes.length; i++) {
+          const change = changes[i] as Change
+          if (i === rows.length) rows.push(rowOf(reader, change, form))
+          const row = rows[i]
+          if (row !== undefined && keyInRange(change.key, range.start, range.end)) wanted.push(row)
+        }
         registration.stream.rows(registration, wanted)
         if (isOver(registration)) this.forget(registration)
         if (!registration.stream.isOnDemand) {

@@ -66,7 +66,7 @@ export class ChangeScan {
     const bytes = commitTs <= this.sinceTs ? undefined : view.get("write", versioned)
     const write = bytes && decodeWrite(bytes)
     return write !== undefined && isChange(write)
-      ? { type: "commit", key: keyOfVersioned(versioned), write, commitTs, isWhole: true }
+      ? { type: "commit", key: keyOfVersioned(versioned), write, commitTs, isWhole: true, value: undefined }
       : undefined
   }
 }

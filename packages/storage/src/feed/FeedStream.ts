@@ -5,6 +5,10 @@
  *
  *   register ─▶ scanning ──INITIALIZED──▶ live ──region error, congestion or deregister──▶ over
  *
+ * A client that asks for each resolved timestamp cannot use rows before the next one. It gets the first rows after a resolved
+ * timestamp at once, so it knows that it must ask. Further rows are held until another kind of event follows or they fill a message,
+ * because a message for each commit would cost both sides more than the rows do.
+ *
  * A client that reads too slowly loses registrations (`congested`) instead of filling this store's memory. It registers again,
  * from the last resolved timestamp, and gets the rest from the data. Source: tikv `components/cdc/src/{channel,delegate}.rs`.
  */
@@ -16,6 +20,8 @@ export const waitingBytesMax = 8 * 1_048_576
 /** A scan pauses above it, so that the rest is left for new changes. */
 export const scanBytesMax = 2 * 1_048_576
 const messageBytesMax = 1_048_576
+/** Rows are not held beyond this size. It is below `scanBytesMax`, so held rows cannot stop a scan. */
+export const heldBytesMax = 128 * 1_024
 /** Events that wait for one client. They have a bound of their own, because most have no rows. */
 const waitingEventsMax = 65_536
 
@@ -65,6 +71,8 @@ export class FeedStream {
   private waiting: Array<Waiting> = []
   private waitingBytes = 0
   private hasRoom = true
+  /** The client is on demand, and its last event had rows. */
+  private isHolding = false
   private waitingScans: Array<() => void> = []
   private isClosed = false
 
@@ -89,7 +97,9 @@ export class FeedStream {
     if (entries.length === 0 || registration.phase === "over") return
     let bytes = 0
     for (const row of entries) bytes += bytesOf(row)
-    if (this.waitingBytes > 0 && this.waitingBytes + bytes > waitingBytesMax) {
+    // Held rows are no sign of a slow client.
+    const isBehind = this.waitingBytes > (this.isHolding ? heldBytesMax : 0)
+    if (isBehind && this.waitingBytes + bytes > waitingBytesMax) {
       const { regionId } = registration
       this.end(registration, () => cdcpb.Error.create({ congested: { regionId } }))
       return
@@ -177,7 +187,10 @@ export class FeedStream {
     }
     this.waiting.push(waiting)
     this.waitingBytes += waiting.bytes
-    this.onEvent(this)
+    const hasRows = waiting.bytes > 0
+    const isHeld = hasRows && this.isHolding && this.waitingBytes < heldBytesMax
+    this.isHolding = hasRows && this.isOnDemand
+    if (!isHeld) this.onEvent(this)
   }
   private wakeScans(): void {
     for (const resume of this.waitingScans.splice(0)) resume()

@@ -6,7 +6,7 @@
  */
 import type { WriteCommand } from "@reefkv/core"
 import type { ReadView } from "@reefkv/engine"
-import { cdcpb, decodeMemcomparable, EMPTY, equalBytes, keyOfVersioned, timestampOf } from "@reefkv/wire"
+import { cdcpb, decodeMemcomparable, EMPTY, equalBytes, keyOfVersioned, startsWith, timestampOf } from "@reefkv/wire"
 import type { LockRecord } from "../mvcc/LockRecord.ts"
 import type { MvccReader } from "../mvcc/MvccReader.ts"
 import { decodeStoredLock, locksIn } from "../mvcc/SharedLocks.ts"
@@ -22,8 +22,10 @@ export type Change =
       readonly key: Uint8Array
       readonly write: WriteRecord
       readonly commitTs: bigint
-      /** The reader gets no prewrite of this transaction, because there was none or because it was before the scan. */
+      /** The reader gets no prewrite of this transaction: there was none, it was before the scan, or the reader wants none. */
       readonly isWhole: boolean
+      /** A long value, if the same log entry has stored it. That saves a read after a commit in one phase. */
+      readonly value: Uint8Array | undefined
     }
   | { readonly type: "rollback"; readonly key: Uint8Array; readonly startTs: bigint }
 
@@ -34,23 +36,40 @@ export interface RowForm {
   readonly oldValues: boolean
 }
 
+type Put = Extract<WriteCommand, { type: "put" }>
+
 /**
- * The changes in the writes of one log entry. `view` does not show these writes yet. `earlier` are the changes of entries that it
- * does not show either.
+ * Adds the changes in the writes of one log entry to `changes`, which has those of earlier entries. `view` shows none of them yet.
+ * With `commitsOnly`, no reader wants prewrites or rollbacks.
  */
-export const changesIn = (
+export const addChanges = (
+  changes: Array<Change>,
   view: ReadView,
   writes: ReadonlyArray<WriteCommand>,
-  earlier: ReadonlyArray<Change>
-): Array<Change> => {
-  const changes: Array<Change> = []
-  for (const write of writes) {
-    if (write.type !== "put" || (write.cf !== "lock" && write.cf !== "write")) continue
-    const change =
-      write.cf === "lock" ? prewriteIn(write.key, write.value) : endIn(view, write.key, write.value, earlier)
-    if (change !== undefined) changes.push(change)
+  commitsOnly: boolean
+): void => {
+  const earlier = changes.length
+  // A commit in one phase stores its long values first, and then its commit records in the same order.
+  const values: Array<Put> = []
+  let usedValues = 0
+  for (const put of writes) {
+    if (put.type !== "put") continue
+    if (put.cf === "default") values.push(put)
+    else if (put.cf === "lock") {
+      const prewrite = commitsOnly ? undefined : prewriteIn(put.key, put.value)
+      if (prewrite !== undefined) changes.push(prewrite)
+    } else if (put.cf === "write") {
+      const write = decodeWrite(put.value)
+      const key = keyOfVersioned(put.key)
+      if (write.type === "rollback" && !commitsOnly) changes.push({ type: "rollback", key, startTs: write.startTs })
+      if (!isChange(write)) continue
+      // A commit record that is written again, because another transaction was rolled back at its timestamp.
+      if (write.hasOverlappedRollback && view.get("write", put.key) !== undefined) continue
+      const isWhole = commitsOnly || !(isLocked(view, key, write) || hasPrewrite(changes, earlier, key, write))
+      const value = isValueOf(values[usedValues], key, write) ? values[usedValues++]?.value : undefined
+      changes.push({ type: "commit", key, write, commitTs: timestampOf(put.key), isWhole, value })
+    }
   }
-  return changes
 }
 
 /** Undefined for a lock that will not change the key. */
@@ -59,31 +78,24 @@ export const prewriteIn = (key: Uint8Array, bytes: Uint8Array): Change | undefin
   return lock === undefined ? undefined : { type: "prewrite", key, lock }
 }
 
-const endIn = (
-  view: ReadView,
-  versioned: Uint8Array,
-  bytes: Uint8Array,
-  earlier: ReadonlyArray<Change>
-): Change | undefined => {
-  const write = decodeWrite(bytes)
-  const key = keyOfVersioned(versioned)
-  if (write.type === "rollback") return { type: "rollback", key, startTs: write.startTs }
-  if (!isChange(write)) return undefined
-  // A commit record that is written again, because another transaction was rolled back at its timestamp.
-  if (write.hasOverlappedRollback && view.get("write", versioned) !== undefined) return undefined
-  const isWhole = !isPrewritten(view, key, write.startTs, earlier)
-  return { type: "commit", key, write, commitTs: timestampOf(versioned), isWhole }
-}
+/** No stored key is a prefix of another one, so the prefix and the timestamp identify the value. */
+const isValueOf = (put: Put | undefined, key: Uint8Array, { startTs }: WriteRecord): boolean =>
+  put !== undefined && startsWith(put.key, key) && timestampOf(put.key) === startTs
 
 /** False for a transaction that commits in one phase. */
-const isPrewritten = (view: ReadView, key: Uint8Array, startTs: bigint, earlier: ReadonlyArray<Change>): boolean => {
+const isLocked = (view: ReadView, key: Uint8Array, { startTs }: WriteRecord): boolean => {
   const bytes = view.get("lock", key)
   const lock = bytes === undefined ? undefined : decodeStoredLock(bytes)
-  if (lock !== undefined && lock.type !== "shared" && lock.type !== "pessimistic" && lock.startTs === startTs)
-    return true
-  return earlier.some(
-    (change) => change.type === "prewrite" && change.lock.startTs === startTs && equalBytes(change.key, key)
-  )
+  return lock !== undefined && lock.type !== "shared" && lock.type !== "pessimistic" && lock.startTs === startTs
+}
+
+/** Looks among the first `count` changes. */
+const hasPrewrite = (changes: ReadonlyArray<Change>, count: number, key: Uint8Array, write: WriteRecord): boolean => {
+  for (let i = 0; i < count; i++) {
+    const change = changes[i] as Change
+    if (change.type === "prewrite" && change.lock.startTs === write.startTs && equalBytes(change.key, key)) return true
+  }
+  return false
 }
 
 /** Undefined if the reader does not want such rows. `reader` must show the change. */
@@ -100,9 +112,10 @@ export const rowOf = (
   const record = change.type === "prewrite" ? change.lock : change.write
   const isPut = record.type === "put"
   const isInPrewrite = change.type === "commit" && !change.isWhole && !commitsOnly
-  const value = !isPut || (isInPrewrite && record.shortValue === undefined) ? EMPTY : reader.valueOf(key, record)
-  const before = change.type === "commit" ? change.commitTs - 1n : max(record.startTs, change.lock.forUpdateTs)
-  const previous = oldValues && !isInPrewrite ? reader.newestPut(key, before) : undefined
+  const known = change.type === "commit" ? change.value : undefined
+  const value =
+    !isPut || (isInPrewrite && record.shortValue === undefined) ? EMPTY : (known ?? reader.valueOf(key, record))
+  const previous = oldValues && !isInPrewrite ? reader.newestPut(key, timestampBefore(change)) : undefined
   // COMMITTED: a commit with its value, whose prewrite the reader does not know.
   const isWhole = commitsOnly || (change.type === "commit" && change.isWhole)
   return Row.create({
@@ -120,5 +133,9 @@ export const rowOf = (
 export const bytesOf = ({ key, oldValue, value }: cdcpb.Event_Row): number =>
   key.length + value.length + oldValue.length + rowBytes
 const rowBytes = 128
+
+/** A read at this timestamp finds the old value. */
+const timestampBefore = (change: Exclude<Change, { type: "rollback" }>): bigint =>
+  change.type === "commit" ? change.commitTs - 1n : max(change.lock.startTs, change.lock.forUpdateTs)
 
 const max = (a: bigint, b: bigint): bigint => (a > b ? a : b)
