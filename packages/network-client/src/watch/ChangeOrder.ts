@@ -198,10 +198,10 @@ export class ChangeOrder {
         this.bytes -= bytesOf(row)
         continue
       }
-      const { commitTs } = row
+      const { commitTs, key, startTs, type, value } = row
       // A watch that begins again in the middle of a transaction gets all of it.
       const revision = next?.commitTs === commitTs ? commitTs - 1n : commitTs
-      this.ordered.push({ ...row, revision })
+      this.ordered.push({ type, key, value, startTs, commitTs, revision })
     }
   }
 

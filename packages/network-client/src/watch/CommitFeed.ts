@@ -16,7 +16,7 @@ import { Watcher, type WatcherParts } from "./Watcher.ts"
 const bytesMax = 32 * 1_048_576
 
 export interface Commits {
-  /** In the order of their commits. A change without a value is a delete. */
+  /** In the order of their commits. A change without a value is a delete. The bytes can be a store's own: do not change them. */
   readonly changes: ReadonlyArray<Pick<OrderedRow, "commitTs" | "key" | "value">>
   /** With these changes the reader has all commits up to this timestamp. */
   readonly untilTs: bigint

@@ -42,7 +42,10 @@ export interface WatcherParts {
   readonly clearLocks: (range: Range, ts: bigint) => Effect.Effect<void, KvError>
 }
 
-/** For a reader that takes changes in large batches. The stores then resolve timestamps only after `Watcher.demand`. */
+/**
+ * For a reader that takes changes in large batches. The stores then resolve timestamps only after `Watcher.demand`. Keys and values
+ * are not copied, so the reader must not change them.
+ */
 export interface OnDemand {
   readonly bytesMax: number
   /** Called after each message of a store, and when the watch fails. */
@@ -326,11 +329,16 @@ export class Watcher {
     if (this.onDemand === undefined && commitTs > registration.sentTs) registration.sentTs = commitTs
     this.order.add(registration.span, {
       type: isPut ? "put" : "delete",
-      key: own(this.parts.routing.codec.decodeKey(key)),
-      value: hasValue ? own(value) : undefined,
+      key: this.keep(this.parts.routing.codec.decodeKey(key)),
+      value: hasValue ? this.keep(value) : undefined,
       startTs,
       commitTs
     })
+  }
+
+  /** A program may change the bytes that it gets, or keep one row and with it the memory of a whole message. */
+  private keep(bytes: Uint8Array): Uint8Array {
+    return this.onDemand === undefined ? own(bytes) : bytes
   }
 
   private onResolved(registration: Registration, ts: bigint): void {
