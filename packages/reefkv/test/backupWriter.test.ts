@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { ArchiveError, makeMemoryArchive } from "@reefkv/archive/internal"
 import { forgetArchive, logName, markRestored, readTimeline, restorableOf } from "@reefkv/backup/internal"
 import { KvError } from "@reefkv/client"
-import { composeTimestamp, physicalMsOf } from "@reefkv/wire"
+import { composeTimestamp, kvrpcpb, physicalMsOf, services } from "@reefkv/wire"
 import { Clock, Effect, Latch, Random } from "effect"
 import { dayMs, inWorld, keysAt, moment, openStore, startWriter, until, viewOf } from "./writerWorld.ts"
 
@@ -237,6 +237,101 @@ test(
     expect((yield* Effect.flip(keysAt(archive, lostMs))).message).toContain(
       "in a gap of the archive, because the stores"
     )
+  })
+)
+
+test(
+  "an archive that never answers is reported, and does not keep old versions for ever",
+  inWorld(function* ({ archive, skip, store }) {
+    let isHanging = false
+    const hanging = gated(archive, () => isHanging)
+    const writer = yield* startWriter(store, hanging)
+    yield* writer.flush
+    isHanging = true
+    yield* store.write({ a: "1" })
+    const atMs = yield* moment
+    yield* Effect.sleep(200_000)
+    expect(writer.status()).toMatchObject({ state: "failing", problem: expect.stringContaining("has not answered") })
+    expect(typesOf(writer)).toEqual(["base", "failing"])
+    yield* skip(dayMs / 2)
+    expect(yield* safePointMsOf(store)).toBeLessThan(atMs)
+    yield* skip(dayMs * 0.6)
+    expect(yield* safePointMsOf(store)).toBeGreaterThan(atMs)
+    yield* hanging.latch.open
+    yield* writer.flush
+    expect(writer.status().state).toBe("following")
+    expect(yield* keysAt(archive)).toEqual({ a: "1" })
+  })
+)
+
+test(
+  "the hold follows a writer that makes progress, although most of its uploads fail",
+  inWorld(function* ({ archive, store }) {
+    const writer = yield* startWriter(store, archive)
+    yield* writer.flush
+    const holds = []
+    const { records } = store.endpoint
+    const { update } = records
+    records.update = (changes) => {
+      if (changes.hold !== undefined) holds.push(changes.hold.ts)
+      return update(changes)
+    }
+    for (let minute = 0; minute < 5; minute++) {
+      archive.faults.isAway = true
+      yield* store.write({ minute: `${minute}` })
+      yield* Effect.sleep(minute === 0 ? 80_000 : 60_000)
+      archive.faults.isAway = false
+      yield* writer.flush
+    }
+    expect(new Set(holds).size).toBe(5)
+  })
+)
+
+test(
+  "a range deletion ends the restorable times, and its keys do not come back, also if no writer was running",
+  inWorld(function* ({ archive, store }) {
+    const { pd, stores } = store.embedded.parts.at(-1)
+    const [{ id }] = yield* pd.allStores(Infinity)
+    // The transactional keys of an embedded store begin with "x" and the keyspace.
+    const destroy = (start, end) => {
+      const [startKey, endKey] = [start, end].map((key) => Buffer.from(`x\0\0\0${key}`))
+      const request = kvrpcpb.UnsafeDestroyRangeRequest.create({ startKey, endKey })
+      return stores.connected(id).call(services.Tikv.methods.UnsafeDestroyRange, request)
+    }
+    const first = yield* startWriter(store, archive)
+    yield* store.write({ a: "1", b: "2", c: "3" })
+    yield* first.flush
+    const beforeMs = yield* moment
+    yield* first.flush
+    yield* destroy("a", "b")
+    yield* first.flush
+    expect(typesOf(first)).toEqual(["base", "gap", "base"])
+    expect(yield* keysAt(archive)).toEqual({ b: "2", c: "3" })
+    yield* first.close
+
+    yield* destroy("b", "c")
+    const lostMs = yield* moment
+    const second = yield* startWriter(store, archive)
+    yield* second.flush
+    expect(yield* keysAt(archive)).toEqual({ c: "3" })
+    expect(yield* keysAt(archive, beforeMs)).toEqual({ a: "1", b: "2", c: "3" })
+    expect((yield* Effect.flip(keysAt(archive, lostMs))).message).toContain("in a gap of the archive")
+  })
+)
+
+test(
+  "a program that reuses the buffers of its writes and reads does not change the log",
+  inWorld(function* ({ archive, store }) {
+    const writer = yield* startWriter(store, archive)
+    yield* writer.flush
+    for (const length of [3, 300, 30_000]) {
+      const [key, value] = [Buffer.from(`k${length}`), Buffer.alloc(length, "v")]
+      yield* store.txn.transaction((own) => Effect.sync(() => own.put(key, value)))
+      const read = yield* store.txn.snapshot().get(key)
+      for (const bytes of [key, value, read]) bytes.fill(0x21)
+    }
+    yield* writer.flush
+    expect(yield* keysAt(archive)).toEqual({ k3: "vvv", k300: "v".repeat(300), k30000: "v".repeat(30_000) })
   })
 )
 

@@ -7,6 +7,8 @@ import type { BackupStatus, WriterEvent } from "./BackupStatus.ts"
 
 const firstPauseMs = 200
 const pauseMsMax = 10_000
+/** A step of the log that takes longer is reported. A network volume whose server is away can hang without an error. */
+const silenceMsMax = 60_000
 
 export interface WriterOptions {
   /** For how long a time stays restorable. */
@@ -159,15 +161,23 @@ export class WriterState {
     yield* this.waitUntil(() => this.flushCalls > flushCalls, ms)
   })
 
+  private readonly reportSilence: Effect.Effect<never> = Effect.sleep(silenceMsMax).pipe(
+    Effect.map(() =>
+      this.onFailure("log", `${this.to} or the database has not answered for ${silenceMsMax / 1_000} s`)
+    ),
+    Effect.andThen(Effect.never)
+  )
+
   /** Repeats `attempt` until it succeeds, or fails with an error that `isFinal` accepts. The status shows each failure. */
   retrying<A, E extends { readonly message: string }, R>(
     task: Task,
     attempt: Effect.Effect<A, E, R>,
     isFinal: (error: E) => boolean
   ): Effect.Effect<A, E, R> {
+    const watched = task === "log" ? Effect.raceFirst(attempt, this.reportSilence) : attempt
     return Effect.gen({ self: this }, function* () {
       for (let failures = 1; ; failures++) {
-        const result = yield* Effect.result(attempt)
+        const result = yield* Effect.result(watched)
         if (Result.isSuccess(result)) {
           this.onSuccess(task)
           return result.success

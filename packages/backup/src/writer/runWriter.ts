@@ -37,7 +37,10 @@ const savePosition = ({ archive, endpoint }: WriterParts, { last, runningBaseTs,
   return endpoint.records.update(positionAt(archive, last, untilTs, heldTs))
 }
 
-/** While the log is stuck the hold is renewed only once. So it expires a day later, and old versions cannot fill the disk. */
+/**
+ * The hold is renewed only if the log has advanced, which that of an idle database does too. So the hold of a stuck log expires a day
+ * later, and old versions cannot fill the disk.
+ */
 const renewHold = Effect.fnUntraced(function* (parts: WriterParts, currentLog: () => LogAppender | undefined) {
   const { archive, endpoint, state } = parts
   const renew = Effect.gen(function* () {
@@ -47,11 +50,11 @@ const renewHold = Effect.fnUntraced(function* (parts: WriterParts, currentLog: (
       yield* endpoint.records.update({ hold: holdOf(log, untilTs) })
     }
   })
-  for (let wasStuck = false; ; ) {
+  for (let renewedTs: bigint | undefined; ; ) {
     yield* Effect.sleep(renewHoldEveryMs)
-    const isStuck = state.isFailing("log") || state.isFailing("feed")
-    if (!(isStuck && wasStuck)) yield* state.retrying("hold", renew, isFinal)
-    wasStuck = isStuck
+    const untilTs = currentLog()?.untilTs ?? 0n
+    if (untilTs !== renewedTs) yield* state.retrying("hold", renew, isFinal)
+    renewedTs = untilTs
   }
 })
 
