@@ -26,16 +26,23 @@ const keys = 20_000
 const valueBytes = 256
 /** A turn ends just after its third object of the log, so that it pays for nearly all of its own uploads. */
 const turnSeconds = 1.6
-const turnsPerRound = 3
-/** After the turns the load runs without a pause, so that a lag can build up. */
-const steadySecondsPerRound = 4
+const turnsPerRound = 4
+/** After the turns the load runs without a pause, so that a lag can build up. Three rounds give 50 seconds of load in all. */
+const steadySecondsPerRound = 9.5
 const warmUpSeconds = 3
 const waitMsMax = 60_000
 /** The project's goals. */
 const rateGoal = 0.85
 const lagSecondsGoal = 3
+const timelyShareGoal = 0.99
 
 type Rows = Array<ReadonlyArray<Cell>>
+
+interface Comparison {
+  readonly rows: Rows
+  /** See `lagsOf`. */
+  readonly lags: ReadonlyArray<number>
+}
 
 interface Contestant {
   readonly db: Database
@@ -59,7 +66,7 @@ const compareRates = async (
   name: string,
   contestants: { readonly plain: Contestant; readonly backedUp: Contestant; readonly archive: string },
   { concurrency, rounds }: BackupOptions
-): Promise<Rows> => {
+): Promise<Comparison> => {
   const { archive, backedUp, plain } = contestants
   const random = seededRandom(seedDefault)
   const valueOf = valuesOf(random, valueBytes)
@@ -86,7 +93,7 @@ const compareRates = async (
   await untilCurrent(backedUp.db)
   const lags = await lagsOf(archive, periods)
   const of = (pick: (turn: (typeof turns)[number]) => number) => median(turns.map(pick))
-  return [
+  const rows = [
     [`${name}: transactions per second without a backup`, of(({ without }) => without.rate)],
     [
       `${name}: transactions per second with a backup`,
@@ -99,17 +106,13 @@ const compareRates = async (
       of(({ during }) => during.micros),
       of(({ during, without }) => during.micros / without.micros)
     ],
-    [`${name}: lag in seconds, median`, median(lags) / 1_000],
-    [
-      `${name}: lag in seconds, 99th percentile`,
-      lags[Math.floor(lags.length * 0.99)]! / 1_000,
-      undefined,
-      `at most ${lagSecondsGoal}`
-    ]
+    [`${name}: highest lag within a second, median of ${lags.length} seconds, s`, median(lags) / 1_000],
+    [`${name}: highest lag of all, s`, Math.max(...lags) / 1_000]
   ]
+  return { rows, lags }
 }
 
-const onNodes = async (directory: string, options: BackupOptions): Promise<Rows> => {
+const onNodes = async (directory: string, options: BackupOptions): Promise<Comparison> => {
   const archive = join(directory, "archive-of-nodes")
   await using stack = new AsyncDisposableStack()
   const start = async (name: string, flags: ReadonlyArray<string>): Promise<Contestant> => {
@@ -128,16 +131,30 @@ export const benchContinuous = async (options: BackupOptions, parts: ReadonlyArr
   const directory = await mkdtemp(join(options.directory ?? tmpdir(), "reefkv-bench-continuous-"))
   stack.defer(() => rm(directory, { recursive: true, force: true }))
   const rows: Rows = []
+  const lags: Array<number> = []
+  const add = (comparison: Comparison): void => {
+    rows.push(...comparison.rows)
+    lags.push(...comparison.lags)
+  }
   const archive = join(directory, "archive")
   let idle: { readonly sinceMs: number; readonly files: number } | undefined
   if (parts.includes("embedded")) {
     await using plain = await open(join(directory, "plain"))
     const db = stack.use(await open(join(directory, "embedded"), { backup: { to: archive } }))
     const contestants = { plain: { db: plain, pids: [] }, backedUp: { db, pids: [] }, archive }
-    rows.push(...(await compareRates("embedded", contestants, options)))
+    add(await compareRates("embedded", contestants, options))
     idle = { sinceMs: performance.now(), files: filesIn(archive).length }
   }
-  if (parts.includes("nodes")) rows.push(...(await onNodes(directory, options)))
+  if (parts.includes("nodes")) add(await onNodes(directory, options))
+  if (lags.length > 0) {
+    const timely = lags.filter((ms) => ms <= lagSecondsGoal * 1_000).length
+    rows.push([
+      `seconds under load in which the archive was at most ${lagSecondsGoal} s behind`,
+      `${timely} of ${lags.length}`,
+      timely / lags.length,
+      `at least ${timelyShareGoal}`
+    ])
+  }
   if (parts.includes("sizes")) rows.push(...(await measureSizes(directory, options.megabytes)))
   if (idle !== undefined && parts.length > 1) {
     const seconds = Math.round((performance.now() - idle.sinceMs) / 1_000)

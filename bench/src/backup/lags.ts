@@ -6,7 +6,8 @@ import { logName, readLogObject } from "@reefkv/backup/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
 
-const sampleEveryMs = 50
+const sampleEveryMs = 10
+const samplesPerSecond = 1_000 / sampleEveryMs
 
 export interface Period {
   readonly fromMs: number
@@ -18,7 +19,10 @@ export const filesIn = (folder: string): ReadonlyArray<string> =>
     .filter((entry) => entry.isFile() && !entry.name.startsWith("."))
     .map(({ name, parentPath }) => join(parentPath, name))
 
-/** The age of the oldest commit that the archive lacked, at many times of the periods. In milliseconds, ascending. */
+/**
+ * For each whole second of the periods, the highest age of a commit that the archive lacked. In milliseconds, ascending. A second can
+ * consist of the end of one period and the start of the next.
+ */
 export const lagsOf = async (folder: string, periods: ReadonlyArray<Period>): Promise<ReadonlyArray<number>> => {
   const archive = makeFolderArchive(folder)
   const objects: Array<{ readonly firstCommitMs: number; readonly appearedMs: number }> = []
@@ -37,5 +41,7 @@ export const lagsOf = async (folder: string, periods: ReadonlyArray<Period>): Pr
       lags.push(Math.max(0, ms - (next?.firstCommitMs ?? ms)))
     }
   }
-  return lags.sort((a, b) => a - b)
+  return Array.from({ length: Math.floor(lags.length / samplesPerSecond) }, (_, second) =>
+    Math.max(...lags.slice(second * samplesPerSecond, (second + 1) * samplesPerSecond))
+  ).sort((a, b) => a - b)
 }
