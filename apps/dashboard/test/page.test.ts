@@ -86,6 +86,19 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     expect(complaints).toEqual([])
   })
 
+  test("shows the lag of a backup, and the times that it can restore", async () => {
+    const world = await start("small")
+    const restorable = [{ fromMs: Date.UTC(2026, 1, 1, 9, 0, 0, 120), untilMs: Date.UTC(2026, 2, 1, 14, 7, 31, 502) }]
+    world.backups = [{ to: "s3://b/<i>shop", lagMs: 86_400_000, restorable }]
+    await page.reload()
+    served.play()
+    await says(
+      page.locator(".backup"),
+      "The backup to s3://b/<i>shop is 24 h behind. It can restore 2026-02-01T09:00:00.120Z to 2026-03-01T14:07:31.502Z."
+    )
+    expect(complaints).toEqual([])
+  })
+
   test("opens a region by keyboard alone, and gives the focus back", async () => {
     const world = await start("small")
     const map = page.getByRole("listbox")

@@ -3,6 +3,7 @@
  * a real one would report. Time moves by `play` alone, so a test decides what happens, and when.
  */
 import type {
+  BackupRow,
   ClusterChange,
   ClusterState,
   EventRow,
@@ -101,6 +102,8 @@ export class World {
     return { nowMs, problems, stores: this.#storeRows(), regions, operators, schedulers, events }
   }
 
+  backups: ReadonlyArray<BackupRow> = []
+
   get problems(): ReadonlyArray<Problem> {
     return problemsOf(this)
   }
@@ -113,6 +116,7 @@ export class World {
       nowMs: this.nowMs,
       replicas: this.replicas,
       problems: this.problems,
+      backups: this.backups,
       stores: this.#storeRows(),
       regions: this.regions.map((region) => ({ ...region })),
       operators: this.operators,

@@ -27,6 +27,8 @@ export interface DirectoryBackupOptions
 
 export interface DirectoryBackup {
   report(): BackupReport
+  /** The same, but soon after the start it waits until the writer has accepted or refused the archive. */
+  readonly settledReport: Effect.Effect<BackupReport>
   /** Call it before the scope closes. It waits until the archive has all commits, or returns the reason why it has not. */
   readonly finish: Effect.Effect<string | undefined>
 }
@@ -42,7 +44,10 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
   let kept: KeptBackup | undefined
   /** What `finish` has found. */
   let end: Partial<BackupReport> = { problem: "the database was closed" }
-  let unattendedSinceMs = nowMs()
+  const openedMs = nowMs()
+  let unattendedSinceMs = openedMs
+  /** The archive of an owner whose option differs from this one. */
+  let otherArchive: string | undefined
   let lastFailure = ""
   const withFiles = <A>(use: () => A): A | undefined => {
     try {
@@ -86,10 +91,16 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
   })
 
   const guestReport = (shared: string): BackupReport => {
+    otherArchive = undefined
     const saved = withFiles(() => readReports(shared))?.find(({ source }) => source === "option")
     if (saved !== undefined && saved.is_complete !== true) {
       unattendedSinceMs = nowMs()
-      return backupAsOf(saved, nowMs())
+      const current = backupAsOf(saved, nowMs())
+      if (current.to === archive.name || current.state === "stopped") return current
+      otherArchive = current.to
+      const problem = `${current.writer} owns the directory, and writes its backup to ${current.to}`
+      const nothing = { restorable: [], lag_ms: nowMs() - openedMs }
+      return { ...current, ...nothing, to: archive.name, state: "stopped", problem }
     }
     const known = {
       to: archive.name,
@@ -113,9 +124,9 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
     if (own !== undefined) withFiles(() => saver.save(own.report()))
     const now = report()
     // Between two owners the report is that of the last one.
-    if (own !== undefined || now.state !== "stopped" || nowMs() - openedMs >= ownerStartMs) options.onReport(now)
+    const isKnown = own !== undefined || now.state !== "stopped" || otherArchive !== undefined
+    if (isKnown || nowMs() - openedMs >= ownerStartMs) options.onReport(now)
   })
-  const openedMs = nowMs()
   yield* check
   yield* Effect.forkScoped(Effect.forever(Effect.delay(check, checkEveryMs)))
 
@@ -130,7 +141,9 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
         return problem ?? "the owner of the directory has not sent them in time"
       yield* Effect.delay(startIfOwner, closeCheckMs)
     }
-    return undefined
+    // The owner has sent the changes to its own archive.
+    const { problem } = report()
+    return otherArchive === undefined ? undefined : problem
   }, Effect.scoped)
 
   const finish = Effect.gen(function* () {
@@ -147,5 +160,12 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
     withFiles(() => saver.save({ ...own.report(), state: "stopped", ...end }, { isUrgent: true }))
     return why
   })
-  return { report, finish }
+  const settledReport = Effect.gen(function* () {
+    for (let waitedMs = 0; ; waitedMs += closeCheckMs) {
+      const now = report()
+      if (now.state !== "starting" || Math.max(waitedMs, nowMs() - openedMs) > ownerStartMs) return now
+      yield* Effect.sleep(closeCheckMs)
+    }
+  })
+  return { report, settledReport, finish }
 })

@@ -65,7 +65,12 @@ export const joinArchive = Effect.fnUntraced(function* (parts: WriterParts): Eff
   }
   yield* checkConditions(archive)
   // An archive that was emptied has a new log, and nothing needs the hold of the old one.
-  for (const { log } of marks.positionsIn(archive)) if (log !== last.log) yield* forgetLog(endpoint, log)
+  const earlier = marks.positionsIn(archive).filter(({ log }) => log !== last.log)
+  if (found === undefined && earlier.some(({ log }) => marks.knows(log))) {
+    const causes = "It was emptied, it is not mounted, or it is not the same on all machines"
+    parts.state.emit("gap", `${archive.name} has lost the backup of this ${noun}, so a new backup begins. ${causes}`)
+  }
+  for (const { log } of earlier) yield* forgetLog(endpoint, log)
   const log = new LogAppender(parts, yield* randomId, timeline, hasAll ? marks.untilTsAfter(last) : last.to)
   const gap = !hasAll
     ? `a restored ${noun} has taken over the archive`

@@ -10,6 +10,7 @@ import { CtlError, messageOf } from "../CtlError.ts"
 import { chosenKind, kindFlags } from "../chosenKind.ts"
 import { switchFlag } from "../flags.ts"
 import { parseImportLine } from "../importLine.ts"
+import { noteWrite } from "../noteWrite.ts"
 import { openData } from "../openEndpoint.ts"
 import { print } from "../root.ts"
 
@@ -106,6 +107,7 @@ export const importLines = Command.make(
       }
     })
 
+    yield* noteWrite
     yield* Stream.runForEach(chunksOf(file), (chunk) => store(reader.push(chunk)))
     yield* store(reader.end())
     yield* write

@@ -8,6 +8,7 @@ import { client } from "../client.ts"
 import { countFlag, keyArgument, rangeFlags, switchFlag } from "../flags.ts"
 import { openReader, txnFlag } from "../keyReader.ts"
 import { bytesJson, showBytes, showValue } from "../keys.ts"
+import { noteWrite } from "../noteWrite.ts"
 import { print, printData, printJson, root } from "../root.ts"
 
 const SCAN_LIMIT = 100
@@ -68,7 +69,7 @@ export const put = Command.make(
   },
   Effect.fnUntraced(function* ({ file, key, ttl, value: text }) {
     const value = yield* valueOf(text, file)
-    yield* (yield* client).put(key, value, Option.isSome(ttl) ? { ttlSeconds: ttl.value } : {})
+    yield* (yield* Effect.tap(client, noteWrite)).put(key, value, Option.isSome(ttl) ? { ttlSeconds: ttl.value } : {})
     yield* print({ ...bytesJson("key", key), stored_bytes: value.length }, () => "stored")
   }, Effect.scoped)
 ).pipe(
@@ -83,7 +84,7 @@ export const remove = Command.make(
   "delete",
   { key: keyArgument },
   Effect.fnUntraced(function* ({ key }) {
-    yield* (yield* client).delete(key)
+    yield* (yield* Effect.tap(client, noteWrite)).delete(key)
     yield* print(bytesJson("key", key), () => "deleted")
   }, Effect.scoped)
 ).pipe(Command.withDescription("Delete a raw key, if it exists"))

@@ -8,6 +8,7 @@ import { jobs, leftOutLines, progressOf } from "../backup/copying.ts"
 import { showSteps } from "../backup/showSteps.ts"
 import { withCtlErrors } from "../backup/withCtlErrors.ts"
 import { CtlError } from "../CtlError.ts"
+import { noteWrite } from "../noteWrite.ts"
 import { backups, openEndpoint } from "../openEndpoint.ts"
 import { print, root } from "../root.ts"
 
@@ -48,6 +49,7 @@ export const restore = Command.make(
       if (archive === undefined) {
         const options = { progressOf, folder, access, jobs, progressDir: Option.getOrUndefined(progressDir) }
         const done = yield* restoreManual(openEndpoint({ mayCreate: true }), options)
+        yield* noteWrite
         const text = `${plural(done.keys, "key")} restored, read again and found equal${leftOutLines(done.left_out)}`
         return yield* print(done, () => text)
       }
@@ -59,6 +61,7 @@ export const restore = Command.make(
           return yield* restoreAt(archive, yield* openEndpoint(), options)
         })
       )
+      yield* noteWrite
       const { baseTimestamp, changes, keys, leftOut, notes, timestamp } = restored
       const result = {
         folder,

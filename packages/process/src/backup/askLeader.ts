@@ -4,9 +4,10 @@ import { request as secureRequest } from "node:https"
 import { KvError } from "@reefkv/client"
 import { headerOfToken, Security, tokenHeader } from "@reefkv/grpc"
 import { type BackupReport, parseBackupReport } from "@reefkv/wire/internal/backupReport"
-import { Effect, Result } from "effect"
+import { Effect, Result, Schedule } from "effect"
 
 const answerMs = 5_000
+const askAgainMs = 2_000
 const answerLengthMax = 1024 ** 2
 
 export interface LeaderRequest {
@@ -78,6 +79,10 @@ export const askLeader = Effect.fnUntraced(function* (addresses: ReadonlyArray<s
   }
   return yield* failure
 })
+
+/** Repeats the requests while the schedulers have no leader. */
+export const untilLeaderAnswers = <A>(requests: Effect.Effect<A, KvError>): Effect.Effect<A, KvError> =>
+  Effect.retry(requests, { while: ({ reason }) => reason === "unavailable", schedule: Schedule.spaced(askAgainMs) })
 
 export const askReports = (addresses: ReadonlyArray<string>): Effect.Effect<ReadonlyArray<BackupReport>, KvError> =>
   Effect.flatMap(askLeader(addresses, { method: "GET", path: "/backups" }), (answer) =>

@@ -1,10 +1,9 @@
 /** What every process with `backup.to` does, whether it leads the schedulers or not. */
 import { Context, Effect, Exit, Layer } from "effect"
 import { type SecurityValues, securityLayer } from "../security/security.ts"
-import { askLeader, askReports, sendReport } from "./askLeader.ts"
+import { askLeader, askReports, sendReport, untilLeaderAnswers } from "./askLeader.ts"
 import { type BackupValues, backupArchive, loadBackups } from "./backupArchive.ts"
 
-const announceEveryMs = 2_000
 /** The leader's answer, with its reason, must arrive before this process gives up. */
 const answerMarginMs = 500
 const retryMs = 100
@@ -22,6 +21,7 @@ export const OnBackupIncomplete = Context.Reference<(message: string) => Effect.
  *
  * - A leader with `backup.to` reports before it serves. So if there is no report, the leader lacks the setting, and this process
  *   makes the status say so.
+ * - Another archive or a wrong key would show only when this process leads, so it checks them at its start.
  * - A stop waits until the archive has all commits. Followers wait too: if all nodes stop together, the leader needs their stores.
  */
 export const attendBackup = Effect.fnUntraced(function* (
@@ -30,32 +30,52 @@ export const attendBackup = Effect.fnUntraced(function* (
 ) {
   const archive = yield* backupArchive(values.backup)
   if (archive === undefined) return
-  const { flushMsMax } = yield* loadBackups
+  const { flushMsMax, readTimeline } = yield* loadBackups
   const security = yield* Layer.build(securityLayer(values.security))
   const onIncomplete = yield* OnBackupIncomplete
 
-  const announce = Effect.gen(function* () {
-    if ((yield* askReports([address])).some(({ source }) => source === "option")) return
-    const problem = `${address} has backup.to, but the leader of the schedulers has not`
-    const nothing = { lag_ms: 0, restorable: [], reported_ms: 0 }
-    yield* sendReport([address], {
-      to: archive.name,
-      source: "option",
-      writer: address,
-      state: "stopped",
-      problem,
-      ...nothing
-    })
+  /** Returns the leader's report, if it is about the same archive. */
+  const compare = Effect.gen(function* () {
+    const known = (yield* askReports([address])).find(({ source }) => source === "option")
+    if (known?.to === archive.name) return known
+    if (known === undefined) {
+      const problem = `${address} has backup.to, but the leader of the schedulers has not`
+      const nothing = { lag_ms: 0, restorable: [], reported_ms: 0 }
+      const stopped = { to: archive.name, source: "option", writer: address, state: "stopped", problem } as const
+      yield* sendReport([address], { ...stopped, ...nothing })
+    } else {
+      yield* Effect.logError(
+        `the backup to ${archive.name} does not run, because the cluster's backup goes to ${known.to}. Give every node the same backup.to`
+      )
+    }
+    return undefined
   })
-  const untilAnnounced: Effect.Effect<void> = Effect.catch(announce, ({ message, reason }) =>
-    reason === "unavailable"
-      ? Effect.delay(untilAnnounced, announceEveryMs)
-      : Effect.logError(`the backup to ${archive.name} does not run: ${message}`)
+  const cannotContinue = (why: string) => `this process cannot continue the backup when it leads the schedulers: ${why}`
+  const checkSettings = Effect.gen(function* () {
+    const known = yield* untilLeaderAnswers(compare)
+    const isEmpty = (yield* readTimeline(archive)) === undefined
+    if (isEmpty && known?.state === "following") {
+      const why = `${archive.name} is empty here, but not for ${known.writer}. All machines must reach the same archive`
+      yield* Effect.logError(cannotContinue(why))
+    }
+  }).pipe(
+    Effect.catch(({ _tag, message, reason }) => {
+      if (_tag === "KvError") return Effect.logError(`the backup to ${archive.name} does not run: ${message}`)
+      // An outage ends by itself, and the leader's retention may delete an object during this check.
+      const mayPass = _tag !== "ArchiveError" || reason === "unreachable"
+      return mayPass
+        ? Effect.logWarning(`the archive cannot be checked: ${message}`)
+        : Effect.logError(cannotContinue(message))
+    })
   )
-  yield* Effect.forkScoped(Effect.provide(untilAnnounced, security))
+  yield* Effect.forkScoped(Effect.provide(checkSettings, security))
 
   const timeoutMs = flushMsMax + answerMarginMs
-  const ask = askLeader([address], { method: "POST", path: "/backups/flush", timeoutMs })
+  const ask = askLeader([address], {
+    method: "POST",
+    path: `/backups/flush?to=${encodeURIComponent(archive.name)}`,
+    timeoutMs
+  })
   const flush = ask.pipe(
     // The leader may have stopped first, and the next one continues the backup.
     Effect.catchIf(

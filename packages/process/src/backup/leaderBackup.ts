@@ -6,13 +6,15 @@ import type { Archive, BackupNotice } from "@reefkv/backup/internal"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import type { MemberServerOptions } from "@reefkv/server"
 import { ClientGate } from "@reefkv/server/internal"
-import { type BackupReport, findBackupProblem } from "@reefkv/wire/internal/backupReport"
+import { type BackupReport, causeOf, findBackupProblem } from "@reefkv/wire/internal/backupReport"
 import { Effect, Layer, Queue } from "effect"
 import { type BackupValues, backupArchive, loadBackups } from "./backupArchive.ts"
 
 const reportEveryMs = 1_000
 /** While a backup stands still, the log repeats that at this interval. */
 const warnEveryMs = 600_000
+/** A problem with a new cause is logged after this time. */
+const newCauseMsMin = 10_000
 const bootstrapPollMs = 50
 const noticesMax = 64
 /** Set when `restore-if-empty` has done its work. Later leaders then serve at once, and need no archive for that. */
@@ -26,13 +28,15 @@ const report = (scheduler: SchedulerServiceShape, next: BackupReport) =>
 
 /** Also for backups of `ctl backup --follow`. */
 const logProblems = Effect.fnUntraced(function* (scheduler: SchedulerServiceShape) {
-  const warned = new Map<string, number>()
+  const warned = new Map<string, { readonly atMs: number; readonly cause: string }>()
   for (;;) {
     for (const one of scheduler.backups?.all() ?? []) {
       const found = findBackupProblem(one, "cluster")
       if (found?.kind === "backup-stands") {
-        if (one.reported_ms - (warned.get(one.to) ?? 0) < warnEveryMs) continue
-        warned.set(one.to, one.reported_ms)
+        const [last, cause] = [warned.get(one.to), causeOf(found.text)]
+        const pauseMs = last?.cause === cause ? warnEveryMs : newCauseMsMin
+        if (last !== undefined && one.reported_ms - last.atMs < pauseMs) continue
+        warned.set(one.to, { atMs: one.reported_ms, cause })
         yield* Effect.logWarning(`${found.text}. ${found.advice}`)
       } else if (one.state === "following" && warned.delete(one.to)) {
         yield* Effect.logInfo(`the backup to ${one.to} has caught up`)
@@ -90,6 +94,12 @@ export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValue
     const logNotice = ({ isWarning, message }: BackupNotice) =>
       isWarning ? Effect.logWarning(message) : Effect.logInfo(message)
     yield* Effect.forkScoped(Effect.forever(Effect.flatMap(Queue.take(notices), logNotice)))
+    const last = scheduler.backups?.all().find(({ source }) => source === "option")
+    if (last !== undefined && last.to !== to.name) {
+      yield* Effect.logWarning(
+        `the backup moves from ${last.to} to ${to.name}, which is the backup.to of this leader. ${last.to} gets no further changes`
+      )
+    }
     const kept = yield* keepBackup({
       archive: to,
       connect,

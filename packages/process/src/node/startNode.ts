@@ -13,6 +13,7 @@ import type { ClusterId } from "@reefkv/wire"
 import { Context, Effect, FileSystem, Layer, Scope } from "effect"
 import { attendBackup } from "../backup/attendBackup.ts"
 import { backupArchive } from "../backup/backupArchive.ts"
+import { inheritReports } from "../backup/inheritReports.ts"
 import type { memberProcess } from "../servers/schedulerProcess.ts"
 import { StoreServer, storeProcess } from "../servers/storeProcess.ts"
 import type { StartError } from "../settings/command.ts"
@@ -129,6 +130,7 @@ export const startNodeWith = Effect.fnUntraced(function* (
   yield* Effect.addFinalizer(() => member.retire)
   yield* markAsNode(directory)
   yield* attendBackup(values, parts.address)
+  yield* inheritReports(directory, values.security, parts.address)
   return {
     clusterId: store.clusterId,
     address: parts.address,

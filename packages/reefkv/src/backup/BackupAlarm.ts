@@ -1,6 +1,6 @@
 /** Turns the reports of a backup into what an application sees: its status, and events. */
 import { terminalLine } from "@reefkv/wire"
-import { type BackupReport, findBackupProblem } from "@reefkv/wire/internal/backupReport"
+import { type BackupReport, causeOf, findBackupProblem } from "@reefkv/wire/internal/backupReport"
 import type { OnEvent } from "../common/events.ts"
 import type { BackupStatus } from "./BackupOptions.ts"
 
@@ -10,6 +10,8 @@ type Place = Parameters<typeof findBackupProblem>[1]
 const repeatMs = 600_000
 /** An archive that fails every other request gives at most one pair of events in this time. */
 const calmMs = 60_000
+/** A new cause is reported at once, but at most this many causes are reported within one of these intervals. */
+const causesMax = 4
 
 export const statusOf = (report: BackupReport, place: Place): BackupStatus => {
   const found = findBackupProblem(report, place)
@@ -33,6 +35,7 @@ export class BackupAlarm {
   private readonly onEvent: OnEvent
   private told: "nothing" | "current" | "stalled" = "nothing"
   private stalledAtMs = Number.NEGATIVE_INFINITY
+  private readonly causes = new Set<string>()
 
   constructor(onEvent: OnEvent) {
     this.onEvent = onEvent
@@ -41,7 +44,11 @@ export class BackupAlarm {
   /** `nowMs` is monotonic. */
   check(status: BackupStatus, nowMs: number): void {
     if (status.problem !== undefined) {
-      if (nowMs - this.stalledAtMs < (this.told === "stalled" ? repeatMs : calmMs)) return
+      const cause = causeOf(status.problem)
+      const isDue = nowMs - this.stalledAtMs >= (this.told === "stalled" ? repeatMs : calmMs)
+      if (isDue) this.causes.clear()
+      else if (this.causes.has(cause) || this.causes.size >= causesMax) return
+      this.causes.add(cause)
       this.told = "stalled"
       this.stalledAtMs = nowMs
       this.onEvent({ type: "backup-stalled", message: status.problem, status })

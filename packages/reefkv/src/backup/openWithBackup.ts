@@ -115,8 +115,13 @@ export const openWithBackup = async (
       return closing
     }
     const backupStatus = async (): Promise<BackupStatus> => {
-      if (closing !== undefined) throw errorIn("backupStatus", "the database is closed", "closed")
-      return statusOf(kept.report(), "directory")
+      const report = closing === undefined ? await runCall(kept.settledReport) : undefined
+      if (report === undefined || closing !== undefined)
+        throw errorIn("backupStatus", "the database is closed", "closed")
+      const status = statusOf(report, "directory")
+      // The event must not come later than the status.
+      alarm.check(status, performance.now())
+      return status
     }
     return { store: { ...store, close, [Symbol.asyncDispose]: close }, backupStatus }
   } catch (error) {

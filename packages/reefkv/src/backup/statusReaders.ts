@@ -13,13 +13,6 @@ const hasBackupReports = (directory: string): boolean => existsSync(join(directo
 
 export const isOwner = ({ embedded }: { readonly embedded: EmbeddedStore }): boolean => embedded.isOwner?.() === true
 
-const directoryReader =
-  (directory: string, store: { readonly embedded: EmbeddedStore }): ReadBackupStatus =>
-  async () =>
-    hasBackupReports(directory)
-      ? (await import("./readDirectoryStatus.ts")).readDirectoryStatus(directory, isOwner(store))
-      : undefined
-
 export const clusterReader = (options: Pick<NetworkClientOptions, "endpoints" | "tls" | "token">): ReadBackupStatus => {
   let read: ReadBackupStatus | undefined
   return async () => {
@@ -49,9 +42,21 @@ export const withoutBackup = async <Store extends { readonly embedded: EmbeddedS
   onEvent: OnEvent
 ): Promise<{ readonly store: Store; readonly backupStatus?: ReadBackupStatus }> => {
   if (directory === undefined) return { store }
-  const backupStatus = directoryReader(directory, store)
-  return {
-    store: hasBackupReports(directory) ? await withBackupEvents(store, backupStatus, onEvent) : store,
-    backupStatus
+  const read = async (isClosing: boolean) =>
+    hasBackupReports(directory)
+      ? (await import("./readDirectoryStatus.ts")).readDirectoryStatus(directory, {
+          isClosing,
+          isOwner: isOwner(store)
+        })
+      : undefined
+  const backupStatus = () => read(false)
+  const watched = hasBackupReports(directory) ? await withBackupEvents(store, backupStatus, onEvent) : store
+  const tellFailure = (error: unknown) => onEvent({ type: "failed", work: "saving the status of the backup", error })
+  let closing: Promise<void> | undefined
+  // The backup may have begun after this `open`, and its last writer may have closed since the last check.
+  const close = (): Promise<void> => {
+    closing ??= Promise.all([watched.close(), read(true).catch(tellFailure)]).then(() => {})
+    return closing
   }
+  return { store: { ...store, close, [Symbol.asyncDispose]: close }, backupStatus }
 }

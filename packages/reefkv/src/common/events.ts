@@ -51,7 +51,7 @@ export type DatabaseEvent =
   | ({ readonly type: "job-dead" } & JobFailure)
   /**
    * The continuous backup stands still: it fails, it is more than 30 seconds behind, or no process runs its writer. The
-   * event is repeated every ten minutes.
+   * event is repeated every ten minutes, and for a new cause.
    */
   | { readonly type: "backup-stalled"; readonly message: string; readonly status: BackupStatus }
   /** The continuous backup sends each change: for the first time since `open`, or again after `backup-stalled`. */

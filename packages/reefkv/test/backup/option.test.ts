@@ -1,6 +1,7 @@
 /** The option `backup` of an embedded database, with an archive in a folder. */
 import { expect, test } from "bun:test"
 import { existsSync, rmSync, writeFileSync } from "node:fs"
+import { readReports } from "@reefkv/backup/internal/reports"
 import { awaitCondition } from "@reefkv/process/testing"
 import { BackupAlarm } from "../../src/backup/BackupAlarm.ts"
 import { open } from "../../src/index.ts"
@@ -104,6 +105,69 @@ test(
   },
   timeoutMs
 )
+
+test(
+  "a wrong key, the archive of another database and an emptied archive are reported at once, with their cause",
+  async () => {
+    await using files = makePrograms()
+    const backup = { to: files.at("archive"), key: "ab".repeat(32) }
+    const visit = async (name, given) => {
+      const events = []
+      const db = await open(files.at(name), { backup: given, onEvent: (event) => events.push(event) })
+      const { problem } = await db.backupStatus()
+      const told = events.map(({ message, type }) => `${type}: ${message}`)
+      await order(db)
+      await db.close()
+      return { problem, told, last: events.at(-1)?.type }
+    }
+    expect((await visit("db", backup)).problem).toBeUndefined()
+    const refused = (cause) => ({
+      problem: expect.stringMatching(cause),
+      told: [expect.stringMatching(new RegExp(`^backup-stalled: .*${cause.source}`))],
+      last: "backup-incomplete"
+    })
+    expect(await visit("db", { ...backup, key: "cd".repeat(32) })).toEqual(refused(/encrypted/))
+    expect(await visit("other", backup)).toEqual(refused(/is the archive of another database/))
+    rmSync(backup.to, { recursive: true })
+    expect((await visit("db", backup)).told[0]).toMatch(/^backup-gap: .* has lost the backup of this database/)
+  },
+  timeoutMs
+)
+
+test(
+  "an open without the option that outlives the writer is noticed, and so is an open with another archive",
+  async () => {
+    await using files = makePrograms()
+    const directory = files.at("db")
+    const events = []
+    const options = (name) => ({ backup: { to: files.at(name) }, onEvent: (event) => events.push(event) })
+    const plain = await open(directory)
+    const db = await open(directory, options("archive"))
+    await eventOf(events, "backup-current")
+    const other = await open(directory, options("elsewhere"))
+    expect(events.at(-1)).toMatchObject({
+      type: "backup-stalled",
+      message: expect.stringContaining(`writes its backup to ${files.at("archive")}`)
+    })
+    await other.close()
+    expect(events.at(-1).type).toBe("backup-incomplete")
+    await db.close()
+    await order(plain)
+    await plain.close()
+    expect(readReports(directory)).toEqual([
+      expect.objectContaining({ state: "stopped", problem: expect.stringContaining("without the option") })
+    ])
+  },
+  timeoutMs
+)
+
+test("a new cause of a stall is reported at once, but new figures are not", () => {
+  const told = []
+  const alarm = new BackupAlarm(({ message }) => told.push(message))
+  const problems = ["is 3.0 s behind: log/01 is away", "is 2 min behind: log/02 is away", "is 3 min behind: wrong key"]
+  for (const [i, problem] of problems.entries()) alarm.check({ state: "failing", problem }, i * 1_000)
+  expect(told).toEqual([problems[0], problems[2]])
+})
 
 test("the event of a stalled backup is repeated every ten minutes, and a flapping archive gives few events", () => {
   const told = []

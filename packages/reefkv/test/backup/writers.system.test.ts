@@ -60,6 +60,15 @@ test(
     const { code, text } = await programs.ctl("--data", "db", "status")
     expect(text).toMatch(/^All is well\.\n\nbackup .* closed after all changes were sent; restores \S+ to \S+$/)
     expect(code).toBe(0)
+
+    expect(await programs.ctl("--data", "db", "put", "k", "v")).toEqual({
+      code: 0,
+      text: expect.stringContaining(`warning: the backup to ${to} stands still`)
+    })
+    expect(await programs.ctl("--data", "db", "status")).toEqual({
+      code: 1,
+      text: expect.stringContaining("`ctl` has changed the directory")
+    })
   },
   timeoutMs
 )
@@ -132,6 +141,26 @@ test(
     expect(events.map(({ type }) => type)).not.toContain("backup-incomplete")
     expect(await rowsIn(backup.to, { key })).toBe(5)
     expect(JSON.stringify(events) + programs.output()).not.toContain(key)
+  },
+  timeoutMs
+)
+
+test(
+  "a directory that becomes a node without the option is noticed, and so is a node with another archive and key",
+  async () => {
+    await using programs = makePrograms()
+    const [to, other] = [programs.at("archive"), programs.at("other")]
+    await (await open(programs.at("a"), { backup: { to } })).close()
+    await (await open({ backup: { to: other, key: "ab".repeat(32) } })).close()
+    const [host, second] = freeAddresses(2)
+    await using db = await open(programs.at("a"), { cluster: { host, peers: host }, onEvent: () => {} })
+    expect(await statusWith(db, "the cluster knows the backup", () => true)).toMatchObject({
+      to,
+      problem: expect.stringContaining("has become a node of this cluster")
+    })
+    const node = programs.reefkv(["node", "--data", "b", "--host", second, "--peers", host, "--backup.to", other])
+    await node.waitForLine(/does not run, because the cluster's backup goes to/)
+    await node.waitForLine(/cannot continue the backup when it leads the schedulers: .*encrypted/)
   },
   timeoutMs
 )

@@ -98,6 +98,9 @@ export const lagText = (ms: number): string => {
   return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${Math.round(ms / 3_600_000)} h`
 }
 
+/** Two problems with the same cause differ only in their figures, such as the lag and the names of objects. */
+export const causeOf = (problem: string): string => problem.replace(/\S*\d\S*( (s|min|h)\b)?/g, "")
+
 export interface BackupProblem {
   /** `backup-begins` is no failure: the first copy of a large database takes time. */
   readonly kind: "backup-stands" | "backup-begins"

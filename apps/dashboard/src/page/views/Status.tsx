@@ -1,7 +1,7 @@
 /** The first line of the page: what is wrong and what to do, or that all is well. */
 import type { BackupRow, Problem } from "@reefkv/server/dashboard"
 import { useMemo } from "react"
-import { counted, rate, sentence } from "../parts/format.ts"
+import { counted, duration, rate, sentence } from "../parts/format.ts"
 import { keepsText } from "../parts/words.ts"
 import { membersOf } from "../state/cluster.ts"
 import { regionLink, storeLink } from "../state/route.ts"
@@ -29,11 +29,12 @@ const ProblemLine = ({ problem }: { readonly problem: Problem }) => (
   </li>
 )
 
-const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19).replace("T", " ")} UTC`
+/** With milliseconds, so that `ctl restore --at` accepts both ends. */
+const timeText = (ms: number): string => new Date(ms).toISOString()
 
 const BackupLine = ({ backup: { lagMs, restorable, to } }: { readonly backup: BackupRow }) => (
   <p className="backup">
-    The backup to {to} is {(lagMs / 1_000).toFixed(1)} s behind.{" "}
+    The backup to {to} is {duration(lagMs)} behind.{" "}
     {restorable.length === 0
       ? "Nothing can be restored yet."
       : `It can restore ${restorable.map(({ fromMs, untilMs }) => `${timeText(fromMs)} to ${timeText(untilMs)}`).join(", and ")}.`}

@@ -29,11 +29,18 @@ export const backupRoutes = ({ backups }: SchedulerServiceShape, flush: FlushBac
     ),
     /** Removes the backup with the archive `to` from the status. */
     del("/backups", ({ query }) => Effect.as(backups.forget(query.get("to") ?? ""), json("The backup is forgotten."))),
-    /** Answers when the archive of `backup.to` has all committed transactions, or with status 504 and the reason. */
-    post("/backups/flush", () =>
-      Effect.flatMap(flush, (why) =>
-        why === undefined ? Effect.succeed(json("The archive is current.")) : refuse(504, why)
-      )
+    /**
+     * Answers when the archive of `backup.to` has all committed transactions, or with status 504 and the reason. If `to` names
+     * another archive, the status is 409.
+     */
+    post("/backups/flush", ({ query }) =>
+      Effect.gen(function* () {
+        const why = yield* flush
+        if (why !== undefined) return yield* refuse(504, why)
+        const own = backups.all().find(({ source }) => source === "option")?.to
+        if (own === undefined || own === (query.get("to") ?? own)) return json("The archive is current.")
+        return yield* refuse(409, `the leader of the schedulers writes the backup to ${own}`)
+      })
     )
   ]
 }
