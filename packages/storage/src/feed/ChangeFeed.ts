@@ -123,6 +123,7 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
       onDeleted: (range) => this.onRangeDeleted(range)
     })
     parts.router.observe(this)
+    parts.router.observe(this.deletedRanges)
   }
 
   /** Registrations, and bytes that wait for slow clients. */

@@ -3,12 +3,20 @@
  * cannot send it as rows. Instead it refuses a client whose position is older than the deletion.
  *
  * A deletion has no timestamp of its own, so the store takes one after it has applied the deletion. A snapshot at a later timestamp
- * shows the deletion. Followers keep this record too, because they may lead when the client comes back. A store that receives a
- * region by a snapshot does not learn of the region's earlier deletions.
+ * shows the deletion. Followers keep this record too, because they may lead when the client comes back. For the same reason a region's
+ * snapshot carries one range that covers the region's deletions, with the newest of their timestamps.
  */
-import type { WriteCommand, WriteObserver } from "@reefkv/core"
+import type { RegionObserver, WriteCommand, WriteObserver } from "@reefkv/core"
 import { EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
-import { compareBytes, compareEnds, type KeyRange, type RegionId, rangesOverlap } from "@reefkv/wire"
+import {
+  compareBytes,
+  compareEnds,
+  type KeyRange,
+  type metapb,
+  type RegionId,
+  type raft_serverpb,
+  rangesOverlap
+} from "@reefkv/wire"
 import { Effect, Schedule } from "effect"
 import type { TakeTimestamp } from "../command/CommitTimestamps.ts"
 import type { Fork } from "../region/SlicedReads.ts"
@@ -60,15 +68,20 @@ const load = (engine: EngineService): Array<Deletion> => {
   }
 }
 
+/** A deletion without a timestamp will get one above all others. */
+const isNewer = ({ ts }: Deletion, than: Deletion): boolean =>
+  than.ts !== undefined && (ts === undefined || ts > than.ts)
+
 const covering = (older: Deletion, newer: Deletion): Deletion => ({
-  ...newer,
+  ts: newer.ts,
+  isVisible: older.isVisible && newer.isVisible,
   start: compareBytes(older.start, newer.start) < 0 ? older.start : newer.start,
   end: compareEnds(older.end, newer.end) > 0 ? older.end : newer.end
 })
 
-export class DeletedRanges implements WriteObserver {
+export class DeletedRanges implements RegionObserver, WriteObserver {
   private readonly parts: DeletedRangesParts
-  /** In the order of the deletions, and so of their timestamps. */
+  /** In the order of their timestamps. */
   private readonly deletions: Array<Deletion>
   /** Defined while a deletion has no timestamp. */
   private waiting: Set<() => void> | undefined
@@ -110,12 +123,8 @@ export class DeletedRanges implements WriteObserver {
         ts: undefined,
         isVisible: false
       }
-      this.deletions.push(deletion)
-      const [oldest, next] = this.deletions
-      if (oldest && next && this.deletions.length > deletedRangesMax)
-        this.deletions.splice(0, 2, covering(oldest, next))
       // The record is in the deletion's own batch, so no crash can separate the two.
-      batch?.put("raft", recordKey, encode(this.deletions))
+      this.add(deletion, batch)
       this.hasUnwritten = true
       this.parts.onDeleted(deletion)
     }
@@ -126,6 +135,32 @@ export class DeletedRanges implements WriteObserver {
     this.hasUnwritten = false
     for (const deletion of this.deletions) deletion.isVisible = true
     this.startDating()
+  }
+
+  deletedRangeIn({ endKey, startKey }: metapb.Region): raft_serverpb.DeletedRange | undefined {
+    const found = this.deletions.filter(({ end, start }) => rangesOverlap(start, end, startKey, endKey))
+    if (found.length === 0) return undefined
+    const { end, start, ts = 0n } = found.reduce(covering)
+    return {
+      start: compareBytes(start, startKey) > 0 ? start : startKey,
+      end: compareEnds(end, endKey) < 0 ? end : endKey,
+      ts
+    }
+  }
+
+  onDeletedRange({ end, start, ts }: raft_serverpb.DeletedRange, batch: WriteBatch): void {
+    // The keys are views into the received message.
+    const range = { start: Uint8Array.from(start), end: Uint8Array.from(end) }
+    this.add({ ...range, ts: ts === 0n ? undefined : ts, isVisible: true }, batch)
+    if (ts === 0n) this.startDating()
+  }
+
+  private add(deletion: Deletion, batch: WriteBatch | undefined): void {
+    const { deletions } = this
+    deletions.splice(deletions.findLastIndex((known) => !isNewer(known, deletion)) + 1, 0, deletion)
+    const [oldest, next] = deletions
+    if (oldest && next && deletions.length > deletedRangesMax) deletions.splice(0, 2, covering(oldest, next))
+    batch?.put("raft", recordKey, encode(deletions))
   }
 
   private startDating(): void {

@@ -1205,6 +1205,8 @@ export interface RaftSnapshotData {
   mergedRecords: MergedRecord[]
   /** ReefKV's own: set if the region is frozen. */
   mergeState: MergeState | undefined
+  /** ReefKV's own: set if keys of the region were deleted without a transaction. */
+  deletedRange: DeletedRange | undefined
 }
 
 function makeRaftSnapshotData(partial: Partial<RaftSnapshotData> = {}): RaftSnapshotData {
@@ -1216,11 +1218,18 @@ function makeRaftSnapshotData(partial: Partial<RaftSnapshotData> = {}): RaftSnap
     meta: partial.meta,
     removedRecords: partial.removedRecords ?? [],
     mergedRecords: partial.mergedRecords ?? [],
-    mergeState: partial.mergeState
+    mergeState: partial.mergeState,
+    deletedRange: partial.deletedRange
   }
 }
 
 export function writeRaftSnapshotData(m: RaftSnapshotData, w: Writer): void {
+  if (m.deletedRange !== undefined) {
+    const start = w.mark()
+    writeDeletedRange(m.deletedRange, w)
+    w.lengthSince(start)
+    w.tag(16010)
+  }
   if (m.mergeState !== undefined) {
     const start = w.mark()
     writeMergeState(m.mergeState, w)
@@ -1276,7 +1285,8 @@ export function readRaftSnapshotData(r: Reader, end: number): RaftSnapshotData {
     meta: undefined,
     removedRecords: [],
     mergedRecords: [],
-    mergeState: undefined
+    mergeState: undefined,
+    deletedRange: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -1323,8 +1333,14 @@ export function readRaftSnapshotData(r: Reader, end: number): RaftSnapshotData {
         r.leave(to)
         break
       }
+      case 16010: {
+        const to = r.enter()
+        m.deletedRange = readDeletedRange(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "raft_serverpb.RaftSnapshotData", [1, 2, 3, 4, 5, 6, 7, 2000])
+        r.unknown(tag, "raft_serverpb.RaftSnapshotData", [1, 2, 3, 4, 5, 6, 7, 2000, 2001])
     }
   }
   return m
@@ -1335,6 +1351,69 @@ export const RaftSnapshotData: Codec<RaftSnapshotData> = {
   create: makeRaftSnapshotData,
   encode: writeRaftSnapshotData,
   decode: readRaftSnapshotData
+}
+
+/** ReefKV's own: storage/src/feed/DeletedRanges.ts. */
+export interface DeletedRange {
+  start: Uint8Array
+  end: Uint8Array
+  /** A timestamp from after the deletion, or 0 if the store has none yet. */
+  ts: bigint
+}
+
+function makeDeletedRange(partial: Partial<DeletedRange> = {}): DeletedRange {
+  return {
+    start: partial.start ?? EMPTY,
+    end: partial.end ?? EMPTY,
+    ts: partial.ts ?? 0n
+  }
+}
+
+export function writeDeletedRange(m: DeletedRange, w: Writer): void {
+  if (m.ts !== 0n) {
+    w.uint64(m.ts)
+    w.tag(24)
+  }
+  if (m.end.length > 0) {
+    w.bytes(m.end)
+    w.tag(18)
+  }
+  if (m.start.length > 0) {
+    w.bytes(m.start)
+    w.tag(10)
+  }
+}
+
+export function readDeletedRange(r: Reader, end: number): DeletedRange {
+  const m: DeletedRange = {
+    start: EMPTY,
+    end: EMPTY,
+    ts: 0n
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10:
+        m.start = r.bytes()
+        break
+      case 18:
+        m.end = r.bytes()
+        break
+      case 24:
+        m.ts = r.uint64()
+        break
+      default:
+        r.unknown(tag, "raft_serverpb.DeletedRange", [1, 2, 3])
+    }
+  }
+  return m
+}
+
+export const DeletedRange: Codec<DeletedRange> = {
+  name: "raft_serverpb.DeletedRange",
+  create: makeDeletedRange,
+  encode: writeDeletedRange,
+  decode: readDeletedRange
 }
 
 export interface StoreIdent {

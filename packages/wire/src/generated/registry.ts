@@ -562,6 +562,7 @@ export const codecs: readonly Codec<object>[] = [
   raft_serverpb.TabletSnapshotResponse,
   raft_serverpb.KeyValue,
   raft_serverpb.RaftSnapshotData,
+  raft_serverpb.DeletedRange,
   raft_serverpb.StoreIdent,
   raft_serverpb.StoreRecoverState,
   raft_serverpb.RaftLocalState,

@@ -3,7 +3,8 @@
  * detection, the largest timestamp read. The store's loop calls them in the same synchronous step in which the change becomes
  * visible. A hook must not throw, wait, or call the router.
  */
-import type { metapb, RegionId } from "@reefkv/wire"
+import type { WriteBatch } from "@reefkv/engine"
+import type { metapb, RegionId, raft_serverpb } from "@reefkv/wire"
 
 /**
  * What has happened to a region on this store; `region` is its state afterwards. Handle every type by name, and end the switch
@@ -47,6 +48,10 @@ export interface RegionObserver {
   readonly onReplicaRead?: (regionId: RegionId, ts: bigint, askAgain: () => void) => boolean
   /** Versions below these safe points were deleted from this store's data, or are about to be. At once for the known ones. */
   readonly onSafePoints?: (points: ReadonlyArray<SafePoint>) => void
+  /** The store sends a snapshot of this region. The result covers its range deletions, which leave no trace in the data. */
+  readonly deletedRangeIn?: (region: metapb.Region) => raft_serverpb.DeletedRange | undefined
+  /** A snapshot has brought the result of its sender's `deletedRangeIn`. `batch` is durable before the snapshot is applied. */
+  readonly onDeletedRange?: (range: raft_serverpb.DeletedRange, batch: WriteBatch) => void
 }
 
 /** Calls the hooks of `observer` that are about a change. For implementations of the router. */

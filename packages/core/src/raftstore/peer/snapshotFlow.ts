@@ -17,7 +17,7 @@
 import { type EngineError, WriteBatch } from "@reefkv/engine"
 import { epochOf, formatPeer, type metapb, type raft_serverpb } from "@reefkv/wire"
 import { Cause, Effect, Stream } from "effect"
-import type { Message, Ready } from "../../raft/index.ts"
+import type { Message, Ready, Snapshot } from "../../raft/index.ts"
 import { fromEraft, toRaftMessage } from "../codec/messageCodec.ts"
 import { decodeSafePoints, encodeSafePoints } from "../codec/safePointCodec.ts"
 import type { SnapshotRefused } from "../contract/Router.ts"
@@ -25,12 +25,19 @@ import type { IncomingProgress, IncomingSnapshot } from "../state/IncomingSnapsh
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { type StoreMessage, weightOf } from "../state/storeMessage.ts"
+import { decodeManifest, encodeManifest } from "../workers/snapshot/format.ts"
 import { refuseOverlap } from "../workers/snapshot/overlap.ts"
 import { dropStaged, readHead, receiveSnapshot, type StagedSnapshot } from "../workers/snapshot/stage.ts"
 import { containDamage, markDamaged } from "./damage.ts"
 import { endReplacedSource, takeSource, whyNotReplaceSource } from "./mergeSource.ts"
 
 // ---- sending
+
+const withDeletedRange = (store: StoreState, snapshot: Snapshot): Snapshot => {
+  const manifest = decodeManifest(snapshot.data)
+  const deletedRange = store.regions.deletedRangeIn(manifest.region)
+  return deletedRange === undefined ? snapshot : { ...snapshot, data: encodeManifest({ ...manifest, deletedRange }) }
+}
 
 export const startSnapshotSend = (store: StoreState, peer: Peer, to: metapb.Peer, message: Message): void => {
   const { regionId } = peer
@@ -42,9 +49,9 @@ export const startSnapshotSend = (store: StoreState, peer: Peer, to: metapb.Peer
   const envelope = { regionId, from: peer.meta, to, epoch: epochOf(peer.region) }
   const index = message.snapshot?.metadata.index ?? 0
   store.emit({ type: "SnapshotGenerated", storeId: store.storeId, regionId, index, toPeerId: to.id })
-  // The worker calls it after it has taken the engine's snapshot, so the safe points cover all deletes in that.
+  // The worker calls it after it has taken the engine's snapshot, so the safe points and the range cover all deletes in that.
   const head = (snapshot: Message["snapshot"]) => ({
-    ...toRaftMessage(envelope, { ...message, snapshot }),
+    ...toRaftMessage(envelope, { ...message, snapshot: snapshot && withDeletedRange(store, snapshot) }),
     extraCtx: encodeSafePoints(store.safePoints.all())
   })
   store.offLoop(store.services.workers.sendSnapshot, { regionId, toStoreId: to.storeId, head }, (answer) => {
@@ -109,6 +116,7 @@ const stage = (
     snapshot.progress.state === "receiving" ? Effect.succeed(chunk) : Effect.fail(refused(peerIsGone))
   )
   return keepSafePoints(store, head).pipe(
+    Effect.andThen(keepDeletedRange(store, snapshot)),
     Effect.andThen(receiveSnapshot(store.engine, head, snapshot, wanted)),
     Effect.timeoutOption(store.config.snapshotTimeoutMs),
     Effect.flatMap((all) =>
@@ -127,6 +135,16 @@ const keepSafePoints = (store: StoreState, head: raft_serverpb.RaftMessage): Eff
     if (head.extraCtx.length === 0) return Effect.void
     const batch = new WriteBatch()
     store.safePoints.raise(decodeSafePoints(head.extraCtx), "snapshot", batch)
+    return store.engine.write(batch, { sync: false })
+  })
+
+/** The sync of the staged snapshot makes it durable. */
+const keepDeletedRange = (store: StoreState, { snapshot }: IncomingSnapshot): Effect.Effect<void, EngineError> =>
+  Effect.suspend(() => {
+    const { deletedRange } = decodeManifest(snapshot.data)
+    if (deletedRange === undefined) return Effect.void
+    const batch = new WriteBatch()
+    store.regions.onDeletedRange(deletedRange, batch)
     return store.engine.write(batch, { sync: false })
   })
 

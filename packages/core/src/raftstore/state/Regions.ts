@@ -5,7 +5,8 @@
  *
  * A peer that was created by a message has no range yet: it is in the map of peers only.
  */
-import { findPeerById, type metapb, type RegionId } from "@reefkv/wire"
+import type { WriteBatch } from "@reefkv/engine"
+import { findPeerById, type metapb, type RegionId, type raft_serverpb } from "@reefkv/wire"
 import { notifyOfChange, type RegionChange, type RegionObserver, type SafePoint } from "../contract/RegionObserver.ts"
 import type { StoreEvent } from "../contract/StoreEvent.ts"
 import type { Peer } from "./Peer.ts"
@@ -108,6 +109,14 @@ export class Regions {
 
   onSafePoints(points: ReadonlyArray<SafePoint>): void {
     for (const observer of this.observers) observer.onSafePoints?.(points)
+  }
+
+  deletedRangeIn(region: metapb.Region): raft_serverpb.DeletedRange | undefined {
+    return this.observers.flatMap((observer) => observer.deletedRangeIn?.(region) ?? [])[0]
+  }
+
+  onDeletedRange(range: raft_serverpb.DeletedRange, batch: WriteBatch): void {
+    for (const observer of this.observers) observer.onDeletedRange?.(range, batch)
   }
 
   /** False if an observer delays the read; it calls `askAgain` later. */

@@ -62,15 +62,18 @@ export interface MergeRecords {
 export interface Manifest extends MergeRecords {
   readonly region: metapb.Region
   readonly estimatedBytes: number
+  /** See `RegionObserver.deletedRangeIn`. */
+  readonly deletedRange?: raft_serverpb.DeletedRange | undefined
 }
 
-export const encodeManifest = ({ estimatedBytes, freeze, lastSourceId, region }: Manifest): Uint8Array =>
+export const encodeManifest = ({ deletedRange, estimatedBytes, freeze, lastSourceId, region }: Manifest): Uint8Array =>
   encode(
     raft_serverpb.RaftSnapshotData,
     raft_serverpb.RaftSnapshotData.create({
       region,
       fileSize: estimatedBytes,
       version: freeze === undefined && lastSourceId === undefined ? formatVersion : mergeManifestVersion,
+      deletedRange,
       mergeState: freeze && mergeStateOf(freeze),
       mergedRecords: lastSourceId === undefined ? [] : [mergedRecordOf(region.id, lastSourceId)]
     })
@@ -100,7 +103,7 @@ export const decodeManifest = (bytes: Uint8Array): Manifest => {
   if (freeze === undefined && data.mergeState !== undefined) return refuse("the manifest's merge has no target")
   const lastSourceId = data.mergedRecords[0]?.sourceRegionId
   if (lastSourceId === region.id) return refuse(`region ${region.id} cannot have merged into itself`)
-  return { region, estimatedBytes: data.fileSize, freeze, lastSourceId }
+  return { region, estimatedBytes: data.fileSize, freeze, lastSourceId, deletedRange: data.deletedRange }
 }
 
 // ---- totals

@@ -57,6 +57,22 @@ export const rangeDeletions: Scenarios = {
       watch("m", before)(changed)
     }
   },
+  "watch/range-deletion-before-a-snapshot": {
+    what: "a store that gets a region by a snapshot knows of the region's earlier range deletions, also after a restart",
+    options: { stores: 4 },
+    plot: (s, { spares: [spare] }) => {
+      const { before, deleteRange, now, watch, write } = setUp(s)
+      s.run.wait("a range deletion", deleteRange)
+      const after = now()
+      write("k2", "m")
+      s.addCaughtUp("k", spare)
+      if (s.rng.chance(0.5)) s.restartAll()
+      s.transferLeader("k", spare)
+      watch("k", before)(deleted)
+      watch("k", after)(changed)
+      watch("m", before)(changed)
+    }
+  },
   "watch/range-deletion-at-a-power-loss": {
     what: "stores that lose power after they have applied a range deletion, and before it has a timestamp, still know of it",
     plot: (s) => {
