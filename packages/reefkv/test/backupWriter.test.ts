@@ -523,6 +523,20 @@ test(
 )
 
 test(
+  "a backup works without the right to delete objects",
+  inWorld(function* ({ archive, store }) {
+    const denied = Effect.fail(new ArchiveError({ reason: "denied", message: "AccessDenied" }))
+    yield* store.write({ a: "1" })
+    const writer = yield* startWriter(store, { ...archive, delete: () => denied })
+    yield* until("a base or a failure", () => writer.events.length > 0)
+    yield* store.write({ b: "2" })
+    expect(typesOf(writer)).toEqual(["base"])
+    yield* writer.flush
+    expect(yield* keysAt(archive)).toEqual({ a: "1", b: "2" })
+  })
+)
+
+test(
   "a foreign database and an older copy are refused without a change, and a restored one continues after a gap",
   inWorld(function* ({ archive, store }) {
     const first = yield* startWriter(store, archive)

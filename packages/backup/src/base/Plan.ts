@@ -82,7 +82,13 @@ export const removePlan = Effect.fnUntraced(function* (archive: Archive) {
   yield* Effect.forEach(names.filter(isLeftOver), (name) => archive.delete(name), {
     concurrency: deletesMax,
     discard: true
-  })
+  }).pipe(
+    // Credentials that may only add objects are a protection that users choose. Readers ignore the plan of a complete backup.
+    Effect.catchIf(
+      ({ reason }) => reason === "denied",
+      ({ message }) => Effect.logWarning(`the backup is complete, but its files of progress stay: ${message}`)
+    )
+  )
 }, withArchiveRetries)
 
 /** The data that most databases do not have. It gets one file for each kind, and only if there is a key. */
