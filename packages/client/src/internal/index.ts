@@ -3,6 +3,7 @@ export {
   type Commits,
   isInsideTransaction,
   isolationOf,
+  isRangeDeletion,
   isUnimplemented,
   makeClients,
   type OpenCommitFeed,
