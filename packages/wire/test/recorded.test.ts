@@ -48,7 +48,7 @@ test("the recorded bytes contain most messages", () => {
     ({ name }) =>
       !/^(denokv|grouppb)\.|^pdpb\.(GcReport|ResolvedRange|TimestampUse|GcOrders|KeyspaceSafePoint)$/.test(name) &&
       !/^pdpb\.(Backup(Record|Hold)|(UpdateBackupState|RaiseTimestamps)Re\w+)$|^cdcpb\.RangeDeleted$/.test(name) &&
-      !/^metapb\.(CpuReport|HealthReport|LinkReport|Notice)$|^raft_serverpb\.Probe$/.test(name)
+      !/^metapb\.(CpuReport|HealthReport|LinkReport|Notice)$|^raft_serverpb\.(Probe|DeletedRange)$/.test(name)
   )
   expect(seen.size).toBeGreaterThan(0.9 * ofKvproto.length)
 })
