@@ -83,6 +83,11 @@ export const resumedSource = Effect.fnUntraced(function* (
     return yield* refuse(`${has} to the time ${timeText(targetMs)}`, `Finish it with that time, or ${orNew}`)
   }
   // An automatic restore has no moment of its own: it must not miss what the archive has gained since it began.
-  const target = journal.isAutomatic && at === undefined ? endOf(timeline, base) : journal.target
-  return { archive, timeline, base, target }
+  const wantsNewest = at === undefined && journal.asked === undefined && (journal.isAutomatic || isAutomatic)
+  if (!wantsNewest) return { archive, timeline, base, target: journal.target }
+  if (damage !== undefined) return yield* refuse(damage)
+  if (base.end !== undefined && base.end.timestamp < endOf(timeline, timeline.bases.at(-1) ?? base)) {
+    return yield* refuse(`${has}, and that archive has a newer state after a gap`, `To get it, ${orNew}`)
+  }
+  return { archive, timeline, base, target: endOf(timeline, base) }
 })

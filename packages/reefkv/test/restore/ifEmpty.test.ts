@@ -4,7 +4,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { restoreDirectoryIfEmpty, restoreIfEmpty } from "@reefkv/backup/internal"
-import { Effect } from "effect"
+import { Deferred, Effect } from "effect"
 import { inWorld, openStore, startWriter } from "../writerWorld.ts"
 
 const away = () => makeMemoryArchive({ isAway: true })
@@ -52,3 +52,31 @@ test("a new directory gets the newest state once, however many ask at the same t
   })
   await Effect.runPromise(Effect.scoped(story)).finally(() => rmSync(parent, { recursive: true }))
 })
+
+test(
+  "an interrupted restore does not end with an old state if the archive has gone on",
+  inWorld(function* ({ archive, store }) {
+    const writer = yield* startWriter(store, archive)
+    yield* store.write({ a: "1" })
+    yield* writer.flush
+    const interrupted = Effect.fnUntraced(function* (restore) {
+      const target = yield* openStore()
+      const reached = Deferred.makeUnsafe()
+      const onProgress = ({ step }) => step === "base" && Deferred.doneUnsafe(reached, Effect.void)
+      yield* Effect.raceFirst(restore(target.endpoint, { onProgress }), Deferred.await(reached))
+      return target
+    })
+    const ifEmpty = (endpoint, options) => restoreIfEmpty(endpoint, archive, options)
+    const [early, late] = [yield* interrupted(ifEmpty), yield* interrupted(ifEmpty)]
+    yield* store.write({ a: "2" })
+    yield* writer.flush
+    yield* writer.close
+    yield* ifEmpty(early.endpoint)
+    expect(yield* early.all).toEqual({ a: "2" })
+
+    // The restored database takes the archive over, so the log of the first base ends.
+    yield* early.write({ a: "3" })
+    yield* (yield* startWriter(early, archive)).flush
+    expect((yield* Effect.flip(ifEmpty(late.endpoint))).message).toContain("has a newer state")
+  })
+)
