@@ -51,8 +51,8 @@ export const readBase = Effect.fnUntraced(function* (
   return layers
 })
 
-/** Reads all files. Fails with the names of those that are damaged or absent. */
-export const checkBase = Effect.fnUntraced(function* (base: Base, progress?: ShownProgress) {
+/** Reads all files, and returns a message for each one that is damaged or absent. */
+export const findDamagedFiles = Effect.fnUntraced(function* (base: Base, progress?: ShownProgress) {
   const files = base.flatMap(({ archive, manifest }) => manifest.files.map((file) => ({ archive, file })))
   let done = 0
   const problemsOf = Effect.fnUntraced(function* ({ archive, file }: (typeof files)[number]) {
@@ -69,11 +69,18 @@ export const checkBase = Effect.fnUntraced(function* (base: Base, progress?: Sho
     progress?.show(++done, files.length, `${done} of ${plural(files.length, "file")}`)
     return problems
   })
-  const problems = yield* Effect.forEach(files, problemsOf, { concurrency: checksMax }).pipe(
+  return yield* Effect.forEach(files, problemsOf, { concurrency: checksMax }).pipe(
     Effect.map((all) => all.flat()),
     Effect.ensuring(Effect.sync(() => progress?.end()))
   )
-  if (problems.length > 0) {
-    return yield* new BackupError({ message: `${problems.join("\n       ")}\n       Nothing was written.` })
-  }
+})
+
+/** Each line after the first is indented like the text after "error: ". */
+export const damageError = (lines: ReadonlyArray<string>): BackupError =>
+  new BackupError({ message: lines.join("\n       ") })
+
+/** The check before the first write. It fails with the names of the files that are damaged or absent. */
+export const checkBase = Effect.fnUntraced(function* (base: Base, progress?: ShownProgress) {
+  const problems = yield* findDamagedFiles(base, progress)
+  if (problems.length > 0) return yield* damageError([...problems, "Nothing was written."])
 })

@@ -1,6 +1,6 @@
 /** Reads a manual backup through, and those that it builds on. */
 import { Effect } from "effect"
-import { checkBase } from "../base/readBase.ts"
+import { damageError, findDamagedFiles } from "../base/readBase.ts"
 import type { ShownProgress } from "../endpoint/BackupEndpoint.ts"
 import { type Access, readBackup, withErrorsAt } from "./locations.ts"
 
@@ -10,7 +10,8 @@ export const verifyManual = (location: string, access: Access | undefined, progr
     location,
     Effect.gen(function* () {
       const base = yield* readBackup(location, access)
-      yield* checkBase(base, progress)
+      const problems = yield* findDamagedFiles(base, progress)
+      if (problems.length > 0) return yield* damageError(problems)
       const files = base.reduce((sum, { manifest }) => sum + manifest.files.length, 0)
       return { files, timestamp: BigInt(base[0].manifest.timestamp) }
     })

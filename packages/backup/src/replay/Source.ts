@@ -2,7 +2,7 @@
 import { type Archive, type ArchiveError, within } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
-import { type Base, checkBase, readBase } from "../base/readBase.ts"
+import { type Base, checkBase, damageError, findDamagedFiles, readBase } from "../base/readBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import { plural } from "../common/units.ts"
 import type { BaseEntry, LogChange } from "../log/LogObject.ts"
@@ -91,9 +91,12 @@ export const walkLog = Effect.fnUntraced(function* <E>(
   }
 }, Effect.scoped)
 
+const failIfAny = (problems: ReadonlyArray<string>) =>
+  problems.length > 0 ? Effect.fail(damageError(problems)) : Effect.void
+
 /** Handles an error of the base's restore. If a file was deleted or damaged since the check, a new check names the cause. */
 export const explainInBase = (source: Source, base: Base) =>
   Effect.fnUntraced(function* (error: ReadError) {
-    if (isDamage(error)) yield* checkBaseOf(source, base, undefined)
+    if (isDamage(error)) yield* inBase(source, Effect.flatMap(findDamagedFiles(base), failIfAny))
     return yield* error
   })

@@ -1,7 +1,7 @@
 /** Reads all that a restore could need from a continuous archive, and tells which times can be restored. It changes nothing. */
 import type { Archive } from "@reefkv/archive/internal"
 import { Effect, Result } from "effect"
-import { checkBase } from "../base/readBase.ts"
+import { findDamagedFiles } from "../base/readBase.ts"
 import type { BackupError } from "../common/BackupError.ts"
 import { plural } from "../common/units.ts"
 import { type Interval, restorableOf, type Timeline } from "../log/Timeline.ts"
@@ -36,10 +36,11 @@ const checkBases = Effect.fnUntraced(function* (archive: Archive, { bases }: Tim
     const note = `${index + 1} of ${plural(bases.length, "base")}`
     const show = (done: number, total: number) =>
       onProgress?.({ step: "check-base", done: index + done / total, total: bases.length, note })
-    const check = Effect.flatMap(readAnnouncedBase(archive, entry), (base) => checkBase(base, { show, end: () => {} }))
-    const result = yield* Effect.result(check)
-    if (Result.isFailure(result))
-      damaged.push({ timestamp: entry.timestamp, problem: yield* problemOf(result.failure) })
+    const check = Effect.flatMap(readAnnouncedBase(archive, entry), (base) =>
+      findDamagedFiles(base, { show, end: () => {} })
+    )
+    const problems = yield* Effect.catch(check, (error) => Effect.map(problemOf(error), (problem) => [problem]))
+    for (const problem of problems) damaged.push({ timestamp: entry.timestamp, problem })
   }
   return damaged
 })

@@ -75,6 +75,21 @@ test(
 )
 
 test(
+  "a damaged last object hides the newest state, and the times before it can be restored",
+  inWorld(function* ({ archive, store }) {
+    const [first] = yield* fill(store, archive)
+    const name = logName((yield* readTimeline(archive)).last.number)
+    archive.objects.set(name, archive.objects.get(name).subarray(0, -1))
+    expect(yield* refusalOf((target) => restoreIfEmpty(target, archive))).toContain(name)
+    expect(yield* refusalOf((target) => restoreAt(archive, target))).toContain("can restore the times from")
+    expect((yield* verifyArchive(archive)).problems.join()).toContain(name)
+    const target = yield* openStore()
+    yield* restoreAt(archive, target.endpoint, { at: first })
+    expect(yield* target.all).toEqual({ a: "1" })
+  })
+)
+
+test(
   "an interrupted restore is marked, refuses another time and another archive, and continues",
   inWorld(function* ({ archive, store }) {
     const [first, second] = yield* fill(store, archive)

@@ -1,22 +1,16 @@
 import { expect, test } from "bun:test"
-import { existsSync, writeFileSync } from "node:fs"
-import { awaitCondition } from "@reefkv/process/testing"
+import { existsSync, readdirSync, rmSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { freeAddresses } from "@reefkv/process/testing"
 import { open } from "../../src/index.ts"
 import { makePrograms } from "../backup/programs.ts"
-import { look, order, orders } from "../backup/shop.ts"
+import { look, order } from "../backup/shop.ts"
+import { archiveOrders } from "./archived.ts"
 
 test("a wrong clear() is undone by a program and by ctl, and a wrong key restores nothing", async () => {
   await using files = makePrograms()
   const [to, key, wrong] = [files.at("archive"), "ab".repeat(32), "cd".repeat(32)]
-  const events = []
-  const db = await open(files.at("db"), { backup: { to, key }, onEvent: ({ type }) => events.push(type) })
-  await order(db)
-  await awaitCondition("the first base", () => events.find((type) => type === "backup-current"))
-  await order(db)
-  const at = new Date(Date.now() + 50)
-  await awaitCondition("a later time", () => Date.now() > at.getTime() + 50 || undefined)
-  await db.in(orders).clear()
-  await db.close()
+  const at = await archiveOrders({ to, key })
 
   await using copy = await open(":memory:")
   await expect(copy.restore(to, { at: "yesterday", key })).rejects.toThrow("at must be a Date")
@@ -39,3 +33,48 @@ test("a wrong clear() is undone by a program and by ctl, and a wrong key restore
   const verified = await files.ctl("backup", "verify", to, "--key-file", "key")
   expect(verified).toMatchObject({ code: 0, text: expect.stringContaining("The archive is intact") })
 }, 60_000)
+
+test("a killed restore leaves a directory that does not open, and one of two new processes finishes it", async () => {
+  await using files = makePrograms()
+  const [to, directory] = [files.at("archive"), files.at("db")]
+  await archiveOrders({ to })
+  const start = (...step) => files.start(join(import.meta.dir, "restorer.ts"), [to, directory, ...step]).awaitEnd()
+  for (const step of ["base", "log"]) {
+    expect(await start(step)).toMatchObject({ signal: "SIGKILL" })
+    await expect(open(directory)).rejects.toThrow("restore")
+  }
+  const found = (await Promise.all([start(), start()])).map(({ code, lines }) => {
+    expect(code, lines.join("\n")).toBe(0)
+    return JSON.parse(lines.at(-1))
+  })
+  for (const one of found) expect(one).toMatchObject({ rows: 1, newest: 3, counter: 3 })
+  expect(found.map(({ hasRestored }) => hasRestored).sort()).toEqual([false, true])
+}, 120_000)
+
+test("ctl restores a time into a cluster, and refuses a cluster with data", async () => {
+  await using files = makePrograms()
+  const to = files.at("archive")
+  const at = await archiveOrders({ to })
+  const [host] = freeAddresses(1)
+  await using db = await open(files.at("node"), { cluster: { host, peers: host }, onEvent() {} })
+  const { code, text } = await files.ctl("--pd", host, "restore", to, "--at", at.toISOString())
+  expect(code, text).toBe(0)
+  expect(await look(db)).toMatchObject({ rows: 2, counter: 2 })
+  await expect(db.restore(to)).rejects.toThrow("the cluster is not empty")
+  expect(await order(db)).toBe(3)
+}, 120_000)
+
+test("ctl verifies a manual backup, and names a missing file", async () => {
+  await using files = makePrograms()
+  const to = files.at("manual")
+  await using db = await open(":memory:")
+  await order(db)
+  await db.backup(to)
+  await expect(db.restore(to, { at: new Date() })).rejects.toThrow("only one moment")
+  expect(await files.ctl("backup", "verify", to)).toMatchObject({ code: 0, text: expect.stringContaining("is intact") })
+  const name = readdirSync(to).find((one) => one.endsWith(".txn"))
+  rmSync(join(to, name))
+  const { code, text } = await files.ctl("backup", "verify", to)
+  expect({ code, text }).toEqual({ code: 1, text: expect.stringContaining(name) })
+  expect(text).not.toContain("Nothing was written")
+}, 120_000)
