@@ -10,7 +10,7 @@ const fixed: Readonly<Record<string, ReadonlyArray<number>>> = {
   raw: [1, 2, 3, 4],
   ttl: [1, 2, 3, 4],
   watch: [3, 72],
-  backup: [1, 2],
+  backup: [11, 12],
   swaps: [1, 2],
   group: [1, 4, 6],
   snapshots: [1797504794001]

@@ -151,7 +151,7 @@ export class BaseSchedule {
     const ageMs = nowMs - physicalMsOf(currentBase.timestamp)
     const grown = last.logBytes - baseLogBytes
     if (ageMs >= baseEveryMsMin && grown > Math.max(logBytesMin, currentBase.bytes)) return {}
-    if (ageMs < dayMs) return undefined
+    if (ageMs < (this.parts.state.options.baseEveryMs ?? dayMs)) return undefined
     if (grown > 0) return {}
     return nowMs < this.compareAtMs ? undefined : { unlessSameAs: currentBase.content }
   }

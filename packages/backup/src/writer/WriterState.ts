@@ -13,6 +13,8 @@ const silenceMsMax = 60_000
 export interface WriterOptions {
   /** For how long a time stays restorable. */
   readonly keepMs: number
+  /** The age at which a base gets a successor. The default is a day, which is too long for the simulator. */
+  readonly baseEveryMs?: number
   /** Called when the state, the problem or the restorable times have changed. */
   readonly onStatus?: (status: BackupStatus) => void
   readonly onEvent?: (event: WriterEvent) => void

@@ -1,9 +1,8 @@
 /** The target of a restore, as a map. The real targets have tests of their own, and a second cluster would double the cost of a run. */
 import type { BackupEndpoint } from "@reefkv/backup/internal"
-import { compareBytes, type Item } from "@reefkv/wire"
+import { compareBytes } from "@reefkv/wire"
 import { Effect } from "effect"
-
-export const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex")
+import { textOf } from "./Witness.ts"
 
 const mapRecords = (): BackupEndpoint["records"] => {
   const texts = new Map<string, string>()
@@ -21,35 +20,39 @@ const mapRecords = (): BackupEndpoint["records"] => {
   }
 }
 
-/** `items` receives the restored keys, by their hex form. */
-export const mapEndpoint = (items: Map<string, Item>): BackupEndpoint => {
-  const txn: BackupEndpoint["data"]["kinds"][number] = {
-    kind: "txn",
-    pages: ({ end, start }) => {
-      const page = [...items.values()]
-        .filter(({ key }) => compareBytes(key, start) >= 0 && (end.length === 0 || compareBytes(key, end) < 0))
-        .sort((a, b) => compareBytes(a.key, b.key))
-      const pages = [page]
-      return Effect.sync(() => pages.pop())
-    },
-    write: (written) =>
-      Effect.sync(() => {
-        for (const { key, value } of written) {
-          if (value === undefined) items.delete(hexOf(key))
-          else items.set(hexOf(key), { key: Uint8Array.from(key), value: Uint8Array.from(value), expiresAt: 0 })
-        }
-        return written.filter(({ value }) => value !== undefined).length
-      })
-  }
+const mapData = (kind: "raw" | "txn", entries: Map<string, string>): BackupEndpoint["data"]["kinds"][number] => ({
+  kind,
+  pages: ({ end, start }) => {
+    const page = [...entries]
+      .map(([key, value]) => ({ key: Buffer.from(key), value: Buffer.from(value), expiresAt: 0 }))
+      .filter(({ key }) => compareBytes(key, start) >= 0 && (end.length === 0 || compareBytes(key, end) < 0))
+      .sort((a, b) => compareBytes(a.key, b.key))
+    const pages = [page]
+    return Effect.sync(() => pages.pop())
+  },
+  write: (written) =>
+    Effect.sync(() => {
+      for (const { key, value } of written) {
+        if (value === undefined) entries.delete(textOf(key))
+        else entries.set(textOf(key), textOf(value))
+      }
+      return written.filter(({ value }) => value !== undefined).length
+    })
+})
+
+/** `txn` and `raw` receive the restored keys and values, which must be text. */
+export const mapEndpoint = () => {
+  const [txn, raw] = [new Map<string, string>(), new Map<string, string>()]
+  const kinds = [mapData("txn", txn), mapData("raw", raw)]
   const timestamp = Effect.succeed(1n)
-  return {
+  const endpoint: BackupEndpoint = {
     noun: "database",
     clusterId: 1n,
     records: mapRecords(),
     data: {
-      form: { apiVersion: "V1", keyspace: undefined },
-      kinds: [txn],
-      kindsFor: () => [txn],
+      form: { apiVersion: "DUAL", keyspace: undefined },
+      kinds,
+      kindsFor: (wanted) => kinds.filter(({ kind }) => wanted.includes(kind)),
       families: [],
       timestamp,
       heldTimestamp: () => timestamp,
@@ -61,4 +64,5 @@ export const mapEndpoint = (items: Map<string, Item>): BackupEndpoint => {
     regions: Effect.succeed([]),
     hold: () => Effect.die("a restore holds no versions")
   }
+  return { endpoint, txn, raw }
 }
