@@ -47,7 +47,7 @@ beforeAll(async () => {
   source = await startCluster({ stores: 1, engine: "memory", storeFlags: { "storage.api-version": "v1" } })
   target = await startCluster({ stores: 1, engine: "sqlite", storeFlags: { "storage.api-version": "v2" } })
   const names = ["first", "second", "damaged", "third", "fourth", "raw", "copy", "lost", "readonly"]
-  for (const name of [...names, "expiring", "expired"]) {
+  for (const name of [...names, "expiring", "expired", "emptied"]) {
     const body = JSON.stringify({ name })
     await fetch(`http://${target.scheduler.address}/pd/api/v2/keyspaces`, { method: "POST", body })
   }
@@ -158,10 +158,20 @@ test(
       { name: "000001.txn", items: files[0].items }
     ]
     const path = join(name, `restore-${await clusterIdOf(target)}.jsonl`)
-    writeFileSync(path, journal.map((line) => `${JSON.stringify(line)}\n`).join(""))
+    const writeJournal = () => writeFileSync(path, journal.map((line) => `${JSON.stringify(line)}\n`).join(""))
+    writeJournal()
+    // One key stands for the finished part, so the result shows that the part is not written again.
+    await using third = await connect(target.scheduler.address, { apiVersion: "V2", keyspace: "third" })
+    await third.transaction((txn) => txn.put(keyOf(1), "restored"))
     expect(await restore("third", "interrupted")).toBeArray()
     const atFull = await dataOf(db, plan.timestamp)
-    expect((await restoredIn("third")).size).toBe(atFull.size - files[0].items)
+    expect((await restoredIn("third")).size).toBe(atFull.size - files[0].items + 1)
+
+    // A user has emptied the target after the interruption.
+    journal[0] = { backup: again.sha256, keyspace: "emptied" }
+    writeJournal()
+    expect(await restore("emptied", "interrupted")).toBeArray()
+    expect(await restoredIn("emptied")).toEqual(atFull)
   },
   setupMs
 )
@@ -267,7 +277,7 @@ test(
     await awaitCondition("the key has expired", async () => (await kv.get("short")) === undefined || undefined)
     const printed = await restore("expired", "expiring")
     expect(`${printed}`).toStartWith(
-      "1 key restored, read again and found equal\nLeft out: 11 other keyspaces (DEFAULT, "
+      "1 key restored, read again and found equal\nLeft out: 12 other keyspaces (DEFAULT, "
     )
   },
   setupMs

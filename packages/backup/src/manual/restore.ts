@@ -8,7 +8,7 @@
 import { join } from "node:path"
 import { Effect } from "effect"
 import { checkBase } from "../base/readBase.ts"
-import { checkTarget, refuseUnlessEmpty, restoreBase } from "../base/restoreBase.ts"
+import { checkTarget, firstKeyOf, refuseUnlessEmpty, restoreBase } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint, ShownProgress } from "../endpoint/BackupEndpoint.ts"
 import { halfRestored, readRestoreMark, setRestoreMark } from "../endpoint/restoreMark.ts"
@@ -36,9 +36,11 @@ const run = Effect.fnUntraced(function* <E, R>(
   const endpoint = yield* openEndpoint
   const path = progressDir && join(progressDir, `restore-${endpoint.clusterId}.jsonl`)
   const plan = { backup: sha256, keyspace: endpoint.data.form.keyspace?.name ?? "" }
-  const inFile = path === undefined ? undefined : yield* readJournalFile(path, plan)
+  // A user may have emptied the target after an interruption, and the finished parts are then gone.
+  const hasKeys = (yield* firstKeyOf(endpoint)) !== undefined
+  const inFile = path !== undefined && hasKeys ? yield* readJournalFile(path, plan) : undefined
   const found = yield* readRestoreMark(endpoint)
-  const inMark = found?.manual?.sha256 === sha256 ? found.manual : undefined
+  const inMark = hasKeys && found?.manual?.sha256 === sha256 ? found.manual : undefined
   if (inMark === undefined && (inFile === undefined || found !== undefined)) {
     // Another restore that has written nothing can be replaced.
     yield* Effect.catchTag(refuseUnlessEmpty(endpoint), "BackupError", (error) =>

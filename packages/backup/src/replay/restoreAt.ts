@@ -10,7 +10,7 @@ import type { KvError } from "@reefkv/client"
 import { Effect } from "effect"
 import type { Base } from "../base/readBase.ts"
 import { readRange } from "../base/readRange.ts"
-import { checkTarget, refuseUnlessEmpty, restoreBase } from "../base/restoreBase.ts"
+import { checkTarget, firstKeyOf, refuseUnlessEmpty, restoreBase } from "../base/restoreBase.ts"
 import type { BackupError } from "../common/BackupError.ts"
 import { everything } from "../common/pages.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
@@ -89,7 +89,9 @@ export const restoreSource = Effect.fnUntraced(function* (
   const base = yield* baseOf(source)
   yield* checkTarget(base, target)
   const txnFiles = base[0].manifest.files.filter(({ kind }) => kind === "txn")
-  if (found.journal?.replay === undefined) yield* checkBaseOf(source, base, onProgress)
+  // A user may have emptied the target after an interruption, and the finished parts are then gone.
+  const progress = found.journal && (yield* firstKeyOf(target)) !== undefined ? found.journal : undefined
+  if (progress?.replay === undefined) yield* checkBaseOf(source, base, onProgress)
   if (found.journal === undefined && !isHidden) {
     let hasChanges = false
     yield* walkLog(source, source.base.firstLog, { name: "check-log", onProgress }, ({ changes }) =>
@@ -105,10 +107,10 @@ export const restoreSource = Effect.fnUntraced(function* (
     log: timeline.last.log,
     base: source.base.timestamp,
     ...(asked !== undefined && { asked }),
-    isAutomatic,
+    isAutomatic: found.journal?.isAutomatic ?? isAutomatic,
     files: [],
     otherKeys: 0,
-    ...found.journal,
+    ...progress,
     from: archive.name,
     target: source.target
   })

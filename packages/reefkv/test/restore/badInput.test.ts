@@ -123,6 +123,26 @@ test(
 )
 
 test(
+  "an interrupted restore begins again if its target was emptied meanwhile",
+  inWorld(function* ({ archive, store }) {
+    yield* store.write({ c: "only in the base" })
+    yield* fill(store, archive)
+    const { endpoint, ...target } = yield* openStore()
+    const reached = Deferred.makeUnsafe()
+    let isWriting = false
+    const read = (name) =>
+      isWriting && name.startsWith("log/")
+        ? Effect.andThen(Deferred.succeed(reached, undefined), Effect.never)
+        : archive.read(name)
+    const onProgress = ({ step }) => (isWriting ||= step === "base")
+    yield* Effect.raceFirst(restoreAt({ ...archive, read }, endpoint, { onProgress }), Deferred.await(reached))
+    yield* target.write({ a: undefined, b: undefined, c: undefined })
+    expect(yield* restoreAt(archive, endpoint)).toMatchObject({ keys: 2 })
+    expect(yield* target.all).toEqual({ a: "3", c: "only in the base" })
+  })
+)
+
+test(
   "new timestamps are above those of an archive whose clock was ahead",
   inWorld(function* ({ archive, store }) {
     yield* store.endpoint.raiseTimestamps((yield* store.endpoint.data.timestamp) + (60_000n << 18n))
