@@ -7,7 +7,7 @@ import { askLeader, askReports, sendReport } from "@reefkv/process/internal/back
 import { terminalLine } from "@reefkv/wire"
 import { parseDuration } from "@reefkv/wire/internal"
 import { type BackupReport, backupAsOf, findBackupProblem } from "@reefkv/wire/internal/backupReport"
-import { Console, Effect, Option } from "effect"
+import { Console, Effect, Option, Scope } from "effect"
 import { Flag } from "effect/cli"
 import { type ArchiveFlags, accessOf } from "../archiveFlags.ts"
 import { backupLine } from "../backupLine.ts"
@@ -69,7 +69,8 @@ const follow = Effect.fnUntraced(function* (archive: Archive, keep: Option.Optio
     })
   }
   const place = Option.isSome((yield* root).data) ? "directory" : "cluster"
-  const endpoint = yield* openEndpoint()
+  // A client adds each connection to its scope on first use. In the command's scope they would close before the last flush.
+  const endpoint = yield* Scope.provide(openEndpoint(), yield* Scope.fork(yield* Effect.scope))
   // Two writers would fence each other in turn. A leader of an earlier release has no reports, and the fence still holds.
   const reports = yield* Effect.orElseSucceed(knownReports, () => [])
   const other = reports.find(
