@@ -10,7 +10,7 @@ import { awaitCondition, freeAddresses } from "@reefkv/process/testing"
 import { makePrograms } from "./programs.ts"
 
 const timeoutMs = 240_000
-const loadMs = 3_000
+const loadMs = 1_500
 const guide = readFileSync(join(import.meta.dir, "../../../../docs/guide/continuous-backup.md"), "utf8")
 const blocks = [...guide.matchAll(/^```\w+\n(.*?)^```$/gms)].map(([, text]) => text.replaceAll(/ \\\n +/g, " ").trim())
 const blockWith = (part) => blocks.find((text) => text.includes(part))

@@ -3,6 +3,7 @@ import { collection, unchecked } from "../../src/index.ts"
 
 export const orders = collection("orders", { key: [Number], value: unchecked<{ atMs: number }>() })
 
+const pollMs = 20
 const say = (value) => console.log(JSON.stringify(value))
 
 /** One transaction stores an order and counts it, so a restore must have the orders from 1 to the counter. */
@@ -28,6 +29,8 @@ export const steps = {
   },
   mistake: async (db) => {
     const found = await look(db)
+    // A restored database continues its archive with a new base, and the times until then are a gap.
+    while ((await db.backupStatus())?.state !== "following") await Bun.sleep(pollMs)
     const before = new Date()
     // The mistake must have a later millisecond, also by the database's clock.
     while (Date.now() - before.getTime() < 20) await db.total(["orders"])

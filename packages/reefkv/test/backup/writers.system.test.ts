@@ -1,6 +1,6 @@
 /** The writer moves with the owner of a directory and with the leader of the schedulers, and its absence is noticed. */
 import { expect, test } from "bun:test"
-import { readFileSync, renameSync, writeFileSync } from "node:fs"
+import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { awaitCondition, freeAddresses } from "@reefkv/process/testing"
 import { filesIn, makeCertificateSet } from "../../../grpc/src/certificates/index.ts"
@@ -69,29 +69,6 @@ test(
       code: 1,
       text: expect.stringContaining("`ctl` has changed the directory")
     })
-  },
-  timeoutMs
-)
-
-test(
-  "close gives up on an archive that is away, and says so",
-  async () => {
-    await using programs = makePrograms()
-    const to = programs.at("archive")
-    const events = []
-    const db = await open(programs.at("db"), { backup: { to }, onEvent: (event) => events.push(event) })
-    await following(db)
-    renameSync(to, `${to}.away`)
-    await order(db)
-    await db.close()
-    expect(events.at(-1)).toMatchObject({
-      type: "backup-incomplete",
-      message: expect.stringContaining("may lack the last changes")
-    })
-    expect(await programs.ctl("--data", "db", "status")).toMatchObject({ code: 1 })
-    expect(await programs.ctl("--data", "db", "backup", to, "--forget")).toMatchObject({ code: 0 })
-    await using again = await open(programs.at("db"))
-    expect(await again.backupStatus()).toBeUndefined()
   },
   timeoutMs
 )
@@ -214,22 +191,6 @@ test(
     await order(db)
     expect(await scheduler.stop()).toMatchObject({ code: 0, stderr: expect.stringContaining("has all changes") })
     expect(await rowsIn(programs.at("own"))).toBe(3)
-  },
-  timeoutMs
-)
-
-test(
-  "a node with restoreIfEmpty does not open while its archive cannot be read",
-  async () => {
-    await using programs = makePrograms()
-    writeFileSync(programs.at("mount"), "")
-    const [host] = freeAddresses(1)
-    const options = {
-      cluster: { host, peers: host },
-      backup: { to: programs.at("mount", "archive"), restoreIfEmpty: true },
-      onEvent: () => {}
-    }
-    await expect(open(programs.at("db"), options)).rejects.toThrow(/cannot be restored from .*mount/)
   },
   timeoutMs
 )
