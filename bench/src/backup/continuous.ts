@@ -27,9 +27,11 @@ const valueBytes = 256
 /** A turn ends just after its third object of the log, so that it pays for nearly all of its own uploads. */
 const turnSeconds = 1.6
 const turnsPerRound = 4
-/** After the turns the load runs without a pause, so that a lag can build up. Three rounds give 50 seconds of load in all. */
-const steadySecondsPerRound = 9.5
-const warmUpSeconds = 3
+/** After the turns the load runs without a pause for the rest of this time, so that a lag can build up. */
+const loadSecondsPerRound = 17
+const steadySecondsMin = 3
+/** Three nodes compile their code at the same time, which takes longer. */
+const warmUpSeconds = { embedded: 3, "three nodes": 10 }
 const waitMsMax = 60_000
 /** The project's goals. */
 const rateGoal = 0.85
@@ -56,6 +58,12 @@ interface Turn {
   readonly micros: number
 }
 
+/** The turns must be equally long. */
+const meanOf = (turns: ReadonlyArray<Turn>): Turn => {
+  const rates = turns.reduce((sum, { rate }) => sum + rate, 0)
+  return { rate: rates / turns.length, micros: turns.reduce((sum, { micros, rate }) => sum + micros * rate, 0) / rates }
+}
+
 const untilCurrent = (db: Database) =>
   until("a current backup", waitMsMax, async () => {
     const status = await db.backupStatus()
@@ -63,7 +71,7 @@ const untilCurrent = (db: Database) =>
   })
 
 const compareRates = async (
-  name: string,
+  name: keyof typeof warmUpSeconds,
   contestants: { readonly plain: Contestant; readonly backedUp: Contestant; readonly archive: string },
   { concurrency, rounds }: BackupOptions
 ): Promise<Comparison> => {
@@ -84,28 +92,27 @@ const compareRates = async (
     return { rate: round.keysPerSecond, micros: round.serverMicros + round.clientMicros }
   }
   await untilCurrent(backedUp.db)
-  for (const contestant of [backedUp, plain]) await load(contestant, warmUpSeconds)
+  for (const contestant of [backedUp, plain]) await load(contestant, warmUpSeconds[name])
   const turns: Array<{ readonly during: Turn; readonly without: Turn }> = []
   for (let turn = 0; turn < turnsPerRound * rounds; turn++) {
     turns.push({ during: await load(backedUp, turnSeconds), without: await load(plain, turnSeconds) })
   }
-  await load(backedUp, steadySecondsPerRound * rounds)
+  const loadedSeconds = warmUpSeconds[name] + turns.length * turnSeconds
+  await load(backedUp, Math.max(steadySecondsMin, loadSecondsPerRound * rounds - loadedSeconds))
   await untilCurrent(backedUp.db)
   const lags = await lagsOf(archive, periods)
-  const of = (pick: (turn: (typeof turns)[number]) => number) => median(turns.map(pick))
+  // All turns count, because a median would hide work that is done only in some of them.
+  const during = meanOf(turns.map((turn) => turn.during))
+  const without = meanOf(turns.map((turn) => turn.without))
   const rows = [
-    [`${name}: transactions per second without a backup`, of(({ without }) => without.rate)],
+    [`${name}: transactions per second without a backup`, without.rate],
+    [`${name}: transactions per second with a backup`, during.rate, during.rate / without.rate, `at least ${rateGoal}`],
     [
-      `${name}: transactions per second with a backup`,
-      of(({ during }) => during.rate),
-      of(({ during, without }) => during.rate / without.rate),
-      `at least ${rateGoal}`
+      `${name}: the same in the median turn`,
+      undefined,
+      median(turns.map((turn) => turn.during.rate / turn.without.rate))
     ],
-    [
-      `${name}: CPU time per transaction with a backup, µs`,
-      of(({ during }) => during.micros),
-      of(({ during, without }) => during.micros / without.micros)
-    ],
+    [`${name}: CPU time per transaction with a backup, µs`, during.micros, during.micros / without.micros],
     [`${name}: highest lag within a second, median of ${lags.length} seconds, s`, median(lags) / 1_000],
     [`${name}: highest lag of all, s`, Math.max(...lags) / 1_000]
   ]
@@ -165,7 +172,7 @@ export const benchContinuous = async (options: BackupOptions, parts: ReadonlyArr
       "0"
     ])
   }
-  console.log(`\ncontinuous backup, ${options.concurrency} callers, medians of ${turnsPerRound * options.rounds} turns`)
+  console.log(`\ncontinuous backup, ${options.concurrency} callers, ${turnsPerRound * options.rounds} turns`)
   console.log(table(["", "", "ratio", "goal"], rows))
   await writeJson(options.json, { bench: "continuous backup", environment: environment(undefined), options, rows })
 }
