@@ -3,13 +3,14 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { keepMemoryTarget } from "../src/runtime/memoryTarget.ts"
 
-test("garbage is collected above the target, within a share of the CPU time, and not in a large heap", () =>
+test("garbage is collected above the target, within a share of the CPU time that is smaller without growth, and not in a large heap", () =>
   Effect.gen(function* () {
-    const now = { residentBytes: 200e6, objectBytes: 20e6, cpuMs: 0 }
+    const now = { residentBytes: 200e6, objectBytes: 20e6, cpuMs: 0, bufferBytes: 0 }
     const collections = { full: 0, young: 0 }
     yield* keepMemoryTarget(100e6, {
       residentBytes: () => now.residentBytes,
       objectBytes: () => now.objectBytes,
+      bufferBytes: () => now.bufferBytes,
       cpuMs: () => now.cpuMs,
       collect: (kind) => {
         collections[kind]++
@@ -22,7 +23,11 @@ test("garbage is collected above the target, within a share of the CPU time, and
     }
     expect(yield* after({})).toEqual({ full: 0, young: 0 })
     expect(yield* after({ residentBytes: 280e6 })).toEqual({ full: 1, young: 1 })
-    expect(yield* after({ cpuMs: 500 })).toEqual({ full: 1, young: 2 })
+    expect(yield* after({ cpuMs: 100 })).toEqual({ full: 1, young: 1 })
+    expect(yield* after({ cpuMs: 101, bufferBytes: 40e6 })).toEqual({ full: 1, young: 2 })
     expect(yield* after({ cpuMs: 700 })).toEqual({ full: 2, young: 3 })
-    expect(yield* after({ cpuMs: 9_000, objectBytes: 500e6 })).toEqual({ full: 2, young: 3 })
+    // Without growth, each kind gets an eighth of its share.
+    expect(yield* after({ cpuMs: 2_000 })).toEqual({ full: 2, young: 4 })
+    expect(yield* after({ cpuMs: 6_000 })).toEqual({ full: 3, young: 5 })
+    expect(yield* after({ cpuMs: 90_000, objectBytes: 500e6 })).toEqual({ full: 3, young: 5 })
   }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise))

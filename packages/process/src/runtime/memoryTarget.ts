@@ -10,7 +10,15 @@ const baseBytes = 144 * mib
 const lookEveryMs = 50
 /** The share of the process's CPU time that each kind of GC may take. So an idle process has hardly any. */
 const cpuShareMax = { full: 0.05, young: 0.1 } as const
-type GcKind = keyof typeof cpuShareMax
+const gcKinds = ["full", "young"] as const
+type GcKind = (typeof gcKinds)[number]
+/**
+ * A GC is worth its share only if buffers have grown by this much since the last one of its kind. Without that rule, a process that
+ * needs more than its target would spend the whole share on GCs that free next to nothing, and each of them stops its callers.
+ */
+const growthBytesMin = { full: 32 * mib, young: 8 * mib } as const
+/** Not all garbage shows as growth. So a GC also runs without growth, with this part of its share. */
+const shareWithoutGrowth = 1 / 8
 /** With more objects, as on the memory engine, a GC stops clients for too long. The runtime's own ones do not stop them. */
 const objectBytesMax = 96 * mib
 
@@ -18,6 +26,8 @@ export interface Heap {
   readonly residentBytes: () => number
   /** The heap without buffers. */
   readonly objectBytes: () => number
+  /** The buffers, including those that are garbage. */
+  readonly bufferBytes: () => number
   /** The CPU time that the process has used since its start. */
   readonly cpuMs: () => number
   /** `young` visits only what was made since the last GC, mostly the buffers of requests. */
@@ -34,6 +44,7 @@ const bunHeap: Heap | undefined =
           const { external, heapUsed } = process.memoryUsage()
           return heapUsed - external
         },
+        bufferBytes: () => process.memoryUsage().external,
         cpuMs: () => {
           const { system, user } = process.cpuUsage()
           return (system + user) / 1000
@@ -48,18 +59,24 @@ const bunHeap: Heap | undefined =
 /** Until the scope closes. `cacheBytes`: of all stores in the process. */
 export const keepMemoryTarget = (cacheBytes: number, heap = bunHeap): Effect.Effect<void, never, Scope.Scope> => {
   if (heap === undefined) return Effect.void
-  const nextCpuMs = { full: 0, young: 0 }
+  const never = { startCpuMs: 0, cpuMs: 0, bufferBytes: 0 }
+  /** The last GC of each kind, with the buffers that it left. */
+  const last = { full: never, young: never }
+  const isDue = (kind: GcKind, nowCpuMs: number): boolean => {
+    const { bufferBytes, cpuMs, startCpuMs } = last[kind]
+    const allowedMs = (nowCpuMs - startCpuMs) * cpuShareMax[kind]
+    if (cpuMs > allowedMs) return false
+    return cpuMs <= allowedMs * shareWithoutGrowth || heap.bufferBytes() - bufferBytes >= growthBytesMin[kind]
+  }
   const look = Effect.sync(() => {
+    if (heap.residentBytes() <= baseBytes + cacheBytes) return
     const startCpuMs = heap.cpuMs()
-    const kind = startCpuMs >= nextCpuMs.full ? "full" : "young"
-    if (
-      startCpuMs < nextCpuMs[kind] ||
-      heap.residentBytes() <= baseBytes + cacheBytes ||
-      heap.objectBytes() > objectBytesMax
-    )
-      return
+    const kind = gcKinds.find((one) => isDue(one, startCpuMs))
+    if (kind === undefined || heap.objectBytes() > objectBytesMax) return
     heap.collect(kind)
-    nextCpuMs[kind] = startCpuMs + (heap.cpuMs() - startCpuMs) / cpuShareMax[kind]
+    const bufferBytes = heap.bufferBytes()
+    last[kind] = { startCpuMs, cpuMs: heap.cpuMs() - startCpuMs, bufferBytes }
+    last.young = { ...last.young, bufferBytes }
   })
   return Effect.asVoid(Effect.forkScoped(Effect.forever(Effect.delay(look, lookEveryMs))))
 }
