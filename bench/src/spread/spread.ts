@@ -17,6 +17,7 @@ import { writeAll } from "../cluster/writeAll.ts"
 import { cpuSeconds } from "../process/procfs.ts"
 import { keyOf, scattered, seedDefault, seededRandom, valuesOf } from "../process/seeded.ts"
 import { type Cell, environment, environmentLine, table, writeJson } from "../report.ts"
+import { whileFrozen, whileThawed } from "./frozen.ts"
 
 export const spreadParts = ["default", "regions", "fill"] as const
 
@@ -41,8 +42,11 @@ const putKeys = 20_000
 const valueBytes = 256
 const batchSize = 64
 const fillCallers = 16
-/** The runtime compiles the hot code in the first seconds of a load. */
-const warmUpSeconds = 3
+/**
+ * The runtime compiles the hot code during the first seconds of a load, on threads that compete with the nodes. With several leaders
+ * more code is hot, and it runs less often, so that takes longer.
+ */
+const warmUpSeconds = { oneRegion: 6, manyRegions: 20 } as const
 
 interface Table {
   readonly title: string
@@ -52,6 +56,15 @@ interface Table {
 
 /** A number of regions that stays as it is, or `default` for a cluster whose scheduler decides. */
 type Layout = number | "default"
+
+const warmUpSecondsOf = (layout: Layout, { windowSeconds }: SpreadOptions): number => {
+  if (layout === "default") return windowSeconds
+  return layout === 1 ? warmUpSeconds.oneRegion : warmUpSeconds.manyRegions
+}
+
+/** The number of regions that each store leads, such as `6+5+5`. */
+const leadersOf = async ({ control }: DefaultCluster): Promise<string> =>
+  [...Map.groupBy(await control.regions(), ({ address }) => address).values()].map((led) => led.length).join("+")
 
 const countedEvents = ["proposedWrites", "entriesApplied", "logAppends", "raftMessagesSent"] as const
 
@@ -81,24 +94,28 @@ const comparePuts = (
     )
     const contestants = targets.map((target) => {
       const load = new Load(target, { keys: putKeys, valueBytes, seed: seedDefault })
-      const run = (seconds: number) => load.run({ operation: "put", concurrency, batchSize, seconds })
+      const run = (seconds: number) =>
+        whileThawed(target, () => load.run({ operation: "put", concurrency, batchSize, seconds }))
       return { name: target.name, run }
     })
-    for (const [i, { run }] of contestants.entries()) {
-      await run(entrants[i]!.layout === "default" ? options.windowSeconds : warmUpSeconds)
-    }
-    const before = await Promise.all(clusters.map(countsOf))
-    const results = await inTurns(contestants, { operation: "put", concurrency, rounds, seconds })
+    const before: Array<ReadonlyArray<number>> = []
+    const results = await whileFrozen(targets, async () => {
+      for (const [i, { run }] of contestants.entries()) {
+        await run(warmUpSecondsOf(entrants[i]!.layout, options))
+        before.push(await whileThawed(targets[i]!, () => countsOf(clusters[i]!)))
+      }
+      return inTurns(contestants, { operation: "put", concurrency, rounds, seconds })
+    })
     const rows = results.map(async (row, i) => {
       const [puts = 0, applied = 0, ...counts] = (await countsOf(clusters[i]!)).map(
         (count, at) => count - before[i]![at]!
       )
       const oneRegion = results[i - (i % (layouts.length + 1))]!
       const ratio = median(row.rounds.map((round, at) => round.keysPerSecond / oneRegion.rounds[at]!.keysPerSecond))
-      const regions = (await clusters[i]!.control.regions()).length
+      const regions = await leadersOf(clusters[i]!)
       // Each store applies each entry.
       const perPut = [applied / clusters[i]!.stores.length, ...counts].map((count) => count / puts)
-      return [row.system, String(regions), row.keysPerSecond, ratio, row.p99Ms, row.serverCpuMicros, ...perPut]
+      return [row.system, regions, row.keysPerSecond, ratio, row.p99Ms, row.serverCpuMicros, ...perPut]
     })
     return {
       title: `puts from ${concurrency} callers, medians of ${rounds} interleaved rounds of ${seconds} s; the last four columns are per put`,
