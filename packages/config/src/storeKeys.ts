@@ -57,7 +57,7 @@ export const storeKeys = {
     heartbeatTicks: integer(d.heartbeatTicks, "The number of ticks between two heartbeats of a leader."),
     commitDelayMs: durationMs(
       d.commitDelayMs,
-      "A leader sends a new commit index together with its next entries. If there are none within this time, it sends the index alone. With 0ms it always sends the index at once."
+      "A leader sends a new commit index together with its next entries. If there are none within this time, it sends the index alone. While the store is busy with other writes, the index may wait for the next heartbeat. With 0ms it always sends the index at once."
     ),
     electionTicks: integer(
       d.electionTicks,

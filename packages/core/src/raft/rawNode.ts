@@ -263,6 +263,42 @@ export class RawNode {
     )
   }
 
+  /**
+   * True if the next Ready has entries to write, and may be taken a little later, to share its sync with other groups: it has
+   * no change of term, role or members, no snapshot, and nothing that a caller of this peer waits for.
+   */
+  get isOnlyAppending(): boolean {
+    const { state: raft } = this
+    if (this.outstanding !== undefined || raft instanceof Rested) return false
+    const { log, role } = raft
+    return (
+      log.hasUnstable &&
+      log.pendingSnapshot === undefined &&
+      raft.readStates.length === 0 &&
+      raft.term === this.handedTerm &&
+      raft.vote === this.handedVote &&
+      role.kind === this.handedRole &&
+      raft.leaderId === this.handedLeader &&
+      (role.kind !== "leader" || (log.committed === this.handedCommit && !this.hasPendingConf))
+    )
+  }
+
+  /** True if the next Ready has entries to write. */
+  get hasUnstableEntries(): boolean {
+    const { state } = this
+    return state instanceof Raft && state.log.hasUnstable
+  }
+
+  /** For a leader that `isOnlyAppending`: takes the `messages` of the next Ready, so that its followers need not wait for it. */
+  takeAppends(): ReadonlyArray<Message> {
+    const { raft } = this
+    if (raft.role.kind !== "leader" || !this.isOnlyAppending) fail("takeAppends() of a peer that has more to do")
+    flushLeader(raft, raft.role)
+    const { messages } = raft
+    raft.messages = []
+    return messages
+  }
+
   /** Returns the work to do, in the order of ready.ts. Call `advanceAppend` before the next `ready`. */
   ready(): Ready {
     if (this.outstanding !== undefined) fail("ready() before advanceAppend() of the previous one")

@@ -17,6 +17,7 @@ import { type AdminCommand, CommandError, type CommandHeader, decodeCommand } fr
 import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone, WriteCommand } from "../contract/Router.ts"
 import { putApplyState } from "../disk/records.ts"
+import { noteAdminCommit } from "../peer/commitNotices.ts"
 import { markDamaged } from "../peer/damage.ts"
 import { publishDestroyed, startClearing, writeTombstone } from "../peer/destroy.ts"
 import { checkCommands, epochNotMatch } from "../peer/requestChecks.ts"
@@ -77,6 +78,7 @@ const applyEntry = (store: StoreState, pass: ApplyPass, apply: PeerApply, entry:
   const proposal = apply.peer.proposals.takeApplied(entry.index, entry.term, store.answers)
   if (proposal?.type === "write") {
     store.durations?.commitLog.observe(store.nowMs - proposal.proposedMs)
+    store.gathering.onCommitted(store.nowMs - proposal.proposedMs)
     // This peer proposed the entry and still has its commands, so it does not decode them.
     const result = applyWrites(store, pass, apply, proposal.version, proposal.writes)
     apply.finished.push({ proposal, result })
@@ -94,6 +96,8 @@ const applyEntry = (store: StoreState, pass: ApplyPass, apply: PeerApply, entry:
       return false
     }
     case "admin": {
+      // Nothing waits for a follower to compact its log.
+      if (command.admin.type !== "compactLog") noteAdminCommit(store, apply.peer)
       const outcome = orUndetermined(apply, proposal, () =>
         applyAdmin(store, pass, apply, entry, command.header, command.admin)
       )

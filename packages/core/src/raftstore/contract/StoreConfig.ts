@@ -9,7 +9,8 @@ export interface StoreConfig {
   readonly heartbeatTicks: number
   /**
    * A leader sends a new commit index with its next entries, or alone after this time. So a follower applies the
-   * entries of one write together with the append of the next one. 0: always at once.
+   * entries of one write together with the append of the next one. A busy store waits up to its next heartbeat instead.
+   * 0: always at once.
    */
   readonly commitDelayMs: number
   /** A follower starts an election after [n, 2n) ticks without a message from a leader. */

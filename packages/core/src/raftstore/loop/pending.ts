@@ -8,7 +8,7 @@ import { isLogGcDeferred } from "./tick.ts"
 
 export const pendingOf = (store: StoreState): ReadonlyMap<string, number> => {
   const counts = {
-    messages: store.mailbox.size,
+    messages: store.mailbox.size + store.gathering.heldWrites,
     writeBytes: store.openWrites.bytes,
     proposals: 0,
     reads: 0,

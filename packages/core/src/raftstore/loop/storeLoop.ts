@@ -12,7 +12,8 @@
  *   9. Destroy the logs of removed peers, close unused views, start region hashes, recover regions without a quorum.
  *
  * Steps 4 to 8 must stay in this order; state/PeerStorage.ts says why. A peer with more work stays touched and takes part in
- * the next pass. The loop waits only when no peer is touched and the mailbox is empty.
+ * the next pass. The loop waits only when no peer is touched and the mailbox is empty. Under load, steps 1 and 2 may leave writes
+ * and new entries to a later pass (state/Gathering.ts).
  *
  * The pass yields at 4, 7 and 9. Other fibers may then fill the mailbox and read by lease, but they must not change a peer, a
  * region, a position or a snapshot record (`StoreState.assertInLoop`). So what the loop read before a yield still holds after
@@ -58,6 +59,7 @@ import type { Peer } from "../state/Peer.ts"
 import { encodeHardState } from "../state/PeerStorage.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import type { StoreMessage } from "../state/storeMessage.ts"
+import { gatherEntries } from "./gather.ts"
 import { onTick } from "./tick.ts"
 
 /** Runs until the mailbox is closed. Fails if the engine or the log fails. `rejectOpenRequests` must follow. */
@@ -89,13 +91,14 @@ const runPass = (store: StoreState): Effect.Effect<void, EngineError> => {
   store.counters.passes++
   store.nowMs = store.readClockMs()
   // Those of the last pass that were rejected.
-  if (store.traced.length > 0) store.traced = []
-  const taken = store.mailbox.takeAll()
+  if (store.traced.length > 0 && store.waitingPeers.size === 0) store.traced = []
+  const taken = store.gathering.select(store.mailbox.takeAll(), store.nowMs, store.stopping !== undefined)
   store.taken = taken
   for (store.takenAt = 0; store.takenAt < taken.length; store.takenAt++) dispatchSafely(store, taken[store.takenAt]!)
   store.taken = []
-  const touched = store.takeTouched()
-  for (const peer of touched) prepare(store, peer)
+  const prepared = store.takeTouched()
+  for (const peer of prepared) prepare(store, peer)
+  const touched = gatherEntries(store, prepared)
 
   const readies = collect(store, touched)
   store.flushOutbox()
@@ -222,6 +225,9 @@ const dispatch = (store: StoreState, message: StoreMessage): void => {
       break
     case "tick":
       onTick(store)
+      break
+    case "roundTimeout":
+      store.counters.roundTimeouts++
       break
     case "unreachable":
       onUnreachable(store, message)
@@ -395,7 +401,8 @@ export const rejectOpenRequests = (store: StoreState, why: string): void => {
   if (store.applying !== undefined) failPass(store, store.applying, why)
   for (const peer of store.peers.values()) refuseAll(store, peer, error, why)
   // If the last pass failed in step 1, the message that failed and all later ones are not answered yet.
-  for (const message of [...store.taken.slice(store.takenAt), ...store.mailbox.takeAll()]) {
+  const unhandled = [...store.taken.slice(store.takenAt), ...store.gathering.takeHeld(), ...store.mailbox.takeAll()]
+  for (const message of unhandled) {
     if (message.type === "write" || message.type === "read" || message.type === "admin") {
       store.answers.add<never>(message.answer, error)
     }

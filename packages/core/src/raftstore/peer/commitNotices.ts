@@ -4,39 +4,62 @@
  *
  * So a leader sends it with the next entries. If there are none within `commitDelayMs`, the timer below has it sent
  * alone. A follower that serves a read gets it together with the read index (`Raft.answerRead`), and a membership
- * change is never delayed. Source: tikv sets `skip_bcast_commit` too, and sends the index with the next heartbeat.
+ * change is never delayed.
+ *
+ * With writes to many regions, most indexes would be sent alone, which nearly doubles the messages. So a busy store leaves them to
+ * the next entries or heartbeat of their regions, until it has a pause. The index of an admin command does not wait for that: the new
+ * regions of a split, for example, have no leader until a follower has applied it.
+ *
+ * Source: tikv sets `skip_bcast_commit` too, and sends the index with the next heartbeat.
  */
 import { Effect } from "effect"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 
+/** A store is busy if it proposes this many entries within `commitDelayMs`, or has this many open writes. */
+const busyWrites = 4
+
+const delaysCommits = (store: StoreState, peer: Peer): boolean =>
+  store.config.commitDelayMs > 0 && peer.isLeader && peer.region.peers.length > 1
+
 /** The peer has committed entries. */
 export const noteCommit = (store: StoreState, peer: Peer): void => {
-  if (store.config.commitDelayMs === 0 || !peer.isLeader || peer.region.peers.length === 1) return
+  if (!delaysCommits(store, peer)) return
   store.commitsDue.add(peer)
   store.commitTimer.openUnsafe()
 }
 
-const sendCommits = (store: StoreState): void => {
-  const due = [...store.commitsDue]
-  store.commitsDue.clear()
+/** The peer applies an admin command, which its followers should apply soon too. */
+export const noteAdminCommit = (store: StoreState, peer: Peer): void => {
+  if (!delaysCommits(store, peer)) return
+  store.adminCommitsDue.add(peer)
+  store.commitTimer.openUnsafe()
+}
+
+const sendCommits = (store: StoreState, due: Set<Peer>): void => {
   for (const peer of due) {
-    if (peer.destroyed || peer.damaged !== undefined) continue
+    if (peer.destroyed || peer.damaged !== undefined || peer.hibernating) continue
     peer.raft.sendCommit()
     if (peer.raft.hasReady()) store.touch(peer)
   }
+  due.clear()
 }
 
 /** One timer for all regions: it runs once per `commitDelayMs` while there are writes, and not at all without them. */
-export const driveCommits = (store: StoreState): Effect.Effect<never> =>
-  Effect.forever(
-    store.commitTimer.await.pipe(
-      Effect.andThen(Effect.sleep(store.config.commitDelayMs)),
-      Effect.andThen(
-        Effect.sync(() => {
-          store.commitTimer.closeUnsafe()
-          store.mailbox.putOnce("commits", { type: "result", run: () => sendCommits(store) })
-        })
-      )
-    )
+export const driveCommits = (store: StoreState): Effect.Effect<never> => {
+  const { adminCommitsDue, commitsDue, commitTimer, counters, mailbox } = store
+  const sendLater = (key: string, due: Set<Peer>) =>
+    mailbox.putOnce(key, { type: "result", run: () => sendCommits(store, due) })
+  const onTimer = (proposalsBefore: number): void => {
+    if (adminCommitsDue.size > 0) sendLater("admin commits", adminCommitsDue)
+    if (Math.max(counters.proposals - proposalsBefore, store.openWrites.count) >= busyWrites) return
+    commitTimer.closeUnsafe()
+    sendLater("commits", commitsDue)
+  }
+  return Effect.forever(
+    Effect.flatMap(commitTimer.await, () => {
+      const { proposals } = counters
+      return Effect.map(Effect.sleep(store.config.commitDelayMs), () => onTimer(proposals))
+    })
   )
+}

@@ -11,6 +11,7 @@ export class Counters {
   proposedWrites = 0
   entriesApplied = 0
   logAppends = 0
+  roundTimeouts = 0
   engineWrites = 0
   readsByLease = 0
   readsByIndex = 0

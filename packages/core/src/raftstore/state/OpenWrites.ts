@@ -7,6 +7,7 @@ import type { Answer, WriteCommand, WriteDone } from "../contract/Router.ts"
 
 export class OpenWrites {
   bytes = 0
+  count = 0
   private readonly bytesMax: number
 
   constructor(bytesMax: number) {
@@ -22,8 +23,10 @@ export class OpenWrites {
     for (const command of commands) bytes += commandBytes(command)
     if (this.bytes > 0 && this.bytes + bytes > this.bytesMax) return undefined
     this.bytes += bytes
+    this.count++
     return (result) => {
       this.bytes -= bytes
+      this.count--
       answer(result)
     }
   }

@@ -30,6 +30,7 @@ import { ConsistencyChecks } from "./ConsistencyChecks.ts"
 import { Counters } from "./Counters.ts"
 import { EarlyVotes } from "./earlyVotes.ts"
 import { GarbageRanges } from "./GarbageRanges.ts"
+import { Gathering } from "./Gathering.ts"
 import type { GracefulStop } from "./GracefulStop.ts"
 import { IncomingSnapshots } from "./IncomingSnapshots.ts"
 import { Mailbox } from "./Mailbox.ts"
@@ -67,6 +68,7 @@ export class StoreState {
   readonly events: StoreEventSink
   readonly mailbox: Mailbox<StoreMessage>
   readonly openWrites: OpenWrites
+  readonly gathering: Gathering
   readonly counters: Counters = new Counters()
   /** Traced writes that the current pass has received. */
   traced: Array<WriteTrace> = []
@@ -135,8 +137,14 @@ export class StoreState {
   writeObserver: WriteObserver | undefined
   /** Leaders with a commit index that their followers may not have yet (peer/commitNotices.ts). */
   readonly commitsDue: Set<Peer> = new Set()
+  /** Those of them that have applied an admin command. */
+  readonly adminCommitsDue: Set<Peer> = new Set()
   /** Open while `commitsDue` has peers. */
   readonly commitTimer: Latch.Latch = Latch.makeUnsafe(false)
+  /** Peers whose new entries wait for the end of the round (loop/gather.ts). */
+  readonly waitingPeers: Set<Peer> = new Set()
+  /** Opened when a round has a deadline. */
+  readonly roundTimer: Latch.Latch = Latch.makeUnsafe(false)
   /** The entries that the current pass has applied and not yet published. */
   applying: ApplyPass | undefined
   /** Up to where logs may be compacted, until the log-GC worker gets its next task. */
@@ -165,6 +173,7 @@ export class StoreState {
     this.health = new Health(config)
     this.pace = new Pace(config)
     this.openWrites = new OpenWrites(config.openWritesMaxBytes)
+    this.gathering = new Gathering(this.openWrites)
     this.regions = new Regions(
       (event) => this.emit(event),
       () => this.assertInLoop()

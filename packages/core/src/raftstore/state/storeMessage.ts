@@ -21,6 +21,8 @@ export type StoreMessage =
   | { readonly type: "admin"; readonly request: AdminRequest; readonly answer: Answer<AdminDone> }
   | { readonly type: "recover"; readonly due: RecoveryDue }
   | { readonly type: "tick" }
+  /** The store has gathered writes for long enough: see state/Gathering.ts. */
+  | { readonly type: "roundTimeout" }
   | { readonly type: "unreachable"; readonly storeId: StoreId; readonly isClosed: boolean }
   | { readonly type: "operatorStep"; readonly step: pdpb.RegionHeartbeatResponse }
   /** Another store wants to send a snapshot. Answered with the snapshot's record, or with the reason to reject it. */

@@ -12,7 +12,8 @@ import { bytes } from "../support/values.ts"
 /** What every fiber may change, and what is not state of the store: the services and the loop's fiber. */
 const left = { mailbox: 0, openWrites: 0, counters: 0, attached: 0, clock: 0, loop: 0 }
 const whole = { depth: Number.POSITIVE_INFINITY, maxArrayLength: null, maxStringLength: null }
-const textOf = (store: StoreState): string => inspect({ ...store, ...left }, whole)
+const textOf = (store: StoreState): string =>
+  inspect({ ...store, ...left, gathering: { ...store.gathering, openWrites: 0 } }, whole)
 
 test("no call of the router changes the state of the store before its loop runs", () =>
   runTest(

@@ -34,6 +34,7 @@ import { repair } from "./scheduling/repair.ts"
 import { clients } from "./serving/clients.ts"
 import { proposals } from "./serving/proposals.ts"
 import { reads } from "./serving/reads.ts"
+import { severalLeaders } from "./serving/severalLeaders.ts"
 import { storage } from "./serving/storage.ts"
 import { serving } from "./serving/underLoad.ts"
 import { snapshotLogs } from "./snapshots/logs.ts"
@@ -78,6 +79,7 @@ const files = [
   lostQuorum,
   pendingChanges,
   serving,
+  severalLeaders,
   damage,
   olderCopies,
   balance,

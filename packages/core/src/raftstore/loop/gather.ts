@@ -1,0 +1,69 @@
+/**
+ * Lets new entries wait for the end of a round, so that several leaders share one sync. state/Gathering.ts says when and why.
+ *
+ * The Ready of a waiting peer is not taken, so its entries are not durable, not acknowledged and not applied. For Raft that is the
+ * same as a pass with more messages. Only a leader's appends are sent earlier, and those never wait for the sync.
+ */
+import { Effect } from "effect"
+import { sendAll } from "../peer/send.ts"
+import type { Peer } from "../state/Peer.ts"
+import type { StoreState } from "../state/StoreState.ts"
+
+const hasEntries = (peer: Peer): boolean => peer.raft.hasUnstableEntries
+
+/** False if a caller, a merge or the peer's removal depends on its Ready. */
+const mayWait = (peer: Peer): boolean =>
+  peer.raft.isOnlyAppending &&
+  peer.reads.size === 0 &&
+  peer.applyBacklog.length === 0 &&
+  peer.freeze === undefined &&
+  peer.destroyOrder === undefined &&
+  peer.damaged === undefined &&
+  !peer.destroyed
+
+/** Returns the peers of this pass: `touched` without those that wait, or together with all that have waited. */
+export const gatherEntries = (store: StoreState, touched: ReadonlyArray<Peer>): ReadonlyArray<Peer> => {
+  const { gathering, waitingPeers } = store
+  // If one peer needs the sync, all share it.
+  const waits = gathering.awaitsEntries && touched.every((peer) => !hasEntries(peer) || mayWait(peer))
+  const peers = waits ? leaveWaiting(store, touched) : takeWaiting(store, touched)
+  if (waitingPeers.size > 0) gathering.startWaiting(store.nowMs)
+  else gathering.stopWaiting(peers.some(hasEntries))
+  if (gathering.deadlineMs !== undefined) store.roundTimer.openUnsafe()
+  return peers
+}
+
+const leaveWaiting = (store: StoreState, touched: ReadonlyArray<Peer>): ReadonlyArray<Peer> => {
+  const others: Array<Peer> = []
+  for (const peer of touched) {
+    if (!hasEntries(peer)) {
+      others.push(peer)
+      continue
+    }
+    store.waitingPeers.add(peer)
+    if (peer.raft.isLeader) sendAll(store, peer, peer.raft.takeAppends())
+  }
+  return others
+}
+
+const takeWaiting = ({ waitingPeers }: StoreState, touched: ReadonlyArray<Peer>): ReadonlyArray<Peer> => {
+  if (waitingPeers.size === 0) return touched
+  for (const peer of touched) waitingPeers.add(peer)
+  const peers = [...waitingPeers]
+  waitingPeers.clear()
+  return peers
+}
+
+/** Ends a round at its deadline. The timer runs only while something waits. */
+export const driveRounds = (store: StoreState): Effect.Effect<never> => {
+  const { gathering, mailbox, roundTimer } = store
+  const awaitDeadline = (): Effect.Effect<void> => {
+    const { deadlineMs } = gathering
+    roundTimer.closeUnsafe()
+    if (deadlineMs === undefined) return Effect.void
+    return Effect.map(Effect.sleep(Math.max(1, Math.ceil(deadlineMs - store.readClockMs()))), () => {
+      if (gathering.deadlineMs === deadlineMs) mailbox.putOnce("round", { type: "roundTimeout" })
+    })
+  }
+  return Effect.forever(Effect.flatMap(roundTimer.await, awaitDeadline))
+}

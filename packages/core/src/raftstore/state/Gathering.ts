@@ -1,0 +1,161 @@
+/**
+ * Decides how long a store under load gathers writes, if other stores lead busy regions too.
+ *
+ * With one leader, all callers are answered together, and their next writes share one entry and one sync. With three leaders, the
+ * answers of each store are divided among all stores again, so the groups stay small. Each store also syncs once for its own group,
+ * and once for that of each other leader. So such a store works in rounds:
+ *
+ *   1. It holds new writes until about as many have arrived as it usually has open.
+ *   2. It proposes them and sends the entries, but does not write its log yet.
+ *   3. When the entries of the other leaders have arrived too, it writes all of them with one sync.
+ *
+ * All stores then answer at about the same time, which keeps the callers together. Nothing waits on a store with few writes, with
+ * very many or large ones, or without other busy leaders. A round has a time limit. If most rounds reach it, the callers do not wait
+ * for each other's answers, and the store stops gathering for a while.
+ *
+ * Only Raft messages overtake a held write: any other message ends the round. loop/gather.ts carries the decisions out.
+ */
+import { eraftpb, type StoreId } from "@reefkv/wire"
+import type { OpenWrites } from "./OpenWrites.ts"
+import type { StoreMessage } from "./storeMessage.ts"
+
+/** With fewer open writes the store has time to spare, and a wait would only add latency. */
+export const gatheredWritesMin = 8
+/** Above either bound, the fixed costs of a pass are small beside its work. */
+export const gatheredWritesMax = 128
+export const gatheredBytesMax = 64 * 1024
+/** A round may take this many times as long as a write takes from its proposal to its answer, and at most `roundMsMax`. */
+const roundPerWriteTime = 1.5
+export const roundMsMax = 10
+/** The share of the usual writes that step 1 waits for. It is lower if another leader has already sent its entries. */
+const awaitedShare = { first: 0.8, later: 0.6 } as const
+/** A source of writes is busy for this long after its last one. */
+export const busyMs = 50
+/** Gathering pauses when this many more rounds have timed out than not. */
+export const timeoutsMax = 8
+export const pauseMs = 500
+/** The weight of the newest value in an average. */
+const averageWeight = 1 / 8
+
+const noMessages: ReadonlyArray<StoreMessage> = []
+
+export class Gathering {
+  /** When the round times out. Undefined while nothing waits. */
+  deadlineMs: number | undefined
+  private readonly openWrites: Pick<OpenWrites, "bytes" | "count">
+  private held: Array<StoreMessage> = []
+  /** The other stores that lead busy regions, each with the time of its last entries. */
+  private readonly leaders = new Map<StoreId, number>()
+  /** Those of them that have sent entries in this round. */
+  private readonly arrived = new Set<StoreId>()
+  private hasProposed = false
+  private hasTimedOut = false
+  /** True if the current pass must not leave anything waiting. */
+  private mustEnd = true
+  private usualWrites = 0
+  private usualWriteMs = 0
+  private proposedMs = Number.NEGATIVE_INFINITY
+  private timeouts = 0
+  private pausedUntilMs = Number.NEGATIVE_INFINITY
+
+  constructor(openWrites: Gathering["openWrites"]) {
+    this.openWrites = openWrites
+  }
+
+  get heldWrites(): number {
+    return this.held.length
+  }
+
+  /** Step 1. Takes the messages of a pass, and returns those to handle now: without the writes, or with the held ones too. */
+  select(taken: ReadonlyArray<StoreMessage>, nowMs: number, isStopping: boolean): ReadonlyArray<StoreMessage> {
+    let writes = this.held.length
+    let hasOthers = false
+    for (const message of taken) {
+      if (message.type === "write") writes++
+      else if (message.type === "raft") this.noteLeaders(message, nowMs)
+      else hasOthers = true
+      if (message.type === "roundTimeout" && this.deadlineMs !== undefined) this.onTimeout(nowMs)
+    }
+    if (nowMs - this.proposedMs > busyMs) this.usualWrites = 0
+    this.mustEnd = hasOthers || isStopping || !this.isWorthwhile(nowMs)
+    if (writes === 0) return taken
+    const share = this.arrived.size === 0 ? awaitedShare.first : awaitedShare.later
+    if (!this.mustEnd && writes < share * this.usualWrites) {
+      for (const message of taken) if (message.type === "write") this.held.push(message)
+      this.startWaiting(nowMs)
+      return taken.filter(({ type }) => type !== "write")
+    }
+    this.usualWrites += (this.openWrites.count - this.usualWrites) * averageWeight
+    this.proposedMs = nowMs
+    this.hasProposed = true
+    return this.held.length === 0 ? taken : [...this.takeHeld(), ...taken]
+  }
+
+  /** Step 3. True if the entries of this pass should wait for more. */
+  get awaitsEntries(): boolean {
+    return !this.mustEnd && (!this.hasProposed || this.arrived.size < this.leaders.size)
+  }
+
+  startWaiting(nowMs: number): void {
+    this.deadlineMs ??= nowMs + Math.min(roundMsMax, roundPerWriteTime * this.usualWriteMs)
+  }
+
+  /** No entries wait after this pass. If it writes some to the log, that ends the round. */
+  stopWaiting(writesEntries: boolean): void {
+    if (this.held.length === 0) this.deadlineMs = undefined
+    if (!writesEntries) return
+    if (!this.hasTimedOut && this.timeouts > 0) this.timeouts--
+    this.hasTimedOut = false
+    this.hasProposed = false
+    if (this.arrived.size > 0) this.arrived.clear()
+  }
+
+  /** An entry of this store was committed `ms` after its proposal. */
+  onCommitted(ms: number): void {
+    this.usualWriteMs += (Math.min(ms, roundMsMax) - this.usualWriteMs) * averageWeight
+  }
+
+  takeHeld(): ReadonlyArray<StoreMessage> {
+    const { held } = this
+    if (held.length === 0) return noMessages
+    this.held = []
+    return held
+  }
+
+  private noteLeaders({ messages }: Extract<StoreMessage, { readonly type: "raft" }>, nowMs: number): void {
+    for (const { fromPeer, message } of messages) {
+      if (fromPeer === undefined || message?.msgType !== eraftpb.MessageType.MsgAppend) continue
+      if (message.entries.length === 0) continue
+      this.leaders.set(fromPeer.storeId, nowMs)
+      this.arrived.add(fromPeer.storeId)
+      // The messages of one batch are from one store.
+      return
+    }
+  }
+
+  private isWorthwhile(nowMs: number): boolean {
+    if (this.leaders.size === 0) return false
+    for (const [storeId, heardMs] of this.leaders) {
+      if (nowMs - heardMs <= busyMs) continue
+      this.leaders.delete(storeId)
+      this.arrived.delete(storeId)
+    }
+    return (
+      this.leaders.size > 0 &&
+      nowMs >= this.pausedUntilMs &&
+      this.usualWrites >= gatheredWritesMin &&
+      Math.max(this.usualWrites, this.openWrites.count) <= gatheredWritesMax &&
+      this.openWrites.bytes <= gatheredBytesMax
+    )
+  }
+
+  /** The next round waits for less: not for the leaders that are missing, and for fewer writes if those were missing. */
+  private onTimeout(nowMs: number): void {
+    this.hasTimedOut = true
+    if (this.held.length > 0) this.usualWrites = (this.usualWrites + this.openWrites.count) / 2
+    for (const storeId of this.leaders.keys()) if (!this.arrived.has(storeId)) this.leaders.delete(storeId)
+    if (++this.timeouts < timeoutsMax) return
+    this.timeouts = 0
+    this.pausedUntilMs = nowMs + pauseMs
+  }
+}
