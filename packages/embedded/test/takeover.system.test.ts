@@ -46,6 +46,8 @@ describe.concurrent("history", () => {
     await guest.get("a")
     const beforeMs = await nowMsOf(owner)
     owner.embedded.advanceClock(hour)
+    // The safe point of an idle store stops at its last call.
+    await nowMsOf(owner)
     // The owner reports to the scheduler ten times within the history.
     await until(async () => physicalMsOf(await safePointOf(owner)) > beforeMs + hour / 2)
     const safeMs = physicalMsOf(await safePointOf(owner))

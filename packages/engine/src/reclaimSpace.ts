@@ -1,5 +1,4 @@
 /** Gives disk space back in the background, by the steps that an engine or a log offers. */
-
 import { Clock, Effect, type Scope } from "effect"
 import type { EngineError } from "./EngineError.ts"
 import { Idleness } from "./Idleness.ts"

@@ -10,9 +10,11 @@ import { type DatabaseOptions, makeDatabase } from "../src/Database.ts"
 
 const startMs = Date.UTC(2027, 0, 1)
 
-const startTime = () => {
+const startTime = (firstWallMs: number) => {
+  let wallMs = startMs + firstWallMs
   let nowMs = 0
   let rings = 0
+  let readingsUntilTick = 0
   const timers = new Set<{ atMs: number; ring: () => void }>()
   const setTimer = (ms: number, ring: () => void) => {
     const timer = { atMs: nowMs + Math.max(0, ms), ring }
@@ -46,10 +48,14 @@ const startTime = () => {
 
   const nanos = (ms: number) => BigInt(Math.round(ms * 1_000)) * 1_000n
   const forEffect: Clock.Clock = {
-    currentTimeMillisUnsafe: () => startMs + nowMs,
-    currentTimeMillis: Effect.sync(() => startMs + nowMs),
-    currentTimeNanosUnsafe: () => nanos(startMs + nowMs),
-    currentTimeNanos: Effect.sync(() => nanos(startMs + nowMs)),
+    currentTimeMillisUnsafe: () => {
+      // The store takes the step of a clock that stands still for elapsed time. So a clock that was set ticks while it is watched.
+      if (readingsUntilTick > 0 && --readingsUntilTick === 0) wallMs++
+      return wallMs + nowMs
+    },
+    currentTimeMillis: Effect.sync(() => wallMs + nowMs),
+    currentTimeNanosUnsafe: () => nanos(wallMs + nowMs),
+    currentTimeNanos: Effect.sync(() => nanos(wallMs + nowMs)),
     monotonicTimeNanosUnsafe: () => nanos(nowMs),
     monotonicTimeNanos: Effect.sync(() => nanos(nowMs)),
     sleep: (duration) => {
@@ -65,6 +71,10 @@ const startTime = () => {
     block: (ms: number) => {
       nowMs += ms
     },
+    setWallClock: (byMs: number) => {
+      wallMs += byMs
+      readingsUntilTick = 10_000
+    },
     stop: () => {
       isRunning = false
       globalThis.setImmediate = real
@@ -75,9 +85,9 @@ const startTime = () => {
 
 export type VirtualStore = Awaited<ReturnType<typeof virtualStore>>
 
-/** Only one can be open at a time. */
-export const virtualStore = async (options: Parameters<typeof makeEmbeddedClient>[0] = {}) => {
-  const { block, clock, forEffect, rings, stop } = startTime()
+/** Only one can be open at a time. `wallMs` is added to the wall clock. */
+export const virtualStore = async (options: Parameters<typeof makeEmbeddedClient>[0] = {}, wallMs = 0) => {
+  const { block, clock, forEffect, rings, setWallClock, stop } = startTime(wallMs)
   const scope = Scope.makeUnsafe()
   const run = <A, E>(effect: Effect.Effect<A, E, Scope.Scope>) =>
     effect.pipe(
@@ -107,6 +117,8 @@ export const virtualStore = async (options: Parameters<typeof makeEmbeddedClient
     clock,
     /** Lets time pass in which no timer rings, as if the process computed without a pause. */
     block,
+    /** Moves the wall clock alone. */
+    setWallClock,
     /** A database like that of one process of a cluster. `changes` replace methods of the store. Closing it leaves the store open. */
     process: (options: Partial<DatabaseOptions> = {}, changes: Partial<typeof store> = {}) => {
       const own = { ...store, close: async () => {}, ...changes }

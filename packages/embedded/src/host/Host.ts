@@ -5,7 +5,6 @@
  *    start: checks ─▶ engines ─▶ scheduler ─▶ router and store (bootstraps a cluster, or opens the existing one) ─▶ commands
  *    close: commands ─▶ store ─▶ scheduler ─▶ engines
  */
-
 import { join } from "node:path"
 import {
   defaultStoreConfig,
@@ -170,7 +169,8 @@ const start = Effect.fnUntraced(function* (
   yield* scheduler.time.ready
   // A failure is repeated at the next interval, and fails the calls that need a timestamp.
   const checkClock = Effect.ignore(scheduler.time.checkClock)
-  yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.sleep(checkClockEveryMs), checkClock)))
+  const idleness = yield* Idleness
+  yield* Effect.forkScoped(Effect.forever(Effect.andThen(idleness.pause(checkClockEveryMs), checkClock)))
   yield* Effect.forkScoped(new SmallRegions(router, apiVersion, defaultStoreConfig).mergeAtIntervals)
   const pd = makeInProcessPd(storeId, router, scheduler, damage)
   return {

@@ -3,8 +3,11 @@ import type { IdlenessService } from "@reefkv/engine/internal"
 import { monotonicMs } from "@reefkv/network-client/internal"
 import { type Clock, Effect, Latch } from "effect"
 
-/** Periodic work keeps its own interval for so many steps after the last write. */
-const stepsAfterWrite = 15
+/**
+ * Periodic work keeps its own interval for this long after the last write. The store counts some delays in ticks, so this must be
+ * long enough for its peers to hibernate and to release their caches.
+ */
+const busyMs = 15_000
 /** Then it waits for this long, or until the next write. */
 const restMs = 5_000
 
@@ -22,7 +25,7 @@ export const makeIdleness = (clock: Clock.Clock): IdlenessService => {
       Effect.suspend(() => {
         const nowMs = monotonicMs(clock)
         if (written.closeUnsafe()) writtenMs = nowMs
-        if (nowMs - writtenMs < stepsAfterWrite * ms) return Effect.sleep(ms)
+        if (nowMs - writtenMs < busyMs) return Effect.sleep(ms)
         // The pause after the write keeps the periodic work out of the first call.
         const woken = Effect.andThen(written.await, Effect.sleep(ms))
         return Effect.raceFirst(woken, Effect.sleep(Math.max(ms, untilBeatMs(clock, restMs))))

@@ -93,7 +93,12 @@ export const onTick = (store: StoreState): void => {
     if (splitChecks && peer.size.needsSplitCheck(config, nowMs)) startSplitCheck(store, peer, "size")
     if (logGc && !peer.hibernating) compactIfWorth(store, peer)
   }
-  if (store.tick % Math.ceil(slowMeasureMs / config.raftTickMs) === 0) measureOneQuiet(store)
+  // This interval is not counted in ticks, because an idle embedded store has few of them.
+  store.nextSlowMeasureMs ??= nowMs + slowMeasureMs - config.raftTickMs
+  if (isDue(store.nextSlowMeasureMs, nowMs)) {
+    store.nextSlowMeasureMs = nowMs + slowMeasureMs
+    measureOneQuiet(store)
+  }
   handOverIfSlow(store)
   exchangeKeepAlives(store)
   measureHealth(store)

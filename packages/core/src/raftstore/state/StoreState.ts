@@ -97,6 +97,8 @@ export class StoreState {
   logGcRounds = 0
   nextConsistencyCheckMs = 0
   nextScrubMs = 0
+  /** Undefined until the first tick. */
+  nextSlowMeasureMs: number | undefined
   /** The region of the last consistency check. The next check takes the region with the next id. */
   lastCheckedRegionId: RegionId = 0
   nextStoreHeartbeatMs = 0
