@@ -8,7 +8,7 @@ import { benchBurst, burstDefaults, burstNames } from "./burst/burst.ts"
 import { benchCluster, clusterDefaults } from "./cluster/cluster.ts"
 import { systemNames } from "./cluster/systems.ts"
 import type { OperationKind } from "./cluster/Target.ts"
-import { benchEmbedded, embeddedDefaults } from "./embedded/embedded.ts"
+import { benchEmbedded, embeddedDefaults, embeddedParts } from "./embedded/embedded.ts"
 import { benchFailover, failoverDefaults } from "./failover/failover.ts"
 import { benchFaults, faultSystems, faultsDefaults } from "./failover/faults/faults.ts"
 import { faultNames } from "./failover/faults/inject.ts"
@@ -170,6 +170,7 @@ const benches = {
     benchNewest({ keys: number("keys", values.keys, newestDefaults.keys), directory: values.directory, json }),
   embedded: (json: string | undefined) =>
     benchEmbedded({
+      parts: listOf("only", values.only, embeddedParts),
       rounds: number("rounds", values.rounds, embeddedDefaults.rounds),
       starts: number("starts", values.starts, embeddedDefaults.starts),
       node: values.node,

@@ -69,9 +69,10 @@ mixed, ycsb
   --rounds N, --seconds N
 
 embedded
+  --only LIST            start: from the import to the first write; idle: a store without calls; tasks (default: all)
   --rounds N             interleaved rounds (default ${embeddedDefaults.rounds})
   --starts N             new processes for each library, to measure its first write (default ${embeddedDefaults.starts})
-  --node FILE            the Node for that (default: the one on PATH, if it can run TypeScript)
+  --node FILE            the Node for start and idle (default: the one on PATH, if it can run TypeScript)
 
 burst
   --workloads A,B        of ${burstNames.join(", ")} (default ${burstDefaults.bursts.join(",")})

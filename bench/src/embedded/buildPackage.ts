@@ -19,3 +19,15 @@ export const buildPackage = async (target: string, root = ownRoot): Promise<stri
   await symlink(locks, join(target, "node_modules/fs-native-extensions"))
   return join(target, "index.js")
 }
+
+/**
+ * Makes JavaScript of a measured program in this folder, and returns its path. For TypeScript, Node would load its compiler and
+ * many of its own modules before the measurement begins.
+ */
+export const buildProgram = async (name: string, directory: string): Promise<string> => {
+  const outdir = join(directory, name)
+  const entrypoints = [join(import.meta.dir, `${name}.ts`)]
+  await Bun.build({ entrypoints, outdir, naming: "[name].mjs", target: "node", packages: "external" })
+  await symlink(join(ownRoot, "bench/node_modules"), join(outdir, "node_modules"))
+  return join(outdir, `${name}.mjs`)
+}

@@ -12,14 +12,19 @@ import { seedDefault, seededRandom } from "../process/seeded.ts"
 import { environment, environmentLine, table, writeJson } from "../report.ts"
 import { buildPackage } from "./buildPackage.ts"
 import { measureFirstWrites, nodeOnPath, printFirstWrites } from "./firstWrites.ts"
+import { measureIdleStores, printIdleStores } from "./idleStores.ts"
 import { type EmbeddedStore, type LibraryName, libraries, libraryNames } from "./libraries.ts"
 import { fill, rowsInStore, tasks } from "./tasks.ts"
 
+export const embeddedParts = ["start", "idle", "tasks"] as const
+type EmbeddedPart = (typeof embeddedParts)[number]
+
 export interface EmbeddedOptions {
+  readonly parts: ReadonlyArray<EmbeddedPart>
   readonly rounds: number
   /** New processes for each library, to measure its first write. */
   readonly starts: number
-  /** The Node for that. Default: the one on PATH. */
+  /** The Node for the start and the idle store. Default: the one on PATH. */
   readonly node: string | undefined
   /** The directory of another checkout, whose package is measured in the same rounds. */
   readonly against: string | undefined
@@ -42,22 +47,17 @@ export const benchEmbedded = async (options: EmbeddedOptions): Promise<void> => 
   const directory = await mkdtemp(join(options.directory ?? tmpdir(), "reefkv-bench-embedded-"))
   try {
     const reefkvModule = await buildPackage(join(directory, "package"))
-    const runtimes = options.node === undefined ? nodeOnPath() : [options.node]
-    const firstWrites = await measureFirstWrites({ runs: options.starts, directory, reefkvModule, runtimes })
-    if (firstWrites[0]?.runs.length) printFirstWrites(firstWrites)
     const otherModule = options.against && (await buildPackage(join(directory, "other"), resolve(options.against)))
-    const results = await runTasks(directory, reefkvModule, otherModule, options.rounds)
-    print(results, options.rounds)
-    const versions = versionTable(
-      results.map(({ library, roundsMs, task }) => ({
-        system: library,
-        operation: task,
-        concurrency: 1,
-        rounds: roundsMs.map((ms) => ({ keysPerSecond: 1 / ms }))
-      }))
-    )
-    if (versions !== undefined) console.log(`\nRate of this version, divided by the other's:\n${versions}`)
-    await writeJson(options.json, { bench: "embedded", environment: env, options, firstWrites, results })
+    const runtimes = options.node === undefined ? nodeOnPath() : [options.node]
+    const processes = { directory, reefkvModule, otherModule, runtimes }
+    const has = (part: EmbeddedPart): boolean => options.parts.includes(part)
+    const firstWrites = has("start") && options.starts > 0 ? await measureFirstWrites(processes, options.starts) : []
+    if (firstWrites.length > 0) printFirstWrites(firstWrites)
+    const idle = has("idle") ? await measureIdleStores(processes) : []
+    if (idle.length > 0) printIdleStores(idle)
+    const results = has("tasks") ? await runTasks(directory, reefkvModule, otherModule, options.rounds) : []
+    if (results.length > 0) print(results, options.rounds)
+    await writeJson(options.json, { bench: "embedded", environment: env, options, firstWrites, idle, results })
   } finally {
     await rm(directory, { recursive: true, force: true })
   }
@@ -132,7 +132,15 @@ const print = (results: ReadonlyArray<Result>, rounds: number): void => {
   console.log("\nthe same in CPU time of all threads, which other programs on the machine change less")
   console.log(table(header, rows("cpuMs")))
   console.log(
-    "\ngoals: beside Deno KV gets 10 times as fast, read-modify-writes 3 times, puts in a row 1; beside lmdb gets 0.5; " +
-      "open and first write 50 ms in memory, 100 ms with files"
+    "\ngoals: beside Deno KV gets 10 times as fast, read-modify-writes 3 times, puts in a row 1; beside lmdb gets 0.5"
   )
+  const versions = versionTable(
+    results.map(({ library, roundsMs, task }) => ({
+      system: library,
+      operation: task,
+      concurrency: 1,
+      rounds: roundsMs.map((ms) => ({ keysPerSecond: 1 / ms }))
+    }))
+  )
+  if (versions !== undefined) console.log(`\nRate of this version, divided by the other's:\n${versions}`)
 }

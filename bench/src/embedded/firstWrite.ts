@@ -6,12 +6,12 @@ import { libraries, libraryNames } from "./libraries.ts"
 import { rowOf } from "./tasks.ts"
 
 export interface FirstWriteTimes {
+  /** From before the import until the first write has ended. */
+  readonly ms: number
+  readonly cpuMs: number
+  /** The import alone. A library can load more of its code when it opens a store. */
   readonly importMs: number
-  readonly importCpuMs: number
-  /** From the call of `open` until the first write has ended. */
-  readonly writeMs: number
-  readonly writeCpuMs: number
-  /** The same for another new store, when all code is loaded: what each further test of a suite takes. */
+  /** From `open` to the first write of another new store, when all code is loaded: what each further test of a suite takes. */
   readonly againMs: number
 }
 
@@ -36,12 +36,13 @@ process.getBuiltinModule("node:fs").mkdirSync(`${directory}/again`)
 const another = await open(`${directory}/again`)
 await another.put(1, rowOf(1))
 const times: FirstWriteTimes = {
+  ms: written.ms - started.ms,
+  cpuMs: written.cpuMs - started.cpuMs,
   importMs: imported.ms - started.ms,
-  importCpuMs: imported.cpuMs - started.cpuMs,
-  writeMs: written.ms - imported.ms,
-  writeCpuMs: written.cpuMs - imported.cpuMs,
   againMs: now().ms - written.ms
 }
-console.log(JSON.stringify(times))
 await store.close()
 await another.close()
+console.log(JSON.stringify(times))
+// Node saves its cache of compiled code at the exit.
+process.exit()

@@ -1,28 +1,37 @@
-/** How long a new process needs until its first write, on Bun and on Node. */
+/** How long a new process needs from its import to its first write, on Bun and on Node. */
 import { mkdir, rm } from "node:fs/promises"
 import { join } from "node:path"
-import { fileURLToPath } from "node:url"
 import { median } from "../cluster/closedLoop.ts"
-import { spawnChild } from "../process/child.ts"
+import { otherName } from "../cluster/systems.ts"
 import { table } from "../report.ts"
+import { buildProgram } from "./buildPackage.ts"
 import type { FirstWriteTimes } from "./firstWrite.ts"
 import { type LibraryName, libraryNames } from "./libraries.ts"
 
-export interface FirstWriteOptions {
-  readonly runs: number
+/** What the benchmarks with new processes have in common. */
+export interface ProcessOptions {
   readonly directory: string
   readonly reefkvModule: string
+  /** The package of another checkout. */
+  readonly otherModule: string | undefined
   /** Paths of runtimes besides Bun. */
   readonly runtimes: ReadonlyArray<string>
 }
 
 export interface FirstWriteResult {
   readonly runtime: string
-  readonly library: LibraryName
+  readonly name: string
   readonly runs: ReadonlyArray<FirstWriteTimes>
 }
 
-/** The first Node that runs TypeScript by itself, as the measured program is. */
+interface Subject {
+  readonly name: string
+  readonly library: LibraryName
+  readonly module: string
+  readonly cache?: string
+}
+
+/** The first Node that runs TypeScript by itself, as the program of `bench burst` is. */
 const oldestNode = [22, 18] as const
 
 const versionOf = (path: string): string => Bun.spawnSync([path, "--version"]).stdout.toString().trim()
@@ -35,48 +44,54 @@ export const nodeOnPath = (): ReadonlyArray<string> => {
   return major > oldestNode[0] || (major === oldestNode[0] && minor >= oldestNode[1]) ? [path] : []
 }
 
-const program = fileURLToPath(new URL("./firstWrite.ts", import.meta.url))
+export const runtimeName = (path: string): string =>
+  path === process.execPath ? `Bun ${Bun.version}` : `Node ${versionOf(path).slice(1)}`
 
-export const measureFirstWrites = async (options: FirstWriteOptions): Promise<ReadonlyArray<FirstWriteResult>> => {
-  const { directory, reefkvModule, runs } = options
-  const runtimes = [process.execPath, ...options.runtimes]
-  const results = runtimes.flatMap((path) =>
-    libraryNames.map((library) => ({ path, runtime: nameOf(path), library, runs: [] as Array<FirstWriteTimes> }))
+const subjectsOn = (path: string, { directory, otherModule, reefkvModule }: ProcessOptions): ReadonlyArray<Subject> =>
+  libraryNames.flatMap((library) => {
+    const own = { name: library, library, module: reefkvModule }
+    if (!library.startsWith("reefkv")) return own
+    const other = otherModule === undefined ? [] : [{ name: otherName(library), library, module: otherModule }]
+    const hasCache = path !== process.execPath && library === "reefkv, files"
+    const cached = hasCache ? [{ ...own, name: `${library}, NODE_COMPILE_CACHE`, cache: join(directory, "cache") }] : []
+    return [own, ...other, ...cached]
+  })
+
+export const measureFirstWrites = async (
+  options: ProcessOptions,
+  runs: number
+): Promise<ReadonlyArray<FirstWriteResult>> => {
+  const program = await buildProgram("firstWrite", options.directory)
+  const results = [process.execPath, ...options.runtimes].flatMap((path) =>
+    subjectsOn(path, options).map((subject) => ({ ...subject, path, runs: [] as Array<FirstWriteTimes> }))
   )
-  const parent = join(directory, "first")
-  for (let run = 0; run < runs; run++) {
-    for (const result of results) {
+  const parent = join(options.directory, "first")
+  for (let run = 0; run <= runs; run++) {
+    for (const { cache, library, module, name, path, runs: times } of results) {
       await mkdir(parent)
-      const child = spawnChild(result.library, [result.path, program, result.library, parent, reefkvModule])
-      const [line] = await child.line(/^\{.*\}$/)
-      await child.stop()
-      result.runs.push(JSON.parse(line) as FirstWriteTimes)
+      const env = { ...process.env, NODE_COMPILE_CACHE: cache }
+      const { stderr, stdout, success } = Bun.spawnSync([path, program, library, parent, module], { env })
+      if (!success) throw new Error(`${name} has failed:\n${stderr}`)
+      // The first run fills the caches.
+      if (run > 0) times.push(JSON.parse(stdout.toString()) as FirstWriteTimes)
       await rm(parent, { recursive: true })
     }
   }
-  return results.map(({ library, runs, runtime }) => ({ runtime, library, runs }))
+  return results.map(({ name, path, runs }) => ({ runtime: runtimeName(path), name, runs }))
 }
 
-const nameOf = (path: string): string =>
-  path === process.execPath ? `Bun ${Bun.version}` : `Node ${versionOf(path).slice(1)}`
-
 export const printFirstWrites = (results: ReadonlyArray<FirstWriteResult>): void => {
-  const cells = (runs: ReadonlyArray<FirstWriteTimes>, part: keyof FirstWriteTimes): string => {
-    const all = runs.map((run) => run[part])
-    return `${Math.min(...all).toFixed(0)} / ${median(all).toFixed(0)}`
-  }
-  console.log(`\na new process: milliseconds, minimum / median of ${results[0]?.runs.length} runs`)
+  const parts = ["ms", "cpuMs", "importMs", "againMs"] as const
+  const medians = ({ runs }: FirstWriteResult) => parts.map((part) => median(runs.map((run) => run[part])))
+  const rows = results.flatMap((result) => {
+    const row = [`${result.runtime}, ${result.name}`, ...medians(result)]
+    const own = results.find(({ name, runtime }) => runtime === result.runtime && otherName(name) === result.name)
+    if (own === undefined) return [row]
+    const others = medians(result)
+    return [row, ["  this ÷ the other", ...medians(own).map((figure, i) => figure / (others[i] ?? Number.NaN))]]
+  })
+  console.log(`\na new process: milliseconds, medians of ${results[0]?.runs.length} interleaved runs`)
   console.log(
-    table(
-      ["runtime, library", "import", "its CPU time", "open and first write", "their CPU time", "another store"],
-      results.map(({ library, runs, runtime }) => [
-        `${runtime}, ${library}`,
-        cells(runs, "importMs"),
-        cells(runs, "importCpuMs"),
-        cells(runs, "writeMs"),
-        cells(runs, "writeCpuMs"),
-        cells(runs, "againMs")
-      ])
-    )
+    table(["runtime, library", "import to first write", "its CPU time", "import alone", "another store"], rows)
   )
 }

@@ -1,6 +1,5 @@
 /** The embedded stores that `bench embedded` compares, each used as its documentation shows. */
 import { join } from "node:path"
-import { deserialize, serialize } from "node:v8"
 
 /** What an application stores: a small record. */
 export interface Row {
@@ -47,6 +46,8 @@ const reefkv =
 
 const denoKv: Library = async () => {
   const { openKv } = await import("@deno/kv")
+  // An import at the top would load Node's streams for all libraries, before their time is taken.
+  const { deserialize, serialize } = await import("node:v8")
   return async (directory) => {
     // On Bun the library needs to be told how values become bytes; on Node it takes the same functions by itself.
     const kv = await openKv(join(directory, "deno.db"), { encodeV8: serialize, decodeV8: deserialize })
