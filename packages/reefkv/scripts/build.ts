@@ -19,7 +19,7 @@ const version = process.argv[3] ?? workspaceManifest.version
 /** The name that users import → the source. */
 const entries = Object.entries(manifest.exports).filter(([name]) => name !== "./internal")
 const moduleOf = (source: string): string => basename(source, ".ts")
-const command = "src/cli/reefkv.ts"
+const command = "scripts/packed/reefkv.js"
 const rocksdb = "@harperfast/rocksdb-js"
 
 const versionIn = (folder: string, name: string): string => {
@@ -107,7 +107,7 @@ const writeManifest = (): void => {
       })
     ),
     types: "./types/reefkv/src/index.d.ts",
-    bin: { reefkv: `${moduleOf(command)}.js` },
+    bin: { reefkv: basename(command) },
     dependencies: { "@standard-schema/spec": versionIn("packages/reefkv", "@standard-schema/spec") },
     optionalDependencies: {
       "better-sqlite3": versionIn("packages/engine-sqlite", "better-sqlite3"),
