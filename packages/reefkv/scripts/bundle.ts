@@ -13,6 +13,7 @@ import { transform } from "esbuild"
 import { byLines } from "./byLines.ts"
 import { withRuntime } from "./forBundlers.ts"
 import { markFunctionsAtStart } from "./runAtStart.ts"
+import { declareSingleMethods, useSingleMethods } from "./singleMethods.ts"
 import { type StartModules, splitChunks } from "./splitChunks.ts"
 import { writeTraced } from "./traced.ts"
 
@@ -39,20 +40,23 @@ const wireNamespaces = new Set(
 
 /**
  * Makes `const A = kvrpcpb.A;` of `const { A } = kvrpcpb`. For the second, Bun makes an object with a getter for each export of the
- * module and keeps all of them. That takes 10 ms at the start.
+ * module and keeps all of them. That takes 10 ms at the start. For the same reason it takes the services apart (singleMethods.ts).
  */
 const withoutNamespaceObjects: BunPlugin = {
   name: "without namespace objects",
   setup: (build) => {
     build.onLoad({ filter: /\/packages\/[^/]+\/src\/.*\.ts$/ }, ({ path }) => {
       const source = readFileSync(path, "utf8")
-      const contents = source.replace(/^const \{([^}]*)\} = (\w+)$/gm, (all, names: string, namespace: string) =>
-        wireNamespaces.has(namespace)
-          ? names.replace(
-              /(\w+)(?:: (\w+))?,?/g,
-              (_, name: string, local = name) => `const ${local} = ${namespace}.${name};`
-            )
-          : all
+      const single = path.endsWith("/wire/src/generated/services.ts") ? declareSingleMethods : useSingleMethods
+      const contents = single(source).replace(
+        /^const \{([^}]*)\} = (\w+)$/gm,
+        (all, names: string, namespace: string) =>
+          wireNamespaces.has(namespace)
+            ? names.replace(
+                /(\w+)(?:: (\w+))?,?/g,
+                (_, name: string, local = name) => `const ${local} = ${namespace}.${name};`
+              )
+            : all
       )
       return contents === source ? undefined : { contents, loader: "ts" }
     })

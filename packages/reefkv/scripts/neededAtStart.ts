@@ -57,10 +57,10 @@ export const byteFunctionsOf = (text: string): readonly [encode: string, decode:
 /** Another name for a value. Its users decide whether a codec needs bytes. */
 const aliasDeclaration = /^var [\w$]+ = ([\w$]+);$/
 
-/** An embedded store passes its requests as objects. So a codec that only creates them, or stands in a service, needs no bytes. */
+/** An embedded store passes its requests as objects. So a codec that only creates them, or stands in a method, needs no bytes. */
 const needsBytes = (text: string, codec: string): boolean => {
-  const isService = /^var [\w$]+ = \{\s+name: "[\w.]+",\s+methods: \{/.test(text)
-  if (isService || aliasDeclaration.test(text)) return false
+  const isMethod = /^var [\w$]+ = \{\s+name: "\w+",\s+path: "[\w./]+",\s+request: /.test(text)
+  if (isMethod || aliasDeclaration.test(text)) return false
   return new RegExp(`(?<![\\w$])${codec.replaceAll("$", "\\$")}(?![\\w$]|\\.create\\()`).test(text)
 }
 

@@ -30,6 +30,7 @@ const oldestNode = 22
 const answerTimeoutMs = 30_000
 const installTimeoutMs = 180_000
 const packageBytesMax = 8_500_000
+const startBytesMax = 1_500_000
 const installedBytesMax = 40_000_000
 const root = mkdtempSync(join(tmpdir(), "reefkv-package-"))
 const user = join(root, "user")
@@ -227,6 +228,54 @@ test.skipIf(nodes.length === 0)("a new store opens without the parts of Node tha
     const { stderr } = Bun.spawnSync([path, "loaded.mjs", ...directories], { cwd: user })
     expect(stderr.toString()).toBe("[]\n")
   }
+})
+
+const newNodes = nodes.filter(({ version }) => Bun.semver.satisfies(version, "^22.15.0 || >=23.6.0"))
+const withNewNodes = (name: string, body: (path: string) => void) =>
+  test.skipIf(newNodes.length === 0)(name, () => newNodes.forEach(({ path }) => void body(path)), installTimeoutMs)
+const sourcesOf = (path: string): ReadonlyArray<string> =>
+  existsSync(`${path}.map`) ? JSON.parse(readFileSync(`${path}.map`, "utf8")).sources : []
+
+withNewNodes("a first write loads little code, and nothing of the continuous backup or of a cluster", (path) => {
+  const program = `
+    const loaded = []
+    const load = (url, context, next) => (loaded.push(url), next(url, context))
+    process.getBuiltinModule("node:module").registerHooks({ load })
+    const { collection, open, unchecked } = await import("reefkv")
+    const db = await open(process.argv[2])
+    await db.in(collection("users", { key: [Number], value: unchecked() })).put([1], "Ada")
+    console.log(JSON.stringify(loaded))`
+  writeFileSync(join(user, "modules.mjs"), program)
+  const urls = JSON.parse(run([path, "modules.mjs", mkdtempSync(join(root, "store-"))], user))
+  const files = urls.filter((url) => url.includes("/node_modules/reefkv/")).map((url) => Bun.fileURLToPath(url))
+  const sources = files.flatMap(sourcesOf)
+  expect(sources).toContain("packages/embedded/src/host/Host.ts")
+  const later = /^packages\/(archive|backup|server|scheduler-group)\/|openWithBackup/
+  // `open` asks this list whether its directory has a writer.
+  expect(sources.filter((source) => later.test(source))).toEqual(["packages/backup/src/service/writersOfThread.ts"])
+  expect(files.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(startBytesMax)
+})
+
+withNewNodes("errors have their names, and stack traces name functions and, with source maps, files", (path) => {
+  const program = `
+    import { collection, open, unchecked } from "reefkv"
+    await open({ wrong: 1 }).catch((error) => console.log(error))
+    try { collection("", { key: [Number], value: unchecked() }) } catch (error) { console.log(error) }`
+  writeFileSync(join(user, "errors.mjs"), program)
+  const plain = run([path, "errors.mjs"], user)
+  expect(plain).toMatch(/^KvError: .*wrong/m)
+  expect(plain).toMatch(/^CollectionError: .* at collection\d* \(/ms)
+  expect(run([path, "--enable-source-maps", "errors.mjs"], user)).toMatch(/packages\/reefkv\/src\/open\.ts:\d+/)
+})
+
+withNewNodes("the command line keeps its compiled code in the user's cache, unless that is turned off", (path) => {
+  const filesWith = (env) => {
+    const caches = mkdtempSync(join(root, "caches-"))
+    run([path, join(built, "reefkv.js"), "--version"], user, { XDG_CACHE_HOME: caches, ...env })
+    return readdirSync(caches, { recursive: true }).length
+  }
+  expect(filesWith({})).toBeGreaterThan(10)
+  expect(filesWith({ NODE_DISABLE_COMPILE_CACHE: "1" })).toBe(0)
 })
 
 test("CommonJS", async () => {

@@ -5,8 +5,6 @@ import { KvError } from "../contract/KvError.ts"
 import type { PdClient } from "../pd/PdClient.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 
-const { methods } = services.PD
-
 export type SafePoints = Pick<PdClient, "advanceTxnSafePoint" | "advanceGcSafePoint" | "gcSafePoint">
 
 const scopeOf = (value: number) => pdpb.KeyspaceScope.create({ keyspace: { case: "keyspaceId", value } })
@@ -19,7 +17,7 @@ export const ownGcState = (
 ): Effect.Effect<pdpb.GCState | undefined, KvError> => {
   if (keyspaceId === KEYSPACE_ID_DEFAULT) return Effect.succeed(undefined)
   const request = pdpb.GetGCStateRequest.create({ keyspaceScope: scopeOf(keyspaceId), excludeGcBarriers: true })
-  return pd.call(methods.GetGCState, request, deadlineMs).pipe(
+  return pd.call(services.PD.methods.GetGCState, request, deadlineMs).pipe(
     Effect.map(({ gcState }) => (gcState?.isKeyspaceLevelGc === true ? gcState : undefined)),
     // An older PD does not have this method.
     Effect.catchIf(
@@ -43,13 +41,13 @@ export const ownSafePoints = Effect.fnUntraced(function* (
     advanceTxnSafePoint: (target, untilMs) =>
       target <= txnSafePoint
         ? Effect.succeed(txnSafePoint)
-        : pd.call(methods.AdvanceTxnSafePoint, { header: undefined, keyspaceScope, target }, untilMs).pipe(
+        : pd.call(services.PD.methods.AdvanceTxnSafePoint, { header: undefined, keyspaceScope, target }, untilMs).pipe(
             Effect.flatMap(accepted),
             Effect.map(({ newTxnSafePoint }) => newTxnSafePoint)
           ),
     advanceGcSafePoint: (target, untilMs) =>
       pd
-        .call(methods.AdvanceGCSafePoint, { header: undefined, keyspaceScope, target }, untilMs)
+        .call(services.PD.methods.AdvanceGCSafePoint, { header: undefined, keyspaceScope, target }, untilMs)
         .pipe(Effect.flatMap(accepted), Effect.asVoid)
   }
 })
