@@ -68,6 +68,12 @@ const partOf = (chunk: Chunk, path: string, dependencies: ReadonlyArray<string>)
 
 const restPathOf = ({ path }: Chunk): string => path.replace(/\.js$/, "-rest.js")
 
+/** Bun lists also the chunks that a chunk loads through others, and Node resolves each of these imports again. */
+const directDependencies = (chunks: Chunks, { dependencies }: Chunk): ReadonlyArray<string> => {
+  const loads = (from: string, to: string) => [...withDependencies(chunks, [from])].some(({ path }) => path === to)
+  return dependencies.filter((path) => !dependencies.some((other) => loads(other, path) && !loads(path, other)))
+}
+
 const divide = (chunks: Chunks, roots: ReadonlyArray<Chunk>): ReadonlyArray<Part> => {
   const loaded = withDependencies(
     chunks,
@@ -77,7 +83,7 @@ const divide = (chunks: Chunks, roots: ReadonlyArray<Chunk>): ReadonlyArray<Part
   const withCodecs = [...loaded].filter(({ statements }) => statements.some((one) => needed.withoutBytes.has(one)))
   if (withCodecs.length === 0) throw new Error("no codec was recognized: neededAtStart.ts describes their form")
   return [...chunks.values()].flatMap((chunk) => {
-    const main = partOf(chunk, chunk.path, chunk.dependencies)
+    const main = partOf(chunk, chunk.path, directDependencies(chunks, chunk))
     const rest = loaded.has(chunk) ? partOf(chunk, restPathOf(chunk), [chunk.path]) : main
     const reached = withDependencies(chunks, [chunk.path])
     for (const other of withCodecs) if (other !== chunk && reached.has(other)) rest.dependencies.add(restPathOf(other))

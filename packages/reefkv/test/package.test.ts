@@ -21,6 +21,7 @@ import {
 } from "node:fs"
 import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
+import { decode } from "@jridgewell/sourcemap-codec"
 import { freeAddresses } from "@reefkv/process/testing"
 import { Effect } from "effect"
 import { makeRealCluster } from "../../client/test/RealCluster.ts"
@@ -233,8 +234,13 @@ test.skipIf(nodes.length === 0)("a new store opens without the parts of Node tha
 const newNodes = nodes.filter(({ version }) => Bun.semver.satisfies(version, "^22.15.0 || >=23.6.0"))
 const withNewNodes = (name: string, body: (path: string) => void) =>
   test.skipIf(newNodes.length === 0)(name, () => newNodes.forEach(({ path }) => void body(path)), installTimeoutMs)
-const sourcesOf = (path: string): ReadonlyArray<string> =>
-  existsSync(`${path}.map`) ? JSON.parse(readFileSync(`${path}.map`, "utf8")).sources : []
+/** A map also lists the sources whose code was split off into another module. */
+const sourcesOf = (path: string): ReadonlyArray<string> => {
+  if (!existsSync(`${path}.map`)) return []
+  const { mappings, sources } = JSON.parse(readFileSync(`${path}.map`, "utf8"))
+  const used = new Set(decode(mappings).flatMap((line) => line.map(([, source]) => source)))
+  return sources.filter((_, at) => used.has(at))
+}
 
 withNewNodes("a first write loads little code, and nothing of the continuous backup or of a cluster", (path) => {
   const program = `
@@ -251,7 +257,7 @@ withNewNodes("a first write loads little code, and nothing of the continuous bac
   const sources = files.flatMap(sourcesOf)
   expect(sources).toContain("packages/embedded/src/host/Host.ts")
   const later = /^packages\/(archive|backup|server|scheduler-group)\/|openWithBackup/
-  // `open` asks this list whether its directory has a writer.
+  // One statement of this file creates a global set, and the build moves only declarations out of the start.
   expect(sources.filter((source) => later.test(source))).toEqual(["packages/backup/src/service/writersOfThread.ts"])
   expect(files.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(startBytesMax)
 })
@@ -264,7 +270,7 @@ withNewNodes("errors have their names, and stack traces name functions and, with
   writeFileSync(join(user, "errors.mjs"), program)
   const plain = run([path, "errors.mjs"], user)
   expect(plain).toMatch(/^KvError: .*wrong/m)
-  expect(plain).toMatch(/^CollectionError: .* at collection\d* \(/ms)
+  expect(plain).toMatch(/^KvError: collection "": .* at collection\d* \(/ms)
   expect(run([path, "--enable-source-maps", "errors.mjs"], user)).toMatch(/packages\/reefkv\/src\/open\.ts:\d+/)
 })
 
