@@ -172,6 +172,27 @@ for (const { path, version } of denos) {
     installTimeoutMs
   )
   test(
+    `${version}: a program ends with and without close, also after its store has begun to watch the directory for guests`,
+    async () => {
+      const program = `
+        import { open } from "reefkv"
+        const watchFs = Deno.watchFs
+        const alive = setInterval(() => {}, 1_000)
+        const watched = Promise.withResolvers()
+        Deno.watchFs = (...args) => (watched.resolve(), watchFs(...args))
+        const db = await open(Deno.args[0])
+        await watched.promise
+        clearInterval(alive)
+        if (Deno.args[1] === "close") await db.close()
+        console.log("ended")`
+      writeFileSync(join(user, "unclosed.mjs"), program)
+      const end = (how) =>
+        outputOf([path, "run", "--allow-all"], "unclosed.mjs", mkdtempSync(join(root, "store-")), how)
+      expect(await Promise.all([end("close"), end("leave")])).toEqual(["ended\n", "ended\n"])
+    },
+    installTimeoutMs
+  )
+  test(
     `${version}: Deno.openKv with the server of the command line`,
     async () => {
       const server = start([process.execPath], "node_modules/.bin/reefkv", "kv-connect", "--port", "0")

@@ -13,7 +13,12 @@ const watchedCheckEveryMs = 1_000
 /** Calls `onChange` until the scope closes. Fails if the system has no watch left. */
 const watchDirectory = (directory: string, onChange: () => void) =>
   Effect.acquireRelease(
-    Effect.try(() => watch(directory, { persistent: false }, onChange).on("error", onChange)),
+    Effect.try(() => {
+      const watcher = watch(directory, onChange).on("error", onChange)
+      // The watch must not keep the process alive. Deno ignores the option `persistent`, and its `unref` returns nothing.
+      watcher.unref()
+      return watcher
+    }),
     (watcher) => Effect.sync(() => watcher.close())
   )
 
