@@ -1,0 +1,46 @@
+/** The story of guideStory.ts with three nodes. It starts many processes, so it belongs to `hunt`. */
+import { expect, test } from "bun:test"
+import { rmSync } from "node:fs"
+import { minioPath, startMinio, withMinio } from "@reefkv/archive/internal/testing"
+import { freeAddresses } from "@reefkv/process/testing"
+import { argumentsWith, expectNoSecret, secretsOf, shopOf, tell, timeoutMs } from "./guideStory.ts"
+import { makePrograms } from "./programs.ts"
+
+test.skipIf(minioPath === undefined)(
+  withMinio("three nodes"),
+  async () => {
+    await using s3 = await startMinio()
+    const env = secretsOf(s3)
+    await using programs = makePrograms(env)
+    const peers = freeAddresses(3)
+    const start = (host, i) => {
+      const own = { "/var/lib/reefkv": `nodes/${i}`, "10.0.0.1": host, "10.0.0.1,10.0.0.2,10.0.0.3": peers.join() }
+      return programs.reefkv(argumentsWith("reefkv node").map((word) => own[word] ?? word))
+    }
+    let nodes = []
+    const startAll = async () => {
+      nodes = peers.map(start)
+      await Promise.all(nodes.map((node) => node.waitForLine(/^node of cluster/)))
+    }
+    const opening = `import { connect, open } from "reefkv"
+      const db = await connect(${JSON.stringify(peers)}, { connectTimeoutMs: 60_000, timeoutMs: 60_000 })`
+    await startAll()
+    await tell("three nodes", programs, shopOf(programs, opening), {
+      status: ["--pd", peers.join(), "status"],
+      killAll: async () => {
+        await Promise.all(nodes.map((node) => node.kill()))
+        rmSync(programs.at("nodes"), { recursive: true })
+      },
+      startAgain: startAll
+    })
+    const paths = ["/status", "/backups", "/metrics", "/pd/api/v1/config"]
+    const pages = await Promise.all(paths.map(async (path) => (await fetch(`http://${peers[0]}${path}`)).text()))
+    // All nodes stop at once, and the archive still gets the last changes.
+    for (const { code, stderr } of await Promise.all(nodes.map((node) => node.stop()))) {
+      expect(code, stderr).toBe(0)
+    }
+    expect(programs.output()).toContain("the backup to s3://backups/shop has all changes")
+    expectNoSecret([programs.output(), ...pages].join("\n"), env)
+  },
+  timeoutMs
+)
