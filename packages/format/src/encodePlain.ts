@@ -22,7 +22,7 @@ const headBytesMax = 9
 let chunk = Buffer.alloc(0)
 let at = 0
 let end = 0
-/** A getter of the value can encode another value. */
+/** A trap of a proxy can encode another value. */
 let isEncoding = false
 
 /** Returns undefined if the library has to encode the value. */
@@ -103,6 +103,13 @@ const text = (value: string): boolean => {
   return true
 }
 
+/** It allocates nothing, unlike `getOwnPropertyDescriptor`. TypeScript does not declare it. */
+const { __lookupGetter__: getterOf } = Object.prototype as { __lookupGetter__(name: PropertyKey): unknown }
+
+/** A getter is left to `Copier`. It would run twice if a later part of the value is not plain. */
+const property = (owner: object, name: string | number, depth: number): boolean =>
+  getterOf.call(owner, name) === undefined && item((owner as Record<string, unknown>)[name], depth)
+
 const container = (value: object, depth: number): boolean => {
   const isArray = Array.isArray(value)
   if (Object.getPrototypeOf(value) !== (isArray ? Array.prototype : Object.prototype)) return false
@@ -112,14 +119,14 @@ const container = (value: object, depth: number): boolean => {
     const { length } = value
     if (names.length !== length) return false
     head(heads.array, length)
-    for (let i = 0; i < length; i++) if (!(i in value && item(value[i], depth))) return false
+    for (let i = 0; i < length; i++) if (!(i in value && property(value, i, depth))) return false
     return true
   }
   chunk[at++] = initialBytes.object
   chunk[at++] = names.length >> 8
   chunk[at++] = names.length
   for (const name of names) {
-    if (isSpecialName(name) || !text(name) || !item((value as Record<string, unknown>)[name], depth)) return false
+    if (isSpecialName(name) || !text(name) || !property(value, name, depth)) return false
   }
   return true
 }

@@ -41,14 +41,21 @@ test("values that must be refused or need another form are left to the library",
   }
 })
 
-test("a getter may encode another value", () => {
+test("a getter runs once, also before a part that is not plain", () => {
+  for (const owner of [{ 0: 0 }, [0]]) {
+    let reads = 0
+    Object.defineProperty(owner, 0, { get: () => ++reads })
+    const stored = decodeValue(encodeExactly([owner, 1n]))
+    expect([stored, reads]).toEqual([[Array.isArray(owner) ? [1] : { 0: 1 }, 1n], 1])
+  }
+})
+
+test("a proxy may encode another value", () => {
   let inner: Uint8Array = new Uint8Array()
-  const outer = encodeExactly({
-    a: 1,
-    get b() {
-      inner = encodeExactly({ c: 3 })
-      return 2
-    }
-  })
+  const get = (target: object, name: string) => {
+    inner = encodeExactly({ c: 3 })
+    return Reflect.get(target, name)
+  }
+  const outer = encodeExactly(new Proxy({ a: 1, b: 2 }, { get }))
   expect([decodeValue(outer), decodeValue(inner)]).toEqual([{ a: 1, b: 2 }, { c: 3 }])
 })
