@@ -69,3 +69,16 @@ test("the writes of a transaction keep their order across turns", async () => {
   })
   expect(await db.in(items).getMany([[1], [2]])).toEqual([{ n: 1 }, { n: -2 }])
 })
+
+test("a delete or an update does not overtake an earlier put", async () => {
+  await db.transaction((tx) => {
+    const table = tx.in(items)
+    return Promise.all([
+      table.put([1], { n: 1 }),
+      table.delete([1]),
+      table.putMany([[[2], { n: 2 }]]),
+      table.update([2], ({ n }) => ({ n: 10 * n }))
+    ])
+  })
+  expect(await db.in(items).getMany([[1], [2]])).toEqual([undefined, { n: 20 }])
+})

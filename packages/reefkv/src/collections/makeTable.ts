@@ -67,6 +67,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     return validatedNow(schema, value, details, (output) => encode(output, details), wait)
   }
 
+  // With a synchronous schema, each call reaches `write` without a wait. So the writes begin in the order of their calls.
   // `write` and `putOne` do not await. A suspended function takes over 500 bytes, and a burst has one for each waiting call.
   const write = <A>(body: (txn: KvTransaction, shape: Shape) => Promise<A>): Promise<A> =>
     Promise.resolve(access.shapes.beforeWrite(definition)).then(() =>
@@ -103,7 +104,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     try {
       const ttlMs = ttlOf(collection, options)
       const packed = packedKey(rows, definition, key)
-      return Promise.resolve(encodeInput(key, value)).then((encoded) =>
+      const put = (encoded: Uint8Array) =>
         write(async (txn, shape) => {
           const row = { packed, encoded }
           const [written = row] = hasSeveralForms(definition, shape)
@@ -111,7 +112,8 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
             : []
           await putRow(txn, shape, mode, written, ttlMs)
         })
-      )
+      const encoding = encodeInput(key, value)
+      return encoding instanceof Promise ? encoding.then(put) : put(encoding)
     } catch (error) {
       return Promise.reject(error)
     }
@@ -121,9 +123,8 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     const ttlMs = ttlOf(collection, options)
     const pairs = listed(collection, call, given, "[key, value]")
     const encoding = encodeRows(definition, call, pairs, encode)
-    // A `put` waits once for its value too. Without this wait, the rows would overtake an earlier `put`.
-    const writes = await (encoding instanceof Promise ? wait(encoding, pairs.length) : encoding)
-    await write(async (txn, shape) => {
+    const writes = encoding instanceof Promise ? await wait(encoding, pairs.length) : encoding
+    return write(async (txn, shape) => {
       const { target } = shape
       const written = hasSeveralForms(definition, shape)
         ? PackedRows.from(await inWrittenForm(txn, definition, shape, writes.slice()))
