@@ -8,6 +8,7 @@ import { bytes, entriesFrom, failureReason, runScoped } from "@reefkv/engine/tes
 import Database from "better-sqlite3"
 import { Effect, Exit, Fiber } from "effect"
 import { connect } from "../src/connection.ts"
+import { FileWorker } from "../src/FileWorker.ts"
 import { makeSqliteEngine, makeSqliteRaftLog, makeSqliteStore } from "../src/index.ts"
 import { newPath, temporaryDirectory } from "./temporary.ts"
 
@@ -223,5 +224,33 @@ test("SQLite's own syncs use F_FULLFSYNC on macOS", () =>
       const settings = ["fullfsync", "checkpoint_fullfsync"].map((name) => db.pragma(name, { simple: true }))
       db.close()
       expect(settings).toEqual([1, 1])
+    })
+  ))
+
+test("a small raft.db is synced without a worker thread, and a failed sync of it stops the log", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const syncs = yield* watching
+      const requests = spyOn(FileWorker.prototype, "request")
+      const log = yield* makeSqliteRaftLog({ directory: yield* newPath, logJournalBytes: 3_000 })
+      let index = 0
+      while (++index < 30) yield* log.append(entry(index))
+      expect(syncs.all.filter(of("raft.db-wal")).length).toBeGreaterThan(2)
+      syncs.failOnce(of("raft.db-wal"))
+      while (index < 100 && Exit.isSuccess(yield* Effect.exit(log.append(entry(index))))) index++
+      expect(yield* failureReason(log.append(entry(index)))).toBe("io")
+      expect(requests).not.toHaveBeenCalled()
+    })
+  ))
+
+test("a worker thread runs the checkpoints of a raft.db that has grown", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const requests = spyOn(FileWorker.prototype, "request")
+      const log = yield* makeSqliteRaftLog({ directory: yield* newPath, logJournalBytes: 200_000 })
+      for (let index = 1; index < 30; index++) {
+        yield* log.append([{ groupId: 1, entries: entriesFrom(index, index, 1, 100_000) }])
+      }
+      expect(requests).toHaveBeenCalled()
     })
   ))

@@ -4,7 +4,7 @@
  *
  * 1. When the current file is full, each append also moves a part of the older one (`step`).
  * 2. With the last part, the groups are written as they are now. Their newest entries are still in the current file.
- * 3. A worker thread makes that durable.
+ * 3. Another thread makes that durable (LogWorker.ts).
  * 4. Appends continue in the older file.
  *
  * If the current file doubles before 4, appends wait. A step that fails is tried again, unless a sync has failed: then the journal
@@ -14,12 +14,11 @@
 import type { EngineError } from "@reefkv/engine"
 import { WriteGate } from "@reefkv/engine/internal"
 import { Effect } from "effect"
-import type { FileWorker } from "../FileWorker.ts"
 import { toEngineError } from "../sqliteError.ts"
 import { isSyncFailure } from "../WriteAheadLog.ts"
-import { failureOf } from "../workerProtocol.ts"
 import type { GroupIndex } from "./GroupIndex.ts"
 import type { JournalPart, LogJournal } from "./LogJournal.ts"
+import type { LogWorker } from "./LogWorker.ts"
 import type { RaftFile } from "./RaftFile.ts"
 
 /** An append moves this much, and some of its own size more: so the older file is moved before the current one has doubled. */
@@ -56,7 +55,7 @@ export class LogFlush {
   private readonly log: LogGroups
   private readonly file: RaftFile
   private readonly journal: LogJournal
-  private readonly worker: Pick<FileWorker, "request">
+  private readonly worker: LogWorker
   private readonly fileBytes: number
   private readonly gate = new WriteGate(() => !this.mustWait())
   /** Groups that have changed since they were written. */
@@ -68,13 +67,7 @@ export class LogFlush {
   private syncFailure: EngineError | undefined
 
   /** A file of the journal is full at `fileBytes`. */
-  constructor(
-    log: LogGroups,
-    file: RaftFile,
-    journal: LogJournal,
-    worker: Pick<FileWorker, "request">,
-    fileBytes: number
-  ) {
+  constructor(log: LogGroups, file: RaftFile, journal: LogJournal, worker: LogWorker, fileBytes: number) {
     this.log = log
     this.file = file
     this.journal = journal
@@ -158,10 +151,10 @@ export class LogFlush {
     if (older?.state === "written") this.makeDurable(older)
   }
 
-  /** Copies the write-ahead log of `raft.db` into the file, on the worker thread. */
+  /** Copies the write-ahead log of `raft.db` into the file, unless both are small. */
   readonly checkpoint = Effect.callback<void, EngineError>((resume) => {
-    this.worker.request({ type: "checkpoint" }, (answer) => {
-      resume(answer.type === "done" ? Effect.void : Effect.fail(this.errorOf(failureOf(answer), "syncing raft.db")))
+    this.worker.checkpoint((failure) => {
+      resume(failure === undefined ? Effect.void : Effect.fail(this.errorOf(failure, "syncing raft.db")))
     })
   })
 
@@ -208,11 +201,11 @@ export class LogFlush {
 
   private makeDurable(move: Move): void {
     move.state = "syncing"
-    this.worker.request({ type: "checkpoint", syncsFirst: true }, (answer) => {
-      if (answer.type === "done") this.older = undefined
+    this.worker.makeDurable((failure) => {
+      if (failure === undefined) this.older = undefined
       else {
         move.state = "written"
-        this.fail(failureOf(answer), "syncing raft.db")
+        this.fail(failure, "syncing raft.db")
       }
       this.gate.letIn()
     })

@@ -38,6 +38,7 @@ import { GroupIndex } from "./GroupIndex.ts"
 import type { JournalRecord } from "./journalRecords.ts"
 import { LogFlush } from "./LogFlush.ts"
 import { LogJournal } from "./LogJournal.ts"
+import { LogWorker } from "./LogWorker.ts"
 import type { LogChange } from "./logChange.ts"
 import { RaftFile } from "./RaftFile.ts"
 
@@ -72,7 +73,7 @@ class SqliteRaftLogState {
   nextSeq: number
   private readonly file: RaftFile
   private readonly journal: LogJournal
-  private readonly worker: FileWorker
+  private readonly worker: LogWorker
   private readonly flush: LogFlush
   private readonly reclaimer: LogReclaimer
   private readonly reclaimAtCloseMs: number
@@ -104,7 +105,8 @@ class SqliteRaftLogState {
       file.close({ checkpoint: false })
       throw cause
     }
-    this.worker = new FileWorker(path, file.db, options.checkpointWorker ?? defaults.checkpointWorker)
+    const hasWorker = options.checkpointWorker ?? defaults.checkpointWorker
+    this.worker = new LogWorker(path, new FileWorker(path, file.db, hasWorker), hasWorker && this.syncsOnThread)
     const journalBytes = options.logJournalBytes ?? defaults.logJournalBytes
     this.flush = new LogFlush(this, file, this.journal, this.worker, journalBytes)
     this.reclaimer = new LogReclaimer({ file, journal: this.journal, flush: this.flush, worker: this.worker })

@@ -5,9 +5,9 @@
  */
 import type { EngineError, Reclaim } from "@reefkv/engine"
 import { Effect } from "effect"
-import type { FileWorker } from "../FileWorker.ts"
 import type { LogFlush } from "../log/LogFlush.ts"
 import type { LogJournal } from "../log/LogJournal.ts"
+import type { LogWorker } from "../log/LogWorker.ts"
 import type { RaftFile } from "../log/RaftFile.ts"
 import {
   isLogOversized,
@@ -40,7 +40,7 @@ export interface LogReclaimerParts {
   readonly file: RaftFile
   readonly journal: LogJournal
   readonly flush: LogFlush
-  readonly worker: Pick<FileWorker, "busy">
+  readonly worker: Pick<LogWorker, "busy">
 }
 
 export class LogReclaimer {
