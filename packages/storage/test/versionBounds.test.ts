@@ -1,7 +1,8 @@
-import { describe, expect, test } from "bun:test"
+import { describe, expect, spyOn, test } from "bun:test"
 import { headerOf } from "@reefkv/core"
 import { appendTimestamp } from "@reefkv/wire"
 import { mvccKey } from "../src/mvcc/MvccKey.ts"
+import { RegionBounds } from "../src/mvcc/VersionBounds.ts"
 import { encodeWrite } from "../src/mvcc/WriteRecord.ts"
 import { makeTxnWorld, type TxnWorld } from "./support/txns.ts"
 import { bytes } from "./support/world.ts"
@@ -24,8 +25,13 @@ const writeElsewhere = (world: TxnWorld, commitTs: bigint): Promise<unknown> => 
 /** The store knows all versions of `k`, of which the newest was committed at 101. */
 const makeKnown = async (): Promise<TxnWorld> => {
   const world = await makeTxnWorld()
+  using set = spyOn(RegionBounds.prototype, "set")
+  // A new key gets no bound, so that a load does not replace the bounds of the busy keys.
+  await world.prewrite(10, { k: "new" }, { tryOnePc: true })
+  expect(set).toHaveBeenCalledTimes(0)
   const { onePcCommitTs } = await world.prewrite(100, { k: "first" }, { tryOnePc: true })
   expect(onePcCommitTs).toBe(101n)
+  expect(set).toHaveBeenCalledTimes(1)
   return world
 }
 

@@ -49,6 +49,11 @@ export class ChurnSet<T> {
   has(item: T): boolean {
     return this.set.has(item)
   }
+  /** `matches` must not change the set. */
+  find(matches: (item: T) => boolean): T | undefined {
+    for (const item of this.set) if (matches(item)) return item
+    return undefined
+  }
   add(item: T): void {
     this.set.add(item)
   }

@@ -21,6 +21,7 @@ import {
   type RegionId,
   TIMESTAMP_MAX
 } from "@reefkv/wire"
+import { ChurnSet } from "@reefkv/wire/internal"
 import { Effect, Exit, Schedule } from "effect"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
 import type { Fork } from "../region/SlicedReads.ts"
@@ -65,7 +66,7 @@ export class CommitTimestamps implements RegionObserver {
   /** Led regions that need a timestamp, and those for which it was requested. */
   private unasked = new Set<RegionId>()
   private asked: Set<RegionId> | undefined
-  private readonly underWay = new Map<RegionId, Set<CommitUnderWay>>()
+  private readonly underWay = new Map<RegionId, ChurnSet<CommitUnderWay>>()
 
   constructor(memory: TxnMemory, takeTimestamp: TakeTimestamp, nowSeconds: () => number, fork: Fork) {
     this.memory = memory
@@ -86,9 +87,9 @@ export class CommitTimestamps implements RegionObserver {
   /** The keys are latched until `end` is called. */
   begin(regionId: RegionId, keys: ReadonlyArray<Uint8Array>, startTs: bigint): CommitUnderWay {
     const commit: CommitUnderWay = { regionId, keys, startTs, waiting: [] }
-    const others = this.underWay.get(regionId)
-    if (others === undefined) this.underWay.set(regionId, new Set([commit]))
-    else others.add(commit)
+    const all = this.underWay.get(regionId) ?? new ChurnSet()
+    if (all.size === 0) this.underWay.set(regionId, all)
+    all.add(commit)
     return commit
   }
 
@@ -106,8 +107,7 @@ export class CommitTimestamps implements RegionObserver {
     if (all === undefined) return undefined
     const isRead = (written: Uint8Array): boolean =>
       keys.some((key) => equalBytes(key, written)) || ranges.some(({ end, start }) => keyInRange(written, start, end))
-    for (const commit of all) if (commit.startTs < ts && commit.keys.some(isRead)) return commit
-    return undefined
+    return all.find((commit) => commit.startTs < ts && commit.keys.some(isRead))
   }
 
   /** True if a write of this key is under way. */
