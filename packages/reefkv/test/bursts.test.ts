@@ -82,3 +82,35 @@ test("a delete or an update does not overtake an earlier put", async () => {
   })
   expect(await db.in(items).getMany([[1], [2]])).toEqual([undefined, { n: 20 }])
 })
+
+test("a raw write does not overtake the rows of an earlier putMany", async () => {
+  await db.raw.put("first", "")
+  const entries = Array.from({ length: count }, (_, i): [string, string] => [`key ${i}`, "earlier"])
+  await Promise.all([db.raw.putMany(entries), db.raw.put(`key ${count - 1}`, "later")])
+  expect(await db.raw.getString(`key ${count - 1}`)).toBe("later")
+})
+
+test("a transaction and the loop of a watch can write while a burst waits", async () => {
+  const table = db.in(items)
+  await table.put([0], { n: 0 })
+  const inLoop = async () => {
+    for await (const _ of table.watch()) return table.put([-1], { n: -1 })
+  }
+  const watching = inLoop()
+  await world.clock.pause(10)
+  const inTransaction = db.transaction(() => table.put([-2], { n: -2 }))
+  await Promise.all([watching, inTransaction, ...rowsOf(600).map(([key, value]) => table.put(key, value))])
+  expect(await table.count()).toBe(602)
+})
+
+test("close ends every call of a burst, and those that had not begun say so", async () => {
+  const table = db.in(items)
+  await table.put([0], { n: 0 })
+  const calls = [...rowsOf(1_000).map(([key, value]) => table.put(key, value)), table.putMany(rowsOf(count))]
+  const ends = Promise.all(calls.map((call) => call.then(() => "written").catch(({ reason }) => reason)))
+  await calls[0]
+  await world.store.close()
+  const reasons = await ends
+  expect([reasons[0], reasons.at(-2), reasons.at(-1)]).toEqual(["written", "closed", "closed"])
+  expect(reasons.filter((reason) => !["written", "undetermined", "closed"].includes(reason))).toEqual([])
+})
