@@ -1,8 +1,15 @@
 import { expect, test } from "bun:test"
 import { setImmediate as nextTurn } from "node:timers/promises"
 import { localProcess } from "../src/facade/localProcess.ts"
+import { makePaced } from "../src/facade/paced.ts"
 
 const { paced } = localProcess
+
+/** Its timeouts never ring, so its limit stays the same on a slow machine. */
+const withoutChecks = () => makePaced({ setImmediate, setTimeout: () => {} })
+const manyTurns = async () => {
+  for (let turn = 0; turn < 80; turn++) await nextTurn()
+}
 
 test("a burst waits while many transactions are open, and begins even if none of them ends", async () => {
   const count = 3_000
@@ -21,6 +28,7 @@ test("a burst waits while many transactions are open, and begins even if none of
 })
 
 test("a burst of local writes begins in order, with few in its own turn and a bounded number open", async () => {
+  const paced = withoutChecks()
   const { promise, resolve } = Promise.withResolvers<void>()
   const begun: Array<number> = []
   const all = Array.from({ length: 1_000 }, (_, i) =>
@@ -31,11 +39,20 @@ test("a burst of local writes begins in order, with few in its own turn and a bo
   )
   for (let microtask = 0; microtask < 10; microtask++) await Promise.resolve()
   expect(begun.length).toBe(16)
-  for (let turn = 0; turn < 20; turn++) await nextTurn()
+  await manyTurns()
   expect(begun.length).toBe(256)
   resolve()
   await Promise.all(all)
   expect(begun).toEqual(all.map((_, i) => i))
+})
+
+test("a local write does not wait for the open transactions of the program, which may wait for it", async () => {
+  const paced = withoutChecks()
+  let written = 0
+  const all = Array.from({ length: 1_500 }, () => paced(() => paced(async () => void written++, true)))
+  await manyTurns()
+  expect(written).toBe(1_500)
+  await Promise.all(all)
 })
 
 test("local writes that are no burst wait for no turn of the event loop", async () => {

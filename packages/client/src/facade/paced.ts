@@ -38,6 +38,8 @@ interface Timers {
 /** Each process has one. */
 export const makePaced = (timers: Timers): Paced => {
   let open = 0
+  /** Only these count for the local share, because the other open transactions may be waiting for a local one. */
+  let localOpen = 0
   let waiting: Array<(() => void) | undefined> = []
   let areLocal: Array<boolean> = []
   /** The position of the first one in `waiting` that has not begun. */
@@ -75,7 +77,8 @@ export const makePaced = (timers: Timers): Paced => {
 
   const startSome = (): void => {
     let starts = 0
-    const hasPlace = (): boolean => open + starts < (areLocal[next] === true ? limit * localShare : limit)
+    const hasPlace = (): boolean =>
+      open + starts < limit && (areLocal[next] !== true || localOpen + starts < limit * localShare)
     for (; starts < startsPerTurn && next < waiting.length && hasPlace(); starts++) {
       waiting[next]?.()
       // It would keep its promise, and so the result of the transaction.
@@ -91,12 +94,14 @@ export const makePaced = (timers: Timers): Paced => {
     else startInNextTurn()
   }
 
-  const run = async <A>(transaction: () => Promise<A>): Promise<A> => {
+  const run = async <A>(transaction: () => Promise<A>, isLocal: boolean): Promise<A> => {
     open++
+    if (isLocal) localOpen++
     try {
       return await transaction()
     } finally {
       open--
+      if (isLocal) localOpen--
       ended++
       // The few local transactions end long before the next check.
       if (areLocal[next] === true) startInNextTurn()
@@ -126,7 +131,7 @@ export const makePaced = (timers: Timers): Paced => {
     if (hasRoom) {
       limit = firstLimit
       checks = 0
-      if (!isLocal || open < localAtOnceMax) return run(transaction)
+      if (!isLocal || localOpen < localAtOnceMax) return run(transaction, isLocal)
     }
     areLocal.push(isLocal)
     // With `then` the transaction begins in the asynchronous context of its caller.
@@ -134,6 +139,6 @@ export const makePaced = (timers: Timers): Paced => {
       if (waiting.push(resolve) > 1) return
       if (hasRoom) void Promise.resolve().then(startUnlessBurst)
       else startInNextTurn()
-    }).then(() => run(transaction))
+    }).then(() => run(transaction, isLocal))
   }
 }
