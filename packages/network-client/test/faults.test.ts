@@ -624,3 +624,16 @@ describe("the scheduler", () => {
       })
     ))
 })
+
+test("a finalizer that was added before the client's first call can still use the client", async () => {
+  let last: Exit.Exit<unknown, KvError> | undefined
+  await run(
+    Effect.gen(function* () {
+      const cluster = yield* makeFakeCluster()
+      const { raw } = yield* makeNetworkClient({ endpoints: cluster.pd?.address ?? "" })
+      yield* Effect.addFinalizer(() => Effect.map(Effect.exit(raw.get("a")), (exit) => (last = exit)))
+      yield* raw.put("a", "1")
+    })
+  )
+  expect(last).toEqual(Exit.succeed(bytes("1")))
+})

@@ -1,7 +1,7 @@
 /** The clients for a cluster on the network: finds the scheduler, loads the keyspace, and connects to the stores. */
 import { makeTls, makeTokenSource, Security } from "@reefkv/grpc"
 import type { ApiVersion } from "@reefkv/wire"
-import { Clock, Effect, Layer, type Scope } from "effect"
+import { Clock, Effect, Layer, Scope } from "effect"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
 import { askApiVersion } from "../keyForm/askApiVersion.ts"
 import { type KeyForm, keyspaceForm } from "../keyForm/KeyForm.ts"
@@ -70,7 +70,11 @@ const BATCH_MAX = 128
 export const makeNetworkClient = (
   options: NetworkClientOptions,
   keepsProcess = true
-): Effect.Effect<ClientsAndRaw, KvError, Scope.Scope> => withSecurity(options, connect(options, keepsProcess))
+): Effect.Effect<ClientsAndRaw, KvError, Scope.Scope> =>
+  // Connections are opened on first use. In the caller's scope they would close before its earlier finalizers have run.
+  Effect.flatMap(Effect.flatMap(Effect.scope, Scope.fork), (own) =>
+    Scope.provide(withSecurity(options, connect(options, keepsProcess)), own)
+  )
 
 /** The connections that `work` opens use the certificates and the token of the options. */
 export const withSecurity = Effect.fnUntraced(function* <A, E, R>(
