@@ -121,7 +121,10 @@ export class LogAppender implements Timeline {
         }
         yield* this.checkNeighbors(number)
       })
-      yield* state.retrying("log", endpoint.records.update({ put: [claimOf(head)] }), isFinal)
+      // Without the condition, a request that arrives late would replace a newer claim, and the database would look older.
+      const claim = claimOf(head)
+      const onlyIf = hasWritten ? claimOf(last) : { ...claim, text: "" }
+      yield* state.retrying("log", endpoint.records.update({ put: [claim], onlyIf }), isFinal)
       yield* state.retrying("log", attempt, isFinal)
       this.last = head
       this.bases = catalog ?? this.bases

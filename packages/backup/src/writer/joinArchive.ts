@@ -5,6 +5,7 @@ import { manifestName } from "../base/Manifest.ts"
 import { BackupError } from "../common/BackupError.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"
 import type { LogHead } from "../log/LogObject.ts"
+import { findLastNumber } from "../log/readLog.ts"
 import { basesPrefix, readTimeline } from "../log/Timeline.ts"
 import { LogAppender, type WriterParts } from "./LogAppender.ts"
 import { forgetLog, readMarks } from "./marks.ts"
@@ -34,6 +35,18 @@ const refuseOtherBackups = Effect.fnUntraced(function* ({ archive }: WriterParts
   }
 })
 
+/**
+ * Another writer of this database can add objects after this one has read the log. It then removes the claim of the object that was
+ * the last one, or writes a first base. Both would look like a reason to refuse the archive.
+ */
+const failIfOvertaken = Effect.fnUntraced(function* ({ archive }: WriterParts, last: LogHead) {
+  if (((yield* findLastNumber(archive)) ?? 0) <= last.number) return
+  return yield* new Fenced({
+    reason: "overtaken",
+    message: `another writer has continued the backup in ${archive.name}`
+  })
+})
+
 const beforeFirst = (log: string): LogHead => ({
   ...{ number: 0, log, cluster: "", run: "", previous: "", sha256: "" },
   ...{ from: 0n, to: 0n, logBytes: 0, baseLogBytes: 0, catalogAt: 0 }
@@ -55,8 +68,11 @@ export const joinArchive = Effect.fnUntraced(function* (parts: WriterParts): Eff
   const isSameKeyspace = last.keyspace === endpoint.data.form.keyspace?.name
   const hasAll = isSameKeyspace && marks.hasClaimed(last)
   const isRestored = marks.wasRestoredFrom(last.log)
-  if (found === undefined) yield* refuseOtherBackups(parts)
-  else if (!hasAll && !isRestored) {
+  if (found === undefined) {
+    const refusal = yield* Effect.exit(refuseOtherBackups(parts))
+    yield* Effect.andThen(failIfOvertaken(parts, last), refusal)
+  } else if (!hasAll && !isRestored) {
+    if (marks.hasClaimAfter(last)) yield* failIfOvertaken(parts, last)
     const isRelated = isSameKeyspace && (last.cluster === String(endpoint.clusterId) || marks.knows(last.log))
     const what = isRelated
       ? `has changes that this ${noun} lacks: the ${noun} is an older copy, or a restored one has taken over the archive`

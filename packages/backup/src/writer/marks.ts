@@ -66,6 +66,8 @@ export const readMarks = Effect.fnUntraced(function* ({ records }: WithRecords) 
   return {
     /** True if the database has all changes of the log up to this object. */
     hasClaimed: (head: LogHead): boolean => Number(textOf(claimOf(head).name) ?? 0) >= head.number,
+    hasClaimAfter: ({ log, number }: LogHead): boolean =>
+      all.some(({ name, text }) => name.startsWith(runsPrefix(log)) && Number(text) > number),
     wasRestoredFrom: (log: string): boolean => textOf(restoredName(log)) !== undefined,
     knows: (log: string): boolean => all.some(({ name }) => name.startsWith(runsPrefix(log))),
     /** The timestamp up to which the log is complete with this object. */
