@@ -109,6 +109,10 @@ describe("the files with rights of clients", () => {
     for (const missing of ["/var/lib/kubelet/pods/0123456789abcdef0123456789abcdef/key", "etc/my-key.pem"]) {
       expect(await withFile("security.key-path", missing)).toContain(missing)
     }
+    const keys = ["ab".repeat(32), `/${"CQkJ".repeat(10)}CQ=`, `${"Q-k_".repeat(10)}CQk`]
+    for (const text of [...keys, keys.join()]) {
+      expect(hidingSecretsOf([text], {})(`unexpected ${text}`)).toMatch(/^unexpected (\[hidden\],?)+$/)
+    }
     const hide = hidingSecretsOf(["--key", ...pem.split(/\s+/), `--config=${token}`], {})
     expect(hide(`unexpected ${lines[1]}; ${token} in /etc/reefkv/server.pem`)).toBe(
       `unexpected [hidden]; [hidden].[hidden].[hidden] in /etc/reefkv/server.pem`
