@@ -17,7 +17,9 @@ import { Effect, Schema, type Scope, type Stream } from "effect"
  */
 export class ArchiveError extends Schema.TaggedError<ArchiveError>()("ArchiveError", {
   reason: Schema.Literals(["unreachable", "denied", "damaged", "wrong-key", "unsupported", "invalid"]),
-  message: Schema.String
+  message: Schema.String,
+  /** The archive has already repeated the request for a long time, so a caller for which a user waits should give up. */
+  isLasting: Schema.optionalKey(Schema.Boolean)
 }) {}
 
 /** Each run gives the next piece of an object, or undefined after the last one. A piece can be empty. */

@@ -5,10 +5,10 @@ import { homedir, tmpdir } from "node:os"
 import { join } from "node:path"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { storeKeys } from "@reefkv/config"
+import { expandHome } from "@reefkv/disk/internal"
 import { Effect, FileSystem } from "effect"
 import { Command } from "effect/cli"
 import { configCommand } from "../src/settings/command.ts"
-import { expandHome } from "../src/settings/expandHome.ts"
 
 /** The data directory that a store reads from the file, or the error. */
 const dataDirIn = async (bytes: Uint8Array): Promise<string> => {

@@ -1,23 +1,25 @@
 /** `db.backup` and `db.restore`. It is imported by their first call. */
 import { resolve } from "node:path"
 import {
+  absoluteLocation,
   type BackupEndpoint,
   backUp,
   connectEndpoint,
   embeddedEndpoint,
-  isFolder,
   type Moment,
   openContinuous,
+  parseLocation,
   restore,
   restoreAt,
-  type ShownProgress
+  type ShownProgress,
+  tellingSilence
 } from "@reefkv/backup/internal"
 import type { Kv, NetworkClientOptions } from "@reefkv/client"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
 import { checkOptions, endpointsOf, withSecurity } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
 import { physicalMsOf, TIMESTAMP_MAX } from "@reefkv/wire"
-import { Effect, type Scope } from "effect"
+import { Effect, Result, type Scope } from "effect"
 import type { Backups, CallOptions } from "./BackupCalls.ts"
 import { errorIn, KvError } from "./common/errors.ts"
 
@@ -28,8 +30,14 @@ const callOptionNames = ["key", "oldKeys", "s3", "onProgress"]
 type Work<A> = Effect.Effect<A, KvError | Error, Scope.Scope>
 
 const pathOf = (where: string, path: unknown): string => {
-  if (typeof path === "string" && path !== "") return isFolder(path) ? resolve(path) : path
+  if (typeof path === "string" && path !== "") return path
   throw errorIn(where, `expected the path of a folder, this is ${path === "" ? "empty" : typeof path}`)
+}
+
+const locationOf = (where: string, text: unknown): string => {
+  const parsed = parseLocation(pathOf(where, text), "manual")
+  if (Result.isFailure(parsed)) throw errorIn(where, parsed.failure.message)
+  return absoluteLocation(parsed.success)
 }
 
 /** The options that both calls have. The archive checks the keys and `s3`. */
@@ -63,7 +71,8 @@ const kvErrorOf = (where: string, error: Error): KvError => {
 
 /** `closing` aborts when the database is closed. That ends the calls, which may have connections of their own. */
 const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backups => {
-  const run = <A>(where: string, work: Work<A>): Promise<A> => {
+  const run = <A>(where: string, given: Work<A>, { onProgress }: CallOptions): Promise<A> => {
+    const work = tellingSilence(given, (note) => onProgress?.({ step: "wait", done: 0, total: 1, note }))
     const closed = () => errorIn(where, "the database is closed", "closed")
     if (closing.aborted) return Promise.reject(closed())
     const untilClosed = Effect.callback<never, KvError>((resume, signal) =>
@@ -76,16 +85,16 @@ const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backup
   return {
     backup: async (to, options = {}) => {
       checkOptions("backup", options, ["since", ...callOptionNames])
-      const since = options.since === undefined ? undefined : pathOf("backup: since", options.since)
-      const settings = { ...settingsOf("backup", options), folder: pathOf("backup", to), since, keepHours: 0 }
-      const { bytes, items, left_out, timestamp } = await run("backup", backUp(endpoint, settings))
+      const since = options.since === undefined ? undefined : locationOf("backup: since", options.since)
+      const settings = { ...settingsOf("backup", options), folder: locationOf("backup", to), since, keepHours: 0 }
+      const { bytes, items, left_out, timestamp } = await run("backup", backUp(endpoint, settings), options)
       return { keys: items, bytes, timestamp: BigInt(timestamp), ...ifAny(left_out) }
     },
     restore: async (from, options = {}) => {
       checkOptions("restore", options, ["at", "progressDir", ...callOptionNames])
       const given = options.progressDir ?? undefined
-      const progressDir = given === undefined ? undefined : pathOf("restore: progressDir", given)
-      const settings = { ...settingsOf("restore", options), folder: pathOf("restore", from), progressDir }
+      const progressDir = given === undefined ? undefined : resolve(pathOf("restore: progressDir", given))
+      const settings = { ...settingsOf("restore", options), folder: locationOf("restore", from), progressDir }
       const at = momentOf(options.at)
       const work = Effect.gen(function* () {
         const archive = yield* openContinuous(settings.folder, settings.access, at)
@@ -100,7 +109,7 @@ const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backup
         })
         return { keys, at: dateOf(timestamp), rawKeysAt: dateOf(baseTimestamp), ...ifAny(leftOut) }
       })
-      return await run("restore", work)
+      return await run("restore", work, options)
     }
   }
 }

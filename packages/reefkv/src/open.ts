@@ -6,13 +6,13 @@ import type { Isolation } from "@reefkv/client/facade"
 import { checkOptions, localProcess } from "@reefkv/client/internal"
 import type { BackupOptions } from "./backup/BackupOptions.ts"
 import { clusterReader, withoutBackup } from "./backup/statusReaders.ts"
+import { checkHalfRestored } from "./checkHalfRestored.ts"
 import type { ClusterOptions } from "./cluster/ClusterOptions.ts"
 import { makeRealClock } from "./common/Clock.ts"
 import { errorIn } from "./common/errors.ts"
 import { makeWarn, type OnEvent } from "./common/events.ts"
 import { type Database, makeDatabase } from "./Database.ts"
 import { embeddedOf } from "./embeddedOf.ts"
-import { warnIfHalfRestored } from "./warnIfHalfRestored.ts"
 
 export interface CommonOptions {
   /** The timeout of a call in milliseconds, including all of its retries. Default 15,000. */
@@ -159,7 +159,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
       : await (await import("./backup/openWithBackup.ts")).openWithBackup(backup, path, openAlone, onEvent)
   const { newestNow } = store.txnClient
   const backups = async (closing: AbortSignal) => (await import("./backups.ts")).embeddedBackups(store, closing)
-  if (hasFiles) await warnIfHalfRestored(store.embedded, onEvent)
+  if (hasFiles) await checkHalfRestored(store, onEvent)
   const clock = makeRealClock()
   embeddedOf.set(store, {
     directory: path,

@@ -7,12 +7,17 @@ import { terminalLine } from "@reefkv/wire"
 import { AwsV4Signer } from "aws4fetch"
 import { Clock, Effect, Random, Result } from "effect"
 import { ArchiveError } from "../Archive.ts"
-import { type Answer, exchange } from "./exchange.ts"
+import { OnSilence } from "../silence.ts"
+import { type Answer, exchange, silenceMsMax, silenceMsTold } from "./exchange.ts"
 import { meaningOf } from "./refusals.ts"
 import { bucketUrl, isRegion, type S3Settings } from "./settings.ts"
 import { rootOf, textOf, type XmlElement } from "./xml.ts"
 
 export const attemptsMax = 4
+/** A request to a server that never answers fails after this time, plus the pauses and the time for its body. */
+export const unansweredMsMax = attemptsMax * silenceMsMax
+/** Parallel requests become silent together, and one message is enough for them. */
+const tellEveryMs = 10_000
 /** The longest pause before the second attempt. It doubles for each further one. */
 const firstPauseMs = 400
 /** The first attempt gives up below this speed. Each further one accepts half of it, so that a slow line still succeeds. */
@@ -55,11 +60,14 @@ const md5Of = Effect.fnUntraced(function* (body: Uint8Array) {
   return hash.digest("base64")
 })
 
+const monotonicMs = Effect.clockWith((clock) => Effect.succeed(Number(clock.monotonicTimeNanosUnsafe()) / 1e6))
+
 export class Bucket {
   readonly settings: S3Settings
   private region: string
   /** How far the server's clock is ahead of this machine's. */
   private skewMs = 0
+  private toldAtMs = Number.NEGATIVE_INFINITY
   private readonly signingKeys = new Map<string, ArrayBuffer>()
 
   constructor(settings: S3Settings) {
@@ -75,10 +83,15 @@ export class Bucket {
     return Effect.gen({ self: this }, function* () {
       const md5 = request.body && (yield* md5Of(request.body))
       const checked = { ...request, headers: { ...request.headers, "content-md5": md5 } }
+      const startMs = yield* monotonicMs
       for (let failures = 0; ; failures++) {
         const result = yield* Effect.result(this.attempt(checked, failures))
         if (Result.isSuccess(result)) return result.success
-        if (result.failure.reason !== "unreachable" || failures + 1 === attemptsMax) return yield* result.failure
+        const { message, reason } = result.failure
+        if (reason !== "unreachable") return yield* result.failure
+        if (failures + 1 === attemptsMax) {
+          return yield* new ArchiveError({ reason, message, isLasting: (yield* monotonicMs) - startMs >= silenceMsMax })
+        }
         yield* Effect.sleep((yield* Random.nextBetween(0.5, 1)) * firstPauseMs * 2 ** failures)
       }
     })
@@ -93,7 +106,7 @@ export class Bucket {
       headers.set("accept-encoding", "identity")
       const uploadMs = ((body?.length ?? 0) / uploadBytesPerMsMin) * 2 ** failures
       const answer = yield* Effect.mapError(
-        exchange(url.href, { method, headers, body: body ?? null }, uploadMs),
+        exchange(url.href, { method, headers, body: body ?? null }, uploadMs, this.tellSilence(url)),
         ({ isForbidden, why }) =>
           this.failure(
             isForbidden ? "denied" : "unreachable",
@@ -114,6 +127,18 @@ export class Bucket {
       const said = error ? this.quote(`${code}: ${textOf(error, "Message") ?? ""}`) : "without a valid answer of S3"
       const problem = `${url.origin} answered ${status} ${said.replace(/[.: ]+$/, "")}${advice ? `. ${advice}` : ""}`
       return yield* this.failure(region === this.region ? reason : "unreachable", action, problem)
+    })
+  }
+
+  private tellSilence({ origin }: URL): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function* () {
+      const nowMs = yield* monotonicMs
+      if (nowMs - this.toldAtMs < tellEveryMs) return
+      this.toldAtMs = nowMs
+      const tell = yield* OnSilence
+      tell(
+        `${origin} has sent nothing for ${silenceMsTold / 1000} s. A request fails after ${unansweredMsMax / 1000} s without an answer`
+      )
     })
   }
 

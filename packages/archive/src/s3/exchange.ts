@@ -4,6 +4,8 @@ import { Effect } from "effect"
 
 /** The longest wait for an answer to begin, and for each further piece of it. */
 export const silenceMsMax = 15_000
+/** A wait of this length is reported. */
+export const silenceMsTold = 5_000
 /** Reads ask for ranges and lists for pages, so only a server that ignores these limits sends more. */
 const answerBytesMax = 64 * 1024 * 1024
 
@@ -30,23 +32,32 @@ const failureOf = (error: unknown): NoAnswer => {
   return { why: text.includes(code) ? text : `${code} ${text}`.trim(), isForbidden: isDenied(cause) }
 }
 
-const within = <A>(ms: number, call: () => Promise<A>): Effect.Effect<A, NoAnswer> =>
-  Effect.timeoutOrElse(Effect.tryPromise({ try: call, catch: failureOf }), {
-    duration: ms,
-    orElse: () => Effect.fail(noAnswer(`it sent nothing for ${Math.round(ms / 1000)} s`))
-  })
+const within = <A>(extraMs: number, onSilence: Effect.Effect<void>, call: () => Promise<A>) =>
+  Effect.raceFirst(
+    Effect.tryPromise({ try: call, catch: failureOf }),
+    Effect.gen(function* () {
+      yield* Effect.delay(onSilence, silenceMsTold + extraMs)
+      yield* Effect.sleep(silenceMsMax - silenceMsTold)
+      return yield* Effect.fail(noAnswer(`it sent nothing for ${Math.round((silenceMsMax + extraMs) / 1000)} s`))
+    })
+  )
 
 /** `uploadMs` is the time for sending the body, whose progress `fetch` does not show. */
-export const exchange = Effect.fnUntraced(function* (url: string, request: RequestInit, uploadMs: number) {
+export const exchange = Effect.fnUntraced(function* (
+  url: string,
+  request: RequestInit,
+  uploadMs: number,
+  onSilence: Effect.Effect<void>
+) {
   const signal = yield* Effect.abortSignal
   // A redirect is never followed: the data and the session token must reach only the configured server.
-  const { body, headers, status } = yield* within(silenceMsMax + uploadMs, () =>
+  const { body, headers, status } = yield* within(uploadMs, onSilence, () =>
     fetch(url, { ...request, redirect: "manual", signal })
   )
   const reader = body?.getReader()
   const pieces: Array<Uint8Array> = []
   for (let bytes = 0; reader !== undefined; ) {
-    const { done, value } = yield* within(silenceMsMax, () => reader.read())
+    const { done, value } = yield* within(0, onSilence, () => reader.read())
     if (done) break
     pieces.push(value)
     bytes += value.length

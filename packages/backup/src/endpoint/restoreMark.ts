@@ -11,6 +11,8 @@ import { isWholeCluster } from "./leftOut.ts"
 
 const RestoreMark = Schema.Struct({
   from: Schema.String,
+  /** The restore was started by `restoreIfEmpty`. */
+  isAutomatic: Schema.optionalKey(Schema.Boolean),
   /** Only the restore of a manual backup has it: the checksum of the manifest, and the first files, which are restored. */
   manual: Schema.optionalKey(Schema.Struct({ sha256: Schema.String, files: Schema.Int, items: Schema.Int }))
 })

@@ -8,9 +8,18 @@ import { journalName, readPlan } from "../base/Plan.ts"
 import { checkBase } from "../base/readBase.ts"
 import { writeBase } from "../base/writeBase.ts"
 import { BackupError } from "../common/BackupError.ts"
+import { isFolder } from "../common/location.ts"
 import type { BackupEndpoint, ShownProgress } from "../endpoint/BackupEndpoint.ts"
 import { halfRestored, readRestoreMark } from "../endpoint/restoreMark.ts"
-import { type Access, isFolder, locationFrom, nameFrom, openLocation, readBackup, withErrorsAt } from "./locations.ts"
+import {
+  type Access,
+  locationFrom,
+  manualLocation,
+  nameFrom,
+  openLocation,
+  readBackup,
+  withErrorsAt
+} from "./locations.ts"
 import { lockFolder, lockName } from "./lockFolder.ts"
 import { onFile } from "./onFile.ts"
 
@@ -104,4 +113,8 @@ const run = Effect.fnUntraced(function* <E, R>(
 
 /** `openEndpoint` runs after the folder has been checked. */
 export const backUp = <E, R>(openEndpoint: Effect.Effect<BackupEndpoint, E, R>, options: BackupOptions) =>
-  withErrorsAt(options.folder, run(openEndpoint, options))
+  Effect.gen(function* () {
+    const folder = yield* manualLocation(options.folder)
+    const since = options.since === undefined ? undefined : yield* manualLocation(options.since)
+    return yield* withErrorsAt(folder, run(openEndpoint, { ...options, folder, since }))
+  })

@@ -4,12 +4,13 @@ import { ArchiveError, type ArchiveOptions, openArchive } from "@reefkv/archive/
 import { Effect } from "effect"
 import { readBase } from "../base/readBase.ts"
 import { BackupError } from "../common/BackupError.ts"
+import { absoluteLocation, isFolder, parseLocation } from "../common/location.ts"
 
 /** The keys and the access to S3. They apply to all backups of a chain. What is absent comes from the environment. */
 export type Access = Omit<ArchiveOptions, "location">
 
-/** `path.join` turns "s3://" into "s3:/". That is a mistake which the archive reports, and no folder. */
-export const isFolder = (location: string): boolean => !/^\s*[a-z][a-z0-9+]{1,15}:\//i.test(location)
+/** A restore and a verification do not know yet which kind of backup they will find, so they use this wider rule too. */
+export const manualLocation = (text: string) => Effect.fromResult(parseLocation(text, "manual"))
 
 const bucketAndPath = (location: string) => {
   const [, bucket = "", path = ""] = /^(.*?:\/\/[^/]*)(.*)$/s.exec(location) ?? []
@@ -36,7 +37,7 @@ export const openLocation = (location: string, access: Access | undefined) =>
 
 /** The backup at the location, and those that it builds on. */
 export const readBackup = (location: string, access: Access | undefined) =>
-  Effect.flatMap(openLocation(isFolder(location) ? resolve(location) : location, access), (archive) =>
+  Effect.flatMap(openLocation(absoluteLocation(location), access), (archive) =>
     readBase(archive, (from, name) => openLocation(locationFrom(from.name, name), access))
   )
 

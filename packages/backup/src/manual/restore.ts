@@ -10,9 +10,10 @@ import { Effect } from "effect"
 import { checkBase } from "../base/readBase.ts"
 import { checkTarget, firstKeyOf, refuseUnlessEmpty, restoreBase } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
+import { isFolder } from "../common/location.ts"
 import type { BackupEndpoint, ShownProgress } from "../endpoint/BackupEndpoint.ts"
 import { halfRestored, readRestoreMark, setRestoreMark } from "../endpoint/restoreMark.ts"
-import { type Access, isFolder, readBackup, withErrorsAt } from "./locations.ts"
+import { type Access, manualLocation, readBackup, withErrorsAt } from "./locations.ts"
 import { journalInMark, openJournalFile, readJournalFile } from "./restoreJournal.ts"
 
 export interface RestoreOptions {
@@ -67,4 +68,6 @@ const run = Effect.fnUntraced(function* <E, R>(
 
 /** `openEndpoint` runs after the files have been checked. */
 export const restore = <E, R>(openEndpoint: Effect.Effect<BackupEndpoint, E, R>, options: RestoreOptions) =>
-  withErrorsAt(options.folder, run(openEndpoint, options))
+  Effect.flatMap(manualLocation(options.folder), (folder) =>
+    withErrorsAt(folder, run(openEndpoint, { ...options, folder }))
+  )

@@ -78,7 +78,7 @@ export const openJournalFile = Effect.fnUntraced(function* (
 /** The mark counts only the first files without a gap, so it stays small. Later ones are restored again after an interruption. */
 export const journalInMark = (
   endpoint: BackupEndpoint,
-  { from, manual }: Required<RestoreMark>,
+  { from, manual }: Required<Pick<RestoreMark, "from" | "manual">>,
   files: ReadonlyArray<FileEntry>
 ): RestoreJournal => {
   const finished = new Map<string | undefined, number>()

@@ -2,14 +2,14 @@
 import { Effect } from "effect"
 import { damageError, findDamagedFiles } from "../base/readBase.ts"
 import type { ShownProgress } from "../endpoint/BackupEndpoint.ts"
-import { type Access, readBackup, withErrorsAt } from "./locations.ts"
+import { type Access, manualLocation, readBackup, withErrorsAt } from "./locations.ts"
 
 /** Fails with the names of the files that are damaged or missing. */
 export const verifyManual = (location: string, access: Access | undefined, progress: ShownProgress) =>
   withErrorsAt(
     location,
     Effect.gen(function* () {
-      const base = yield* readBackup(location, access)
+      const base = yield* readBackup(yield* manualLocation(location), access)
       const problems = yield* findDamagedFiles(base, progress)
       if (problems.length > 0) return yield* damageError(problems)
       const files = base.reduce((sum, { manifest }) => sum + manifest.files.length, 0)

@@ -3,7 +3,7 @@ import type { ShownProgress } from "../endpoint/BackupEndpoint.ts"
 
 export interface RestoreProgress {
   /**
-   * - `wait`: another process is restoring the same directory.
+   * - `wait`: another process is restoring the same directory, or the S3 server does not answer.
    * - `check-base`, `check-log`: the objects are read and their checksums compared.
    * - `base`: the keys of the base are written.
    * - `log`: the changes after the base are applied.
@@ -22,3 +22,5 @@ export const progressOfStep = (step: RestoreProgress["step"], onProgress: OnProg
   show: (done, total, note) => onProgress?.({ step, done, total, note }),
   end: () => {}
 })
+
+export const waiting = (note: string): RestoreProgress => ({ step: "wait", done: 0, total: 1, note })

@@ -1,10 +1,10 @@
 /** Tells the archive of a continuous backup from a manual backup, so that users name either one with the same command. */
-import { resolve } from "node:path"
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
+import { absoluteLocation } from "../common/location.ts"
 import { logPrefix } from "../log/readLog.ts"
 import { basesPrefix } from "../log/Timeline.ts"
-import { type Access, isFolder, openLocation, withErrorsAt } from "../manual/locations.ts"
+import { type Access, manualLocation, openLocation, withErrorsAt } from "../manual/locations.ts"
 import { hasObject, isManualBackup } from "./chooseSource.ts"
 import type { Moment } from "./Moment.ts"
 
@@ -13,7 +13,7 @@ export const openContinuous = (location: string, access: Access | undefined, at?
   withErrorsAt(
     location,
     Effect.gen(function* () {
-      const archive = yield* openLocation(isFolder(location) ? resolve(location) : location, access)
+      const archive = yield* openLocation(absoluteLocation(yield* manualLocation(location)), access)
       const isManual = yield* isManualBackup(archive)
       if (!isManual && ((yield* hasObject(archive, logPrefix)) || (yield* hasObject(archive, basesPrefix))))
         return archive

@@ -3,20 +3,26 @@ import { resolve } from "node:path"
 import type { Archive } from "@reefkv/archive/internal"
 import type { KvError } from "@reefkv/client"
 import { makeEmbeddedClient } from "@reefkv/client/embedded"
-import { hasDatabase, hasStage, makeToolClient, openStage } from "@reefkv/client/internal/embedded"
+import { hasDatabase, hasStage, lockForRestore, makeToolClient, openStage } from "@reefkv/client/internal/embedded"
 import { Effect, Result } from "effect"
 import { firstKeyOf } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { embeddedEndpoint } from "../endpoint/embeddedEndpoint.ts"
+import { readRestoreMark } from "../endpoint/restoreMark.ts"
 import { newSource, type ReplayOptions, requireLog, resumedSource } from "./chooseSource.ts"
 import type { Restored } from "./Restored.ts"
 import { findJournal } from "./RestoreJournal.ts"
+import { waiting } from "./RestoreProgress.ts"
 import { restoreAt, restoreSource, type SourceOptions } from "./restoreAt.ts"
-import { findLogUnlessEmpty, type IfEmptyOptions } from "./restoreIfEmpty.ts"
+import { asAutomatic, findLogUnlessEmpty, type IfEmptyOptions, isNew, restoreIfEmpty } from "./restoreIfEmpty.ts"
 import { toBackupError } from "./Source.ts"
 
 /** The store shares its thread with the restore. */
 const jobsDefault = 2
+const waitingForLock = waiting("another process is restoring this directory")
+/** The owner of a shared directory may be ending, and another process then answers. */
+const checkRepeatsMax = 2
 
 const openStaged = Effect.fnUntraced(function* (directory: string) {
   const clients = yield* makeEmbeddedClient({ directory })
@@ -26,8 +32,7 @@ const openStaged = Effect.fnUntraced(function* (directory: string) {
 /** Returns undefined if another process has given the directory a database meanwhile. */
 const restoreStaged = Effect.fnUntraced(function* (directory: string, archive: Archive, given: SourceOptions) {
   const options = { ...given, jobs: given.jobs ?? jobsDefault, isHidden: true }
-  const note = "another process is restoring this directory"
-  const stage = yield* openStage(directory, () => given.onProgress?.({ step: "wait", done: 0, total: 1, note }))
+  const stage = yield* openStage(directory, () => given.onProgress?.(waitingForLock))
   if (stage === undefined) return undefined
   const log = yield* requireLog(archive)
   /** Returns undefined if the stage has other data than a beginning of this restore. No program has seen that data. */
@@ -85,5 +90,30 @@ export const restoreDirectoryIfEmpty = Effect.fnUntraced(
     }
     return yield* restoreStaged(directory, archive, { ...options, isAutomatic: true })
   },
-  (restore): Effect.Effect<Restored | undefined, BackupError | KvError> => Effect.mapError(restore, toBackupError)
+  (restore, _path, _archive, options): Effect.Effect<Restored | undefined, BackupError | KvError> =>
+    asAutomatic(restore, options)
 )
+
+/** The journal is read last: it exists before the first key of a restore, and until after the last one. */
+const needsRestore = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
+  const wasNew = yield* isNew(endpoint)
+  const mark = yield* readRestoreMark(endpoint)
+  // A restore that a user has begun is that user's to continue, and `open` warns of it.
+  return mark === undefined ? wasNew : mark.isAutomatic === true
+})
+
+/**
+ * Call it after the store of a directory has opened, before the program gets it. It restores a database that exists but is new,
+ * such as one that a build step has only opened. Other processes may have that database open, so it is filled in place. Its
+ * journal makes `open` refuse it until the restore is complete. One process restores, and the others that call this wait.
+ */
+export const restoreOpenIfEmpty = Effect.fnUntraced(function* (
+  directory: string,
+  endpoint: BackupEndpoint,
+  archive: Archive,
+  options: IfEmptyOptions = {}
+) {
+  if (!(yield* Effect.retry(needsRestore(endpoint), { times: checkRepeatsMax }))) return undefined
+  yield* lockForRestore(directory, () => options.onProgress?.(waitingForLock))
+  return yield* restoreIfEmpty(endpoint, archive, { jobs: jobsDefault, ...options })
+}, Effect.scoped)

@@ -1,5 +1,5 @@
 /** Fills a new cluster, or a store in memory, from the archive that it is going to write to. */
-import type { Archive } from "@reefkv/archive/internal"
+import { type Archive, tellingSilence } from "@reefkv/archive/internal"
 import type { KvError } from "@reefkv/client"
 import { Effect } from "effect"
 import { firstKeyOf } from "../base/restoreBase.ts"
@@ -9,6 +9,7 @@ import { hasMarks } from "../writer/marks.ts"
 import { findLog, isManualBackup, newSource, type ReplayOptions, requireLog, resumedSource } from "./chooseSource.ts"
 import type { Restored } from "./Restored.ts"
 import { findJournal } from "./RestoreJournal.ts"
+import { waiting } from "./RestoreProgress.ts"
 import { restoreSource } from "./restoreAt.ts"
 import { toBackupError } from "./Source.ts"
 
@@ -30,10 +31,19 @@ export const findLogUnlessEmpty = Effect.fnUntraced(function* (archive: Archive)
   return log
 })
 
-/**
- * Returns undefined if the target has data, or if the archive is empty. In the first case the archive is not contacted. A target
- * that has ever written to an archive does not count as empty, because its user may have deleted all keys on purpose.
- */
+/** A target that has ever written to an archive is not new, because its user may have deleted all keys on purpose. */
+export const isNew = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
+  return !(yield* hasMarks(endpoint)) && (yield* firstKeyOf(endpoint)) === undefined
+})
+
+/** A program that is starting waits for the restore, so its progress also says when the archive is silent. */
+export const asAutomatic = <A, E>(restore: Effect.Effect<A, E>, { onProgress }: IfEmptyOptions = {}) =>
+  Effect.mapError(
+    tellingSilence(restore, (note) => onProgress?.(waiting(note))),
+    toBackupError
+  )
+
+/** Returns undefined if the target is not new, or if the archive is empty. In the first case the archive is not contacted. */
 export const restoreIfEmpty = Effect.fnUntraced(
   function* (endpoint: BackupEndpoint, archive: Archive, given: IfEmptyOptions = {}) {
     const options = { ...given, isAutomatic: true }
@@ -47,9 +57,13 @@ export const restoreIfEmpty = Effect.fnUntraced(
         message: `the ${endpoint.noun} has an unfinished restore from ${found.from}. If that restore has stopped, run it again`
       })
     }
-    if ((yield* hasMarks(endpoint)) || (yield* firstKeyOf(endpoint)) !== undefined) return undefined
-    const log = yield* findLogUnlessEmpty(archive)
+    if (!(yield* isNew(endpoint))) return undefined
+    const reading = yield* Effect.result(findLogUnlessEmpty(archive))
+    // Another process of a shared directory may have found the archive empty, and begun to write it.
+    if (!(yield* isNew(endpoint))) return undefined
+    const log = yield* Effect.fromResult(reading)
     return log && (yield* restoreSource(yield* newSource(archive, log, undefined), endpoint, found, options))
   },
-  (restore): Effect.Effect<Restored | undefined, BackupError | KvError> => Effect.mapError(restore, toBackupError)
+  (restore, _endpoint, _archive, options): Effect.Effect<Restored | undefined, BackupError | KvError> =>
+    asAutomatic(restore, options)
 )

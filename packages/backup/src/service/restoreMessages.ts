@@ -14,9 +14,11 @@ const stepTexts: Readonly<Record<RestoreProgress["step"], string>> = {
 /** Returns an `onProgress`. `nowMs` is monotonic. */
 export const restoreMessages = (from: string, tell: (message: string) => void, nowMs: () => number) => {
   let toldMs = nowMs()
+  let toldStep: RestoreProgress["step"] | undefined
   return ({ done, note, step, total }: RestoreProgress): void => {
-    // A process that waits is told only once, and must say so at once.
-    if (step !== "wait" && nowMs() - toldMs < tellEveryMs) return
+    const beginsToWait = step === "wait" && toldStep !== "wait"
+    if (!beginsToWait && nowMs() - toldMs < tellEveryMs) return
+    toldStep = step
     toldMs = nowMs()
     const share = step === "wait" || total <= 0 ? "" : `${Math.min(100, Math.floor((100 * done) / total))} %, `
     tell(`the restore from ${from} ${stepTexts[step]}: ${share}${note}`)

@@ -1,3 +1,3 @@
 export { makeToolClient } from "@reefkv/embedded/internal"
-export { hasDatabase, hasStage, openStage } from "@reefkv/embedded/internal/staging"
+export { hasDatabase, hasStage, lockForRestore, openStage } from "@reefkv/embedded/internal/staging"
 export { makeNodeFolder } from "@reefkv/embedded/internal/toNode"

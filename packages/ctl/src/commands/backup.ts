@@ -5,6 +5,7 @@ import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { accessOf, archiveFlags } from "../archiveFlags.ts"
 import { jobs, leftOutLines, progressOf } from "../backup/copying.ts"
+import { warningOfSilence } from "../backup/warningOfSilence.ts"
 import { withCtlErrors } from "../backup/withCtlErrors.ts"
 import { CtlError } from "../CtlError.ts"
 import { countFlag } from "../flags.ts"
@@ -70,10 +71,11 @@ export const backup = Command.make(
           done.since === undefined ? plural(done.items, "key") : `${plural(done.items, "change")} since ${done.since}`
         const raw = done.raw_items > 0 ? "\nRaw keys have no versions: each is as it was when it was read." : ""
         const etcd = done.etcd_items > 0 ? `\nThe backup includes ${plural(done.etcd_items, "key")} of etcd's API.` : ""
-        return `${what}, ${bytesText(done.bytes)}, as of ${done.time} in ${folder}${raw}${etcd}${leftOutLines(done.left_out)}`
+        return `${what}, ${bytesText(done.bytes)}, as of ${done.time} in ${done.folder}${raw}${etcd}${leftOutLines(done.left_out)}`
       })
     },
     Effect.scoped,
+    warningOfSilence,
     withCtlErrors
   )
 ).pipe(

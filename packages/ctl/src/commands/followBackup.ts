@@ -167,11 +167,10 @@ export const continuousBackup = Effect.fnUntraced(function* (
   if (flags.follow && flags.forget) return yield* usage("--follow and --forget exclude each other")
   if (!flags.follow && Option.isSome(flags.keep)) return yield* usage("--keep needs --follow")
   if (hasManualFlags) return yield* usage("--since and --keep-hours are for a manual backup, not for a continuous one")
-  const { isFolder, openLocation } = yield* backups
-  const opening = openLocation(
-    isFolder(location) && location !== "" ? resolve(location) : location,
-    yield* accessOf(flags)
-  )
+  const { continuousLocation, openLocation } = yield* backups
+  const access = yield* accessOf(flags)
+  const parsed = continuousLocation(location, Option.getOrUndefined((yield* root).data))
+  const opening = Effect.flatMap(Effect.fromResult(parsed), (absolute) => openLocation(absolute, access))
   const archive = yield* Effect.mapError(opening, ({ message }) => usage(message))
   return yield* flags.follow ? follow(archive, flags.keep) : forget(archive)
 })

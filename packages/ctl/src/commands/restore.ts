@@ -6,6 +6,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import { accessOf, archiveFlags } from "../archiveFlags.ts"
 import { jobs, leftOutLines, progressOf } from "../backup/copying.ts"
 import { showSteps } from "../backup/showSteps.ts"
+import { warningOfSilence } from "../backup/warningOfSilence.ts"
 import { withCtlErrors } from "../backup/withCtlErrors.ts"
 import { CtlError } from "../CtlError.ts"
 import { noteWrite } from "../noteWrite.ts"
@@ -76,6 +77,7 @@ export const restore = Command.make(
       yield* print(result, () => describeRestored(restored).split("\n").map(terminalLine).join("\n"))
     },
     Effect.scoped,
+    warningOfSilence,
     withCtlErrors
   )
 ).pipe(

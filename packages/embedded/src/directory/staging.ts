@@ -84,7 +84,8 @@ const finishMoves = (directory: string): void => {
 }
 
 /** Waits while another process has the lock. The operating system releases the lock of a killed process. */
-const lockDirectory = Effect.fnUntraced(function* (directory: string, onWait: () => void) {
+export const lockForRestore = Effect.fnUntraced(function* (directory: string, onWait: () => void) {
+  yield* onFiles(directory, () => refuseForeignLinks(directory, (name) => name === lockName))
   const { takeLock } = yield* load(() => import("@reefkv/engine-sqlite/internal"))
   const attempt = onFiles(directory, () => {
     try {
@@ -116,9 +117,9 @@ export const openStage = Effect.fnUntraced(function* (
   }
   yield* onFiles(directory, () => {
     makeDirectory(directory)
-    refuseForeignLinks(directory, (name) => [restoringFolder, restoredFolder, lockName].includes(name))
+    refuseForeignLinks(directory, (name) => [restoringFolder, restoredFolder].includes(name))
   })
-  yield* lockDirectory(directory, onWait)
+  yield* lockForRestore(directory, onWait)
   if (existsSync(join(directory, restoredFolder))) yield* onFiles(directory, () => finishMoves(directory))
   if (yield* hasDatabase(directory)) return undefined
   yield* onFiles(directory, makeFolders)

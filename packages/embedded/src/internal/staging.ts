@@ -1,1 +1,1 @@
-export { hasDatabase, hasStage, openStage } from "../directory/staging.ts"
+export { hasDatabase, hasStage, lockForRestore, openStage } from "../directory/staging.ts"

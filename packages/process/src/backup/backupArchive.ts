@@ -2,8 +2,8 @@
 
 import type { Access } from "@reefkv/backup/internal"
 import { ConfigProblems, type schedulerKeys, type Values } from "@reefkv/config"
+import { expandHome } from "@reefkv/disk/internal"
 import { Context, Effect } from "effect"
-import { expandHome } from "../settings/expandHome.ts"
 
 export type BackupValues = Values<typeof schedulerKeys>["backup"]
 
@@ -19,7 +19,7 @@ const keepMsMin = 1_000
 const problem = (text: string) => new ConfigProblems({ problems: [text] })
 
 /** Returns undefined without `backup.to`. It checks the settings and reads the keys, but does not contact the archive. */
-export const backupArchive = Effect.fnUntraced(function* (values: BackupValues) {
+export const backupArchive = Effect.fnUntraced(function* (values: BackupValues, directory?: string) {
   const { keepMs, keyFile, oldKeyFiles, restoreIfEmpty, s3Endpoint, s3Region, to } = values
   if (to === "") {
     // With a variable that is not set, a cluster would start empty and without a backup.
@@ -27,7 +27,7 @@ export const backupArchive = Effect.fnUntraced(function* (values: BackupValues) 
     return needsArchive === undefined ? undefined : yield* problem(`backup.${needsArchive}: needs backup.to`)
   }
   if (keepMs < keepMsMin) return yield* problem(`backup.keep: expected at least 1s, found ${keepMs}ms`)
-  const { openLocation, readKeyFiles } = yield* loadBackups
+  const { continuousLocation, openLocation, readKeyFiles } = yield* loadBackups
   const secrets = yield* BackupSecrets
   const opening = Effect.gen(function* () {
     const keys = yield* readKeyFiles(keyFile === "" ? undefined : expandHome(keyFile), oldKeyFiles.map(expandHome))
@@ -36,7 +36,7 @@ export const backupArchive = Effect.fnUntraced(function* (values: BackupValues) 
       ...(s3Region !== "" && { region: s3Region }),
       ...secrets.s3
     }
-    return yield* openLocation(expandHome(to), {
+    return yield* openLocation(yield* Effect.fromResult(continuousLocation(to, directory)), {
       key: secrets.key ?? keys.key,
       oldKeys: secrets.oldKeys ?? keys.oldKeys,
       s3

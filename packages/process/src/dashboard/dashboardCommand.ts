@@ -3,12 +3,12 @@ import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { KvError } from "@reefkv/client"
 import { makeToolClient } from "@reefkv/client/internal/embedded"
+import { expandHome } from "@reefkv/disk/internal"
 import { serveDirectoryDashboard } from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { expandHome } from "../settings/expandHome.ts"
 import { collectionsOver } from "./collections.ts"
 
 const input = {

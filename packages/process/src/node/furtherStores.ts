@@ -5,11 +5,11 @@
 import { spawn } from "node:child_process"
 import { join } from "node:path"
 import { ConfigProblems } from "@reefkv/config"
+import { expandHome } from "@reefkv/disk/internal"
 import { Deferred, Effect, type Scope } from "effect"
 import type { StoreValues } from "../servers/storeProcess.ts"
 import { addressOf, parseAddress } from "../settings/address.ts"
 import { StartError } from "../settings/command.ts"
-import { expandHome } from "../settings/expandHome.ts"
 import { type NodeValues, storeNumberOf } from "./nodeParts.ts"
 
 /** The only argument of such a process. */

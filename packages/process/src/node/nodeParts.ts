@@ -1,11 +1,11 @@
 /** A node is a store, and a member or a standby of the group of schedulers. This derives the settings of both. */
 import { join } from "node:path"
 import { ConfigProblems, type nodeKeys, type Values } from "@reefkv/config"
+import { expandHome } from "@reefkv/disk/internal"
 import { Effect } from "effect"
 import type { SchedulerValues } from "../servers/schedulerProcess.ts"
 import type { StoreValues } from "../servers/storeProcess.ts"
 import { addressOf, parseAddress } from "../settings/address.ts"
-import { expandHome } from "../settings/expandHome.ts"
 
 export type NodeValues = Values<typeof nodeKeys>
 

@@ -2,12 +2,12 @@
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { nodeMark } from "@reefkv/client/embedded/toNode"
+import { expandHome } from "@reefkv/disk/internal"
 import { Security } from "@reefkv/grpc"
 import { getFrom } from "@reefkv/server"
 import { Effect, Schema } from "effect"
 import { securityLayer } from "../security/security.ts"
 import { parseAddress } from "../settings/address.ts"
-import { expandHome } from "../settings/expandHome.ts"
 import { type NodeValues, nodeParts } from "./nodeParts.ts"
 
 const answerMsMax = 3_000

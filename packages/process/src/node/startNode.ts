@@ -8,6 +8,7 @@ import type { KvError } from "@reefkv/client"
 import { markAsNode, nodeMark } from "@reefkv/client/embedded/toNode"
 import { ConfigProblems, decodeConfig, nodeKeys } from "@reefkv/config"
 import { validateStoreConfig } from "@reefkv/core"
+import { expandHome } from "@reefkv/disk/internal"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import type { ClusterId } from "@reefkv/wire"
 import { Context, Effect, FileSystem, Layer, Scope } from "effect"
@@ -17,7 +18,6 @@ import { inheritReports } from "../backup/inheritReports.ts"
 import type { memberProcess } from "../servers/schedulerProcess.ts"
 import { StoreServer, storeProcess } from "../servers/storeProcess.ts"
 import type { StartError } from "../settings/command.ts"
-import { expandHome } from "../settings/expandHome.ts"
 import { fileProblem } from "../settings/fileProblem.ts"
 import { obeyRules } from "../settings/sectionRules.ts"
 import { adoptEmbedded } from "./adoptEmbedded.ts"
@@ -103,7 +103,7 @@ export const startNodeWith = Effect.fnUntraced(function* (
   const entries = yield* entriesOf(directory)
   // Before the scheduler writes anything.
   yield* obeyRules("raftstore", values.raftstore, validateStoreConfig)
-  yield* backupArchive(values.backup)
+  yield* backupArchive(values.backup, directory)
   yield* checkStores(values, entries)
   if (values.node.stores > 1 && runStore === inNoProcess) {
     return yield* new ConfigProblems({ problems: ["node.stores: only the command `reefkv node` runs several stores"] })

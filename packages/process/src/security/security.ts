@@ -1,10 +1,10 @@
 /** TLS and access of all ports and connections of a process, from its section [security]. */
 import { ConfigProblems, keyName, type securityKeys, type Values } from "@reefkv/config"
+import { expandHome } from "@reefkv/disk/internal"
 import { makeTls, Security, type TlsFiles } from "@reefkv/grpc"
 import { PortAccess } from "@reefkv/server"
 import { Console, Effect, Layer } from "effect"
 import { isLoopback } from "../settings/address.ts"
-import { expandHome } from "../settings/expandHome.ts"
 import { makeClients } from "./rights.ts"
 import { type WatchedSecurity, watchSecurity } from "./securityNotices.ts"
 

@@ -1,6 +1,7 @@
 /** The layers of one store, from its configuration: engine, scheduler client, store and servers. */
 import { ConfigProblems, type storeKeys, type Values } from "@reefkv/config"
 import { validateStoreConfig } from "@reefkv/core"
+import { expandHome } from "@reefkv/disk/internal"
 import { layerNotices } from "@reefkv/scheduler/internal"
 import { GrpcSchedulerClient, StoreServer, storeServerLayerInDirectory } from "@reefkv/server"
 import { type ApiVersion, metapb } from "@reefkv/wire"
@@ -9,7 +10,6 @@ import { layerCpuMeter } from "../runtime/cpuMeter.ts"
 import { version } from "../runtime/version.ts"
 import { securityLayer } from "../security/security.ts"
 import { parseAddress } from "../settings/address.ts"
-import { expandHome } from "../settings/expandHome.ts"
 import { obeyRules } from "../settings/sectionRules.ts"
 import { loadEngine } from "./engines.ts"
 

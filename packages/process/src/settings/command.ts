@@ -13,9 +13,9 @@ import {
   type Table,
   type Values
 } from "@reefkv/config"
+import { expandHome } from "@reefkv/disk/internal"
 import { Effect, FileSystem, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
-import { expandHome } from "./expandHome.ts"
 import { fileProblem } from "./fileProblem.ts"
 import { tomlText } from "./tomlText.ts"
 

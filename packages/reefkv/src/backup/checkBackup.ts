@@ -1,7 +1,8 @@
 /** Checks the option `backup` before anything is opened. */
-import { join, resolve, sep } from "node:path"
+import { continuousLocation } from "@reefkv/backup/internal/location"
 import { checkOptions } from "@reefkv/client/internal"
 import { shown } from "@reefkv/format"
+import { Result } from "effect"
 import { millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
 import type { BackupOptions } from "./BackupOptions.ts"
@@ -16,21 +17,17 @@ export const checkBackup = (options: BackupOptions, directory: string | undefine
   const { keep = "30d", restoreIfEmpty = false, to, ...secrets } = options
   // With a variable that is not set, the program would run without a backup.
   if (typeof to !== "string" || to.trim() === "") {
-    throw errorIn(where, `to must be a folder or s3://bucket/prefix, this is ${shown(to)}`)
+    // An object, such as a URL, may contain credentials.
+    const found = typeof to === "object" && to !== null ? "an object" : shown(to)
+    throw errorIn(where, `to must be a folder or s3://bucket/prefix, this is ${found}`)
   }
   if (typeof restoreIfEmpty !== "boolean") {
     throw errorIn(where, `restoreIfEmpty must be true or false, this is ${shown(restoreIfEmpty)}`)
   }
   const keepMs = Math.round(millisOf(`${where}: keep`, keep, 1_000))
-  const location = to.includes("://") ? to : resolve(to)
-  if (
-    typeof directory === "string" &&
-    directory !== "" &&
-    join(location, sep).startsWith(join(resolve(directory), sep))
-  ) {
-    throw errorIn(where, `${location} is inside the database's directory, and would be lost with it`)
-  }
-  return { location, keepMs, restoreIfEmpty, secrets }
+  const location = continuousLocation(to, typeof directory === "string" && directory !== "" ? directory : undefined)
+  if (Result.isFailure(location)) throw errorIn(where, location.failure.message)
+  return { location: location.success, keepMs, restoreIfEmpty, secrets }
 }
 
 export type CheckedBackup = ReturnType<typeof checkBackup>

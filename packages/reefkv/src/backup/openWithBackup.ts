@@ -7,7 +7,8 @@ import {
   openLocation,
   restoreDirectoryIfEmpty,
   restoreIfEmpty,
-  restoreMessages
+  restoreMessages,
+  restoreOpenIfEmpty
 } from "@reefkv/backup/internal"
 import type { open } from "@reefkv/client"
 import { hold } from "@reefkv/client"
@@ -75,12 +76,13 @@ export const openWithBackup = async (
   const store = await openStore()
   try {
     const connect = embeddedEndpoint({ raw: store.client, txn: store.txnClient }, store.embedded)
-    if (mayRestore && directory === undefined) {
-      tellRestored(
-        await run(
-          Effect.scoped(Effect.flatMap(connect, (endpoint) => restoreIfEmpty(endpoint, archive, { onProgress })))
-        )
+    if (mayRestore) {
+      const restoring = Effect.flatMap(connect, (endpoint) =>
+        directory === undefined
+          ? restoreIfEmpty(endpoint, archive, { onProgress })
+          : restoreOpenIfEmpty(directory, endpoint, archive, { onProgress })
       )
+      tellRestored(await run(Effect.scoped(restoring)))
     }
     const alarm = new BackupAlarm(tell)
     const { clients: kept, close: stop } = await openClients(

@@ -4,7 +4,6 @@ import type { Isolation } from "@reefkv/client/facade"
 import { isolationOf } from "@reefkv/client/internal"
 import { shown } from "@reefkv/format"
 import type { BackupOptions } from "../backup/BackupOptions.ts"
-import { checkBackup } from "../backup/checkBackup.ts"
 import { clusterReader, withBackupEvents } from "../backup/statusReaders.ts"
 import { errorIn } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
@@ -35,7 +34,10 @@ export const openNode = async (
 ): Promise<{ readonly store: ByteStore; readonly client: NetworkClientOptions }> => {
   const { cluster, directory, historyMs, onEvent, timeoutMs } = options
   const isolation = isolationOf(options.isolation)
-  const backup = options.backup === undefined ? undefined : checkBackup(options.backup, directory)
+  const backup =
+    options.backup === undefined
+      ? undefined
+      : (await import("../backup/checkBackup.ts")).checkBackup(options.backup, directory)
   const flags = nodeFlags(directory, cluster, historyMs, backup)
   const { startTimeoutMs = startTimeoutMsDefault, tls } = cluster
   if (typeof startTimeoutMs !== "number" || !(startTimeoutMs > 0)) {

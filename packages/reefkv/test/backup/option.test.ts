@@ -23,6 +23,10 @@ test("a wrong option is refused before anything is created, and the error shows 
     [{ to: undefined }, /to must be a folder or s3:/],
     ["s3://me:hunter2@bucket", /expected an object/],
     [{ to: "s3://me:hunter2@bucket/x", s3: { endpoint: "http://127.0.0.1:1" } }, /backup: /],
+    [{ to: new URL("s3://me:hunter2@bucket") }, /to must be a folder or s3:/],
+    [new URL("s3://me:hunter2@bucket"), /must be an object/],
+    [{ to: files.at("s3://me:hunter2@bucket") }, /mistyped URL/],
+    [{ to: `file://${directory}/archive` }, /inside the database's directory/],
     [{ to, keep: 30 }, /keep must be a time/],
     [{ to, restoreIfEmpty: "false" }, /restoreIfEmpty must be true or false/],
     [{ to, restoreIfempty: true }, /restoreIfempty/],
@@ -35,6 +39,9 @@ test("a wrong option is refused before anything is created, and the error shows 
     expect(failure).toMatch(pattern)
     expect(failure).not.toContain("hunter2")
   }
+  await using db = await open()
+  for (const call of [db.backup, db.restore])
+    await expect(call(files.at("s3://bucket"))).rejects.toThrow("mistyped URL")
   expect([directory, to].filter(existsSync)).toEqual([])
 })
 

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test"
 import { renameSync, writeFileSync } from "node:fs"
 import { awaitCondition, freeAddresses } from "@reefkv/process/testing"
 import { open } from "../../src/index.ts"
+import { silentServer } from "../restore/silentServer.ts"
 import { makePrograms } from "./programs.ts"
 import { order } from "./shop.ts"
 
@@ -43,6 +44,50 @@ test(
       onEvent: () => {}
     }
     await expect(open(programs.at("db"), options)).rejects.toThrow(/cannot be restored from .*mount/)
+  },
+  timeoutMs
+)
+
+test(
+  "every call and command says that a server is silent, and gives up",
+  async () => {
+    using server = await silentServer()
+    await using programs = makePrograms(server.env)
+    const [to, silence] = ["s3://bucket/shop", /has sent nothing for 5 s/]
+    const { s3 } = server
+    const backup = { to, s3, restoreIfEmpty: true }
+    const [host, second] = freeAddresses(2)
+    await using db = await open(programs.at("db"))
+    const calls = [
+      (tell) => open(programs.at("new"), { backup, onEvent: ({ message }) => tell(message) }),
+      (tell) =>
+        open(programs.at("a"), { backup, cluster: { host, peers: host }, onEvent: ({ message }) => tell(message) }),
+      (tell) => db.backup(to, { s3, onProgress: ({ note }) => tell(note) }),
+      (tell) => db.restore(to, { s3, onProgress: ({ note }) => tell(note) })
+    ].map(async (call) => {
+      const told = []
+      const { message } = await call((text) => told.push(text)).catch((error) => error)
+      return { message, told: told.join("\n") }
+    })
+    const commands = [
+      ["restore", to],
+      ["backup", to],
+      ["backup", "verify", to]
+    ].map(async (args) => {
+      const command = programs.reefkv(["ctl", "--data", "db", ...args])
+      await command.waitForLine(silence)
+      return (await command.ended).stderr
+    })
+    const flags = ["--host", second, "--peers", second, "--backup.to", to, "--backup.restore-if-empty"]
+    await programs.reefkv(["node", "--data", "b", ...flags]).waitForLine(silence)
+    const failure = expect.stringContaining("it sent nothing for 15 s")
+    expect(await Promise.all(calls)).toEqual(
+      [silence, /being restored from s3/, silence, silence].map((text) => ({
+        message: failure,
+        told: expect.stringMatching(text)
+      }))
+    )
+    expect(await Promise.all(commands)).toEqual([failure, failure, failure])
   },
   timeoutMs
 )

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { restoreDirectoryIfEmpty, restoreIfEmpty } from "@reefkv/backup/internal"
-import { Deferred, Effect } from "effect"
+import { Deferred, Effect, Stream } from "effect"
 import { inWorld, openStore, startWriter } from "../writerWorld.ts"
 
 const away = () => makeMemoryArchive({ isAway: true })
@@ -28,6 +28,21 @@ test(
     yield* (yield* startWriter(next, archive)).flush
     // Its user has deleted all keys, so it is not new.
     expect(yield* restoreIfEmpty(next.endpoint, away())).toBeUndefined()
+  })
+)
+
+test(
+  "a shared store is not restored from the archive that another of its processes has just begun",
+  inWorld(function* ({ archive, store }) {
+    const otherProcess = yield* Effect.cached(
+      Effect.gen(function* () {
+        yield* (yield* startWriter(store, archive)).flush
+        yield* store.write({ a: "1" })
+      })
+    )
+    const list = (...args) => Stream.unwrap(Effect.map(otherProcess, () => archive.list(...args)))
+    expect(yield* restoreIfEmpty(store.endpoint, { ...archive, list })).toBeUndefined()
+    expect(yield* store.all).toEqual({ a: "1" })
   })
 )
 
