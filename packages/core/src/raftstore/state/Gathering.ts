@@ -25,10 +25,10 @@ export const gatheredWritesMin = 8
 export const gatheredWritesMax = 128
 export const gatheredBytesMax = 64 * 1024
 /** A round may take this many times as long as a write takes from its proposal to its answer, and at most `roundMsMax`. */
-const roundPerWriteTime = 1.5
+const roundPerWriteTime = 2
 export const roundMsMax = 10
-/** The share of the usual writes that step 1 waits for. It is lower if another leader has already sent its entries. */
-const awaitedShare = { first: 0.8, later: 0.6 } as const
+/** The share of the usual writes that step 1 waits for. The writes of a round are not divided evenly among the stores. */
+const awaitedShare = 0.75
 /** A source of writes is busy for this long after its last one. */
 export const busyMs = 50
 /** Gathering pauses when this many more rounds have timed out than not. */
@@ -79,8 +79,7 @@ export class Gathering {
     if (nowMs - this.proposedMs > busyMs) this.usualWrites = 0
     this.mustEnd = hasOthers || isStopping || !this.isWorthwhile(nowMs)
     if (writes === 0) return taken
-    const share = this.arrived.size === 0 ? awaitedShare.first : awaitedShare.later
-    if (!this.mustEnd && writes < share * this.usualWrites) {
+    if (!this.mustEnd && writes < awaitedShare * this.usualWrites) {
       for (const message of taken) if (message.type === "write") this.held.push(message)
       this.startWaiting(nowMs)
       return taken.filter(({ type }) => type !== "write")

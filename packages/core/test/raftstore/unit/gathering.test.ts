@@ -40,9 +40,9 @@ const underLoad = (usual: number, leaders = [2, 3], writeMs = 2) => {
 
 test("a round holds writes until most have arrived, and then waits for the entries of the other leaders", () => {
   const { gathering, select } = underLoad(20)
-  const all = writes(16)
-  expect(select(...all.slice(0, 15))).toEqual([])
-  expect(select(all[15])).toEqual(all)
+  const all = writes(15)
+  expect(select(...all.slice(0, 14))).toEqual([])
+  expect(select(all[14])).toEqual(all)
   select(entriesOf(2))
   expect(gathering.awaitsEntries).toBe(true)
   select(entriesOf(3))
@@ -84,7 +84,7 @@ test("nothing waits if writes are large, if the store stops, or if its own load 
 
 test("the limit of a round follows the time of a write, up to a bound", () => {
   for (const [writeMs, limitMs] of [
-    [2, 3],
+    [2, 4],
     [500, roundMsMax]
   ]) {
     const { gathering, select } = underLoad(20, [2, 3], writeMs)
