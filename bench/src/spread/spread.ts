@@ -43,10 +43,10 @@ const valueBytes = 256
 const batchSize = 64
 const fillCallers = 16
 /**
- * The runtime compiles the hot code during the first seconds of a load, on threads that compete with the nodes. With several leaders
- * more code is hot, and it runs less often, so that takes longer.
+ * The runtime compiles the hot code during the first seconds of a load, on threads that compete with the nodes. One region gets
+ * as long as many regions, because a shorter time would lower its rate and so raise the ratios.
  */
-const warmUpSeconds = { oneRegion: 6, manyRegions: 20 } as const
+const warmUpSeconds = 15
 
 interface Table {
   readonly title: string
@@ -56,11 +56,6 @@ interface Table {
 
 /** A number of regions that stays as it is, or `default` for a cluster whose scheduler decides. */
 type Layout = number | "default"
-
-const warmUpSecondsOf = (layout: Layout, { windowSeconds }: SpreadOptions): number => {
-  if (layout === "default") return windowSeconds
-  return layout === 1 ? warmUpSeconds.oneRegion : warmUpSeconds.manyRegions
-}
 
 /** The number of regions that each store leads, such as `6+5+5`. */
 const leadersOf = async ({ control }: DefaultCluster): Promise<string> =>
@@ -101,7 +96,7 @@ const comparePuts = (
     const before: Array<ReadonlyArray<number>> = []
     const results = await whileFrozen(targets, async () => {
       for (const [i, { run }] of contestants.entries()) {
-        await run(warmUpSecondsOf(entrants[i]!.layout, options))
+        await run(entrants[i]!.layout === "default" ? options.windowSeconds : warmUpSeconds)
         before.push(await whileThawed(targets[i]!, () => countsOf(clusters[i]!)))
       }
       return inTurns(contestants, { operation: "put", concurrency, rounds, seconds })
