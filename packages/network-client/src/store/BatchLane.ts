@@ -4,11 +4,13 @@
  * A request is queued until the end of the current turn of the event loop. Then all queued requests are sent in
  * messages of up to `batchMax`, and are in flight until their responses arrive. While the transport's buffer is full,
  * the queue waits for `writable`. When the stream ends, all queued and sent requests fail with `onLost`, and the next
- * request opens a new stream. This is the client's hot path, so it uses no Effect.
+ * request opens a new stream. Under load, writes may wait a moment longer (WriteRounds.ts). This is the client's hot
+ * path, so it uses no Effect.
  */
 import { type GrpcChannel, GrpcCode, GrpcError, RECEIVE_BYTES_MAX, type RequestStream } from "@reefkv/grpc"
 import { requestBytes, requestTooLarge, services, type tikvpb } from "@reefkv/wire"
 import type { Defer } from "../time/Defer.ts"
+import type { RoundLane, WriteRounds } from "./WriteRounds.ts"
 
 export type BatchedRequest = NonNullable<tikvpb.BatchCommandsRequest_Request["cmd"]>
 export type BatchedReply = NonNullable<tikvpb.BatchCommandsResponse_Response["cmd"]>
@@ -49,10 +51,18 @@ const messageBytesMax = 1024 * 1024
 /** A larger request is not sent: its message could end the stream, and with it all other requests. */
 const requestBytesMax = RECEIVE_BYTES_MAX - 2 * messageBytesMax
 
-export class BatchLane implements Lane {
+/**
+ * The writes of which a caller has only one in flight. One call may send many requests for a batch or a commit in two phases, and
+ * those must not wait for each other.
+ */
+const isGathered = ({ request }: Ticket): boolean =>
+  request.case === "rawPut" || request.case === "rawDelete" || (request.case === "prewrite" && request.value.tryOnePc)
+
+export class BatchLane implements Lane, RoundLane {
   private readonly channel: Pick<GrpcChannel, "bidi">
   private readonly defer: Defer
   private readonly batchMax: number
+  private readonly rounds: WriteRounds
   private queue: Array<Ticket> = []
   private readonly inFlight = new Map<number, Ticket>()
   private stream: RequestStream<tikvpb.BatchCommandsRequest> | undefined
@@ -61,13 +71,18 @@ export class BatchLane implements Lane {
   private closed = false
   private lastId = 0
   heard = 0
+  queuedWrites = 0
+  awaitedWrites = 0
+  /** Writes up to this id do not count in `awaitedWrites`. */
+  private lastLateId = 0
   /** While the transport is full, withdrawn requests are removed from the queue when it reaches this length. */
   private sweepAt = sweepMin
 
-  constructor(channel: BatchLane["channel"], defer: Defer, batchMax: number) {
+  constructor(channel: BatchLane["channel"], defer: Defer, batchMax: number, rounds: WriteRounds) {
     this.channel = channel
     this.defer = defer
     this.batchMax = batchMax
+    this.rounds = rounds
   }
 
   get waiting(): number {
@@ -80,15 +95,27 @@ export class BatchLane implements Lane {
       this.sweepAt = Math.max(sweepMin, 2 * this.queue.length)
     }
     this.queue.push(ticket)
+    if (!this.full && isGathered(ticket) && this.queuedWrites++ === 0) this.rounds.join(this)
     if (!this.flushing && !this.full) {
       this.flushing = true
-      this.defer(this.flush)
+      this.defer(this.onTurnEnd)
     }
   }
 
   withdraw(ticket: Ticket): boolean {
     ticket.waiter = undefined
-    return this.inFlight.delete(ticket.id)
+    return this.takeOutOfFlight(ticket)
+  }
+
+  giveUpWaiting(): void {
+    this.lastLateId = this.lastId
+    this.awaitedWrites = 0
+  }
+
+  private takeOutOfFlight(ticket: Ticket): boolean {
+    if (!this.inFlight.delete(ticket.id)) return false
+    if (ticket.id > this.lastLateId && isGathered(ticket)) this.awaitedWrites--
+    return true
   }
 
   /** Fails all requests with `onLost`. The next one opens a new stream. */
@@ -104,8 +131,14 @@ export class BatchLane implements Lane {
     this.onEnded(undefined)
   }
 
-  private readonly flush = (): void => {
+  private readonly onTurnEnd = (): void => {
     this.flushing = false
+    if (this.queuedWrites === this.queue.length && !this.closed) this.rounds.flushWhenDue()
+    else this.flush()
+  }
+
+  flush(): void {
+    this.queuedWrites = 0
     if (this.closed) {
       this.onEnded(undefined)
       return
@@ -127,6 +160,7 @@ export class BatchLane implements Lane {
         }
         ticket.id = ++this.lastId
         this.inFlight.set(ticket.id, ticket)
+        if (isGathered(ticket)) this.awaitedWrites++
         requests.push({ cmd: ticket.request })
         requestIds.push(ticket.id)
         bytes += size
@@ -163,9 +197,10 @@ export class BatchLane implements Lane {
       const ticket = this.inFlight.get(id)
       // The request was withdrawn, or the store answered it twice.
       if (ticket === undefined) continue
-      this.inFlight.delete(id)
+      this.takeOutOfFlight(ticket)
       ticket.waiter?.onReply(responses[i]?.cmd)
     }
+    this.rounds.onWritesEnded()
   }
 
   private onEnded(error: GrpcError | undefined): void {
@@ -175,6 +210,8 @@ export class BatchLane implements Lane {
     const unsent = this.queue
     this.inFlight.clear()
     this.queue = []
+    this.queuedWrites = 0
+    this.giveUpWaiting()
     for (const ticket of sent) ticket.waiter?.onLost(error, true)
     for (const ticket of unsent) ticket.waiter?.onLost(error, false)
   }

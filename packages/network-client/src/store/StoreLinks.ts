@@ -6,6 +6,7 @@ import { Effect, type Scope } from "effect"
 import type { Defer } from "../time/Defer.ts"
 import { BatchLane, type Lane } from "./BatchLane.ts"
 import { grpcCall, grpcFeed, type OpenFeed, type StoreCall } from "./StoreCall.ts"
+import type { WriteRounds } from "./WriteRounds.ts"
 
 export interface StoreConnection {
   readonly storeId: StoreId
@@ -47,6 +48,7 @@ export class StoreLinks {
   private readonly options: {
     readonly defer: Defer
     readonly batchMax: number
+    readonly rounds: WriteRounds
     /** Opens one more channel to the store. */
     readonly openChannel: Effect.Effect<Channel, never, Scope.Scope>
   }
@@ -107,7 +109,8 @@ export class StoreLinks {
   }
 
   private addRoute({ address, storeId }: Target, channels: ReadonlyArray<Channel>): StoreConnection {
-    const lanes = channels.map((channel) => new BatchLane(channel, this.options.defer, this.options.batchMax))
+    const { batchMax, defer, rounds } = this.options
+    const lanes = channels.map((channel) => new BatchLane(channel, defer, batchMax, rounds))
     const first = lanes[0] as BatchLane
     const lane = (): Lane => {
       let least = first

@@ -19,6 +19,7 @@ import type { Defer } from "../time/Defer.ts"
 import { monotonicMs } from "../time/monotonicMs.ts"
 import { Detours } from "./Detours.ts"
 import { type StoreConnection, StoreLinks } from "./StoreLinks.ts"
+import { WriteRounds } from "./WriteRounds.ts"
 
 /**
  * Keepalive pings on a connection with open calls. A store that is gone without closing its socket is detected after
@@ -89,6 +90,10 @@ export const makeStores = Effect.fnUntraced(function* (
   const addresses = new Map<StoreId, string>()
   /** Open requests to the scheduler, with the callers that wait for them. */
   const resolving = new Map<StoreId, Waiting>()
+  const rounds = new WriteRounds(options.defer, (ms, task) => {
+    const timer = options.fork(Effect.map(Effect.sleep(ms), task))
+    return () => timer.interruptUnsafe()
+  })
 
   const connect = Effect.fnUntraced(function* (storeId: StoreId, address: string): Effect.fn.Return<Entry> {
     const own = yield* Scope.fork(scope)
@@ -101,7 +106,7 @@ export const makeStores = Effect.fnUntraced(function* (
     })
     const channels: Array<GrpcChannel> = []
     for (let i = 0; i < options.connectionsPerStore; i++) channels.push(yield* Scope.provide(openChannel, own))
-    const links = new StoreLinks({ storeId, address }, channels, { ...options, openChannel })
+    const links = new StoreLinks({ storeId, address }, channels, { ...options, openChannel, rounds })
     // Finalizers run in reverse order: fail all requests of the lanes before the channels cancel their streams.
     yield* Scope.addFinalizer(
       own,
