@@ -16,7 +16,7 @@ import { Effect } from "effect"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
 
-/** A store is busy if it proposes this many entries within `commitDelayMs`, or has this many open writes. */
+/** A store is busy if its leaders commit this often within `commitDelayMs`, or has this many open writes. */
 const busyWrites = 4
 
 const delaysCommits = (store: StoreState, peer: Peer): boolean =>
@@ -26,6 +26,7 @@ const delaysCommits = (store: StoreState, peer: Peer): boolean =>
 export const noteCommit = (store: StoreState, peer: Peer): void => {
   if (!delaysCommits(store, peer)) return
   store.commitsDue.add(peer)
+  store.commitCount++
   store.commitTimer.openUnsafe()
 }
 
@@ -47,19 +48,19 @@ const sendCommits = (store: StoreState, due: Set<Peer>): void => {
 
 /** One timer for all regions: it runs once per `commitDelayMs` while there are writes, and not at all without them. */
 export const driveCommits = (store: StoreState): Effect.Effect<never> => {
-  const { adminCommitsDue, commitsDue, commitTimer, counters, mailbox } = store
+  const { adminCommitsDue, commitsDue, commitTimer, mailbox } = store
   const sendLater = (key: string, due: Set<Peer>) =>
     mailbox.putOnce(key, { type: "result", run: () => sendCommits(store, due) })
-  const onTimer = (proposalsBefore: number): void => {
+  let commitsBefore = 0
+  const onTimer = (): void => {
+    const commits = store.commitCount - commitsBefore
+    commitsBefore = store.commitCount
     if (adminCommitsDue.size > 0) sendLater("admin commits", adminCommitsDue)
-    if (Math.max(counters.proposals - proposalsBefore, store.openWrites.count) >= busyWrites) return
+    if (Math.max(commits, store.openWrites.count) >= busyWrites) return
     commitTimer.closeUnsafe()
     sendLater("commits", commitsDue)
   }
   return Effect.forever(
-    Effect.flatMap(commitTimer.await, () => {
-      const { proposals } = counters
-      return Effect.map(Effect.sleep(store.config.commitDelayMs), () => onTimer(proposals))
-    })
+    Effect.andThen(commitTimer.await, Effect.map(Effect.sleep(store.config.commitDelayMs), onTimer))
   )
 }

@@ -139,7 +139,9 @@ export class StoreState {
   writeObserver: WriteObserver | undefined
   /** Leaders with a commit index that their followers may not have yet (peer/commitNotices.ts). */
   readonly commitsDue: Set<Peer> = new Set()
-  /** Those of them that have applied an admin command. */
+  /** How often a leader was added to `commitsDue`. */
+  commitCount = 0
+  /** Leaders in `commitsDue` that have applied an admin command. */
   readonly adminCommitsDue: Set<Peer> = new Set()
   /** Open while `commitsDue` has peers. */
   readonly commitTimer: Latch.Latch = Latch.makeUnsafe(false)
