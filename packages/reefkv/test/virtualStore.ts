@@ -8,7 +8,7 @@ import { Clock, Duration, Effect, Exit, Random, Scope } from "effect"
 import { makeClock } from "../src/common/Clock.ts"
 import { type DatabaseOptions, makeDatabase } from "../src/Database.ts"
 
-const startMs = Date.UTC(2027, 0, 1)
+export const startMs = Date.UTC(2027, 0, 1)
 
 const startTime = (firstWallMs: number) => {
   let wallMs = startMs + firstWallMs
