@@ -8,6 +8,7 @@ import type { MemberServerOptions } from "@reefkv/server"
 import { ClientGate } from "@reefkv/server/internal"
 import { type BackupReport, causeOf, findBackupProblem } from "@reefkv/wire/internal/backupReport"
 import { Effect, Layer, Queue } from "effect"
+import { answeredTogether } from "./answeredTogether.ts"
 import { type BackupValues, backupArchive, loadBackups } from "./backupArchive.ts"
 
 const reportEveryMs = 1_000
@@ -16,8 +17,6 @@ const warnEveryMs = 600_000
 /** A problem with a new cause is logged after this time. */
 const newCauseMsMin = 10_000
 const bootstrapPollMs = 50
-const othersPollMs = 10
-const othersMsMax = 1_000
 const noticesMax = 64
 /** Set when `restore-if-empty` has done its work. Later leaders then serve at once, and need no archive for that. */
 const restoredRecord = "backup-restore-checked"
@@ -27,23 +26,6 @@ const report = (scheduler: SchedulerServiceShape, next: BackupReport) =>
   Effect.catch(scheduler.backups?.report(next) ?? Effect.void, ({ message }) =>
     Effect.logDebug(`the backup's report was not saved: ${message}`)
   )
-
-/**
- * If all nodes stop at once, each of them asks for a flush. The leader ends its term when it has its own answer, which would fail
- * the requests of the others. So an answer waits for the flushes that are still running.
- */
-const answeredTogether = <A>(flush: Effect.Effect<A>): Effect.Effect<A> => {
-  let running = 0
-  const counted = Effect.acquireUseRelease(
-    Effect.sync(() => running++),
-    () => flush,
-    () => Effect.sync(() => running--)
-  )
-  const others = Effect.gen(function* () {
-    while (running > 0) yield* Effect.sleep(othersPollMs)
-  })
-  return Effect.tap(counted, () => Effect.timeoutOption(others, othersMsMax))
-}
 
 /** Also for backups of `ctl backup --follow`. */
 const logProblems = Effect.fnUntraced(function* (scheduler: SchedulerServiceShape) {

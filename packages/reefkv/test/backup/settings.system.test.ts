@@ -1,4 +1,4 @@
-/** The options of `open` and the settings of nodes reach the writer. */
+/** The options of `open`, the flags of `ctl` and the settings of nodes reach the writer. */
 import { expect, test } from "bun:test"
 import { writeFileSync } from "node:fs"
 import { makeMemoryArchive } from "@reefkv/archive/internal"
@@ -59,6 +59,21 @@ test(
     const backup = { to, keep: "7d", restoreIfEmpty: true, key, oldKeys: [oldKey] }
     await using db = await open({ backup, onEvent() {} })
     await following(db)
+    await expectWeekKept(to)
+  },
+  timeoutMs
+)
+
+test(
+  "ctl reads with its old keys, and keeps what --keep says",
+  async () => {
+    await using programs = makePrograms({ REEFKV_BACKUP_KEY: key })
+    const to = programs.at("archive")
+    await writeHistory(to)
+    writeFileSync(programs.at("old.key"), oldKey)
+    const flags = ["--data", "db", "--old-key-file", "old.key"]
+    expect(await programs.ctl("restore", to, ...flags)).toMatchObject({ code: 0 })
+    await programs.reefkv(["ctl", "backup", to, "--follow", "--keep", "7d", ...flags]).waitForLine(/following/)
     await expectWeekKept(to)
   },
   timeoutMs
