@@ -6,30 +6,23 @@ import { ArchiveError, makeMemoryArchive } from "@reefkv/archive/internal"
 import { forgetArchive, logName, markRestored, readTimeline, restorableOf } from "@reefkv/backup/internal"
 import { KvError } from "@reefkv/client"
 import { composeTimestamp, kvrpcpb, physicalMsOf, services } from "@reefkv/wire"
-import { Clock, Effect, Latch, Random } from "effect"
-import { dayMs, inWorld, keysAt, moment, openStore, startWriter, until, viewOf } from "./writerWorld.ts"
-
-const namesIn = (archive, prefix) => [...archive.objects.keys()].filter((name) => name.startsWith(prefix)).sort()
-const baseFolders = (archive) => new Set(namesIn(archive, "base/").map((name) => name.split("/")[1])).size
-const typesOf = (writer) => writer.events.map(({ type }) => type)
-const problemOf = Effect.fnUntraced(function* (writer) {
-  const { message } = yield* Effect.flip(writer.flush)
-  expect(writer.status()).toMatchObject({ state: "stopped", problem: message })
-  return message
-})
-const safePointMsOf = (store) => Effect.map(store.embedded.parts[0].pd.gcSafePoint(Infinity), physicalMsOf)
-
-/** The same archive, but the creation of some objects waits while the latch is closed. */
-const gated = (archive, isGated) => {
-  const latch = Latch.makeUnsafe(false)
-  const waiting = []
-  const create = (name, content) => {
-    if (!isGated(name)) return archive.create(name, content)
-    waiting.push(name)
-    return Effect.andThen(latch.await, archive.create(name, content))
-  }
-  return { ...archive, create, latch, waiting }
-}
+import { Clock, Effect, Random } from "effect"
+import {
+  baseFolders,
+  dayMs,
+  gated,
+  inWorld,
+  keysAt,
+  moment,
+  namesIn,
+  openStore,
+  problemOf,
+  safePointMsOf,
+  startWriter,
+  typesOf,
+  until,
+  viewOf
+} from "./writerWorld.ts"
 
 /** The same store, but `replace` gets each feed that the writer opens, and the number of the earlier ones. */
 const withFeeds = ({ endpoint, ...store }, replace) => {
@@ -159,7 +152,7 @@ test(
     const baseMs = yield* moment
     const objects = namesIn(archive, "log/").length
     yield* store.write({ a: "3" })
-    yield* skip(3_600_000)
+    yield* skip(1_800_000)
     expect(namesIn(archive, "log/").length).toBe(objects + 1)
     expect(yield* safePointMsOf(store)).toBeLessThan(baseMs)
     yield* slow.latch.open
@@ -424,39 +417,6 @@ test(
 )
 
 test(
-  "a writer notices that its archive was emptied, and the next one begins a new log",
-  inWorld(function* ({ archive, skip, store }) {
-    const first = yield* startWriter(store, archive)
-    yield* first.flush
-    archive.objects.clear()
-    yield* skip(600_000)
-    yield* store.write({ a: "1" })
-    expect(yield* problemOf(first)).toContain("was deleted from")
-    yield* (yield* startWriter(store, archive)).flush
-    expect(yield* keysAt(archive)).toEqual({ a: "1" })
-  })
-)
-
-test(
-  "a busy writer notices that its base was deleted, and writes a new one",
-  inWorld(function* ({ archive, skip, store }) {
-    yield* store.write({ old: "1" })
-    const writer = yield* startWriter(store, archive)
-    yield* writer.flush
-    yield* store.write({ a: "1" })
-    yield* writer.flush
-    const deletedMs = yield* moment
-    for (const name of namesIn(archive, "").slice(0, -1)) archive.objects.delete(name)
-    yield* skip(600_000)
-    yield* store.write({ a: "2" })
-    yield* writer.flush
-    expect(yield* keysAt(archive)).toEqual({ old: "1", a: "2" })
-    expect(typesOf(writer)).toEqual(["base", "failing", "recovered", "gap", "base"])
-    expect(writer.status().restorable[0].from).toBeGreaterThan(deletedMs)
-  })
-)
-
-test(
   "a feed that the stores refuse is one lasting problem, and adds no objects",
   inWorld(function* ({ archive, store }) {
     let isRefused = true
@@ -558,7 +518,7 @@ test(
 
     yield* other.write({ b: "restored" })
     yield* other.endpoint.records.set("restore", "{}")
-    yield* markRestored(other.endpoint, yield* readTimeline(archive))
+    yield* markRestored(other.endpoint, yield* readTimeline(archive), { target: 0n, hasTime: true, isAutomatic: false })
     const restored = yield* startWriter(other, archive)
     yield* until("the refusal", () => restored.status().problem?.includes("restore into this database is not complete"))
     yield* other.endpoint.records.set("restore", undefined)

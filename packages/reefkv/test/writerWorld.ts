@@ -1,4 +1,5 @@
 /** Embedded stores, an archive in memory and writers of a continuous backup, all on virtual time. */
+import { expect } from "bun:test"
 import { makeMemoryArchive, within } from "@reefkv/archive/internal"
 import {
   basePrefix,
@@ -12,7 +13,8 @@ import {
   runWriter
 } from "@reefkv/backup/internal"
 import { makeEmbeddedClient } from "@reefkv/client/embedded"
-import { Clock, Effect, Exit, Scope, Stream } from "effect"
+import { physicalMsOf } from "@reefkv/wire"
+import { Clock, Effect, Exit, Latch, Scope, Stream } from "effect"
 import { virtualStore } from "./virtualStore.ts"
 
 export const dayMs = 86_400_000
@@ -58,6 +60,33 @@ export const startWriter = ({ endpoint }: Store, archive: Archive, keepMs = 30 *
     const writer = runWriter(endpoint, archive, { keepMs, onEvent: (event) => events.push(event) })
     return closable(Effect.map(writer, (started) => ({ ...started, events })))
   })
+
+export type Writer = Effect.Success<ReturnType<typeof startWriter>>
+
+export const namesIn = (archive: Archive, prefix: string) =>
+  [...archive.objects.keys()].filter((name) => name.startsWith(prefix)).sort()
+export const baseFolders = (archive: Archive) =>
+  new Set(namesIn(archive, "base/").map((name) => name.split("/")[1])).size
+export const typesOf = (writer: Writer) => writer.events.map(({ type }) => type)
+export const problemOf = Effect.fnUntraced(function* (writer: Writer) {
+  const { message } = yield* Effect.flip(writer.flush)
+  expect(writer.status()).toMatchObject({ state: "stopped", problem: message })
+  return message
+})
+export const safePointMsOf = (store: Store) =>
+  Effect.map(store.embedded.parts[0]!.pd.gcSafePoint(Infinity), physicalMsOf)
+
+/** The same archive, but the creation of some objects waits while the latch is closed. */
+export const gated = (archive: Archive, isGated: (name: string) => boolean) => {
+  const latch = Latch.makeUnsafe(false)
+  const waiting: Array<string> = []
+  const create: Archive["create"] = (name, content) => {
+    if (!isGated(name)) return archive.create(name, content)
+    waiting.push(name)
+    return Effect.andThen(latch.await, archive.create(name, content))
+  }
+  return { ...archive, create, latch, waiting }
+}
 
 /** Another connection to the same objects, without faults. */
 export const viewOf = ({ objects }: Archive) => makeMemoryArchive({ objects })

@@ -56,6 +56,8 @@ const Head = Schema.Struct({
   logBytes: Schema.Int,
   /** `logBytes` when the newest base began. */
   baseLogBytes: Schema.Int,
+  /** When a writer has last found objects missing. Older objects may be worth having although no catalog names them. */
+  damagedAt: Schema.optionalKey(Timestamp),
   /** The number of the newest object that has a catalog. */
   catalogAt: Schema.Int,
   /** All bases that can be restored, oldest first. An object has it only if it has changed. */
@@ -116,6 +118,10 @@ export const encodeLogObject = (
   return { head: { ...fields, sha256: hex(checksum) }, bytes }
 }
 
+const onlyLaterText = "which only a later release of ReefKV reads"
+/** True if an object could not be read because of its format. It is not damaged then. */
+export const isOfLaterRelease = ({ message }: { readonly message: string }): boolean => message.endsWith(onlyLaterText)
+
 /** The keys and values of the result are views of `bytes`. A failure is the end of a sentence that begins with the object's name. */
 export const decodeLogObject = (bytes: Uint8Array): Result.Result<LogObject, string> => {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
@@ -131,11 +137,7 @@ export const decodeLogObject = (bytes: Uint8Array): Result.Result<LogObject, str
   const head = decodeHead(text)
   if (Result.isFailure(head)) {
     const found = Result.getOrElse(decodeFormat(text), () => ({ format })).format
-    return Result.fail(
-      found > format
-        ? `has format ${found}, which only a later release of ReefKV reads`
-        : "is damaged: its head is not valid"
-    )
+    return Result.fail(found > format ? `has format ${found}, ${onlyLaterText}` : "is damaged: its head is not valid")
   }
   const changes: Array<LogChange> = []
   while (at + changeHeadBytes <= end) {

@@ -45,6 +45,12 @@ export const readTimelineAt = Effect.fnUntraced(function* (archive: Archive, num
 
 export const endOf = ({ last }: Timeline, base: BaseEntry): bigint => base.end?.timestamp ?? last.to
 
+/** The newest base, if the log continues it up to its last object. */
+export const currentBaseOf = ({ bases }: Timeline): BaseEntry | undefined => {
+  const newest = bases.at(-1)
+  return newest?.end === undefined ? newest : undefined
+}
+
 export const restorableOf = (timeline: Timeline): ReadonlyArray<Interval> => {
   const intervals: Array<Interval> = []
   for (const base of timeline.bases) {

@@ -23,16 +23,19 @@ export interface Restored {
 }
 
 export const restoredOf = (
-  { archive, base: { timestamp: baseTimestamp }, target }: Source,
+  { archive, base, target, timeline }: Source,
   [{ manifest }]: Base,
   { changes, keys, leftOut }: Pick<Restored, "keys" | "changes" | "leftOut">
 ): Restored => {
   const { files } = manifest
+  const { end, timestamp: baseTimestamp } = base
   // A base without raw keys needs the note too, because raw keys may have been written after it.
   const rawKeys = files.reduce((sum, { items, kind }) => sum + (isRaw(kind) ? items : 0), 0)
   const what = files.some(({ kind }) => kind === "etcd") ? "Raw keys and the keys of etcd's API" : "Raw keys"
   const asOfBase = `${what} are as of the base of ${timeText(physicalMsOf(baseTimestamp))}, because the log has only transactions. That base has ${plural(rawKeys, "raw key")}.`
-  const notes = [asOfBase, ...leftOut.map((text) => `Left out: ${text}`)]
+  const isBeforeGap = end?.timestamp === target && timeline.bases.every(({ timestamp }) => timestamp <= target)
+  const gap = `Later changes are missing: the archive ends in a gap, because ${end?.reason}, and no base was completed afterwards.`
+  const notes = [...(isBeforeGap ? [gap] : []), asOfBase, ...leftOut.map((text) => `Left out: ${text}`)]
   return { from: archive.name, keys, timestamp: target, baseTimestamp, changes, leftOut, notes }
 }
 

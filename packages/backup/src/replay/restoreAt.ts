@@ -15,7 +15,7 @@ import type { BackupError } from "../common/BackupError.ts"
 import { everything } from "../common/pages.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import type { KindData } from "../endpoint/clusterData.ts"
-import { markRestored } from "../writer/marks.ts"
+import { markRestored } from "../writer/takeover.ts"
 import { newSource, type ReplayOptions, requireLog, resumedSource } from "./chooseSource.ts"
 import { type Restored, restoredOf } from "./Restored.ts"
 import { type FoundJournal, findJournal, type OpenJournal, openJournal, withPosition } from "./RestoreJournal.ts"
@@ -119,7 +119,12 @@ export const restoreSource = Effect.fnUntraced(function* (
   const txn = endpoint.data.kindsFor(["txn"])[0]!
   const changes = yield* replayLog(source, txn, journal, { jobs, onProgress })
   const txnKeys = changes === 0 ? txnFiles.reduce((sum, { items }) => sum + items, 0) : yield* countKeys(endpoint, txn)
-  yield* markRestored(endpoint, timeline)
+  const { asked: time, isAutomatic: isOnItsOwn } = journal.current()
+  yield* markRestored(endpoint, timeline, {
+    target: source.target,
+    hasTime: time !== undefined,
+    isAutomatic: isOnItsOwn
+  })
   yield* journal.remove
   const { otherKeys, replay } = journal.current()
   return restoredOf(source, base, { keys: txnKeys + otherKeys, changes, leftOut: replay!.leftOut })

@@ -153,7 +153,10 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
   const whyNot = Effect.sync(() => {
     const { problem, state } = report()
     if (problem !== undefined) return problem
-    const work = state === "base" ? "the base was not complete" : "the changes were not sent"
+    const unsent = running?.status().hasUnsentRawKeys
+      ? "the base with the changed raw keys was not complete"
+      : "the changes were not sent"
+    const work = state === "base" ? "the base was not complete" : unsent
     return `${work} within ${flushMsMax / 1_000} s`
   })
   return { report, flush: Effect.timeoutOrElse(flush, { duration: flushMsMax, orElse: () => whyNot }) }

@@ -16,6 +16,8 @@ export interface BackupStatus {
   readonly lagMs: number
   /** The times that a restore accepts, oldest first. An idle database writes nothing, so `until` then stands still. */
   readonly restorable: ReadonlyArray<Interval>
+  /** The writer has found raw keys that differ from the newest base, and their base is not complete yet. */
+  readonly hasUnsentRawKeys?: true
   /** Why the state is `failing` or `stopped`. */
   readonly problem?: string
 }

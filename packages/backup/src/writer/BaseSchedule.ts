@@ -2,22 +2,28 @@
  * Decides when a base is due, and writes it beside the log. A base is due
  *
  * - if the log continues no base, as at the first start and after a gap;
- * - if objects of the newest base were deleted from the archive;
+ * - if raw keys have changed (RawKeys.ts);
  * - if the log has outgrown the last base, because a restore would then spend most of its time on the log;
- * - once a day. If the log has no change, the base is first only computed: raw keys can have changed, which the log does not have.
+ * - once a day. If the log has no change, the base is first only computed: etcd's keys can have changed, which the log does not have.
  */
-import { type Archive, chunksOf, joinChunks, within } from "@reefkv/archive/internal"
+import { type Archive, within } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
-import { Cause, Effect, type Scope, Stream } from "effect"
-import { manifestName, readManifest, sha256Of } from "../base/Manifest.ts"
+import { Cause, Effect, type Scope } from "effect"
+import { type Manifest, readManifest, sha256Of } from "../base/Manifest.ts"
 import { writeBase } from "../base/writeBase.ts"
-import { messageOf } from "../common/BackupError.ts"
+import { BackupError, messageOf } from "../common/BackupError.ts"
 import { bytesText, plural } from "../common/units.ts"
+import { isDamage } from "../log/findTimeline.ts"
 import type { BaseEntry } from "../log/LogObject.ts"
 import { basePrefix } from "../log/Timeline.ts"
+import { abandonable } from "./abandonable.ts"
 import type { LogAppender, WriterParts } from "./LogAppender.ts"
-import { deleteBase, isPresent } from "./retention.ts"
+import { isPresent } from "./losses.ts"
+import { makeSink } from "./makeSink.ts"
+import { RawKeys } from "./RawKeys.ts"
+import { deleteBase } from "./retention.ts"
 import { isFinal, type WriterError } from "./WriterError.ts"
+import type { Flush } from "./WriterState.ts"
 
 const dayMs = 86_400_000
 /** These two bound the number of bases of a small database with many writes. */
@@ -28,7 +34,8 @@ const compareAfterMs = 60_000
 const failedPauseMs = 30_000
 /** A base keeps old versions from GC, so it is given up if an outage lets it make no progress for this long. */
 const stuckMsMax = 3_600_000
-const checkEveryMs = 10 * 60_000
+/** A base that neither reads nor fails for this long is reported. */
+const silenceMsMax = 2 * 60_000
 /** Regions at the same time. The store's own work comes first. */
 const jobs = 1
 
@@ -38,25 +45,7 @@ interface Finished {
   readonly logBytes: number
   /** A timestamp after the last read of the base. */
   readonly endTs: bigint
-  readonly leftOut: ReadonlyArray<string>
-}
-
-/** An archive that keeps nothing but a manifest. */
-const makeSink = (name: string): Archive => {
-  let manifest: Uint8Array | undefined
-  return {
-    name,
-    create: Effect.fnUntraced(function* (object, content) {
-      const chunks = chunksOf(content)
-      if (object === manifestName) manifest = yield* joinChunks(chunks)
-      else while ((yield* chunks) !== undefined);
-      return "created" as const
-    }),
-    read: (object) => Effect.sync(() => (object === manifestName && manifest ? chunksOf(manifest) : undefined)),
-    list: () => Stream.empty,
-    delete: () => Effect.void,
-    removeUnfinished: () => Effect.void
-  }
+  readonly manifest: Manifest
 }
 
 /** After these a base continues at its timestamp. After others it begins again. */
@@ -64,17 +53,16 @@ const isOutage = (error: WriterError): boolean =>
   error.reason === "unreachable" || error.reason === "unavailable" || error.reason === "deadline"
 
 export class BaseSchedule {
-  /** A base has finished or was found missing since the last `look`. */
+  /** A base or a comparison that matters has finished since the last `look`. */
   hasNews = false
-  /** The catalog names a current base that the archive does not have. */
-  isBaseMissing = false
   private readonly parts: WriterParts
   private readonly log: LogAppender
   private isForced: boolean
   private finished: Finished | undefined
   private notBeforeMs = 0
   private compareAtMs: number
-  private checkAtMs = 0
+  /** Undefined unless the log has a current base whose manifest can be read. */
+  private rawKeys: RawKeys | undefined
 
   constructor(parts: WriterParts, log: LogAppender, options: { readonly isForced: boolean }) {
     this.parts = parts
@@ -99,34 +87,46 @@ export class BaseSchedule {
       first++
     }
     if (first > 0) {
+      this.log.damagedAt = entry.timestamp
       state.emit("gap", `${archive.name} cannot restore its oldest times, because objects were deleted from it`)
     }
     return [...bases.slice(first), entry]
   })
 
-  /** Call it after an object was written, so that an idle database makes no request. */
-  readonly checkCurrentBase = Effect.fnUntraced({ self: this }, function* () {
-    const { archive, state } = this.parts
-    const { currentBase, runningBaseTs } = this.log
-    if (currentBase === undefined || runningBaseTs !== undefined || state.nowMs() < this.checkAtMs) return
-    this.checkAtMs = state.nowMs() + checkEveryMs
-    if (yield* state.retrying("log", isPresent(archive, currentBase), isFinal)) return
-    this.isBaseMissing = true
-    this.hasNews = true
-    state.onFailure(
-      "base",
-      `objects of the newest base were deleted from ${archive.name}, so the backup writes a new base`
+  /** Call it once, before `maybeStart`. */
+  readonly readCurrentBase = Effect.fnUntraced({ self: this }, function* () {
+    const { archive, endpoint, state } = this.parts
+    const base = this.log.currentBase
+    if (base === undefined) return
+    const read = readManifest(within(archive, basePrefix(base.timestamp)))
+    const layer = yield* state.retrying(
+      "log",
+      Effect.catchIf(read, isDamage, () => Effect.undefined),
+      isFinal
     )
+    this.rawKeys = layer && new RawKeys(endpoint, layer.manifest)
   })
 
-  onAnnounced({ entry, leftOut }: Finished): void {
-    const { archive, state } = this.parts
+  /** True if the current base is enough for this flush. */
+  hasBaseFor(flush: Flush): boolean {
+    return this.rawKeys !== undefined && this.rawKeys.sentTs >= this.rawTsOf(flush)
+  }
+
+  /** The nodes of a cluster flush at each restart, and their raw keys have other replicas. So only a database waits for them. */
+  private rawTsOf({ ts = 0n }: Flush): bigint {
+    return this.parts.endpoint.noun === "database" ? ts : 0n
+  }
+
+  onAnnounced({ entry, manifest }: Finished): void {
+    const { archive, endpoint, state } = this.parts
     this.finished = undefined
     this.log.runningBaseTs = undefined
     this.isForced = false
-    this.isBaseMissing = false
-    this.checkAtMs = state.nowMs() + checkEveryMs
-    const notes = leftOut.map((text) => `. Left out: ${text}`).join("")
+    this.rawKeys = new RawKeys(endpoint, manifest)
+    state.hasUnsentRawKeys = false
+    // A flush may need a comparison with this base.
+    this.hasNews ||= [...state.flushes].some((flush) => !this.hasBaseFor(flush))
+    const notes = (manifest.leftOut ?? []).map((text) => `. Left out: ${text}`).join("")
     state.emit(
       "base",
       `a base of ${plural(entry.items, "key")} (${bytesText(entry.bytes)}) is in ${archive.name}${notes}`
@@ -137,17 +137,31 @@ export class BaseSchedule {
   maybeStart(ts: bigint): Effect.Effect<void, never, Scope.Scope> {
     const { log } = this
     const need = log.runningBaseTs === undefined ? this.needAt(physicalMsOf(ts)) : undefined
-    if (need === undefined) return Effect.void
+    if (need === undefined) return this.maybeCompare(ts)
     log.runningBaseTs = ts
     const { logBytes, number } = log.last
     const work = this.take(ts, { firstLog: number + 1, logBytes, unlessSameAs: need.unlessSameAs })
-    return Effect.asVoid(Effect.forkScoped(work))
+    return Effect.andThen(Effect.forkScoped(abandonable(work)), this.maybeCompare(ts))
+  }
+
+  private maybeCompare(ts: bigint): Effect.Effect<void, never, Scope.Scope> {
+    const { rawKeys } = this
+    const { state } = this.parts
+    // The calls are in their order, so the last one that has a timestamp needs most.
+    const neededTs = [...state.flushes].map((flush) => this.rawTsOf(flush)).findLast((needed) => needed > 0n) ?? 0n
+    if (rawKeys === undefined || !rawKeys.isDue(ts, neededTs)) return Effect.void
+    const onEnd = (): void => {
+      state.hasUnsentRawKeys = this.rawKeys?.hasChanged === true
+      this.hasNews ||= rawKeys.hasChanged || state.flushes.size > 0
+      state.wake()
+    }
+    return Effect.asVoid(Effect.forkScoped(Effect.map(rawKeys.compare(ts, neededTs), onEnd)))
   }
 
   private needAt(nowMs: number): { readonly unlessSameAs?: string } | undefined {
     const { baseLogBytes, currentBase, last } = this.log
     if (nowMs < this.notBeforeMs) return undefined
-    if (currentBase === undefined || this.isForced || this.isBaseMissing) return {}
+    if (currentBase === undefined || this.isForced || this.rawKeys?.hasChanged !== false) return {}
     const ageMs = nowMs - physicalMsOf(currentBase.timestamp)
     const grown = last.logBytes - baseLogBytes
     if (ageMs >= baseEveryMsMin && grown > Math.max(logBytesMin, currentBase.bytes)) return {}
@@ -159,15 +173,32 @@ export class BaseSchedule {
   private write(archive: Archive, timestamp: bigint) {
     const { endpoint, state } = this.parts
     let furthest = { done: 0, atMs: state.nowMs() }
+    let activeAtMs = state.nowMs()
+    let isSilent = false
     const show = (done: number): void => {
       if (done > furthest.done) furthest = { done, atMs: state.nowMs() }
+      activeAtMs = state.nowMs()
+      if (isSilent) state.onSuccess("base")
+      isSilent = false
     }
-    const attempt = Effect.gen(function* () {
-      const written = yield* writeBase(endpoint, archive, { timestamp, jobs, progress: { show, end: () => {} } })
-      const files = (yield* readManifest(archive))?.manifest.files ?? []
-      const content = sha256Of(JSON.stringify(files.map(({ mark: _, ...file }) => file)))
-      return { ...written, content, endTs: yield* endpoint.data.timestamp }
+    const watch = Effect.gen(function* () {
+      activeAtMs = state.nowMs()
+      while (state.nowMs() - activeAtMs <= stuckMsMax) {
+        yield* Effect.sleep(silenceMsMax / 4)
+        if (isSilent || state.nowMs() - activeAtMs < silenceMsMax) continue
+        isSilent = true
+        state.onFailure("base", `a base makes no progress, because ${archive.name} or the database does not answer`)
+      }
+      return yield* new BackupError({ message: "it has made no progress for an hour" })
     })
+    const work = Effect.gen(function* () {
+      const written = yield* writeBase(endpoint, archive, { timestamp, jobs, progress: { show, end: () => {} } })
+      const manifest = (yield* readManifest(archive))?.manifest
+      if (manifest === undefined) return yield* new BackupError({ message: `it was deleted from ${archive.name}` })
+      const content = sha256Of(JSON.stringify(manifest.files.map(({ mark: _, ...file }) => file)))
+      return { ...written, content, manifest, endTs: yield* endpoint.data.timestamp }
+    })
+    const attempt = Effect.raceFirst(abandonable(work), watch)
     return state.retrying("base", attempt, (error) => !isOutage(error) || state.nowMs() - furthest.atMs > stuckMsMax)
   }
 
@@ -187,8 +218,8 @@ export class BaseSchedule {
         return
       }
       const folder = within(archive, basePrefix(timestamp))
-      const { bytes, content, endTs, items, leftOut, sha256 } = yield* this.write(folder, timestamp)
-      this.finished = { entry: { timestamp, sha256, content, firstLog, bytes, items }, logBytes, endTs, leftOut }
+      const { bytes, content, endTs, items, manifest, sha256 } = yield* this.write(folder, timestamp)
+      this.finished = { entry: { timestamp, sha256, content, firstLog, bytes, items }, logBytes, endTs, manifest }
       this.hasNews = true
       state.wake()
     })

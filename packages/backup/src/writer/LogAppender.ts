@@ -14,14 +14,17 @@ import { Clock, Effect, Stream } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { type BaseEntry, encodedBytesOf, encodeLogObject, type LogChange, type LogHead } from "../log/LogObject.ts"
 import { listNumbers, logName, readLogObject } from "../log/readLog.ts"
-import type { Timeline } from "../log/Timeline.ts"
-import { claimOf, readMarks, restoredName } from "./marks.ts"
+import { currentBaseOf, type Timeline } from "../log/Timeline.ts"
+import { checkTimeline } from "./losses.ts"
+import { claimOf, forgetLog, readMarks, restoredName } from "./marks.ts"
 import { Fenced, isFinal, type WriterError } from "./WriterError.ts"
 import type { WriterState } from "./WriterState.ts"
 
 /** An object ends after this many bytes of changes, also in the middle of a transaction. */
 export const objectBytesMax = 4 * 1_048_576
 const checkEveryMs = 10 * 60_000
+/** While objects are written, the run looks for missing ones at this interval. */
+const verifyEveryMs = 5_000
 
 export interface WriterParts {
   readonly endpoint: BackupEndpoint
@@ -46,8 +49,13 @@ export class LogAppender implements Timeline {
   baseLogBytes: number
   /** The timestamp of the base that this run is writing. */
   runningBaseTs: bigint | undefined
+  /** See `LogHead.damagedAt`. */
+  damagedAt: bigint | undefined
   private readonly parts: WriterParts
   private readonly run: string
+  /** The claims of earlier runs, if the archive has lost objects. They can be above the end of its log. */
+  private claimsBeforeDamage: ReadonlyArray<string> | undefined
+  private verified: { readonly number: number; readonly atMs: number }
   private checkedAt: { readonly wallMs: number; readonly monotonicMs: number } | undefined
 
   constructor(parts: WriterParts, run: string, { bases, last }: Timeline, untilTs: bigint) {
@@ -57,6 +65,8 @@ export class LogAppender implements Timeline {
     this.bases = bases
     this.untilTs = untilTs
     this.baseLogBytes = last.baseLogBytes
+    this.damagedAt = last.damagedAt
+    this.verified = { number: last.number, atMs: parts.state.monotonicMs() }
   }
 
   /** True once this run has created an object. All earlier runs are then fenced. */
@@ -65,9 +75,34 @@ export class LogAppender implements Timeline {
   }
   /** The newest base, if the log continues it up to the present. */
   get currentBase(): BaseEntry | undefined {
-    const newest = this.bases.at(-1)
-    return newest?.end === undefined ? newest : undefined
+    return currentBaseOf(this)
   }
+  /** The time until `verify` is due. It is infinite while nothing is written, so an idle database makes no request. */
+  get verifyInMs(): number {
+    const { atMs, number } = this.verified
+    return number === this.last.number
+      ? Number.POSITIVE_INFINITY
+      : atMs + verifyEveryMs - this.parts.state.monotonicMs()
+  }
+
+  /** The archive has lost objects. Call it before the `skipTo` that begins the run. */
+  onDamage(earlierClaims: ReadonlyArray<string>): void {
+    this.claimsBeforeDamage = earlierClaims
+  }
+
+  /** Ends the run if the archive has lost objects, or has another writer. A thorough check also lists objects that it has seen before. */
+  readonly verify = Effect.fnUntraced({ self: this }, function* ({ isThorough }: { readonly isThorough: boolean }) {
+    const { archive, state } = this.parts
+    const { number } = this.last
+    const found = yield* state.retrying(
+      "log",
+      checkTimeline(archive, this, isThorough ? 0 : this.verified.number),
+      isFinal
+    )
+    if (found === "continued") return yield* this.lost(number + 1)
+    if (found === "damaged") return yield* this.damaged()
+    this.verified = { number, atMs: state.monotonicMs() }
+  })
 
   /** Writes at least one object. The last one has the catalog. */
   readonly append = Effect.fnUntraced({ self: this }, function* ({ catalog, changes = [], to }: Omit<Entry, "from">) {
@@ -88,6 +123,7 @@ export class LogAppender implements Timeline {
   /** Ends the current bases where the log is complete, and lets the log continue at `ts`. */
   skipTo(ts: bigint, reason: string): Effect.Effect<void, WriterError> {
     const end = { timestamp: this.untilTs, reason }
+    if (this.claimsBeforeDamage !== undefined && !this.hasWritten) this.damagedAt = ts
     return this.create({ from: ts, to: ts, catalog: this.bases.map((base) => ({ end, ...base })) })
   }
 
@@ -109,6 +145,7 @@ export class LogAppender implements Timeline {
           to,
           logBytes: changes.reduce((sum, change) => sum + encodedBytesOf(change), last.logBytes),
           baseLogBytes: this.baseLogBytes,
+          ...(this.damagedAt !== undefined && { damagedAt: this.damagedAt }),
           catalogAt: catalog === undefined ? last.catalogAt : number,
           ...(catalog && { catalog })
         },
@@ -141,6 +178,10 @@ export class LogAppender implements Timeline {
     })
   }
 
+  private damaged(): Fenced {
+    return new Fenced({ reason: "damaged", message: `objects were deleted from ${this.parts.archive.name}` })
+  }
+
   private readonly checkNeighbors = Effect.fnUntraced({ self: this }, function* (number: number) {
     const { archive, state } = this.parts
     const { checkedAt } = this
@@ -151,19 +192,25 @@ export class LogAppender implements Timeline {
     const found = yield* Stream.runCollect(Stream.take(listNumbers(archive, Math.max(0, number - 2)), 3))
     const isStray = number > 1 && !found.includes(number - 1) && !found.includes(number + 1)
     // The object would otherwise look like the end of a damaged log, if the whole archive was deleted.
-    if (isStray) yield* archive.delete(logName(number))
+    // Without the right to delete, the next run treats it as that.
+    if (isStray)
+      yield* Effect.catchIf(
+        archive.delete(logName(number)),
+        ({ reason }) => reason === "denied",
+        () => Effect.void
+      )
     if (found.some((other) => other > number)) return yield* this.lost(number)
-    if (isStray) {
-      const message = `${logName(number - 1)} was deleted from ${archive.name} while the backup was running`
-      return yield* new Fenced({ reason: "replaced", message })
-    }
+    if (isStray) return yield* this.damaged()
     this.checkedAt = now
   })
 
   private readonly removeOldMarks = Effect.fnUntraced({ self: this }, function* (head: LogHead) {
-    const { endpoint } = this.parts
+    const { archive, endpoint } = this.parts
     const marks = yield* readMarks(endpoint)
-    const remove = [...marks.fencedBy(head), ...(marks.wasRestoredFrom(head.log) ? [restoredName(head.log)] : [])]
+    const restored = marks.restoredText(head.log) === undefined ? [] : [restoredName(head.log)]
+    const remove = [...new Set([...marks.fencedBy(head), ...(this.claimsBeforeDamage ?? []), ...restored])]
     if (remove.length > 0) yield* endpoint.records.update({ remove })
+    // An archive that was emptied has a new log, and nothing needs the hold of the old one.
+    for (const { log } of marks.positionsIn(archive)) if (log !== head.log) yield* forgetLog(endpoint, log)
   })
 }

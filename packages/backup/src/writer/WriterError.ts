@@ -4,9 +4,12 @@ import type { KvError } from "@reefkv/client"
 import { Schema } from "effect"
 import type { BackupError } from "../common/BackupError.ts"
 
-/** The writer must not add to the archive. `overtaken`: it may try again from the end of the log, because it has written nothing. */
+/**
+ * This run must not add to the archive. After `overtaken` the writer joins the archive again, because the run has written nothing.
+ * It does so after `damaged` too, which means that objects are missing.
+ */
 export class Fenced extends Schema.TaggedError<Fenced>()("Fenced", {
-  reason: Schema.Literals(["overtaken", "replaced", "refused"]),
+  reason: Schema.Literals(["overtaken", "damaged", "replaced", "refused"]),
   message: Schema.String
 }) {}
 

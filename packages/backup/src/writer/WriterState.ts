@@ -35,6 +35,7 @@ export class WriterState {
   readonly flushes = new Set<Flush>()
   /** The time of the oldest commit that the log does not have, as far as the writer knows. */
   behindSinceMs: number | undefined
+  hasUnsentRawKeys = false
   private readonly to: string
   private readonly clock: Clock.Clock
   private readonly problems = new Map<Task, string>()
@@ -79,6 +80,7 @@ export class WriterState {
       state: stoppedBecause !== undefined ? "stopped" : problem !== undefined ? "failing" : working,
       lagMs: sinceMs === undefined ? 0 : Math.max(0, Math.round(this.nowMs() - sinceMs)),
       restorable: timeline === undefined ? [] : restorableOf(timeline),
+      ...(this.hasUnsentRawKeys && { hasUnsentRawKeys: true }),
       ...(problem !== undefined && { problem })
     }
   }

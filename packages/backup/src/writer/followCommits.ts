@@ -31,6 +31,7 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
   if (openCommitFeed === undefined) return yield* new BackupError({ message: "this client has no feed of commits" })
   const feed = yield* openCommitFeed(log.untilTs, state.wake)
   const schedule = new BaseSchedule(parts, log, { isForced: needsBase })
+  yield* schedule.readCurrentBase()
   yield* Effect.addFinalizer(() =>
     Effect.sync(() => {
       log.runningBaseTs = undefined
@@ -78,7 +79,6 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
     if (changes.length > 0 || catalog !== undefined || (due.length > 0 && hasWrittenSinceFlush)) {
       yield* log.append({ changes, to: untilTs, catalog })
       hasWrittenSinceFlush = due.length === 0
-      yield* schedule.checkCurrentBase()
     }
     log.untilTs = untilTs
     if (added !== undefined) schedule.onAnnounced(added)
@@ -86,14 +86,15 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
     if (isCurrent) state.behindSinceMs = feed.waitingBytes() > 0 ? physicalMsOf(untilTs) : undefined
     else if (changes.length > 0) state.behindSinceMs = physicalMsOf(untilTs)
     else state.behindSinceMs ??= physicalMsOf(ts)
-    if (log.currentBase !== undefined && !schedule.isBaseMissing)
-      for (const { done } of due) yield* Deferred.succeed(done, undefined)
+    const complete = due.filter((flush) => schedule.hasBaseFor(flush))
+    if (complete.length > 0 || log.verifyInMs <= 0) yield* log.verify({ isThorough: complete.length > 0 })
+    for (const { done } of complete) yield* Deferred.succeed(done, undefined)
 
     if (catchUp.isHopeless) {
       return yield* new KvError({ reason: "too-old", message: "the backup could not catch up with the writes" })
     }
     if (isCurrent) {
-      yield* state.waitUntil(() => isUrgent() || feed.waitingBytes() > 0, idleRoundMs)
+      yield* state.waitUntil(() => isUrgent() || feed.waitingBytes() > 0, Math.min(idleRoundMs, log.verifyInMs))
       if (feed.waitingBytes() > 0) state.behindSinceMs ??= state.nowMs()
       const hasObject = (): boolean => feed.waitingBytes() >= objectBytesMax
       yield* state.waitUntil(() => isUrgent() || hasObject(), sentMs + objectEveryMs - state.monotonicMs())

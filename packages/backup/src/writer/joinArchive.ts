@@ -1,23 +1,27 @@
 /** The start of a run: it decides whether this database may continue the archive, and from where. marks.ts explains the rule. */
 import { checkConditions } from "@reefkv/archive/internal"
-import { Effect, Random } from "effect"
+import { Effect, Random, Result } from "effect"
 import { manifestName } from "../base/Manifest.ts"
 import { BackupError } from "../common/BackupError.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"
-import type { LogHead } from "../log/LogObject.ts"
-import { findLastNumber } from "../log/readLog.ts"
-import { basesPrefix, readTimeline } from "../log/Timeline.ts"
+import { findTimeline, isDamage } from "../log/findTimeline.ts"
+import { isOfLaterRelease, type LogHead } from "../log/LogObject.ts"
+import { findLastNumber, readLogObject } from "../log/readLog.ts"
+import { basesPrefix, readTimeline, type Timeline } from "../log/Timeline.ts"
 import { LogAppender, type WriterParts } from "./LogAppender.ts"
-import { forgetLog, readMarks } from "./marks.ts"
-import { hasPrefix } from "./retention.ts"
+import { checkTimeline, hasPrefix, lossReason, remainingBases } from "./losses.ts"
+import { type Marks, readMarks } from "./marks.ts"
+import { planTakeover } from "./takeover.ts"
 import { Fenced, type WriterError } from "./WriterError.ts"
 
 export interface Joined {
   readonly log: LogAppender
   /** Why the log cannot continue where it ends, if that is so. */
   readonly gap: string | undefined
-  /** A restore has written data that the log does not have, such as raw keys. */
-  readonly needsBase: boolean
+  /** What to tell the user after the first object, if the archive has lost objects. */
+  readonly loss?: string
+  /** The database was restored from the archive, and has not written to it yet. */
+  readonly isRestored: boolean
 }
 
 const randomId = Effect.map(Effect.all([Random.next, Random.next]), (halves) =>
@@ -25,15 +29,6 @@ const randomId = Effect.map(Effect.all([Random.next, Random.next]), (halves) =>
 )
 
 const refuse = (message: string) => new Fenced({ reason: "refused", message })
-
-/** Retention would delete bases that a new log does not know, and a restore could not tell which backup is meant. */
-const refuseOtherBackups = Effect.fnUntraced(function* ({ archive }: WriterParts) {
-  if (yield* hasPrefix(archive, manifestName))
-    return yield* refuse(`${archive.name} holds a manual backup: name another archive`)
-  if (yield* hasPrefix(archive, basesPrefix)) {
-    return yield* refuse(`${archive.name} has bases of a backup, but its log is missing: name another archive`)
-  }
-})
 
 /**
  * Another writer of this database can add objects after this one has read the log. It then removes the claim of the object that was
@@ -52,46 +47,114 @@ const beforeFirst = (log: string): LogHead => ({
   ...{ from: 0n, to: 0n, logBytes: 0, baseLogBytes: 0, catalogAt: 0 }
 })
 
-export const joinArchive = Effect.fnUntraced(function* (parts: WriterParts): Effect.fn.Return<Joined, WriterError> {
+/** The archive has no log. */
+const beginLog = Effect.fnUntraced(function* (parts: WriterParts, marks: Marks): Effect.fn.Return<Joined, WriterError> {
+  const { archive, endpoint } = parts
+  const last = beforeFirst(yield* randomId)
+  const hasLost = marks.positionsIn(archive).some(({ log }) => marks.knows(log))
+  const isManual = yield* hasPrefix(archive, manifestName)
+  const hasBases = yield* hasPrefix(archive, basesPrefix)
+  yield* failIfOvertaken(parts, last)
+  // A restore could not tell which backup is meant, and retention would delete the bases of another database.
+  if (isManual) return yield* refuse(`${archive.name} holds a manual backup: name another archive`)
+  if (hasBases && !hasLost) {
+    return yield* refuse(`${archive.name} has bases of a backup, but its log is missing: name another archive`)
+  }
+  const log = new LogAppender(parts, yield* randomId, { last, bases: [] }, 0n)
+  if (hasBases) log.onDamage([])
+  const causes = "It was emptied, it is not mounted, or it is not the same on all machines"
+  const loss = `${archive.name} has lost the backup of this ${endpoint.noun}, so a new backup begins. ${causes}`
+  return { log, gap: "the backup begins", isRestored: false, ...(hasLost && { loss }) }
+})
+
+interface LogEnd {
+  readonly number: number
+  /** Undefined if the last object cannot be read. */
+  readonly head: LogHead | undefined
+  /** The newest one that can be read. */
+  readonly timeline: Timeline | undefined
+  /** Why that is not the timeline of the last object. */
+  readonly damage?: string
+}
+
+/** Undefined if the archive has no log. */
+const readEnd = Effect.fnUntraced(function* ({
+  archive
+}: WriterParts): Effect.fn.Return<LogEnd | undefined, WriterError> {
+  const read = yield* Effect.result(readTimeline(archive))
+  if (Result.isSuccess(read)) {
+    const timeline = read.success
+    return timeline && { number: timeline.last.number, head: timeline.last, timeline }
+  }
+  if (!isDamage(read.failure) || isOfLaterRelease(read.failure)) return yield* read.failure
+  const number = yield* findLastNumber(archive)
+  if (number === undefined) return undefined
+  const object = yield* Effect.catchIf(readLogObject(archive, number), isDamage, () => Effect.undefined)
+  const found = yield* Effect.catchIf(findTimeline(archive), isDamage, () => Effect.undefined)
+  return { number, head: object, timeline: found?.timeline, damage: read.failure.message }
+})
+
+const continueLog = Effect.fnUntraced(function* (
+  parts: WriterParts,
+  marks: Marks,
+  { damage, head, number, timeline }: LogEnd
+): Effect.fn.Return<Joined, WriterError> {
   const { archive, endpoint } = parts
   const { noun } = endpoint
-  if ((yield* readRestoreMark(endpoint)) !== undefined) {
-    return yield* new BackupError({ message: `the backup waits, because a restore into this ${noun} is not complete` })
-  }
-  const found = yield* Effect.catchTag(readTimeline(archive), "BackupError", ({ message }) =>
-    Effect.fail(new BackupError({ message: `${message}. Put that object back, or name another archive` }))
-  )
-  // The marks are read after the log, so that they have the claim of its last object.
-  const marks = yield* readMarks(endpoint)
-  const timeline = found ?? { last: beforeFirst(yield* randomId), bases: [] }
-  const { last } = timeline
-  const isSameKeyspace = last.keyspace === endpoint.data.form.keyspace?.name
-  const hasAll = isSameKeyspace && marks.hasClaimed(last)
-  const isRestored = marks.wasRestoredFrom(last.log)
-  if (found === undefined) {
-    const refusal = yield* Effect.exit(refuseOtherBackups(parts))
-    yield* Effect.andThen(failIfOvertaken(parts, last), refusal)
-  } else if (!hasAll && !isRestored) {
-    if (marks.hasClaimAfter(last)) yield* failIfOvertaken(parts, last)
+  const positions = marks.positionsIn(archive)
+  const last = head ?? { ...(timeline?.last ?? beforeFirst(positions[0]?.log ?? "")), number, run: "", sha256: "" }
+  const claimed = marks.highestClaim(last.log)
+  const isSameKeyspace = head === undefined || head.keyspace === endpoint.data.form.keyspace?.name
+  const hasClaim = isSameKeyspace && (head === undefined ? claimed >= number : marks.hasClaimed(head))
+  const takeover = hasClaim ? undefined : timeline && (yield* planTakeover(parts, marks, timeline))
+  // The newest objects were deleted if the database has sent later ones. A run claims one number more than it has created.
+  const isCut = hasClaim
+    ? claimed > number + 1
+    : takeover === undefined &&
+      isSameKeyspace &&
+      claimed > number &&
+      positions.some(({ log, untilTs }) => log === last.log && untilTs >= last.to)
+  if (takeover?.type === "refuse") return yield* refuse(takeover.message)
+  if (!hasClaim && !isCut && takeover === undefined) {
+    if (claimed > number) yield* failIfOvertaken(parts, last)
+    if (damage !== undefined) return yield* refuse(`${damage}. Put that object back, or name another archive`)
     const isRelated = isSameKeyspace && (last.cluster === String(endpoint.clusterId) || marks.knows(last.log))
     const what = isRelated
       ? `has changes that this ${noun} lacks: the ${noun} is an older copy, or a restored one has taken over the archive`
       : `is the archive of another database`
     return yield* refuse(`${archive.name} ${what}. Restore from it into an empty ${noun}, or name another archive`)
   }
-  yield* checkConditions(archive)
-  // An archive that was emptied has a new log, and nothing needs the hold of the old one.
-  const earlier = marks.positionsIn(archive).filter(({ log }) => log !== last.log)
-  if (found === undefined && earlier.some(({ log }) => marks.knows(log))) {
-    const causes = "It was emptied, it is not mounted, or it is not the same on all machines"
-    parts.state.emit("gap", `${archive.name} has lost the backup of this ${noun}, so a new backup begins. ${causes}`)
+  const run = yield* randomId
+  const isRestored = marks.restoredText(last.log) !== undefined
+  if (
+    isCut ||
+    damage !== undefined ||
+    timeline === undefined ||
+    (yield* checkTimeline(archive, timeline)) === "damaged"
+  ) {
+    yield* failIfOvertaken(parts, last)
+    const bases = timeline === undefined ? [] : yield* remainingBases(archive, timeline)
+    const log = new LogAppender(parts, run, { last, bases }, last.to)
+    log.onDamage(marks.claimNames(last.log))
+    const loss = `${archive.name} has lost objects, so the backup begins again with a new base. \`ctl backup verify\` shows which earlier times can be restored`
+    return { log, gap: lossReason, loss, isRestored }
   }
-  for (const { log } of earlier) yield* forgetLog(endpoint, log)
-  const log = new LogAppender(parts, yield* randomId, timeline, hasAll ? marks.untilTsAfter(last) : last.to)
-  const gap = !hasAll
-    ? `a restored ${noun} has taken over the archive`
-    : log.currentBase === undefined
-      ? "a base was interrupted"
-      : undefined
-  return { log, gap, needsBase: isRestored }
+  const untilTs = hasClaim ? marks.untilTsAfter(last) : takeover?.type === "continue" ? takeover.untilTs : last.to
+  const log = new LogAppender(parts, run, timeline, untilTs)
+  const interrupted = log.currentBase === undefined ? "a base was interrupted" : undefined
+  return { log, gap: takeover?.type === "gap" ? takeover.reason : interrupted, isRestored }
+})
+
+export const joinArchive = Effect.fnUntraced(function* (parts: WriterParts): Effect.fn.Return<Joined, WriterError> {
+  const { archive, endpoint } = parts
+  if ((yield* readRestoreMark(endpoint)) !== undefined) {
+    const message = `the backup waits, because a restore into this ${endpoint.noun} is not complete`
+    return yield* new BackupError({ message })
+  }
+  const end = yield* readEnd(parts)
+  // The marks are read after the log, so that they have the claim of its last object.
+  const marks = yield* readMarks(endpoint)
+  const joined = yield* end === undefined ? beginLog(parts, marks) : continueLog(parts, marks, end)
+  yield* checkConditions(archive)
+  return joined
 })

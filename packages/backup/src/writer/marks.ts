@@ -3,7 +3,7 @@
  *
  *   log/<id>/run/<run>    the number of the last object that this run of a writer has begun to create
  *   log/<id>/position     an object, and the timestamp up to which the log is complete with it, because nothing changed afterwards
- *   log/<id>/restored     the database was restored from this archive, and has not written to it yet
+ *   log/<id>/restored     the database was restored from this archive, and has not written to it yet (takeover.ts)
  *
  * A run claims a number after it has read the object's changes, and before it creates the object. So a database has all data of
  * the archive exactly if it has a claim for the last object. An empty or foreign database has no claim of that run, and an older
@@ -15,7 +15,6 @@ import { Effect, Option, Schema } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import type { RecordChanges } from "../endpoint/BackupRecords.ts"
 import type { LogHead } from "../log/LogObject.ts"
-import type { Timeline } from "../log/Timeline.ts"
 
 /** A hold ends this long after its last renewal. */
 export const holdMs = 86_400_000
@@ -60,23 +59,25 @@ export const positionAt = (
 export const readMarks = Effect.fnUntraced(function* ({ records }: WithRecords) {
   const all = yield* records.list("log/")
   const textOf = (name: string) => all.find((record) => record.name === name)?.text
+  const claimsIn = (log: string) => all.filter(({ name }) => name.startsWith(runsPrefix(log)))
   const positions = all
     .filter(({ name }) => name.endsWith("/position"))
     .flatMap(({ text }) => Option.toArray(Schema.decodeUnknownOption(Position)(text)))
   return {
     /** True if the database has all changes of the log up to this object. */
     hasClaimed: (head: LogHead): boolean => Number(textOf(claimOf(head).name) ?? 0) >= head.number,
-    hasClaimAfter: ({ log, number }: LogHead): boolean =>
-      all.some(({ name, text }) => name.startsWith(runsPrefix(log)) && Number(text) > number),
-    wasRestoredFrom: (log: string): boolean => textOf(restoredName(log)) !== undefined,
-    knows: (log: string): boolean => all.some(({ name }) => name.startsWith(runsPrefix(log))),
+    /** The highest number that a run of this database has begun to create, or 0. */
+    highestClaim: (log: string): number => Math.max(0, ...claimsIn(log).map(({ text }) => Number(text))),
+    claimNames: (log: string): ReadonlyArray<string> => claimsIn(log).map(({ name }) => name),
+    restoredText: (log: string): string | undefined => textOf(restoredName(log)),
+    knows: (log: string): boolean => claimsIn(log).length > 0,
     /** The timestamp up to which the log is complete with this object. */
     untilTsAfter: (head: LogHead): bigint => positions.find(({ sha256 }) => sha256 === head.sha256)?.untilTs ?? head.to,
     positionsIn: (archive: Pick<Archive, "name">) => positions.filter((position) => position.archive === idOf(archive)),
     /** The names of the claims of the runs that can write no more, because the given object of another run exists. */
     fencedBy: (head: LogHead): ReadonlyArray<string> =>
-      all
-        .filter(({ name, text }) => name.startsWith(runsPrefix(head.log)) && Number(text) <= head.number)
+      claimsIn(head.log)
+        .filter(({ text }) => Number(text) <= head.number)
         .map(({ name }) => name)
         .filter((name) => name !== claimOf(head).name)
   }
@@ -85,10 +86,6 @@ export type Marks = Effect.Success<ReturnType<typeof readMarks>>
 
 /** True if the database has written to any archive, or was restored from one. */
 export const hasMarks = ({ records }: WithRecords) => Effect.map(records.list("log/"), ({ length }) => length > 0)
-
-/** Lets a database that was restored from an archive continue it. Its writer then begins with a new base. */
-export const markRestored = ({ records }: WithRecords, { last }: Timeline) =>
-  records.set(restoredName(last.log), String(last.number))
 
 /** Ends the hold of a log. The claims stay, so the database may continue the archive later, after a gap. */
 export const forgetLog = ({ records }: WithRecords, log: string) =>

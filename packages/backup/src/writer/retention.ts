@@ -7,7 +7,6 @@
 import type { Archive, ArchiveError } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
-import { manifestName } from "../base/Manifest.ts"
 import type { BaseEntry } from "../log/LogObject.ts"
 import { listNumbers, logName, readLogObject } from "../log/readLog.ts"
 import { basePrefix, basesPrefix } from "../log/Timeline.ts"
@@ -23,16 +22,6 @@ export const keptBases = (bases: ReadonlyArray<BaseEntry>, nowMs: number, keepMs
   return first <= 0 ? bases : bases.slice(first)
 }
 
-export const hasPrefix = (archive: Archive, prefix: string) =>
-  Effect.map(Stream.runCollect(archive.list(prefix, { limit: 1 })), (found) => found.length > 0)
-
-/** Notices an archive that was emptied, and a bucket's rule that deletes old objects. Only `ctl backup verify` reads all objects. */
-export const isPresent = Effect.fnUntraced(function* (archive: Archive, { firstLog, timestamp }: BaseEntry) {
-  return (
-    (yield* hasPrefix(archive, basePrefix(timestamp) + manifestName)) && (yield* hasPrefix(archive, logName(firstLog)))
-  )
-})
-
 const deleteAll = (archive: Archive, names: Stream.Stream<string, ArchiveError>) =>
   Stream.runDrain(Stream.mapEffect(names, (name) => archive.delete(name), { concurrency: deletesAtOnce }))
 
@@ -47,16 +36,25 @@ export const deleteBase = (archive: Archive, timestamp: bigint) =>
  * The run must have written the last object. It is safe also if another writer takes over meanwhile: that one begins with this
  * catalog, and its own bases are newer than `last.to`.
  */
-export const sweep = Effect.fnUntraced(function* (archive: Archive, { bases, last, runningBaseTs }: LogAppender) {
+export const sweep = Effect.fnUntraced(function* (
+  archive: Archive,
+  { bases, last, runningBaseTs }: LogAppender,
+  keepMs: number
+) {
   // If the archive was emptied and begun again, the same names belong to another log.
   if ((yield* readLogObject(archive, last.number)).sha256 !== last.sha256) return
   const needed = new Set([runningBaseTs, ...bases.map(({ timestamp }) => timestamp)])
+  // What a damaged archive still has may be the only copy of its time, so it stays for as long as any other time.
+  const { damagedAt = 0n } = last
+  const sparedUntil = physicalMsOf(damagedAt) > physicalMsOf(last.to) - keepMs ? damagedAt : 0n
   const isGarbage = (name: string): boolean => {
     const digits = /^(\d+)\//.exec(name.slice(basesPrefix.length))?.[1]
-    return digits !== undefined && BigInt(digits) <= last.to && !needed.has(BigInt(digits))
+    if (digits === undefined) return false
+    const timestamp = BigInt(digits)
+    return timestamp >= sparedUntil && timestamp <= last.to && !needed.has(timestamp)
   }
   const files = Stream.map(archive.list(basesPrefix), ({ name }) => name).pipe(Stream.filter(isGarbage))
-  const firstLog = bases[0]?.firstLog ?? 0
+  const firstLog = sparedUntil > 0n ? 0 : (bases[0]?.firstLog ?? 0)
   const objects = Stream.takeWhile(listNumbers(archive, 0), (number) => number < firstLog).pipe(Stream.map(logName))
   yield* deleteAll(archive, Stream.concat(files, objects))
   yield* Effect.catch(archive.removeUnfinished("", unfinishedMs), ({ message }) =>

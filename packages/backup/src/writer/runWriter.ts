@@ -11,6 +11,7 @@ import { isRangeDeletion } from "@reefkv/client/internal"
 import { Cause, Clock, Effect, type Scope } from "effect"
 import { type BackupError, messageOf } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { abandonable } from "./abandonable.ts"
 import type { BackupStatus } from "./BackupStatus.ts"
 import { followCommits, newTimestamp } from "./followCommits.ts"
 import { joinArchive } from "./joinArchive.ts"
@@ -28,7 +29,7 @@ export interface Writer {
   status(): BackupStatus
   /**
    * Returns when the archive can restore all that had committed before the call. So it waits for a first base, and through an outage.
-   * It fails only if the writer has stopped.
+   * For an embedded database it also waits for a base if raw keys have changed. It fails only if the writer has stopped.
    */
   readonly flush: Effect.Effect<void, BackupError>
 }
@@ -64,7 +65,7 @@ const keepSweeping = Effect.fnUntraced(function* ({ archive, state }: WriterPart
   for (let swept: LogAppender["bases"] | undefined; ; ) {
     yield* state.waitUntil(() => log.hasWritten && log.bases !== swept, Number.POSITIVE_INFINITY)
     swept = log.bases
-    const attempt = Effect.suspend(() => sweep(archive, log))
+    const attempt = Effect.suspend(() => sweep(archive, log, state.options.keepMs))
     // Credentials that may only add objects are a protection that users choose. The writer then keeps everything.
     const allowed = Effect.catchIf(
       attempt,
@@ -95,9 +96,12 @@ const reasonOf = (lost: { readonly message: string }): string => {
 
 const runOnce = Effect.fnUntraced(function* (parts: WriterParts, onJoined: (log: LogAppender) => void) {
   const { state } = parts
-  const { gap, log, needsBase } = yield* state.retrying("log", joinArchive(parts), isFinal)
+  const { gap, isRestored, log, loss } = yield* state.retrying("log", joinArchive(parts), isFinal)
   if (gap !== undefined) yield* beginAfterGap(parts, log, gap)
+  // This object fences the old database, and keeps the writes of the restore out of the log.
+  else if (isRestored) yield* log.append({ to: log.untilTs })
   else state.onTimeline({ last: log.last, bases: log.bases })
+  if (loss !== undefined) state.emit("gap", loss)
   onJoined(log)
   const joinedBaseTs = log.bases.at(-1)?.timestamp
   const follow = Effect.gen(function* () {
@@ -105,7 +109,7 @@ const runOnce = Effect.fnUntraced(function* (parts: WriterParts, onJoined: (log:
     yield* hold
     for (let failures = 0; ; ) {
       const hasNewBase = log.bases.at(-1)?.timestamp !== joinedBaseTs
-      const error = yield* Effect.flip(followCommits(parts, log, needsBase && !hasNewBase))
+      const error = yield* Effect.flip(followCommits(parts, log, isRestored && !hasNewBase))
       if (isFinal(error)) return yield* error
       if (error._tag === "KvError" && error.reason === "too-old") {
         yield* beginAfterGap(parts, log, reasonOf(error))
@@ -135,7 +139,8 @@ const keepWriting = (parts: WriterParts): Effect.Effect<never, WriterError> => {
       log = undefined
       state.onSuccess("base")
       const isOvertaken = error._tag === "Fenced" && error.reason === "overtaken"
-      if (isFinal(error) && !isOvertaken) return yield* error
+      const isDamaged = error._tag === "Fenced" && error.reason === "damaged"
+      if (isFinal(error) && !isOvertaken && !isDamaged) return yield* error
       // The last object of a killed writer can arrive late, so that is no problem to report.
       if (!isOvertaken) state.onFailure("log", error.message)
       yield* state.pause(failures)
@@ -162,6 +167,6 @@ export const runWriter = Effect.fnUntraced(function* (
       state.stop(message)
       state.emit("stopped", message)
     })
-  yield* Effect.forkScoped(Effect.catchCause(keepWriting({ endpoint, archive, state }), onEnd))
+  yield* Effect.forkScoped(Effect.catchCause(abandonable(keepWriting({ endpoint, archive, state })), onEnd))
   return { status: () => state.status(), flush: state.flush }
 })

@@ -111,7 +111,7 @@ const follow = Effect.fnUntraced(function* (archive: Archive, keep: Option.Optio
           terminalLine(`error: the backup to ${archive.name} may lack the last changes: ${why}`)
         )
       }
-      yield* Console.error(`the backup to ${terminalLine(archive.name)} has all changes`)
+      yield* Console.error(`the backup to ${terminalLine(archive.name)} has all changes of transactions`)
       yield* (yield* Shell).hasFinished ?? Effect.void
     })
   )

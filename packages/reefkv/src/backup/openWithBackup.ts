@@ -101,7 +101,7 @@ export const openWithBackup = async (
     const sendRest = async (): Promise<void> => {
       const why = await runCall(kept.finish)
       if (why === undefined) return
-      const next = directory === undefined ? "" : `. They are sent when ${directory} is opened with the option backup`
+      const next = directory === undefined ? "" : `. The next open of ${directory} with the option backup tries again`
       tell({
         type: "backup-incomplete",
         message: terminalLine(`the backup to ${archive.name} may lack the last changes: ${why}${next}`)

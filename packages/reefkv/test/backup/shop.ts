@@ -29,7 +29,7 @@ export const steps = {
   },
   mistake: async (db) => {
     const found = await look(db)
-    // A restored database continues its archive with a new base, and the times until then are a gap.
+    // A restored database may continue its archive after a gap, which lasts until its new base is complete.
     while ((await db.backupStatus())?.state !== "following") await Bun.sleep(pollMs)
     const before = new Date()
     // The mistake must have a later millisecond, also by the database's clock.

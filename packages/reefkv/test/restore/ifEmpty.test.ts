@@ -85,11 +85,13 @@ test(
     const [early, late] = [yield* interrupted(ifEmpty), yield* interrupted(ifEmpty)]
     yield* store.write({ a: "2" })
     yield* writer.flush
-    yield* writer.close
     yield* ifEmpty(early.endpoint)
     expect(yield* early.all).toEqual({ a: "2" })
 
-    // The restored database takes the archive over, so the log of the first base ends.
+    // The restored database takes the archive over without this change, so the log of the first base ends.
+    yield* store.write({ lost: "1" })
+    yield* writer.flush
+    yield* writer.close
     yield* early.write({ a: "3" })
     yield* (yield* startWriter(early, archive)).flush
     expect((yield* Effect.flip(ifEmpty(late.endpoint))).message).toContain("has a newer state")

@@ -123,7 +123,7 @@ export const findBackupProblem = (report: BackupReport, place: "cluster" | "dire
   }
   const behind = restorable.length === 0 ? "has nothing to restore" : `is ${lagText(lag_ms)} behind`
   const text = `the backup to ${to} stands still, and ${behind}${because}`
-  if (state === "failing") return stands(text, "Remove the cause. The writer retries, and catches up by itself.")
+  if (state === "failing") return stands(text, "Remove the cause. Until then the writer keeps trying.")
   if (state === "stopped") {
     const option =
       place === "cluster"

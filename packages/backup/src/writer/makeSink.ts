@@ -1,0 +1,21 @@
+import { type Archive, chunksOf, joinChunks } from "@reefkv/archive/internal"
+import { Effect, Stream } from "effect"
+import { manifestName } from "../base/Manifest.ts"
+
+/** An archive that keeps nothing but a manifest. */
+export const makeSink = (name: string): Archive => {
+  let manifest: Uint8Array | undefined
+  return {
+    name,
+    create: Effect.fnUntraced(function* (object, content) {
+      const chunks = chunksOf(content)
+      if (object === manifestName) manifest = yield* joinChunks(chunks)
+      else while ((yield* chunks) !== undefined);
+      return "created" as const
+    }),
+    read: (object) => Effect.sync(() => (object === manifestName && manifest ? chunksOf(manifest) : undefined)),
+    list: () => Stream.empty,
+    delete: () => Effect.void,
+    removeUnfinished: () => Effect.void
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * When a restored database may continue the archive that it came from. The restore records what the archive had, and the writer
+ * compares that with what it has now:
+ *
+ * | since the restore | the restored database |
+ * | --- | --- |
+ * | nothing was added, and it has the newest state | continues the log without a gap |
+ * | nothing was added, and it has an earlier time | continues after a gap, because its user has chosen that time |
+ * | changes were added during or just after `restoreIfEmpty` | continues after a gap, because it has replaced the old database |
+ * | any other changes were added | is refused, because the old database is still in use |
+ */
+import { physicalMsOf } from "@reefkv/wire"
+import { Effect, Option, Schema } from "effect"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { readLogObject } from "../log/readLog.ts"
+import { currentBaseOf, endOf, type Timeline, timeText } from "../log/Timeline.ts"
+import type { WriterParts } from "./LogAppender.ts"
+import { type Marks, restoredName } from "./marks.ts"
+import type { WriterError } from "./WriterError.ts"
+
+/** For how long after `restoreIfEmpty` the old database may have written. */
+const overlapMsMax = 5 * 60_000
+
+const Restored = Schema.fromJsonString(
+  Schema.Struct({
+    /** What the archive had: see `contentOf`. It is empty if the restore has missed changes that its user did not leave out. */
+    content: Schema.String,
+    /** The restored moment. */
+    target: Schema.BigIntFromString,
+    hasNewest: Schema.Boolean,
+    isAutomatic: Schema.Boolean,
+    /** A timestamp of the restored database after the last write of the restore. */
+    endTs: Schema.BigIntFromString
+  })
+)
+
+/** It stays the same if objects without changes are added, as by a `close` or by retention. */
+const contentOf = ({ bases, last }: Timeline): string => `${last.logBytes}/${bases.at(-1)?.timestamp}`
+
+interface RestoreFacts {
+  readonly target: bigint
+  /** The user has chosen the time. */
+  readonly hasTime: boolean
+  readonly isAutomatic: boolean
+}
+
+/** Call it after the last write of a restore, with the timeline that the restore has read. */
+export const markRestored = Effect.fnUntraced(function* (
+  { data, records }: BackupEndpoint,
+  timeline: Timeline,
+  { hasTime, isAutomatic, target }: RestoreFacts
+) {
+  const hasNewest = timeline.bases.every((base) => endOf(timeline, base) <= target)
+  // A restore that is continued keeps its moment, although the archive may have gone on.
+  const content = hasNewest || hasTime ? contentOf(timeline) : ""
+  const mark = { content, target, hasNewest, isAutomatic, endTs: yield* data.timestamp }
+  yield* records.set(restoredName(timeline.last.log), Schema.encodeSync(Restored)(mark))
+})
+
+export type Takeover =
+  /** The database had the archive's newest state at `untilTs`. */
+  | { readonly type: "continue"; readonly untilTs: bigint }
+  | { readonly type: "gap"; readonly reason: string }
+  | { readonly type: "refuse"; readonly message: string }
+
+/** Undefined if the database was not restored from this archive. */
+export const planTakeover = Effect.fnUntraced(function* (
+  { archive, endpoint: { noun } }: WriterParts,
+  marks: Marks,
+  timeline: Timeline
+): Effect.fn.Return<Takeover | undefined, WriterError> {
+  const { last } = timeline
+  const mark = Option.getOrUndefined(Schema.decodeUnknownOption(Restored)(marks.restoredText(last.log)))
+  if (mark === undefined) return undefined
+  const reason = `a restored ${noun} has taken over the archive`
+  if (mark.content !== contentOf(timeline)) {
+    if (mark.isAutomatic && physicalMsOf(last.to) - physicalMsOf(mark.endTs) <= overlapMsMax) {
+      const lacking = `without the changes that the old one has sent after ${timeText(physicalMsOf(mark.target))}`
+      return { type: "gap", reason: `${reason}, ${lacking}` }
+    }
+    return {
+      type: "refuse",
+      message: `${archive.name} has got changes since this ${noun} was restored from it, and a takeover would lose them. Name another archive for this copy. To replace the original, stop it first and restore again`
+    }
+  }
+  if (!mark.hasNewest || currentBaseOf(timeline) === undefined || mark.endTs <= last.to) {
+    return { type: "gap", reason }
+  }
+  // The log can end inside a large transaction. Only a gap keeps its first part out of later restores.
+  const { changes, from, to } = yield* readLogObject(archive, last.number)
+  const isTorn = from === to || changes.some(({ commitTs }) => commitTs > to)
+  return isTorn ? { type: "gap", reason } : { type: "continue", untilTs: mark.endTs }
+})
