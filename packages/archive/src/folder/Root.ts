@@ -1,14 +1,33 @@
 /** The top folder of an archive. It tells a folder that does not exist yet from one whose volume has gone away. */
 import { readdirSync, statSync } from "node:fs"
+import { statfs } from "node:fs/promises"
 import { makeDirectory } from "@reefkv/disk/internal"
+
+/** A call that no cache of this machine can answer. */
+export type AskVolume = (path: string) => Promise<unknown>
 
 export class Root {
   readonly path: string
   /** The device and the inode of the folder, once it has been seen. */
   private identity: string | undefined
+  private readonly askVolume: AskVolume
+  private asking: Promise<unknown> | undefined
 
-  constructor(path: string) {
+  constructor(path: string, askVolume: AskVolume = statfs) {
     this.path = path
+    this.askVolume = askVolume
+  }
+
+  /**
+   * Await this before a synchronous call. On a network volume whose server is away, that call would block the thread, and with it
+   * the store. This one waits in the thread pool, and all callers share it, so that it takes only one of the pool's threads.
+   */
+  answers(): Promise<unknown> {
+    // An error is an answer too. The call that follows reports it with its cause.
+    this.asking ??= Promise.allSettled([this.askVolume(this.path)]).finally(() => {
+      this.asking = undefined
+    })
+    return this.asking
   }
 
   /**

@@ -27,7 +27,7 @@ import {
 } from "../Archive.ts"
 import { chunksOf } from "../chunks.ts"
 import { draftIn, isDraft, publish } from "./drafts.ts"
-import { Root } from "./Root.ts"
+import { type AskVolume, Root } from "./Root.ts"
 
 const readBytes = 1024 * 1024
 /** A file is synced in pieces while it is written. One sync at its end would delay those of a store on the same disk. */
@@ -61,8 +61,8 @@ async function* walk(
   }
 }
 
-export const makeFolderArchive = (folder: string): Archive => {
-  const root = new Root(resolve(folder))
+export const makeFolderArchive = (folder: string, askVolume?: AskVolume): Archive => {
+  const root = new Root(resolve(folder), askVolume)
   const failure = (name: string, cause: unknown) =>
     new ArchiveError({
       reason: isDenied(cause) ? "denied" : "unreachable",
@@ -71,7 +71,13 @@ export const makeFolderArchive = (folder: string): Archive => {
   /** A call cannot be interrupted, because its file must stay open until it ends. */
   const onFile = <A>(name: string, use: () => Promise<A>): Effect.Effect<A, ArchiveError> =>
     Effect.uninterruptible(Effect.tryPromise({ try: use, catch: (cause) => failure(name, cause) }))
-  const rootExists = onFile("", async () => root.exists())
+  /** For the first call of an operation. The wait for the volume can be interrupted. */
+  const onRoot = <A>(use: () => Promise<A>) =>
+    Effect.andThen(
+      Effect.promise(() => root.answers()),
+      onFile("", use)
+    )
+  const rootExists = onRoot(async () => root.exists())
   const foldersAbove = (name: string): Array<string> =>
     name.split("/").map((_, depth, parts) => join(root.path, ...parts.slice(0, depth)))
   const filesOf = (prefix: string, after: string, isWanted: (fileName: string) => boolean) =>
@@ -115,7 +121,7 @@ export const makeFolderArchive = (folder: string): Archive => {
     name: folder,
     create: Effect.fnUntraced(function* <E>(name: string, content: Uint8Array | Chunks<E>) {
       yield* checkName(folder, name)
-      yield* onFile("", async () => root.ensure())
+      yield* onRoot(async () => root.ensure())
       const draft = yield* Effect.acquireRelease(
         onFile(name, () => openDraft(name)),
         // The outcome is decided by now. A draft that cannot be removed is left to `removeUnfinished`.
@@ -160,7 +166,7 @@ export const makeFolderArchive = (folder: string): Archive => {
           const found = await unlessAbsent(stat(join(root.path, name)))
           return found?.isFile() ? [{ name, bytes: found.size }] : []
         }
-        const nextPage = onFile("", async () => {
+        const nextPage = onRoot(async () => {
           root.exists()
           const page: Array<string> = []
           while (page.length < wanted) {
@@ -194,7 +200,7 @@ export const makeFolderArchive = (folder: string): Archive => {
     removeUnfinished: Effect.fnUntraced(function* (prefix, ageMs) {
       yield* checkPrefix(folder, prefix)
       const latestMs = (yield* Clock.currentTimeMillis) - ageMs
-      yield* onFile("", async () => {
+      yield* onRoot(async () => {
         for await (const name of filesOf(prefix, "", isDraft)) {
           const path = join(root.path, name)
           const found = await unlessAbsent(lstat(path))
