@@ -1,11 +1,15 @@
 /** An embedded store without calls, on virtual time: its timers and its files. */
-import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test"
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
+import { afterEach, beforeEach, expect, mock, setDefaultTimeout, spyOn, test } from "bun:test"
+import * as fs from "node:fs"
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { physicalMsOf } from "@reefkv/wire"
+import { Peer } from "../../core/src/raftstore/state/Peer.ts"
+import { RegionSize } from "../../core/src/raftstore/state/regionSize.ts"
+import { FileWorker } from "../../engine-sqlite/src/FileWorker.ts"
 import { collection, type Database, queue, unchecked } from "../src/index.ts"
-import { type VirtualStore, virtualStore } from "./virtualStore.ts"
+import { holdingTime, type VirtualStore, virtualStore } from "./virtualStore.ts"
 
 setDefaultTimeout(60_000)
 const rows = collection("rows", { key: [Number], value: unchecked() })
@@ -25,6 +29,12 @@ const start = async (path, wallMs = 0) => {
   db = world.process({ peekTime: world.peekTime, onEvent: (event) => report(`${event.type}: ${event.error}`) })
 }
 beforeEach(async () => {
+  // Other threads sync a slow disk and write large memtables. A call that waits for them must not pass its deadline meanwhile.
+  const [{ fdatasync }, { request }] = [fs, FileWorker.prototype]
+  spyOn(fs, "fdatasync").mockImplementation((fd, done) => fdatasync(fd, holdingTime(done)))
+  spyOn(FileWorker.prototype, "request").mockImplementation(function (work, done) {
+    request.call(this, work, holdingTime(done))
+  })
   root = mkdtempSync(join(tmpdir(), "reefkv-idle-"))
   reports = []
   await start(join(root, "db"))
@@ -32,6 +42,7 @@ beforeEach(async () => {
 })
 afterEach(async () => {
   await world.close()
+  mock.restore()
   rmSync(root, { recursive: true })
   expect(reports).toEqual([])
 })
@@ -60,6 +71,37 @@ test("an idle store deletes old versions and expired rows", async () => {
   const before = await stored()
   await world.clock.pause(2 * minute)
   expect(await stored()).toBe(before - 2)
+})
+
+test("the peers hibernate and release their memory before the ticks of the store slow down", async () => {
+  const rest = spyOn(Peer.prototype, "rest")
+  await world.clock.pause(15_000)
+  expect(rest).toHaveBeenCalled()
+})
+
+test("an idle store scans a region within a minute, if its size is mostly an estimate", async () => {
+  await world.run(world.raw.splitRegions(["a"]))
+  await world.clock.pause(20_000)
+  await db.in(rows).putMany(Array.from({ length: 50 }, (_, id) => [[id], "row"]))
+  const measured = spyOn(RegionSize.prototype, "onMeasured")
+  await world.clock.pause(minute)
+  expect(measured.mock.calls.map(([{ keys }]) => keys >= 50)).toEqual([true])
+})
+
+test("the files of an idle store shrink after large deletes", async () => {
+  const folder = join(directory, "store")
+  const sizeOf = (name) => statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0
+  const total = () => readdirSync(folder).reduce((sum, name) => sum + sizeOf(name), 0)
+  const ids = Array.from({ length: 12 }, (_, id) => [id + 2])
+  for (const id of ids) await db.in(rows).put(id, new Uint8Array(1_000_000))
+  await world.clock.pause(6 * minute)
+  expect(sizeOf("data.db")).toBeGreaterThan(12_000_000)
+  await db.in(rows).deleteMany(ids)
+  // The old versions are kept for ten minutes.
+  await world.clock.pause(13 * minute)
+  expect(total()).toBeLessThan(1_000_000)
+  expect(await db.in(rows).count()).toBe(1)
+  expect(await db.in(rows).get(1)).toBe("first")
 })
 
 test("the first write after idleness waits for no timer, and has a timestamp of the present", async () => {

@@ -10,6 +10,17 @@ import { type DatabaseOptions, makeDatabase } from "../src/Database.ts"
 
 export const startMs = Date.UTC(2027, 0, 1)
 
+let holds = 0
+
+/** For work on another thread. The time stands still until the returned callback is called, which then calls `done`. */
+export const holdingTime = (done) => {
+  holds++
+  return (...results) => {
+    holds--
+    done(...results)
+  }
+}
+
 const startTime = (firstWallMs: number) => {
   let wallMs = startMs + firstWallMs
   let nowMs = 0
@@ -34,8 +45,8 @@ const startTime = (firstWallMs: number) => {
   const turn = (): void => {
     if (!isRunning) return
     const wasBusy = isBusy
-    isBusy = false
-    if (!wasBusy && timers.size > 0) {
+    isBusy = holds > 0
+    if (!wasBusy && !isBusy && timers.size > 0) {
       const first = [...timers].reduce((a, b) => (b.atMs < a.atMs ? b : a))
       timers.delete(first)
       nowMs = Math.max(nowMs, first.atMs)
@@ -106,7 +117,8 @@ export const virtualStore = async (options: Parameters<typeof makeEmbeddedClient
   }
   return {
     store,
-    /** The client below `store`, as the tools have it. */
+    /** The clients below `store`, as the tools have them. */
+    raw: clients.raw,
     txn: clients.txn,
     parts: clients.embedded.parts,
     peekTime: clients.embedded.peekTime,
