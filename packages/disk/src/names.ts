@@ -46,39 +46,62 @@ const syncParent = (path: string): void => {
 }
 
 /**
- * Gives a synced file its name, in the same directory. If that cannot be made durable, the file gets its old name back: a later
- * start would take its presence as proof.
+ * Gives synced files of one directory their names, with one sync. A power loss before the return can leave any of the new names. If
+ * they cannot be made durable, the files get their old names back: a later start would take their presence as proof.
  */
-export const renameFile = (from: string, to: string): void => {
-  renameSync(from, to)
+export const renameFiles = (renames: ReadonlyArray<readonly [from: string, to: string]>): void => {
+  const [first] = renames
+  if (first === undefined) return
+  let renamed = 0
   try {
-    syncDirectory(dirname(to))
+    for (const [from, to] of renames) {
+      renameSync(from, to)
+      renamed++
+    }
+    syncDirectory(dirname(first[1]))
   } catch (cause) {
-    renameSync(to, from)
+    for (const [from, to] of renames.slice(0, renamed)) renameSync(to, from)
     throw cause
   }
 }
 
+/** `renameFiles` for one file. */
+export const renameFile = (from: string, to: string): void => renameFiles([[from, to]])
+
 /**
- * Writes a small file. After a power loss it is whole or absent, and after the return it is there. Without a `mode` it takes the rights
- * of its directory.
+ * Writes small files of one directory. After a power loss each is whole or absent, and after the return all are there. Without a `mode`
+ * they take the rights of their directory.
  */
-export const writeWholeFile = (path: string, content: string, mode?: number): void => {
-  const draft = `${path}.creating`
-  // One that a crash has left may have another mode.
-  rmSync(draft, { force: true })
+export const writeWholeFiles = (
+  files: ReadonlyArray<readonly [path: string, content: string]>,
+  mode?: number
+): void => {
+  const draftOf = (path: string): string => `${path}.creating`
   try {
-    const fd = openSync(draft, "wx", mode ?? 0o600)
-    try {
-      if (mode === undefined) inheritRights(fd, dirname(path))
-      writeFileSync(fd, content)
-      syncData(fd)
-    } finally {
-      closeSync(fd)
-    }
-    renameFile(draft, path)
+    for (const [path, content] of files) writeSynced(draftOf(path), content, mode)
+    renameFiles(files.map(([path]) => [draftOf(path), path]))
   } finally {
-    rmSync(draft, { force: true })
+    for (const [path] of files) rmSync(draftOf(path), { force: true })
+  }
+}
+
+/**
+ * Writes a small file. After a power loss it is whole or absent, and after the return it is there.
+ * Without a `mode` it takes the rights of its directory.
+ */
+export const writeWholeFile = (path: string, content: string, mode?: number): void =>
+  writeWholeFiles([[path, content]], mode)
+
+const writeSynced = (path: string, content: string, mode: number | undefined): void => {
+  // One that a crash has left may have another mode.
+  rmSync(path, { force: true })
+  const fd = openSync(path, "wx", mode ?? 0o600)
+  try {
+    if (mode === undefined) inheritRights(fd, dirname(path))
+    writeFileSync(fd, content)
+    syncData(fd)
+  } finally {
+    closeSync(fd)
   }
 }
 

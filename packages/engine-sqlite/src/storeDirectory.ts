@@ -10,7 +10,7 @@ import { type LockFile, takeLock } from "./lockFile.ts"
 import type { JournalRecord } from "./log/journalRecords.ts"
 import { hasLogJournal, readLogJournal } from "./log/LogJournal.ts"
 import { toEngineError } from "./sqliteError.ts"
-import { createFile, dataRole, type FileInfo, type FileRole, filePath, inspectFile, raftRole } from "./storeFile.ts"
+import { createFiles, dataRole, type FileInfo, type FileRole, filePath, inspectFile, raftRole } from "./storeFile.ts"
 import { hasJournal, type JournalMemTable, readJournal } from "./table/Journal.ts"
 
 export interface OpenedDirectory {
@@ -37,8 +37,7 @@ export const openDirectory = (directory: string, roles: ReadonlyArray<FileRole>)
     const { data, missing, raft } = checkUnchanged(directory, roles)
     const memtables = data && roles.includes(dataRole) ? journalMemTables(filePath(directory, dataRole), data) : []
     const records = raft && roles.includes(raftRole) ? journalRecords(filePath(directory, raftRole), raft) : []
-    let pairId = data?.pairId ?? raft?.pairId
-    for (const role of missing) pairId = createFile(filePath(directory, role), role, pairId)
+    createFiles(directory, missing, data?.pairId ?? raft?.pairId)
     writeDirectoryMarker(directory, kind)
     const release = () => {
       for (const lock of locks) lock.release()
@@ -99,7 +98,7 @@ export const checkFiles = (directory: string, roles: ReadonlyArray<FileRole>) =>
       path: directory
     })
   }
-  // The log is first. After a crash between the creation of the two files the next start finds an empty log.
+  // After a crash during the creation of the two files, the one that exists is empty.
   const missing = [raftRole, dataRole].filter(
     (role) => roles.includes(role) && (role === raftRole ? raft : data) === undefined
   )

@@ -5,7 +5,7 @@
 
 import { closeSync, existsSync, openSync, rmSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { createEmptyFile, renameFile, syncFile } from "@reefkv/disk/internal"
+import { createEmptyFile, renameFile, renameFiles, syncFile } from "@reefkv/disk/internal"
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { prepareLogFiles } from "./connection.ts"
@@ -118,7 +118,30 @@ const infoOf = (db: Database.Database, path: string, role: FileRole): FileInfo =
 
 /** Creates the file under a temporary name and renames it when it is complete. Without a `pairId` it makes a new one. */
 export const createFile = (path: string, role: FileRole, pairId: string | undefined): string => {
-  const draft = `${path}.creating`
+  const id = createDraft(path, role, pairId)
+  try {
+    renameFile(draftOf(path), path)
+    return id
+  } catch (cause) {
+    throw toEngineError(cause, `creating ${role.name}`, path)
+  }
+}
+
+/**
+ * Like `createFile` for each role, with one sync of the directory. A power loss can leave either file alone. It is empty then, so the
+ * next start creates its partner.
+ */
+export const createFiles = (directory: string, roles: ReadonlyArray<FileRole>, pairId: string | undefined): void => {
+  let id = pairId
+  for (const role of roles) id = createDraft(filePath(directory, role), role, id)
+  renameFiles(roles.map((role) => filePath(directory, role)).map((path) => [draftOf(path), path]))
+}
+
+const draftOf = (path: string): string => `${path}.creating`
+
+/** Writes and syncs the file under its temporary name, and returns its pair id. */
+const createDraft = (path: string, role: FileRole, pairId: string | undefined): string => {
+  const draft = draftOf(path)
   try {
     for (const suffix of ["", "-wal", "-shm", "-journal"]) rmSync(draft + suffix, { force: true })
     createEmptyFile(draft)
@@ -138,7 +161,6 @@ export const createFile = (path: string, role: FileRole, pairId: string | undefi
       db.pragma("journal_mode = WAL")
       db.close()
       syncFile(draft)
-      renameFile(draft, path)
       return id
     } finally {
       db.close()

@@ -189,6 +189,59 @@ test("a new store and a checkpoint sync the parent of each directory that they m
     })
   ))
 
+test("a new store syncs its directory once for its two files, and once for its two markers", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const syncs = yield* watching
+      yield* makeSqliteStore({ directory: yield* newPath })
+      expect(syncs.all.slice(1).map(({ path }) => basename(path))).toEqual([
+        "raft.db.creating",
+        "data.db.creating",
+        "store",
+        "format.creating",
+        "engine.creating",
+        "store"
+      ])
+    })
+  ))
+
+test.each([
+  [1, ["raft.db", "data.db"]],
+  [2, ["format", "engine"]]
+])("if sync %d of a new store's directory fails, %j do not keep their names", (nth, names) =>
+  runScoped(
+    Effect.gen(function* () {
+      const syncs = yield* watching
+      const directory = yield* newPath
+      let left = nth
+      syncs.failOnce(({ path }) => path === directory && --left === 0)
+      expect(yield* failureReason(makeSqliteStore({ directory }))).toBe("io")
+      expect(fs.readdirSync(directory)).not.toContainAnyValues(names)
+      yield* makeSqliteStore({ directory })
+    })
+  )
+)
+
+test.each([
+  ["raft.db", ["format", "engine"]],
+  ["data.db", ["format", "engine"]],
+  ["format", []],
+  ["engine", []]
+])("a new store opens after a power loss that has undone the rename of %s alone", (name, notWritten) =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      yield* Effect.scoped(makeSqliteStore({ directory }))
+      const whole = fs.readdirSync(directory).sort()
+      fs.renameSync(join(directory, name), join(directory, `${name}.creating`))
+      for (const other of notWritten) fs.rmSync(join(directory, other))
+      yield* Effect.scoped(Effect.flatMap(makeSqliteStore({ directory }), ({ raftLog }) => raftLog.append(entry(1))))
+      expect(fs.readdirSync(directory).sort()).toEqual(whole)
+      expect((yield* makeSqliteStore({ directory })).raftLog.term(1, 1)).toBe(1)
+    })
+  )
+)
+
 test("as on Windows, every synced descriptor is that of a file and may write", () =>
   runScoped(
     Effect.gen(function* () {

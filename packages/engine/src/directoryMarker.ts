@@ -6,7 +6,7 @@
  */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { writeWholeFile } from "@reefkv/disk"
+import { writeWholeFile, writeWholeFiles } from "@reefkv/disk/internal"
 import { EngineError } from "./EngineError.ts"
 
 const markerName = "engine"
@@ -105,12 +105,14 @@ const checkFormat = (directory: string, kind: string): void => {
   })
 }
 
-/** Writes the markers, after the engine has created its files in the directory. */
+/**
+ * Writes the markers that are absent, after the engine has created its files in the directory. A power loss can leave either one
+ * alone. The engine has stored nothing by then, and its next start writes the other.
+ */
 export const writeDirectoryMarker = (directory: string, kind: string): void => {
-  writeOnce(join(directory, formatName), `${dataFormat.newest}\n`)
-  writeOnce(join(directory, markerName), `${kind}\n`)
-}
-
-const writeOnce = (path: string, text: string): void => {
-  if (!existsSync(path)) writeWholeFile(path, text)
+  const markers = [
+    [join(directory, formatName), `${dataFormat.newest}\n`],
+    [join(directory, markerName), `${kind}\n`]
+  ] as const
+  writeWholeFiles(markers.filter(([path]) => !existsSync(path)))
 }

@@ -4,6 +4,7 @@ export { DescriptorRoom, descriptorLimit } from "../DescriptorRoom.ts"
 export { expandHome } from "../expandHome.ts"
 export { fileIdentity } from "../fileIdentity.ts"
 export * from "../index.ts"
+export { renameFiles, writeWholeFiles } from "../names.ts"
 export {
   adoptFiles,
   createEmptyFile,
