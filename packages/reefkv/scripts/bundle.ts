@@ -3,7 +3,7 @@
  * made to load fast:
  *
  *    sources ─▶ Bun: chunks, and what no entry needs is left out ─▶ what an embedded store does not need is split off (splitChunks.ts)
- *            ─▶ parentheses around functions that run first (runAtStart.ts)
+ *            ─▶ hints that tell the compiler which functions run first (runAtStart.ts)
  *            ─▶ calls that a program's bundler does not follow (forBundlers.ts) ─▶ esbuild: short lines, without comments and indentation
  */
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
