@@ -278,8 +278,7 @@ withNewNodes("a first write loads little code, and nothing of the continuous bac
   const sources = files.flatMap(sourcesOf)
   expect(sources).toContain("packages/embedded/src/host/Host.ts")
   const later = /^packages\/(archive|backup|server|scheduler-group)\/|openWithBackup/
-  // One statement of this file creates a global set, and the build moves only declarations out of the start.
-  expect(sources.filter((source) => later.test(source))).toEqual(["packages/backup/src/service/writersOfThread.ts"])
+  expect(sources.filter((source) => later.test(source))).toEqual([])
   expect(files.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(startBytesMax)
 })
 
