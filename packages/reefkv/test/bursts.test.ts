@@ -90,6 +90,13 @@ test("a raw write does not overtake the rows of an earlier putMany", async () =>
   expect(await db.raw.getString(`key ${count - 1}`)).toBe("later")
 })
 
+test("a raw deletion does not overtake an earlier getMany", async () => {
+  const keys = Array.from({ length: 2_000 }, (_, i) => `read ${i}`)
+  await db.raw.putMany(keys.map((key) => [key, "value"]))
+  const [values] = await Promise.all([db.raw.getMany(keys), db.raw.deleteRange({ prefix: "read " })])
+  expect(values.filter(Boolean)).toHaveLength(keys.length)
+})
+
 test("a transaction and the loop of a watch can write while a burst waits", async () => {
   const table = db.in(items)
   await table.put([0], { n: 0 })

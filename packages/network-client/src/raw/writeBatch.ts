@@ -37,7 +37,7 @@ export const writeBatch = <Reply extends RegionReply, Item extends KeyItem>(
     return { command: { ...command, onUncertain: onWritten }, taken }
   }
   const run = (some: ReadonlyArray<Item>) =>
-    runBatch(parts, { items: some, deadlineMs, make: makeNoted, onReply: onWritten, shrink: false, keepsOrder: true })
+    runBatch(parts, { items: some, deadlineMs, make: makeNoted, onReply: onWritten, shrink: false })
   if (items.length <= 1) return run(items)
   const [first, ...others] = [
     ...largest(items, ({ value }) => value?.length ?? 0, usualValueBytesMax),

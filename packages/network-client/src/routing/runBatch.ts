@@ -44,8 +44,11 @@ export interface Batch<Reply extends RegionReply, Item extends KeyItem> {
    * large. The call fails when a request with a single key is rejected.
    */
   readonly shrink: boolean
-  /** True: an embedded store gets all requests within the call if they are few enough, so no later call overtakes them. */
-  readonly keepsOrder?: boolean
+  /**
+   * True: an embedded store gets many keys over several turns of the event loop. Only a transaction may ask for that, because
+   * its timestamp orders it. A raw call would be overtaken by later ones.
+   */
+  readonly mayPace?: boolean
 }
 
 export const runBatch = Effect.fnUntraced(function* <Reply extends RegionReply, Item extends KeyItem>(
@@ -55,9 +58,8 @@ export const runBatch = Effect.fnUntraced(function* <Reply extends RegionReply, 
   const { deadlineMs, make, onReply, shrink } = batch
   let itemsMax = ITEMS_MAX
   let rest = batch.items
-  const unpacedMax = batch.keepsOrder === true ? BATCH_CONCURRENCY * ITEMS_MAX : EMBEDDED_ITEMS_MAX
   while (rest.length > 0) {
-    const isPaced = parts.stores.isEmbedded === true && rest.length > unpacedMax
+    const isPaced = batch.mayPace === true && parts.stores.isEmbedded === true && rest.length > EMBEDDED_ITEMS_MAX
     // The caller has just gone through all items, and the grouping does that again.
     if (isPaced) yield* Effect.yieldNow
     const located = yield* locateAll(parts, rest, deadlineMs)

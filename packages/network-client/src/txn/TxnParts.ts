@@ -78,7 +78,8 @@ export class TxnParts {
       deadlineMs,
       make,
       onReply: (reply, _, taken) => onReply(reply, taken),
-      shrink
+      shrink,
+      mayPace: true
     })
   }
 }
