@@ -3,13 +3,18 @@
  *
  * - `default`: puts on nodes with default settings after a long load, beside nodes that keep one region.
  * - `regions`: puts into 16 and 256 regions with three leaders, beside one region.
- * - `fill`: scattered keys into new nodes with default settings, beside another checkout.
+ * - `fill`: scattered keys into new stores with default settings, beside another checkout.
  */
+import { mkdtemp, rm } from "node:fs/promises"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
 import { median } from "../cluster/closedLoop.ts"
 import type { DefaultCluster } from "../cluster/defaultNodes.ts"
 import { inTurns } from "../cluster/inTurns.ts"
 import { keepRegions } from "../cluster/keepRegions.ts"
 import { Load } from "../cluster/load.ts"
+import { startReef } from "../cluster/reefkv.ts"
+import { reefTarget } from "../cluster/reefTarget.ts"
 import { splitEvenly } from "../cluster/splitEvenly.ts"
 import { readStoreCounters } from "../cluster/storeCounters.ts"
 import { type Entrant, versionsOf, withTargets } from "../cluster/systems.ts"
@@ -120,18 +125,24 @@ const comparePuts = (
   })
 }
 
-const fillOnce = (entrant: Entrant, { directory, keys }: SpreadOptions) =>
-  withTargets({ entrants: [entrant], parent: directory }, async ([target]) => {
-    const { cluster, pids } = target!
-    const value = valuesOf(seededRandom(seedDefault), valueBytes)
-    const [startedMs, cpuBefore] = [performance.now(), cpuSeconds(pids)]
-    await writeAll(target!, { keys, batchSize, callers: fillCallers, keyAt: (i) => keyOf(scattered(i)), value })
-    return {
-      keysPerSecond: (1000 * keys) / (performance.now() - startedMs),
-      serverMicros: (1e6 * (cpuSeconds(pids) - cpuBefore)) / keys,
-      regions: (await cluster!.control.regions()).length
-    }
-  })
+/** Three stores and one scheduler, because an older checkout may have no nodes. */
+const fillOnce = async ({ name, root }: Entrant, { directory: parent = tmpdir(), keys }: SpreadOptions) => {
+  await using stack = new AsyncDisposableStack()
+  const directory = await mkdtemp(join(parent, "reefkv-bench-"))
+  stack.defer(() => rm(directory, { recursive: true, force: true }))
+  const cluster = await startReef({ engine: "sqlite", directory, stores: 3, root })
+  const target = await reefTarget(cluster, name)
+  stack.defer(target.close)
+  const pids = [...target.pids, cluster.scheduler.pid]
+  const value = valuesOf(seededRandom(seedDefault), valueBytes)
+  const [startedMs, cpuBefore] = [performance.now(), cpuSeconds(pids)]
+  await writeAll(target, { keys, batchSize, callers: fillCallers, keyAt: (i) => keyOf(scattered(i)), value })
+  return {
+    keysPerSecond: (1000 * keys) / (performance.now() - startedMs),
+    serverMicros: (1e6 * (cpuSeconds(pids) - cpuBefore)) / keys,
+    regions: (await cluster.control.regions()).length
+  }
+}
 
 const compareFills = async (versions: ReadonlyArray<Entrant>, options: SpreadOptions): Promise<Table> => {
   const runs = versions.map((): Array<Awaited<ReturnType<typeof fillOnce>>> => [])
