@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { copyFileSync, readdirSync, readFileSync, rmSync, statSync, truncateSync } from "node:fs"
 import { join } from "node:path"
+import { watchSyncs } from "@reefkv/disk/testing"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, copyRunningStore, dumpView, failureReason, runScoped } from "@reefkv/engine/testing"
 import { Effect, Logger } from "effect"
@@ -139,3 +140,24 @@ test("a missing journal and the journal of another store are refused", () =>
       expect(yield* reasons).toEqual(["other-store", "other-store"])
     })
   ))
+
+test.each([true, false])(
+  "a write with sync waits for the journal's sync and fails with it (syncThread: %p)",
+  (syncThread) =>
+    runScoped(
+      Effect.gen(function* () {
+        using syncs = watchSyncs()
+        const engine = yield* makeRocksdbEngine({ directory: yield* newPath, syncThread })
+        const isJournal = ({ path }) => path.endsWith("data.journal0")
+        const syncsOf = Effect.fnUntraced(function* (n, sync) {
+          const before = syncs.all.length
+          yield* engine.write(put(n), { sync })
+          return syncs.all.slice(before).filter(isJournal).length
+        })
+        yield* engine.write(put(1), { sync: true })
+        expect([yield* syncsOf(2, false), yield* syncsOf(3, true)]).toEqual([0, 1])
+        syncs.failOnce(isJournal)
+        expect(yield* failureReason(engine.write(put(4), { sync: true }))).toBe("io")
+      })
+    )
+)
