@@ -43,6 +43,8 @@ const makeStore = () => {
     /** The scheduler's timestamp, and the one up to which it wants locks to be resolved. */
     nowTs: 1_000_000n << 18n,
     lockTs: 0n,
+    /** What the scheduler of an idle embedded store can give without a write. */
+    savedTs: undefined,
     put: (cf, pairs) => {
       const batch = new WriteBatch()
       for (const [key, value] of pairs) batch.put(cf, key, value)
@@ -70,6 +72,7 @@ const makeStore = () => {
         engine,
         scheduler: {
           timestamp: Effect.sync(() => store.nowTs),
+          savedTimestamp: () => store.savedTs,
           gcSafePoint: Effect.die("a scheduler that gives orders is not asked"),
           reportResolved: (_store, _ts, report) =>
             Effect.sync(() => {
@@ -173,6 +176,24 @@ test("an abandoned async commit gets the highest minCommitTs of its locks, so th
     expect(store.count("lock")).toBe(0)
     const countAt = (version) => Effect.map(ask(KvScan, { version, limit: 10 }), ({ pairs }) => pairs.length)
     expect([yield* countAt(39n), yield* countAt(40n)]).toEqual([0, 3])
+  }))
+
+test("an idle store uses the saved timestamp, but takes a new one to see that a lock has expired", () =>
+  run(function* () {
+    const store = makeStore()
+    const key = bytes("k")
+    const startVersion = store.nowTs
+    store.savedTs = startVersion
+    store.nowTs += 60_000n << 18n
+    const ask = askOf(yield* store.start({}))
+    yield* TestClock.adjust("3 seconds")
+    expect(store.reports.at(-1).ranges).toMatchObject([{ resolvedTs: store.savedTs }])
+    const mutations = [kvrpcpb.Mutation.create({ key, value: bytes("v") })]
+    yield* ask(KvPrewrite, { startVersion, mutations, primaryLock: key, lockTtl: 3_000 })
+    expect(store.count("lock")).toBe(1)
+    store.lockTs = startVersion
+    yield* TestClock.adjust("3 seconds")
+    expect(store.count("lock")).toBe(0)
   }))
 
 test("a commit in one phase is above the resolved timestamp that an idle region has reported", () =>
