@@ -1,4 +1,10 @@
 import { expect, test } from "bun:test"
+import { join } from "node:path"
+import { decodeConfig, schedulerKeys, storeKeys } from "@reefkv/config"
+import { awaitCondition, makeWorkplace } from "@reefkv/process/testing"
+import { SchedulerService } from "@reefkv/scheduler"
+import { Context, Effect, Layer, Logger } from "effect"
+import { SchedulerServer, schedulerProcess, storeProcess } from "../src/index.ts"
 import { makeCpuMeter } from "../src/runtime/cpuMeter.ts"
 
 /** The report after one second in which the thread ran for 400 ms. `files` gets the seconds since the start. */
@@ -50,3 +56,25 @@ test("a container on cgroup v1 finds its quota at the root", () => {
   })
   expect([50_000, -1].map((quota) => reportOf(under(quota)).sparePercent)).toEqual([5, 320])
 })
+
+test("a store process sends its CPU readings to the scheduler", async () => {
+  await using workplace = makeWorkplace()
+  const at = (name) => ({
+    "server.addr": "127.0.0.1:0",
+    "storage.engine": "memory",
+    "storage.data-dir": join(workplace.directory, name)
+  })
+  await Effect.gen(function* () {
+    const scheduler = yield* Layer.build(
+      schedulerProcess(yield* decodeConfig(schedulerKeys, { flags: at("scheduler") }))
+    )
+    const { advertiseAddress } = Context.get(scheduler, SchedulerServer)
+    const flags = { ...at("store"), "server.status-addr": "", "pd.endpoints": advertiseAddress }
+    yield* Layer.build(storeProcess(yield* decodeConfig(storeKeys, { flags })))
+    const { stores } = Context.get(scheduler, SchedulerService)
+    const stats = yield* Effect.promise(() =>
+      awaitCondition("a heartbeat of the store", async () => (await Effect.runPromise(stores))[0]?.stats)
+    )
+    expect(stats.cpu).toEqual({ threadPercent: expect.any(Number), sparePercent: expect.any(Number) })
+  }).pipe(Effect.scoped, Effect.provide(Logger.layer([])), Effect.runPromise)
+}, 60_000)
