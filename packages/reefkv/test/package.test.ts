@@ -304,6 +304,15 @@ withNewNodes("the command line keeps its compiled code in the user's cache, unle
   expect(filesWith({ NODE_DISABLE_COMPILE_CACHE: "1" })).toBe(0)
 })
 
+withNewNodes("the command line keeps compiled code only in a home directory that exists", (path) => {
+  const hasCacheIn = (home) => {
+    run([path, join(built, "reefkv.js"), "--version"], user, { HOME: home, XDG_CACHE_HOME: "", LOCALAPPDATA: "" })
+    return existsSync(join(home, ".cache/reefkv"))
+  }
+  const home = mkdtempSync(join(root, "home-"))
+  expect([hasCacheIn(join(home, "missing")), hasCacheIn(home)]).toEqual([false, true])
+})
+
 test("CommonJS", async () => {
   writeFileSync(join(user, "required.cjs"), 'console.log(typeof require("reefkv").open)')
   expect(await outputOf([process.execPath], "required.cjs")).toBe("function\n")
