@@ -3,10 +3,10 @@ import { expect, test } from "bun:test"
 import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { connectEndpoint, restoreAt, runWriter } from "@reefkv/backup/internal"
 import { connect } from "@reefkv/client"
-import { makeGrpcChannel } from "../../../grpc/src/index.ts"
 import { kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { makeRealCluster, untilRegions } from "../../../client/test/RealCluster.ts"
+import { makeGrpcChannel } from "../../../grpc/src/index.ts"
 import { openStore } from "../writerWorld.ts"
 
 const story = Effect.gen(function* () {
