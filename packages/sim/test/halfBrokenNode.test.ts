@@ -150,6 +150,8 @@ test("a slow store hands over its regions without the scheduler, gets none back,
     leading.store.disk.stallLogMs = 170
     s.until("the regions have left", () => leads(leading)[1] === 0, 8_000)
     for (const key of keys) s.transferLeader(`${key}~`, next.store)
+    // The others learn of the delay from the store's next probe, which can come after its hand-over.
+    s.forMs(1_000)
     const region = s.region("a~")
     const peer = region.peers.find(({ storeId }) => storeId === leading.store.storeId)
     expect(s.admin(next.store, region, { type: "transferLeader", peer })).toMatchObject({ _tag: "Refused" })
