@@ -106,7 +106,12 @@ export class Bucket {
       headers.set("accept-encoding", "identity")
       const uploadMs = ((body?.length ?? 0) / uploadBytesPerMsMin) * 2 ** failures
       const answer = yield* Effect.mapError(
-        exchange(url.href, { method, headers, body: body ?? null }, uploadMs, this.tellSilence(url)),
+        exchange(
+          url.href,
+          { method, headers, body: (body as Uint8Array<ArrayBuffer>) ?? null },
+          uploadMs,
+          this.tellSilence(url)
+        ),
         ({ isForbidden, why }) =>
           this.failure(
             isForbidden ? "denied" : "unreachable",
