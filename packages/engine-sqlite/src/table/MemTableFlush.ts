@@ -48,7 +48,7 @@ function* piecesOf({ families }: NumberedMemTable): Generator<Piece> {
   for (const cf of allFamilies) {
     for (const { end, start } of families[cf].ranges.ranges) writer.deleteRange(cf, start, end)
     for (const cursor = families[cf].cursor(everything); cursor.key !== undefined; cursor.next()) {
-      const value = cursor.value()
+      const value = cursor.valueView()
       if (value === deleted) writer.delete(cf, cursor.key)
       else writer.put(cf, cursor.key, value)
       keys++

@@ -120,6 +120,10 @@ export class WriteCursor {
   value(): Uint8Array {
     return this.sorted.writes.value(this.write)
   }
+  /** For a caller that copies the value at once. */
+  valueView(): Uint8Array {
+    return this.sorted.writes.valueView(this.write)
+  }
 
   next(): void {
     const { count, leaves, writes } = this.sorted

@@ -58,6 +58,13 @@ export class ValueBlocks {
     return value
   }
 
+  /** Copies nothing, so the result is valid only until `clear`. */
+  view(place: number, length: number): Uint8Array {
+    if (length > copiedBytesMax) return this.long[place]!
+    const from = place % blockBytes
+    return length === 0 ? new Uint8Array(0) : this.blockAt(place).subarray(from, from + length)
+  }
+
   /** Forgets all values, and returns the blocks to the pool. */
   clear(): void {
     for (const block of this.blocks.splice(0)) this.pool.give(block)

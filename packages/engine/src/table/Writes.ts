@@ -106,6 +106,12 @@ export class Writes {
     return length === deletedLength ? deleted : this.values.read(this.words[write + placeAt]!, length)
   }
 
+  /** As `value`, but valid only until `clear`. */
+  valueView(write: Write): Uint8Array {
+    const length = this.words[write + lengthAt]!
+    return length === deletedLength ? deleted : this.values.view(this.words[write + placeAt]!, length)
+  }
+
   /** Forgets all writes, so that another memtable can use the memory. Keys and values that were read stay valid. */
   clear(): void {
     this.end = 0
