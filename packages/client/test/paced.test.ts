@@ -29,6 +29,8 @@ test("a burst waits while many transactions are open, and begins even if none of
 
 test("a burst of local writes begins in order, with few in its own turn and a bounded number open", async () => {
   const paced = withoutChecks()
+  // These end the slow start.
+  for (let i = 0; i < 1_000; i++) await paced(async () => {}, true)
   const { promise, resolve } = Promise.withResolvers<void>()
   const begun: Array<number> = []
   const all = Array.from({ length: 1_000 }, (_, i) =>
@@ -44,6 +46,37 @@ test("a burst of local writes begins in order, with few in its own turn and a bo
   resolve()
   await Promise.all(all)
   expect(begun).toEqual(all.map((_, i) => i))
+})
+
+test("in the first burst of a process, few local writes are open until many have ended", async () => {
+  const paced = withoutChecks()
+  const open: Array<() => void> = []
+  const all = Array.from({ length: 1_200 }, () => paced(() => new Promise<void>((end) => open.push(end)), true))
+  const rounds: Array<number> = []
+  for (await manyTurns(); open.length > 0; await manyTurns()) {
+    rounds.push(open.length)
+    for (const end of open.splice(0)) end()
+  }
+  await Promise.all(all)
+  expect(rounds).toEqual([16, 16, 16, 24, 36, 54, 81, 122, 183, 256, 256, 140])
+})
+
+test("the slow start ends after a second in which the first writes wait for later ones", async () => {
+  const checks: Array<() => void> = []
+  const paced = makePaced({ setImmediate, setTimeout: (check) => checks.push(check) })
+  const { promise, resolve } = Promise.withResolvers<void>()
+  let begun = 0
+  const meet = () => {
+    if (++begun === 500) resolve()
+    return promise
+  }
+  const all = Array.from({ length: 500 }, () => paced(meet, true))
+  await manyTurns()
+  expect(begun).toBe(16)
+  for (let check = 0; check < 100; check++) checks.shift()?.()
+  await manyTurns()
+  expect(begun).toBe(500)
+  await Promise.all(all)
 })
 
 test("a local write does not wait for the open transactions of the program, which may wait for it", async () => {

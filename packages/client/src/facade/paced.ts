@@ -21,6 +21,12 @@ const firstLimit = 2_048
 const localShare = 1 / 8
 /** Further local transactions begin a microtask later, unless they turn out to be part of a burst. */
 const localAtOnceMax = 16
+/**
+ * In a new process, the open writes of a burst are at most this share of those that have ended. V8 decides once for each
+ * object literal, from about its first hundred objects, whether they live long. If one collection finds nearly all of them
+ * alive, then the objects of all later writes are allocated in the old generation, and the peak of memory doubles.
+ */
+const slowStartShare = 1 / 2
 /** At the limit, the interval of the checks for free places. */
 const checkMs = 10
 const checksPerSecond = 1_000 / checkMs
@@ -40,6 +46,7 @@ export const makePaced = (timers: Timers): Paced => {
   let open = 0
   /** Only these count for the local share, because the other open transactions may be waiting for a local one. */
   let localOpen = 0
+  let localEnded = 0
   let waiting: Array<(() => void) | undefined> = []
   let areLocal: Array<boolean> = []
   /** The position of the first one in `waiting` that has not begun. */
@@ -75,10 +82,16 @@ export const makePaced = (timers: Timers): Paced => {
     }, checkMs)
   }
 
+  const localLimit = (): number => {
+    // The limit was raised, so the open writes may be waiting for one that has not begun.
+    if (limit > firstLimit) return limit * localShare
+    return Math.min(limit * localShare, Math.max(localAtOnceMax, localEnded * slowStartShare))
+  }
+
   const startSome = (): void => {
     let starts = 0
-    const hasPlace = (): boolean =>
-      open + starts < limit && (areLocal[next] !== true || localOpen + starts < limit * localShare)
+    const localMax = localLimit()
+    const hasPlace = (): boolean => open + starts < limit && (areLocal[next] !== true || localOpen + starts < localMax)
     for (; starts < startsPerTurn && next < waiting.length && hasPlace(); starts++) {
       waiting[next]?.()
       // It would keep its promise, and so the result of the transaction.
@@ -101,7 +114,10 @@ export const makePaced = (timers: Timers): Paced => {
       return await transaction()
     } finally {
       open--
-      if (isLocal) localOpen--
+      if (isLocal) {
+        localOpen--
+        localEnded++
+      }
       ended++
       // The few local transactions end long before the next check.
       if (areLocal[next] === true) startInNextTurn()
