@@ -26,16 +26,16 @@ const hold = <A>(call: Promise<A>): Promise<A> => {
   timer ??= realTimers.setInterval(() => {}, timerMsMax).unref()
   if (openCalls++ === 0) timer.ref()
   // If the caller forgets to handle an error, the runtime must see that, so the result is a new promise.
-  return call.then(
-    (value) => {
-      release()
-      return value
-    },
-    (error: unknown) => {
-      release()
-      throw error
-    }
-  )
+  return call.then(releaseAndReturn, releaseAndThrow)
+}
+// All calls share these two, because each waiting call of a burst would keep closures of its own.
+const releaseAndReturn = <A>(value: A): A => {
+  release()
+  return value
+}
+const releaseAndThrow = (error: unknown): never => {
+  release()
+  throw error
 }
 const release = (): void => {
   if (--openCalls === 0) timer?.unref()

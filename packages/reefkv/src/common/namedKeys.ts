@@ -8,11 +8,12 @@ import { printable, terminalLine } from "@reefkv/wire"
 /** The store, whose transactions reject with such errors. Those without options are the package's own: see `ownTransaction`. */
 export const withNamedKeys = (store: ByteStore): ByteStore => ({
   ...store,
-  transaction: (body, options = ownTransaction) =>
-    store.transaction(body, options).catch((error: unknown) => {
-      throw named(error)
-    })
+  transaction: (body, options = ownTransaction) => store.transaction(body, options).catch(throwNamed)
 })
+
+const throwNamed = (error: unknown): never => {
+  throw named(error)
+}
 
 const named = (error: unknown): unknown => {
   if (!(error instanceof KvError) || error.key === undefined) return error
