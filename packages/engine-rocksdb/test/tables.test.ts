@@ -1,8 +1,16 @@
 /** The tables in front of RocksDB: reads are the same at each step of a commit. */
 import { expect, test } from "bun:test"
-import { cpSync } from "node:fs"
 import { WriteBatch } from "@reefkv/engine"
-import { batchOf, bytes, dumpView, everything, hex, NaiveState, runScoped } from "@reefkv/engine/testing"
+import {
+  batchOf,
+  bytes,
+  copyRunningStore,
+  dumpView,
+  everything,
+  hex,
+  NaiveState,
+  runScoped
+} from "@reefkv/engine/testing"
 import { Effect, Exit, Scope } from "effect"
 import fc from "fast-check"
 import { makeRocksdbEngine } from "../src/index.ts"
@@ -83,7 +91,7 @@ test("a sync during a commit ends when a copy of the files has the rows", () =>
       yield* Effect.forkChild(engine.sync, { startImmediately: true })
       yield* engine.sync
       const copy = yield* newPath
-      cpSync(directory, copy, { recursive: true })
+      copyRunningStore(directory, copy)
       expect(keysOf((yield* makeRocksdbEngine({ directory: copy })).latest)).toHaveLength(3_000)
     })
   ))
