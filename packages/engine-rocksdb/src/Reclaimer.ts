@@ -44,7 +44,8 @@ export interface ReclaimerParts {
 export class Reclaimer {
   private readonly parts: ReclaimerParts
   reserveBytes = 0
-  reclaimedBytes = 0
+  private freedBytes = 0
+  private lastFileBytes: number
   /** Since the last pass. Locks do not count, and the bytes are estimated. */
   readonly since = { puts: 0, deletes: 0, deletedBytes: 0 }
   /** False while writes have to sweep. */
@@ -58,6 +59,19 @@ export class Reclaimer {
 
   constructor(parts: ReclaimerParts) {
     this.parts = parts
+    this.lastFileBytes = parts.rows.fileBytes()
+  }
+
+  get reclaimedBytes(): number {
+    this.countFreedBytes()
+    return this.freedBytes
+  }
+
+  /** Counts every shrinking of the files, because RocksDB may merge them on its own before a pass does. */
+  private countFreedBytes(): void {
+    const fileBytes = this.parts.rows.fileBytes()
+    this.freedBytes += Math.max(0, this.lastFileBytes - fileBytes)
+    this.lastFileBytes = fileBytes
   }
 
   get reclaimableBytes(): number {
@@ -67,6 +81,7 @@ export class Reclaimer {
 
   /** Must not run twice at a time. */
   readonly step: Reclaim = Effect.suspend(() => {
+    this.countFreedBytes()
     const work = this.pass === undefined ? (this.sweepStep() ?? this.startPass()) : this.mergeNext(this.pass)
     return work === undefined ? Effect.succeed("idle" as const) : Effect.as(work, "worked" as const)
   }).pipe(Effect.catchDefect((cause) => Effect.fail(toEngineError(cause, "giving space back", this.parts.rows.path))))
@@ -117,10 +132,8 @@ export class Reclaimer {
     const { from, movesBlobs } = pass
     const ends = fileEndsOf(rows).filter((end) => from === undefined || Buffer.compare(end, from) >= 0)
     const last = ends.length > 1 ? ends[0] : undefined
-    const before = rows.fileBytes()
     return Effect.callback<void, EngineError>((resume) => {
       rows.mergeLater({ first: from, last, movesBlobs }, (cause) => {
-        this.reclaimedBytes += Math.max(0, before - rows.fileBytes())
         pass.from = last && successor(last)
         if (last === undefined || cause !== undefined) this.pass = undefined
         if (last === undefined && cause === undefined) this.hasLeftDeletions = hasDeletions(rows, usualShare)

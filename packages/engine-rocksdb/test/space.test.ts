@@ -15,11 +15,11 @@ const keyOf = (i: number) => bytes(i >> 8, i & 255)
 /** Each batch of `fill` then fills the journal, and RocksDB has flushed it when the write returns. */
 const flushing = { writeBufferBytes: 4 * mb, syncThread: false }
 
-/** 12 MB in three files, each with keys of the whole range. */
-const fill = (engine: RocksdbEngineHandle, rows: number) =>
-  Effect.forEach([0, 1, 2], (file) => {
+/** 12 MB in files that each have keys of the whole range. With the fourth file RocksDB starts a merge of its own. */
+const fill = (engine: RocksdbEngineHandle, rows: number, files = 3) =>
+  Effect.forEach(Array(files).keys(), (file) => {
     const batch = new WriteBatch()
-    for (let i = file; i < rows; i += 3) batch.put("default", keyOf(i), randomBytes((12 * mb) / rows))
+    for (let i = file; i < rows; i += files) batch.put("default", keyOf(i), randomBytes((12 * mb) / rows))
     return engine.write(batch, { sync: true })
   })
 
@@ -60,7 +60,8 @@ for (const [values, rows] of [
             yield* Effect.scoped(
               Effect.gen(function* () {
                 const engine = yield* makeRocksdbEngine({ directory, ...flushing })
-                yield* fill(engine, rows)
+                // The close writes a file too. If it were the fourth, the space could be free before the next engine counts.
+                yield* fill(engine, rows, restarts ? 2 : 3)
                 yield* settle(engine)
                 yield* engine.write(deletes[how](rows), { sync: false })
                 if (!restarts) yield* check(engine)
@@ -72,6 +73,20 @@ for (const [values, rows] of [
     }
   }
 }
+
+test("space that RocksDB frees by a merge of its own counts as reclaimed", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const engine = yield* makeRocksdbEngine({ directory: yield* newPath, ...flushing })
+      yield* fill(engine, 12_000)
+      const before = engine.stats().sizeBytes
+      const batch = deletes.keys(12_000)
+      // This value fills the journal, so RocksDB writes the fourth file. It is compressed to almost nothing.
+      yield* engine.write(batch.put("default", keyOf(0), new Uint8Array(4 * mb)), { sync: true })
+      while (engine.stats().sizeBytes > before / 2) yield* Effect.sleep("5 millis")
+      expect(engine.stats().reclaimedBytes).toBeGreaterThan(before / 2)
+    })
+  ))
 
 test("rows that a snapshot has kept during a pass go after its end", () =>
   runScoped(
