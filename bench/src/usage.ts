@@ -10,6 +10,7 @@ import { faultSystems, faultsDefaults } from "./failover/faults/faults.ts"
 import { faultNames } from "./failover/faults/inject.ts"
 import { roleNames } from "./failover/faults/Subject.ts"
 import { fillDefaults } from "./fill/fill.ts"
+import { readsPreparationSeconds } from "./fill/reads.ts"
 import { growthDefaults } from "./growth/growth.ts"
 import { idleDefaults } from "./idle/idle.ts"
 import { memoryDefaults } from "./memory/memory.ts"
@@ -58,7 +59,7 @@ path
 fill
   --systems LIST
   --keys N               number of keys (default ${fillDefaults.keys})
-  --seconds N            also measures gets afterwards, in rounds of this duration
+  --seconds N            also measures gets afterwards, in rounds of this duration; that adds more than ${readsPreparationSeconds} s for each system
   --svg FILE             also draws the rate over the number of keys
 
 mixed, ycsb

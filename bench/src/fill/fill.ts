@@ -86,7 +86,9 @@ const fill = async (target: Target, keys: number): Promise<ReadonlyArray<Tenth>>
   }
   const onBatch = countTenths(target.name, keys, gauges, (row) => {
     rows.push(row)
-    process.stderr.write(`  ${row.system}: ${row.keys} keys, ${row.keysPerSecond} keys/s\n`)
+    process.stderr.write(
+      `  ${row.system}: ${row.keys} keys, ${row.keysPerSecond} keys/s, slowest batch ${row.slowestMs} ms\n`
+    )
   })
   const value = valuesOf(seededRandom(seedDefault), valueBytes)
   await writeAll(target, { keys, batchSize, callers, keyAt: (i) => keyOf(scattered(i)), value, onBatch })

@@ -16,12 +16,15 @@ const settleMs = 20_000
  * then its compiler takes most of a core.
  */
 const warmUpSeconds = 20
+/** What the gets of one system take besides their rounds. */
+export const readsPreparationSeconds = settleMs / 1000 + 2 * warmUpSeconds
 
 export const measureReads = async (
   target: Target,
   keys: number,
   seconds: number
 ): Promise<ReadonlyArray<ClusterRow>> => {
+  process.stderr.write(`  ${target.name}: gets, with ${readsPreparationSeconds} s to settle and to warm up\n`)
   await Bun.sleep(settleMs)
   const random = seededRandom(seedDefault)
   const anyKey = () => keyOf(scattered(Math.floor(random() * keys)))
