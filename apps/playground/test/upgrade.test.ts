@@ -36,7 +36,7 @@ test("all processes are replaced as the guide says, and no call fails", async ()
   const run = async (commands: string) => {
     const shell = Bun.spawn(["sh", "-ec", commands], { env, stdout: "pipe", stderr: "inherit" })
     const [output, code] = await Promise.all([new Response(shell.stdout).text(), shell.exited])
-    expect(code).toBe(0)
+    expect(code, output).toBe(0)
     return output
   }
 
