@@ -333,6 +333,14 @@ describe("open", () => {
     await (await open(directory)).close()
   })
 
+  test.each(["store", "scheduler"])("a store is opened after a full disk has left half a file in %s", async (part) => {
+    const directory = newDirectory()
+    await Bun.write(join(directory, part, "data.db.creating"), "half a file")
+    await using kv = await open(directory)
+    await kv.put("a", "1")
+    expect(await kv.getString("a")).toBe("1")
+  })
+
   test.each([
     ["memory engine", { engine: "memory" as const, directory: "x" }],
     ["needs a directory", { engine: "sqlite" as const }],

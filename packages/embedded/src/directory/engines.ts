@@ -20,7 +20,7 @@ export type EmbeddedEngine = "memory" | "sqlite"
 /** Files at the top of a data directory of a store or scheduler process. An embedded store has only folders there. */
 const PROCESS_FILES = ["data.db", "raft.db", "engine"]
 export const PARTS = ["store", "scheduler"]
-/** An engine creates a lock file first, so a part has one of these files also after a crash during its creation. */
+/** After a crash or a full disk during its creation, a part has one of these files too, at least under its temporary name. */
 const PART_FILES = ["data.lock", "raft.lock", "data.db", "raft.db"]
 
 /** A file at the top of a node's directory. */
@@ -174,5 +174,5 @@ export const namesInPart = (path: string): ReadonlyArray<string> =>
 const isPart = (path: string): boolean => {
   if (!statSync(path).isDirectory()) return false
   const names = namesInPart(path)
-  return names.length === 0 || names.some((name) => PART_FILES.includes(name.replace(/\.[\d-]+\.creating$/, "")))
+  return names.length === 0 || names.some((name) => PART_FILES.includes(name.replace(/(\.[\d-]+)?\.creating$/, "")))
 }
