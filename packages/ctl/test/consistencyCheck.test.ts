@@ -18,12 +18,31 @@ const plant = (directory: string, key: string) =>
     yield* engine.write(batch, { sync: true })
   }).pipe(Effect.provide(layerStoppedStore(directory)), Effect.runPromise)
 
-test("replicas are equal, until a value is changed on one store", async () => {
+/** Forwards to the scheduler, but its list of regions names a follower as the leader. */
+const withOldLeaders = (pd: string) =>
+  Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: async ({ url }) => {
+      const { pathname, search } = new URL(url)
+      const answer = await fetch(`http://${pd}${pathname}${search}`)
+      if (!pathname.endsWith("/regions")) return answer
+      const list = await answer.json()
+      for (const region of list.regions) region.leader = region.peers.find(({ id }) => id !== region.leader.id)
+      return Response.json(list)
+    }
+  })
+
+test("replicas are equal, also after their leader has moved, until a value is changed on one store", async () => {
   await using cluster = await startCluster({ stores: 3, engine: "sqlite", storeFlags: steadyLeaderFlags })
   const pd = cluster.scheduler.address
   expect(await runAt(pd, "put", "city/delft", "Delft")).toEqual(["stored"])
   await awaitReplicated(cluster.stores)
   expect(await runAt(pd, "consistency-check")).toEqual(["1 region of 1: all replicas have the same data"])
+  await using outdated = withOldLeaders(pd)
+  expect(await runAt(outdated.url.host, "consistency-check")).toEqual([
+    "1 region of 1: all replicas have the same data"
+  ])
 
   const [region] = await storeRegions(cluster.stores[0]!.statusAddress)
   const leader = await leaderOf(cluster.stores, region!.id)

@@ -5,9 +5,9 @@
  */
 
 import { plural } from "@reefkv/backup/internal/data"
-import { makeGrpcChannel } from "@reefkv/grpc"
+import { GrpcCode, makeGrpcChannel } from "@reefkv/grpc"
 import { debugpb, services } from "@reefkv/wire"
-import { Effect, Option } from "effect"
+import { Data, Effect, Option } from "effect"
 import { Argument, Command } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
 import { Progress } from "../Progress.ts"
@@ -22,6 +22,9 @@ const lookMs = 200
 /** A large region takes some seconds: each replica reads all of its data. */
 const hashMs = 120_000
 const regionsAtOnce = 4
+/** The scheduler learns of a new leader by its heartbeat, so these attempts together outlast an election. */
+const attemptsMax = 8
+const attemptPauseMs = 500
 
 interface Hash {
   readonly store_id: number
@@ -35,6 +38,9 @@ interface Checked {
   readonly hashes: ReadonlyArray<Hash>
   readonly problem: string | null
 }
+
+/** The region is not led by the store that the scheduler has named. */
+class LeaderMoved extends Data.TaggedError("LeaderMoved")<{ readonly message: string }> {}
 
 const isUnanswered = ({ reason }: CtlError): boolean => reason === "unavailable"
 
@@ -61,18 +67,17 @@ const hashesOf = (region: PdRegion, silent: Silent) =>
 
 const check = Effect.fnUntraced(function* (region: PdRegion, silent: Silent) {
   const leaderId = region.leader?.store_id
-  if (leaderId === undefined) return yield* new CtlError({ message: "it has no leader" })
+  if (leaderId === undefined) return yield* new LeaderMoved({ message: "it has no leader" })
   const before = Math.max(...(yield* hashesOf(region, silent)).map(({ index }) => index))
   const leader = yield* storeOf(leaderId)
   const channel = yield* makeGrpcChannel(leader.store.address)
   const request = debugpb.RegionConsistencyCheckRequest.create({ regionId: region.id })
-  yield* channel
-    .unary(services.Debug.methods.CheckRegionConsistency, request, { timeoutMs: ANSWER_MS })
-    .pipe(
-      Effect.mapError(
-        ({ message }) => new CtlError({ message: `store ${leaderId} at ${leader.store.address}: ${message}` })
-      )
-    )
+  yield* channel.unary(services.Debug.methods.CheckRegionConsistency, request, { timeoutMs: ANSWER_MS }).pipe(
+    Effect.mapError(({ code, message }) => {
+      const named = { message: `store ${leaderId} at ${leader.store.address}: ${message}` }
+      return code === GrpcCode.failedPrecondition ? new LeaderMoved(named) : new CtlError(named)
+    })
+  )
   const untilMs = performance.now() + hashMs
   for (;;) {
     const hashes = yield* hashesOf(region, silent)
@@ -87,26 +92,30 @@ const check = Effect.fnUntraced(function* (region: PdRegion, silent: Silent) {
   }
 }, Effect.scoped)
 
-const checkedOf = (region: PdRegion, silent: Silent) => {
-  const leader_store_id = region.leader?.store_id ?? 0
-  return check(region, silent).pipe(
-    Effect.match({
-      onSuccess: (hashes): Checked => ({
-        region_id: region.id,
-        result: new Set(hashes.map(({ hash }) => hash)).size === 1 ? "equal" : "different",
-        leader_store_id,
-        hashes,
-        problem: null
-      }),
-      onFailure: ({ message }): Checked => ({
-        region_id: region.id,
-        result: "unchecked",
-        leader_store_id,
-        hashes: [],
-        problem: message
-      })
-    })
-  )
+/** The regions are listed once, and their leaders can move while earlier regions are checked. */
+const checkedOf = (listed: PdRegion, silent: Silent) => {
+  let region = listed
+  const attempts = Effect.gen(function* () {
+    for (let attempt = 1; attempt < attemptsMax; attempt++) {
+      const hashes = yield* Effect.catchTag(check(region, silent), "LeaderMoved", () => Effect.undefined)
+      if (hashes !== undefined) return hashes
+      yield* Effect.sleep(attemptPauseMs)
+      region = yield* (yield* pdApi).region(region.id)
+    }
+    return yield* check(region, silent)
+  })
+  const resultOf = (result: Checked["result"], hashes: Checked["hashes"], problem: Checked["problem"]): Checked => ({
+    region_id: region.id,
+    result,
+    leader_store_id: region.leader?.store_id ?? 0,
+    hashes,
+    problem
+  })
+  return Effect.match(attempts, {
+    onSuccess: (hashes) =>
+      resultOf(new Set(hashes.map(({ hash }) => hash)).size === 1 ? "equal" : "different", hashes, null),
+    onFailure: ({ message }) => resultOf("unchecked", [], message)
+  })
 }
 
 const noteOf = ({ hashes, leader_store_id, problem }: Checked): string => {
