@@ -95,3 +95,16 @@ test("local writes that are no burst wait for no turn of the event loop", async 
   expect(begun).toBe(200)
   await Promise.all(all)
 })
+
+test("a local write that fails gives up its place", async () => {
+  const paced = withoutChecks()
+  for (let i = 0; i < 300; i++) {
+    let hasBegun = false
+    const failing = paced(async () => {
+      hasBegun = true
+      throw new Error("refused")
+    }, true).catch(() => {})
+    expect(hasBegun).toBe(true)
+    await failing
+  }
+})

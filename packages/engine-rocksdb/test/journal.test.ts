@@ -1,12 +1,14 @@
 /** The journal in front of RocksDB: what a sync costs, and what an open finds after a crash. */
 import { expect, test } from "bun:test"
-import { copyFileSync, readdirSync, readFileSync, rmSync, statSync, truncateSync } from "node:fs"
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, truncateSync } from "node:fs"
 import { join } from "node:path"
 import { watchSyncs } from "@reefkv/disk/testing"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, copyRunningStore, dumpView, failureReason, runScoped } from "@reefkv/engine/testing"
+import { readJournal } from "@reefkv/engine-sqlite/internal"
 import { Effect, Logger } from "effect"
 import { engineFactory, makeRocksdbEngine, makeRocksdbStore, openRocksdbEngine } from "../src/index.ts"
+import { RocksdbJournal } from "../src/RocksdbJournal.ts"
 import { faultyBinding } from "./faultyBinding.ts"
 import { newPath } from "./temporary.ts"
 
@@ -161,3 +163,34 @@ test.each([true, false])(
       })
     )
 )
+
+test("both files keep their batches through several failed flushes", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      mkdirSync(directory, { recursive: true })
+      const recovered = { files: [], lastBatch: 0, storeId: "0".repeat(32) }
+      const journal = new RocksdbJournal({ directory, recovered, flush: Effect.fail("full"), fullBytes: () => 1 })
+      for (const n of [1, 2, 3]) {
+        journal.append([{ type: "put", cf: "default", key: bytes(n), value: bytes(n) }])
+        expect(yield* Effect.flip(journal.trim)).toBe("full")
+      }
+      yield* journal.close
+      const files = readJournal(join(directory, "data"), recovered.storeId, 0)
+      expect(files.flatMap(({ batches }) => batches)).toHaveLength(3)
+    })
+  ))
+
+test("a close that cannot reset the format version keeps the journal, so the store opens again", () =>
+  runScoped(
+    Effect.gen(function* () {
+      using syncs = watchSyncs()
+      const directory = yield* newPath
+      yield* Effect.gen(function* () {
+        yield* (yield* makeRocksdbStore({ directory })).engine.write(put(1), { sync: true })
+        syncs.failOnce(({ path }) => path.endsWith("format.creating"))
+      }).pipe(Effect.scoped, Effect.provide(Logger.layer([])))
+      expect(formatOf(directory)).toBe("2")
+      expect(lastOf((yield* makeRocksdbStore({ directory })).engine)).toBe(1)
+    })
+  ))

@@ -281,6 +281,15 @@ describe("the writes of one client to three stores", () => {
     expect(prewrite(false)).toEqual([21, 2])
   })
 
+  test("do not wait for writes that were lost with their stream", () => {
+    const { answer, put, sizes, stores } = setUpThree(21)
+    stores[1].lane.close()
+    stores[2].lane.close()
+    answer(0)
+    put(1)
+    expect(sizes()[0]).toEqual([21, 1])
+  })
+
   test("do not hold up a read", () => {
     const { put, sizes, stores, turn } = setUpThree(21)
     put(1)

@@ -101,6 +101,19 @@ describe("deadlines", () => {
       })
     ))
 
+  test("one that is deleted by another with the same time does not fire", () =>
+    withDeadlines((deadlines) =>
+      Effect.gen(function* () {
+        const [first, second] = [add(deadlines, 100), add(deadlines, 100)]
+        first.onDue = () => {
+          deadlines.delete(first)
+          deadlines.delete(second)
+        }
+        yield* TestClock.adjust(100)
+        expect([deadlines.size, second.rang]).toEqual([0, []])
+      })
+    ))
+
   test("a deleted one does not fire; one that was moved fires at its new time", () =>
     withDeadlines((deadlines) =>
       Effect.gen(function* () {

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { Engine } from "@reefkv/engine"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
-import { composeTimestamp } from "@reefkv/wire"
+import { composeTimestamp, pdpb } from "@reefkv/wire"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { makeScheduler, makeSingleStoreScheduler } from "../src/index.ts"
@@ -112,5 +112,41 @@ test("a cluster: a caller that is interrupted during the write leaves the same G
       yield* service.advanceTxnSafePoint(30n)
       yield* interruptInWrite(service.advanceGcSafePoint(20n))
       expect(yield* service.gcSafePoint).toBe(20n)
+    })
+  ))
+
+/** The report of a store that has no locks and no reads up to `ts`. */
+const report = (single, ts: bigint, historyMs: number) => {
+  const ranges = [pdpb.ResolvedRange.create({ resolvedTs: ts, safeTs: ts })]
+  return single.collecting(() => historyMs)(1, ts, pdpb.GcReport.create({ ranges }))
+}
+
+test("a safe point that a program has set is not lowered on disk by an earlier automatic one", () =>
+  run(
+    Effect.gen(function* () {
+      const disk = new MemoryDisk()
+      const before = yield* startOn(disk)
+      yield* TestClock.adjust(60_000)
+      const ts = yield* before.client.timestamp
+      yield* report(before, ts, 10_000)
+      expect(yield* before.client.gcSafePoint).toBe(composeTimestamp(50_000, 0))
+      yield* before.advanceTxnSafePoint(ts)
+      disk.crash()
+      expect(yield* (yield* startOn(disk)).advanceTxnSafePoint(0n)).toBe(ts)
+    })
+  ))
+
+test("the safe point of an idle store reaches its last timestamp, however short the last step is", () =>
+  run(
+    Effect.gen(function* () {
+      const single = yield* startOn(new MemoryDisk())
+      yield* TestClock.adjust(60_000)
+      const ts = yield* single.client.timestamp
+      yield* TestClock.adjust(9_900)
+      yield* report(single, ts, 10_000)
+      expect(yield* single.client.gcSafePoint).toBe(composeTimestamp(59_900, 0))
+      yield* TestClock.adjust(1_000)
+      yield* report(single, ts, 10_000)
+      expect(yield* single.client.gcSafePoint).toBe(ts)
     })
   ))
