@@ -61,6 +61,19 @@ test("in the first burst of a process, few local writes are open until many have
   expect(rounds).toEqual([16, 16, 16, 24, 36, 54, 81, 122, 183, 256, 256, 140])
 })
 
+test("the slow start goes on after a second in which only few writes have ended", async () => {
+  const checks: Array<() => void> = []
+  const paced = makePaced({ setImmediate, setTimeout: (check) => checks.push(check) })
+  const open: Array<() => void> = []
+  for (let i = 0; i < 1_000; i++) void paced(() => new Promise<void>((end) => open.push(end)), true)
+  await manyTurns()
+  for (const end of open.splice(0)) end()
+  await manyTurns()
+  for (let check = 0; check < 100; check++) checks.shift()?.()
+  await manyTurns()
+  expect(open).toHaveLength(16)
+})
+
 test("the slow start ends after a second in which the first writes wait for later ones", async () => {
   const checks: Array<() => void> = []
   const paced = makePaced({ setImmediate, setTimeout: (check) => checks.push(check) })

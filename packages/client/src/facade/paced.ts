@@ -30,7 +30,7 @@ const slowStartShare = 1 / 2
 /** At the limit, the interval of the checks for free places. */
 const checkMs = 10
 const checksPerSecond = 1_000 / checkMs
-/** The limit doubles if less than this share of it has ended in a second. */
+/** The limit doubles if the transactions of less than this share of the places have ended in a second. */
 const endedShareMin = 1 / 4
 
 /** `isLocal`: the transaction is a write of the library to an embedded store. */
@@ -73,7 +73,9 @@ export const makePaced = (timers: Timers): Paced => {
     isCheckDue = true
     if (checks === 0) ended = 0
     if (++checks === checksPerSecond) {
-      if (ended < limit * endedShareMin) limit *= 2
+      // A slow machine ends few local writes in a second, because few of them are open. That is no stall.
+      const places = areLocal[next] === true && open < limit ? localLimit() : limit
+      if (ended < places * endedShareMin) limit *= 2
       checks = 0
     }
     timers.setTimeout(() => {
