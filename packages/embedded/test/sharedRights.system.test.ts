@@ -16,7 +16,7 @@ import {
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { open } from "../../client/src/index.ts"
-import { startProcess, until } from "./sharingProcesses.ts"
+import { errorOf, startProcess, until } from "./sharingProcesses.ts"
 
 setDefaultTimeout(60_000)
 const root = mkdtempSync(join(tmpdir(), "reefkv-rights-"))
@@ -91,7 +91,7 @@ describe.skipIf(process.getuid?.() !== 0).concurrent("other users (skipped witho
     await using owner = await startAs(service, [team], 0)
     await using reader = await startAs(stranger, [], 0o022)
     await owner.open(directory)
-    await expect(reader.open(directory)).rejects.toMatchObject({
+    expect(await errorOf(reader.open(directory))).toMatchObject({
       reason: "refused",
       message: expect.stringContaining("writable for this user")
     })
@@ -116,7 +116,7 @@ describe.skipIf(process.getuid?.() !== 0).concurrent("other users (skipped witho
       writeFileSync(target, "of root", { mode: 0o644 })
       rmSync(join(directory, name), { recursive: true, force: true })
       symlinkSync(target, join(directory, name))
-      await expect(open(directory)).rejects.toThrow("root does not follow it")
+      expect((await errorOf(open(directory))).message).toContain("root does not follow it")
       expect([readFileSync(target, "utf8"), statSync(target).uid]).toEqual(["of root", 0])
     }
   )

@@ -14,6 +14,16 @@ export const until = async (isTrue) => {
   while (!(await isTrue())) await Bun.sleep(2)
 }
 
+/**
+ * The error of a call, for concurrent tests. Bun's `expect(call).rejects` waits in a nested event loop, in which the pipes of the
+ * other tests can lose an event and then stay unread.
+ */
+export const errorOf = (call) =>
+  call.then(
+    () => Promise.reject(new Error("the call has not failed")),
+    (error) => error
+  )
+
 export const isOwner = (kv) => kv.embedded.advanceClock(0)
 
 /** `run` calls a function in the process, with an object that keeps its state. The function cannot use variables of the test. */

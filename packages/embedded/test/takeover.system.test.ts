@@ -12,7 +12,7 @@ import { makeToolClient } from "../src/internal/index.ts"
 import { GuestConnection } from "../src/sharing/owner/GuestConnection.ts"
 import { Kind, Link } from "../src/sharing/protocol/Link.ts"
 import { decodeJson, encodeJson } from "../src/sharing/protocol/messages.ts"
-import { isOwner, openElsewhere, startProcess, until } from "./sharingProcesses.ts"
+import { errorOf, isOwner, openElsewhere, startProcess, until } from "./sharingProcesses.ts"
 
 setDefaultTimeout(60_000)
 const root = mkdtempSync(join(tmpdir(), "reefkv-takeover-"))
@@ -155,7 +155,7 @@ describe.concurrent("transactions", () => {
     await first.close()
     await using next = await open(directory)
     next.embedded.advanceClock(10_000)
-    await expect(next.transaction((txn) => txn.put("k", "other"), { timeoutMs: 300 })).rejects.toThrow()
+    expect(await errorOf(next.transaction((txn) => txn.put("k", "other"), { timeoutMs: 300 }))).toBeInstanceOf(Error)
     guest.child.kill("SIGCONT")
     await guest.run((self) => {
       self.finish()
@@ -181,7 +181,7 @@ describe.concurrent("transactions", () => {
     await using two = await openElsewhere(directory)
     const finishes = [await beginLocking(one, "1"), await beginLocking(two, "2")]
     owner.child.kill("SIGSTOP")
-    await expect(one.get("a", { timeoutMs: 3_500 })).rejects.toMatchObject({ reason: "deadline" })
+    expect(await errorOf(one.get("a", { timeoutMs: 3_500 }))).toMatchObject({ reason: "deadline" })
     const waiting = [append(two, "1"), append(one, "2")]
     await owner.kill()
     await append(one, "of the owner")
@@ -274,7 +274,7 @@ describe.concurrent("raw writes", () => {
     await goOn(20)
     owner.child.kill("SIGSTOP")
     const slow = one.compareAndSwap("slow", undefined, "1")
-    await expect(one.get("a", { timeoutMs: 300 })).rejects.toMatchObject({ reason: "deadline" })
+    expect(await errorOf(one.get("a", { timeoutMs: 300 }))).toMatchObject({ reason: "deadline" })
     owner.child.kill("SIGCONT")
     expect((await slow).swapped).toBe(true)
     await goOn(20)
@@ -310,7 +310,7 @@ describe.concurrent("raw writes", () => {
       }
     }).listen(join(directory, ".socket"))
     await using kv = await open(directory)
-    await expect(kv.compareAndSwap("k", undefined, "1")).rejects.toMatchObject({ reason: "undetermined" })
+    expect(await errorOf(kv.compareAndSwap("k", undefined, "1"))).toMatchObject({ reason: "undetermined" })
     expect(await kv.getString("k")).toBe("1")
   })
 })
