@@ -6,7 +6,9 @@ in docs/guide/test.md uses that one.
 """
 
 import asyncio
+import atexit
 import sys
+import time
 from importlib.metadata import version
 
 import failover
@@ -16,6 +18,9 @@ from cluster import Cluster
 from suite import Suite
 
 PROGRAMS = {"raw": raw.run, "transactions": transactions.run, "failover": failover.run}
+
+# The client's threads can crash Python if it exits directly after a call.
+atexit.register(time.sleep, 0.3)
 
 
 async def main(address, program):
