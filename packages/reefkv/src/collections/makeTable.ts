@@ -1,6 +1,6 @@
 /** Writes the rows of a collection. */
 import type { KvTransaction } from "@reefkv/client/facade"
-import { checkOptions } from "@reefkv/client/internal"
+import { checkOptions, localProcess } from "@reefkv/client/internal"
 import { join, type KeyPart, msOf, type Range, rowsOf, unpackKey } from "@reefkv/format"
 import { millisOf } from "../common/duration.ts"
 import { afterDeletes, CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
@@ -69,18 +69,22 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
 
   // With a synchronous schema, each call reaches `write` without a wait. So the writes begin in the order of their calls.
   // `write` and `putOne` do not await. A suspended function takes over 500 bytes, and a burst has one for each waiting call.
-  const write = <A>(body: (txn: KvTransaction, shape: Shape) => Promise<A>): Promise<A> =>
-    Promise.resolve(access.shapes.beforeWrite(definition)).then(() =>
-      access.write(async (txn) => {
-        const shape = await access.shapes.forWrite(definition)
-        txn.limitCommit(shape.limit)
-        try {
-          return await body(txn, shape)
-        } catch (error) {
-          throw withWayOut(error, definition)
-        }
-      })
-    )
+  type Body<A> = (txn: KvTransaction, shape: Shape) => Promise<A>
+  const begin = <A>(body: Body<A>): Promise<A> =>
+    access.write(async (txn) => {
+      const shape = await access.shapes.forWrite(definition)
+      txn.limitCommit(shape.limit)
+      try {
+        return await body(txn, shape)
+      } catch (error) {
+        throw withWayOut(error, definition)
+      }
+    })
+  const write = <A>(body: Body<A>): Promise<A> =>
+    Promise.resolve(access.shapes.beforeWrite(definition)).then(() => {
+      const turn = isOwn ? localProcess.paced.joinBacklog() : undefined
+      return turn === undefined ? begin(body) : turn.then(() => begin(body))
+    })
 
   const putRow = async (
     txn: RowStore,
