@@ -1,4 +1,3 @@
 /** The reports of a directory, for a program without the option `backup`. This entry loads no archive and no writer. */
 export { forgetReport, readReports } from "../service/reportFiles.ts"
 export { markUnattended } from "../service/unattended.ts"
-export { writerKeyOf, writersOfThread } from "../service/writersOfThread.ts"

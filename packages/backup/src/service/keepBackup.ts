@@ -15,7 +15,6 @@ import { runWriter } from "../writer/runWriter.ts"
 export const flushMsMax = 8_000
 const pauseMsMin = 500
 const pauseMsMax = 30_000
-const checkEveryMs = 250
 const flushCheckMs = 25
 /** A cluster that is starting fails some calls. That is reported only if it lasts. */
 const quietFailuresMax = 3
@@ -106,7 +105,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
     const started = yield* runWriter(endpoint, archive, { keepMs, onEvent })
     running = started
     // A writer stops if it finds an object of another one, such as the last object of the previous leader.
-    while (started.status().state !== "stopped") yield* Effect.sleep(checkEveryMs)
+    yield* started.stopped
     problem = report().problem ?? "the writer has stopped"
     stoppedAttempt = attempts
   }).pipe(
@@ -129,15 +128,9 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
   })
   yield* Effect.forkScoped(Effect.forever(Effect.andThen(attempt, pause)))
 
-  const flushOnce = Effect.suspend(() => {
-    const current = running
-    if (current === undefined) return Effect.succeed(false)
-    const replaced = Effect.gen(function* () {
-      while (running === current) yield* Effect.sleep(checkEveryMs)
-      return false
-    })
-    return Effect.raceFirst(Effect.isSuccess(current.flush), replaced)
-  })
+  const flushOnce = Effect.suspend(() =>
+    running === undefined ? Effect.succeed(false) : Effect.isSuccess(running.flush)
+  )
   const flush = Effect.gen(function* () {
     // No client can commit before the restore has finished.
     if (restore !== undefined) return undefined

@@ -1,15 +1,25 @@
 /**
  * The backup of an embedded database, in one of the processes that have opened it with the option. The directory's owner runs the
- * writer and saves its reports. A guest reads them, and starts the writer when it becomes the owner.
+ * writer and saves its reports. A guest asks the owner for the status and for a flush, and starts
+ * the writer when it becomes the owner.
  */
-import { type BackupReport, backupAsOf } from "@reefkv/wire/internal/backupReport"
-import { Clock, Effect, Scope, Semaphore } from "effect"
+import type { EmbeddedStore } from "@reefkv/client/embedded"
+import {
+  type BackupAnswer,
+  type BackupReport,
+  type BackupRequest,
+  backupAsOf
+} from "@reefkv/wire/internal/backupReport"
+import { Clock, Deferred, Effect, FiberHandle, Scope } from "effect"
+import { answerDeadline } from "../endpoint/schedulerCalls.ts"
 import { flushMsMax, type KeepOptions, type KeptBackup, keepBackup } from "./keepBackup.ts"
 import { ReportSaver } from "./ReportSaver.ts"
-import { readReports, requestFlush, takeFlushRequests, writeReport } from "./reportFiles.ts"
-import { writerKeyOf, writersOfThread } from "./writersOfThread.ts"
+import { createFlushFile, type FlushFile, flushFilesIn } from "./releasedFlush.ts"
+import { readReports, writeReport } from "./reportFiles.ts"
 
-const checkEveryMs = 250
+const checkEveryMs = 500
+/** If the owner is blocked for longer, a guest takes the saved report. */
+const statusMsMax = 1_000
 const closeCheckMs = 20
 /** An owner with the option reports within this time. If the report still says "closed", the owner lacks the option. */
 const ownerStartMs = 5_000
@@ -18,16 +28,15 @@ export interface DirectoryBackupOptions
   extends Pick<KeepOptions<never>, "archive" | "connect" | "keepMs" | "onNotice"> {
   /** Undefined for a database in memory. */
   readonly directory: string | undefined
-  readonly isOwner: () => boolean
-  /** Called several times a second. */
+  readonly embedded: EmbeddedStore
+  /** Called twice a second. */
   readonly onReport: (report: BackupReport) => void
   /** The files of the reports cannot be used. It is called once for each cause. */
   readonly onFailure: (error: unknown) => void
 }
 
 export interface DirectoryBackup {
-  report(): BackupReport
-  /** The same, but soon after the start it waits until the writer has accepted or refused the archive. */
+  /** Soon after the start it waits until the writer has accepted or refused the archive. */
   readonly settledReport: Effect.Effect<BackupReport>
   /** Call it before the scope closes. It waits until the archive has all commits, or returns the reason why it has not. */
   readonly finish: Effect.Effect<string | undefined>
@@ -36,7 +45,7 @@ export interface DirectoryBackup {
 export const keepDirectoryBackup = Effect.fnUntraced(function* (
   options: DirectoryBackupOptions
 ): Effect.fn.Return<DirectoryBackup, never, Scope.Scope> {
-  const { archive, directory } = options
+  const { archive, directory, embedded } = options
   const clock = yield* Clock.Clock
   const nowMs = () => clock.currentTimeMillisUnsafe()
   const writer = `process ${process.pid}`
@@ -58,41 +67,52 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
       return undefined
     }
   }
-  const place = directory && writerKeyOf(directory)
   const writerScope = yield* Scope.fork(yield* Effect.scope)
 
-  const start = Effect.gen(function* () {
-    if (place !== undefined) writersOfThread.add(place)
-    // It runs after the writer has stopped.
-    yield* Effect.addFinalizer(() => Effect.sync(() => place !== undefined && writersOfThread.delete(place)))
+  const answerOf = (own: KeptBackup, request: BackupRequest): Effect.Effect<BackupAnswer> =>
+    Effect.map(request === "flush" ? own.flush : Effect.undefined, (unsentBecause) => {
+      withFiles(() => saver.save(own.report(), { isUrgent: request === "flush" }))
+      return { report: saver.continued(own.report()), unsentBecause }
+    })
+  const startIfOwner = Effect.gen(function* () {
+    const slot = embedded.backupSlot?.()
+    if (slot === undefined || slot.answer !== undefined || kept !== undefined) return
+    // The slot is filled in the same step in which it was found free, and is emptied after the writer has stopped.
+    const ready = Deferred.makeUnsafe<KeptBackup>()
+    const closed = Deferred.makeUnsafe<"no-writer">()
+    slot.answer = (request) =>
+      Effect.raceFirst(
+        Deferred.await(closed),
+        Effect.flatMap(Deferred.await(ready), (own) => answerOf(own, request))
+      )
+    yield* Effect.addFinalizer(() => {
+      slot.answer = undefined
+      return Deferred.succeed(closed, "no-writer" as const)
+    })
     const started = yield* keepBackup({ ...options, source: "option", writer })
     yield* Effect.addFinalizer(() =>
       Effect.sync(() =>
         withFiles(() => saver.save({ ...started.report(), state: "stopped", ...end }, { isUrgent: true }))
       )
     )
-    if (directory !== undefined)
-      yield* Effect.forkScoped(Effect.forever(Effect.delay(answerGuests(directory, started), checkEveryMs)))
     kept = started
+    yield* Deferred.succeed(ready, started)
   }).pipe(Scope.provide(writerScope), Effect.provideService(Clock.Clock, clock), Effect.uninterruptible)
-  const oneAtATime = Semaphore.makeUnsafe(1)
-  const startIfOwner = oneAtATime.withPermit(
-    Effect.suspend(() => {
-      const isTaken = kept !== undefined || (place !== undefined && writersOfThread.has(place))
-      return !isTaken && options.isOwner() ? start : Effect.void
-    })
-  )
 
-  const answerGuests = Effect.fnUntraced(function* (shared: string, own: KeptBackup) {
-    const answer = withFiles(() => takeFlushRequests(shared))
-    if (answer === undefined || (yield* own.flush) !== undefined) return
-    withFiles(() => saver.save(own.report(), { isUrgent: true }))
-    withFiles(answer)
-  })
+  /** An owner that does not answer counts as one without a writer. Its saved report then says for how long it has been silent. */
+  const ask = (request: BackupRequest, msMax: number) =>
+    Effect.flatMap(
+      answerDeadline,
+      (deadlineMs) =>
+        embedded.parts.at(-1)?.pd.askBackupWriter?.(request, deadlineMs) ?? Effect.succeed("no-writer" as const)
+    ).pipe(
+      Effect.timeout(msMax),
+      Effect.orElseSucceed(() => "no-writer" as const)
+    )
 
-  const guestReport = (shared: string): BackupReport => {
+  const guestReport = (shared: string, answered: BackupReport | undefined): BackupReport => {
     otherArchive = undefined
-    const saved = withFiles(() => readReports(shared))?.find(({ source }) => source === "option")
+    const saved = answered ?? withFiles(() => readReports(shared))?.find(({ source }) => source === "option")
     if (saved !== undefined && saved.is_complete !== true) {
       unattendedSinceMs = nowMs()
       const current = backupAsOf(saved, nowMs())
@@ -116,13 +136,25 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
     withFiles(() => writeReport(shared, stopped))
     return backupAsOf(stopped, nowMs())
   }
-  const report = (): BackupReport =>
-    kept === undefined ? guestReport(directory ?? "") : saver.continued(kept.report())
+  const report = Effect.gen(function* () {
+    if (kept !== undefined) return saver.continued(kept.report())
+    const answer = yield* ask("status", statusMsMax)
+    return guestReport(directory ?? "", typeof answer === "string" ? undefined : answer.report)
+  })
 
-  const check = Effect.map(startIfOwner, () => {
+  const runOnce = yield* FiberHandle.makeRuntime<never, never, void>()
+  const answerFlushFiles = (shared: string, own: KeptBackup): void => {
+    const files = withFiles(() => flushFilesIn(shared)) ?? []
+    if (files.length === 0) return
+    const flush = Effect.map(answerOf(own, "flush"), ({ unsentBecause }) => {
+      if (unsentBecause === undefined) for (const file of files) withFiles(file.remove)
+    })
+    runOnce(flush, { onlyIfMissing: true })
+  }
+  const check = Effect.map(Effect.andThen(startIfOwner, report), (now) => {
     const own = kept
     if (own !== undefined) withFiles(() => saver.save(own.report()))
-    const now = report()
+    if (own !== undefined && directory !== undefined) answerFlushFiles(directory, own)
     // Between two owners the report is that of the last one.
     const isKnown = own !== undefined || now.state !== "stopped" || otherArchive !== undefined
     if (isKnown || nowMs() - openedMs >= ownerStartMs) options.onReport(now)
@@ -132,18 +164,23 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
 
   /** Returns early if this process becomes the owner. */
   const askOwner = Effect.fnUntraced(function* (shared: string) {
-    const request = withFiles(() => requestFlush(shared))
-    if (request === undefined) return "the owner of the directory cannot be asked to send them"
-    yield* Effect.addFinalizer(() => Effect.sync(() => withFiles(request.cancel)))
-    for (let waitedMs = 0; kept === undefined && !request.isDone(); waitedMs += closeCheckMs) {
-      const { problem, state } = report()
-      if (waitedMs >= (state === "stopped" ? ownerStartMs : flushMsMax))
+    let file: FlushFile | undefined
+    yield* Effect.addFinalizer(() => Effect.sync(() => withFiles(() => file?.remove())))
+    const began = clock.monotonicTimeNanosUnsafe()
+    const waitedMs = (): number => Number(clock.monotonicTimeNanosUnsafe() - began) / 1e6
+    while (kept === undefined) {
+      const answer = yield* ask("flush", flushMsMax + checkEveryMs - waitedMs())
+      const flushed = typeof answer === "string" ? undefined : answer
+      const { problem, state } = guestReport(shared, flushed?.report)
+      // An owner with another option has sent the changes to its own archive.
+      if (flushed !== undefined || file?.exists() === false)
+        return otherArchive === undefined ? flushed?.unsentBecause : problem
+      if (answer === "unsupported") file ??= withFiles(() => createFlushFile(shared))
+      if (waitedMs() >= (state === "stopped" ? ownerStartMs : flushMsMax))
         return problem ?? "the owner of the directory has not sent them in time"
       yield* Effect.delay(startIfOwner, closeCheckMs)
     }
-    // The owner has sent the changes to its own archive.
-    const { problem } = report()
-    return otherArchive === undefined ? undefined : problem
+    return undefined
   }, Effect.scoped)
 
   const finish = Effect.gen(function* () {
@@ -162,10 +199,10 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
   })
   const settledReport = Effect.gen(function* () {
     for (let waitedMs = 0; ; waitedMs += closeCheckMs) {
-      const now = report()
+      const now = yield* report
       if (now.state !== "starting" || Math.max(waitedMs, nowMs() - openedMs) > ownerStartMs) return now
       yield* Effect.sleep(closeCheckMs)
     }
   })
-  return { report, settledReport, finish }
+  return { settledReport, finish }
 })

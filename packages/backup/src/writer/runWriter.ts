@@ -8,7 +8,7 @@
  */
 import type { Archive } from "@reefkv/archive/internal"
 import { isRangeDeletion } from "@reefkv/client/internal"
-import { Cause, Clock, Effect, type Scope } from "effect"
+import { Cause, Clock, Effect, Fiber, type Scope } from "effect"
 import { type BackupError, messageOf } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { abandonable } from "./abandonable.ts"
@@ -27,6 +27,8 @@ const gapPauseMs = 1_000
 
 export interface Writer {
   status(): BackupStatus
+  /** Returns when the writer has stopped. */
+  readonly stopped: Effect.Effect<void>
   /**
    * Returns when the archive can restore all that had committed before the call. So it waits for a first base, and through an outage.
    * For an embedded database it also waits for a base if raw keys have changed. It fails only if the writer has stopped.
@@ -167,6 +169,8 @@ export const runWriter = Effect.fnUntraced(function* (
       state.stop(message)
       state.emit("stopped", message)
     })
-  yield* Effect.forkScoped(Effect.catchCause(abandonable(keepWriting({ endpoint, archive, state })), onEnd))
-  return { status: () => state.status(), flush: state.flush }
+  const fiber = yield* Effect.forkScoped(
+    Effect.catchCause(abandonable(keepWriting({ endpoint, archive, state })), onEnd)
+  )
+  return { status: () => state.status(), stopped: Effect.asVoid(Fiber.await(fiber)), flush: state.flush }
 })

@@ -13,7 +13,7 @@ import {
 } from "@reefkv/network-client/internal"
 import { Effect, Layer, type Scope } from "effect"
 import type { EmbeddedEngine } from "../directory/engines.ts"
-import { type HostOptions, openHost, type PeekedTime } from "../host/Host.ts"
+import { type BackupSlot, type HostOptions, openHost, type PeekedTime } from "../host/Host.ts"
 import { clientsOf, type StorePart } from "../inProcess/StorePart.ts"
 import { ownedAlone, useDirectory } from "../sharing/open/directories.ts"
 import { historyMsDefault } from "../sharing/owner/RememberedHistory.ts"
@@ -44,6 +44,8 @@ export interface EmbeddedStore {
   readonly advanceClock: (ms: number) => boolean
   /** False while another process or thread owns the directory. An owner stays the owner. */
   readonly isOwner?: () => boolean
+  /** Undefined if this process does not own the directory. */
+  readonly backupSlot?: () => BackupSlot | undefined
   /** For background work that must not write while the store is idle. Undefined if this process does not own the directory. */
   readonly peekTime?: () => PeekedTime | undefined
 }
@@ -87,6 +89,10 @@ const openClient = Effect.fnUntraced(function* (
     parts,
     holdHistory: Effect.acquireRelease(changeHolds(1), () => changeHolds(-1)),
     isOwner: () => access()?.role === "owner",
+    backupSlot: () => {
+      const now = access()
+      return now?.role === "owner" ? now.parts.at(-1)?.backupSlot : undefined
+    },
     peekTime: () => {
       const now = access()
       return now?.role === "owner" ? now.parts.at(-1)?.peekTime() : undefined

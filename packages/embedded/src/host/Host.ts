@@ -5,6 +5,7 @@
  *    start: checks ─▶ engines ─▶ scheduler ─▶ router and store (bootstraps a cluster, or opens the existing one) ─▶ commands
  *    close: commands ─▶ store ─▶ scheduler ─▶ engines
  */
+
 import { join } from "node:path"
 import {
   defaultStoreConfig,
@@ -20,6 +21,7 @@ import { KvError } from "@reefkv/network-client/internal"
 import { MachineTime, makeEmbeddedTime, makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
 import { assembleStore, type Storage } from "@reefkv/storage"
 import { metapb, type pdpb, type StoreId } from "@reefkv/wire"
+import type { BackupAnswer, BackupRequest } from "@reefkv/wire/internal/backupReport"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
 import { admit, type EmbeddedVersion } from "../directory/admit.ts"
 import { type EmbeddedEngine, type EngineLayers, engineLayers, makeParts } from "../directory/engines.ts"
@@ -63,7 +65,13 @@ export interface PeekedTime {
   readonly nowMs: number
 }
 
+/** Several `open` calls of one thread can own a store. The one that fills this slot runs the writer of the backup. */
+export interface BackupSlot {
+  answer: ((request: BackupRequest) => Effect.Effect<BackupAnswer | "no-writer">) | undefined
+}
+
 export interface HostedPart extends StorePart {
+  readonly backupSlot: BackupSlot
   readonly storeId: StoreId
   readonly storage: Storage
   /** Moves the time of timestamps and TTLs ahead. */
@@ -173,9 +181,11 @@ const start = Effect.fnUntraced(function* (
   yield* Effect.forkScoped(Effect.forever(Effect.andThen(idleness.pause(checkClockEveryMs), checkClock)))
   yield* Effect.forkScoped(new SmallRegions(router, apiVersion, defaultStoreConfig).mergeAtIntervals)
   const pd = makeInProcessPd(storeId, router, scheduler, damage)
+  const backupSlot: BackupSlot = { answer: undefined }
   return {
     apiVersion,
-    pd,
+    pd: { ...pd, askBackupWriter: (request) => backupSlot.answer?.(request) ?? Effect.succeed("no-writer") },
+    backupSlot,
     stores: makeInProcessStores(
       storeId,
       sharing ? withLongerLocks(storage, () => sharing.outageMs()) : storage,

@@ -2,10 +2,12 @@
  * The client of the scheduler (PD): requests regions, stores and timestamps from the leader, which a PdConnection finds. Each
  * call has a deadline, and failures before it are retried with the `scheduler` backoff.
  */
+
 import { GrpcCode, GrpcError, isDenial, type TokenSource } from "@reefkv/grpc"
 import { TokenRetries } from "@reefkv/grpc/internal"
 import { foreignMember, isTransient, type PdConnection, type PdLeader } from "@reefkv/pd-client"
 import { type ClusterId, type Method, type metapb, pdpb, type RegionId, type StoreId, services } from "@reefkv/wire"
+import type { BackupAnswer, BackupRequest } from "@reefkv/wire/internal/backupReport"
 import { Clock, Effect, FiberSet, Random, Result, Scheduler, type Scope } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
@@ -70,6 +72,11 @@ export interface PdClient {
     request: pdpb.UpdateBackupStateRequest,
     deadlineMs: number
   ) => Effect.Effect<ReadonlyArray<pdpb.BackupRecord>, KvError>
+  /** Only an embedded store has it. `unsupported`: the directory's owner is of an earlier release. */
+  readonly askBackupWriter?: (
+    request: BackupRequest,
+    deadlineMs: number
+  ) => Effect.Effect<BackupAnswer | "no-writer" | "unsupported", KvError>
   /** Calls any other method. The request's header is filled in. */
   readonly call: <Request extends { header: pdpb.RequestHeader | undefined }, Response>(
     method: Method<Request, Response>,

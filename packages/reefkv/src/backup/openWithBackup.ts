@@ -21,7 +21,6 @@ import { guarded, type OnEvent } from "../common/events.ts"
 import { BackupAlarm, statusOf } from "./BackupAlarm.ts"
 import type { BackupOptions, BackupStatus } from "./BackupOptions.ts"
 import { checkBackup } from "./checkBackup.ts"
-import { isOwner } from "./statusReaders.ts"
 
 type Store = Awaited<ReturnType<typeof open>>
 
@@ -91,7 +90,7 @@ export const openWithBackup = async (
         connect,
         directory,
         keepMs,
-        isOwner: () => isOwner(store),
+        embedded: store.embedded,
         onReport: (report) => alarm.check(statusOf(report, "directory"), performance.now()),
         onNotice: ({ isWarning, message }: BackupNotice) =>
           tell({ type: isWarning ? "backup-gap" : "backup-base", message: terminalLine(message) }),

@@ -1,5 +1,5 @@
 /** `open` without the option `backup`, of a directory that has had a continuous backup. Other directories never load this file. */
-import { markUnattended, readReports, writerKeyOf, writersOfThread } from "@reefkv/backup/internal/reports"
+import { markUnattended, readReports } from "@reefkv/backup/internal/reports"
 import { backupAsOf } from "@reefkv/wire/internal/backupReport"
 import { errorIn } from "../common/errors.ts"
 import { mainReport, statusOf } from "./BackupAlarm.ts"
@@ -11,11 +11,10 @@ import type { BackupStatus } from "./BackupOptions.ts"
  */
 export const readDirectoryStatus = (
   directory: string,
-  { isClosing, isOwner }: { readonly isClosing: boolean; readonly isOwner: boolean }
+  { hasNoWriter, isClosing }: { readonly isClosing: boolean; readonly hasNoWriter: boolean }
 ): BackupStatus | undefined => {
   try {
     const problem = `process ${process.pid} has opened the directory without the option backup`
-    const hasNoWriter = isOwner && !writersOfThread.has(writerKeyOf(directory))
     // While this process closes, the next owner may already have started the writer.
     if (isClosing) markUnattended(directory, problem, { onlyIfClosed: true })
     else if (hasNoWriter) markUnattended(directory, problem)

@@ -11,7 +11,10 @@ export type ReadBackupStatus = () => Promise<BackupStatus | undefined>
 /** The folder is that of `reportFiles.ts` in the package `backup`. */
 const hasBackupReports = (directory: string): boolean => existsSync(join(directory, "scheduler", "backups"))
 
-export const isOwner = ({ embedded }: { readonly embedded: EmbeddedStore }): boolean => embedded.isOwner?.() === true
+const ownsWithoutWriter = (embedded: EmbeddedStore): boolean => {
+  const slot = embedded.backupSlot?.()
+  return slot !== undefined && slot.answer === undefined
+}
 
 export const clusterReader = (options: Pick<NetworkClientOptions, "endpoints" | "tls" | "token">): ReadBackupStatus => {
   let read: ReadBackupStatus | undefined
@@ -46,7 +49,7 @@ export const withoutBackup = async <Store extends { readonly embedded: EmbeddedS
     hasBackupReports(directory)
       ? (await import("./readDirectoryStatus.ts")).readDirectoryStatus(directory, {
           isClosing,
-          isOwner: isOwner(store)
+          hasNoWriter: ownsWithoutWriter(store.embedded)
         })
       : undefined
   const backupStatus = () => read(false)

@@ -144,3 +144,12 @@ export const findBackupProblem = (report: BackupReport, place: "cluster" | "dire
     "Check the speed of the archive, and look for a region without a leader or a transaction that stays open."
   )
 }
+
+/** What a process can ask of the writer in a directory's owner. `flush` is answered when the archive has all earlier commits. */
+export type BackupRequest = "status" | "flush"
+
+export interface BackupAnswer {
+  readonly report: BackupReport
+  /** Why a flush has failed. */
+  readonly unsentBecause?: string | undefined
+}

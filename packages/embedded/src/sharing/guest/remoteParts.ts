@@ -157,7 +157,9 @@ const pdOf = (owner: OwnerConnection, part: number, clusterId: bigint, welcome: 
       return Effect.sync(() => owner.forget(id))
     })
   // `timestampAtOnce` always fails: it has no deadline, so it would wait forever for an owner that is stopped.
-  const pd = forwardedPd(clusterId, askOwner, (_, onFail) => onFail())
+  const forwarded = forwardedPd(clusterId, askOwner, (_, onFail) => onFail())
+  if (welcome.answersForBackup === true) return forwarded
+  const pd: PdClient = { ...forwarded, askBackupWriter: () => Effect.succeed("unsupported") }
   if (welcome.keepsBackupState === true) return pd
   const message = `process ${welcome.pid} owns this directory with an earlier release of reefkv, which cannot record a backup or a restore: close that process first`
   return {

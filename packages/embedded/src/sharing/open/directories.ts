@@ -27,7 +27,7 @@ interface Entry {
 }
 
 /** On the global object, because hot reload evaluates this module again. Change the number with `Entry` or anything in it. */
-const key = Symbol.for("reefkv/directories/1")
+const key = Symbol.for("reefkv/directories/2")
 const entries = (): Map<string, Entry> => {
   const holder: typeof globalThis & { [key]?: Map<string, Entry> } = globalThis
   holder[key] ??= new Map()

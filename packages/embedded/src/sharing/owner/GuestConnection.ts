@@ -124,7 +124,14 @@ export class GuestConnection {
       clusterId: pd.clusterId,
       storeId
     }))
-    const welcome: Welcome = { protocol, pid: process.pid, takesArrivals: true, keepsBackupState: true, parts }
+    const welcome: Welcome = {
+      protocol,
+      pid: process.pid,
+      takesArrivals: true,
+      keepsBackupState: true,
+      answersForBackup: true,
+      parts
+    }
     this.link.send(Kind.hello, 0, 0, encodeJson(welcome))
     this.state = "leaving"
     if (kind === Kind.hello && decodeJson<Hello>(body).protocol === protocol) this.state = "served"

@@ -21,7 +21,8 @@ const methods: Record<PdMethod, true> = {
   advanceTxnSafePoint: true,
   gcSafePoint: true,
   advanceGcSafePoint: true,
-  updateBackupState: true
+  updateBackupState: true,
+  askBackupWriter: true
 }
 
 export const isPdMethod = (name: string): name is PdMethod => Object.hasOwn(methods, name)

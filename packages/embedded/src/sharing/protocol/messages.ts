@@ -15,6 +15,8 @@ export interface Welcome {
   readonly takesArrivals?: true
   /** The owner's scheduler has the methods `updateBackupState` and `raiseTimestamps`. An owner of an earlier release would end the connection. */
   readonly keepsBackupState?: true
+  /** The owner's scheduler has the method `askBackupWriter`. */
+  readonly answersForBackup?: true
   readonly parts: ReadonlyArray<{
     readonly apiVersion: EmbeddedVersion
     readonly clusterId: bigint
