@@ -8,6 +8,7 @@
 import { createHash } from "node:crypto"
 import { hex } from "@reefkv/wire"
 import { Result, Schema } from "effect"
+import { Holder } from "./Holder.ts"
 
 const format = 1
 const magic = 0x524b564c
@@ -43,6 +44,7 @@ const Head = Schema.Struct({
   keyspace: Schema.optionalKey(Schema.String),
   /** A random id that a writer chooses at each start. See writer/marks.ts. */
   run: Schema.String,
+  holder: Schema.optionalKey(Holder),
   /** The checksum of the object before; empty in the first. */
   previous: Schema.String,
   /** The `to` of the object before. It is higher only after a gap. */

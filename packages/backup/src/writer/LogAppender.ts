@@ -140,6 +140,7 @@ export class LogAppender implements Timeline {
           cluster: String(endpoint.clusterId),
           ...(endpoint.data.form.keyspace && { keyspace: endpoint.data.form.keyspace.name }),
           run: this.run,
+          ...(state.options.tenure && { holder: state.options.tenure.holderFor(number) }),
           previous: last.sha256,
           from: from ?? last.to,
           to,
@@ -167,6 +168,7 @@ export class LogAppender implements Timeline {
       this.bases = catalog ?? this.bases
       this.untilTs = to
       state.onTimeline({ last: head, bases: this.bases })
+      state.options.tenure?.onObject({ last: head, bases: this.bases })
       if (!hasWritten) yield* state.retrying("log", this.removeOldMarks(head), isFinal)
     }
   )

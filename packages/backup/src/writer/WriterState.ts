@@ -4,6 +4,7 @@ import { type Clock, Deferred, Effect, Random, Result } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import { restorableOf, type Timeline } from "../log/Timeline.ts"
 import type { BackupStatus, WriterEvent } from "./BackupStatus.ts"
+import type { TenureHooks } from "./TenureHooks.ts"
 
 const firstPauseMs = 200
 const pauseMsMax = 10_000
@@ -18,6 +19,7 @@ export interface WriterOptions {
   /** Called when the state, the problem or the restorable times have changed. */
   readonly onStatus?: (status: BackupStatus) => void
   readonly onEvent?: (event: WriterEvent) => void
+  readonly tenure?: TenureHooks
 }
 
 /** The parts of the writer that fail and recover independently, the most important first. */

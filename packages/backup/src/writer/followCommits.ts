@@ -37,8 +37,9 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
       log.runningBaseTs = undefined
     })
   )
+  const isObjectDue = (): boolean => state.options.tenure?.isObjectDue() === true
   const isUrgent = (): boolean =>
-    feed.hasFailed() || schedule.hasNews || [...state.flushes].some(({ ts }) => ts === undefined)
+    feed.hasFailed() || isObjectDue() || schedule.hasNews || [...state.flushes].some(({ ts }) => ts === undefined)
   let sentMs = Number.NEGATIVE_INFINITY
   /** Since when the writer waits for the stores' next commits. */
   let readingSinceMs = state.monotonicMs()
@@ -76,7 +77,7 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
     const catalog = kept === log.bases ? undefined : kept
     const due = flushes.filter((flush) => flush.ts !== undefined && flush.ts <= untilTs)
     if (added !== undefined) log.baseLogBytes = added.logBytes
-    if (changes.length > 0 || catalog !== undefined || (due.length > 0 && hasWrittenSinceFlush)) {
+    if (changes.length > 0 || catalog !== undefined || isObjectDue() || (due.length > 0 && hasWrittenSinceFlush)) {
       yield* log.append({ changes, to: untilTs, catalog })
       hasWrittenSinceFlush = due.length === 0
     }

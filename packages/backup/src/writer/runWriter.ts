@@ -101,7 +101,7 @@ const runOnce = Effect.fnUntraced(function* (parts: WriterParts, onJoined: (log:
   const { gap, isRestored, log, loss } = yield* state.retrying("log", joinArchive(parts), isFinal)
   if (gap !== undefined) yield* beginAfterGap(parts, log, gap)
   // This object fences the old database, and keeps the writes of the restore out of the log.
-  else if (isRestored) yield* log.append({ to: log.untilTs })
+  else if (isRestored || state.options.tenure !== undefined) yield* log.append({ to: log.untilTs })
   else state.onTimeline({ last: log.last, bases: log.bases })
   if (loss !== undefined) state.emit("gap", loss)
   onJoined(log)
@@ -159,7 +159,7 @@ export const runWriter = Effect.fnUntraced(function* (
   endpoint: BackupEndpoint,
   archive: Archive,
   options: WriterOptions
-): Effect.fn.Return<Writer, never, Scope.Scope> {
+): Effect.fn.Return<Writer & Pick<WriterState, "wake">, never, Scope.Scope> {
   const state = new WriterState(archive.name, yield* Clock.Clock, options)
   yield* Effect.addFinalizer(() => Effect.sync(() => state.stop("the backup was closed")))
   const onEnd = (cause: Cause.Cause<WriterError>) =>
@@ -172,5 +172,10 @@ export const runWriter = Effect.fnUntraced(function* (
   const fiber = yield* Effect.forkScoped(
     Effect.catchCause(abandonable(keepWriting({ endpoint, archive, state })), onEnd)
   )
-  return { status: () => state.status(), stopped: Effect.asVoid(Fiber.await(fiber)), flush: state.flush }
+  return {
+    status: () => state.status(),
+    stopped: Effect.asVoid(Fiber.await(fiber)),
+    flush: state.flush,
+    wake: state.wake
+  }
 })

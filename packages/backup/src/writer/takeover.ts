@@ -27,12 +27,17 @@ const Restored = Schema.fromJsonString(
     content: Schema.String,
     /** The restored moment. */
     target: Schema.BigIntFromString,
+    /** The number of the last object that the restore has seen. */
+    number: Schema.optionalKey(Schema.Int),
     hasNewest: Schema.Boolean,
     isAutomatic: Schema.Boolean,
     /** A timestamp of the restored database after the last write of the restore. */
     endTs: Schema.BigIntFromString
   })
 )
+
+export const decodeRestored = (text: string | undefined) =>
+  Option.getOrUndefined(Schema.decodeUnknownOption(Restored)(text))
 
 /** It stays the same if objects without changes are added, as by a `close` or by retention. */
 const contentOf = ({ bases, last }: Timeline): string => `${last.logBytes}/${bases.at(-1)?.timestamp}`
@@ -53,7 +58,7 @@ export const markRestored = Effect.fnUntraced(function* (
   const hasNewest = timeline.bases.every((base) => endOf(timeline, base) <= target)
   // A restore that is continued keeps its moment, although the archive may have gone on.
   const content = hasNewest || hasTime ? contentOf(timeline) : ""
-  const mark = { content, target, hasNewest, isAutomatic, endTs: yield* data.timestamp }
+  const mark = { content, target, number: timeline.last.number, hasNewest, isAutomatic, endTs: yield* data.timestamp }
   yield* records.set(restoredName(timeline.last.log), Schema.encodeSync(Restored)(mark))
 })
 
@@ -65,12 +70,14 @@ export type Takeover =
 
 /** Undefined if the database was not restored from this archive. */
 export const planTakeover = Effect.fnUntraced(function* (
-  { archive, endpoint: { noun } }: WriterParts,
+  { archive, endpoint: { noun }, state }: WriterParts,
   marks: Marks,
   timeline: Timeline
 ): Effect.fn.Return<Takeover | undefined, WriterError> {
   const { last } = timeline
-  const mark = Option.getOrUndefined(Schema.decodeUnknownOption(Restored)(marks.restoredText(last.log)))
+  const planned = state.options.tenure?.takeover?.(timeline)
+  if (planned !== undefined) return planned
+  const mark = decodeRestored(marks.restoredText(last.log))
   if (mark === undefined) return undefined
   const reason = `a restored ${noun} has taken over the archive`
   if (mark.content !== contentOf(timeline)) {

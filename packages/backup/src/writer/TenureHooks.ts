@@ -1,0 +1,15 @@
+import type { Holder } from "../log/Holder.ts"
+import type { Timeline } from "../log/Timeline.ts"
+import type { Takeover } from "./takeover.ts"
+
+/** How a handover steers the writer of a database with `restoreIfEmpty`. */
+export interface TenureHooks {
+  /** For a database that has followed the log. It replaces the rules of takeover.ts. */
+  readonly takeover: ((timeline: Timeline) => Takeover) | undefined
+  /** The field `holder` of the object that the writer is about to create. */
+  holderFor(number: number): Holder
+  /** True if the writer must create an object at once, also without changes. */
+  isObjectDue(): boolean
+  /** The writer has created the last object of this timeline. */
+  onObject(timeline: Timeline): void
+}
