@@ -1,4 +1,4 @@
-/** Three lives, one from each release's data, which share the episodes among them. See README.md. */
+/** Four lives, one from each release's data, which share the episodes among them. See README.md. */
 import { expect, test } from "bun:test"
 import { live } from "./live.ts"
 import { episodeNames } from "./plan.ts"
@@ -6,7 +6,8 @@ import { episodeNames } from "./plan.ts"
 const lives = [
   { seed: 1, origin: "306224a8/embedded-killed", episodes: ["collect", "killGuest", "expire", "backup", "restart"] },
   { seed: 2, origin: "646aee5a/embedded-killed", episodes: ["copy", "audit", "killOwner", "poison"] },
-  { seed: 3, origin: "4f46eaab/aged-killed", episodes: ["deploys", "jobs", "closeOwner", "timeout"] }
+  { seed: 3, origin: "4f46eaab/aged-killed", episodes: ["deploys", "jobs", "closeOwner", "timeout"] },
+  { seed: 4, origin: "8d504068/aged-killed", episodes: ["backup", "closeOwner"] }
 ]
 
 test("the lives have all episodes", () => {

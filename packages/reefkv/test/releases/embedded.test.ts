@@ -69,7 +69,7 @@ test.each(archivesOf("aged"))(
     using files = await unpack(archive)
     await using db = await reefkv.open(join(files.directory, "store"))
     expect(await pairsIn(db.raw)).toEqual(rawPairs)
-    await expectAged(db)
+    await expectAged(db, archive)
   }
 )
 

@@ -6,7 +6,7 @@ const defined = agedDefinitions(reefkv)
 const valuesOf = async (list) => (await list.toArray()).map(([, value]) => value)
 
 /** Reads what `writeAged` has written, and works off its messages. */
-export const expectAged = async (db) => {
+export const expectAged = async (db, archive: string) => {
   const table = db.in(defined.people)
   expect(await table.list().toArray()).toEqual(people.map((person, i) => [[i], person]))
   expect(await valuesOf(table.listBy("joined"))).toEqual(people.toReversed())
@@ -31,5 +31,7 @@ export const expectAged = async (db) => {
   })
   await all.promise
   await consumer.stop()
-  expect(attempts).toEqual({ running: 2, waiting: 1, dead: 1 })
+  // From 8d504068 on, `close` gives a running job back without counting its attempt. The nodes' client was closed too.
+  const wasGivenBack = !archive.startsWith("4f46eaab") && !archive.endsWith("aged-killed")
+  expect(attempts).toEqual({ running: wasGivenBack ? 1 : 2, waiting: 1, dead: 1 })
 }

@@ -9,6 +9,7 @@ import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 import { parseArgs } from "node:util"
 import { writeAged } from "./agedSample.ts"
+import { archiveKey, writeContinuous } from "./continuousSample.ts"
 import { firstPort, nodes } from "./nodeAddresses.ts"
 import { splitKey, writeCollections, writeRaw, writeTxn } from "./sample.ts"
 
@@ -218,6 +219,15 @@ for (const end of hasNodes ? ["stopped", "killed"] : []) {
     await writeAged(db, reefkv)
     await Promise.all([db.close(), kv.close()])
     await Promise.all(started.map((node) => (end === "killed" ? node.kill() : node.stop())))
+    pack(directory)
+  })
+}
+
+for (const kind of has("packages/archive") ? ["plain", "encrypted"] : []) {
+  await archive(`continuous-${kind}`, async (directory, pack) => {
+    const backup = { to: join(directory, "archive"), ...(kind === "encrypted" && { key: archiveKey }) }
+    const between = await writeContinuous(await load("reefkv/src/index.ts"), join(directory, "store"), backup)
+    writeFileSync(join(directory, "between"), between.toISOString())
     pack(directory)
   })
 }

@@ -41,7 +41,7 @@ test.each(archivesOf("nodes"))(
       // The other keys are those of the collections.
       expect(await pairsIn(kv.snapshot())).toEqual(expect.arrayContaining(txnPairs))
       await using db = await reefkv.connect(endpoints, options)
-      await expectAged(db)
+      await expectAged(db, archive)
       const printed = async (...args: Array<string>) => [await runAt(endpoints.join(), ...args)].flat().join("\n")
       await awaitCondition("all is compared, and all members are up", async () => {
         expect(await printed("consistency-check")).toBe("2 regions of 2: all replicas have the same data")

@@ -1,0 +1,47 @@
+/** The continuous archives of every release restore, and go on. make.ts wrote them. */
+import { describe, expect, test } from "bun:test"
+import { readFileSync } from "node:fs"
+import { join } from "node:path"
+import * as reefkv from "../../src/index.ts"
+import { archivesOf, unpack } from "./archives.ts"
+import { archiveKey, continuousDefinitions, orders } from "./continuousSample.ts"
+
+const defined = continuousDefinitions(reefkv)
+const added = [[30], { buyer: { mail: "new@example.org", city: "Lima" } }]
+
+const expectOrders = async (db, rows) => {
+  const table = db.in(defined.orders)
+  expect(await table.list().toArray()).toEqual(rows)
+  expect(await table.by("buyer.city", "Lima").toArray()).toEqual(rows.filter(([, { buyer }]) => buyer.city === "Lima"))
+  await expect(table.put([99], orders[15][1])).rejects.toMatchObject({ reason: "taken" })
+  expect(await db.raw.getString("token")).toBe("raw")
+}
+
+describe.each(archivesOf("continuous"))("%s", (archive) => {
+  const secrets = archive.endsWith("encrypted") ? { key: archiveKey } : {}
+
+  test.each(["store", "fresh"])("goes on from the directory %s, and restores old and new times", async (name) => {
+    using files = await unpack(archive)
+    const to = join(files.directory, "archive")
+    const events: Array<string> = []
+    {
+      await using db = await reefkv.open(join(files.directory, name), {
+        backup: { to, keep: "36500d", restoreIfEmpty: name === "fresh", ...secrets },
+        onEvent: ({ type }) => events.push(type)
+      })
+      await expectOrders(db, orders.slice(1))
+      const reminders = db.in(defined.reminders)
+      expect((await reminders.repeating()).map(({ name }) => name)).toEqual(["morning"])
+      expect(await reminders.cancel("cart-7")).toBe(true)
+      await db.in(defined.orders).put(...added)
+    }
+    expect(events.filter((type) => ["backup-stalled", "backup-incomplete", "failed"].includes(type))).toEqual([])
+
+    await using newest = await reefkv.open()
+    await newest.restore(to, secrets)
+    await expectOrders(newest, [...orders.slice(1), added])
+    await using earlier = await reefkv.open()
+    await earlier.restore(to, { ...secrets, at: new Date(readFileSync(join(files.directory, "between"), "utf8")) })
+    await expectOrders(earlier, orders.slice(0, 20))
+  })
+})
