@@ -7,14 +7,22 @@ import { root } from "./tiers.ts"
 
 /** For one test; a bound on hanging, generous because machines are slow at times. */
 const testTimeoutMs = 120_000
-const slowestShown = 10
+const slowestShown = 20
 /** On Linux such a process gets a third of the time of a normal one. */
 const lowPriority = 5
 
 /** Without `./` Bun takes a path for a filter, which other files may match too. */
 export const exactly = (files: ReadonlyArray<string>): ReadonlyArray<string> => files.map((file) => `./${file}`)
 
+const inOwnNetwork = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+
+/** It needs Linux, the rights of root, and iproute2. */
+export const canHaveOwnNetwork = (): boolean =>
+  Bun.which("unshare") !== null && Bun.spawnSync([...inOwnNetwork, "true"]).success
+
 export interface RunOptions {
+  /** Runs the tests in a network namespace that has only the loopback. */
+  readonly hasOwnNetwork?: boolean
   readonly env?: Readonly<Record<string, string>>
   /** Leaves the cores to other tests when these need them. */
   readonly isLowPriority?: boolean
@@ -22,22 +30,25 @@ export interface RunOptions {
 
 export const runTests = async (
   args: ReadonlyArray<string>,
-  { env, isLowPriority }: RunOptions = {}
+  { env, hasOwnNetwork, isLowPriority }: RunOptions = {}
 ): Promise<Report> => {
   const folder = await mkdtemp(join(tmpdir(), "reefkv-test-"))
   const file = Bun.file(join(folder, "report.xml"))
   const flags = [`--timeout=${testTimeoutMs}`, "--reporter=junit", `--reporter-outfile=${file.name}`]
-  const child = Bun.spawn([process.execPath, "test", ...flags, ...args], {
-    cwd: root,
-    env: { ...process.env, ...env },
-    stdout: "inherit",
-    stderr: "inherit"
-  })
+  const child = Bun.spawn(
+    [...(hasOwnNetwork === true ? inOwnNetwork : []), process.execPath, "test", ...flags, ...args],
+    {
+      cwd: root,
+      env: { ...process.env, ...env },
+      stdout: "inherit",
+      stderr: "inherit"
+    }
+  )
   if (isLowPriority === true) setPriority(child.pid, Math.max(getPriority(), lowPriority))
   const code = await child.exited
   const xml = (await file.exists()) ? await file.text() : ""
   await rm(folder, { recursive: true })
-  console.log("\nThe slowest files:")
+  console.log(`\nThe slowest files of a run that ended after ${(performance.now() / 1000).toFixed(0)} s:`)
   for (const [name, seconds] of slowestFiles(xml, slowestShown)) {
     console.log(`${seconds.toFixed(1).padStart(7)} s  ${name}`)
   }

@@ -6,9 +6,9 @@
 
 import { runChecks } from "./checks.ts"
 import type { Report } from "./report.ts"
-import { exactly, finish, runTests } from "./runTests.ts"
+import { canHaveOwnNetwork, exactly, finish, runTests } from "./runTests.ts"
 import { buildTestExecutable } from "./testExecutable.ts"
-import { filesOf, isPatient, root } from "./tiers.ts"
+import { filesOf, isOffline, isPatient, root } from "./tiers.ts"
 
 /** Where their languages are absent, the real clients say so and count nothing. */
 const runConformance = async (): Promise<Report> => {
@@ -35,13 +35,17 @@ const runQuick = (): Promise<ReadonlyArray<Report>> =>
     runTests([...inParallel, "--only-failures", ...exactly(filesOf("quick"))], { env: withoutThreads })
   ])
 
-/** One file after another, because the timers of clusters need cores that are free. */
+/** At most two files with clusters run at a time, because the timers of clusters need cores that are free. */
 const runSystem = async (selection: ReadonlyArray<string>): Promise<ReadonlyArray<Report>> => {
   const env = await buildTestExecutable()
   if (selection.length > 0) return [await runTests(selection, { env })]
   const files = filesOf("system")
+  const apart = canHaveOwnNetwork() ? files.filter(isOffline) : []
   return Promise.all([
-    runTests(["--only-failures", ...exactly(files.filter((file) => !isPatient(file)))], { env }),
+    ...(apart.length > 0 ? [runTests(["--only-failures", ...exactly(apart)], { env, hasOwnNetwork: true })] : []),
+    runTests(["--only-failures", ...exactly(files.filter((file) => !isPatient(file) && !apart.includes(file)))], {
+      env
+    }),
     runTests(["--only-failures", ...exactly(files.filter(isPatient))], { env, isLowPriority: true })
   ])
 }

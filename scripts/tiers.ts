@@ -15,6 +15,16 @@ const patient: ReadonlyArray<string> = [
   "scripts/typeErrors.system.test.ts"
 ]
 
+/**
+ * Tests of the tier `system` that install nothing, and so need no network but the loopback. Where the system allows it, they run in a
+ * network namespace beside the others. In one namespace, a test could take the port of another test's process while that restarts.
+ */
+const offline: ReadonlyArray<string> = [
+  "apps/{playground,scheduler,store}/test/**",
+  "chaos/test/**",
+  "packages/{archive,client,ctl,process,server}/test/**"
+]
+
 const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> = {
   system: [
     ...patient,
@@ -45,6 +55,8 @@ const isIn = (some: ReadonlyArray<string>, file: string): boolean =>
   some.some((pattern) => new Bun.Glob(pattern).match(file))
 
 export const isPatient = (file: string): boolean => isIn(patient, file)
+
+export const isOffline = (file: string): boolean => isIn(offline, file)
 
 export const tierOf = (file: string): Tier =>
   isIn(patterns.hunt, file) ? "hunt" : isIn(patterns.system, file) ? "system" : "quick"
