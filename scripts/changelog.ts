@@ -14,15 +14,16 @@ export interface Release {
   readonly notes: string
 }
 
-/** `first` is the version if none was released before. Throws if there are no changes. */
-export const nextRelease = (changelog: string, first: string): Release => {
+/** `planned` is the version of package.json, which counts unless the changes need a higher one. Throws if there are no changes. */
+export const nextRelease = (changelog: string, planned: string): Release => {
   const start = changelog.indexOf(heading)
   if (start < 0) throw new Error(`CHANGELOG.md has no heading ${JSON.stringify(heading.trim())}`)
   const [unreleased = "", ...released] = changelog.slice(start + heading.length).split(/^## /m)
   const notes = unreleased.trim()
   if (notes === "") throw new Error("CHANGELOG.md has no unreleased changes, so there is nothing to release")
   const [, ...last] = /^(\d+)\.(\d+)\.(\d+) /.exec(released[0] ?? "") ?? []
-  return { version: last.length === 0 ? first : versionAfter(last.map(Number), notes), notes }
+  const needed = last.length === 0 ? planned : versionAfter(last.map(Number), notes)
+  return { version: Bun.semver.order(planned, needed) > 0 ? planned : needed, notes }
 }
 
 /** npm installs a later version by itself if the first number that is not 0 is the same. */

@@ -24,6 +24,10 @@ test("the first release has the version of package.json, and its changes stay in
   expect(() => nextRelease(after, "0.1.0")).toThrow("nothing to release")
 })
 
+test("a higher version in package.json is the next one", () => {
+  expect(nextRelease(changelog("- `watch`", "\n## 0.4.0 (2026-12-28)\n"), "0.5.0").version).toBe("0.5.0")
+})
+
 test("a dry run makes the tarball with the next version, and changes no file", () => {
   const root = join(import.meta.dir, "..")
   const files = () => ["package.json", "CHANGELOG.md"].map((name) => readFileSync(join(root, name), "utf8"))
