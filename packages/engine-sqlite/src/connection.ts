@@ -22,6 +22,8 @@ export const connect = (
   const db = new Database(path, { readonly: options.readonly, fileMustExist: true, timeout: busyTimeoutMs })
   try {
     db.pragma(`cache_size = -${Math.ceil(options.cacheBytes / 1024)}`)
+    // Otherwise statement journals and VACUUM use the system's directory for temporary files, which a container may not have.
+    db.pragma("temp_store = MEMORY")
     if (options.readonly) return db
     // The worker thread runs the checkpoints. An automatic one would block the writer until it is done.
     db.pragma("wal_autocheckpoint = 0")

@@ -105,7 +105,7 @@ export const keyAfter = statement((cf: ColumnFamily) => {
     .offset(countParam)
 }, family)
 
-/** With OR FAIL, SQLite keeps no copies of pages to undo the statement. After a failure the whole transaction is rolled back. */
+/** OR FAIL is enough, because the whole transaction is rolled back after a failure. */
 const upsert = (cf: ColumnFamily, rows: number) => {
   const table = tableOf[cf]
   const [key, sum, value] = [table.key, table.sum, table.value].map(({ name }) => sql.identifier(name))

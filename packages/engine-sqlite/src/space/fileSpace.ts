@@ -47,13 +47,7 @@ export const shrink = (db: Database, bytes: number): void => {
 
 /** Writes a file with little data anew, in one transaction, and makes it incremental. */
 export const vacuum = (db: Database): void => {
-  // Otherwise the data would pass through the system's directory for temporary files.
-  db.pragma("temp_store = MEMORY")
-  try {
-    db.exec("PRAGMA auto_vacuum = INCREMENTAL; VACUUM")
-  } finally {
-    db.pragma("temp_store = DEFAULT")
-  }
+  db.exec("PRAGMA auto_vacuum = INCREMENTAL; VACUUM")
 }
 
 /** Empties the write-ahead log, unless a reader needs it. */

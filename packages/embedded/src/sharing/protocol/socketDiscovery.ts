@@ -12,9 +12,11 @@
 import {
   closeSync,
   constants,
+  existsSync,
   fstatSync,
   lstatSync,
   mkdtempSync,
+  openSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -81,6 +83,14 @@ export const shortPath = (directory: string, name: string): Effect.Effect<string
   Effect.gen(function* () {
     const path = join(directory, name)
     if (Buffer.byteLength(path) <= socketPathBytesMax) return path
+    // This needs no writable folder. Deno allows /proc only to programs that have all permissions.
+    if (process.platform === "linux" && process.versions["deno"] === undefined && existsSync("/proc/self/fd")) {
+      const fd = yield* Effect.acquireRelease(
+        Effect.try(() => openSync(directory, constants.O_RDONLY | constants.O_DIRECTORY)),
+        (opened) => Effect.sync(() => closeSync(opened))
+      )
+      return `/proc/self/fd/${fd}/${name}`
+    }
     const folder = yield* Effect.acquireRelease(
       Effect.try(() => mkdtempSync("/tmp/reefkv-")),
       (made) => Effect.sync(() => rmSync(made, { recursive: true, force: true }))
