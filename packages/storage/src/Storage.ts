@@ -16,7 +16,12 @@ import { Runner, type RunnerParts } from "./command/Runner.ts"
 import type { FeedInput } from "./feed/ChangeFeed.ts"
 import type { FeedOutput } from "./feed/FeedStream.ts"
 import { checkLeader } from "./gc/checkLeader.ts"
+import { OldLocks } from "./gc/OldLocks.ts"
+import { noOtherStores } from "./gc/OtherStores.ts"
 import { type Cleaned, startCleaning } from "./gc/startCleaning.ts"
+import { endExpired } from "./locks/endExpired.ts"
+import { keepingCommits } from "./locks/keepingCommits.ts"
+import type { Fork } from "./region/SlicedReads.ts"
 import type { StorageConfig } from "./StorageConfig.ts"
 import type { NewestNow } from "./txn/newestNow.ts"
 
@@ -75,8 +80,13 @@ export const makeStorage = Effect.fnUntraced(function* (
   parts: RunnerParts
 ): Effect.fn.Return<Storage, never, Scope.Scope> {
   const fork = yield* FiberSet.makeRuntime<never, void, never>()
-  const runner = new Runner(parts, (effect) => fork(Effect.tapDefect(effect, logDefect)))
-  const cleaned = yield* startCleaning(parts, runner)
+  const forkLogged: Fork = (effect) => fork(Effect.tapDefect(effect, logDefect))
+  const { others = noOtherStores, router, scheduler } = parts
+  const runner = new Runner(parts, forkLogged, (regionId, expired) => onExpired(regionId, expired))
+  const locks: OldLocks = new OldLocks(router, runner, others, scheduler.getRegion ?? (() => Effect.undefined))
+  const onExpired = endExpired(locks, scheduler.timestamp, forkLogged)
+  const run = keepingCommits(runner, locks, forkLogged)
+  const cleaned = yield* startCleaning(parts, runner, locks)
   const batched = new Map<string, RunBatched>()
   everyCommand((command, batch) => {
     if (batch === undefined) return
@@ -85,12 +95,12 @@ export const makeStorage = Effect.fnUntraced(function* (
       if (request === undefined) throw new Error(`${batch.case} was given ${member.case}`)
       const instead = replyInstead?.(command, request)
       if (instead !== undefined) done(batch.replyWith(instead))
-      else runner.run(command, request, deadlineMs, (response) => done(batch.replyWith(response)))
+      else run(command, request, deadlineMs, (response) => done(batch.replyWith(response)))
     })
   })
   return {
     config: parts.config,
-    run: (command, request, deadlineMs, done, trace) => runner.run(command, request, deadlineMs, done, trace),
+    run,
     runBatched: (request, deadlineMs, done, replyInstead) => {
       const run = batched.get(request.case)
       run?.(request, deadlineMs, done, replyInstead)

@@ -1,7 +1,7 @@
 /** The change feed of one store, with virtual time and timestamps that the tests choose. */
 import { expect, test } from "bun:test"
 import type { WriteObserver } from "@reefkv/core"
-import { cdcpb, encodeMemcomparable } from "@reefkv/wire"
+import { cdcpb, composeTimestamp, encodeMemcomparable, kvrpcpb } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { deletedRangesMax } from "../src/feed/DeletedRanges.ts"
@@ -400,4 +400,52 @@ feedTest("range deletions end only the registrations that ask for them", async (
   }
   expect(await answerAt(29)).toBe("error rangeDeleted")
   unaware.input.close()
+})
+
+const atSecond = (second: number): number => Number(composeTimestamp(1_000 * second, 0))
+
+feedTest("a long transaction delays only the ranges in which it has locks", async (world, reader, pass) => {
+  await world.prewrite(atSecond(1), { a: "1" }, { lockTtl: 60_000 })
+  world.clock.timestamp = BigInt(atSecond(9))
+  const whole = readerOf(world)
+  for (const one of [reader, whole]) one.notify()
+  reader.register(0, { startKey: encodeMemcomparable(bytes("m")) })
+  whole.register(0)
+  for (const ms of [0, 100]) await pass(ms)
+  expect(reader.read()).toEqual(["INITIALIZED", `resolved ${atSecond(9)}`])
+  expect(whole.read()).toEqual(["INITIALIZED", `resolved ${atSecond(1)}`])
+  whole.input.close()
+})
+
+feedTest(
+  "the store ends the transactions of dead clients, and sends what they have committed",
+  async (world, reader, pass) => {
+    world.clock.timestamp = BigInt(atSecond(1))
+    reader.notify()
+    reader.register(0)
+    for (const ms of [0, 100]) await pass(ms)
+    reader.read()
+    await world.prewrite(atSecond(2), { a: "lost" })
+    const { minCommitTs } = await world.prewrite(atSecond(3), { b: "kept" }, { useAsyncCommit: true })
+    world.clock.timestamp = BigInt(atSecond(4))
+    await pass(1_000)
+    expect(await world.scan(atSecond(4))).toEqual(["error", "error"])
+    world.clock.timestamp = BigInt(atSecond(7))
+    for (const ms of [1_000, 100]) await pass(ms)
+    expect(reader.read()).toEqual([
+      `COMMITTED b ${atSecond(3)}-${minCommitTs} kept`,
+      `resolved ${atSecond(2)}`,
+      `resolved ${atSecond(7)}`
+    ])
+  }
+)
+
+feedTest("thousands of pessimistic locks of a dead client do not stop the feed", async (world, reader, pass) => {
+  const lockOf = (_: unknown, i: number) =>
+    kvrpcpb.Mutation.create({ op: kvrpcpb.Op.PessimisticLock, key: bytes(`k${i}`) })
+  expect((await world.lock(atSecond(1), "k0", { mutations: Array.from({ length: 4_200 }, lockOf) })).errors).toEqual([])
+  world.clock.timestamp = BigInt(atSecond(9))
+  reader.register(0)
+  for (const ms of [0, 100, 1_000]) await pass(ms)
+  expect(reader.read()).toEqual(["INITIALIZED", `resolved ${atSecond(9)}`])
 })

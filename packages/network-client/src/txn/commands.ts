@@ -1,5 +1,6 @@
 /** The transactional commands for one region. All of them can be sent again: a store recognizes what it has done before. */
 import { EMPTY, equalBytes, type KeyCodec, kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
+import { RESOLVER_SOURCE } from "@reefkv/wire/internal"
 import { encodeKeys, type KeyItem, type Range, requestBounds } from "../contract/keys.ts"
 import type { Isolation } from "../contract/options.ts"
 import { type BatchCommand, batchCommand, type Command, type RegionReply } from "../routing/Command.ts"
@@ -66,6 +67,9 @@ interface Kind {
  * does not make its call `undetermined`.
  */
 const onLocks: Kind = { write: false }
+
+/** This client finds the end of a transaction itself, so the store need not ask other regions before a rollback. */
+const asResolver = (context: kvrpcpb.Context): kvrpcpb.Context => ({ ...context, requestSource: RESOLVER_SOURCE })
 
 /** A command for the items that are in the region of the first one; see BatchCommand. */
 const forItems = <Name extends TxnName, Item extends KeyItem>(
@@ -239,7 +243,7 @@ export const commitCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, tx
 
 export const rollbackCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, startVersion: bigint) =>
   forItems("batchRollback", items, ({ context }, taken) =>
-    kvrpcpb.BatchRollbackRequest.create({ context, keys: encodeKeys(codec, taken), startVersion })
+    kvrpcpb.BatchRollbackRequest.create({ context: asResolver(context), keys: encodeKeys(codec, taken), startVersion })
   )
 
 /** Locks the keys and returns their values. The store waits for other transactions for `waitMs`, but no longer than a second. */
@@ -320,7 +324,7 @@ export const checkTxnStatusCommand = (
     ({ context }) =>
       kvrpcpb.CheckTxnStatusRequest.create({
         ...request,
-        context,
+        context: asResolver(context),
         primaryKey: lock.primaryLock,
         lockTs: lock.lockVersion,
         verifyIsPrimary: true
@@ -354,7 +358,7 @@ export const resolveRegionCommand = (key: Uint8Array, startVersion: bigint, comm
   commandFor(
     "resolveLock",
     key,
-    ({ context }) => kvrpcpb.ResolveLockRequest.create({ context, startVersion, commitVersion }),
+    ({ context }) => kvrpcpb.ResolveLockRequest.create({ context: asResolver(context), startVersion, commitVersion }),
     onLocks
   )
 
@@ -378,6 +382,11 @@ export const resolveLocksCommand = (
     "resolveLock",
     items,
     ({ context }, taken) =>
-      kvrpcpb.ResolveLockRequest.create({ context, startVersion, commitVersion, keys: encodeKeys(codec, taken) }),
+      kvrpcpb.ResolveLockRequest.create({
+        context: asResolver(context),
+        startVersion,
+        commitVersion,
+        keys: encodeKeys(codec, taken)
+      }),
     onLocks
   )

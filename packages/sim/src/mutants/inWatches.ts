@@ -12,9 +12,9 @@ export const inWatches: MutantsByName = {
   "feed-resolves-past-locks": {
     what: "a region is resolved up to a timestamp although an older transaction has locks in it and may commit below",
     workload: "watch",
-    in: "ResolvedTimestamps.resolve",
-    from: "(oldest === undefined || oldest < ts ? oldest : ts)",
-    to: "(oldest === undefined ? oldest : ts)"
+    in: "resolveRange",
+    from: "return oldest",
+    to: "return ts"
   },
   "watch-stays-with-a-deposed-leader": {
     what: "a watch finds the new leader of a region, and keeps its feed at the store that has fallen silent",

@@ -7,11 +7,21 @@
  *
  * The result is the timestamp, or the start of the oldest transaction with a lock in the region, since that may have committed at
  * any later one. Pessimistic locks do not count: their transactions will commit after a prewrite that is still to come. The change
- * feed uses the same rule (`resolve`).
+ * feed uses the same rule (`resolve`), and applies it to each watched range if a transaction takes long.
  */
 import type { ReadView } from "@reefkv/engine"
-import type { KeyRange, RegionId } from "@reefkv/wire"
+import {
+  compareBytes,
+  compareEnds,
+  decodeMemcomparable,
+  type KeyRange,
+  mapKey,
+  physicalMsOf,
+  type RegionId
+} from "@reefkv/wire"
 import { Effect } from "effect"
+import type { LockRecord } from "../mvcc/LockRecord.ts"
+import { isLockExpired } from "../mvcc/rollback.ts"
 import { decodeStoredLock, locksIn } from "../mvcc/SharedLocks.ts"
 import type { Fork } from "../region/SlicedReads.ts"
 
@@ -22,6 +32,22 @@ const watchedMs = 60_000
 const regionsAtOnce = 16
 /** A region with more locks is left as it is, until some of them are gone. */
 const locksMax = 4_096
+/** A transaction of this age delays only the ranges in which it has locks. Younger ones are not worth a search of each range. */
+const longTxnMs = 100
+
+export interface ExpiredLock {
+  readonly key: Uint8Array
+  readonly lock: LockRecord
+}
+/** Gets one lock of each transaction that holds the region back, and whose client may have stopped. */
+export type OnExpired = (regionId: RegionId, locks: ReadonlyArray<ExpiredLock>) => void
+
+export interface Resolution {
+  /** 0n if the region has too many locks. */
+  readonly ts: bigint
+  /** The timestamps of parts of the region, if a long transaction holds the whole back. */
+  readonly ofRanges?: ReadonlyMap<KeyRange, bigint>
+}
 
 /** Reads a region at a timestamp, on this store. Undefined if that is not possible now. */
 export type ReadRegion = <A>(
@@ -40,10 +66,18 @@ export class ResolvedTimestamps {
   private readonly nowMs: () => number
   private readonly takeTimestamp: Effect.Effect<bigint, unknown>
   private readonly fork: Fork
+  private readonly onExpired: OnExpired
   private readonly watched = new Map<RegionId, Watched>()
   private isRunning = false
 
-  constructor(read: ReadRegion, takeTimestamp: Effect.Effect<bigint, unknown>, nowMs: () => number, fork: Fork) {
+  constructor(
+    read: ReadRegion,
+    takeTimestamp: Effect.Effect<bigint, unknown>,
+    nowMs: () => number,
+    fork: Fork,
+    onExpired: OnExpired
+  ) {
+    this.onExpired = onExpired
     this.read = read
     this.takeTimestamp = takeTimestamp
     this.nowMs = nowMs
@@ -96,34 +130,68 @@ export class ResolvedTimestamps {
   private note(regionId: RegionId, watched: Watched, ts: bigint): Effect.Effect<void> {
     return Effect.map(this.resolve(regionId, ts), (resolved) => {
       if (resolved === undefined || this.watched.get(regionId) !== watched) return
-      if (resolved > watched.ts) watched.ts = resolved
+      if (resolved.ts > watched.ts) watched.ts = resolved.ts
     })
   }
 
   /**
    * The timestamp, at most `ts`, up to which this store has every commit of the region. `ts` must be one of the scheduler.
-   * Undefined: the region cannot be read now, or has too many locks.
+   * Undefined: the region cannot be read now. `ranges` are the parts of the region that clients wait for.
    */
-  resolve(regionId: RegionId, ts: bigint): Effect.Effect<bigint | undefined> {
-    return Effect.map(
-      this.read(regionId, ts, (view, range) => oldestWriter(view, range)),
-      (oldest) => (oldest === undefined || oldest < ts ? oldest : ts)
-    )
+  resolve(
+    regionId: RegionId,
+    ts: bigint,
+    ranges?: () => ReadonlyArray<KeyRange>
+  ): Effect.Effect<Resolution | undefined> {
+    const expired = new Map<bigint, ExpiredLock>()
+    const read = this.read(regionId, ts, (view, region): Resolution => {
+      const whole = resolveRange(view, region, ts, expired)
+      if (ranges === undefined || physicalMsOf(ts) - physicalMsOf(whole) < longTxnMs) return { ts: whole }
+      // Many clients watch the same range.
+      const known = new Map([[nameOf(region), whole]])
+      const ofRanges = new Map<KeyRange, bigint>()
+      for (const range of ranges()) {
+        const part = clip(range, region)
+        const resolved = known.get(nameOf(part)) ?? resolveRange(view, part, ts, expired)
+        known.set(nameOf(part), resolved)
+        ofRanges.set(range, resolved)
+      }
+      return { ts: whole, ofRanges }
+    })
+    return Effect.map(read, (resolution) => {
+      if (expired.size > 0) this.onExpired(regionId, [...expired.values()])
+      return resolution
+    })
   }
 }
 
-const none = 2n ** 64n
+const nameOf = ({ end, start }: KeyRange): string => `${start.length} ${mapKey(start)}${mapKey(end)}`
 
-/** The start of the oldest transaction that has prewritten a key in the range. Undefined: there are too many locks. */
-const oldestWriter = (view: ReadView, range: KeyRange): bigint | undefined => {
-  let oldest = none
+const clip = (range: KeyRange, region: KeyRange): KeyRange => ({
+  start: compareBytes(range.start, region.start) < 0 ? region.start : range.start,
+  end: compareEnds(range.end, region.end) > 0 ? region.end : range.end
+})
+
+/**
+ * `ts`, or the start of an older transaction that has prewritten a key in the range; 0n if there are too many locks. Adds the expired
+ * locks that hold the range back to `expired`, by their start timestamps.
+ */
+const resolveRange = (view: ReadView, range: KeyRange, ts: bigint, expired: Map<bigint, ExpiredLock>): bigint => {
+  const pessimistic = new Map<bigint, ExpiredLock>()
+  let oldest = ts
   let seen = 0
-  view.scan("lock", { ...range, limit: locksMax }, (_, bytes) => {
+  view.scan("lock", { ...range, limit: locksMax }, (key, bytes) => {
     seen++
-    for (const { startTs, type } of locksIn(decodeStoredLock(bytes))) {
+    for (const lock of locksIn(decodeStoredLock(bytes))) {
+      const { startTs, type } = lock
       if (type !== "pessimistic" && startTs < oldest) oldest = startTs
+      const found = type === "pessimistic" ? pessimistic : expired
+      if (found.has(startTs) || !isLockExpired(lock, ts)) continue
+      found.set(startTs, { key: decodeMemcomparable(key), lock: { ...lock, primary: Uint8Array.from(lock.primary) } })
     }
     return true
   })
-  return seen < locksMax ? oldest : undefined
+  if (seen < locksMax) return oldest
+  for (const [startTs, one] of pessimistic) if (!expired.has(startTs)) expired.set(startTs, one)
+  return 0n
 }

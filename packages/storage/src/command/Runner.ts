@@ -51,7 +51,7 @@ import type { Command, CommandRequest, Environment, SweepPlan } from "./Command.
 import { CommitTimestamps, type TakeTimestamp } from "./CommitTimestamps.ts"
 import { type DeadlockDetector, LockWaits } from "./LockWaits.ts"
 import { Reads } from "./Reads.ts"
-import { type ReadRegion, ResolvedTimestamps } from "./ResolvedTimestamps.ts"
+import { type OnExpired, type ReadRegion, ResolvedTimestamps } from "./ResolvedTimestamps.ts"
 import { type StepShape, type TransactionStepSink, TransactionSteps } from "./TransactionSteps.ts"
 
 export interface RunnerParts {
@@ -132,7 +132,11 @@ export class Runner {
   private readonly steps: TransactionSteps
   readonly feed: ChangeFeed
 
-  constructor({ clocks, config, deadlocks, engine, router, scheduler, steps }: RunnerParts, fork: Fork) {
+  constructor(
+    { clocks, config, deadlocks, engine, router, scheduler, steps }: RunnerParts,
+    fork: Fork,
+    onExpired: OnExpired
+  ) {
     this.config = config
     const { monotonicMs } = clocks
     const txnMemory = new TxnMemory(config.apiVersion === "V2")
@@ -174,7 +178,7 @@ export class Runner {
       monotonicMs,
       latchWaitersMax
     })
-    this.resolved = new ResolvedTimestamps(this.readRegion, scheduler.timestamp, monotonicMs, fork)
+    this.resolved = new ResolvedTimestamps(this.readRegion, scheduler.timestamp, monotonicMs, fork, onExpired)
     router.observe({ onChange: onEveryChange((regionId) => this.resolved.forget(regionId)) })
     router.observe({
       onRole: (regionId, { isLeader }) => this.expiries.onRole(regionId, isLeader),

@@ -99,7 +99,7 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
   private readonly scans = Semaphore.makeUnsafe(scansMax)
   /** Regions with changes that readers do not see yet. */
   private readonly unwritten = new Set<RegionId>()
-  /** Resolved timestamps that may include such changes. */
+  /** Work that needs such changes to be visible, as a resolved timestamp that may include them. */
   private afterWritten: Array<() => void> = []
   /** How to close the snapshots of the scans that are under way. */
   private readonly snapshots = new Map<Registration, Effect.Effect<void>>()
@@ -385,7 +385,10 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
       addChanges(watched.changes, this.parts.engine.latest, writes, commitsOnly)
     )
     if (failure !== undefined) this.endRegion(regionId, () => feedErrorOf(regionId, failure))
-    else this.unwritten.add(regionId)
+    else {
+      this.unwritten.add(regionId)
+      if (writes.some(isNewLock)) this.afterWritten.push(() => this.resolver.onLocked(regionId))
+    }
   }
 
   readonly onWritten = (): void => {
@@ -476,5 +479,7 @@ export class ChangeFeed implements RegionObserver, WriteObserver {
     this.parts.fork(Effect.andThen(Effect.yieldNow, flush))
   }
 }
+
+const isNewLock = (write: WriteCommand): boolean => write.type === "put" && write.cf === "lock"
 
 const isOver = ({ phase }: Registration): boolean => phase === "over"

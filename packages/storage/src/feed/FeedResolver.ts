@@ -5,7 +5,7 @@
 import type { RegionId } from "@reefkv/wire"
 import { Effect, Fiber } from "effect"
 import type { TakeTimestamp } from "../command/CommitTimestamps.ts"
-import type { ResolvedTimestamps } from "../command/ResolvedTimestamps.ts"
+import type { Resolution, ResolvedTimestamps } from "../command/ResolvedTimestamps.ts"
 import type { Fork } from "../region/SlicedReads.ts"
 import type { FeedStream, Registration } from "./FeedStream.ts"
 
@@ -35,6 +35,8 @@ export class FeedResolver {
   private readonly retrying = new Set<RegionId>()
   /** Regions whose read has outlasted its round. */
   private readonly slow = new Set<RegionId>()
+  /** Regions that may have locks. A client that dies after its prewrite can have committed, and no row tells a watch to wait for it. */
+  private readonly locked = new Set<RegionId>()
   /** Streams in `resolveFor`. */
   private readonly offering = new Set<FeedStream>()
   private isResolving = false
@@ -49,6 +51,11 @@ export class FeedResolver {
     if (this.isResolving) return
     this.isResolving = true
     this.parts.fork(this.rounds)
+  }
+
+  /** The region is resolved at each interval until its locks are gone, which finds the expired ones. */
+  onLocked(regionId: RegionId): void {
+    this.locked.add(regionId)
   }
 
   /** From now on idle regions are resolved at intervals, as long as there are any. */
@@ -97,7 +104,10 @@ export class FeedResolver {
     function* (regionId: RegionId, ts: bigint, only: FeedStream | undefined) {
       if (this.slow.has(regionId)) return
       const watched = this.parts.regions.get(regionId)
-      const read = Effect.map(this.parts.resolved.resolve(regionId, ts), (resolved) => {
+      const ranges = () =>
+        [...(watched?.registrations ?? [])].filter((one) => this.isDue(one)).map(({ range }) => range)
+      const read = Effect.map(this.parts.resolved.resolve(regionId, ts, ranges), (resolved) => {
+        if (resolved !== undefined && resolved.ts < ts) this.onLocked(regionId)
         // The region may have become due while it was left out.
         if (this.slow.delete(regionId)) this.later(regionId)
         // A merge ends all registrations of the region. The result must not reach later ones, whose range may have more locks.
@@ -110,13 +120,18 @@ export class FeedResolver {
     }
   )
 
-  private onResolved(regionId: RegionId, ts: bigint, only: FeedStream | undefined): void {
+  private isDue({ idleDueMs, owedTs, resolvedTs }: Registration): boolean {
+    return owedTs > resolvedTs || this.parts.monotonicMs() >= idleDueMs
+  }
+
+  private onResolved(regionId: RegionId, resolved: Resolution, only: FeedStream | undefined): void {
     const nowMs = this.parts.monotonicMs()
     let isOwed = false
     for (const registration of this.parts.regions.get(regionId)?.registrations ?? []) {
-      const { idleDueMs, owedTs, phase, resolvedTs, stream } = registration
+      const { owedTs, phase, range, resolvedTs, stream } = registration
       if (phase !== "live" || (only !== undefined && stream !== only)) continue
-      if (ts > resolvedTs && (owedTs > resolvedTs || nowMs >= idleDueMs)) {
+      const ts = resolved.ofRanges?.get(range) ?? resolved.ts
+      if (ts > resolvedTs && this.isDue(registration)) {
         stream.resolved(registration, ts)
         registration.idleDueMs = nowMs + (stream.isAsking ? idleWhileAskingMs : idleMs)
       }
@@ -137,6 +152,9 @@ export class FeedResolver {
 
   private readonly idle: Effect.Effect<void> = Effect.suspend(() => {
     const { monotonicMs, regions } = this.parts
+    const locked = [...this.locked]
+    this.locked.clear()
+    for (const regionId of locked) if (regions.has(regionId)) this.soon(regionId)
     if (regions.size === 0) {
       this.isIdling = false
       return Effect.void

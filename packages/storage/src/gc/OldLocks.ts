@@ -1,7 +1,7 @@
 /**
- * Ends the transactions whose locks keep the safe point from moving. Their primary key decides, as for a client that meets a lock
- * (mvcc/txnStatus.ts); it can be on another store. A transaction with live heartbeats keeps its locks, until the scheduler's orders
- * say that it has held the safe point for too long.
+ * Ends the transactions whose locks hold back the safe point, a resolved timestamp or a rollback. Their primary key decides, as for a
+ * client that meets a lock (mvcc/txnStatus.ts); it can be on another store. A transaction with live heartbeats
+ * keeps its locks, until the scheduler's orders say that it has held the safe point for too long.
  *
  * Whatever fails is tried again in the next round, because the lock is still there.
  */
@@ -16,9 +16,11 @@ import {
   regionContains,
   TIMESTAMP_MAX
 } from "@reefkv/wire"
+import { RESOLVER_SOURCE } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import type { Command, CommandRequest } from "../command/Command.ts"
 import type { Runner } from "../command/Runner.ts"
+import type { LockRecord } from "../mvcc/LockRecord.ts"
 import { mvccKey } from "../mvcc/MvccKey.ts"
 import { kvPessimisticRollback } from "../txn/pessimisticRollback.ts"
 import { kvResolveLock } from "../txn/resolveLock.ts"
@@ -57,6 +59,37 @@ export class OldLocks {
       const commitVersion = yield* this.endOf(lock, currentTs, false)
       if (commitVersion === undefined) return
       const here = { region, leader: region.peers.find(({ storeId }) => storeId === this.router.storeId()) }
+      yield* this.remove(here, lock, commitVersion)
+    }
+  )
+
+  /** As `resolve`, for the region of a key. Another store may lead it. */
+  readonly resolveAt = Effect.fnUntraced(
+    { self: this },
+    function* (key: Uint8Array, lock: LockSample, currentTs: bigint): Effect.fn.Return<void> {
+      const end = yield* this.endOf(lock, currentTs, false)
+      if (end !== undefined) yield* this.remove(yield* this.locate(key), lock, end)
+    }
+  )
+
+  /**
+   * Ends the transaction even if it is running, and resolves its locks in the region of `key`. The rollback of a commit in two phases
+   * is left to the caller's request, because such a transaction can have very many locks.
+   */
+  readonly decide = Effect.fnUntraced(
+    { self: this },
+    function* (key: Uint8Array, lock: LockRecord, searchMsMax: number): Effect.fn.Return<End> {
+      const search = this.endOf(lock, TIMESTAMP_MAX, false)
+      const end = yield* Effect.timeoutOrElse(search, { duration: searchMsMax, orElse: () => Effect.undefined })
+      if (end === undefined || (end === 0n && lock.secondaries === undefined)) return end
+      yield* this.remove(yield* this.locate(key), lock, end)
+      return end
+    }
+  )
+
+  private readonly remove = Effect.fnUntraced(
+    { self: this },
+    function* (here: RegionWithLeader | undefined, lock: LockSample, commitVersion: bigint): Effect.fn.Return<void> {
       const startVersion = lock.startTs
       const reply =
         lock.type === "pessimistic"
@@ -136,6 +169,7 @@ export class OldLocks {
       regionId: region.id,
       regionEpoch: epochOf(region),
       peer,
+      requestSource: RESOLVER_SOURCE,
       apiVersion: this.runner.config.apiVersion === "V2" ? kvrpcpb.APIVersion.V2 : kvrpcpb.APIVersion.V1,
       clusterId: this.router.clusterId?.() ?? 0n
     })

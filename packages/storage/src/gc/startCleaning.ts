@@ -3,7 +3,7 @@ import { Clock, Effect, type Scope } from "effect"
 import type { Runner, RunnerParts } from "../command/Runner.ts"
 import { ExpiredKeys } from "./ExpiredKeys.ts"
 import { GarbageCollector } from "./GarbageCollector.ts"
-import { OldLocks } from "./OldLocks.ts"
+import type { OldLocks } from "./OldLocks.ts"
 import { noOtherStores } from "./OtherStores.ts"
 import { Progress } from "./Progress.ts"
 import { ResolvedRanges } from "./ResolvedRanges.ts"
@@ -21,7 +21,8 @@ export interface Cleaned {
 
 export const startCleaning = Effect.fnUntraced(function* (
   parts: RunnerParts,
-  runner: Runner
+  runner: Runner,
+  locks: OldLocks
 ): Effect.fn.Return<() => Cleaned, never, Scope.Scope> {
   const { clocks, config, others = noOtherStores, router, scheduler } = parts
   const { monotonicMs: nowMs, nowSeconds } = clocks
@@ -32,7 +33,6 @@ export const startCleaning = Effect.fnUntraced(function* (
   const hasExpiries = config.apiVersion !== "V1" && config.ttlCheckPollIntervalMs > 0
   const expired = new ExpiredKeys(router, runner, clocks, progressOf("expired"))
   const collector = new GarbageCollector(router, runner, progressOf("versions"), nowMs)
-  const locks = new OldLocks(router, runner, others, scheduler.getRegion ?? (() => Effect.succeed(undefined)))
   const ranges = new ResolvedRanges(router, runner, others)
   const clock = yield* Clock.Clock
   const rounds = new SafePointRounds({ storeId: router.storeId, runner, scheduler, ranges, locks, collector, clock })

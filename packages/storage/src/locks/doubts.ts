@@ -1,0 +1,83 @@
+/**
+ * The requests that can roll a lock back, and the locks on which they would act without proof. One region can decide a transaction only
+ * at the primary key of a commit in two phases. Every other prewritten lock may belong to a transaction that has committed.
+ */
+import type { ReadView } from "@reefkv/engine"
+import { decodeMemcomparable, equalBytes, type kvrpcpb } from "@reefkv/wire"
+import type { Command, CommandRequest, Outcome } from "../command/Command.ts"
+import type { LockRecord } from "../mvcc/LockRecord.ts"
+import { mvccKey } from "../mvcc/MvccKey.ts"
+import { isLockExpired } from "../mvcc/rollback.ts"
+import { decodeStoredLock } from "../mvcc/SharedLocks.ts"
+import { kvResolveLock } from "../txn/resolveLock.ts"
+import { kvBatchRollback, kvCleanup } from "../txn/rollback.ts"
+import { kvCheckTxnStatus } from "../txn/txnStatus.ts"
+
+export interface Doubt {
+  readonly key: Uint8Array
+  readonly lock: LockRecord
+  /** The request may run although the store could not find the end of the transaction. */
+  readonly isOptional: boolean
+}
+
+type Writes = Outcome<unknown>["writes"]
+/** `writes` are those that the request would propose. Returns one lock for each transaction. */
+export type FindDoubts<Request> = (request: Request, view: ReadView, writes: Writes) => ReadonlyArray<Doubt>
+
+/** Pessimistic and shared locks have no data that a rollback could lose. */
+const prewrittenAt = (view: ReadView, stored: Uint8Array): LockRecord | undefined => {
+  const bytes = view.get("lock", stored)
+  const lock = bytes && decodeStoredLock(bytes)
+  return lock?.type === "shared" || lock?.type === "pessimistic" ? undefined : lock
+}
+
+const removedWithoutProof = (view: ReadView, writes: Writes, isOptional = false): ReadonlyArray<Doubt> => {
+  const removed = new Map<bigint, { readonly doubt: Doubt; readonly primary: Uint8Array; isDecided: boolean }>()
+  for (const write of writes) {
+    if (write.type !== "delete" || write.cf !== "lock") continue
+    const lock = prewrittenAt(view, write.key)
+    if (lock === undefined) continue
+    const txn = removed.get(lock.startTs) ?? {
+      doubt: { key: decodeMemcomparable(write.key), lock, isOptional },
+      primary: mvccKey(lock.primary).stored,
+      isDecided: false
+    }
+    txn.isDecided ||= lock.secondaries === undefined && equalBytes(write.key, txn.primary)
+    removed.set(lock.startTs, txn)
+  }
+  return [...removed.values()].flatMap(({ doubt, isDecided }) => (isDecided ? [] : [doubt]))
+}
+
+/** The readers of the Java and Rust clients repeat this request as long as the primary key has a lock, also an expired one. */
+const ofStatusCheck: FindDoubts<kvrpcpb.CheckTxnStatusRequest> = ({ currentTs, lockTs, primaryKey }, view, writes) => {
+  if (writes.length > 0) return removedWithoutProof(view, writes)
+  const lock = prewrittenAt(view, mvccKey(primaryKey).stored)
+  const isAsyncPrimary =
+    lock?.startTs === lockTs && lock.secondaries !== undefined && equalBytes(lock.primary, primaryKey)
+  return isAsyncPrimary && isLockExpired(lock, currentTs) ? [{ key: primaryKey, lock, isOptional: true }] : []
+}
+
+const ofResolve: FindDoubts<kvrpcpb.ResolveLockRequest> = (
+  { commitVersion, keys, startVersion, txnInfos },
+  view,
+  writes
+) => {
+  if (startVersion !== 0n || keys.length > 0) return commitVersion === 0n ? removedWithoutProof(view, writes) : []
+  const ends = new Map(txnInfos.map(({ status, txn }) => [txn, status]))
+  return removedWithoutProof(view, writes).filter(({ lock }) => ends.get(lock.startTs) === 0n)
+}
+
+const finders = new Map<object, FindDoubts<never>>([
+  [kvCleanup, (_, view, writes) => removedWithoutProof(view, writes)],
+  // A client sends this for its own transaction, often because a region is unavailable. The other regions must not stay locked then.
+  [kvBatchRollback, (_, view, writes) => removedWithoutProof(view, writes, true)],
+  [kvCheckTxnStatus, ofStatusCheck],
+  [kvResolveLock, ofResolve]
+])
+
+/** Undefined for a command that rolls back no prewritten lock. */
+export const doubtsOf = <Request extends CommandRequest, Response>(
+  command: Command<Request, Response>
+): FindDoubts<Request> | undefined =>
+  // Each finder has the request type of its command.
+  finders.get(command) as FindDoubts<Request> | undefined

@@ -1,0 +1,97 @@
+/**
+ * Keeps a request from undoing a commit. Without this check:
+ *
+ *   1. Client A locks keys in two regions with async commit. That commits the transaction. A reports success, and is killed.
+ *   2. Client B does not know async commit. It meets an expired lock, and sends Cleanup for the primary key.
+ *   3. The store rolls the primary key back, and B does the same with the other key.
+ *
+ * So the store drops the writes of such a request (doubts.ts), ends the transaction itself, and runs the request again. The doubt
+ * arises under the request's latches, so no prewrite can arrive between the check and the rollback.
+ */
+import type { WriteTrace } from "@reefkv/core"
+import type { ReadView } from "@reefkv/engine"
+import { regionError } from "@reefkv/wire"
+import { RESOLVER_SOURCE } from "@reefkv/wire/internal"
+import { Effect, Exit } from "effect"
+import type { Command, CommandRequest, Outcome, Plan } from "../command/Command.ts"
+import type { Runner } from "../command/Runner.ts"
+import type { OldLocks } from "../gc/OldLocks.ts"
+import { type Fork, fiberFailure } from "../region/SlicedReads.ts"
+import { type Doubt, doubtsOf, type FindDoubts } from "./doubts.ts"
+
+/** Requests that wait for the ends of transactions; further ones get ServerIsBusy. */
+const waitingMax = 4_096
+const transactionsAtOnce = 8
+/** The longest search for the end of one transaction. Clients wait two seconds or longer for an answer. */
+const decideMsMax = 1_500
+
+/** As `runner.run`, for the requests of clients. */
+export const keepingCommits = (runner: Runner, locks: OldLocks, fork: Fork): Runner["run"] => {
+  let waiting = 0
+
+  const runChecked = <Request extends CommandRequest, Response>(
+    command: Command<Request, Response>,
+    findDoubts: FindDoubts<Request>,
+    request: Request,
+    deadlineMs: number,
+    done: (response: Response) => void,
+    trace: WriteTrace | undefined
+  ): void => {
+    // Clients repeat a request after this region error.
+    const undecided = command.regionError(regionError.staleCommand("the transaction may have committed"))
+    /** The results of `OldLocks.decide`, by start timestamp. Each transaction is decided once, which bounds the runs. */
+    const ends = new Map<bigint, bigint | undefined>()
+    const isOpen = ({ isOptional, lock: { startTs } }: Doubt): boolean => {
+      const end = ends.get(startTs)
+      return end === undefined ? !(isOptional && ends.has(startTs)) : end !== 0n
+    }
+    let doubts: ReadonlyArray<Doubt> = []
+
+    const checked = <Reply>(view: ReadView, outcome: Outcome<Reply>): Outcome<Reply | Response> => {
+      doubts = findDoubts(request, view, outcome.writes).filter(isOpen)
+      return doubts.length === 0 ? outcome : { reply: undecided, writes: [] }
+    }
+    const withCheck = (plan: Plan<Response>): Plan<Response> => {
+      if (plan.type === "atomic") return { ...plan, run: (view, bounds) => checked(view, plan.run(view, bounds)) }
+      return plan.type === "sweep" ? { ...plan, run: (view, keys) => checked(view, plan.run(view, keys)) } : plan
+    }
+    const decide = ({ key, lock }: Doubt): Effect.Effect<void> =>
+      Effect.map(locks.decide(key, lock, decideMsMax), (commitTs) => void ends.set(lock.startTs, commitTs))
+    const afterDecisions = (exit: Exit.Exit<void>) =>
+      Effect.sync(() => {
+        waiting--
+        if (Exit.isSuccess(exit)) attempt()
+        else done(command.regionError(fiberFailure(exit.cause)))
+      })
+    const onReply = (reply: Response): void => {
+      if (reply !== undecided || doubts.some(({ lock }) => ends.has(lock.startTs))) done(reply)
+      else if (waiting >= waitingMax) {
+        done(command.regionError(regionError.serverIsBusy(`${waitingMax} rollbacks wait for other regions`)))
+      } else {
+        waiting++
+        fork(
+          Effect.onExit(
+            Effect.forEach(doubts, decide, { concurrency: transactionsAtOnce, discard: true }),
+            afterDecisions
+          )
+        )
+      }
+    }
+    const attempt = (): void =>
+      runner.run(
+        { ...command, plan: (asked, env) => withCheck(command.plan(asked, env)) },
+        request,
+        deadlineMs,
+        onReply,
+        trace
+      )
+    attempt()
+  }
+
+  return (command, request, deadlineMs, done, trace) => {
+    const findDoubts = doubtsOf(command)
+    if (findDoubts === undefined || request.context?.requestSource === RESOLVER_SOURCE) {
+      runner.run(command, request, deadlineMs, done, trace)
+    } else runChecked(command, findDoubts, request, deadlineMs, done, trace)
+  }
+}

@@ -1,0 +1,106 @@
+/** No request undoes a commit whose client has stopped before its last locks were gone. */
+import { expect, spyOn, test } from "bun:test"
+import { composeTimestamp, encodeMemcomparable, kvrpcpb, type Method, services } from "@reefkv/wire"
+import { type CommandRequest, commandOf } from "../src/index.ts"
+import { bytes, makeWorld, text } from "./support/world.ts"
+
+const { KvBatchRollback, KvCheckTxnStatus, KvCleanup, KvCommit, KvGet, KvPrewrite, KvResolveLock } =
+  services.Tikv.methods
+const startVersion = composeTimestamp(1_000, 0)
+const later = composeTimestamp(9_000, 0)
+
+/** The primary key `a` and the key `z`, in two regions. */
+const stage = async () => {
+  const world = await makeWorld({ apiVersion: "V1" })
+  world.router.split(1, [encodeMemcomparable(bytes("m"))])
+  while (world.storage.stats().leadersWithoutTimestamp > 0) await new Promise(setImmediate)
+  const regionOf = (key: string) => world.router.regionByKey(encodeMemcomparable(bytes(key)))!.region.id
+  const send = <Request extends CommandRequest, Response>(
+    key: string,
+    method: Method<Request, Response>,
+    fields: Partial<Request>
+  ) => world.call(commandOf(method)!, method.request.create({ ...fields, context: world.context(regionOf(key)) }))
+  const prewrite = (key: string, useAsyncCommit: boolean) =>
+    send(key, KvPrewrite, {
+      mutations: [kvrpcpb.Mutation.create({ key: bytes(key), value: bytes("new") })],
+      primaryLock: bytes("a"),
+      startVersion,
+      lockTtl: 3_000,
+      useAsyncCommit,
+      secondaries: useAsyncCommit && key === "a" ? [bytes("z")] : []
+    })
+  const read = async (key: string) => {
+    const { error, value } = await send(key, KvGet, { key: bytes(key), version: later })
+    return error === undefined ? text(value) : "locked"
+  }
+  return { world, regionOf, send, prewrite, read, [Symbol.asyncDispose]: world.close }
+}
+type Stage = Awaited<ReturnType<typeof stage>>
+
+const status = (key: string) => ({ primaryKey: bytes(key), lockTs: startVersion, currentTs: later })
+const rollbacks = {
+  Cleanup: (s, key) => s.send(key, KvCleanup, { key: bytes(key), startVersion }),
+  "a forced CheckTxnStatus": (s, key) => s.send(key, KvCheckTxnStatus, { ...status(key), forceSyncCommit: true }),
+  BatchRollback: (s, key) => s.send(key, KvBatchRollback, { keys: [bytes(key)], startVersion }),
+  "ResolveLock of a key": (s, key) => s.send(key, KvResolveLock, { keys: [bytes(key)], startVersion }),
+  "ResolveLock of a region": (s, key) => s.send(key, KvResolveLock, { startVersion }),
+  "ResolveLock of GC": (s, key) =>
+    s.send(key, KvResolveLock, { txnInfos: [kvrpcpb.TxnInfo.create({ txn: startVersion })] })
+} satisfies Record<string, (s: Stage, key: string) => Promise<unknown>>
+
+for (const [name, rollBack] of Object.entries(rollbacks)) {
+  for (const [first, second] of [
+    ["a", "z"],
+    ["z", "a"]
+  ] as const) {
+    test(`${name} at ${first} keeps an async commit`, async () => {
+      await using s = await stage()
+      for (const key of [first, second]) expect((await s.prewrite(key, true)).minCommitTs).toBeGreaterThan(0n)
+      for (const key of [first, second]) await rollBack(s, key)
+      expect([await s.read("a"), await s.read("z")]).toEqual(["new", "new"])
+    })
+
+    test(`${name} at ${first} ends an async commit that lacks a lock`, async () => {
+      await using s = await stage()
+      await s.prewrite(first, true)
+      expect(await rollBack(s, first)).toMatchObject({ error: undefined, regionError: undefined })
+      expect((await s.prewrite(second, true)).errors).toHaveLength(1)
+      expect([await s.read("a"), await s.read("z")]).toEqual(["", ""])
+    })
+  }
+
+  test(`${name} keeps the secondary key of a commit in two phases`, async () => {
+    await using s = await stage()
+    for (const key of ["a", "z"]) await s.prewrite(key, false)
+    await s.send("a", KvCommit, { keys: [bytes("a")], startVersion, commitVersion: startVersion + 5n })
+    await rollBack(s, "z")
+    expect(await s.read("z")).toBe("new")
+  })
+
+  test(`${name} ends an async commit that a store has declined`, async () => {
+    await using s = await stage()
+    for (const key of ["a", "z"]) await s.prewrite(key, key === "a")
+    for (const key of ["a", "z"]) await rollBack(s, key)
+    expect([await s.read("a"), await s.read("z")]).toEqual(["", ""])
+  })
+}
+
+test("CheckTxnStatus answers with the commit timestamp once the lock of an async commit has expired", async () => {
+  await using s = await stage()
+  await s.prewrite("a", true)
+  expect((await s.send("a", KvCheckTxnStatus, { ...status("a"), currentTs: startVersion + 9n })).lockTtl).toBe(3_000)
+  const { minCommitTs } = await s.prewrite("z", true)
+  expect(await s.send("a", KvCheckTxnStatus, status("a"))).toMatchObject({ lockTtl: 0, commitVersion: minCommitTs })
+})
+
+test("while another region is unavailable, only the transaction's own client can roll it back", async () => {
+  await using s = await stage()
+  await s.prewrite("a", true)
+  const { router } = s.world
+  const own = router.region(s.regionOf("a"))
+  spyOn(router, "regionByKey").mockImplementation((key) => (text(key) < "m" ? own : undefined))
+  expect((await rollbacks.Cleanup(s, "a")).regionError?.staleCommand).toBeDefined()
+  expect(await s.read("a")).toBe("locked")
+  await rollbacks.BatchRollback(s, "a")
+  expect(await s.read("a")).toBe("")
+})
