@@ -1,8 +1,10 @@
 import { expect, test } from "bun:test"
+import { createHash } from "node:crypto"
+import { inflateSync } from "node:zlib"
 import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { composeTimestamp } from "@reefkv/wire"
 import { Effect, Result, Stream } from "effect"
-import { decodeLogObject, encodeLogObject } from "../src/log/LogObject.ts"
+import { encodeLogObject } from "../src/log/LogObject.ts"
 import { findLastNumber, logName, readLogObject } from "../src/log/readLog.ts"
 import { planRestore, restorableOf } from "../src/log/Timeline.ts"
 
@@ -16,12 +18,18 @@ const changes = [
   { commitTs: 2n ** 63n, key: Uint8Array.of(0), value: new Uint8Array() }
 ]
 
+const read = (bytes: Uint8Array) =>
+  Effect.runSync(Effect.result(readLogObject(makeMemoryArchive({ objects: new Map([[logName(2), bytes]]) }), 2)))
+
 test("an object has the documented bytes, and tells an empty value from a delete", () => {
-  const { bytes, head } = encodeLogObject(fields, changes)
-  expect(Result.getOrThrow(decodeLogObject(bytes))).toEqual({ ...head, changes })
-  const text = `{"format":1,"number":2,"log":"l","cluster":"7","run":"r","previous":"p","from":"1","to":"9223372036854775808","logBytes":35,"baseLogBytes":0,"catalogAt":1}`
-  expect(Buffer.from(bytes.subarray(0, -32)).toString("hex")).toBe(
-    `524b564c ${text.length.toString(16).padStart(8, "0")} ${Buffer.from(text).toString("hex")}
+  const { bytes, head } = Effect.runSync(encodeLogObject(fields, changes))
+  expect(Result.getOrThrow(read(bytes))).toEqual({ ...head, changes })
+  const start = `RKVL\0\0\0\x18{"format":2,"bytes":200}\0\0\0\xc8`
+  expect(Buffer.from(bytes).toString("latin1")).toStartWith(start)
+  expect(head.sha256.toLowerCase()).toBe(createHash("sha256").update(bytes.subarray(0, -32)).digest("hex"))
+  const text = `{"number":2,"log":"l","cluster":"7","run":"r","previous":"p","from":"1","to":"9223372036854775808","logBytes":35,"baseLogBytes":0,"catalogAt":1}`
+  expect(inflateSync(bytes.subarray(start.length + 4, -32)).toString("hex")).toBe(
+    `${text.length.toString(16).padStart(8, "0")} ${Buffer.from(text).toString("hex")}
      0000000000000005 00000001 00000001 61 31
      0000000000000005 00000001 ffffffff 62
      8000000000000000 00000001 00000000 00`.replace(/\s/g, "")
@@ -29,10 +37,10 @@ test("an object has the documented bytes, and tells an empty value from a delete
 })
 
 test("each cut, each changed byte, and an object under another name is noticed", async () => {
-  const { bytes } = encodeLogObject(fields, changes)
+  const { bytes } = Effect.runSync(encodeLogObject(fields, changes))
   for (let at = 0; at < bytes.length; at++) {
-    expect(Result.isFailure(decodeLogObject(bytes.subarray(0, at)))).toBe(true)
-    expect(Result.isFailure(decodeLogObject(bytes.with(at, bytes[at]! ^ 1)))).toBe(true)
+    expect(Result.isFailure(read(bytes.subarray(0, at)))).toBe(true)
+    expect(Result.isFailure(read(bytes.with(at, bytes[at]! ^ 1)))).toBe(true)
   }
   const archive = makeMemoryArchive({ objects: new Map([[logName(3), bytes]]) })
   const errorOf = async (number: number) =>
@@ -53,8 +61,9 @@ test.each([
   [40_000_000, 42_600_000]
 ])("the last of the objects %d to %d is found with few requests", async (first, last) => {
   let lists = 0
-  const list = (_: string, options?: { readonly after?: string | undefined }) => {
+  const list = (prefix: string, options?: { readonly after?: string | undefined }) => {
     lists++
+    if (prefix !== "log/") return Stream.empty
     const from = Math.max(first, Number(options?.after?.slice(-12)) + 1)
     const length = Math.max(0, Math.min(1_000, last - from + 1))
     return Stream.fromArray(Array.from({ length }, (_, i) => ({ name: logName(from + i), bytes: 1 })))

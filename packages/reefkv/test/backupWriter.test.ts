@@ -3,7 +3,14 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { ArchiveError, makeMemoryArchive } from "@reefkv/archive/internal"
-import { forgetArchive, logName, markRestored, readTimeline, restorableOf } from "@reefkv/backup/internal"
+import {
+  forgetArchive,
+  logName,
+  markRestored,
+  readLogObject,
+  readTimeline,
+  restorableOf
+} from "@reefkv/backup/internal"
 import { KvError } from "@reefkv/client"
 import { composeTimestamp, kvrpcpb, physicalMsOf, services } from "@reefkv/wire"
 import { Clock, Effect, Random } from "effect"
@@ -128,11 +135,13 @@ test(
     yield* store.write(large)
     yield* until("the second part", () => slow.waiting.length > 0)
     yield* first.close
-    expect(archive.objects.get(logName(3)).length).toBeGreaterThan(4_000_000)
+    expect((yield* readTimeline(archive)).last.logBytes).toBeGreaterThan(4_000_000)
     expect(Object.keys(yield* keysAt(archive))).toEqual([])
     yield* (yield* startWriter(store, archive)).flush
     expect(Object.keys(yield* keysAt(archive)).sort()).toEqual(Object.keys(large).sort())
-    for (const bytes of archive.objects.values()) expect(bytes.length).toBeLessThan(5_000_000)
+    for (let number = 1; archive.objects.has(logName(number)); number++) {
+      expect((yield* readLogObject(archive, number)).changes.length).toBeLessThan(10)
+    }
   })
 )
 

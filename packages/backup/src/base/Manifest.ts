@@ -44,7 +44,8 @@ const Since = Schema.Struct({
 export type Since = typeof Since.Type
 
 export const Manifest = Schema.Struct({
-  format: Schema.Literal(2),
+  /** With 3 the files are compressed. A release that cannot read them then refuses the manifest, and reports no damage. */
+  format: Schema.Literals([2, 3]),
   cluster: Schema.String,
   apiVersion: Schema.Literals(apiVersions),
   keyspace: Schema.optionalKey(Schema.String),

@@ -1,13 +1,15 @@
 /**
  * A file with sorted keys and values: "REEFKV-1", and then items as in `items.ts` of @reefkv/wire. The checksum of the whole file
  * is in the manifest. It is a CRC-32, which is enough to find damage and much faster than SHA-256 (docs/decisions/0024).
+ * The size and the checksum of a compressed file are those of its plain bytes.
  */
-import type { Archive, ArchiveError } from "@reefkv/archive/internal"
+import { type Archive, ArchiveError } from "@reefkv/archive/internal"
 import { crc32 } from "@reefkv/checksum"
 import { decodeItems, type Item, ItemsWriter, releaseItems } from "@reefkv/wire"
 import { Effect, Fiber } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import type { Pages } from "../common/pages.ts"
+import { compressedPieces, plainPieces } from "./compressedFile.ts"
 
 const magic = Buffer.from("REEFKV-1")
 /** A page of a file has at least so many bytes, unless it is the last. */
@@ -65,7 +67,8 @@ export const missingText = (archive: Archive, name: string): string => `${pathOf
 export const writeDataFile = <E>(
   archive: Archive,
   name: string,
-  chunks: Chunks<E>
+  chunks: Chunks<E>,
+  { isCompressed = false } = {}
 ): Effect.Effect<DataFile | undefined, E | ArchiveError> =>
   Effect.scopedWith(
     Effect.fnUntraced(function* (scope) {
@@ -81,21 +84,29 @@ export const writeDataFile = <E>(
         items += chunk.count
         return sum.add(chunk.bytes)
       })
-      return (yield* archive.create(name, content)) === "created" ? { ...sum, items } : undefined
+      const stored = isCompressed ? compressedPieces(content) : content
+      return (yield* archive.create(name, stored)) === "created" ? { ...sum, items } : undefined
     })
   )
 
+const readPlain = Effect.fnUntraced(function* (archive: Archive, name: string, expected: Checksum | undefined) {
+  const stored = yield* archive.read(name)
+  const damaged = (why: string) =>
+    new ArchiveError({ reason: "damaged", message: `${pathOf(archive, name)} is damaged: ${why}` })
+  return stored && (yield* plainPieces(stored, expected?.bytes ?? Number.POSITIVE_INFINITY, damaged))
+})
+
 /** Reads the whole file, and compares its length and its checksum. */
 export const checkDataFile = Effect.fnUntraced(function* (archive: Archive, name: string, expected: Checksum) {
-  const pieces = yield* archive.read(name)
+  const pieces = yield* readPlain(archive, name, expected)
   if (pieces === undefined) return "missing"
   const sum = new Sum()
   for (let piece = yield* pieces; piece !== undefined; piece = yield* pieces) sum.add(piece)
   return sum.equals(expected) ? "intact" : "damaged"
 }, Effect.scoped)
 
-const openDataFile = Effect.fnUntraced(function* (archive: Archive, name: string, sum: Sum) {
-  const pieces = yield* archive.read(name)
+const openDataFile = Effect.fnUntraced(function* (archive: Archive, name: string, sum: Sum, expected?: Checksum) {
+  const pieces = yield* readPlain(archive, name, expected)
   if (pieces === undefined) return yield* new BackupError({ message: missingText(archive, name) })
   const refuse = (what: string) => new BackupError({ message: `${pathOf(archive, name)} ${what}` })
   let rest: Uint8Array = new Uint8Array()
@@ -125,10 +136,12 @@ const openDataFile = Effect.fnUntraced(function* (archive: Archive, name: string
 /** Instead of its end, the pages fail if the file does not fit its checksum. */
 export const readDataFile = Effect.fnUntraced(function* (archive: Archive, name: string, expected: Checksum) {
   const sum = new Sum()
-  const pages: Pages<ArchiveError | BackupError> = Effect.tap(yield* openDataFile(archive, name, sum), (page) =>
-    page !== undefined || sum.equals(expected)
-      ? Effect.void
-      : Effect.fail(new BackupError({ message: `${pathOf(archive, name)} is damaged` }))
+  const pages: Pages<ArchiveError | BackupError> = Effect.tap(
+    yield* openDataFile(archive, name, sum, expected),
+    (page) =>
+      page !== undefined || sum.equals(expected)
+        ? Effect.void
+        : Effect.fail(new BackupError({ message: `${pathOf(archive, name)} is damaged` }))
   )
   return pages
 })

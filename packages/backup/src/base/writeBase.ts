@@ -39,6 +39,9 @@ export interface WriteBaseOptions {
   /** Ranges at the same time. */
   readonly jobs: number
   readonly progress?: ShownProgress | undefined
+  readonly isCompressed?: boolean
+  /** The keys of transactions are left out (rawCopies.ts). */
+  readonly isRawCopy?: boolean
   /** Only the changes since this backup are written. */
   readonly since?:
     | {
@@ -80,19 +83,19 @@ const summaryOf = ({ manifest: { files, leftOut = [] }, sha256 }: Layer): Writte
 const beginPlan = Effect.fnUntraced(function* (
   endpoint: BackupEndpoint,
   archive: Archive,
-  { since, timestamp }: WriteBaseOptions
+  { isCompressed, isRawCopy, since, timestamp }: WriteBaseOptions
 ) {
   const { apiVersion, keyspace } = endpoint.data.form
   const leftOut = yield* endpoint.leftOut
   const plan: Plan = {
-    format: 2,
+    format: isCompressed ? 3 : 2,
     cluster: String(endpoint.clusterId),
     apiVersion,
     ...(keyspace && { keyspace: keyspace.name }),
     timestamp: String(timestamp),
     ...(since && { since: { folder: since.folder, sha256: since.base[0].sha256 } }),
     ...(leftOut.length > 0 && { leftOut }),
-    parts: yield* partsOf(endpoint, timestamp)
+    parts: (yield* partsOf(endpoint, timestamp)).filter(({ kind }) => !isRawCopy || kind !== "txn")
   }
   yield* writePlan(archive, plan)
   return plan
@@ -122,7 +125,10 @@ interface FileJob {
   readonly onItems: (items: number) => void
 }
 
-const writeFile = ({ archive, data, name, onItems, part }: FileJob, { since, timestamp }: WriteBaseOptions) => {
+const writeFile = (
+  { archive, data, name, onItems, part }: FileJob,
+  { isCompressed = false, since, timestamp }: WriteBaseOptions
+) => {
   const attempt = Effect.fnUntraced(function* (earlier: Earlier | undefined) {
     const reading = yield* readRange(data, rangeOf(part), timestamp, earlier)
     const now: Chunks<BaseError | RangeDeleted> = Effect.tap(reading.chunks, (chunk) =>
@@ -132,7 +138,7 @@ const writeFile = ({ archive, data, name, onItems, part }: FileJob, { since, tim
       since === undefined || reading.hasChangesOnly
         ? now
         : encoded(changes<BaseError | RangeDeleted>(yield* backedUp(since.base, part), decoded(now)))
-    const written = yield* writeDataFile(archive, name, chunks)
+    const written = yield* writeDataFile(archive, name, chunks, { isCompressed })
     const mark = written && reading.mark()
     const { end, kind, start } = part
     // The file exists after a lost answer or an interruption. Raw keys may have changed since, so it is read.

@@ -1,19 +1,16 @@
 /**
- * One object of a continuous backup's log, and its bytes. docs/formats.md has an example.
+ * One object of a continuous backup's log, and its content, which envelope.ts compresses. docs/formats.md has an example.
  *
- *   "RKVL" │ length of the head (4 bytes) │ head, as JSON │ changes │ SHA-256 of all bytes before it (32)
+ *   length of the head (4 bytes) │ head, as JSON │ changes
  *
  *   a change:  commit timestamp (8) │ length of the key (4) │ length of the value (4), all ones for a delete │ key │ value
  */
-import { createHash } from "node:crypto"
-import { hex } from "@reefkv/wire"
-import { Result, Schema } from "effect"
+
+import { Effect, Result, Schema } from "effect"
+import { seal } from "./envelope.ts"
 import { Holder } from "./Holder.ts"
 
-const format = 1
-const magic = 0x524b564c
-const headOffset = 8
-const checksumBytes = 32
+const headOffset = 4
 const changeHeadBytes = 16
 const deleted = 0xffff_ffff
 
@@ -29,13 +26,14 @@ const BaseEntry = Schema.Struct({
   firstLog: Schema.Int,
   bytes: Schema.Int,
   items: Schema.Int,
+  /** The timestamps of its raw copies, oldest first (base/rawCopies.ts). */
+  raw: Schema.optionalKey(Schema.Array(Timestamp)),
   /** The log continues this base only up to this timestamp. A gap follows, for this reason. */
   end: Schema.optionalKey(Schema.Struct({ timestamp: Timestamp, reason: Schema.String }))
 })
 export type BaseEntry = typeof BaseEntry.Type
 
 const Head = Schema.Struct({
-  format: Schema.Literal(format),
   /** The objects of a log are numbered from 1, without holes. */
   number: Schema.Int,
   /** A random id that all objects of one archive have. */
@@ -65,7 +63,7 @@ const Head = Schema.Struct({
   /** All bases that can be restored, oldest first. An object has it only if it has changed. */
   catalog: Schema.optionalKey(Schema.Array(BaseEntry))
 })
-export type HeadFields = Omit<typeof Head.Type, "format">
+export type HeadFields = typeof Head.Type
 
 export interface LogHead extends HeadFields {
   readonly sha256: string
@@ -88,21 +86,15 @@ export const encodedBytesOf = ({ key, value }: LogChange): number => changeHeadB
 const headText = Schema.fromJsonString(Head)
 const encodeHead = Schema.encodeSync(headText)
 const decodeHead = Schema.decodeUnknownResult(headText)
-const decodeFormat = Schema.decodeUnknownResult(Schema.fromJsonString(Schema.Struct({ format: Schema.Int })))
-const checksumOf = (bytes: Uint8Array): Uint8Array => createHash("sha256").update(bytes).digest()
 
-export const encodeLogObject = (
-  fields: HeadFields,
-  changes: ReadonlyArray<LogChange>
-): { readonly head: LogHead; readonly bytes: Uint8Array } => {
-  const head = new TextEncoder().encode(encodeHead({ format, ...fields }))
+export const encodeContent = (fields: HeadFields, changes: ReadonlyArray<LogChange>): Uint8Array => {
+  const head = new TextEncoder().encode(encodeHead(fields))
   let at = headOffset + head.length
   let end = at
   for (const change of changes) end += encodedBytesOf(change)
-  const bytes = new Uint8Array(end + checksumBytes)
+  const bytes = new Uint8Array(end)
   const view = new DataView(bytes.buffer)
-  view.setUint32(0, magic)
-  view.setUint32(4, head.length)
+  view.setUint32(0, head.length)
   bytes.set(head, headOffset)
   for (const { commitTs, key, value } of changes) {
     view.setBigUint64(at, commitTs)
@@ -115,32 +107,26 @@ export const encodeLogObject = (
     bytes.set(value, at)
     at += value.length
   }
-  const checksum = checksumOf(bytes.subarray(0, end))
-  bytes.set(checksum, end)
-  return { head: { ...fields, sha256: hex(checksum) }, bytes }
+  return bytes
 }
+
+export const encodeLogObject = (
+  fields: HeadFields,
+  changes: ReadonlyArray<LogChange>
+): Effect.Effect<{ readonly head: LogHead; readonly bytes: Uint8Array }> =>
+  Effect.map(seal(encodeContent(fields, changes)), ({ bytes, sha256 }) => ({ head: { ...fields, sha256 }, bytes }))
 
 const onlyLaterText = "which only a later release of ReefKV reads"
 /** True if an object could not be read because of its format. It is not damaged then. */
 export const isOfLaterRelease = ({ message }: { readonly message: string }): boolean => message.endsWith(onlyLaterText)
 
 /** The keys and values of the result are views of `bytes`. A failure is the end of a sentence that begins with the object's name. */
-export const decodeLogObject = (bytes: Uint8Array): Result.Result<LogObject, string> => {
+export const decodeContent = (bytes: Uint8Array, sha256: string): Result.Result<LogObject, string> => {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  const end = bytes.length - checksumBytes
-  if (end < headOffset) return Result.fail(`is cut: it has only ${bytes.length} bytes`)
-  if (view.getUint32(0) !== magic) return Result.fail("is damaged, or is not an object of a backup's log")
-  const sha256 = hex(bytes.subarray(end))
-  if (hex(checksumOf(bytes.subarray(0, end))) !== sha256) {
-    return Result.fail("is damaged: it was cut or changed, because its checksum is wrong")
-  }
-  let at = headOffset + view.getUint32(4)
-  const text = new TextDecoder().decode(bytes.subarray(headOffset, at))
-  const head = decodeHead(text)
-  if (Result.isFailure(head)) {
-    const found = Result.getOrElse(decodeFormat(text), () => ({ format })).format
-    return Result.fail(found > format ? `has format ${found}, ${onlyLaterText}` : "is damaged: its head is not valid")
-  }
+  const end = bytes.length
+  let at = end < headOffset ? end : headOffset + view.getUint32(0)
+  const head = decodeHead(new TextDecoder().decode(bytes.subarray(headOffset, at)))
+  if (Result.isFailure(head)) return Result.fail("is damaged: its head is not valid")
   const changes: Array<LogChange> = []
   while (at + changeHeadBytes <= end) {
     const commitTs = view.getBigUint64(at)
@@ -151,6 +137,5 @@ export const decodeLogObject = (bytes: Uint8Array): Result.Result<LogObject, str
     changes.push({ commitTs, key, value: valueBytes === deleted ? undefined : bytes.subarray(keyEnd, at) })
   }
   if (at !== end) return Result.fail("is damaged: its last change is not complete")
-  const { format: _, ...fields } = head.success
-  return Result.succeed({ ...fields, sha256, changes })
+  return Result.succeed({ ...head.success, sha256, changes })
 }

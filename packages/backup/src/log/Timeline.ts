@@ -7,7 +7,7 @@ import type { Archive } from "@reefkv/archive/internal"
 import { composeTimestamp, physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
-import type { BaseEntry, LogHead } from "./LogObject.ts"
+import type { BaseEntry, LogHead, LogObject } from "./LogObject.ts"
 import { findLastNumber, logName, readLogObject } from "./readLog.ts"
 
 export const basesPrefix = "base/"
@@ -17,6 +17,8 @@ export interface Timeline {
   readonly last: LogHead
   /** Oldest first. It is empty until the first base is complete. */
   readonly bases: ReadonlyArray<BaseEntry>
+  /** The objects from which the timeline was read. A reader of the log need not download them again. */
+  readonly known?: ReadonlyArray<LogObject>
 }
 
 /** Unix milliseconds. Both ends can be restored. */
@@ -33,13 +35,15 @@ export const readTimeline = Effect.fnUntraced(function* (archive: Archive) {
 
 /** The timeline as it was when the object with this number was the last one. */
 export const readTimelineAt = Effect.fnUntraced(function* (archive: Archive, number: number) {
-  const { changes: _, ...last } = yield* readLogObject(archive, number)
-  const { catalog, log } = last.catalogAt === number ? last : yield* readLogObject(archive, last.catalogAt)
+  const object = yield* readLogObject(archive, number)
+  const { changes: _, ...last } = object
+  const withCatalog = last.catalogAt === number ? object : yield* readLogObject(archive, last.catalogAt)
+  const { catalog, log } = withCatalog
   if (catalog === undefined || log !== last.log) {
     const message = `${logName(last.catalogAt)} and ${logName(number)} in ${archive.name} are not of the same backup: one of them was replaced`
     return yield* new BackupError({ message })
   }
-  const timeline: Timeline = { last, bases: catalog }
+  const timeline: Timeline = { last, bases: catalog, known: [withCatalog, object] }
   return timeline
 })
 

@@ -2,16 +2,14 @@
 import type { Archive, ArchiveError } from "@reefkv/archive/internal"
 import { Effect, Result } from "effect"
 import { withArchiveRetries } from "../base/BaseError.ts"
-import type { BackupError } from "../common/BackupError.ts"
+import { type BackupError, isDamage } from "../common/BackupError.ts"
 import { findLastNumber, readLogObject } from "./readLog.ts"
 import { readTimelineAt, type Timeline } from "./Timeline.ts"
 
 /** So many damaged objects at the end of a log are skipped in the search for a timeline. */
 const skippedMax = 100
 
-/** True if the error concerns one object, so that others may still be readable. */
-export const isDamage = (error: ArchiveError | BackupError): boolean =>
-  error._tag === "BackupError" ? error.reason === undefined : error.reason === "damaged"
+export { isDamage }
 
 export interface FoundTimeline {
   readonly timeline: Timeline

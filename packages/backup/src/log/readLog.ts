@@ -1,8 +1,10 @@
 /** The names of a log's objects, and how to find and read them without listing all: a month can have millions. */
-import { type Archive, type ArchiveError, readWhole } from "@reefkv/archive/internal"
+import type { Archive, ArchiveError } from "@reefkv/archive/internal"
 import { Effect, Result, Stream } from "effect"
-import { BackupError } from "../common/BackupError.ts"
-import { decodeLogObject, type LogHead, type LogObject } from "./LogObject.ts"
+import { BackupError, isDamage } from "../common/BackupError.ts"
+import { objectError, readSealed } from "./envelope.ts"
+import { decodeContent, type LogHead, type LogObject } from "./LogObject.ts"
+import { findMerged, listMerged, mergedObjectsMax, readMerged } from "./mergedObjects.ts"
 
 export const logPrefix = "log/"
 /** A folder with millions of files would be slow to list. */
@@ -15,23 +17,26 @@ const padded = (number: number, digits: number): string => String(number).padSta
 export const logName = (number: number): string =>
   `${logPrefix}${padded(Math.floor(number / objectsPerFolder), 8)}/${padded(number, 12)}`
 
-/** The numbers of the objects after `after`, ascending. Other files are ignored. */
-export const listNumbers = (archive: Archive, after: number): Stream.Stream<number, ArchiveError> =>
+/** The single objects after `after`, ascending, with their stored sizes. Other files are ignored. */
+export const listSingles = (archive: Archive, after: number) =>
   archive.list(logPrefix, { after: logName(after) }).pipe(
     Stream.filter(({ name }) => name === logName(Number(name.slice(-12))) && /\d{12}$/.test(name)),
-    Stream.map(({ name }) => Number(name.slice(-12)))
+    Stream.map(({ bytes, name }) => ({ number: Number(name.slice(-12)), bytes }))
   )
 
-/** Undefined if the archive has no log. The number of requests grows with the logarithm of the number of objects. */
-export const findLastNumber = Effect.fnUntraced(function* (archive: Archive) {
-  let found = 0
+export const listNumbers = (archive: Archive, after: number): Stream.Stream<number, ArchiveError> =>
+  Stream.map(listSingles(archive, after), ({ number }) => number)
+
+/** The number of requests grows with the logarithm of the number of objects. */
+const findLastSingle = Effect.fnUntraced(function* (archive: Archive, known: number) {
+  let found = known
   /** The archive has no object after this number. */
   let bound: number | undefined
-  for (let after = 0, step = namesPerLook; ; step *= 2) {
+  for (let after = known, step = namesPerLook; ; step *= 2) {
     const numbers = yield* Stream.runCollect(Stream.take(listNumbers(archive, after), namesPerLook))
     found = numbers.at(-1) ?? found
     if (numbers.length === 0 && after > found) bound = after
-    else if (numbers.length < namesPerLook) return found === 0 ? undefined : found
+    else if (numbers.length < namesPerLook) return found
     // A writer may have passed the bound meanwhile.
     if (bound !== undefined && bound <= found) bound = undefined
     if (bound === undefined) after = found + step
@@ -39,20 +44,60 @@ export const findLastNumber = Effect.fnUntraced(function* (archive: Archive) {
   }
 })
 
+/** The number of the last object. It is undefined if the log has none after `after`. */
+export const findLastNumber = Effect.fnUntraced(function* (archive: Archive, after: number = 0) {
+  let found = after
+  // The newest objects are never merged. But they can have been lost, or a writer has gone far ahead during the search.
+  for (let single = -1; single < found; ) {
+    single = yield* findLastSingle(archive, found)
+    found = (yield* Stream.runCollect(listMerged(archive, single + 1))).at(-1)?.last ?? single
+  }
+  return found === after ? undefined : found
+})
+
+/** The first number from `first` to `last` that is in no object, or else `last + 1`. It only lists. */
+export const findMissing = Effect.fnUntraced(function* (archive: Archive, first: number, last: number) {
+  let next = first
+  // A merge creates before it deletes, so in this order of the lists an object cannot be absent from both.
+  for (let before = -1; before < next && next <= last; ) {
+    yield* Stream.runForEachWhile(listNumbers(archive, next - 1), (number) =>
+      Effect.sync(() => number === next && ++next <= last)
+    )
+    before = next
+    if (next > last) break
+    yield* Stream.runForEachWhile(listMerged(archive, next), (range) =>
+      Effect.sync(() => {
+        if (range.first <= next) next = range.last + 1
+        return next <= last && range.last < next + mergedObjectsMax
+      })
+    )
+  }
+  return Math.min(next, last + 1)
+})
+
 /** Fails if the object is missing, cut or changed, or belongs under another name. */
-export const readLogObject = Effect.fnUntraced(function* (
+export const readSingleObject = Effect.fnUntraced(function* (
   archive: Archive,
   number: number
 ): Effect.fn.Return<LogObject, BackupError | ArchiveError> {
   const name = logName(number)
-  const fail = (what: string) => new BackupError({ message: `${name} in ${archive.name} ${what}` })
-  const bytes = yield* readWhole(archive, name)
-  if (bytes === undefined) return yield* fail("is missing")
-  const object = decodeLogObject(bytes)
-  if (Result.isFailure(object)) return yield* fail(object.failure)
-  if (object.success.number !== number) return yield* fail(`was replaced by a copy of object ${object.success.number}`)
-  return object.success
+  const { content, sha256 } = yield* readSealed(archive, name)
+  const object = decodeContent(content, sha256)
+  if (Result.isFailure(object)) return yield* objectError(archive, name, object.failure)
+  if (object.success.number === number) return object.success
+  return yield* objectError(archive, name, `was replaced by a copy of object ${object.success.number}`)
 })
+
+/** Reads the single object, or else its copy in a merged one. To read changes in their order, use replay/LogReader.ts. */
+export const readLogObject = (archive: Archive, number: number): Effect.Effect<LogObject, BackupError | ArchiveError> =>
+  Effect.catchIf(
+    readSingleObject(archive, number),
+    isDamage,
+    Effect.fnUntraced(function* (error) {
+      const [range] = yield* findMerged(archive, { first: number, last: number })
+      return range === undefined ? yield* error : (yield* readMerged(archive, range))[number - range.first]!
+    })
+  )
 
 /** Fails unless `object` was written as the successor of exactly `previous`. */
 export const checkSuccessor = (previous: LogHead, object: LogHead): Effect.Effect<void, BackupError> => {

@@ -192,7 +192,12 @@ export class BaseSchedule {
       return yield* new BackupError({ message: "it has made no progress for an hour" })
     })
     const work = Effect.gen(function* () {
-      const written = yield* writeBase(endpoint, archive, { timestamp, jobs, progress: { show, end: () => {} } })
+      const written = yield* writeBase(endpoint, archive, {
+        timestamp,
+        jobs,
+        isCompressed: true,
+        progress: { show, end: () => {} }
+      })
       const manifest = (yield* readManifest(archive))?.manifest
       if (manifest === undefined) return yield* new BackupError({ message: `it was deleted from ${archive.name}` })
       const content = sha256Of(JSON.stringify(manifest.files.map(({ mark: _, ...file }) => file)))

@@ -133,7 +133,7 @@ export class LogAppender implements Timeline {
       const { archive, endpoint, state } = this.parts
       const { hasWritten, last } = this
       const number = last.number + 1
-      const { bytes, head } = encodeLogObject(
+      const { bytes, head } = yield* encodeLogObject(
         {
           number,
           log: last.log,

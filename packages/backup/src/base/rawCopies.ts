@@ -1,0 +1,37 @@
+/**
+ * The log has neither raw keys nor etcd's keys. When raw keys change, the writer adds a *raw copy* to the current base: a backup of
+ * only those kinds, in a folder below the base. For later times it replaces the base's own files of those kinds.
+ */
+import { within } from "@reefkv/archive/internal"
+import { Effect } from "effect"
+import { BackupError } from "../common/BackupError.ts"
+import type { BaseEntry } from "../log/LogObject.ts"
+import { type Base, readBase } from "./readBase.ts"
+
+/** Relative to the folder of the base. */
+export const rawCopyPrefix = (timestamp: bigint): string => `raw/${timestamp}/`
+
+/** The timestamp of the raw keys that a restore of `target` gets from this base. Without a target, it is the newest one. */
+export const rawTimestampOf = ({ raw, timestamp }: BaseEntry, target?: bigint): bigint =>
+  raw?.findLast((copy) => target === undefined || copy <= target) ?? timestamp
+
+export const readRawCopy = Effect.fnUntraced(function* ([{ archive }]: Base, timestamp: bigint) {
+  const copy = yield* readBase(within(archive, rawCopyPrefix(timestamp)))
+  if (copy[0].manifest.timestamp === String(timestamp)) return copy
+  return yield* new BackupError({
+    message: `${copy[0].archive.name} is not the copy that the log names: it was replaced`
+  })
+})
+
+/** The base with the raw keys of `timestamp`, which comes from `rawTimestampOf`. Its files of transactions keep their positions. */
+export const withRawKeysOf = Effect.fnUntraced(function* (base: Base, timestamp: bigint) {
+  const [layer] = base
+  if (layer.manifest.timestamp === String(timestamp)) return base
+  const [{ manifest }] = yield* readRawCopy(base, timestamp)
+  const files = [
+    ...layer.manifest.files.filter(({ kind }) => kind === "txn"),
+    ...manifest.files.map((file) => ({ ...file, name: rawCopyPrefix(timestamp) + file.name }))
+  ]
+  const combined: Base = [{ ...layer, manifest: { ...layer.manifest, files } }]
+  return combined
+})

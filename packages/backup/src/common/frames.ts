@@ -1,0 +1,95 @@
+/**
+ * Compression in frames that do not depend on each other:
+ *
+ *   plain length (4 bytes) │ stored length (4) │ a zlib stream, or the plain bytes if both lengths are equal
+ *
+ * The calls of zlib are synchronous, because its thread pool would make a simulation depend on real time. So a frame is small, and
+ * other work runs between two frames.
+ */
+import { deflateSync, inflateSync } from "node:zlib"
+import { Effect, Result } from "effect"
+import { messageOf } from "./BackupError.ts"
+
+export const frameHeadBytes = 8
+export const frameBytesMax = 256 * 1024
+/** The writer shares its thread with the database. At level 1 zlib-ng, which Bun has, uses only fixed codes and saves much less. */
+const level = 2
+/** zlib is slowest for bytes that it cannot shrink, such as images. A few samples of a frame reveal those. */
+const samples = 4
+const sampleBytes = 2048
+
+const mayShrink = (plain: Uint8Array): boolean => {
+  const step = Math.floor(plain.length / samples)
+  if (step < 4 * sampleBytes) return true
+  const sample = Buffer.concat(
+    Array.from({ length: samples }, (_, i) => plain.subarray(i * step, i * step + sampleBytes))
+  )
+  return deflateSync(sample, { level }).length < 0.95 * sample.length
+}
+
+/** The result shares no memory with `bytes`. */
+export const compress = Effect.fnUntraced(function* (bytes: Uint8Array): Effect.fn.Return<Uint8Array> {
+  const parts: Array<Uint8Array> = []
+  for (let at = 0; at < bytes.length; at += frameBytesMax) {
+    if (at > 0) yield* Effect.yieldNow
+    const plain = bytes.subarray(at, at + frameBytesMax)
+    const deflated = mayShrink(plain) ? deflateSync(plain, { level }) : plain
+    const stored = deflated.length < plain.length ? deflated : plain
+    const head = Buffer.alloc(frameHeadBytes)
+    head.writeUInt32BE(plain.length, 0)
+    head.writeUInt32BE(stored.length, 4)
+    parts.push(head, stored)
+  }
+  return Buffer.concat(parts)
+})
+
+export const cutText = "it is cut within a compressed frame"
+export const expandsText = (bytes: number): string => `it expands past its stated size of ${bytes} bytes`
+const shortText = (bytes: number): string => `it expands to less than its stated size of ${bytes} bytes`
+
+export interface Frame {
+  readonly plain: Uint8Array
+  /** The bytes after the frame. */
+  readonly rest: Uint8Array
+}
+
+/** The first frame of `bytes`, or undefined if they have only a part of it. A failure continues "… is damaged: ". */
+export const expandFrame = (bytes: Uint8Array): Result.Result<Frame | undefined, string> => {
+  if (bytes.length < frameHeadBytes) return Result.succeed(undefined)
+  const view = new DataView(bytes.buffer, bytes.byteOffset, frameHeadBytes)
+  const [plainBytes, storedBytes] = [view.getUint32(0), view.getUint32(4)]
+  if (plainBytes > frameBytesMax || storedBytes > plainBytes || storedBytes === 0) {
+    return Result.fail("a compressed frame states an impossible size")
+  }
+  const end = frameHeadBytes + storedBytes
+  if (bytes.length < end) return Result.succeed(undefined)
+  const [stored, rest] = [bytes.subarray(frameHeadBytes, end), bytes.subarray(end)]
+  if (storedBytes === plainBytes) return Result.succeed({ plain: stored, rest })
+  try {
+    // With room to spare, zlib needs only one buffer.
+    const plain = inflateSync(stored, { maxOutputLength: plainBytes, chunkSize: plainBytes + 64 })
+    return plain.length === plainBytes ? Result.succeed({ plain, rest }) : Result.fail(shortText(plainBytes))
+  } catch (error) {
+    const isTooLarge = (error as { readonly code?: string }).code === "ERR_BUFFER_TOO_LARGE"
+    return Result.fail(isTooLarge ? expandsText(plainBytes) : `a compressed frame is not valid (${messageOf(error)})`)
+  }
+}
+
+/** Fails unless the frames have exactly `plainBytes`. */
+export const expand = Effect.fnUntraced(function* (
+  frames: Uint8Array,
+  plainBytes: number
+): Effect.fn.Return<Uint8Array, string> {
+  const plain = new Uint8Array(plainBytes)
+  let at = 0
+  for (let rest = frames; rest.length > 0; ) {
+    if (at > 0) yield* Effect.yieldNow
+    const frame: Frame | undefined = yield* Effect.fromResult(expandFrame(rest))
+    if (frame === undefined) return yield* Effect.fail(cutText)
+    if (at + frame.plain.length > plainBytes) return yield* Effect.fail(expandsText(plainBytes))
+    plain.set(frame.plain, at)
+    at += frame.plain.length
+    rest = frame.rest
+  }
+  return at === plainBytes ? plain : yield* Effect.fail(shortText(plainBytes))
+})

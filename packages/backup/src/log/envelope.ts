@@ -1,0 +1,68 @@
+/**
+ * What single and merged objects of the log have around their content:
+ *
+ *   "RKVL" │ length of the label (4 bytes) │ label, as JSON │ the content in frames │ SHA-256 of all bytes before it (32)
+ *
+ * In format 1 the content follows "RKVL" as it is, and begins with a head in the place of the label. So each release finds the
+ * format of each other one.
+ */
+import { createHash } from "node:crypto"
+import { type Archive, ArchiveError, readWhole } from "@reefkv/archive/internal"
+import { hex } from "@reefkv/wire"
+import { Effect, Option, Schema } from "effect"
+import { BackupError } from "../common/BackupError.ts"
+import { compress, expand } from "../common/frames.ts"
+
+const format = 2
+const magic = 0x524b564c
+const labelOffset = 8
+export const checksumBytes = 32
+/** Far more than a full object that ends with the largest value. */
+const contentBytesMax = 512 * 1_048_576
+
+const labelIn = Schema.decodeUnknownOption(
+  Schema.fromJsonString(Schema.Struct({ format: Schema.Int, bytes: Schema.optionalKey(Schema.Int) }))
+)
+
+export const seal = Effect.fnUntraced(function* (content: Uint8Array) {
+  const label = JSON.stringify({ format, bytes: content.length })
+  const start = Buffer.alloc(labelOffset + label.length)
+  start.writeUInt32BE(magic, 0)
+  start.writeUInt32BE(label.length, 4)
+  start.write(label, labelOffset)
+  const frames = yield* compress(content)
+  const checksum = createHash("sha256").update(start).update(frames).digest()
+  const bytes: Uint8Array = Buffer.concat([start, frames, checksum])
+  return { bytes, sha256: hex(checksum) }
+})
+
+export const objectError = (archive: Archive, name: string, what: string): BackupError =>
+  new BackupError({ message: `${name} in ${archive.name} ${what}` })
+
+/** Fails if the object is missing, cut or changed. */
+export const readSealed = Effect.fnUntraced(function* (archive: Archive, name: string) {
+  const fail = (what: string) => objectError(archive, name, what)
+  const bytes = yield* readWhole(archive, name)
+  if (bytes === undefined) return yield* fail("is missing")
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  const end = bytes.length - checksumBytes
+  if (end < labelOffset) return yield* fail(`is cut: it has only ${bytes.length} bytes`)
+  if (view.getUint32(0) !== magic) return yield* fail("is damaged, or is not an object of a backup's log")
+  const sha256 = hex(bytes.subarray(end))
+  if (hex(createHash("sha256").update(bytes.subarray(0, end)).digest()) !== sha256) {
+    return yield* fail("is damaged: it was cut or changed, because its checksum is wrong")
+  }
+  const at = labelOffset + view.getUint32(4)
+  const label = Option.getOrUndefined(labelIn(new TextDecoder().decode(bytes.subarray(labelOffset, at))))
+  if (label?.format === 1) return { content: bytes.subarray(4, end), sha256 }
+  if (label !== undefined && label.format > format) {
+    const { message } = fail(`has format ${label.format}, which only a later release of ReefKV reads`)
+    return yield* new ArchiveError({ reason: "unsupported", message })
+  }
+  if (label?.bytes === undefined) return yield* fail("is damaged: its head is not valid")
+  if (label.bytes < 0 || label.bytes > contentBytesMax) return yield* fail("is damaged: it states an impossible size")
+  const content = yield* Effect.mapError(expand(bytes.subarray(at, end), label.bytes), (why) =>
+    fail(`is damaged: ${why}`)
+  )
+  return { content, sha256 }
+})

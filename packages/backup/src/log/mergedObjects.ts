@@ -1,0 +1,74 @@
+/**
+ * A merged object has consecutive objects of the log, each with all its changes and its head. Its content repeats
+ *
+ *   the object's checksum (32 bytes) │ length of its content (4) │ its content (LogObject.ts)
+ *
+ * Its name begins with its last number, so one list finds the merged object that has a given number.
+ */
+import type { Archive, ArchiveError } from "@reefkv/archive/internal"
+import { hex } from "@reefkv/wire"
+import { Effect, Result, Stream } from "effect"
+import { checksumBytes, objectError, readSealed, seal } from "./envelope.ts"
+import { decodeContent, encodeContent, type LogObject } from "./LogObject.ts"
+
+export const mergedPrefix = "merged/"
+/** A day of the busiest log then has 576 merged objects, and a restore reads about this many single ones after them. */
+export const mergedObjectsMax = 200
+const entryHeadBytes = checksumBytes + 4
+
+/** Both ends belong to it. */
+export interface NumberRange {
+  readonly first: number
+  readonly last: number
+}
+
+const padded = (number: number): string => String(number).padStart(12, "0")
+export const mergedName = ({ first, last }: NumberRange): string => `${mergedPrefix}${padded(last)}-${padded(first)}`
+
+/** The merged objects that end at `from` or later, in the order of their ends. Other files are ignored. */
+export const listMerged = (archive: Archive, from: number): Stream.Stream<NumberRange, ArchiveError> =>
+  archive.list(mergedPrefix, { after: mergedPrefix + padded(from) }).pipe(
+    Stream.filter(({ name }) => /^\d{12}-\d{12}$/.test(name.slice(mergedPrefix.length))),
+    Stream.map(({ name }) => ({ first: Number(name.slice(-12)), last: Number(name.slice(-25, -13)) }))
+  )
+
+/** The merged objects that have a number of the range. Two of them can overlap if two writers have merged at once. */
+export const findMerged = (archive: Archive, { first, last }: NumberRange) =>
+  listMerged(archive, first).pipe(
+    Stream.takeWhile((range) => range.last < last + mergedObjectsMax),
+    Stream.filter((range) => range.first <= last),
+    Stream.runCollect
+  )
+
+export const encodeMerged = (objects: ReadonlyArray<LogObject>): Effect.Effect<Uint8Array> => {
+  const parts = objects.flatMap(({ changes, sha256, ...fields }) => {
+    const content = encodeContent(fields, changes)
+    const head = Buffer.alloc(entryHeadBytes)
+    head.write(sha256, "hex")
+    head.writeUInt32BE(content.length, checksumBytes)
+    return [head, content]
+  })
+  return Effect.map(seal(Buffer.concat(parts)), ({ bytes }) => bytes)
+}
+
+/** Fails unless the merged object has exactly the numbers of its name. */
+export const readMerged = Effect.fnUntraced(function* (archive: Archive, range: NumberRange) {
+  const name = mergedName(range)
+  const { content } = yield* readSealed(archive, name)
+  const view = new DataView(content.buffer, content.byteOffset, content.length)
+  const objects: Array<LogObject> = []
+  let at = 0
+  while (at + entryHeadBytes <= content.length) {
+    const end = at + entryHeadBytes + view.getUint32(at + checksumBytes)
+    const object = decodeContent(
+      content.subarray(at + entryHeadBytes, end),
+      hex(content.subarray(at, at + checksumBytes))
+    )
+    if (Result.isFailure(object)) return yield* objectError(archive, name, object.failure)
+    if (object.success.number !== range.first + objects.length) break
+    objects.push(object.success)
+    at = end
+  }
+  if (at === content.length && objects.at(-1)?.number === range.last) return objects
+  return yield* objectError(archive, name, "was replaced: it does not have the objects that its name states")
+})
