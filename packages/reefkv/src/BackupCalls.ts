@@ -50,8 +50,8 @@ export interface RestoreOptions extends CallOptions {
    */
   readonly at?: Date | bigint | undefined
   /**
-   * Where the restore of a manual backup saves its progress. By default that is the backup's folder, or the database if the
-   * backup is in S3.
+   * A folder in which the restore of a manual backup also saves its progress. Only a cluster that cannot save it needs one,
+   * such as TiKV, and then the default is the backup's folder.
    */
   readonly progressDir?: string
 }
@@ -61,6 +61,13 @@ export interface Restored extends Copied {
   readonly at?: Date
   /** The time of the restored raw keys, which the log of a continuous backup does not have. */
   readonly rawKeysAt?: Date
+  /**
+   * Up to this time, the archive of a continuous backup is known to have all transactions. If you asked for a later time, you
+   * get the state of this one: the database was idle afterwards, or its backup had stopped.
+   */
+  readonly completeUntil?: Date
+  /** Describes the missing or damaged objects that the restore went around. Absent if it met none. */
+  readonly damaged?: ReadonlyArray<string>
 }
 
 export interface Backups {

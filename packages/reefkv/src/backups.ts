@@ -102,12 +102,23 @@ const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backup
           const { keys, left_out } = yield* restore(endpoint, settings)
           return { keys, ...ifAny(left_out) }
         }
-        const { baseTimestamp, keys, leftOut, timestamp } = yield* restoreAt(archive, yield* endpoint, {
-          at,
-          jobs,
-          onProgress: options.onProgress
-        })
-        return { keys, at: dateOf(timestamp), rawKeysAt: dateOf(baseTimestamp), ...ifAny(leftOut) }
+        const { baseTimestamp, completeUntil, damaged, keys, leftOut, timestamp } = yield* restoreAt(
+          archive,
+          yield* endpoint,
+          {
+            at,
+            jobs,
+            onProgress: options.onProgress
+          }
+        )
+        return {
+          keys,
+          at: dateOf(timestamp),
+          rawKeysAt: dateOf(baseTimestamp),
+          completeUntil: dateOf(completeUntil),
+          ...(damaged.length > 0 && { damaged }),
+          ...ifAny(leftOut)
+        }
       })
       return await run("restore", work, options)
     }

@@ -137,11 +137,21 @@ const restoreRange = Effect.fnUntraced(function* (
   onItems: (items: number) => void
 ) {
   let items = 0
-  const written = summing(yield* backedUp(base, file))
-  yield* writeAll(data, written.pages, (count) => {
+  const onWritten = (count: number): void => {
     items += count
     onItems(count)
-  })
+  }
+  const pages = yield* backedUp(base, file)
+  const { loader } = endpoint
+  const { kind } = data
+  if (loader !== undefined && (kind === "txn" || kind === "raw")) {
+    // A file is checked only at its end, so the keys of a file that fails must not stay.
+    const checked = Effect.tapError(pages, () => loader.rollback)
+    yield* writeAll({ write: (some) => loader.write(kind, some, false) }, checked, onWritten)
+    return items
+  }
+  const written = summing(pages)
+  yield* writeAll(data, written.pages, onWritten)
   if (data.kind === "etcd") return items
   const [range, timestamp] = [rangeOf(file), yield* endpoint.data.timestamp]
   const stored = summing(decoded((yield* readRange(data, range, timestamp, undefined)).chunks))
@@ -212,7 +222,9 @@ export const restoreBase = Effect.fnUntraced(function* <E = never>(
     passed += most + 1 - own
     show()
   })
-  yield* Effect.forEach(manifest.files, restorePart, { concurrency: jobs, discard: true }).pipe(
+  // A loader has one transaction, which must hold whole files.
+  const concurrency = endpoint.loader === undefined ? jobs : 1
+  yield* Effect.forEach(manifest.files, restorePart, { concurrency, discard: true }).pipe(
     Effect.ensuring(Effect.sync(() => progress?.end()))
   )
   return {

@@ -1,5 +1,6 @@
 /** The source of a backup or the target of a restore: a cluster, or an embedded store. */
 import type { KvError } from "@reefkv/client"
+import type { Loader } from "@reefkv/client/internal/embedded"
 import type { KeyRange } from "@reefkv/wire"
 import type { Effect, Scope } from "effect"
 import type { BackupError } from "../common/BackupError.ts"
@@ -24,6 +25,8 @@ export interface ShownProgress {
 export interface BackupEndpoint {
   readonly noun: "cluster" | "database"
   readonly data: ClusterData
+  /** Only the target of a restore into a new directory has it: see loaderEndpoint.ts. */
+  readonly loader?: Loader
   readonly clusterId: bigint
   readonly records: BackupRecords
   /** The keys of etcd's API. Absent for an embedded store, and for any keyspace but the default one. */

@@ -26,15 +26,22 @@ export interface BackupRecords {
   update(changes: RecordChanges): Effect.Effect<void, KvError>
 }
 
-export const recordsOf = (pd: PdClient): BackupRecords => {
-  const call = Effect.fnUntraced(function* (fields: Partial<pdpb.UpdateBackupStateRequest>) {
-    const request = pdpb.UpdateBackupStateRequest.create(fields)
-    const deadlineMs = yield* answerDeadline
-    if (pd.updateBackupState !== undefined) return yield* pd.updateBackupState(request, deadlineMs)
-    const { header, records } = yield* pd.call(services.PD.methods.UpdateBackupState, request, deadlineMs)
-    const refusal = header?.error?.message ?? ""
-    return refusal === "" ? records : yield* new KvError({ reason: "refused", message: `the scheduler: ${refusal}` })
-  })
+export const recordsOf = (pd: PdClient): BackupRecords =>
+  recordsBy(
+    Effect.fnUntraced(function* (request) {
+      const deadlineMs = yield* answerDeadline
+      if (pd.updateBackupState !== undefined) return yield* pd.updateBackupState(request, deadlineMs)
+      const { header, records } = yield* pd.call(services.PD.methods.UpdateBackupState, request, deadlineMs)
+      const refusal = header?.error?.message ?? ""
+      return refusal === "" ? records : yield* new KvError({ reason: "refused", message: `the scheduler: ${refusal}` })
+    })
+  )
+
+export const recordsBy = (
+  send: (request: pdpb.UpdateBackupStateRequest) => Effect.Effect<ReadonlyArray<pdpb.BackupRecord>, KvError>
+): BackupRecords => {
+  const call = (fields: Partial<pdpb.UpdateBackupStateRequest>) =>
+    Effect.suspend(() => send(pdpb.UpdateBackupStateRequest.create(fields)))
   const list: BackupRecords["list"] = (prefix) => call({ listPrefixes: [prefix] })
   const update: BackupRecords["update"] = ({ hold, onlyIf, put = [], remove = [] }) =>
     Effect.asVoid(call({ put: [...put], remove: [...remove], hold, onlyIf }))

@@ -1,6 +1,6 @@
 /**
  * The record by which a half-restored database differs from a whole one. A restore sets it before its first write, and removes it
- * after its last check. It is JSON with at least the field `from`, the location of the backup.
+ * after its last check. It is JSON with at least the field `from`, the location of the backup. replay/RestoreJournal.ts writes it.
  */
 import type { KvError } from "@reefkv/client"
 import { isUnimplemented } from "@reefkv/client/internal"
@@ -12,9 +12,7 @@ import { isWholeCluster } from "./leftOut.ts"
 const RestoreMark = Schema.Struct({
   from: Schema.String,
   /** The restore was started by `restoreIfEmpty`. */
-  isAutomatic: Schema.optionalKey(Schema.Boolean),
-  /** Only the restore of a manual backup has it: the checksum of the manifest, and the first files, which are restored. */
-  manual: Schema.optionalKey(Schema.Struct({ sha256: Schema.String, files: Schema.Int, items: Schema.Int }))
+  isAutomatic: Schema.optionalKey(Schema.Boolean)
 })
 export type RestoreMark = typeof RestoreMark.Type
 
@@ -31,16 +29,6 @@ export const readRestoreMark = (endpoint: BackupEndpoint): Effect.Effect<Restore
         : Option.getOrElse(Schema.decodeUnknownOption(Schema.fromJsonString(RestoreMark))(text), () => ({
             from: "a backup"
           }))
-    )
-  )
-
-/** Undefined removes the mark. False if the target keeps no records: TiKV's PD, and earlier releases. */
-export const setRestoreMark = (endpoint: BackupEndpoint, mark: RestoreMark | undefined) =>
-  endpoint.records.set(restoreMarkName(endpoint), mark && JSON.stringify(mark)).pipe(
-    Effect.as(true),
-    Effect.catchIf(
-      (error) => isUnimplemented(error) || (endpoint.noun === "database" && error.reason === "refused"),
-      () => Effect.succeed(false)
     )
   )
 

@@ -1,73 +1,151 @@
 /**
  * The command `restore` for a manual backup:
  *
- *   checksums of all files ─▶ the target is empty ─▶ mark it as unfinished ─▶ write and compare ─▶ remove the mark
+ *   checksums of all files ─▶ the target is empty ─▶ journal ─▶ base ─▶ remove the journal
  *
  * Nothing is written before all checksums are right.
  */
-import { join } from "node:path"
+import { existsSync } from "node:fs"
+import { join, resolve } from "node:path"
+import { hasDatabase, makeToolClient, openStage } from "@reefkv/client/internal/embedded"
 import { Effect } from "effect"
-import { checkBase } from "../base/readBase.ts"
-import { checkTarget, firstKeyOf, refuseUnlessEmpty, restoreBase } from "../base/restoreBase.ts"
+import { type Base, checkBase } from "../base/readBase.ts"
+import { checkTarget, firstKeyOf, type RestoredPart, refuseUnlessEmpty } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import { isFolder } from "../common/location.ts"
 import type { BackupEndpoint, ShownProgress } from "../endpoint/BackupEndpoint.ts"
-import { halfRestored, readRestoreMark, setRestoreMark } from "../endpoint/restoreMark.ts"
+import { embeddedEndpoint } from "../endpoint/embeddedEndpoint.ts"
+import { markHistoryStart } from "../endpoint/historyStart.ts"
+import { halfRestored } from "../endpoint/restoreMark.ts"
+import { openDownloads } from "../replay/Downloads.ts"
+import { finishedFirst, inStage } from "../replay/inStage.ts"
+import { fenced, restoreRestOfBase, stillValid } from "../replay/journaledBase.ts"
+import {
+  type FoundJournal,
+  findJournalIfKept,
+  type Journal,
+  journalInMemory,
+  manualJournal,
+  openJournal,
+  withPosition
+} from "../replay/RestoreJournal.ts"
 import { type Access, manualLocation, readBackup, withErrorsAt } from "./locations.ts"
-import { journalInMark, openJournalFile, readJournalFile } from "./restoreJournal.ts"
+import { openJournalFile, readJournalFile } from "./progressFile.ts"
 
 export interface RestoreOptions {
   /** A folder, or `s3://bucket/prefix`. */
   readonly folder: string
   readonly access?: Access | undefined
   readonly jobs: number
-  /** The folder for the journal. The default is the backup's folder. For a backup in S3 the target keeps the journal. */
+  /** A folder for a file of the progress. A target that keeps no records needs one, and then the default is the backup's folder. */
   readonly progressDir?: string | undefined
   readonly progressOf: (label: string) => ShownProgress
 }
 
-const run = Effect.fnUntraced(function* <E, R>(
-  openEndpoint: Effect.Effect<BackupEndpoint, E, R>,
-  { access, folder, jobs, progressDir = isFolder(folder) ? folder : undefined, progressOf }: RestoreOptions
-) {
-  const base = yield* readBackup(folder, access)
-  const [{ archive, manifest, sha256 }] = base
+const readChecked = Effect.fnUntraced(function* ({ access, folder, progressOf }: RestoreOptions) {
+  const downloads = yield* openDownloads
+  const [newest, ...earlier] = yield* readBackup(folder, access)
+  const once = (layer: Base[number]) => ({ ...layer, archive: downloads.of(layer.archive) })
+  const base: Base = [once(newest), ...earlier.map(once)]
   yield* checkBase(base, progressOf("check  "))
+  return base
+})
 
-  const endpoint = yield* openEndpoint
-  const path = progressDir && join(progressDir, `restore-${endpoint.clusterId}.jsonl`)
-  const plan = { backup: sha256, keyspace: endpoint.data.form.keyspace?.name ?? "" }
-  // A user may have emptied the target after an interruption, and the finished parts are then gone.
-  const hasKeys = (yield* firstKeyOf(endpoint)) !== undefined
-  const inFile = path !== undefined && hasKeys ? yield* readJournalFile(path, plan) : undefined
-  const found = yield* readRestoreMark(endpoint)
-  const inMark = hasKeys && found?.manual?.sha256 === sha256 ? found.manual : undefined
-  if (inMark === undefined && (inFile === undefined || found !== undefined)) {
-    // Another restore that has written nothing can be replaced.
-    yield* Effect.catchTag(refuseUnlessEmpty(endpoint), "BackupError", (error) =>
-      found === undefined ? error : halfRestored(endpoint, found)
-    )
+const withParts = (journal: Journal, [{ manifest }]: Base, parts: ReadonlyArray<RestoredPart>): Journal => {
+  const itemsOf = new Map(parts.map(({ items, name }) => [name, items]))
+  return manifest.files.reduce((so, { name }, position) => {
+    const items = itemsOf.get(name)
+    if (items === undefined || so.files.some(([first, end]) => first <= position && position < end)) return so
+    return { ...so, files: withPosition(so.files, position), otherKeys: so.otherKeys + items }
+  }, journal)
+}
+
+/** Returns undefined if the target keeps no records. A directory whose owner is of an earlier release lists none, and refuses new ones. */
+const openIfKept = (target: BackupEndpoint, found: FoundJournal | undefined, first: Journal) =>
+  found === undefined
+    ? Effect.undefined
+    : Effect.catchIf(
+        openJournal(target, found, first),
+        ({ reason }) => reason === "refused" && target.noun === "database" && target.loader === undefined,
+        (error) =>
+          Effect.flatMap(findJournalIfKept(target), (now) =>
+            now?.fence === "" ? Effect.undefined : Effect.fail(error)
+          )
+      )
+
+const fill = Effect.fnUntraced(function* (base: Base, target: BackupEndpoint, options: RestoreOptions) {
+  const { folder, jobs, progressOf } = options
+  const [{ archive, manifest, sha256 }] = base
+  const found = yield* findJournalIfKept(target)
+  const own = found?.journal?.manual?.sha256 === sha256 ? found.journal : undefined
+  const recorded = yield* stillValid(target, own)
+  const progressDir = options.progressDir ?? (isFolder(folder) ? folder : undefined)
+  const path = progressDir && join(progressDir, `restore-${target.clusterId}.jsonl`)
+  const plan = { backup: sha256, keyspace: target.data.form.keyspace?.name ?? "" }
+  const hasKeys = target.loader === undefined && (yield* firstKeyOf(target)) !== undefined
+  const isOfOther = found?.from !== undefined && own === undefined
+  // Earlier releases have written the file for every backup in a folder.
+  const inFile = path !== undefined && hasKeys && !isOfOther ? yield* readJournalFile(path, plan) : undefined
+  // Another restore that has written nothing can be replaced.
+  if (hasKeys && recorded === undefined && inFile === undefined) {
+    yield* found?.from === undefined ? refuseUnlessEmpty(target) : halfRestored(target, { from: found.from })
   }
-  yield* checkTarget(base, endpoint)
-  yield* endpoint.raiseTimestamps(BigInt(manifest.timestamp))
+  yield* checkTarget(base, target)
+  yield* target.raiseTimestamps(BigInt(manifest.timestamp))
 
-  const mark = { from: archive.name, manual: inMark ?? { sha256, files: 0, items: 0 } }
-  const file = path === undefined ? undefined : yield* openJournalFile(path, plan, inFile)
-  const isMarked = yield* setRestoreMark(endpoint, mark)
-  if (file === undefined && !isMarked) {
+  const begun = recorded ?? manualJournal(archive.name, { sha256, files: 0, items: 0 })
+  const first = withParts({ ...begun, from: archive.name }, base, inFile ?? [])
+  const openFile = path === undefined ? Effect.undefined : openJournalFile(path, plan, inFile)
+  // The file of an attempt whose target was emptied must be replaced, or the next attempt would trust it.
+  const usesFile = options.progressDir !== undefined || (path !== undefined && existsSync(path))
+  const named = usesFile ? yield* openFile : undefined
+  const kept = yield* openIfKept(target, found, first)
+  const file = named ?? (kept === undefined ? yield* openFile : undefined)
+  if (file === undefined && kept === undefined) {
     return yield* new BackupError({
-      message: `this ${endpoint.noun} cannot note the progress of a restore: name a folder for it with --progress-dir, or in a program with progressDir`
+      message: `this ${target.noun} cannot note the progress of a restore: name a folder for it with --progress-dir, or in a program with progressDir`
     })
   }
-  const journal = file ?? journalInMark(endpoint, mark, manifest.files)
-  const { keys, leftOut } = yield* restoreBase(base, endpoint, { journal, jobs, progress: progressOf("restore") })
+  const journal = kept ?? journalInMemory(first)
+  const steps = { jobs, progress: progressOf("restore"), onPart: file?.add }
+  const leftOut = yield* restoreRestOfBase(base, fenced(target, journal), journal, steps)
+  if (kept !== undefined) yield* markHistoryStart(target)
   if (file !== undefined) yield* file.remove
-  if (isMarked) yield* setRestoreMark(endpoint, undefined)
-  return { folder, keys, left_out: leftOut }
+  yield* journal.remove
+  return { folder, keys: journal.current().otherKeys, left_out: leftOut }
+}, Effect.scoped)
+
+const withChecked = Effect.fnUntraced(function* <A, E, R>(
+  given: RestoreOptions,
+  use: (base: Base, options: RestoreOptions) => Effect.Effect<A, E, R>
+) {
+  const options = { ...given, folder: yield* manualLocation(given.folder) }
+  return yield* withErrorsAt(
+    options.folder,
+    Effect.flatMap(readChecked(options), (base) => use(base, options))
+  )
 })
 
 /** `openEndpoint` runs after the files have been checked. */
-export const restore = <E, R>(openEndpoint: Effect.Effect<BackupEndpoint, E, R>, options: RestoreOptions) =>
-  Effect.flatMap(manualLocation(options.folder), (folder) =>
-    withErrorsAt(folder, run(openEndpoint, { ...options, folder }))
+export const restore = <E, R>(openEndpoint: Effect.Effect<BackupEndpoint, E, R>, given: RestoreOptions) =>
+  withChecked(given, (base, options) => Effect.flatMap(openEndpoint, (target) => fill(base, target, options)))
+
+/** A directory that has a database is restored in place, and only if that database is empty. */
+export const restoreManualDirectory = (path: string, given: RestoreOptions, onWait: () => void) =>
+  withChecked(
+    given,
+    Effect.fnUntraced(function* (base, options) {
+      const directory = resolve(path)
+      if (yield* hasDatabase(directory)) {
+        const clients = yield* makeToolClient(directory)
+        return yield* fill(base, yield* embeddedEndpoint(clients, clients.embedded), options)
+      }
+      const stage = (yield* openStage(directory, onWait)) ?? (yield* finishedFirst(directory))
+      return yield* inStage(stage, {
+        begin: Effect.succeed(base),
+        resume: (target, { from = "", journal }) =>
+          journal?.manual?.sha256 === base[0].sha256 ? Effect.succeed(base) : halfRestored(target, { from }),
+        run: (_, target) => fill(base, target, options)
+      })
+    })
   )

@@ -1,5 +1,5 @@
 /**
- * The journal of a restore from a continuous archive. It is the record "restore" of the target, so any machine can continue the
+ * The journal of every restore. It is the record "restore" of the target, so any machine can continue the
  * restore, and the record also marks the target as incomplete.
  *
  * The record "restorer" is a fence. Each attempt puts a random id there, and changes the journal or the data only while that id is
@@ -23,10 +23,14 @@ const namesOf = (endpoint: BackupEndpoint) => {
   return { journalName, fenceName: `${journalName}r` }
 }
 
+/** Earlier releases recognise a manual backup by this field, and count its first restored files in it. */
+const Manual = Schema.Struct({ sha256: Schema.String, files: Schema.Int, items: Schema.Int })
+
 const Journal = Schema.Struct({
   /** The name of the archive, for messages. */
   from: Schema.String,
-  /** The id of the archive's log. */
+  manual: Schema.optionalKey(Manual),
+  /** The id of the archive's log. It is empty for a manual backup. */
   log: Schema.String,
   base: Schema.BigIntFromString,
   target: Schema.BigIntFromString,
@@ -34,9 +38,13 @@ const Journal = Schema.Struct({
   asked: Schema.optionalKey(Schema.String),
   /** The restore was started by `restoreIfEmpty`. */
   isAutomatic: Schema.Boolean,
+  /** The commit timestamp of all keys, if a loader has written all of them. */
+  loadedAt: Schema.optional(Schema.BigIntFromString),
+  /** The damage because of which the restore uses this base. */
+  avoided: Schema.optionalKey(Schema.Array(Schema.String)),
   /** The restored files of the base, as ranges `[first, end)` of their positions in the manifest. */
   files: Schema.Array(Schema.Tuple([Schema.Int, Schema.Int])),
-  /** The keys of those files that are not transactional. */
+  /** The keys of those files that no log changes: all of a manual backup, and otherwise those that are not transactional. */
   otherKeys: Schema.Int,
   /** It is present when the base is complete. All objects of the log before `next` are applied. */
   replay: Schema.optionalKey(
@@ -46,32 +54,49 @@ const Journal = Schema.Struct({
 export type Journal = typeof Journal.Type
 
 const JournalText = Schema.fromJsonString(Journal)
-const decodeSource = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Struct({ from: Schema.String })))
+const decodeSource = Schema.decodeUnknownOption(
+  Schema.fromJsonString(Schema.Struct({ from: Schema.String, manual: Schema.optionalKey(Manual) }))
+)
+
+export const manualJournal = (from: string, manual: typeof Manual.Type): Journal => ({
+  from,
+  manual,
+  log: "",
+  base: 0n,
+  target: 0n,
+  isAutomatic: false,
+  files: manual.files === 0 ? [] : [[0, manual.files]],
+  otherKeys: manual.items
+})
 
 export interface FoundJournal {
   /** The source of an unfinished restore of any kind. It is undefined if there is none. */
   readonly from: string | undefined
-  /** It is undefined also if the unfinished restore is that of a manual backup. */
+  /** It is undefined also if the unfinished restore has a record that this release cannot read. */
   readonly journal: Journal | undefined
   readonly fence: string
 }
 
-export const findJournal = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
+/** Returns undefined if the target keeps no records: TiKV's PD, and earlier releases. */
+export const findJournalIfKept = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
   const { fenceName, journalName } = namesOf(endpoint)
-  const message = `this ${endpoint.noun} cannot record the progress of a restore from a continuous backup, because TiKV or an earlier release of ReefKV runs it. Upgrade it, or restore into a directory, back that up, and restore that backup`
-  const all = yield* Effect.catchIf(
-    endpoint.records.list(journalName),
-    isUnimplemented,
-    () => new BackupError({ message })
-  )
+  const all = yield* Effect.catchIf(endpoint.records.list(journalName), isUnimplemented, () => Effect.undefined)
+  if (all === undefined) return undefined
   const textOf = (wanted: string) => all.find(({ name }) => name === wanted)?.text
   const text = textOf(journalName)
+  const mark = Option.getOrUndefined(decodeSource(text))
+  const journal = Option.getOrUndefined(Schema.decodeUnknownOption(JournalText)(text))
   const found: FoundJournal = {
-    from: text && (Option.getOrUndefined(decodeSource(text))?.from ?? "an unknown backup"),
-    journal: Option.getOrUndefined(Schema.decodeUnknownOption(JournalText)(text)),
+    from: text && (mark?.from ?? "an unknown backup"),
+    journal: journal ?? (mark?.manual && manualJournal(mark.from, mark.manual)),
     fence: textOf(fenceName) ?? ""
   }
   return found
+})
+
+export const findJournal = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
+  const message = `this ${endpoint.noun} cannot record the progress of a restore from a continuous backup, because TiKV or an earlier release of ReefKV runs it. Upgrade it, or restore into a directory, back that up, and restore that backup`
+  return (yield* findJournalIfKept(endpoint)) ?? (yield* new BackupError({ message }))
 })
 
 /** Adds a position to sorted ranges. Files finish almost in order, so the ranges stay few for a base of any size. */
@@ -97,9 +122,10 @@ export interface OpenJournal {
 export const openJournal = Effect.fnUntraced(function* (
   endpoint: BackupEndpoint,
   found: FoundJournal,
-  first: Journal
+  given: Journal
 ): Effect.fn.Return<OpenJournal, KvError> {
-  const { noun, records } = endpoint
+  const { loader, noun, records } = endpoint
+  const first: Journal = { ...given, loadedAt: loader?.commitTs }
   const { fenceName, journalName } = namesOf(endpoint)
   const fence = { name: fenceName, text: `${yield* Random.nextInt}/${yield* Random.nextInt}` }
   const recordOf = (journal: Journal) => ({ name: journalName, text: Schema.encodeSync(JournalText)(journal) })
@@ -132,3 +158,13 @@ export const openJournal = Effect.fnUntraced(function* (
     )
   }
 })
+
+/** For a target that keeps no records. The caller saves the progress in a file. */
+export const journalInMemory = (first: Journal): OpenJournal => {
+  let current = first
+  const change: OpenJournal["change"] = (changed) =>
+    Effect.sync(() => {
+      current = changed(current)
+    })
+  return { current: () => current, change, checkFence: Effect.void, remove: Effect.void }
+}

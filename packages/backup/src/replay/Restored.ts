@@ -3,7 +3,7 @@ import { physicalMsOf } from "@reefkv/wire"
 import type { Base } from "../base/readBase.ts"
 import { isRaw } from "../common/Kind.ts"
 import { plural } from "../common/units.ts"
-import { timeText } from "../log/Timeline.ts"
+import { endOf, timeText } from "../log/Timeline.ts"
 import type { Source } from "./Source.ts"
 
 export interface Restored {
@@ -13,6 +13,10 @@ export interface Restored {
   readonly keys: number
   /** The target has exactly the transactions that had committed at this timestamp. */
   readonly timestamp: bigint
+  /** The archive is known to have all transactions from that timestamp up to this one. */
+  readonly completeUntil: bigint
+  /** Each text names a missing or damaged object that the restore went around. */
+  readonly damaged: ReadonlyArray<string>
   /** The timestamp of the base, and the number of changes that were applied to it. */
   readonly baseTimestamp: bigint
   readonly changes: number
@@ -23,7 +27,7 @@ export interface Restored {
 }
 
 export const restoredOf = (
-  { archive, base, target, timeline }: Source,
+  { archive, avoided: damaged = [], base, target, timeline }: Source,
   [{ manifest }]: Base,
   { changes, keys, leftOut }: Pick<Restored, "keys" | "changes" | "leftOut">
 ): Restored => {
@@ -35,8 +39,21 @@ export const restoredOf = (
   const asOfBase = `${what} are as of the base of ${timeText(physicalMsOf(baseTimestamp))}, because the log has only transactions. That base has ${plural(rawKeys, "raw key")}.`
   const isBeforeGap = end?.timestamp === target && timeline.bases.every(({ timestamp }) => timestamp <= target)
   const gap = `Later changes are missing: the archive ends in a gap, because ${end?.reason}, and no base was completed afterwards.`
-  const notes = [...(isBeforeGap ? [gap] : []), asOfBase, ...leftOut.map((text) => `Left out: ${text}`)]
-  return { from: archive.name, keys, timestamp: target, baseTimestamp, changes, leftOut, notes }
+  const completeUntil = endOf(timeline, base)
+  const afterwards =
+    end === undefined ? "After that, the database was idle or its backup had stopped." : "A gap follows."
+  const complete = `The archive is known to be complete until ${timeText(physicalMsOf(completeUntil))}. ${afterwards}`
+  const detours = damaged.map(
+    (problem) => `The restore went around damage, and has all transactions of its time: ${problem}.`
+  )
+  const notes = [
+    ...(isBeforeGap ? [gap] : []),
+    ...detours,
+    complete,
+    asOfBase,
+    ...leftOut.map((text) => `Left out: ${text}`)
+  ]
+  return { from: archive.name, keys, timestamp: target, completeUntil, damaged, baseTimestamp, changes, leftOut, notes }
 }
 
 /** One line, and then a line for each note. */

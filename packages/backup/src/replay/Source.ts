@@ -15,6 +15,22 @@ import { type OnProgress, progressOfStep } from "./RestoreProgress.ts"
 export interface Source extends RestorePlan {
   readonly archive: Archive
   readonly timeline: Timeline
+  /** The damage because of which the restore uses this base. */
+  readonly avoided?: ReadonlyArray<string>
+}
+
+/** An object of the source cannot be read. Another source may not need it: see detours.ts. */
+export class DamagedSource extends BackupError {
+  /** What is wrong with the object, without advice. */
+  readonly problem: string
+  /** Its number, if it belongs to the log. */
+  readonly object: number | undefined
+
+  constructor(message: string, problem: string, object: number | undefined) {
+    super({ message })
+    this.problem = problem
+    this.object = object
+  }
 }
 
 export const toBackupError = <E>(error: E | ArchiveError): Exclude<E, ArchiveError> | BackupError => {
@@ -41,7 +57,9 @@ const explained = ({ archive, base }: Source, damage: Damage) =>
     const { timeline } = found
     const isDeleted = found.damage === undefined && !timeline.bases.some(({ sha256 }) => sha256 === base.sha256)
     const left = `${restorableText(restorableDespite(timeline, damage))}, unless \`ctl backup verify\` finds further damage`
-    return yield* new BackupError({ message: isDeleted ? deletedText(timeline) : sentences(error.message, left) })
+    if (isDeleted) return yield* new BackupError({ message: deletedText(timeline) })
+    const [problem = ""] = error.message.split("\n")
+    return yield* new DamagedSource(sentences(error.message, left), problem, damage.objects[0]?.number)
   })
 
 const inBase = <A>(source: Source, read: Effect.Effect<A, ReadError>) =>
@@ -98,6 +116,7 @@ const failIfAny = (problems: ReadonlyArray<string>) =>
 /** Handles an error of the base's restore. If a file was deleted or damaged since the check, a new check names the cause. */
 export const explainInBase = (source: Source, base: Base) =>
   Effect.fnUntraced(function* (error: ReadError) {
-    if (isDamage(error)) yield* inBase(source, Effect.flatMap(findDamagedFiles(base), failIfAny))
+    if (isDamage(error) || error.reason === "wrong-key")
+      yield* inBase(source, Effect.flatMap(findDamagedFiles(base), failIfAny))
     return yield* error
   })

@@ -1,13 +1,21 @@
 /** Decides what a restore reads: the moment that the user asks for, or the moment of the restore that it continues. */
 import type { Archive } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
-import { Effect, Option, Result, Stream } from "effect"
+import { Clock, Effect, Option, Result, Stream } from "effect"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { manifestName } from "../base/Manifest.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { type FoundTimeline, findTimeline } from "../log/findTimeline.ts"
-import { basesPrefix, endOf, planRestore, restorableOf, restorableText, timeText } from "../log/Timeline.ts"
+import {
+  basesPrefix,
+  currentBaseOf,
+  endOf,
+  planRestore,
+  restorableOf,
+  restorableText,
+  timeText
+} from "../log/Timeline.ts"
 import type { Moment } from "./Moment.ts"
 import type { FoundJournal } from "./RestoreJournal.ts"
 import type { OnProgress } from "./RestoreProgress.ts"
@@ -52,7 +60,16 @@ export const newSource = Effect.fnUntraced(function* (
   { damage, timeline }: FoundTimeline,
   at: Moment | undefined
 ): Effect.fn.Return<Source, BackupError> {
-  const plan = yield* Effect.result(planRestore(timeline, at))
+  // An idle database writes nothing, so the end of an intact log is also the state of each later time, as far as anything is known.
+  const atMs = typeof at === "bigint" ? physicalMsOf(at) : (at ?? 0)
+  const { to } = timeline.last
+  const isAfterEnd = typeof at === "bigint" ? at > to : atMs > physicalMsOf(to)
+  if (isAfterEnd && atMs > (yield* Clock.currentTimeMillis)) {
+    const future = `${archive.name}: ${timeText(atMs)} is in the future, after the archive's last entry`
+    return yield* new BackupError({ message: sentences(future, restorableText(restorableOf(timeline))) })
+  }
+  const isIdle = isAfterEnd && damage === undefined && currentBaseOf(timeline) !== undefined
+  const plan = yield* Effect.result(planRestore(timeline, isIdle ? undefined : at))
   if (damage !== undefined && (at === undefined || Result.isFailure(plan))) {
     return yield* new BackupError({ message: sentences(damage, restorableText(restorableOf(timeline))) })
   }
@@ -66,7 +83,7 @@ export const resumedSource = Effect.fnUntraced(function* (
   { damage, timeline }: FoundTimeline,
   { noun }: BackupEndpoint,
   { from, journal }: FoundJournal,
-  { asked, at, isAutomatic = false }: ReplayOptions & { readonly isAutomatic?: boolean }
+  { at, asked = at?.toString(), isAutomatic = false }: ReplayOptions & { readonly isAutomatic?: boolean }
 ): Effect.fn.Return<Source, BackupError> {
   const refuse = (...why: ReadonlyArray<string>) => new BackupError({ message: sentences(...why) })
   const has = `the ${noun} has an unfinished restore from ${from}`

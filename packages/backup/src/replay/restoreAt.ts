@@ -4,66 +4,35 @@
  *   check the base and the log ─▶ journal ─▶ raise the timestamps ─▶ base ─▶ log ─▶ mark for the writer ─▶ remove the journal
  *
  * The journal is written before the first key and removed after the last one, so a part of the data never looks like the whole.
+ * No program sees the target of a loader, so its objects are checked only while they are written.
  */
 import type { Archive } from "@reefkv/archive/internal"
 import type { KvError } from "@reefkv/client"
 import { Effect } from "effect"
 import type { Base } from "../base/readBase.ts"
 import { readRange } from "../base/readRange.ts"
-import { checkTarget, firstKeyOf, refuseUnlessEmpty, restoreBase } from "../base/restoreBase.ts"
+import { checkTarget, refuseUnlessEmpty } from "../base/restoreBase.ts"
 import type { BackupError } from "../common/BackupError.ts"
 import { everything } from "../common/pages.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import type { KindData } from "../endpoint/clusterData.ts"
+import { markHistoryStart } from "../endpoint/historyStart.ts"
 import { markRestored } from "../writer/takeover.ts"
 import { newSource, type ReplayOptions, requireLog, resumedSource } from "./chooseSource.ts"
+import { downloadedOnce, downloadsOf } from "./Downloads.ts"
+import { aroundDamage } from "./detours.ts"
+import { fenced, restoreRestOfBase, stillValid } from "./journaledBase.ts"
 import { type Restored, restoredOf } from "./Restored.ts"
-import { type FoundJournal, findJournal, type OpenJournal, openJournal, withPosition } from "./RestoreJournal.ts"
+import { type FoundJournal, findJournal, type Journal, openJournal } from "./RestoreJournal.ts"
 import { progressOfStep } from "./RestoreProgress.ts"
 import { replayLog } from "./replayLog.ts"
 import { baseOf, checkBaseOf, explainInBase, type Source, toBackupError, walkLog } from "./Source.ts"
 
 const jobsDefault = 4
 
-/** Each write checks the fence of the journal. */
-const fenced = (endpoint: BackupEndpoint, { checkFence }: OpenJournal): BackupEndpoint => {
-  const { data } = endpoint
-  const withFence = (kind: KindData): KindData => ({
-    ...kind,
-    write: (items) => kind.writeIf?.(items, checkFence) ?? Effect.andThen(checkFence, kind.write(items))
-  })
-  return { ...endpoint, data: { ...data, kindsFor: (kinds) => data.kindsFor(kinds).map(withFence) } }
-}
-
-const writeBaseOnce = Effect.fnUntraced(function* (
-  source: Source,
-  base: Base,
-  endpoint: BackupEndpoint,
-  journal: OpenJournal,
-  { jobs = jobsDefault, onProgress }: ReplayOptions
-) {
-  const { files, replay } = journal.current()
-  if (replay !== undefined) return
-  const all = base[0].manifest.files
-  const positions = new Map(all.map(({ name }, position) => [name, position]))
-  const { leftOut } = yield* restoreBase(base, endpoint, {
-    jobs,
-    progress: progressOfStep("base", onProgress),
-    journal: {
-      done: files.flatMap(([first, end]) => all.slice(first, end)),
-      add: ({ items, name }) =>
-        journal.change((so) => {
-          const position = positions.get(name)!
-          const otherKeys = so.otherKeys + (all[position]!.kind === "txn" ? 0 : items)
-          return { ...so, files: withPosition(so.files, position), otherKeys }
-        })
-    }
-  }).pipe(Effect.catchTag(["ArchiveError", "BackupError"], explainInBase(source, base)))
-  yield* journal.change((so) => ({ ...so, replay: { next: source.base.firstLog, changes: 0, leftOut } }))
-})
-
 /** The log does not say whether a put has added a key, so the keys are counted at the end. */
-const countKeys = Effect.fnUntraced(function* ({ data }: BackupEndpoint, txn: KindData) {
+const countKeys = Effect.fnUntraced(function* ({ data, loader }: BackupEndpoint, txn: KindData) {
+  if (loader !== undefined) return yield* loader.countTxnKeys
   const { chunks } = yield* readRange(txn, everything, yield* data.heldTimestamp(everything), undefined)
   const next = Effect.catchTag(chunks, "RangeDeleted", Effect.die)
   let count = 0
@@ -73,34 +42,45 @@ const countKeys = Effect.fnUntraced(function* ({ data }: BackupEndpoint, txn: Ki
 
 export interface SourceOptions extends ReplayOptions {
   readonly isAutomatic?: boolean
-  /** No program can see the target until it is complete, so the log need not be read twice. */
-  readonly isHidden?: boolean
 }
 
-/** The caller has made sure that the target is empty, or that `source` continues its unfinished restore. */
-export const restoreSource = Effect.fnUntraced(function* (
+/** Reads all objects that the restore still needs. */
+const check = Effect.fnUntraced(function* (
   source: Source,
   target: BackupEndpoint,
-  found: FoundJournal,
-  options: SourceOptions
+  progress: Journal | undefined,
+  { onProgress }: SourceOptions
 ) {
-  const { at, asked = at?.toString(), isAutomatic = false, isHidden = false, jobs = jobsDefault, onProgress } = options
-  const { archive, timeline } = source
   const base = yield* baseOf(source)
   yield* checkTarget(base, target)
-  const txnFiles = base[0].manifest.files.filter(({ kind }) => kind === "txn")
-  // A user may have emptied the target after an interruption, and the finished parts are then gone.
-  const progress = found.journal && (yield* firstKeyOf(target)) !== undefined ? found.journal : undefined
   if (progress?.replay === undefined) yield* checkBaseOf(source, base, onProgress)
-  if (found.journal === undefined && !isHidden) {
-    let hasChanges = false
-    yield* walkLog(source, source.base.firstLog, { name: "check-log", onProgress }, ({ changes }) =>
-      Effect.sync(() => {
-        hasChanges ||= changes.length > 0
-      })
-    )
-    if (hasChanges) yield* checkTarget(base, target, ["txn"])
-  }
+  if (progress !== undefined) return { source, base }
+  let hasChanges = false
+  yield* walkLog(source, source.base.firstLog, { name: "check-log", onProgress }, ({ changes }) =>
+    Effect.sync(() => {
+      hasChanges ||= changes.length > 0
+    })
+  )
+  if (hasChanges) yield* checkTarget(base, target, ["txn"])
+  return { source, base }
+})
+
+const write = Effect.fnUntraced(function* (
+  { base, source }: { readonly base: Base; readonly source: Source },
+  target: BackupEndpoint,
+  found: FoundJournal,
+  progress: Journal | undefined,
+  options: SourceOptions
+) {
+  const {
+    at,
+    asked = at?.toString() ?? found.journal?.asked,
+    isAutomatic = false,
+    jobs = jobsDefault,
+    onProgress
+  } = options
+  const { archive, avoided = [], timeline } = source
+  const txnFiles = base[0].manifest.files.filter(({ kind }) => kind === "txn")
   // The source's later timestamps count too: users may have kept lease tokens and revisions of the time that is undone.
   yield* target.raiseTimestamps(timeline.last.to)
   const journal = yield* openJournal(target, found, {
@@ -111,15 +91,23 @@ export const restoreSource = Effect.fnUntraced(function* (
     files: [],
     otherKeys: 0,
     ...progress,
+    avoided,
     from: archive.name,
     target: source.target
   })
   const endpoint = fenced(target, journal)
-  yield* writeBaseOnce(source, base, endpoint, journal, options)
+  if (progress?.replay === undefined) {
+    const leftOut = yield* restoreRestOfBase(base, endpoint, journal, {
+      jobs,
+      progress: progressOfStep("base", onProgress)
+    }).pipe(Effect.catchTag(["ArchiveError", "BackupError"], explainInBase(source, base)))
+    yield* journal.change((so) => ({ ...so, replay: { next: source.base.firstLog, changes: 0, leftOut } }))
+  }
   const txn = endpoint.data.kindsFor(["txn"])[0]!
   const changes = yield* replayLog(source, txn, journal, { jobs, onProgress })
   const txnKeys = changes === 0 ? txnFiles.reduce((sum, { items }) => sum + items, 0) : yield* countKeys(endpoint, txn)
   const { asked: time, isAutomatic: isOnItsOwn } = journal.current()
+  yield* Effect.andThen(journal.checkFence, markHistoryStart(endpoint))
   yield* markRestored(endpoint, timeline, {
     target: source.target,
     hasTime: time !== undefined,
@@ -130,9 +118,36 @@ export const restoreSource = Effect.fnUntraced(function* (
   return restoredOf(source, base, { keys: txnKeys + otherKeys, changes, leftOut: replay!.leftOut })
 })
 
+/** The caller has made sure that the target is empty, or that the source continues its unfinished restore. */
+export const restoreSource = Effect.fnUntraced(function* (
+  given: Source,
+  target: BackupEndpoint,
+  found: FoundJournal,
+  options: SourceOptions
+) {
+  const downloads = yield* downloadsOf(given.archive)
+  const first = { ...given, archive: downloads.of(given.archive), avoided: found.journal?.avoided ?? [] }
+  const progress = yield* stillValid(target, found.journal)
+  if (target.loader !== undefined) {
+    downloads.stopKeeping()
+    const load = Effect.fnUntraced(function* (source: Source) {
+      const base = yield* baseOf(source)
+      const own = source.base === first.base ? progress : undefined
+      return yield* write({ source, base }, target, yield* findJournal(target), own, options)
+    })
+    return yield* aroundDamage(first, load)
+  }
+  const checking = (source: Source) => check(source, target, progress, options)
+  // A target that has keys of one base cannot continue with another.
+  const checked = yield* progress === undefined ? aroundDamage(first, checking) : checking(first)
+  downloads.stopKeeping()
+  return yield* write(checked, target, found, progress, options)
+}, Effect.scoped)
+
 /** After an interruption, the same call continues the restore, to the same moment. */
 export const restoreAt = Effect.fnUntraced(
-  function* (archive: Archive, endpoint: BackupEndpoint, options: ReplayOptions = {}) {
+  function* (given: Archive, endpoint: BackupEndpoint, options: ReplayOptions = {}) {
+    const archive = yield* downloadedOnce(given)
     const log = yield* requireLog(archive)
     const found = yield* findJournal(endpoint)
     if (found.from !== undefined) {
@@ -147,5 +162,5 @@ export const restoreAt = Effect.fnUntraced(
     yield* refuseUnlessEmpty(endpoint)
     return yield* restoreSource(source, endpoint, found, options)
   },
-  (restore): Effect.Effect<Restored, BackupError | KvError> => Effect.mapError(restore, toBackupError)
+  (restore): Effect.Effect<Restored, BackupError | KvError> => Effect.mapError(Effect.scoped(restore), toBackupError)
 )

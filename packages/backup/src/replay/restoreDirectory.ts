@@ -2,17 +2,16 @@
 import { resolve } from "node:path"
 import type { Archive } from "@reefkv/archive/internal"
 import type { KvError } from "@reefkv/client"
-import { makeEmbeddedClient } from "@reefkv/client/embedded"
 import { hasDatabase, hasStage, lockForRestore, makeToolClient, openStage } from "@reefkv/client/internal/embedded"
 import { Effect, Result } from "effect"
-import { firstKeyOf } from "../base/restoreBase.ts"
-import { BackupError } from "../common/BackupError.ts"
+import type { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { embeddedEndpoint } from "../endpoint/embeddedEndpoint.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"
 import { newSource, type ReplayOptions, requireLog, resumedSource } from "./chooseSource.ts"
+import { downloadedOnce } from "./Downloads.ts"
+import { finishedFirst, inStage } from "./inStage.ts"
 import type { Restored } from "./Restored.ts"
-import { findJournal } from "./RestoreJournal.ts"
 import { waiting } from "./RestoreProgress.ts"
 import { restoreAt, restoreSource, type SourceOptions } from "./restoreAt.ts"
 import { asAutomatic, findLogUnlessEmpty, type IfEmptyOptions, isNew, restoreIfEmpty } from "./restoreIfEmpty.ts"
@@ -24,38 +23,23 @@ const waitingForLock = waiting("another process is restoring this directory")
 /** The owner of a shared directory may be ending, and another process then answers. */
 const checkRepeatsMax = 2
 
-const openStaged = Effect.fnUntraced(function* (directory: string) {
-  const clients = yield* makeEmbeddedClient({ directory })
-  return yield* embeddedEndpoint(clients, clients.embedded)
-})
-
 /** Returns undefined if another process has given the directory a database meanwhile. */
 const restoreStaged = Effect.fnUntraced(function* (directory: string, archive: Archive, given: SourceOptions) {
-  const options = { ...given, jobs: given.jobs ?? jobsDefault, isHidden: true }
+  const options = { ...given, jobs: given.jobs ?? jobsDefault }
   const stage = yield* openStage(directory, () => given.onProgress?.(waitingForLock))
   if (stage === undefined) return undefined
   const log = yield* requireLog(archive)
-  /** Returns undefined if the stage has other data than a beginning of this restore. No program has seen that data. */
-  const attempt = Effect.gen(function* () {
-    const endpoint = yield* openStaged(stage.path)
-    const found = yield* findJournal(endpoint)
-    if (found.from === undefined) {
-      if ((yield* firstKeyOf(endpoint)) !== undefined) return undefined
-      return yield* restoreSource(yield* newSource(archive, log, options.at), endpoint, found, options)
-    }
-    const source = yield* Effect.result(resumedSource(archive, log, endpoint, found, options))
-    return Result.isFailure(source) ? undefined : yield* restoreSource(source.success, endpoint, found, options)
-  }).pipe(Effect.scoped)
-  // A wrong time must not destroy the work of an earlier attempt.
-  const anew = newSource(archive, log, options.at).pipe(Effect.andThen(stage.clear), Effect.andThen(attempt))
-  const restored = (yield* attempt) ?? (yield* anew)
-  yield* stage.publish
-  return restored
+  return yield* inStage(stage, {
+    begin: newSource(archive, log, options.at),
+    resume: (target, found) => resumedSource(archive, log, target, found, options),
+    run: (source, target, found) => restoreSource(source, target, found, options)
+  })
 }, Effect.scoped)
 
 /** A directory that has a database is restored in place, and only if that database is empty. */
 export const restoreDirectory = Effect.fnUntraced(
-  function* (archive: Archive, path: string, options: ReplayOptions = {}) {
+  function* (given: Archive, path: string, options: ReplayOptions = {}) {
+    const archive = yield* downloadedOnce(given)
     const directory = resolve(path)
     if (yield* hasDatabase(directory)) {
       const clients = yield* makeToolClient(directory)
@@ -63,8 +47,7 @@ export const restoreDirectory = Effect.fnUntraced(
     }
     // A wrong archive or time must leave nothing behind.
     if (!hasStage(directory)) yield* newSource(archive, yield* requireLog(archive), options.at)
-    const message = `another restore into ${directory} has finished first. To restore again, choose a new directory`
-    return (yield* restoreStaged(directory, archive, options)) ?? (yield* new BackupError({ message }))
+    return (yield* restoreStaged(directory, archive, options)) ?? (yield* finishedFirst(directory))
   },
   (restore): Effect.Effect<Restored, BackupError | KvError> => Effect.mapError(Effect.scoped(restore), toBackupError)
 )
@@ -74,7 +57,8 @@ export const restoreDirectory = Effect.fnUntraced(
  * case the archive is not contacted. Any number of processes may call it at once: one restores, and the others wait.
  */
 export const restoreDirectoryIfEmpty = Effect.fnUntraced(
-  function* (path: string, archive: Archive, options: IfEmptyOptions = {}) {
+  function* (path: string, given: Archive, options: IfEmptyOptions = {}) {
+    const archive = yield* downloadedOnce(given)
     const directory = resolve(path)
     if (yield* hasDatabase(directory)) return undefined
     if (!hasStage(directory)) {
@@ -91,7 +75,7 @@ export const restoreDirectoryIfEmpty = Effect.fnUntraced(
     return yield* restoreStaged(directory, archive, { ...options, isAutomatic: true })
   },
   (restore, _path, _archive, options): Effect.Effect<Restored | undefined, BackupError | KvError> =>
-    asAutomatic(restore, options)
+    asAutomatic(Effect.scoped(restore), options)
 )
 
 /** The journal is read last: it exists before the first key of a restore, and until after the last one. */

@@ -1,3 +1,11 @@
 export { makeToolClient } from "@reefkv/embedded/internal"
-export { hasDatabase, hasStage, lockForRestore, openStage } from "@reefkv/embedded/internal/staging"
+export {
+  hasDatabase,
+  hasStage,
+  type Loader,
+  lockForRestore,
+  openLoader,
+  openStage,
+  type Stage
+} from "@reefkv/embedded/internal/staging"
 export { makeNodeFolder } from "@reefkv/embedded/internal/toNode"

@@ -33,7 +33,7 @@ export const restore = Command.make(
     ),
     progressDir: Flag.String("progress-dir").pipe(
       Flag.withDescription(
-        "The directory in which the restore of a manual backup records its progress, so that it can continue after an interruption. The default is the folder of the backup. For a backup in S3 and for a continuous backup, the target records it"
+        "A directory in which the restore of a manual backup also records its progress. Only a target that cannot record it needs one, such as TiKV, and then the default is the folder of the backup"
       ),
       Flag.optional
     ),
@@ -42,19 +42,32 @@ export const restore = Command.make(
   },
   Effect.fnUntraced(
     function* ({ folder, jobs, progressDir, time, ...flags }) {
-      const { describeRestored, openContinuous, restore: restoreManual, restoreAt, restoreDirectory } = yield* backups
+      const {
+        describeRestored,
+        openContinuous,
+        restore: restoreManual,
+        restoreAt,
+        restoreDirectory,
+        restoreManualDirectory
+      } = yield* backups
       const asked = Option.getOrUndefined(time)
       const at = asked === undefined ? undefined : yield* momentOf(asked)
       const access = yield* accessOf(flags)
       const archive = yield* openContinuous(folder, access, at)
+      const { data } = yield* root
       if (archive === undefined) {
         const options = { progressOf, folder, access, jobs, progressDir: Option.getOrUndefined(progressDir) }
-        const done = yield* restoreManual(openEndpoint({ mayCreate: true }), options)
+        const note = "another process is restoring this directory"
+        const done = Option.isSome(data)
+          ? yield* showSteps((show) =>
+              restoreManualDirectory(data.value, options, () => show({ step: "wait", done: 0, total: 1, note }))
+            )
+          : yield* restoreManual(openEndpoint(), options)
         yield* noteWrite
-        const text = `${plural(done.keys, "key")} restored, read again and found equal${leftOutLines(done.left_out)}`
+        const compared = Option.isSome(data) ? "" : ", read again and found equal"
+        const text = `${plural(done.keys, "key")} restored${compared}${leftOutLines(done.left_out)}`
         return yield* print(done, () => text)
       }
-      const { data } = yield* root
       const restored = yield* showSteps(
         Effect.fnUntraced(function* (onProgress) {
           const options = { at, asked, jobs, onProgress }
@@ -63,13 +76,15 @@ export const restore = Command.make(
         })
       )
       yield* noteWrite
-      const { baseTimestamp, changes, keys, leftOut, notes, timestamp } = restored
+      const { baseTimestamp, changes, completeUntil, damaged, keys, leftOut, notes, timestamp } = restored
       const result = {
         folder,
         keys,
         time: new Date(physicalMsOf(timestamp)).toISOString(),
         timestamp: String(timestamp),
         base_timestamp: String(baseTimestamp),
+        complete_until: new Date(physicalMsOf(completeUntil)).toISOString(),
+        damaged,
         changes,
         left_out: leftOut,
         notes

@@ -1,1 +1,2 @@
-export { hasDatabase, hasStage, lockForRestore, openStage } from "../directory/staging.ts"
+export { hasDatabase, hasStage, lockForRestore, openStage, type Stage } from "../directory/staging.ts"
+export { type Loader, openLoader } from "../host/openLoader.ts"

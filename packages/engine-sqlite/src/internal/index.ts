@@ -1,3 +1,4 @@
+export { BulkLoad, type LoadedFamilies } from "../BulkLoad.ts"
 export { journalPath, removeJournal } from "../journal/JournalFiles.ts"
 export { takeLock } from "../lockFile.ts"
 export { Journal, type JournalMemTable, type JournalSegment, readJournal } from "../table/Journal.ts"

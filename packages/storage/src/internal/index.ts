@@ -1,1 +1,2 @@
+export { LoadedRows } from "../backup/LoadedRows.ts"
 export { RecentUses } from "../gc/RecentUses.ts"

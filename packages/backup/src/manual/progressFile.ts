@@ -1,17 +1,14 @@
 /**
- * What a restore has done so far, so that it can continue. A file has JSON lines: the plan, then a line for each finished part. A line
- * that was cut by a crash does not count. Without a folder for that file, the target's mark has the progress.
+ * The progress of a manual backup's restore as a file: for `--progress-dir`, and for a target that keeps no records. It has JSON
+ * lines: the plan, then a line for each finished part. A line that was cut by a crash does not count.
  */
 import { constants, open, readFile, rm } from "node:fs/promises"
 import { dirname } from "node:path"
 import { promisify } from "node:util"
 import { createEmptyFile, makeDirectory, syncDataLater, syncDirectory } from "@reefkv/disk/internal"
 import { Effect, Option, Schema, Semaphore } from "effect"
-import type { FileEntry } from "../base/Manifest.ts"
-import type { RestoredPart, RestoreJournal } from "../base/restoreBase.ts"
+import type { RestoredPart } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
-import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
-import { type RestoreMark, setRestoreMark } from "../endpoint/restoreMark.ts"
 import { onFile } from "./onFile.ts"
 
 /** The checksum of the manifest, and where its keys are restored to. */
@@ -69,30 +66,7 @@ export const openJournalFile = Effect.fnUntraced(function* (
   // The last line of an earlier start may have been cut.
   yield* withAdvice(writeLine(done === undefined ? JSON.stringify(plan) : ""))
   return {
-    done: done ?? [],
     add: (part: RestoredPart) => writeLine(JSON.stringify(part)),
     remove: onFile(path, () => rm(path))
   }
 })
-
-/** The mark counts only the first files without a gap, so it stays small. Later ones are restored again after an interruption. */
-export const journalInMark = (
-  endpoint: BackupEndpoint,
-  { from, manual }: Required<Pick<RestoreMark, "from" | "manual">>,
-  files: ReadonlyArray<FileEntry>
-): RestoreJournal => {
-  const finished = new Map<string | undefined, number>()
-  const turn = Semaphore.makeUnsafe(1)
-  const first = { ...manual }
-  const save = Effect.suspend(() => setRestoreMark(endpoint, { from, manual: first }))
-  return {
-    done: files.slice(0, manual.files).map(({ name }, index) => ({ name, items: index === 0 ? manual.items : 0 })),
-    add: Effect.fnUntraced(function* ({ items, name }) {
-      finished.set(name, items)
-      for (; finished.has(files[first.files]?.name); first.files++) {
-        first.items += finished.get(files[first.files]?.name) ?? 0
-      }
-      yield* turn.withPermit(save)
-    })
-  }
-}

@@ -1,0 +1,78 @@
+/** Lets a restore download each object once, although it checks all objects before it writes the first key. */
+import { isAbsolute } from "node:path"
+import { type Archive, ArchiveError } from "@reefkv/archive/internal"
+import { Effect } from "effect"
+import { messageOf } from "../common/BackupError.ts"
+import { type Kept, Spool } from "./Spool.ts"
+
+/** Each kept piece takes a little memory. */
+const piecesMax = 200_000
+
+export interface Downloads {
+  /** The same archive, but an object that was read to its end is not requested again. */
+  readonly of: (archive: Archive) => Archive
+  /** Call it when the further objects are read for the last time. */
+  readonly stopKeeping: () => void
+}
+
+const owners = new WeakMap<Archive, Downloads>()
+
+const replayed = (name: string, pieces: ReadonlyArray<Kept>) => {
+  let at = 0
+  return Effect.try({
+    try: () => pieces[at++]?.(),
+    catch: (cause) =>
+      new ArchiveError({
+        reason: "unreachable",
+        message: `the temporary copy of ${name} cannot be read: ${messageOf(cause)}`
+      })
+  })
+}
+
+export const openDownloads = Effect.gen(function* () {
+  const spool = yield* Effect.acquireRelease(
+    Effect.sync(() => new Spool()),
+    (opened) => Effect.sync(() => opened.close())
+  )
+  let piecesLeft = piecesMax
+  const of = (archive: Archive): Archive => {
+    // A folder is as quick to read as a copy.
+    if (owners.has(archive) || isAbsolute(archive.name)) return archive
+    const objects = new Map<string, ReadonlyArray<Kept>>()
+    const read: Archive["read"] = Effect.fnUntraced(function* (name) {
+      const known = objects.get(name)
+      if (known !== undefined)
+        return Effect.tapError(replayed(name, known), () => Effect.sync(() => objects.delete(name)))
+      const chunks = yield* archive.read(name)
+      if (chunks === undefined) return undefined
+      let pieces: Array<Kept> | undefined = []
+      return Effect.map(chunks, (piece) => {
+        if (pieces === undefined) return piece
+        if (piece === undefined) objects.set(name, pieces)
+        else {
+          const kept = piecesLeft-- > 0 ? spool.keep(piece) : undefined
+          if (kept === undefined) pieces = undefined
+          else pieces.push(kept)
+        }
+        return piece
+      })
+    })
+    const keeping = { ...archive, read }
+    owners.set(keeping, downloads)
+    return keeping
+  }
+  const downloads: Downloads = {
+    of,
+    stopKeeping: () => {
+      piecesLeft = 0
+    }
+  }
+  return downloads
+})
+
+/** Returns the downloads to which the archive belongs already, or new ones. */
+export const downloadsOf = Effect.fnUntraced(function* (archive: Archive) {
+  return owners.get(archive) ?? (yield* openDownloads)
+})
+
+export const downloadedOnce = (archive: Archive) => Effect.map(downloadsOf(archive), ({ of }) => of(archive))

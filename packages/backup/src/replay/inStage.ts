@@ -1,0 +1,56 @@
+/** Runs a restore in the hidden database of a new directory, which then appears whole. */
+import { makeEmbeddedClient } from "@reefkv/client/embedded"
+import { openLoader, type Stage } from "@reefkv/client/internal/embedded"
+import { Effect, Result } from "effect"
+import { firstKeyOf } from "../base/restoreBase.ts"
+import { BackupError } from "../common/BackupError.ts"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { embeddedEndpoint } from "../endpoint/embeddedEndpoint.ts"
+import { loaderEndpoint } from "../endpoint/loaderEndpoint.ts"
+import { type FoundJournal, findJournal } from "./RestoreJournal.ts"
+
+export interface StagedRestore<Plan, A, E> {
+  readonly begin: Effect.Effect<Plan, BackupError>
+  /** Fails if the unfinished restore is another one, which is then discarded. No program has seen its data. */
+  readonly resume: (target: BackupEndpoint, found: FoundJournal) => Effect.Effect<Plan, BackupError>
+  readonly run: (plan: Plan, target: BackupEndpoint, found: FoundJournal) => Effect.Effect<A, E>
+}
+
+const openStore = Effect.fnUntraced(function* (directory: string) {
+  const clients = yield* makeEmbeddedClient({ directory })
+  return yield* embeddedEndpoint(clients, clients.embedded)
+})
+
+/** This also creates the database, or recovers it after a crash. */
+const inspect = Effect.fnUntraced(function* <Plan>(path: string, resume: StagedRestore<Plan, never, never>["resume"]) {
+  const endpoint = yield* openStore(path)
+  const found = yield* findJournal(endpoint)
+  if (found.from === undefined) return { isNew: found.fence === "" && (yield* firstKeyOf(endpoint)) === undefined }
+  const plan = Result.getOrUndefined(yield* Effect.result(resume(endpoint, found)))
+  return { isNew: false, resumed: plan === undefined ? undefined : { plan, loadedAt: found.journal?.loadedAt } }
+}, Effect.scoped)
+
+export const finishedFirst = (directory: string): BackupError =>
+  new BackupError({
+    message: `another restore into ${directory} has finished first. To restore again, choose a new directory`
+  })
+
+export const inStage = Effect.fnUntraced(function* <Plan, A, E>(
+  stage: Stage,
+  { begin, resume, run }: StagedRestore<Plan, A, E>
+) {
+  const { isNew, resumed } = yield* inspect(stage.path, resume)
+  // The plan comes first, so that a wrong time does not destroy the work of an earlier attempt.
+  const plan = resumed?.plan ?? (yield* begin)
+  if (resumed === undefined && !isNew) yield* Effect.andThen(stage.clear, Effect.scoped(openStore(stage.path)))
+  // An earlier release has written transactions, whose versions and locks a loader would not replace.
+  const hasTransactions = resumed !== undefined && resumed.loadedAt === undefined
+  const restored = yield* Effect.gen(function* () {
+    const target = hasTransactions
+      ? yield* openStore(stage.path)
+      : loaderEndpoint(yield* openLoader(stage.path, resumed?.loadedAt))
+    return yield* run(plan, target, yield* findJournal(target))
+  }).pipe(Effect.scoped)
+  yield* stage.publish
+  return restored
+})

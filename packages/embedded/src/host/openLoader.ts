@@ -1,0 +1,80 @@
+/**
+ * Fills the engine of a new database whose store is closed, without transactions and Raft. Only its scheduler runs, for the
+ * timestamps and the records of the restore. This is right because the store has one replica, and no program has seen it. At its
+ * next start the store estimates the sizes of its regions from the engine, and splits them.
+ */
+import { join } from "node:path"
+import type { LoadedFamilies } from "@reefkv/engine-sqlite/internal"
+import { KvError } from "@reefkv/network-client/internal"
+import { MachineTime, makeSingleStoreScheduler } from "@reefkv/scheduler"
+import { LoadedRows } from "@reefkv/storage/internal"
+import type { Item, pdpb } from "@reefkv/wire"
+import { Clock, Effect, Exit, Layer } from "effect"
+import { engineLayers, load } from "../directory/engines.ts"
+import { changeFiles } from "../directory/fileErrors.ts"
+import { machineTime } from "../time/machineTime.ts"
+
+/** The store must have been opened and closed. `earlierTs` is the `commitTs` of the load that this one continues. */
+export const openLoader = Effect.fnUntraced(function* (directory: string, earlierTs: bigint | undefined) {
+  const problem = `cannot restore into ${directory}`
+  const asked = Effect.mapError(
+    (cause: { readonly message: string }) =>
+      new KvError({ reason: "refused", message: `${problem}: ${cause.message}`, cause })
+  )
+  const engines = yield* engineLayers("sqlite", directory)
+  const { BulkLoad } = yield* load(() => import("@reefkv/engine-sqlite/internal"))
+  const file = yield* Effect.acquireRelease(
+    changeFiles(problem, () => new BulkLoad(join(directory, "store"))),
+    (opened, exit) => Effect.sync(() => opened.close({ checkpoint: Exit.isSuccess(exit) }))
+  )
+  const warn = (message: string) => process.emitWarning(`reefkv: ${message}`)
+  const scheduler = yield* makeSingleStoreScheduler.pipe(
+    Effect.provideContext(yield* asked(Layer.build(engines.scheduler))),
+    Effect.provideService(MachineTime, machineTime(yield* Clock.Clock, warn)),
+    asked
+  )
+  const { time } = scheduler
+  yield* Effect.addFinalizer(() => time.close)
+  yield* asked(time.ready)
+  const timestamp = asked(scheduler.client.timestamp)
+  const commitTs = earlierTs ?? (yield* timestamp)
+  const rows = new LoadedRows(commitTs)
+  const nowSeconds = (): number => Math.floor(time.nowMs() / 1_000)
+  const change = (work: (families: LoadedFamilies) => void) => changeFiles(problem, () => file.write(work))
+  return {
+    clusterId: scheduler.clusterId,
+    commitTs,
+    timestamp,
+    nowSeconds,
+    raiseTimestamps: (above: bigint) => Effect.asVoid(asked(time.raise(above))),
+    /** A record may say that keys are restored, so all keys become durable first. */
+    updateBackupState: (request: pdpb.UpdateBackupStateRequest) =>
+      changeFiles(problem, () => file.commit()).pipe(
+        Effect.andThen(asked(scheduler.updateBackupState(request))),
+        Effect.map(({ records }) => records)
+      ),
+    /** The keys must differ. It leaves out expired keys, and returns the number of stored values. */
+    write: Effect.fnUntraced(function* (kind: "txn" | "raw", items: ReadonlyArray<Item>, mayExist: boolean) {
+      const now = nowSeconds()
+      let stored = 0
+      yield* change((families) => {
+        for (const item of items) {
+          if (item.expiresAt !== 0 && item.expiresAt <= now) continue
+          if (kind === "txn") rows.txn(families, item, mayExist)
+          else rows.raw(families, item)
+          if (item.value !== undefined) stored++
+        }
+      })
+      return stored
+    }),
+    /** Discards the writes since the last use of the records. */
+    rollback: changeFiles(problem, () => file.rollback()),
+    clear: change((families) => {
+      families.default.clear()
+      families.write.clear()
+    }),
+    countTxnKeys: changeFiles(problem, () => file.count("write"))
+  }
+})
+
+export type Loader = Effect.Success<ReturnType<typeof openLoader>>

@@ -1,0 +1,94 @@
+/**
+ * Writes rows straight into `data.db` of a store that is closed, without journal and memtables. It is fastest for ascending keys.
+ * All writes between two commits are one transaction of SQLite.
+ */
+import { type ColumnFamily, perFamily } from "@reefkv/engine"
+import { rowSum } from "@reefkv/engine/checksum"
+import type { Database } from "better-sqlite3"
+import { deleteRange, deleteRow, putRow, putRows, rowSums } from "./generated/statements.ts"
+import { OpenFile } from "./OpenFile.ts"
+import { openDirectory } from "./storeDirectory.ts"
+import { dataRole, filePath } from "./storeFile.ts"
+import { putsAtOnce } from "./table/MemTableWriter.ts"
+
+const cacheBytes = 16 * 1024 * 1024
+const columnsPerRow = 3
+const firstKey = Buffer.alloc(0)
+const noLimit = -1
+
+const openFamily = (db: Database, cf: ColumnFamily) => {
+  const putMany = db.prepare(putRows(cf))
+  const putOne = db.prepare(putRow(cf))
+  const deleteOne = db.prepare(deleteRow(cf))
+  let columns: Array<Uint8Array | number> = []
+  return {
+    /** The row may wait until the end of `write`. */
+    put: (key: Uint8Array, value: Uint8Array): void => {
+      if (columns.push(key, rowSum(key, value), value) < putsAtOnce * columnsPerRow) return
+      const full = columns
+      columns = []
+      putMany.run(...full)
+    },
+    delete: (key: Uint8Array): void => void deleteOne.run(key),
+    clear: (): void => void db.prepare(deleteRange(cf, false)).run(firstKey),
+    flush: (): void => {
+      while (columns.length > 0) putOne.run(...columns.splice(0, columnsPerRow))
+    }
+  }
+}
+
+export type LoadedFamilies = Readonly<Record<ColumnFamily, ReturnType<typeof openFamily>>>
+
+export class BulkLoad {
+  private readonly file: OpenFile
+  private readonly release: () => void
+  private readonly families: LoadedFamilies
+
+  constructor(directory: string) {
+    const { memtables, release } = openDirectory(directory, [dataRole])
+    this.release = release
+    try {
+      if (memtables.length > 0) throw new Error("the store could not write its journal to data.db when it closed")
+      this.file = new OpenFile(filePath(directory, dataRole), dataRole, cacheBytes)
+    } catch (cause) {
+      release()
+      throw cause
+    }
+    this.families = perFamily((cf) => openFamily(this.file.db, cf))
+  }
+
+  /** `change` may put or delete each key only once. If this throws, the caller must close the load. */
+  write(change: (families: LoadedFamilies) => void): void {
+    const { db, wal } = this.file
+    wal.open()
+    if (!db.inTransaction) db.exec("BEGIN IMMEDIATE")
+    change(this.families)
+    for (const family of Object.values(this.families)) family.flush()
+  }
+
+  count(cf: ColumnFamily): number {
+    return Number(this.file.db.prepare(rowSums(cf, false)).pluck().get(firstKey, noLimit))
+  }
+
+  /** The writes are durable on return. */
+  commit(): void {
+    const { db, wal } = this.file
+    if (!db.inTransaction) return
+    db.exec("COMMIT")
+    wal.sync()
+    db.pragma("wal_checkpoint(PASSIVE)")
+  }
+
+  rollback(): void {
+    if (this.file.db.inTransaction) this.file.db.exec("ROLLBACK")
+  }
+
+  /** Discards the writes since the last commit. After a failure no checkpoint may run: see `OpenFile.close`. */
+  close(options: { readonly checkpoint: boolean }): void {
+    try {
+      this.file.close(options)
+    } finally {
+      this.release()
+    }
+  }
+}

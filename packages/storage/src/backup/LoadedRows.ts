@@ -1,0 +1,92 @@
+/** Turns the keys of a backup into the rows that a store of API version V2 would have for them in its default keyspace. */
+import {
+  appendTimestamp,
+  EMPTY,
+  encodeMemcomparable,
+  encodeRawValue,
+  type Item,
+  KEYSPACE_ID_DEFAULT,
+  keyspacePrefix,
+  keyText
+} from "@reefkv/wire"
+import { shortValueMaxBytes } from "../mvcc/LockRecord.ts"
+import { encodeWrite } from "../mvcc/WriteRecord.ts"
+import { checkKeySize, checkValue } from "../region/sizeLimits.ts"
+import { defaultStorageConfig } from "../StorageConfig.ts"
+
+interface Family {
+  put(key: Uint8Array, value: Uint8Array): void
+  delete(key: Uint8Array): void
+}
+type Families = Readonly<Record<"default" | "write", Family>>
+
+const config = { ...defaultStorageConfig, apiVersion: "V2" } as const
+const rawPrefix = keyspacePrefix("raw", KEYSPACE_ID_DEFAULT)
+const txnPrefix = keyspacePrefix("txn", KEYSPACE_ID_DEFAULT)
+/** Rows are views of shared blocks, because a native call moves each small array into a buffer of its own. */
+const blockBytes = 256 * 1024
+
+/** All transactional keys get the same two timestamps, so a later value of a key replaces its rows and leaves no old version. */
+export class LoadedRows {
+  private readonly startSuffix: Uint8Array
+  private readonly commitSuffix: Uint8Array
+  private readonly longRecord: Uint8Array
+  /** The record of an empty value. Its last byte is the length of the value. */
+  private readonly shortRecord: Uint8Array
+  private block = new ArrayBuffer(0)
+  private used = 0
+
+  constructor(commitTs: bigint) {
+    const startTs = commitTs - 1n
+    this.startSuffix = appendTimestamp(EMPTY, startTs)
+    this.commitSuffix = appendTimestamp(EMPTY, commitTs)
+    this.longRecord = encodeWrite({ type: "put", startTs })
+    this.shortRecord = encodeWrite({ type: "put", startTs, shortValue: EMPTY })
+  }
+
+  /** `mayExist`: the key may have rows with another value. */
+  txn(families: Families, item: Item, mayExist: boolean): void {
+    const { value } = item
+    const stored = this.storedKey(txnPrefix, item)
+    const writeKey = this.joined(stored, this.commitSuffix)
+    if (value !== undefined && value.length > shortValueMaxBytes) {
+      families.default.put(this.joined(stored, this.startSuffix), value)
+      families.write.put(writeKey, this.longRecord)
+      return
+    }
+    if (mayExist) families.default.delete(this.joined(stored, this.startSuffix))
+    if (value === undefined) families.write.delete(writeKey)
+    else {
+      const record = this.joined(this.shortRecord, value)
+      record[this.shortRecord.length - 1] = value.length
+      families.write.put(writeKey, record)
+    }
+  }
+
+  raw(families: Families, item: Item): void {
+    const key = this.storedKey(rawPrefix, item)
+    if (item.value === undefined) families.default.delete(key)
+    else families.default.put(key, encodeRawValue("V2", item.value, item.expiresAt))
+  }
+
+  /** Throws if the store would refuse the item. A cluster can have higher limits. */
+  private storedKey(prefix: Uint8Array, { key, value = EMPTY }: Item): Uint8Array {
+    const full = this.joined(prefix, key)
+    const refusal = checkKeySize(config, full) ?? checkValue(config, value)
+    if (refusal !== undefined) throw new Error(`${keyText(key)}: ${refusal}`)
+    return encodeMemcomparable(full)
+  }
+
+  private joined(first: Uint8Array, second: Uint8Array): Uint8Array {
+    const length = first.length + second.length
+    if (this.used + length > this.block.byteLength) {
+      this.block = new ArrayBuffer(Math.max(blockBytes, length))
+      this.used = 0
+    }
+    const bytes = new Uint8Array(this.block, this.used, length)
+    this.used += length
+    bytes.set(first)
+    bytes.set(second, first.length)
+    return bytes
+  }
+}
