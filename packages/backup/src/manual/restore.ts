@@ -53,11 +53,14 @@ const readChecked = Effect.fnUntraced(function* ({ access, folder, progressOf }:
 
 const withParts = (journal: Journal, [{ manifest }]: Base, parts: ReadonlyArray<RestoredPart>): Journal => {
   const itemsOf = new Map(parts.map(({ items, name }) => [name, items]))
-  return manifest.files.reduce((so, { name }, position) => {
+  let { files, otherKeys } = journal
+  for (const [position, { name }] of manifest.files.entries()) {
     const items = itemsOf.get(name)
-    if (items === undefined || so.files.some(([first, end]) => first <= position && position < end)) return so
-    return { ...so, files: withPosition(so.files, position), otherKeys: so.otherKeys + items }
-  }, journal)
+    if (items === undefined || files.some(([first, end]) => first <= position && position < end)) continue
+    files = withPosition(files, position)
+    otherKeys += items
+  }
+  return { ...journal, files, otherKeys }
 }
 
 /** Returns undefined if the target keeps no records. A directory whose owner is of an earlier release lists none, and refuses new ones. */

@@ -3,7 +3,7 @@ import { physicalMsOf } from "@reefkv/wire"
 import type { Base } from "../base/readBase.ts"
 import { isRaw } from "../common/Kind.ts"
 import { plural } from "../common/units.ts"
-import { endOf, timeText } from "../log/Timeline.ts"
+import { timeText } from "../log/Timeline.ts"
 import type { Source } from "./Source.ts"
 
 export interface Restored {
@@ -29,7 +29,7 @@ export interface Restored {
 export const restoredOf = (
   { archive, avoided: damaged = [], base, target, timeline }: Source,
   [{ manifest }]: Base,
-  { changes, keys, leftOut }: Pick<Restored, "keys" | "changes" | "leftOut">
+  { changes, completeUntil, keys, leftOut }: Pick<Restored, "completeUntil" | "keys" | "changes" | "leftOut">
 ): Restored => {
   const { files } = manifest
   const { end, timestamp: baseTimestamp } = base
@@ -39,7 +39,6 @@ export const restoredOf = (
   const asOfBase = `${what} are as of the base of ${timeText(physicalMsOf(baseTimestamp))}, because the log has only transactions. That base has ${plural(rawKeys, "raw key")}.`
   const isBeforeGap = end?.timestamp === target && timeline.bases.every(({ timestamp }) => timestamp <= target)
   const gap = `Later changes are missing: the archive ends in a gap, because ${end?.reason}, and no base was completed afterwards.`
-  const completeUntil = endOf(timeline, base)
   const afterwards =
     end === undefined ? "After that, the database was idle or its backup had stopped." : "A gap follows."
   const complete = `The archive is known to be complete until ${timeText(physicalMsOf(completeUntil))}. ${afterwards}`

@@ -17,6 +17,7 @@ import { everything } from "../common/pages.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import type { KindData } from "../endpoint/clusterData.ts"
 import { markHistoryStart } from "../endpoint/historyStart.ts"
+import { endOf } from "../log/Timeline.ts"
 import { markRestored } from "../writer/takeover.ts"
 import { newSource, type ReplayOptions, requireLog, resumedSource } from "./chooseSource.ts"
 import { downloadedOnce, downloadsOf } from "./Downloads.ts"
@@ -80,6 +81,8 @@ const write = Effect.fnUntraced(function* (
     onProgress
   } = options
   const { archive, avoided = [], timeline } = source
+  const recordedEnd = found.journal?.target === source.target ? found.journal.completeUntil : undefined
+  const completeUntil = recordedEnd ?? endOf(timeline, source.base)
   const txnFiles = base[0].manifest.files.filter(({ kind }) => kind === "txn")
   // The source's later timestamps count too: users may have kept lease tokens and revisions of the time that is undone.
   yield* target.raiseTimestamps(timeline.last.to)
@@ -92,6 +95,7 @@ const write = Effect.fnUntraced(function* (
     otherKeys: 0,
     ...progress,
     avoided,
+    completeUntil,
     from: archive.name,
     target: source.target
   })
@@ -115,7 +119,7 @@ const write = Effect.fnUntraced(function* (
   })
   yield* journal.remove
   const { otherKeys, replay } = journal.current()
-  return restoredOf(source, base, { keys: txnKeys + otherKeys, changes, leftOut: replay!.leftOut })
+  return restoredOf(source, base, { keys: txnKeys + otherKeys, changes, completeUntil, leftOut: replay!.leftOut })
 })
 
 /** The caller has made sure that the target is empty, or that the source continues its unfinished restore. */

@@ -5,6 +5,9 @@ import { logName, readTimeline, restoreAt, restoreIfEmpty, verifyArchive } from 
 import { Deferred, Effect } from "effect"
 import { inWorld, moment, openStore, startWriter } from "../writerWorld.ts"
 
+/** A restore keeps no copies of a folder's objects, so a test can stop it at its second read of the log. */
+const folderName = "/archive"
+
 const fill = Effect.fnUntraced(function* (store, archive) {
   yield* store.write({ a: "0", b: "0" })
   const writer = yield* startWriter(store, archive)
@@ -104,7 +107,7 @@ test(
         : archive.read(name)
     const onProgress = ({ step }) => (isWriting ||= step === "base")
     yield* Effect.raceFirst(
-      restoreAt({ ...archive, read }, endpoint, { at: second, onProgress }),
+      restoreAt({ ...archive, name: folderName, read }, endpoint, { at: second, onProgress }),
       Deferred.await(reached)
     )
     expect(yield* target.all).toEqual({ a: "0", b: "0" })
@@ -135,7 +138,10 @@ test(
         ? Effect.andThen(Deferred.succeed(reached, undefined), Effect.never)
         : archive.read(name)
     const onProgress = ({ step }) => (isWriting ||= step === "base")
-    yield* Effect.raceFirst(restoreAt({ ...archive, read }, endpoint, { onProgress }), Deferred.await(reached))
+    yield* Effect.raceFirst(
+      restoreAt({ ...archive, name: folderName, read }, endpoint, { onProgress }),
+      Deferred.await(reached)
+    )
     yield* target.write({ a: undefined, b: undefined, c: undefined })
     expect(yield* restoreAt(archive, endpoint)).toMatchObject({ keys: 2 })
     expect(yield* target.all).toEqual({ a: "3", c: "only in the base" })
