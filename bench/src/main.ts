@@ -327,6 +327,7 @@ const benches = {
       megabytes: number("megabytes", values.megabytes, backupDefaults.megabytes),
       concurrency: number("concurrency", values.concurrency, backupDefaults.concurrency),
       rounds: number("rounds", values.rounds, backupDefaults.rounds),
+      against: values.against,
       directory: values.directory,
       json
     }

@@ -169,7 +169,8 @@ aging
   --svg FILE             also draws each measure of each workload, to WORKLOAD-MEASURE-FILE
 
 backup
-  --only LIST            manual, continuous, or parts of continuous: embedded, nodes, sizes (default: all)
+  --only LIST            manual, continuous, or parts of continuous: embedded, nodes, sizes, restore,
+                         restore-open, restore-cluster (default: all). The restores take --against
   --engine NAME          ${engineKinds.join(" or ")} (default ${backupDefaults.engine})
   --megabytes N          size of the data (default ${backupDefaults.megabytes})
   --concurrency N, --rounds N

@@ -25,6 +25,8 @@ export interface BackupOptions {
   readonly megabytes: number
   readonly concurrency: number
   readonly rounds: number
+  /** The directory of another checkout, whose restores are measured in the same run. */
+  readonly against: string | undefined
   readonly directory: string | undefined
   readonly json: string | undefined
 }
