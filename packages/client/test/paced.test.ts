@@ -123,39 +123,12 @@ test("a local write that fails gives up its place", async () => {
   }
 })
 
-test("the calls of a large burst begin in order and in their own contexts, also those that join the backlog themselves", async () => {
+test("the calls of a large burst begin in order and in their own contexts", async () => {
   const paced = withoutChecks()
   const context = new AsyncLocalStorage<number>()
   const begun: Array<number | undefined> = []
   const begin = () => paced(async () => void begun.push(context.getStore()), true)
-  let joined = 0
-  const all = Array.from({ length: 5_000 }, (_, i) =>
-    context.run(i, () => {
-      const turn = i % 3 === 0 ? paced.joinBacklog() : undefined
-      if (turn !== undefined) joined++
-      return turn?.then(begin) ?? begin()
-    })
-  )
+  const all = Array.from({ length: 5_000 }, (_, i) => context.run(i, begin))
   await Promise.all(all)
-  expect(joined).toBe(979)
   expect(begun).toEqual(all.map((_, i) => i))
-  expect(paced.joinBacklog()).toBeUndefined()
-})
-
-test("the backlog goes on after calls that begin no transaction", async () => {
-  const paced = withoutChecks()
-  const first = Array.from({ length: 3_000 }, () => paced(async () => {}, true))
-  const skipped = Array.from({ length: 3_000 }, () => paced.joinBacklog())
-  expect(skipped).not.toContain(undefined)
-  expect(await paced(async () => "last", true)).toBe("last")
-  await Promise.all(first)
-})
-
-test("the calls in the backlog count for the bound of waiting calls", async () => {
-  const paced = makePaced({ setImmediate: () => {}, setTimeout: () => {} })
-  for (let i = 0; i < 256 + 2_048; i++) void paced(() => new Promise(() => {}))
-  let joined = 0
-  while (paced.joinBacklog() !== undefined) joined++
-  expect(joined).toBe(1_048_576 - 2_048)
-  await expect(paced(async () => {})).rejects.toMatchObject({ reason: "unavailable" })
 })

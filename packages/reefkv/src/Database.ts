@@ -1,7 +1,7 @@
 /** A database: collections and counters, in transactions or without, and the bytes below them. */
 import { hold } from "@reefkv/client"
 import type { ByteStore, KvTransaction, SnapshotOptions, TransactionOptions } from "@reefkv/client/facade"
-import { isInsideTransaction } from "@reefkv/client/internal"
+import { callingTransaction, orderedWrites, WriteQueue } from "@reefkv/client/internal"
 import { describeKey, type KeyPart } from "@reefkv/format"
 import type { Backups } from "./BackupCalls.ts"
 import type { BackupStatus } from "./backup/BackupOptions.ts"
@@ -9,22 +9,24 @@ import type { Collection } from "./collections/Collection.ts"
 import { deleteAtIntervals } from "./collections/deleteExpired.ts"
 import { Indexer } from "./collections/Indexer.ts"
 import type { IndexFields } from "./collections/indexEntries.ts"
-import { makeTable } from "./collections/makeTable.ts"
-import { type GetNow, makeTableReader } from "./collections/makeTableReader.ts"
+import { makeTable, type WriteAccess } from "./collections/makeTable.ts"
+import { makeTableReader } from "./collections/makeTableReader.ts"
+import { type GetNow, readInView } from "./collections/ReadAccess.ts"
 import { Shapes } from "./collections/shapes.ts"
 import type { LiveTable, Table } from "./collections/Table.ts"
+import { type TransactionAccess, transactionAccess } from "./collections/transactionAccess.ts"
 import { watchRows } from "./collections/watchRows.ts"
 import { Background } from "./common/Background.ts"
 import { type Clock, type PeekTime, realClock } from "./common/Clock.ts"
 import { KvError } from "./common/errors.ts"
 import type { OnEvent } from "./common/events.ts"
 import { withNamedKeys } from "./common/namedKeys.ts"
-import { makeSequence } from "./common/sequence.ts"
 import { withSnapshotIsolation } from "./common/snapshotIsolation.ts"
 import { storedKey } from "./common/storedKey.ts"
-import { Turns } from "./common/Turns.ts"
+import { type CompoundWrite, compoundWrite } from "./compoundWrite.ts"
 import { Adder, type AddOptions, add, expiresIn, total } from "./counters.ts"
 import type { DatabaseSnapshot } from "./DatabaseSnapshot.ts"
+import { embeddedOf } from "./embeddedOf.ts"
 import type { LiveOptions } from "./live/LiveOptions.ts"
 import { makeLive } from "./live/makeLive.ts"
 import { QueryContext } from "./live/QueryContext.ts"
@@ -52,7 +54,10 @@ interface Counters {
   expiresIn(key: Key): Promise<number | undefined>
 }
 
-/** A running transaction. Its reads see the data as of its start, and its own writes. */
+/**
+ * A running transaction. Its calls take effect in the order in which they are made. A read sees the data as of the
+ * start, and the earlier writes of the transaction. A loop over a list does not see the writes that it makes.
+ */
 export interface DatabaseTransaction extends Counters {
   /**
    * This signal is aborted if the transaction times out or the database closes. Pass it to `fetch` and other slow
@@ -68,7 +73,10 @@ export interface DatabaseTransaction extends Counters {
 }
 
 export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposable {
-  /** Gives access to a collection. Each write is its own transaction, and each read sees the newest data. */
+  /**
+   * Gives access to a collection. Each write is its own transaction, and each read sees the newest data. Writes of the
+   * same row take effect in the order of their calls.
+   */
   in<K extends Key, I, O, F extends IndexFields, U extends F = F>(
     collection: Collection<K, I, O, F, U>
   ): LiveTable<K, I, O, F, U>
@@ -106,7 +114,10 @@ export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposa
    * database has no continuous backup.
    */
   backupStatus(): Promise<BackupStatus | undefined>
-  /** Stops the consumers and background work, and closes the files or connections. Later calls fail with `closed`. */
+  /**
+   * Stops the consumers, and then refuses new writes and transactions. Waits up to 5 seconds for running transactions
+   * and up to 30 seconds for other writes, and closes the files or connections. Later calls fail with `closed`.
+   */
   close(): Promise<void>
 }
 
@@ -114,6 +125,8 @@ export interface DatabaseOptions {
   readonly backupStatus?: Database["backupStatus"] | undefined
   /** How long writes may rely on what they know of the indexes; see shapes.ts. */
   readonly leaseMs: number
+  /** The timeout with which the store was opened. */
+  readonly timeoutMs?: number | undefined
   readonly onEvent: OnEvent
   /** `getNow` of new snapshots, if the store is in this process. */
   readonly newestNow?: GetNow
@@ -136,7 +149,8 @@ export const makeDatabase = (
     peekTime,
     leaseMs,
     newestNow = () => undefined,
-    onEvent
+    onEvent,
+    timeoutMs
   }: DatabaseOptions
 ): Database => {
   const forApplication = withNamedKeys(raw)
@@ -148,28 +162,38 @@ export const makeDatabase = (
   const expiry = once(() =>
     background.run(() => deleteAtIntervals(store, shapes, background, onEvent, isEmbedded, peekTime))
   )
-  const adder = new Adder(store)
+  const writes = new WriteQueue(clock, timeoutMs)
+  const adder = new Adder(store, writes)
   const queries = new QueryContext()
   const reader = queries.outside("a read of db", () => store.snapshot())
   const getNow = queries.outside("a read of db", newestNow)
-  const tables = { shapes, reader, getNow, write: queries.outside("a write of db", store.transaction) }
-  const close = async (): Promise<void> => {
-    await hold(queues.close())
-    await hold(background.close())
+  const tables: WriteAccess = {
+    shapes,
+    reader,
+    getNow,
+    write: store.transaction,
+    inOrder: (space, claim, start) => {
+      queries.checkOutside("a write of db")
+      return writes.run(space, claim, start)
+    }
+  }
+  const closeNow = async (): Promise<void> => {
+    // Running jobs may still write. Without consumers, the very next call is refused.
+    const stopping = queues.close()
+    if (stopping !== undefined) await stopping
+    await writes.close()
+    await background.close()
     await store.close()
   }
+  let closing: Promise<void> | undefined
+  const close = (): Promise<void> => (closing ??= hold(closeNow()))
 
-  const transactionOf = (txn: KvTransaction): DatabaseTransaction => {
-    // A write reads the row and its index entries first, so a write that starts meanwhile would not see it.
-    const inOrder = makeSequence()
-    const turns = new Turns()
-    const write = <A>(change: (txn: KvTransaction) => Promise<A>) =>
-      inOrder(() => turns.before(1)?.then(() => change(txn)) ?? change(txn))
-    const access = { shapes, reader: () => txn, getNow: txn.getNow, write, isAtomic: true }
+  const transactionOf = (txn: KvTransaction, access: TransactionAccess): DatabaseTransaction => {
+    const { calls, write } = access
     const tx: DatabaseTransaction = {
       in: <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>) => {
         expiry()
-        return (isQueue(definition) ? queues.writer(definition, tx) : makeTable(access, definition)) as Table<
+        return (isQueue(definition) ? queues.writer(definition, tx, calls) : makeTable(access, definition)) as Table<
           K,
           I,
           O,
@@ -179,10 +203,10 @@ export const makeDatabase = (
       },
       add: (key, amount, options) => {
         if (options !== undefined) expiry()
-        return write(() => add(txn, key, amount, options))
+        return calls.run(() => write(() => add(txn, key, amount, options)))
       },
-      expiresIn: (key) => expiresIn(txn, key),
-      total: (key) => total(() => txn, txn.getNow, key),
+      expiresIn: (key) => readInView(access, (view) => expiresIn(view, key)),
+      total: (key) => readInView(access, (view) => total(() => view, view.getNow, key)),
       timestamp: txn.timestamp,
       get signal() {
         return txn.signal
@@ -198,7 +222,15 @@ export const makeDatabase = (
         throw new KvError({ reason: "invalid-argument", message })
       }
       queries.checkOutside("a transaction of db")
-      return given.transaction((txn) => body(transactionOf(txn)), options)
+      return given.transaction(async (txn) => {
+        const access = transactionAccess(shapes, txn)
+        const result = await body(transactionOf(txn, access))
+        // Otherwise the commit would have only some of the writes that the function has not awaited.
+        const settling = access.calls.settled()
+        if (settling !== undefined) await settling
+        if (given === forApplication) writes.checkNotGivenUp()
+        return result
+      }, options)
     }
   const transaction = transactionIn(store)
   const applicationTransaction = transactionIn(forApplication)
@@ -212,7 +244,7 @@ export const makeDatabase = (
       timestamp: snapshot.timestamp
     }
   }
-  const queues: Queues = new Queues({ store, shapes, background, onEvent, transaction, snapshot: snapshotOf })
+  const queues: Queues = new Queues({ store, shapes, background, onEvent, transaction, snapshot: snapshotOf }, writes)
 
   const liveTableOf = <K extends Key, I, O, F extends IndexFields>(
     definition: Collection<K, I, O, F>
@@ -220,6 +252,24 @@ export const makeDatabase = (
     ...makeTable(tables, definition),
     watch: (options) => watchRows({ shapes, store }, definition, options)
   })
+
+  const run: CompoundWrite<Database["transaction"]> = (collection, claim, write) =>
+    tables.inOrder(collection, claim, (turn) => {
+      turn.begin()
+      return write(applicationTransaction)
+    })
+  const rawTransaction: ByteStore["transaction"] = (body, options) => {
+    if (typeof body !== "function") return raw.transaction(body, options)
+    const untilClosed = async (txn: KvTransaction) => {
+      const result = await body(txn)
+      writes.checkNotGivenUp()
+      return result
+    }
+    return writes.track("transactions", () => raw.transaction(untilClosed, options))
+  }
+  const orderedRaw = { ...raw, ...orderedWrites(raw, writes), transaction: rawTransaction, [compoundWrite]: { run } }
+  const embedded = embeddedOf.get(raw)
+  if (embedded !== undefined) embeddedOf.set(orderedRaw, embedded)
 
   return {
     in: <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>) => {
@@ -232,14 +282,16 @@ export const makeDatabase = (
       queries.checkOutside("db.add")
       if (options !== undefined) expiry()
       // Inside a transaction the call may wait for that transaction's lock. It must not share this fate with other callers.
-      return isInsideTransaction() ? transaction((tx) => tx.add(key, amount, options)) : adder.add(key, amount, options)
+      return adder.add(key, amount, options, callingTransaction())
     },
     total: (key) => total(reader, getNow, key),
     expiresIn: (key) => expiresIn(reader(), key),
     // With options it does not count as one of the package's own transactions.
     transaction: (body, options = {}) => {
       const signal = options?.signal === undefined ? callingJobSignal() : undefined
-      return applicationTransaction(body, signal === undefined ? options : { ...options, signal })
+      return writes.track("transactions", () =>
+        applicationTransaction(body, signal === undefined ? options : { ...options, signal })
+      )
     },
     snapshot: snapshotOf,
     live: makeLive({ store, shapes, clock, context: queries }, background.signal),
@@ -257,7 +309,7 @@ export const makeDatabase = (
     backup: async (folder, options) => (await hold(backups(background.signal))).backup(folder, options),
     restore: async (folder, options) => (await hold(backups(background.signal))).restore(folder, options),
     backupStatus: () => hold(backupStatus()),
-    raw,
+    raw: orderedRaw,
     close,
     [Symbol.asyncDispose]: close
   }

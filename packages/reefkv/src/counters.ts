@@ -1,8 +1,8 @@
 /** Counters: a bigint for each key, which can expire. */
 import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
-import { checkOptions } from "@reefkv/client/internal"
+import { checkOptions, type Space, type Turn, type WriteQueue } from "@reefkv/client/internal"
 import { counterDueExtraBytes, type KeyPart, keyBytesMax } from "@reefkv/format/internal"
-import type { GetNow } from "./collections/makeTableReader.ts"
+import type { GetNow } from "./collections/ReadAccess.ts"
 import { type Duration, millisOf } from "./common/duration.ts"
 import { CollectionError, KvError, tooLong } from "./common/errors.ts"
 import { storedKey } from "./common/storedKey.ts"
@@ -47,50 +47,89 @@ interface Addition {
 /** Calls of `add` of one database that can be open at the same time, as many as the client has for other calls. */
 const additionsMax = 65_536
 
-/** Adds outside of transactions. Calls that arrive while their counter is being written are written together, as the next ones. */
+const counters = Symbol("counters")
+
+/** The transaction whose function has called `db.add`. */
+interface Caller {
+  readonly holdsLocks: boolean
+}
+
+/** Additions that are written together, in the asynchronous context of the first one. */
+interface Batch {
+  readonly caller: Caller | undefined
+  readonly additions: Array<Addition>
+  readonly space: Space
+}
+
+/**
+ * Adds outside of transactions, in the order of the calls. Calls that arrive while their counter is being written are
+ * written together, as the next ones.
+ */
 export class Adder {
   private readonly store: ByteStore
-  /** The calls that wait, for each counter that is being written. */
-  private readonly waiting = new Map<string, Array<Addition>>()
+  private readonly writes: WriteQueue
+  /** The last batch of each counter, until it begins. */
+  private readonly waiting = new Map<string, Batch>()
+  private readonly spaces = new WeakMap<Caller, Space>()
   private open = 0
 
-  constructor(store: ByteStore) {
+  constructor(store: ByteStore, writes: WriteQueue) {
     this.store = store
+    this.writes = writes
   }
 
-  async add(key: Key, amount: bigint, options?: AddOptions): Promise<bigint> {
+  async add(key: Key, amount: bigint, options: AddOptions | undefined, caller: Caller | undefined): Promise<bigint> {
     const change = checked(key, amount, options)
-    const { packed } = change
+    this.writes.checkAccepts()
     if (this.open >= additionsMax) {
       const message = `add: ${additionsMax} calls are open already; wait for some of them`
       throw new KvError({ reason: "unavailable", message })
     }
     this.open += 1
-    const id = Buffer.from(packed).toString("latin1")
-    return new Promise<bigint>((resolve, reject) => {
-      const addition = { change, resolve, reject }
-      const waiting = this.waiting.get(id)
-      if (waiting === undefined) void this.write(id, packed, [addition])
-      else waiting.push(addition)
-    }).finally(() => {
+    return new Promise<bigint>((resolve, reject) => this.enqueue({ change, resolve, reject }, caller)).finally(() => {
       this.open -= 1
     })
   }
 
-  private async write(id: string, packed: Uint8Array, first: Array<Addition>): Promise<void> {
-    for (let additions = first; additions.length > 0; additions = this.waiting.get(id) ?? []) {
-      this.waiting.set(id, [])
-      try {
-        let sum = await this.writeSum(packed, additions)
-        for (const { change, resolve } of additions) {
-          sum += change.amount
-          resolve(sum)
-        }
-      } catch (error) {
-        for (const { reject } of additions) reject(error)
-      }
+  private enqueue(addition: Addition, caller: Caller | undefined): void {
+    const { packed } = addition.change
+    const id = Buffer.from(packed).toString("latin1")
+    const space = this.spaceOf(caller)
+    const last = this.waiting.get(id)
+    if (last?.space === space && last.caller === caller) {
+      last.additions.push(addition)
+      return
     }
-    this.waiting.delete(id)
+    const batch: Batch = { caller, additions: [addition], space }
+    const seal = (): void => {
+      if (this.waiting.get(id) === batch) this.waiting.delete(id)
+    }
+    const start = (turn: Turn): Promise<void> => {
+      seal()
+      turn.begin()
+      return this.write(packed, batch.additions)
+    }
+    this.waiting.set(id, batch)
+    this.writes.run(space, id, start).catch((error: unknown) => {
+      seal()
+      for (const { reject } of batch.additions) reject(error)
+    })
+  }
+
+  /** A caller that holds locks does not wait for the calls of others, which may be waiting for those locks. */
+  private spaceOf(caller: Caller | undefined): Space {
+    if (caller?.holdsLocks !== true) return counters
+    const space = this.spaces.get(caller) ?? Symbol("counters of one caller")
+    this.spaces.set(caller, space)
+    return space
+  }
+
+  private async write(packed: Uint8Array, additions: ReadonlyArray<Addition>): Promise<void> {
+    let sum = await this.writeSum(packed, additions)
+    for (const { change, resolve } of additions) {
+      sum += change.amount
+      resolve(sum)
+    }
   }
 
   /** Returns what the counter was before. All additions happen at one timestamp, so only the first one can create the counter. */

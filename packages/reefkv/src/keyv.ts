@@ -50,13 +50,19 @@ export const keyvStore = (db: Database, { collection: name = "keyv" }: KeyvStore
   let previous: { readonly namespace: string | undefined } | undefined
   let isSet = false
   let keyvs = 0
-  let recorded: string | undefined
+  let recorded: { readonly namespace: string; readonly writing: Promise<void> } | undefined
 
   /** The keys of `a` and `a:b` both begin with `a:`, so the namespaces that have written are stored. */
-  const record = async (own = namespace): Promise<void> => {
-    if (own === undefined || own === recorded) return
-    if ((await namespaces.get(own)) === undefined) await namespaces.put([own], true)
-    recorded = own
+  const record = (): Promise<void> | undefined => {
+    if (namespace === undefined) return undefined
+    if (namespace === recorded?.namespace) return recorded.writing
+    // It does not read first, because `close` would refuse a write that begins after the call.
+    const writing = namespaces.put([namespace], true).catch((error: unknown) => {
+      recorded = undefined
+      throw error
+    })
+    recorded = { namespace, writing }
+    return writing
   }
   const keysOf = async (own: string | undefined): Promise<(key: string) => boolean> => {
     const inner = (await Array.fromAsync(rowsWithPrefix(namespaces, prefixOf(own)))).map(([[one]]) => prefixOf(one))
@@ -83,7 +89,7 @@ export const keyvStore = (db: Database, { collection: name = "keyv" }: KeyvStore
     getMany: async <Value>(keys: Array<string>) =>
       (await table.getMany(keys.map((key) => [key]))) as Array<Value | undefined>,
     set: async (key: string, value: unknown, ttlMs?: number) => {
-      await Promise.all([table.put([key], value, ttlOf(ttlMs)), record()])
+      await Promise.all([record(), table.put([key], value, ttlOf(ttlMs))])
       return true
     },
     has: async (key: string) => (await table.get(key)) !== undefined,
@@ -94,7 +100,8 @@ export const keyvStore = (db: Database, { collection: name = "keyv" }: KeyvStore
         const both = `${shown(previous.namespace)} and ${shown(namespace)}`
         throw errorIn(name, `the namespaces ${both} have the same store. Call keyvStore(db) for each Keyv`)
       }
-      await deletePrefix(db, entries, prefixOf(namespace), await keysOf(namespace))
+      const own = namespace
+      await deletePrefix(db, entries, prefixOf(own), () => keysOf(own))
     },
     iterator: async function* (own) {
       for await (const [[key], value] of rowsWithPrefix(table, prefixOf(own), await keysOf(own))) yield [key, value]

@@ -1,9 +1,9 @@
 /** Opens a database: in this process, or on a cluster. */
 import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
-import { connect as connectStore, type NetworkClientOptions, open as openStore } from "@reefkv/client"
+import type { NetworkClientOptions } from "@reefkv/client"
 import type { Isolation } from "@reefkv/client/facade"
-import { checkOptions, localProcess } from "@reefkv/client/internal"
+import { checkOptions, connectStore, localProcess, openStore } from "@reefkv/client/internal"
 import type { BackupOptions } from "./backup/BackupOptions.ts"
 import { clusterReader, withoutBackup } from "./backup/statusReaders.ts"
 import { checkHalfRestored } from "./checkHalfRestored.ts"
@@ -130,7 +130,12 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   if (cluster !== undefined) {
     const { openNode } = await import("./cluster/openNode.ts")
     const { client, store } = await openNode({ ...options, backup, cluster, onEvent })
-    return makeDatabase(store, { leaseMs: clusterLeaseMs, onEvent, ...backupsOfCluster(client) })
+    return makeDatabase(store, {
+      leaseMs: clusterLeaseMs,
+      timeoutMs: options.timeoutMs,
+      onEvent,
+      ...backupsOfCluster(client)
+    })
   }
   const report = (message: string) => onEvent({ type: "location", message })
   if (directory === undefined && ("directory" in options || (args.length > 0 && !given))) {
@@ -171,6 +176,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   })
   return makeDatabase(store, {
     leaseMs: embeddedLeaseMs,
+    timeoutMs: options.timeoutMs,
     isEmbedded: directory !== undefined,
     onEvent,
     newestNow,
@@ -206,6 +212,7 @@ export const connect = async (
   const store = await connectStore(endpoints, { ...storeOptions, onCertificateWarning })
   return makeDatabase(store, {
     leaseMs: clusterLeaseMs,
+    timeoutMs: options.timeoutMs,
     onEvent,
     ...backupsOfCluster({ ...storeOptions, endpoints })
   })

@@ -18,9 +18,9 @@ import {
   unpackKey
 } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
-import type { GetNow } from "./collections/makeTableReader.ts"
+import type { GetNow } from "./collections/ReadAccess.ts"
 import { deleteDue, type ExpiryList } from "./common/deleteDue.ts"
-import { onAlive, onOwnExpiry } from "./common/expiries.ts"
+import { type ExpiryReader, onAlive, onOwnExpiry } from "./common/expiries.ts"
 
 /** Tag 55799 of CBOR, which has no meaning of its own (RFC 8949, 3.4.6). */
 const mark = Uint8Array.of(0xd9, 0xd9, 0xf7)
@@ -46,14 +46,14 @@ export interface Counter {
 const absent: Counter = { total: 0n, leftMs: undefined }
 
 /** The counters, by `mapKey`, that a transaction has changed without reading their time, and the function that has read them. */
-const changedWithoutTime = new WeakMap<KvSnapshot, Map<string, KvTransaction["get"]>>()
+const changedWithoutTime = new WeakMap<ExpiryReader, Map<string, KvTransaction["get"]>>()
 
 /** Like a row, a counter expires at the timestamp of its reader. */
-export const readCounter = async (reader: KvSnapshot, packed: Uint8Array): Promise<Counter> => {
+export const readCounter = async (reader: KvSnapshot & ExpiryReader, packed: Uint8Array): Promise<Counter> => {
   const [value, found] = await reader.getMany(canExpire(packed) ? [packed, counterExpiryKey(packed)] : [packed])
   if (value === undefined) return absent
   // After `add`, the value can be newer than the snapshot, whose time then belongs to an earlier counter with this key.
-  const readAgain = found && changedWithoutTime.get(reader)?.get(mapKey(packed))
+  const readAgain = found && changedWithoutTime.get(reader.inner ?? reader)?.get(mapKey(packed))
   const expiry = readAgain && value[0] !== mark[0] ? await readAgain(counterExpiryKey(packed)) : found
   const leftMs = expiry === undefined ? undefined : expiryIn(expiry) - msOf(await reader.timestamp())
   if (leftMs !== undefined && leftMs <= 0) return absent

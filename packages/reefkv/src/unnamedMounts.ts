@@ -62,7 +62,7 @@ export class UnnamedMount {
   }
 
   /** Mounts are made before a program serves, so only the first write looks for others. */
-  async beforeWrite(db: Database): Promise<void> {
+  async onWrite(db: Database): Promise<void> {
     if (this.hasWritten) return
     if (this.place.directory !== undefined && this.hasNeighbour() && (await db.in(marks).get(mark)) === undefined) {
       await db.in(marks).put([mark], true)

@@ -3,11 +3,14 @@
  */
 
 import { checkOptions } from "@reefkv/client/internal"
+import { rowsOf } from "@reefkv/format"
 import { collection, unchecked } from "./collections/Collection.ts"
+import { packedKey } from "./collections/rowKeys.ts"
 import type { PutOptions } from "./collections/Table.ts"
 import { msMax } from "./common/duration.ts"
 import { errorIn, KvError } from "./common/errors.ts"
-import type { Database } from "./Database.ts"
+import { compoundWriteOf } from "./compoundWrite.ts"
+import type { Database, DatabaseTransaction } from "./Database.ts"
 import { type ConnectOptions, connect, open } from "./open.ts"
 import { deletePrefix, rowsWithPrefix } from "./stringKeys.ts"
 import { mountAdvice, UnnamedMount } from "./unnamedMounts.ts"
@@ -85,13 +88,14 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
   }
   const table = async () => (await instance()).in(items)
   const read = async (key: string) => (await (await table()).get(key)) ?? null
-  const forWrite = async () => {
-    const db = await instance()
-    await unnamed?.beforeWrite(db)
-    return db
+  /** All writes reach the database after the same wait, so they keep the order of their calls. */
+  const inOrder = async (call: (db: Database) => Promise<unknown>): Promise<void> => {
+    await call(database ?? (await instance()))
   }
-  const write = async (key: string, value: unknown, { ttl = options.ttl }: ItemOptions = {}) =>
-    (await forWrite()).in(items).put([key], value, ttlOf(ttl))
+  const change = (call: (db: Database) => Promise<unknown>) =>
+    inOrder((db) => Promise.all([call(db), unnamed?.onWrite(db)]))
+  const write = (key: string, value: unknown, { ttl = options.ttl }: ItemOptions = {}) =>
+    change((db) => db.in(items).put([key], value, ttlOf(ttl)))
 
   return {
     name: "reefkv",
@@ -105,31 +109,34 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
     },
     getItemRaw: read,
     setItem: write,
-    setItems: async (given, common) =>
-      (await forWrite()).transaction(
-        async (tx) => {
+    setItems: (given, common) =>
+      change((db) => {
+        const keys = given.map(({ key }) => packedKey(rowsOf(name), items, [key]))
+        const putAll = async (tx: DatabaseTransaction): Promise<void> => {
           for (const { key, options: own, value } of given) {
             await tx.in(items).put([key], value, ttlOf(own?.ttl ?? common?.ttl ?? options.ttl))
           }
-        },
-        { isolation: "snapshot" }
-      ),
+        }
+        return compoundWriteOf(db)(
+          name,
+          () => keys,
+          (transaction) => transaction(putAll, { isolation: "snapshot" })
+        )
+      }),
     setItemRaw: write,
-    removeItem: async (key) => {
-      await (await forWrite()).in(items).delete(key)
-    },
+    removeItem: (key) => change((db) => db.in(items).delete(key)),
     getKeys: async (base = "") => {
       const keys: Array<string> = []
       for await (const [[key]] of rowsWithPrefix(await table(), base)) keys.push(key)
       return keys
     },
-    clear: async (base = "") => {
-      const db = await instance()
-      if (await unnamed?.isShared(db)) {
-        throw errorIn("clear", `another driver has the same items, and would lose them. ${mountAdvice}`)
-      }
-      await deletePrefix(db, items, base)
-    },
+    clear: (base = "") =>
+      inOrder((db) =>
+        deletePrefix(db, items, base, async () => {
+          if (!(await unnamed?.isShared(db))) return undefined
+          throw errorIn("clear", `another driver has the same items, and would lose them. ${mountAdvice}`)
+        })
+      ),
     dispose: async () => {
       unnamed?.dispose()
       const opened = opening

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
 import type { KvTransaction } from "@reefkv/client/facade"
+import { frozenView } from "@reefkv/client/internal"
 import { msOf, unpackKey } from "@reefkv/format"
 import { z } from "zod"
 import { type Consumer, collection, type Database, type Job, queue, unchecked } from "../src/index.ts"
@@ -246,11 +247,15 @@ test("a backlog is read from the last message on, not across the deleted ones ea
   const count = 50
   const starts: Array<number> = []
   const recording = (txn: KvTransaction): KvTransaction => {
-    const scan: KvTransaction["scan"] = (options) => {
-      starts.push(Number(unpackKey(options?.start as Uint8Array, [])[3]))
-      return txn.scan(options)
+    const frozen = () => {
+      const view = frozenView(txn)
+      const scan: KvTransaction["scan"] = (options) => {
+        starts.push(Number(unpackKey(options?.start as Uint8Array, [])[3]))
+        return view.scan(options)
+      }
+      return { ...view, scan }
     }
-    return new Proxy(txn, { get: (_, name) => (name === "scan" ? scan : Reflect.get(txn, name)) })
+    return new Proxy(txn, { get: (_, name) => (name === "frozen" ? frozen : Reflect.get(txn, name)) })
   }
   const transaction: Kv["transaction"] = (body, options) => store.transaction((txn) => body(recording(txn)), options)
   const nowMs = msOf(await store.snapshot().timestamp())

@@ -33,6 +33,10 @@ export class ChurnMap<K, V> {
     }
     return true
   }
+  /** Returns a copy, like `values`. */
+  keys(): Array<K> {
+    return [...this.map.keys()]
+  }
   /** Returns a copy in the order of insertion. An iterator would miss the changes after a move. */
   values(): Array<V> {
     return [...this.map.values()]

@@ -1,6 +1,7 @@
 /** Transactions and snapshots with promises instead of Effects. */
 
 import {
+  frozenReadsOf,
   invalidArgument,
   KvError,
   ownTransaction,
@@ -49,6 +50,11 @@ class PromisedTransaction implements KvTransaction {
 
   constructor(txn: Transaction) {
     this.txn = txn
+  }
+
+  frozen(): FrozenView {
+    const reads = frozenReadsOf(this.txn)
+    return { ...snapshotOf(reads), inner: this, isolation: this.isolation, release: reads.release }
   }
 
   private get snapshot(): KvSnapshot {
@@ -101,6 +107,16 @@ class PromisedTransaction implements KvTransaction {
     return (limit) => this.txn.limitCommit(limitOf(limit))
   }
 }
+
+export interface FrozenView extends KvSnapshot {
+  readonly inner: KvTransaction
+  readonly isolation: Isolation
+  /** Call it once, after the last read. */
+  release(): void
+}
+
+/** Reads that see the writes which the transaction has made so far, and no later ones. */
+export const frozenView = (txn: KvTransaction): FrozenView => (txn as PromisedTransaction).frozen()
 
 type PromisedLimit = Parameters<KvTransaction["limitCommit"]>[0]
 type Limit = Parameters<Transaction["limitCommit"]>[0]

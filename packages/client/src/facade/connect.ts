@@ -7,6 +7,7 @@ import type { NetworkClientOptions } from "@reefkv/network-client/internal/conne
 import { checkOptions } from "./checkOptions.ts"
 import { type Kv, makeKv, openClients } from "./Kv.ts"
 import { optionNames } from "./optionNames.ts"
+import { withOrderedWrites } from "./orderedWrites.ts"
 
 export type ConnectOptions = Omit<NetworkClientOptions, "endpoints">
 
@@ -15,7 +16,11 @@ export type ConnectOptions = Omit<NetworkClientOptions, "endpoints">
  * with commas. Rejects with a KvError if no scheduler responds within `connectTimeoutMs`. Close the result, or use
  * `await using`.
  */
-export const connect = async (endpoints: string | ReadonlyArray<string>, options: ConnectOptions = {}): Promise<Kv> => {
+export const connect = async (endpoints: string | ReadonlyArray<string>, options: ConnectOptions = {}): Promise<Kv> =>
+  withOrderedWrites(await connectStore(endpoints, options), options.timeoutMs)
+
+/** For a database, which orders the writes itself. */
+export const connectStore = async (endpoints: string | ReadonlyArray<string>, options: ConnectOptions): Promise<Kv> => {
   checkOptions("connect", options, optionNames.connect)
   const { makeNetworkClient } = await import("@reefkv/network-client/internal/connect")
   const { clients, close } = await openClients(makeNetworkClient({ ...options, endpoints }, false))

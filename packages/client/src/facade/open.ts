@@ -8,6 +8,7 @@ import { invalidArgument } from "@reefkv/network-client/internal"
 import { checkOptions } from "./checkOptions.ts"
 import { type Kv, makeKv, openClients } from "./Kv.ts"
 import { optionNames } from "./optionNames.ts"
+import { withOrderedWrites } from "./orderedWrites.ts"
 
 /**
  * `open()` opens a store in memory, `open("some/directory")` one with SQLite files in that directory, which other
@@ -17,6 +18,11 @@ export const open = async (
   directoryOrOptions: string | EmbeddedOptions = {}
 ): Promise<Kv & { readonly embedded: EmbeddedStore }> => {
   const options = typeof directoryOrOptions === "string" ? { directory: directoryOrOptions } : directoryOrOptions
+  return withOrderedWrites(await openStore(options), options.timeoutMs)
+}
+
+/** For a database, which orders the writes itself. */
+export const openStore = async (options: EmbeddedOptions): Promise<Kv & { readonly embedded: EmbeddedStore }> => {
   checkOptions("open", options, optionNames.open)
   if (options.directory !== undefined && typeof options.directory !== "string") {
     throw invalidArgument(`open: directory must be a string, this is ${String(options.directory)}`)

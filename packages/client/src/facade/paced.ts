@@ -7,12 +7,9 @@
  * dead cluster.
  */
 import { KvError } from "@reefkv/network-client/internal"
-import { Backlog } from "./Backlog.ts"
 
 /** More transactions are refused. */
 const waitingMax = 1_048_576
-/** Further transactions wait in the backlog. */
-const queuedMax = 2_048
 /** Transactions begin at once while the process has fewer open ones. */
 const openMax = 256
 const startsPerTurn = 64
@@ -36,15 +33,8 @@ const checksPerSecond = 1_000 / checkMs
 /** The limit doubles if the transactions of less than this share of the places have ended in a second. */
 const endedShareMin = 1 / 4
 
-export interface Paced {
-  /** `isLocal`: the transaction is a write of the library to an embedded store. */
-  <A>(transaction: () => Promise<A>, isLocal?: boolean): Promise<A>
-  /**
-   * During a large burst it returns a promise, so that a caller can wait before it builds its transaction. The caller must add one
-   * reaction at once, and begin the transaction within that reaction.
-   */
-  readonly joinBacklog: () => Promise<void> | undefined
-}
+/** `isLocal`: the transaction is a write of the library to an embedded store. */
+export type Paced = <A>(transaction: () => Promise<A>, isLocal?: boolean) => Promise<A>
 
 interface Timers {
   setTimeout(task: () => void, ms: number): unknown
@@ -61,9 +51,6 @@ export const makePaced = (timers: Timers): Paced => {
   let areLocal: Array<boolean> = []
   /** The position of the first one in `waiting` that has not begun. */
   let next = 0
-
-  const backlog = new Backlog()
-  let isRefilling = false
 
   let limit = firstLimit
   /** Both are counted since the last decision about the limit. */
@@ -103,22 +90,6 @@ export const makePaced = (timers: Timers): Paced => {
     return Math.min(limit * localShare, Math.max(localAtOnceMax, localEnded * slowStartShare))
   }
 
-  const isFull = (): boolean => waiting.length - next + backlog.calls >= waitingMax
-
-  const joinBacklog = (): Promise<void> | undefined => {
-    const isLong = backlog.calls > 0 || waiting.length - next >= queuedMax
-    return isLong && !backlog.isReleasing && !isFull() ? backlog.join() : undefined
-  }
-
-  const refill = (): void => {
-    if (isRefilling || backlog.calls === 0 || waiting.length - next >= queuedMax) return
-    isRefilling = true
-    backlog.release(() => {
-      isRefilling = false
-      refill()
-    })
-  }
-
   const startSome = (): void => {
     let starts = 0
     const localMax = localLimit()
@@ -133,7 +104,6 @@ export const makePaced = (timers: Timers): Paced => {
       areLocal = areLocal.slice(next)
       next = 0
     }
-    refill()
     if (waiting.length === 0) return
     if (starts < startsPerTurn) checkLater()
     else startInNextTurn()
@@ -170,13 +140,11 @@ export const makePaced = (timers: Timers): Paced => {
     next = 0
   }
 
-  const paced = <A>(transaction: () => Promise<A>, isLocal = false): Promise<A> => {
-    if (isFull() && !backlog.isReleasing) {
+  return <A>(transaction: () => Promise<A>, isLocal = false): Promise<A> => {
+    if (waiting.length - next >= waitingMax) {
       const message = `transaction: ${waitingMax} others have not begun yet; wait for some of them`
       return Promise.reject(new KvError({ reason: "unavailable", message }))
     }
-    const turn = joinBacklog()
-    if (turn !== undefined) return turn.then(() => paced(transaction, isLocal))
     const hasRoom = open < openMax && waiting.length === 0
     if (hasRoom) {
       limit = firstLimit
@@ -191,5 +159,4 @@ export const makePaced = (timers: Timers): Paced => {
       else startInNextTurn()
     }).then(() => run(transaction, isLocal))
   }
-  return Object.assign(paced, { joinBacklog })
 }

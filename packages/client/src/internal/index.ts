@@ -1,6 +1,9 @@
 export {
+  type Claim,
   type CommitFeed,
   type Commits,
+  callingTransaction,
+  contextSlowsPromises,
   isInsideTransaction,
   isolationOf,
   isRangeDeletion,
@@ -18,8 +21,13 @@ export {
 } from "@reefkv/network-client/internal"
 export { endpointsOf, keyspaceForm, makePdClient, withSecurity } from "@reefkv/network-client/internal/connect"
 export { checkOptions } from "../facade/checkOptions.ts"
+export { connectStore } from "../facade/connect.ts"
 export { nextTurn } from "../facade/idle.ts"
 export { openClients } from "../facade/Kv.ts"
+export { frozenView } from "../facade/KvTransaction.ts"
 export { enterProcess, type LocalProcess, localProcess } from "../facade/localProcess.ts"
+export { openStore } from "../facade/open.ts"
+export { orderedWrites } from "../facade/orderedWrites.ts"
 export { makePaced } from "../facade/paced.ts"
 export { pagesInBackground } from "../facade/Watch.ts"
+export { type Space, type Start, type Turn, WriteQueue } from "../facade/WriteQueue.ts"

@@ -2,7 +2,7 @@
  * Runs transactions: the body (runBody.ts), then the commit, and both again after a conflict.
  *
  *   body ─▶ commit ─▶ done
- *    ▲  └─────┴─▶ conflict ─▶ remove the locks, pause, wait for the turn (RetryTurns.ts) ─┐
+ *    ▲  └─────┴─▶ conflict ─▶ remove the locks, pause, wait for the turn (retryTurn.ts) ──┐
  *    └────────────────────────────────────────────────────────────────────────────────────┘
  */
 import { hex, makeAllKeyspacesCodec, mapKey } from "@reefkv/wire"
@@ -18,11 +18,12 @@ import { collectGarbage } from "../txn/collectGarbage.ts"
 import { makeCommit } from "../txn/commit.ts"
 import { type Begun, commitAtOnce } from "../txn/commitAtOnce.ts"
 import { staleView } from "../txn/commitConditions.ts"
+import { KeyQueue } from "../txn/KeyQueue.ts"
 import { Nesting } from "../txn/Nesting.ts"
 import { type Call, OpenTransaction } from "../txn/OpenTransaction.ts"
 import { ReadTimestamp } from "../txn/ReadTimestamp.ts"
 import { RecordedReads, readSetOf } from "../txn/RecordedReads.ts"
-import { RetryTurns } from "../txn/RetryTurns.ts"
+import { retryTurn } from "../txn/retryTurn.ts"
 import {
   CallingTransaction,
   callingTransaction,
@@ -70,7 +71,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   yield* Effect.forkScoped(parts.holds.run())
   const clearLocks = makeClearLocks(parts)
   const commit = makeCommit(parts, clearLocks)
-  const retries = new RetryTurns(routing.fork)
+  const retries = new KeyQueue()
   const watch = yield* makeWatch(parts, clearLocks)
   let collecting: TxnParts | undefined
   /** Keyspaces share the cluster's safe point, so old transactions end in each of them. */
@@ -105,7 +106,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
     const turnAfter = (conflict: KvError, { contended }: OpenTransaction): Effect.Effect<void, KvError> => {
       const keyHex = contended === undefined ? conflict.keyHex : hex(contended)
       if (keyHex === undefined) return Effect.void
-      const turn = retries.take(keyHex, (end) => {
+      const turn = retryTurn(retries, routing.fork, keyHex, (end) => {
         endTurn = end
       })
       return Effect.timeoutOrElse(turn, {

@@ -12,6 +12,8 @@ import type { CallOptions, Isolation, KeyRangeOptions, PutOptions, WatchOptions 
 /** The longest timeout of a JavaScript timer. */
 const TIMEOUT_MAX_MS = 2 ** 31 - 1
 
+export const defaultTimeoutMs = 15_000
+
 export const timeoutOf = (options: CallOptions | undefined, otherwiseMs: number): number => {
   const timeoutMs = options?.timeoutMs ?? otherwiseMs
   if (timeoutMs > 0 && timeoutMs <= TIMEOUT_MAX_MS) return timeoutMs

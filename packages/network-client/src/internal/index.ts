@@ -3,10 +3,19 @@
 export type { Block, BlockSince } from "../backup/blocks.ts"
 export { type Clients, type ClientsAndRaw, contextOf, makeClients, withRawMembers } from "../clients/makeClients.ts"
 export { makeTxnClient } from "../clients/makeTxnClient.ts"
-export { isolationOf, signalOf, sinceOf } from "../contract/arguments.ts"
-export { toBytes, toText } from "../contract/Bytes.ts"
+export {
+  boundsOf,
+  defaultTimeoutMs,
+  isolationOf,
+  keyItems,
+  pairItems,
+  signalOf,
+  sinceOf,
+  timeoutOf
+} from "../contract/arguments.ts"
+export { toBytes, toKey, toText, toValue } from "../contract/Bytes.ts"
 export type { ClientStats } from "../contract/ClientStats.ts"
-export { invalidArgument, KvError, type KvErrorReason } from "../contract/KvError.ts"
+export { invalidArgument, KvError, type KvErrorReason, nothingWritten } from "../contract/KvError.ts"
 export { partlyWritten } from "../contract/partlyWritten.ts"
 export type { Retried } from "../contract/Retries.ts"
 export { formInKeyspace, type KeyForm, plainForm } from "../keyForm/KeyForm.ts"
@@ -24,9 +33,17 @@ export { monotonicMs } from "../time/monotonicMs.ts"
 export { realTimers } from "../time/realTimers.ts"
 export { makeClearLocks } from "../txn/clearLocks.ts"
 export { scanLockCommand } from "../txn/commands.ts"
+export { type Claim, KeyQueue, type Place } from "../txn/KeyQueue.ts"
+export { frozenReadsOf } from "../txn/OpenTransaction.ts"
 export { ReadSet, readSetBounds } from "../txn/ReadSet.ts"
 export { recording } from "../txn/RecordedReads.ts"
-export { isInsideTransaction, outsideTransaction, ownTransaction } from "../txn/runBody.ts"
+export {
+  callingTransaction,
+  contextSlowsPromises,
+  isInsideTransaction,
+  outsideTransaction,
+  ownTransaction
+} from "../txn/runBody.ts"
 export { type Snapshot, type Transaction, TxnClient, type TxnClientService } from "../txn/TxnClient.ts"
 export { refusalOf, TxnParts } from "../txn/TxnParts.ts"
 export type { CommitFeed, Commits, OpenCommitFeed } from "../watch/CommitFeed.ts"

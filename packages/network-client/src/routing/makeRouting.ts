@@ -6,10 +6,11 @@
  * Raw and transactional keys are in different regions, or in different forms in the same region. So each kind has a routing of
  * its own; both share the connections.
  */
+
 import type { TokenSource } from "@reefkv/grpc"
 import type { KeyCodec } from "@reefkv/wire"
 import { Clock, Effect, type Fiber, FiberSet, Random, Scheduler, type Scope } from "effect"
-import { wrongIsolation } from "../contract/arguments.ts"
+import { defaultTimeoutMs, wrongIsolation } from "../contract/arguments.ts"
 import type { ClientStats } from "../contract/ClientStats.ts"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
 import type { Isolation } from "../contract/options.ts"
@@ -61,7 +62,7 @@ export interface ClientOptions {
 
 /** Uses the default for each option that is not given. */
 const withDefaults = (given: Partial<ClientOptions>): ClientOptions => ({
-  timeoutMs: given.timeoutMs ?? 15_000,
+  timeoutMs: given.timeoutMs ?? defaultTimeoutMs,
   attemptTimeoutMs: given.attemptTimeoutMs ?? 5_000,
   regionsMax: given.regionsMax ?? 65_536,
   openCallsMax: given.openCallsMax ?? 65_536,

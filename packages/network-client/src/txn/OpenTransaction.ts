@@ -10,10 +10,10 @@
 import { type kvrpcpb, mapKey } from "@reefkv/wire"
 import { Effect, type Fiber, Stream } from "effect"
 import { countOf, keyItems, rangeOf } from "../contract/arguments.ts"
-import { checkedKey, own, toKey, toValue } from "../contract/Bytes.ts"
+import { type Bytes, checkedKey, own, toKey, toValue } from "../contract/Bytes.ts"
 import { KvError, nothingWritten } from "../contract/KvError.ts"
 import type { KeyItem } from "../contract/keys.ts"
-import type { Isolation } from "../contract/options.ts"
+import type { Isolation, TxnScanOptions } from "../contract/options.ts"
 import { Backoff } from "../time/backoff.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import { heartBeatCommand, pessimisticLockCommand, unlockCommand, type Writing } from "./commands.ts"
@@ -25,9 +25,9 @@ import { RecordedReads } from "./RecordedReads.ts"
 import type { RunningBody } from "./RunningBodies.ts"
 import { type ReadOptions, SnapshotReads } from "./SnapshotReads.ts"
 import type { TimeLimit } from "./TimeLimit.ts"
-import type { CommitLimit, Transaction } from "./TxnClient.ts"
+import type { CommitLimit, Snapshot, Transaction } from "./TxnClient.ts"
 import { conflictAt, hasEnded, isAboutRequest, refusalOf, type TxnParts } from "./TxnParts.ts"
-import { WriteBuffer } from "./WriteBuffer.ts"
+import { type BufferView, WriteBuffer } from "./WriteBuffer.ts"
 
 /** How long other transactions wait for the locks of a client that has stopped. */
 const lockTtlMs = 3_000
@@ -48,6 +48,11 @@ export interface Call {
   readonly isolation: Isolation
   readonly signal: AbortSignal | undefined
 }
+
+type Buffered = Pick<BufferView, "find">
+
+/** Reads that see the writes which the transaction has made so far, and no later ones. */
+export const frozenReadsOf = (txn: Transaction): Snapshot & { release(): void } => (txn as OpenTransaction).frozen()
 
 export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   readonly writes = new WriteBuffer()
@@ -133,55 +138,25 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
     }
   }
   get get(): Transaction["get"] {
-    return (key) =>
-      this.started(() => {
-        const bytes = toKey(key)
-        this.lastRead = bytes
-        const known = this.writes.find(bytes)
-        return known === undefined ? this.reads.get(bytes) : Effect.succeed(known.value && own(known.value))
-      })
+    return (key) => this.getIn(this.writes, key)
   }
   get getAsync(): Transaction["getAsync"] {
-    return async (key) => {
-      this.checkOpen()
-      const bytes = toKey(key)
-      this.lastRead = bytes
-      const known = this.writes.find(bytes)
-      return known === undefined ? this.reads.getAsync(bytes) : known.value && own(known.value)
-    }
+    return (key) => this.getAsyncIn(this.writes, key)
   }
   get getNow(): Transaction["getNow"] {
-    return (key) => {
-      this.checkOpen()
-      const bytes = checkedKey(key)
-      const known = this.writes.find(bytes)
-      return known === undefined ? this.reads.getNow(bytes) : { value: known.value && own(known.value) }
-    }
+    return (key) => this.getNowIn(this.writes, key)
   }
   get batchGet(): Transaction["batchGet"] {
-    return (keys) =>
-      this.started(() => {
-        const items = keyItems(keys)
-        this.lastRead = items[0]?.key ?? this.lastRead
-        const unknown = items.filter(({ key }) => this.writes.find(key) === undefined)
-        return Effect.map(this.reads.batchGet(unknown), (read) =>
-          items.map(({ key }) => {
-            const known = this.writes.find(key)
-            return known === undefined ? read.get(mapKey(key)) : known.value && own(known.value)
-          })
-        )
-      })
+    return (keys) => this.batchGetIn(this.writes, keys)
   }
   get scan(): Transaction["scan"] {
-    return (options = {}) =>
-      Stream.unwrap(
-        this.started(() => {
-          // The read that holds this transaction's versions needs a key that the client has a right for.
-          const start = rangeOf(options)?.start
-          if (start !== undefined && start.length > 0) this.lastRead = start
-          return Effect.succeed(this.reads.scan(options, this.writes))
-        })
+    return (options) => {
+      const viewing = Effect.acquireRelease(
+        Effect.sync(() => this.writes.view()),
+        (view) => Effect.sync(view.release)
       )
+      return Stream.unwrap(Effect.flatMap(viewing, (view) => this.scanIn(view, options)))
+    }
   }
   get put(): Transaction["put"] {
     return (key, value) => {
@@ -228,6 +203,64 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
       this.checkOpen()
       if (!this.commitLimits.includes(limit)) this.commitLimits = [...this.commitLimits, limit]
     }
+  }
+
+  frozen(): Snapshot & { release(): void } {
+    const view = this.writes.view()
+    return {
+      timestamp: Effect.suspend(() => this.timestamp),
+      get: (key) => this.getIn(view, key),
+      getAsync: (key) => this.getAsyncIn(view, key),
+      getNow: (key) => this.getNowIn(view, key),
+      batchGet: (keys) => this.batchGetIn(view, keys),
+      scan: (options) => Stream.unwrap(this.scanIn(view, options)),
+      release: view.release
+    }
+  }
+
+  // ---- reads, of the buffer itself or of a view of it
+
+  private getIn(writes: Buffered, key: Bytes): ReturnType<Snapshot["get"]> {
+    return this.started(() => {
+      const bytes = toKey(key)
+      this.lastRead = bytes
+      const known = writes.find(bytes)
+      return known === undefined ? this.reads.get(bytes) : Effect.succeed(known.value && own(known.value))
+    })
+  }
+  private async getAsyncIn(writes: Buffered, key: Bytes): Promise<Uint8Array | undefined> {
+    this.checkOpen()
+    const bytes = toKey(key)
+    this.lastRead = bytes
+    const known = writes.find(bytes)
+    return known === undefined ? this.reads.getAsync(bytes) : known.value && own(known.value)
+  }
+  private getNowIn(writes: Buffered, key: Bytes): ReturnType<Snapshot["getNow"]> {
+    this.checkOpen()
+    const bytes = checkedKey(key)
+    const known = writes.find(bytes)
+    return known === undefined ? this.reads.getNow(bytes) : { value: known.value && own(known.value) }
+  }
+  private batchGetIn(writes: Buffered, keys: Iterable<Bytes>): ReturnType<Snapshot["batchGet"]> {
+    return this.started(() => {
+      const items = keyItems(keys)
+      this.lastRead = items[0]?.key ?? this.lastRead
+      const buffered = items.map(({ key }) => writes.find(key))
+      return Effect.map(this.reads.batchGet(items.filter((_, i) => buffered[i] === undefined)), (read) =>
+        items.map(({ key }, i) => {
+          const known = buffered[i]
+          return known === undefined ? read.get(mapKey(key)) : known.value && own(known.value)
+        })
+      )
+    })
+  }
+  private scanIn(view: BufferView, options: TxnScanOptions = {}): Effect.Effect<ReturnType<Snapshot["scan"]>, KvError> {
+    return this.started(() => {
+      // The read that holds this transaction's versions needs a key that the client has a right for.
+      const start = rangeOf(options)?.start
+      if (start !== undefined && start.length > 0) this.lastRead = start
+      return Effect.succeed(this.reads.scan(options, view))
+    })
   }
 
   // ---- for the client

@@ -95,7 +95,7 @@ export class RecordedReads extends SnapshotReads {
     // What lies behind the last entry of a scan with a limit cannot change its result.
     const seen =
       lastKey === undefined ? range : page.reverse ? { start: lastKey, end } : { start, end: nextKey(lastKey) }
-    this.readSet.addRange({ ...page, range: seen, buffered: writes?.mark() })
+    this.readSet.addRange({ ...page, range: seen, buffered: writes?.mark })
   }
 
   private counted<A>(read: Effect.Effect<A, KvError>): Effect.Effect<A, KvError> {

@@ -16,7 +16,7 @@ import { batchGetCommand, getCommand, getRequest, type ReadPoint, reading, scanC
 import { type Hold, someKey } from "./Holds.ts"
 import type { ReadTimestamp } from "./ReadTimestamp.ts"
 import { refusalOf, type TxnParts } from "./TxnParts.ts"
-import type { WriteBuffer } from "./WriteBuffer.ts"
+import type { BufferView } from "./WriteBuffer.ts"
 
 /** Entries per request of a scan. */
 const pageEntries = 512
@@ -44,7 +44,7 @@ export interface ScannedPage {
   readonly scanStart: Uint8Array
   readonly reverse: boolean
   readonly keysOnly: boolean
-  readonly writes: WriteBuffer | undefined
+  readonly writes: BufferView | undefined
 }
 
 export class SnapshotReads {
@@ -170,7 +170,7 @@ export class SnapshotReads {
   }
 
   /** With `writes`, the entries are those that their transaction sees. Without, a scan of several pages holds its versions. */
-  scan(options: TxnScanOptions, writes?: WriteBuffer): Stream.Stream<Entry, KvError> {
+  scan(options: TxnScanOptions, writes?: BufferView): Stream.Stream<Entry, KvError> {
     return Stream.unwrap(
       this.parts.routing.runner.started(() => {
         const wanted = limitOf(options.limit)

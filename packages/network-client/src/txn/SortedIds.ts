@@ -34,8 +34,14 @@ export class SortedIds {
     if (chunk.length === 0) this.chunks.splice(index, 1)
   }
 
-  /** The first `limit` ids of `[start, end)`; with `reverse` the last ones, in descending order. */
-  between(start: string, end: string, limit: number, reverse = false): Array<string> {
+  /** The first `limit` wanted ids of `[start, end)`; with `reverse` the last ones, in descending order. */
+  between(
+    start: string,
+    end: string,
+    limit: number,
+    reverse = false,
+    isWanted?: (id: string) => boolean
+  ): Array<string> {
     const found: Array<string> = []
     const bound = reverse ? end : start
     const first = this.chunkOf(bound)
@@ -46,7 +52,7 @@ export class SortedIds {
       for (let at = reverse ? place - 1 : place; at >= 0 && at < chunk.length; at += step) {
         const id = chunk[at] as string
         if (id < start || id >= end || found.length >= limit) return found
-        found.push(id)
+        if (isWanted === undefined || isWanted(id)) found.push(id)
       }
     }
     return found

@@ -4,6 +4,7 @@ import { mapKey } from "@reefkv/wire"
 import { own } from "../contract/Bytes.ts"
 import type { KeyItem, Range } from "../contract/keys.ts"
 import type { Entry } from "../contract/options.ts"
+import { BufferHistory, type Known } from "./BufferHistory.ts"
 import type { Mutation } from "./Mutation.ts"
 import { PackedMutations } from "./PackedMutations.ts"
 import { endId, nextId, RangeSet } from "./RangeSet.ts"
@@ -13,6 +14,21 @@ import { SortedIds } from "./SortedIds.ts"
 export interface BufferMark {
   readonly written: number
   readonly locked: number
+}
+
+/** The buffer as it was at some moment. A scan reads one view, so that no page shows what its loop has written. */
+export interface BufferView {
+  readonly mark: BufferMark
+  find(key: Uint8Array): Known | undefined
+  /** The part of the range that a scan must read from the snapshot next; undefined if the view has all of it. */
+  unread(range: Range, reverse: boolean): Range | undefined
+  /**
+   * `entries` are all that the snapshot has in `range`, apart from what `unread` has left out. Returns the first `limit`
+   * entries that the view has there.
+   */
+  merge(entries: ReadonlyArray<Entry>, range: Range, options: MergeOptions): ReadonlyArray<Entry>
+  /** Call it once, after the last use. Until then the buffer keeps the values that it replaces. */
+  release(): void
 }
 
 /** A buffer packs its mutations once it has this many, so a small transaction allocates no block. */
@@ -33,6 +49,11 @@ export class WriteBuffer {
    * the snapshot does not change and the buffer never forgets a key. Each range has a key of the buffer, which bounds their number.
    */
   private replaced: RangeSet | undefined
+  /** `replaced` holds only for views of this version or a later one. */
+  private replacedSince = 0
+  /** Counts the changes. */
+  private version = 0
+  private history: BufferHistory | undefined
   /** The place of each id in `items` and in `locked`, from the first call of `had` until the next change. */
   private places: { readonly written: Places; readonly locked: Places } | undefined
   /** The result of `mutations`, until the next change. */
@@ -41,6 +62,7 @@ export class WriteBuffer {
 
   set(op: "put" | "insert" | "delete", key: Uint8Array, value?: Uint8Array): void {
     const id = mapKey(key)
+    this.history?.keep(id, this.known(id), this.version)
     const before = this.items.get(id)
     const isLocked = before?.isLocked ?? this.locked.has(id)
     const kept = op === "put" && before?.op === "insert" ? before.op : op
@@ -53,6 +75,7 @@ export class WriteBuffer {
 
   setLocked(key: Uint8Array, value: Uint8Array | undefined): void {
     const id = mapKey(key)
+    this.history?.keep(id, this.known(id), this.version)
     this.locked.set(id, { key, value })
     this.onChange(id)
   }
@@ -106,26 +129,40 @@ export class WriteBuffer {
     return this.ordered
   }
 
-  /** The part of the range that a scan must read from the snapshot next; undefined if the buffer has all of it. */
-  unread(range: Range, reverse: boolean): Range | undefined {
-    return this.replaced === undefined ? range : this.replaced.skip(range, reverse)
+  view(): BufferView {
+    const { version } = this
+    this.history ??= new BufferHistory()
+    const { history } = this
+    history.views++
+    history.newestView = version
+    return {
+      mark: this.mark(),
+      find: (key) => this.knownAt(mapKey(key), version),
+      unread: (range, reverse) =>
+        this.replaced === undefined || version < this.replacedSince ? range : this.replaced.skip(range, reverse),
+      merge: (entries, range, options) => this.merge(entries, range, options, version),
+      release: () => {
+        if (--history.views === 0) this.history = undefined
+      }
+    }
   }
 
-  /**
-   * `entries` are all that the snapshot has in `range`, apart from what `unread` has left out. Returns the first `limit` entries that
-   * the transaction sees there.
-   */
-  merge(entries: ReadonlyArray<Entry>, range: Range, options: MergeOptions): ReadonlyArray<Entry> {
+  private merge(
+    entries: ReadonlyArray<Entry>,
+    range: Range,
+    options: MergeOptions,
+    version: number
+  ): ReadonlyArray<Entry> {
     const { keysOnly, limit, reverse } = options
-    if (this.items.size === 0 && this.locked.size === 0) return entries.slice(0, limit)
-    this.present ??= new SortedIds(this.ids().filter((id) => this.known(id)?.value !== undefined))
-    const ownIds = this.present.between(mapKey(range.start), endId(range), limit, reverse)
-    const kept = reverse ? this.notReplaced(entries.toReversed(), range).reverse() : this.notReplaced(entries, range)
+    if (version === 0) return entries.slice(0, limit)
+    const ownIds = this.presentAt(range, options, version)
+    const kept = this.notReplaced(reverse ? entries.toReversed() : entries, range, version)
+    if (reverse) kept.reverse()
     const merged: Array<Entry> = []
     for (let [i, j] = [0, 0]; merged.length < limit; ) {
       const [id, stored] = [ownIds[i], kept[j]]
       if (id !== undefined && (stored === undefined || id < stored.id !== reverse)) {
-        const { key, value } = this.known(id) as Known
+        const { key, value } = this.knownAt(id, version) as Known
         merged.push([own(key), keysOnly ? new Uint8Array() : own(value as Uint8Array)])
         i++
       } else if (stored !== undefined) {
@@ -136,20 +173,36 @@ export class WriteBuffer {
     return merged
   }
 
+  /** The first ids of the range that had a value at this version, at least `limit` if there are so many. */
+  private presentAt(range: Range, { limit, reverse }: MergeOptions, version: number): ReadonlyArray<string> {
+    this.present ??= new SortedIds(this.ids().filter((id) => this.known(id)?.value !== undefined))
+    const [start, end] = [mapKey(range.start), endId(range)]
+    const { history, present } = this
+    if (history === undefined || version === this.version) return present.between(start, end, limit, reverse)
+    const isUnchanged = (id: string) => history.at(id, version) === undefined
+    const hadValue = (id: string) => history.at(id, version)?.known?.value !== undefined
+    const ids = present
+      .between(start, end, limit, reverse, isUnchanged)
+      .concat(history.overwritten.between(start, end, limit, reverse, hadValue))
+      .sort()
+    return reverse ? ids.reverse() : ids
+  }
+
   /** The entries whose keys are not in the buffer. Remembers the ranges of the others. */
-  private notReplaced(ascending: ReadonlyArray<Entry>, range: Range) {
+  private notReplaced(ascending: ReadonlyArray<Entry>, range: Range, version: number) {
     const kept: Array<{ readonly id: string; readonly entry: Entry }> = []
     let hasReplaced = false
     const endGap = (end: string): void => {
       if (!hasReplaced) return
       hasReplaced = false
       const last = kept.at(-1)
+      this.replacedSince = Math.max(this.replacedSince, version)
       this.replaced ??= new RangeSet()
       this.replaced.add(last === undefined ? mapKey(range.start) : nextId(last.id), end)
     }
     for (const entry of ascending) {
       const id = mapKey(entry[0])
-      if (this.known(id) !== undefined) hasReplaced = true
+      if (this.knownAt(id, version) !== undefined) hasReplaced = true
       else {
         endGap(id)
         kept.push({ id, entry })
@@ -163,6 +216,11 @@ export class WriteBuffer {
     return this.items.get(id) ?? this.locked.get(id)
   }
 
+  private knownAt(id: string, version: number): Known | undefined {
+    const replaced = this.history?.at(id, version)
+    return replaced === undefined ? this.known(id) : replaced.known
+  }
+
   private ids(): Array<string> {
     const ids = [...this.items.keys()]
     for (const id of this.locked.keys()) if (!this.items.has(id)) ids.push(id)
@@ -170,17 +228,13 @@ export class WriteBuffer {
   }
 
   private onChange(id: string): void {
+    this.version++
     this.ordered = undefined
     this.places = undefined
     if (this.present === undefined) return
     if (this.known(id)?.value === undefined) this.present.delete(id)
     else this.present.add(id)
   }
-}
-
-interface Known {
-  readonly key: Uint8Array
-  readonly value?: Uint8Array | undefined
 }
 
 export interface MergeOptions {

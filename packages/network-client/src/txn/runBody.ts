@@ -29,7 +29,7 @@ const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks")
 const context = hooks && new hooks.AsyncLocalStorage<OpenTransaction | undefined>()
 const { bun, deno, node = "" } = globalThis.process?.versions ?? {}
 /** Before version 24, Node calls a hook for every promise of the process while an AsyncLocalStorage is enabled. */
-const slowsPromises = bun === undefined && deno === undefined && Number.parseInt(node, 10) < 24
+export const contextSlowsPromises = bun === undefined && deno === undefined && Number.parseInt(node, 10) < 24
 let bodiesInContext = 0
 
 /** The transaction whose running function has made the current call. */
@@ -61,7 +61,7 @@ export const runAsyncBody = <A>(
       if (hasEnded) return
       hasEnded = true
       open.end()
-      if (storage !== undefined && --bodiesInContext === 0 && slowsPromises) storage.disable()
+      if (storage !== undefined && --bodiesInContext === 0 && contextSlowsPromises) storage.disable()
       resolve(exit)
     }
     const onThrown = (error: unknown): void => end(Exit.fail(new Thrown(error)))

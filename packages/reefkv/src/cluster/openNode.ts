@@ -1,7 +1,7 @@
 /** `open` with the option `cluster`: a node in a thread of its own, and in this thread a client of its cluster. */
-import { type ByteStore, connect, type NetworkClientOptions } from "@reefkv/client"
+import type { ByteStore, NetworkClientOptions } from "@reefkv/client"
 import type { Isolation } from "@reefkv/client/facade"
-import { isolationOf } from "@reefkv/client/internal"
+import { connectStore, isolationOf } from "@reefkv/client/internal"
 import { shown } from "@reefkv/format"
 import type { BackupOptions } from "../backup/BackupOptions.ts"
 import { clusterReader, withBackupEvents } from "../backup/statusReaders.ts"
@@ -50,7 +50,7 @@ export const openNode = async (
     const endpoints = await awaitCluster(thread, startTimeoutMs, onEvent)
     const given = { ...(tls === undefined ? {} : { tls }), ...(timeoutMs === undefined ? {} : { timeoutMs }) }
     const onCertificateWarning = (message: string) => onEvent({ type: "certificate-ends", message })
-    store = await connect(endpoints, { ...given, isolation, onCertificateWarning })
+    store = await connectStore(endpoints, { ...given, isolation, onCertificateWarning })
     client = { ...given, endpoints }
     if (flags["backup.to"] !== undefined) store = await withBackupEvents(store, clusterReader(client), onEvent)
   } catch (error) {

@@ -65,6 +65,13 @@ export class PackedRows {
     return rows
   }
 
+  *keys(): Iterable<Uint8Array> {
+    const { blocks, places } = this
+    for (let at = 0; at < places.length; at += fields) {
+      yield (blocks[places[at] as number] as Uint8Array).subarray(places[at + 1], places[at + 2])
+    }
+  }
+
   private blockFor(bytes: number): Uint8Array {
     const last = this.blocks.at(-1)
     if (last !== undefined && this.used + bytes <= last.length) return last

@@ -14,7 +14,7 @@ export type Listed = readonly [key: Uint8Array, row: Row, place?: Uint8Array]
 export const listOf = <Key, Value>(
   definition: AnyCollection,
   { limit }: FindOptions,
-  read: (limit: number | undefined) => Promise<AsyncIterable<ReadonlyArray<Listed>>>
+  read: (limit: number | undefined) => AsyncIterable<ReadonlyArray<Listed>>
 ): List<Key, Value> => {
   const { keyTypes, name } = definition
   if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 0)) {
@@ -29,7 +29,7 @@ export const listOf = <Key, Value>(
     let left = limit ?? Number.POSITIVE_INFINITY
     const turns = new Turns()
     // One row more tells whether there is another page.
-    for await (const page of await read(limit === undefined ? undefined : limit + 1)) {
+    for await (const page of read(limit === undefined ? undefined : limit + 1)) {
       const turn = turns.before(page.length)
       if (turn !== undefined) await turn
       if (page.length > left) {
@@ -69,7 +69,7 @@ export const listOf = <Key, Value>(
     count: async () => {
       let count = 0
       const turns = new Turns()
-      for await (const page of await read(limit)) {
+      for await (const page of read(limit)) {
         count += page.length
         await turns.before(page.length)
       }

@@ -1,6 +1,6 @@
 /** Writes the rows of a collection. */
 import type { KvTransaction } from "@reefkv/client/facade"
-import { checkOptions, localProcess } from "@reefkv/client/internal"
+import { type Claim, checkOptions, type Space, type Start, type Turn } from "@reefkv/client/internal"
 import { join, type KeyPart, msOf, type Range, rowsOf, unpackKey } from "@reefkv/format"
 import { millisOf } from "../common/duration.ts"
 import { afterDeletes, CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
@@ -14,8 +14,9 @@ import type { Collection } from "./Collection.ts"
 import { encodeRows } from "./encodeRows.ts"
 import type { IndexFields } from "./indexEntries.ts"
 import { inWrittenForm } from "./inWrittenForm.ts"
-import { makeTableReader, type ReadAccess } from "./makeTableReader.ts"
+import { makeTableReader } from "./makeTableReader.ts"
 import { PackedRows } from "./PackedRows.ts"
+import type { ReadAccess } from "./ReadAccess.ts"
 import { readValue } from "./readValue.ts"
 import { checkIterable, keyIn, packedKey, rangeOf } from "./rowKeys.ts"
 import type { Shape } from "./shapes.ts"
@@ -28,8 +29,8 @@ import { findRow, type RowStore, type Target, writeRow } from "./writeRow.ts"
 export interface WriteAccess extends ReadAccess {
   /** Runs `body` in the open transaction, or in one of its own. */
   readonly write: <A>(body: (txn: KvTransaction) => Promise<A>) => Promise<A>
-  /** All calls of `write` are in one transaction. */
-  readonly isAtomic?: boolean
+  /** Calls `start` after the earlier writes of the claimed keys. A write calls it before its first `await`. */
+  readonly inOrder: <A>(space: Space, claim: Claim, start: Start<A>) => Promise<A>
 }
 
 type Key = ReadonlyArray<KeyPart>
@@ -47,7 +48,9 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
 ): Table<K, I, O, F> => {
   const { limits, name: collection, schema } = definition
   const rows = rowsOf(collection)
-  const isOwn = access.isAtomic !== true
+  const { calls } = access
+  const isOwn = calls === undefined
+  const withSchema = <A>(work: () => A): A => (calls === undefined || isUnchecked(schema) ? work() : calls.asPart(work))
   const encode = (value: unknown, details: CollectionErrorDetails): Uint8Array => {
     access.shapes.onValue(definition, value)
     if (value !== undefined) return encoded(value, details, limits)
@@ -67,24 +70,35 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     return validatedNow(schema, value, details, (output) => encode(output, details), wait)
   }
 
-  // With a synchronous schema, each call reaches `write` without a wait. So the writes begin in the order of their calls.
-  // `write` and `putOne` do not await. A suspended function takes over 500 bytes, and a burst has one for each waiting call.
+  // These functions and `putOne` do not await. A suspended function takes over 500 bytes, and a burst has one for each waiting call.
   type Body<A> = (txn: KvTransaction, shape: Shape) => Promise<A>
-  const begin = <A>(body: Body<A>): Promise<A> =>
-    access.write(async (txn) => {
-      const shape = await access.shapes.forWrite(definition)
-      txn.limitCommit(shape.limit)
-      try {
-        return await body(txn, shape)
-      } catch (error) {
-        throw withWayOut(error, definition)
-      }
+  const begin = <A>(turn: Turn, body: Body<A>, preparing = access.shapes.beforeWrite(definition)): Promise<A> =>
+    Promise.resolve(preparing).then(() =>
+      access.write(async (txn) => {
+        turn.begin()
+        const shape = await access.shapes.forWrite(definition)
+        txn.limitCommit(shape.limit)
+        try {
+          return await withSchema(() => body(txn, shape))
+        } catch (error) {
+          throw withWayOut(error, definition)
+        }
+      })
+    )
+  const write = <A>(claim: Claim, body: Body<A>): Promise<A> => {
+    // The first writes share one attempt to store the shape, so they fail together if the cluster is down.
+    const preparing = access.shapes.beforeWrite(definition)
+    preparing?.catch(reportedInTurn)
+    return access.inOrder(collection, claim, (turn) => begin(turn, body, preparing))
+  }
+  /** A write takes its place at the call, although an asynchronous schema is still checking its values. */
+  const writeChecked = <A>(claim: Claim, checking: Promise<Body<A>>): Promise<A> => {
+    checking.catch(reportedInTurn)
+    return access.inOrder(collection, claim, (turn) => {
+      turn.begin()
+      return checking.then((body) => begin(turn, body))
     })
-  const write = <A>(body: Body<A>): Promise<A> =>
-    Promise.resolve(access.shapes.beforeWrite(definition)).then(() => {
-      const turn = isOwn ? localProcess.paced.joinBacklog() : undefined
-      return turn === undefined ? begin(body) : turn.then(() => begin(body))
-    })
+  }
 
   const putRow = async (
     txn: RowStore,
@@ -104,20 +118,23 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       version
     })
   }
+  const putting =
+    (mode: Mode, packed: Uint8Array, ttlMs: number | undefined, encoded: Uint8Array): Body<void> =>
+    async (txn, shape) => {
+      const row = { packed, encoded }
+      const [written = row] = hasSeveralForms(definition, shape)
+        ? await inWrittenForm(txn, definition, shape, [row])
+        : []
+      await putRow(txn, shape, mode, written, ttlMs)
+    }
   const putOne = (mode: Mode, key: Key, value: unknown, options: PutOptions | undefined): Promise<void> => {
     try {
       const ttlMs = ttlOf(collection, options)
       const packed = packedKey(rows, definition, key)
-      const put = (encoded: Uint8Array) =>
-        write(async (txn, shape) => {
-          const row = { packed, encoded }
-          const [written = row] = hasSeveralForms(definition, shape)
-            ? await inWrittenForm(txn, definition, shape, [row])
-            : []
-          await putRow(txn, shape, mode, written, ttlMs)
-        })
-      const encoding = encodeInput(key, value)
-      return encoding instanceof Promise ? encoding.then(put) : put(encoding)
+      const encoding = withSchema(() => encodeInput(key, value))
+      if (!(encoding instanceof Promise)) return write(packed, putting(mode, packed, ttlMs, encoding))
+      const checking = encoding.then((encoded) => putting(mode, packed, ttlMs, encoded))
+      return writeChecked(packed, checking)
     } catch (error) {
       return Promise.reject(error)
     }
@@ -126,17 +143,38 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     const call = `${mode}Many`
     const ttlMs = ttlOf(collection, options)
     const pairs = listed(collection, call, given, "[key, value]")
-    const encoding = encodeRows(definition, call, pairs, encode)
-    const writes = encoding instanceof Promise ? await wait(encoding, pairs.length) : encoding
-    return write(async (txn, shape) => {
-      const { target } = shape
-      const written = hasSeveralForms(definition, shape)
-        ? PackedRows.from(await inWrittenForm(txn, definition, shape, writes.slice()))
-        : writes
-      await writeMany(txn, target, written, { isOwn, readsRows: readsRows(mode, target) }, (store, row) =>
-        putRow(store, shape, mode, row, ttlMs)
+    const encoding = withSchema(() => encodeRows(definition, call, pairs, encode))
+    const puttingAll =
+      (writes: PackedRows): Body<void> =>
+      async (txn, shape) => {
+        const { target } = shape
+        const written = hasSeveralForms(definition, shape)
+          ? PackedRows.from(await inWrittenForm(txn, definition, shape, writes.slice()))
+          : writes
+        await writeMany(txn, target, written, { isOwn, readsRows: readsRows(mode, target) }, (store, row) =>
+          putRow(store, shape, mode, row, ttlMs)
+        )
+      }
+    if (!(encoding instanceof Promise)) return write(() => encoding.keys(), puttingAll(encoding))
+    // `encodeRows` has checked the pairs and their keys.
+    const keys = pairs.map((pair) => packedKey(rows, definition, (pair as [Key, unknown])[0]))
+    return writeChecked(() => keys, wait(encoding, pairs.length).then(puttingAll))
+  }
+  const clear = async (turn: Turn, all: Range): Promise<number> => {
+    const size = new PageSize(clearedRowsMax)
+    let count = 0
+    for (let rest: Range | undefined = all; rest !== undefined; ) {
+      const range: Range = rest
+      const cleared = await begin(turn, (txn, { target }) => clearPage(txn, target, range, size)).catch(
+        (error: unknown) => {
+          // In a transaction of the program, the earlier steps are not committed yet.
+          throw isOwn ? afterDeletes(error, count) : error
+        }
       )
-    })
+      count += cleared.count
+      rest = cleared.rest
+    }
+    return count
   }
 
   return {
@@ -149,7 +187,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       if (typeof change !== "function") throw errorIn(collection, "update needs a function that returns the new value")
       const packed = packedKey(rows, definition, key)
       const details = { collection, key }
-      return write(async (txn, shape) => {
+      return write(packed, async (txn, shape) => {
         const previous = await findRow(txn, collection, packed)
         if (previous === undefined || previous.isExpired) return undefined
         const hasForms = hasSeveralForms(definition, shape)
@@ -171,13 +209,14 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     },
     delete: async (...args: ReadonlyArray<unknown>) => {
       const packed = packedKey(rows, definition, keyIn(args))
-      return write((txn, { target }) => deleteRow(txn, target, packed))
+      return write(packed, (txn, { target }) => deleteRow(txn, target, packed))
     },
     deleteMany: async (keys) => {
       const all = listed(collection, "deleteMany", keys, "keys")
       const writes = new PackedRows(all.length)
       for (const [index, key] of all.entries()) writes.set(index, packedKey(rows, definition, key))
-      return write(async (txn, { target }) => {
+      const claim = () => writes.keys()
+      return write(claim, async (txn, { target }) => {
         let count = 0
         await writeMany(txn, target, writes, { isOwn, readsRows: true }, async (store, { packed }) => {
           if (await deleteRow(store, target, packed)) count += 1
@@ -191,23 +230,15 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
         // A variable that was never set must not delete everything.
         if (value === undefined) throw errorIn(collection, `clear: ${bound} is undefined`)
       }
-      const size = new PageSize(clearedRowsMax)
-      let count = 0
-      for (let rest: Range | undefined = rangeOf(definition, keys); rest !== undefined; ) {
-        const range: Range = rest
-        const cleared = await write((txn, { target }) => clearPage(txn, target, range, size)).catch(
-          (error: unknown) => {
-            // In a transaction of the program, the earlier steps are not committed yet.
-            throw isOwn ? afterDeletes(error, count) : error
-          }
-        )
-        count += cleared.count
-        rest = cleared.rest
-      }
-      return count
+      const range = rangeOf(definition, keys)
+      const claim = { start: range.start.subarray(rows.length), end: range.end.subarray(rows.length) }
+      return access.inOrder(collection, claim, (turn) => clear(turn, range))
     }
   }
 }
+
+/** The write awaits the promise when it has its turn. Until then a rejection must not count as unhandled. */
+const reportedInTurn = (): void => {}
 
 const readsRows = (mode: Mode, { indexes }: Target): boolean => mode === "insert" || indexes.length > 0
 

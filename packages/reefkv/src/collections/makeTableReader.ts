@@ -1,56 +1,63 @@
 /** Reads the rows of a collection. */
-import type { FoundNow, KvSnapshot } from "@reefkv/client/facade"
+import type { KvSnapshot } from "@reefkv/client/facade"
 import { checkOptions, nextTurn } from "@reefkv/client/internal"
 import { decodeRow, type KeyPart, rowsOf, unpackKey } from "@reefkv/format"
 import { hasExpired, holding, rowIn, scanRows } from "../common/storedRows.ts"
 import { rowsPerTurn } from "../common/Turns.ts"
 import type { Collection } from "./Collection.ts"
 import type { IndexFields } from "./indexEntries.ts"
-import { listOf } from "./listOf.ts"
+import { type Listed, listOf } from "./listOf.ts"
+import { pagesInView, type ReadAccess, readInView } from "./ReadAccess.ts"
 import { readValue } from "./readValue.ts"
 import { checkIterable, keyIn, rangeOf, rowKey } from "./rowKeys.ts"
 import { type Search, searchIndex, searchOf, uniqueSearchOf } from "./searchIndex.ts"
-import type { Shapes } from "./shapes.ts"
 import type { FindOptions, IndexListOptions, TableReader } from "./Table.ts"
-
-/** Where a table reads. */
-export interface ReadAccess {
-  readonly shapes: Shapes
-  /** The transaction, or a new snapshot for each call. */
-  readonly reader: () => KvSnapshot
-  readonly getNow: GetNow
-}
-/** Reads the same as `reader().get`, within the call. Undefined: not possible now. */
-export type GetNow = (key: Uint8Array) => FoundNow | undefined
 
 type Key = ReadonlyArray<KeyPart>
 
 export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
-  { getNow, reader, shapes }: ReadAccess,
+  access: ReadAccess,
   definition: Collection<K, I, O, F>
 ): TableReader<K, O, F> => {
   const { name } = definition
   const rows = rowsOf(name)
+  const { calls, getNow, reader, shapes } = access
+  const read = <A>(use: (view: KvSnapshot) => Promise<A>): Promise<A> =>
+    readInView(access, async (view) => {
+      await shapes.check(definition)
+      return use(view)
+    })
+  type Pages = (view: KvSnapshot, limit: number | undefined) => AsyncIterable<ReadonlyArray<Listed>>
+  const listed = (options: FindOptions, pages: Pages) =>
+    listOf<K, O>(definition, options, (limit) =>
+      pagesInView(access, async (view) => {
+        await shapes.check(definition)
+        return pages(view, limit)
+      })
+    )
+  const getInView = (key: Uint8Array, checking?: Promise<void>) =>
+    readInView(access, async (view) => {
+      await (checking ?? shapes.check(definition))
+      const row = await rowIn(key, await view.get(key), view)
+      return row && (readValue(definition, row, key) as O)
+    })
   const list: TableReader<K, O, F>["list"] = (options = {}) => {
     checkOptions(name, options, ["cursor", "from", "limit", "prefix", "reverse", "to"])
     const range = rangeOf(definition, options)
-    return listOf(definition, options, async (limit) => {
-      await shapes.check(definition)
-      return scanRows(reader(), range, limit, options.reverse)
-    })
+    return listed(options, (view, limit) => scanRows(view, range, limit, options.reverse))
   }
   const found = (search: Search, options: FindOptions) =>
-    listOf<K, O>(definition, options, async (limit) => {
-      await shapes.check(definition)
-      const snapshot = reader()
-      return holding(snapshot, searchIndex(shapes, snapshot, search, limit))
-    })
+    listed(options, (view, limit) => holding(view, searchIndex(shapes, view, search, limit)))
 
   return {
     get: async (...args: ReadonlyArray<unknown>) => {
       const packed = rowKey(rows, definition, keyIn(args))
+      if (calls?.hasEarlier === true) return getInView(packed)
       const checking = shapes.check(definition)
-      if (checking !== undefined) await checking
+      if (checking !== undefined) {
+        if (calls !== undefined) return getInView(packed, checking)
+        await checking
+      }
       const now = getNow(packed)
       // Each `await` would cost a part of the time that the read takes.
       const bytes = now === undefined ? await reader().get(packed) : now.value
@@ -62,19 +69,19 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
     getMany: async (keys) => {
       checkIterable(name, "getMany", keys, "keys")
       const packed = Array.from(keys, (key) => rowKey(rows, definition, key))
-      await shapes.check(definition)
-      const snapshot = reader()
-      const found = await snapshot.getMany(packed)
-      const values: Array<O | undefined> = []
-      for (let at = 0; at < packed.length; at += rowsPerTurn) {
-        if (at > 0) await nextTurn()
-        const reading = packed.slice(at, at + rowsPerTurn).map(async (key, i) => {
-          const row = await rowIn(key, found[at + i], snapshot)
-          return row && (readValue(definition, row, key) as O)
-        })
-        values.push(...(await Promise.all(reading)))
-      }
-      return values
+      return read(async (snapshot) => {
+        const found = await snapshot.getMany(packed)
+        const values: Array<O | undefined> = []
+        for (let at = 0; at < packed.length; at += rowsPerTurn) {
+          if (at > 0) await nextTurn()
+          const reading = packed.slice(at, at + rowsPerTurn).map(async (key, i) => {
+            const row = await rowIn(key, found[at + i], snapshot)
+            return row && (readValue(definition, row, key) as O)
+          })
+          values.push(...(await Promise.all(reading)))
+        }
+        return values
+      })
     },
     list,
     count: async (range = {}) => {
@@ -83,14 +90,15 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
     },
     getBy: async (fields: IndexFields, value: unknown) => {
       const search = uniqueSearchOf(definition, fields, value)
-      await shapes.check(definition)
-      for await (const [first] of searchIndex(shapes, reader(), search, 1)) {
-        if (first === undefined) continue
-        const [key, row] = first
-        const parts: Key = unpackKey(key, definition.keyTypes, rows.length)
-        return [parts as K, (await readValue(definition, row, key)) as O] as const
-      }
-      return undefined
+      return read(async (view) => {
+        for await (const [first] of searchIndex(shapes, view, search, 1)) {
+          if (first === undefined) continue
+          const [key, row] = first
+          const parts: Key = unpackKey(key, definition.keyTypes, rows.length)
+          return [parts as K, (await readValue(definition, row, key)) as O] as const
+        }
+        return undefined
+      })
     },
     by: (fields: IndexFields, value: unknown, options: FindOptions = {}) => {
       checkOptions(name, options, ["cursor", "limit", "reverse"])

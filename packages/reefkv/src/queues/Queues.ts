@@ -1,6 +1,8 @@
 /** The queues of one database: what their senders and consumers share, and their end when the database closes. */
+import type { WriteQueue } from "@reefkv/client/internal"
 import { textOf } from "@reefkv/format"
 import { Alarm } from "../common/Alarm.ts"
+import type { CallOrder } from "../common/CallOrder.ts"
 import { type OnEvent, print } from "../common/events.ts"
 import { makeSequence, type Sequence } from "../common/sequence.ts"
 import { type Job, windDownMs } from "./Attempt.ts"
@@ -11,7 +13,7 @@ import { Isolation } from "./Isolation.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import type { Messages, Queue, QueueTransaction } from "./queue.ts"
 import { makeSchedules, type ScheduleHost, type Schedules } from "./schedules.ts"
-import { firstNumber, makeWriter, type QueueWriter } from "./send.ts"
+import { firstNumber, type InOrder, makeWriter, type QueueWriter } from "./send.ts"
 import { sweep } from "./sweep.ts"
 import { sendOccurrences } from "./timers.ts"
 
@@ -32,6 +34,8 @@ export interface QueueAccess<Input, Output> extends QueueWriter<Input>, DeadLett
 /** How long running jobs may go on after `close`. */
 const closeGraceMs = 1_000
 
+const messageIds = Symbol("message ids")
+
 interface Timers {
   readonly ending: AbortController
   readonly alarm: Alarm
@@ -47,8 +51,10 @@ export class Queues {
   /** By the name of the queue. */
   private readonly timers = new Map<string, Timers>()
   private readonly sequences = new WeakMap<QueueTransaction, Sequence>()
+  private readonly writes: WriteQueue
 
-  constructor(host: QueueHost) {
+  constructor(host: QueueHost, writes: WriteQueue) {
+    this.writes = writes
     let number = firstNumber
     this.host = {
       ...host,
@@ -65,10 +71,17 @@ export class Queues {
   access<Input, Output>(queue: Queue<Input, Output>): QueueAccess<Input, Output> {
     const { host } = this
     const { nextNumber, shapes, snapshot, transaction } = host
+    const inOrder: InOrder = (id, call) =>
+      id === undefined
+        ? this.writes.track("writes", call)
+        : this.writes.run(messageIds, JSON.stringify([queue.name, id]), (turn) => {
+            turn.begin()
+            return call()
+          })
     return {
-      ...makeWriter(queue, { nextNumber, shapes, write: transaction, writeInOrder: transaction }),
-      ...makeDeadLetters(host, queue),
-      ...makeSchedules(host, queue, () => this.runTimersUntil(queue.messages, host.closing)),
+      ...makeWriter(queue, { nextNumber, shapes, write: transaction, inOrder }),
+      ...makeDeadLetters(host, queue, inOrder),
+      ...makeSchedules(host, queue, inOrder, () => this.runTimersUntil(queue.messages, host.closing)),
       counts: async () => countMessages(snapshot(), queue.messages),
       consume: (handle, options) => {
         const { consumer, ended, stopped } = consume(host, queue, handle, options)
@@ -81,23 +94,27 @@ export class Queues {
   }
 
   /** For `tx.in(queue)`. */
-  writer<Input, Output>(queue: Queue<Input, Output>, tx: QueueTransaction): QueueWriter<Input> {
+  writer<Input, Output>(queue: Queue<Input, Output>, tx: QueueTransaction, calls: CallOrder): QueueWriter<Input> {
     return makeWriter(queue, {
       nextNumber: this.host.nextNumber,
       shapes: this.host.shapes,
       write: (body) => body(tx),
-      writeInOrder: (body) => {
+      inOrder: (id, call) => {
+        if (id === undefined) return calls.track(call)
         const inOrder = this.sequences.get(tx) ?? makeSequence()
         this.sequences.set(tx, inOrder)
-        return inOrder(() => body(tx))
+        return calls.track(() => inOrder(call))
       }
     })
   }
 
   /** Stops all consumers. The database must work until this has ended, because jobs finish and messages are handed back. */
-  async close(): Promise<void> {
+  close(): Promise<void> | undefined {
     this.closing.abort()
-    if (this.consumers.size === 0) return
+    return this.consumers.size === 0 ? undefined : this.awaitConsumers()
+  }
+
+  private async awaitConsumers(): Promise<void> {
     const { clock } = this.host.background
     const allEnded = new AbortController()
     void Promise.allSettled(this.consumers).then(() => allEnded.abort())

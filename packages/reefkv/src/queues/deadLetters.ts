@@ -1,8 +1,10 @@
 /** The messages that have failed in all attempts. */
+
 import { messageId, queueKeys, type Serial, serialOf } from "@reefkv/format/internal"
 import type { QueueHost } from "./QueueHost.ts"
 import { QueueRows, serialIn, without } from "./QueueRows.ts"
 import { checkName, listedValue, type Queue } from "./queue.ts"
+import type { InOrder } from "./send.ts"
 
 /** A message that no consumer could process. */
 export interface DeadLetter<Value> {
@@ -31,15 +33,18 @@ export interface DeadLetters<Value> {
 
 export const makeDeadLetters = <Input, Output>(
   { snapshot, transaction }: QueueHost,
-  queue: Queue<Input, Output>
+  queue: Queue<Input, Output>,
+  inOrder: InOrder
 ): DeadLetters<Output> => {
   const change = async (id: string, body: (rows: QueueRows, serial: Serial) => Promise<boolean>): Promise<boolean> => {
     checkName(queue.name, "the id", id)
-    return transaction(async (tx) => {
-      const rows = new QueueRows(tx, queue.messages)
-      const serial = await findDead(rows, id)
-      return serial !== undefined && body(rows, serial)
-    })
+    return inOrder(id, () =>
+      transaction(async (tx) => {
+        const rows = new QueueRows(tx, queue.messages)
+        const serial = await findDead(rows, id)
+        return serial !== undefined && body(rows, serial)
+      })
+    )
   }
   return {
     dead: async function* () {

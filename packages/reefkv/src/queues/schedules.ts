@@ -9,6 +9,7 @@ import { dueOccurrences, parseCron } from "./cron.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import { QueueRows } from "./QueueRows.ts"
 import { checkName, listedValue, type Queue, storedValue } from "./queue.ts"
+import type { InOrder } from "./send.ts"
 
 export interface RepeatOptions {
   /**
@@ -54,6 +55,7 @@ const whereOf = (queue: string, name: string): string => `${queue}: the schedule
 export const makeSchedules = <Input, Output>(
   host: ScheduleHost,
   queue: Queue<Input, Output>,
+  inOrder: InOrder,
   onRepeat: () => void
 ): Schedules<Input, Output> => ({
   repeat: async (name, value, options) => {
@@ -61,29 +63,36 @@ export const makeSchedules = <Input, Output>(
     const where = whereOf(queue.name, name)
     checkOptions(where, options, ["cron", "timeZone"])
     const { cron, timeZone = "UTC" } = options
-    const stored = await storedValue({ shapes: host.shapes, write: host.transaction }, queue, value)
-    const nextAfter = await parseCron(where, { cron, timeZone })
-    await host.transaction(async (tx) => {
-      const rows = new QueueRows(tx, queue.messages)
-      let before = await rows.schedules.get(...queueKeys.schedule(name))
-      const isSameTime = before?.cron === cron && before.timeZone === timeZone
-      // What is due by the old expression is not lost.
-      if (!isSameTime) before = await sendDue(host, queue.name, rows, name)
-      const nextMs = isSameTime && before !== undefined ? before.nextMs : nextAfter(await rows.nowMs())
-      const serial: Serial = before?.serial ?? [await rows.timestamp(), host.nextNumber()]
-      await replace(rows, name, before, { ...stored, cron, timeZone, nextMs, serial })
+    const storing = storedValue({ shapes: host.shapes, write: host.transaction }, queue, value)
+    // The call reports the rejection when it has its turn.
+    storing.catch(() => {})
+    await inOrder(name, async () => {
+      const stored = await storing
+      const nextAfter = await parseCron(where, { cron, timeZone })
+      await host.transaction(async (tx) => {
+        const rows = new QueueRows(tx, queue.messages)
+        let before = await rows.schedules.get(...queueKeys.schedule(name))
+        const isSameTime = before?.cron === cron && before.timeZone === timeZone
+        // What is due by the old expression is not lost.
+        if (!isSameTime) before = await sendDue(host, queue.name, rows, name)
+        const nextMs = isSameTime && before !== undefined ? before.nextMs : nextAfter(await rows.nowMs())
+        const serial: Serial = before?.serial ?? [await rows.timestamp(), host.nextNumber()]
+        await replace(rows, name, before, { ...stored, cron, timeZone, nextMs, serial })
+      })
     })
     onRepeat()
   },
   stopRepeating: async (name) => {
     checkName(queue.name, "the name of a schedule", name)
-    return host.transaction(async (tx) => {
-      const rows = new QueueRows(tx, queue.messages)
-      const schedule = await rows.schedules.get(...queueKeys.schedule(name))
-      if (schedule === undefined) return false
-      await rows.schedules.deleteMany([queueKeys.schedule(name), queueKeys.timer(schedule.nextMs, schedule.serial)])
-      return true
-    })
+    return inOrder(name, () =>
+      host.transaction(async (tx) => {
+        const rows = new QueueRows(tx, queue.messages)
+        const schedule = await rows.schedules.get(...queueKeys.schedule(name))
+        if (schedule === undefined) return false
+        await rows.schedules.deleteMany([queueKeys.schedule(name), queueKeys.timer(schedule.nextMs, schedule.serial)])
+        return true
+      })
+    )
   },
   repeating: async () => {
     const all = await host.transaction((tx) => new QueueRows(tx, queue.messages).schedules.list(allSchedules).toArray())

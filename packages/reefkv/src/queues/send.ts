@@ -37,11 +37,13 @@ export interface QueueWriter<Input> extends QueueSender<Input> {
   cancel(id: string): Promise<boolean>
 }
 
+/** Runs the calls that name the same message or schedule in the order in which they are made. */
+export type InOrder = <A>(id: string | undefined, call: () => Promise<A>) => Promise<A>
+
 export interface SenderHost {
   readonly shapes: Shapes
   readonly write: Transact
-  /** The same for calls that read an id before they write it. In one transaction they must run one after the other. */
-  readonly writeInOrder: Transact
+  readonly inOrder: InOrder
   /** Gives the messages of one transaction their order. It counts from `firstNumber`. */
   readonly nextNumber: () => number
 }
@@ -54,38 +56,44 @@ const searchedMax = 64
 
 export const makeWriter = <Input, Output>(
   queue: Queue<Input, Output>,
-  { nextNumber, shapes, write, writeInOrder }: SenderHost
+  { inOrder, nextNumber, shapes, write }: SenderHost
 ): QueueWriter<Input> => ({
   send: async (value, options = {}) => {
     const { atMs, delayMs, fields } = checked(queue.name, options)
     const { id } = fields
     const number = nextNumber()
-    const message: Message = { ...(await storedValue({ shapes, write }, queue, value)), attempts: 0, ...fields }
-    return (id === undefined ? write : writeInOrder)(async (tx) => {
-      const serial: Serial = [await tx.timestamp(), number]
-      const sentMs = msOf(serial[0])
-      // Consumers do not look far into the past.
-      const key = queueKeys.waiting(Math.max(sentMs + delayMs, atMs), serial)
-      if (id === undefined && key[1] === sentMs) {
-        await tx.in(queue.messages).put(key, message)
-        return generatedId(serial)
-      }
-      const rows = new QueueRows(tx, queue.messages)
-      if (id !== undefined && (await rows.isInUse(id))) return id
-      await rows.add(key, message)
-      return id ?? generatedId(serial)
-    })
+    const storing = storedValue({ shapes, write }, queue, value)
+    // The call reports the rejection when it has its turn.
+    storing.catch(() => {})
+    const send = (message: Message) =>
+      write(async (tx) => {
+        const serial: Serial = [await tx.timestamp(), number]
+        const sentMs = msOf(serial[0])
+        // Consumers do not look far into the past.
+        const key = queueKeys.waiting(Math.max(sentMs + delayMs, atMs), serial)
+        if (id === undefined && key[1] === sentMs) {
+          await tx.in(queue.messages).put(key, message)
+          return generatedId(serial)
+        }
+        const rows = new QueueRows(tx, queue.messages)
+        if (id !== undefined && (await rows.isInUse(id))) return id
+        await rows.add(key, message)
+        return id ?? generatedId(serial)
+      })
+    return inOrder(id, async () => send({ ...(await storing), attempts: 0, ...fields }))
   },
   cancel: async (id) => {
     checkName(queue.name, "the id", id)
-    return writeInOrder(async (tx) => {
-      const rows = new QueueRows(tx, queue.messages)
-      const found = await findById(rows, id)
-      if (found === undefined || stateOf(...found, await rows.nowMs()) === "running") return false
-      await rows.messages.delete(...found[0])
-      await rows.forget([found], "dropped")
-      return true
-    })
+    return inOrder(id, () =>
+      write(async (tx) => {
+        const rows = new QueueRows(tx, queue.messages)
+        const found = await findById(rows, id)
+        if (found === undefined || stateOf(...found, await rows.nowMs()) === "running") return false
+        await rows.messages.delete(...found[0])
+        await rows.forget([found], "dropped")
+        return true
+      })
+    )
   }
 })
 

@@ -163,7 +163,10 @@ export class Incarnation implements Running {
       if (!isNoise) this.tell(`event ${event.type}${about}${work}`, "error" in event ? errorText(error) : undefined)
       options.onEvent?.(event)
     }
-    return makeDatabase({ ...store, transaction: this.withConflicts(store) }, { leaseMs, clock, onEvent })
+    return makeDatabase(
+      { ...store, transaction: this.withConflicts(store) },
+      { leaseMs, clock, onEvent, timeoutMs: options.timeoutMs }
+    )
   }
 
   private withConflicts(store: ByteStore): ByteStore["transaction"] {

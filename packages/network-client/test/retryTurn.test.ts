@@ -1,16 +1,18 @@
 import { expect, test } from "bun:test"
 import { Effect, Fiber, FiberSet } from "effect"
 import { TestClock } from "effect/testing"
-import { RetryTurns } from "../src/txn/RetryTurns.ts"
+import { KeyQueue } from "../src/txn/KeyQueue.ts"
+import { retryTurn } from "../src/txn/retryTurn.ts"
 
 test("turns of a key follow in order, end after 200 ms, and skip a transaction that has stopped waiting", () =>
   Effect.gen(function* () {
     const timers = yield* FiberSet.make<void>()
-    const turns = new RetryTurns(yield* FiberSet.runtime(timers)())
+    const fork = yield* FiberSet.runtime(timers)()
+    const retries = new KeyQueue()
     const ends = new Map<string, () => void>()
     const take = (key: string, name: string) =>
       Effect.forkChild(
-        turns.take(key, (end) => ends.set(name, end)),
+        retryTurn(retries, fork, key, (end) => ends.set(name, end)),
         { startImmediately: true }
       )
     const begun = () => [...ends.keys()].join(" ")

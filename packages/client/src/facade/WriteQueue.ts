@@ -1,0 +1,244 @@
+/**
+ * The single writes of one database or client, from their call to their end. Writes of the same key take effect in the
+ * order of their calls, and `close` waits for all that were accepted.
+ *
+ *   called ─▶ in a group, during a large burst ─▶ behind earlier writes of its keys ─▶ starting ─▶ begun ─▶ ended
+ *
+ * The calls of a group share one promise, so each keeps little besides its arguments. Only the starting writes hold
+ * the groups back. A write that waits for a key or has begun does not, because it may be waiting for a later call.
+ */
+import {
+  type Claim,
+  defaultTimeoutMs,
+  isInsideTransaction,
+  KeyQueue,
+  KvError,
+  nothingWritten,
+  type Place
+} from "@reefkv/network-client/internal"
+import { ChurnMap } from "@reefkv/wire/internal"
+
+/** More writes are refused. */
+export const openWritesMax = 1_048_576
+/** Further writes wait in groups. */
+export const startingMax = 1_024
+const groupCallsMax = 256
+
+/** How long `close` waits for the functions of transactions, which may be waiting for their signal. */
+export const closeTransactionsMsMax = 5_000
+/** How long `close` waits for single writes. A large burst needs more time than one call has. */
+export const closeWritesMsMax = 30_000
+
+export interface QueueClock {
+  nowMs(): number
+  /** Ends early if the signal is aborted. */
+  pause(ms: number, signal: AbortSignal): Promise<void>
+}
+
+export interface Turn {
+  /** Call it when the transaction of the write begins, or before any wait for the program. Throws if `close` has given up. */
+  begin(): void
+}
+export type Start<A> = (turn: Turn) => Promise<A>
+
+/** Keys of different spaces are unrelated. A string is the name of a collection. */
+export type Space = string | symbol
+
+interface Group extends PromiseWithResolvers<void> {
+  calls: number
+}
+
+class Write implements Turn {
+  isStarting = true
+  private readonly queue: WriteQueue
+
+  constructor(queue: WriteQueue) {
+    this.queue = queue
+  }
+
+  begin(): void {
+    this.queue.onBegun(this)
+    this.queue.checkNotGivenUp()
+  }
+}
+
+export class WriteQueue {
+  readonly clock: QueueClock
+  private readonly timeoutMs: number
+  private readonly spaces = new ChurnMap<Space, KeyQueue>()
+  /** The first one stays here until its calls have continued, so that no new call overtakes them. */
+  private readonly groups: Array<Group> = []
+  private isReleasing = false
+  private starting = 0
+  private writes = 0
+  private transactions = 0
+  private state: "open" | "closing" | "closed" = "open"
+  private onEnded: (() => void) | undefined
+
+  constructor(clock: QueueClock, timeoutMs = defaultTimeoutMs) {
+    this.clock = clock
+    this.timeoutMs = timeoutMs
+  }
+
+  /**
+   * Calls `start`, in the asynchronous context of the caller, when all earlier writes of the claimed keys have ended.
+   * It waits for those at most `waitMsMax`.
+   */
+  run<A>(space: Space, claim: Claim, start: Start<A>, waitMsMax?: number): Promise<A> {
+    const refusal = this.refusal()
+    if (refusal !== undefined) return Promise.reject(refusal)
+    this.writes++
+    // A burst of rows must not delay other kinds of writes, which begin as soon as they have their turn.
+    const isInBurst = typeof space === "string" && (this.groups.length > 0 || this.starting >= startingMax)
+    if (!isInBurst) return this.enter(space, claim, start, waitMsMax)
+    // A bound function is smaller than a closure with its variables.
+    return this.join().then((this.enter<A>).bind(this, space, claim, start, waitMsMax))
+  }
+
+  /** Runs a call that needs no turn, but for which `close` waits. */
+  track<A>(kind: "transactions" | "writes", call: () => Promise<A>): Promise<A> {
+    const refusal = this.refusal()
+    if (refusal !== undefined) return Promise.reject(refusal)
+    const running = call()
+    this[kind]++
+    return running.finally(() => {
+      this[kind]--
+      this.onEnded?.()
+    })
+  }
+
+  /** Refuses further calls, and waits for the accepted ones. */
+  async close(): Promise<void> {
+    this.state = "closing"
+    await this.until(() => this.writes + this.transactions === 0, closeTransactionsMsMax)
+    await this.until(() => this.writes === 0, closeWritesMsMax - closeTransactionsMsMax)
+    this.state = "closed"
+  }
+
+  /** For a call that becomes a part of an accepted write. */
+  checkAccepts(): void {
+    const refusal = this.refusal()
+    if (refusal !== undefined) throw refusal
+  }
+
+  /** What commits after `close` has given up could be missing from the last upload of the backup. */
+  checkNotGivenUp(): void {
+    if (this.state === "closed") throw closedError()
+  }
+
+  onBegun(write: Write): void {
+    if (!write.isStarting) return
+    write.isStarting = false
+    this.starting--
+    this.release()
+  }
+
+  private refusal(): KvError | undefined {
+    // A running transaction can finish only if the calls of its function work.
+    if (this.state === "closed" || (this.state === "closing" && !isInsideTransaction())) return closedError()
+    if (this.writes < openWritesMax) return undefined
+    return new KvError({ reason: "unavailable", message: `${openWritesMax} writes are open; wait for some of them` })
+  }
+
+  private join(): Promise<void> {
+    let group = this.groups.at(-1)
+    if (group === undefined || group.calls === groupCallsMax) {
+      group = { ...Promise.withResolvers<void>(), calls: 0 }
+      this.groups.push(group)
+    }
+    group.calls++
+    return group.promise
+  }
+
+  private release(): void {
+    const group = this.groups[0]
+    if (group === undefined || this.isReleasing || this.starting >= startingMax) return
+    this.isReleasing = true
+    // The group takes no further call, so the following reaction is its last one.
+    group.calls = groupCallsMax
+    void group.promise.then(() => {
+      this.groups.shift()
+      this.isReleasing = false
+      this.release()
+    })
+    group.resolve()
+  }
+
+  private enter<A>(space: Space, claim: Claim, start: Start<A>, waitMsMax: number | undefined): Promise<A> {
+    let keys = this.spaces.get(space)
+    if (keys === undefined) {
+      keys = new KeyQueue()
+      this.spaces.set(space, keys)
+    }
+    const place = keys.enter(claim)
+    if (!place.isWaiting) return this.start(space, place, start)
+    return this.turnOf(place, waitMsMax).then((isInTime) => this.start(space, place, isInTime ? start : timedOut))
+  }
+
+  /**
+   * Resolves with false if the time is over. The default timeout counts only behind a write that has stalled. Many
+   * writes of one key may take longer than that together, but they must not each wait anew for a dead cluster.
+   */
+  private turnOf(place: Place, waitMsMax: number | undefined): Promise<boolean> {
+    const endMs = this.clock.nowMs() + this.timeoutMs
+    return new Promise((resolve) => {
+      if (waitMsMax === undefined) {
+        place.onTurn = ({ hasStalled }) => resolve(!hasStalled || this.clock.nowMs() < endMs)
+        return
+      }
+      const turn = new AbortController()
+      place.onTurn = () => turn.abort()
+      void this.clock.pause(waitMsMax, turn.signal).then(() => resolve(turn.signal.aborted))
+    })
+  }
+
+  private start<A>(space: Space, place: Place, start: Start<A>): Promise<A> {
+    const write = new Write(this)
+    this.starting++
+    let running: Promise<A>
+    try {
+      this.checkNotGivenUp()
+      running = start(write)
+    } catch (error) {
+      running = Promise.reject(error)
+    }
+    return running.then(
+      (result) => {
+        this.end(space, place, write)
+        return result
+      },
+      (error: unknown) => {
+        place.hasStalled = error instanceof KvError && stallReasons.includes(error.reason)
+        this.end(space, place, write)
+        throw error
+      }
+    )
+  }
+
+  private end(space: Space, place: Place, write: Write): void {
+    const keys = this.spaces.get(space)
+    keys?.leave(place)
+    if (keys?.size === 0) this.spaces.delete(space)
+    this.writes--
+    this.onBegun(write)
+    this.onEnded?.()
+  }
+
+  private async until(isDone: () => boolean, msMax: number): Promise<void> {
+    if (isDone()) return
+    const done = new AbortController()
+    this.onEnded = () => {
+      if (isDone()) done.abort()
+    }
+    await this.clock.pause(msMax, done.signal)
+  }
+}
+
+const stallReasons: ReadonlyArray<KvError["reason"]> = ["conflict", "deadline", "unavailable", "undetermined"]
+
+const closedError = (): KvError => new KvError({ reason: "closed", message: `the database is closed${nothingWritten}` })
+
+const timedOut = (): Promise<never> => {
+  const message = `the time was over while the call waited for an earlier write of the same key${nothingWritten}`
+  return Promise.reject(new KvError({ reason: "deadline", message }))
+}

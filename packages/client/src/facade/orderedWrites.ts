@@ -1,0 +1,103 @@
+/** Sends the raw writes of a store through a WriteQueue. */
+import {
+  boundsOf,
+  type Claim,
+  keyItems,
+  pairItems,
+  realTimers,
+  timeoutOf,
+  toKey,
+  toValue
+} from "@reefkv/network-client/internal"
+import type { Bytes, CallOptions } from "@reefkv/network-client/internal/types"
+import type { ByteStore } from "./ByteStore.ts"
+import { checkOptions } from "./checkOptions.ts"
+import { optionNames as names } from "./optionNames.ts"
+import { type QueueClock, WriteQueue } from "./WriteQueue.ts"
+
+const rawKeys = Symbol("raw keys")
+
+type RawWrites = Pick<ByteStore, "compareAndSwap" | "delete" | "deleteMany" | "deleteRange" | "put" | "putMany">
+
+/** Each call copies its arguments at once, because the program may fill its buffers again while the call waits. */
+export const orderedWrites = (store: RawWrites, queue: WriteQueue): RawWrites => {
+  const inOrder = <Options extends CallOptions, A>(
+    claim: Claim,
+    options: Options | undefined,
+    write: (options: Options | undefined) => Promise<A>
+  ): Promise<A> => {
+    const timeoutMs = options?.timeoutMs === undefined ? undefined : timeoutOf(options, 0)
+    const endMs = timeoutMs === undefined ? undefined : queue.clock.nowMs() + timeoutMs
+    return queue.run(
+      rawKeys,
+      claim,
+      (turn) => {
+        turn.begin()
+        if (options === undefined || endMs === undefined) return write(options)
+        return write({ ...options, timeoutMs: Math.max(1, Math.round(endMs - queue.clock.nowMs())) })
+      },
+      timeoutMs
+    )
+  }
+  return {
+    put: async (givenKey, givenValue, options) => {
+      const [key, value] = [toKey(givenKey), kept(givenValue)]
+      return inOrder(key, copied("put", options, names.put), (own) => store.put(key, value, own))
+    },
+    delete: async (givenKey, options) => {
+      const key = toKey(givenKey)
+      return inOrder(key, copied("delete", options, names.write), (own) => store.delete(key, own))
+    },
+    compareAndSwap: async (givenKey, givenExpected, givenValue, options) => {
+      const [key, value] = [toKey(givenKey), kept(givenValue)]
+      const expected = givenExpected === undefined ? undefined : kept(givenExpected)
+      return inOrder(key, copied("compareAndSwap", options, names.put), (own) =>
+        store.compareAndSwap(key, expected, value, own)
+      )
+    },
+    putMany: async (given, options) => {
+      const entries = pairItems(given).map(({ key, value }) => [key, value] as const)
+      const claim = () => entries.map(([key]) => key)
+      return inOrder(claim, copied("putMany", options, names.put), (own) => store.putMany(entries, own))
+    },
+    deleteMany: async (given, options) => {
+      const keys = keyItems(given).map(({ key }) => key)
+      const claim = () => keys
+      return inOrder(claim, copied("deleteMany", options, names.write), (own) => store.deleteMany(keys, own))
+    },
+    deleteRange: async (given, options) => {
+      checkOptions("deleteRange", given, names.range)
+      const claim = boundsOf(given)
+      // A bound that is missing or undefined stays so, because the store refuses such ranges.
+      const range = Object.fromEntries(Object.entries(given).map(([name, bound]) => [name, bound && kept(bound)]))
+      return inOrder(claim, copied("deleteRange", options, names.write), (own) => store.deleteRange(range, own))
+    }
+  }
+}
+
+const kept = (value: Bytes): Bytes => (typeof value === "string" ? value : toValue(value))
+
+const copied = <Options extends object>(call: string, options: Options | undefined, known: ReadonlyArray<string>) => {
+  if (options === undefined) return undefined
+  checkOptions(call, options, known)
+  return { ...options }
+}
+
+const clientClock: QueueClock = {
+  nowMs: () => Number(realTimers.monotonicNanos()) / 1e6,
+  pause: (ms, signal) =>
+    new Promise((resolve) => {
+      const end = (): void => {
+        realTimers.clearTimeout(timer)
+        resolve()
+      }
+      const timer = realTimers.setTimeout(end, ms)
+      signal.addEventListener("abort", end)
+    })
+}
+
+/** For a client that is used without a database, and so needs a queue of its own. */
+export const withOrderedWrites = <Store extends ByteStore>(store: Store, timeoutMs: number | undefined): Store => ({
+  ...store,
+  ...orderedWrites(store, new WriteQueue(clientClock, timeoutMs))
+})

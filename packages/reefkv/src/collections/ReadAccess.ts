@@ -1,0 +1,41 @@
+/** Where a table reads. A call that needs several requests makes them all on one unchanging view. */
+import type { FoundNow, KvSnapshot } from "@reefkv/client/facade"
+import type { CallOrder } from "../common/CallOrder.ts"
+import type { Shapes } from "./shapes.ts"
+
+type View = KvSnapshot & { release?(): void }
+
+export interface ReadAccess {
+  readonly shapes: Shapes
+  /** The transaction, or a new snapshot for each call. */
+  readonly reader: () => KvSnapshot
+  readonly getNow: GetNow
+  /** Only a transaction has these two. The view has the writes of all earlier calls, and none of later calls. */
+  readonly view?: () => View | Promise<View>
+  readonly calls?: CallOrder
+}
+
+/** Reads the same as `reader().get`, within the call. Undefined: not possible now. */
+export type GetNow = (key: Uint8Array) => FoundNow | undefined
+
+export const readInView = async <A>(access: ReadAccess, read: (view: KvSnapshot) => Promise<A>): Promise<A> => {
+  const view: View = access.view === undefined ? access.reader() : await access.view()
+  try {
+    return await read(view)
+  } finally {
+    view.release?.()
+  }
+}
+
+/** The view is taken when the first page is requested. */
+export const pagesInView = async function* <Page>(
+  access: ReadAccess,
+  read: (view: KvSnapshot) => Promise<AsyncIterable<Page>>
+): AsyncGenerator<Page> {
+  const view: View = access.view === undefined ? access.reader() : await access.view()
+  try {
+    yield* await read(view)
+  } finally {
+    view.release?.()
+  }
+}

@@ -1,0 +1,31 @@
+/** How tables read and write within one run of a transaction's function. */
+import type { KvTransaction } from "@reefkv/client/facade"
+import { frozenView } from "@reefkv/client/internal"
+import { CallOrder } from "../common/CallOrder.ts"
+import { makeSequence } from "../common/sequence.ts"
+import { Turns } from "../common/Turns.ts"
+import type { WriteAccess } from "./makeTable.ts"
+import type { Shapes } from "./shapes.ts"
+
+export interface TransactionAccess extends WriteAccess {
+  readonly calls: CallOrder
+}
+
+const turn = { begin: () => {} }
+
+export const transactionAccess = (shapes: Shapes, txn: KvTransaction): TransactionAccess => {
+  const calls = new CallOrder()
+  // The writes that a schema makes are outside the order of the calls. They too must not run during another write,
+  // which reads the row and its index entries first.
+  const alone = makeSequence()
+  const turns = new Turns()
+  return {
+    shapes,
+    calls,
+    reader: () => txn,
+    getNow: txn.getNow,
+    view: () => (calls.hasEarlier ? calls.run(() => frozenView(txn)) : frozenView(txn)),
+    write: (change) => alone(() => turns.before(1)?.then(() => change(txn)) ?? change(txn)),
+    inOrder: (_space, _claim, start) => calls.run(() => start(turn))
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * The calls of one transaction take effect in the order in which the program has made them, whether it awaits them or
+ * not. A read waits for the earlier writes, and does not see later ones. Reads do not wait for each other.
+ *
+ * An asynchronous schema can use the transaction while it checks a write. Its calls count as a part of that write,
+ * and so do not wait for it.
+ */
+import type { AsyncLocalStorage } from "node:async_hooks"
+import { contextSlowsPromises } from "@reefkv/client/internal"
+
+interface Part {
+  /** Unset when the part has ended, because a timer that it has started keeps its context. */
+  order: CallOrder | undefined
+}
+
+let context: AsyncLocalStorage<Part> | undefined
+let openParts = 0
+
+export class CallOrder {
+  /** The calls in `line` from `next` on wait. The time limit of the transaction bounds their number. */
+  private line: Array<() => void> = []
+  private next = 0
+  private isBusy = false
+  private open = 0
+  private onSettled: (() => void) | undefined
+
+  /** True if a call that is made now has to wait. */
+  get hasEarlier(): boolean {
+    return this.isBusy && !this.isInPart
+  }
+
+  private get isInPart(): boolean {
+    return openParts > 0 && context?.getStore()?.order === this
+  }
+
+  /** Runs `call` after the earlier calls, and before the later ones. */
+  run<A>(call: () => A | Promise<A>): Promise<A> {
+    return this.isInPart ? this.track(call) : this.inLine(call)
+  }
+
+  /** Runs `call` at once. The commit waits for it. */
+  async track<A>(call: () => A | Promise<A>): Promise<A> {
+    this.open++
+    try {
+      return await call()
+    } finally {
+      this.end()
+    }
+  }
+
+  /** Runs the part of a write that can call functions of the program. */
+  asPart<A>(work: () => A): A {
+    context ??= new (process.getBuiltinModule("node:async_hooks").AsyncLocalStorage)<Part>()
+    const part: Part = { order: this }
+    const end = (): void => {
+      part.order = undefined
+      if (--openParts === 0 && contextSlowsPromises) context?.disable()
+    }
+    let result: A | undefined
+    openParts++
+    try {
+      result = context.run(part, work)
+      return result
+    } finally {
+      if (result instanceof Promise) result.then(end, end)
+      else end()
+    }
+  }
+
+  /** Resolves when no call is open. Returns undefined if that is so already. */
+  settled(): Promise<void> | undefined {
+    if (this.open === 0) return undefined
+    return new Promise<void>((resolve) => {
+      this.onSettled = resolve
+    }).then(() => this.settled())
+  }
+
+  private async inLine<A>(call: () => A | Promise<A>): Promise<A> {
+    this.open++
+    if (this.isBusy) await new Promise<void>((resolve) => this.line.push(resolve))
+    this.isBusy = true
+    try {
+      return await call()
+    } finally {
+      this.startNext()
+      this.end()
+    }
+  }
+
+  private startNext(): void {
+    const start = this.line[this.next]
+    this.isBusy = start !== undefined
+    if (start === undefined) return
+    start()
+    if (++this.next * 2 < this.line.length) return
+    this.line = this.line.slice(this.next)
+    this.next = 0
+  }
+
+  private end(): void {
+    if (--this.open === 0) this.onSettled?.()
+  }
+}
