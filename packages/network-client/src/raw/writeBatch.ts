@@ -2,6 +2,7 @@
  * Puts or deletes many keys. Such a call is not atomic, but one that is refused for the size of a key or a value should write
  * nothing. Only the stores know their limits, so the items that exceed the default ones are sent first.
  */
+import { mapKey } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import { type KeyItem, usualKeyBytesMax } from "../contract/keys.ts"
@@ -25,7 +26,7 @@ const largest = <Item>(items: ReadonlyArray<Item>, bytesOf: (item: Item) => numb
 
 export const writeBatch = <Reply extends RegionReply, Item extends KeyItem>(
   parts: BatchRunner,
-  { deadlineMs, items, make }: Pick<Batch<Reply, Item>, "deadlineMs" | "items" | "make">
+  { deadlineMs, items: given, make }: Pick<Batch<Reply, Item>, "deadlineMs" | "items" | "make">
 ): Effect.Effect<void, KvError> => {
   // An error is about one request. Others may have been answered before it, or were on their way.
   let mayHaveWritten = false
@@ -38,12 +39,13 @@ export const writeBatch = <Reply extends RegionReply, Item extends KeyItem>(
   }
   const run = (some: ReadonlyArray<Item>) =>
     runBatch(parts, { items: some, deadlineMs, make: makeNoted, onReply: onWritten, shrink: false })
-  if (items.length <= 1) return run(items)
+  if (given.length <= 1) return run(given)
+  // The requests of a call can overtake each other, so only the last entry of a key is sent.
+  const items = [...new Map(given.map((item) => [mapKey(item.key), item])).values()]
   const [first, ...others] = [
     ...largest(items, ({ value }) => value?.length ?? 0, usualValueBytesMax),
     ...largest(items, ({ key }) => key.length, usualKeyBytesMax)
   ]
-  // All items, so that a later entry of the same key still replaces an earlier one.
   const all = others.length === 0 ? run(items) : Effect.andThen(run(others), run(items))
   return Effect.mapError(first === undefined ? all : Effect.andThen(run([first]), all), (error) =>
     mayHaveWritten ? partlyWritten(error, "other entries of the call may have been written") : error
