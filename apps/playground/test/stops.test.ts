@@ -3,13 +3,37 @@
  * outcome either. The longest wait of a client is printed but not checked, because it also depends on the machine.
  */
 import { expect, test } from "bun:test"
-import { awaitReplicated, startCluster, steadyLeaderFlags } from "@reefkv/process/testing"
+import {
+  awaitCondition,
+  awaitReplicated,
+  fetchJson,
+  type StoreMember,
+  startCluster,
+  steadyLeaderFlags,
+  type TestCluster
+} from "@reefkv/process/testing"
 import { startMeasuredLoad } from "./support/MeasuredLoad.ts"
 
 const testTimeoutMs = 120_000
 const callsBetween = 500
-/** After its stop a store gets no leaders for ten ticks. This is twice that time. */
-const stopNoticeMs = 1_000
+
+/** Repeats the transfers until the store leads every region. */
+const lead = ({ scheduler: { address } }: TestCluster, store: StoreMember) =>
+  awaitCondition(
+    `${store.name} leads`,
+    async () => {
+      const { stores } = await fetchJson(address, "/pd/api/v1/stores")
+      const storeId = stores.find((one) => one.store.address === store.address).store.id
+      const { regions } = await fetchJson(address, "/pd/api/v1/regions")
+      const others = regions.filter(({ leader }) => leader?.store_id !== storeId)
+      for (const { id } of others) {
+        const body = JSON.stringify({ name: "transfer-leader", region_id: id, to_store_id: storeId })
+        await fetch(`http://${address}/pd/api/v1/operators`, { method: "POST", body })
+      }
+      return others.length === 0 ? true : undefined
+    },
+    testTimeoutMs
+  )
 
 for (const signal of ["SIGTERM", "SIGKILL"] as const) {
   test(
@@ -21,14 +45,13 @@ for (const signal of ["SIGTERM", "SIGKILL"] as const) {
       await awaitReplicated(cluster.stores)
       await using load = await startMeasuredLoad(cluster.scheduler.address)
       await load.awaitMore(callsBetween)
-      const noticesOver: Array<Promise<void>> = []
-      for (const store of cluster.stores) {
-        // One of the other two stores must be a target for the leader.
-        await noticesOver.at(-2)
+      for (const [i, store] of cluster.stores.entries()) {
+        // After its stop a store gets no leaders for some ticks. The last store has no other target, so prove that they are over.
+        if (signal === "SIGTERM" && i === 2)
+          for (const next of [store, cluster.stores[0], store]) await lead(cluster, next)
         load.take()
         const startMs = performance.now()
         await (signal === "SIGTERM" ? store.stop() : store.kill())
-        noticesOver.push(Bun.sleep(stopNoticeMs))
         const endedMs = Math.round(performance.now() - startMs)
         await load.awaitMore(callsBetween)
         const away = load.take()

@@ -240,6 +240,30 @@ describe.concurrent("raw writes", () => {
     }
   )
 
+  test("a guest that is stopped while its owner closes learns the outcome of each write", async () => {
+    const directory = newDirectory()
+    await using owner = startProcess()
+    await using guest = startProcess()
+    await owner.open(directory)
+    await guest.open({ directory, timeoutMs: 50_000, resendWrites: false })
+    await guest.run(async (self) => {
+      const swap = async (key) => (await self.kv.compareAndSwap(key, undefined, "v")).swapped
+      await swap("first")
+      self.swaps = [swap("before")]
+      setImmediate(() => {
+        process.kill(process.pid, "SIGSTOP")
+        self.swaps.push(
+          swap("after"),
+          self.kv.put("large", new Uint8Array(500_000)).then(() => true)
+        )
+      })
+    })
+    await owner.run((self) => self.kv.close())
+    await owner.kill()
+    guest.child.kill("SIGCONT")
+    expect(await guest.run((self) => Promise.all(self.swaps))).toEqual([true, true, true])
+  })
+
   test("a put that the next owner applies again keeps its ttl", async () => {
     const directory = newDirectory()
     await using owner = startProcess()

@@ -34,8 +34,8 @@ export interface Call {
 /** Answers a call with a single response. Only the first call of `send` or `fail` has an effect. */
 export interface Reply<Response> {
   send(response: Response): void
-  /** `code` is one of GrpcCode, other than ok. */
-  fail(code: number, message: string): void
+  /** `code` is one of GrpcCode, other than ok. `notStarted` tells the client that the request has had no effect. */
+  fail(code: number, message: string, notStarted?: boolean): void
 }
 
 /** Sends the responses of a stream. After `end`, `fail` or a cancelled call, all methods do nothing. */
@@ -194,7 +194,7 @@ const encodingReply = <T>(codec: Codec<T>, reply: Reply<Uint8Array>): Reply<T> =
     const bytes = encodeOr(codec, response, reply)
     if (bytes !== undefined) reply.send(bytes)
   },
-  fail: (code, message) => reply.fail(code, message)
+  fail: (code, message, notStarted) => reply.fail(code, message, notStarted)
 })
 
 const encodingSink = <T>(codec: Codec<T>, sink: Sink<Uint8Array>): Sink<T> => ({

@@ -6,13 +6,16 @@
  * Streams are plain objects with callbacks, because the store's loop and the heartbeats write to them synchronously.
  * Unary calls are Effects; interrupting one cancels the call.
  */
+
 import * as grpc from "@grpc/grpc-js"
 import { decode, encode, type Method, WireError } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { makeCredentials } from "./credentials.ts"
 import { agentOptions } from "./denoAgent.ts"
+import { codeTrailer, notStartedTrailer } from "./drain.ts"
 import { GrpcCode, GrpcError, notConnected } from "./GrpcStatus.ts"
 import { Handshakes } from "./Handshakes.ts"
+import { Keepalive, probePath } from "./Keepalive.ts"
 import { connectionProblem } from "./tls/connectionProblem.ts"
 import { Security } from "./tls/Tls.ts"
 import { headerOfToken, type TokenSource, tokenHeader } from "./tls/TokenSource.ts"
@@ -26,6 +29,8 @@ export interface GrpcChannelOptions {
   /** While calls are open, a connection without traffic for this long gets a ping. Undefined: no pings. */
   readonly keepaliveMs?: number
   readonly keepaliveTimeoutMs?: number
+  /** For how much longer callers wait for answers that a new connection cannot bring. A silent connection is kept so long. */
+  readonly awaitedMs?: () => number
   /** False: the connection does not keep the process alive, not even during a call. Default true. */
   readonly keepsProcess?: boolean
 }
@@ -106,11 +111,27 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
   const { tls, token } = yield* Security
   const isConnecting = (): boolean => client.getChannel().getConnectivityState(false) !== grpc.connectivityState.READY
   const handshakes = new Handshakes(isConnecting, options.handshakeTimeoutMs)
+  const { awaitedMs, keepaliveMs, keepaliveTimeoutMs = 20_000 } = options
+  const probe = (done: (isAnswered: boolean) => void): void => {
+    const deadline = deadlineOf({ timeoutMs: keepaliveTimeoutMs })
+    const call = client.makeUnaryRequest(probePath, passBytes, takeBytes, new Uint8Array(), deadline, (error) => {
+      open.delete(call)
+      done(error?.code !== GrpcCode.deadlineExceeded)
+    })
+    open.add(call)
+  }
+  const keepalive =
+    awaitedMs === undefined || keepaliveMs === undefined
+      ? undefined
+      : new Keepalive({ awaitedMs, intervalMs: keepaliveMs, isInUse: () => open.size > 0 && !isConnecting(), probe })
   const credentials = makeCredentials({
     host: hostOf(address),
     keepsProcess: options.keepsProcess ?? true,
     tls,
-    onSocket: (socket) => handshakes.add(socket)
+    onSocket: (socket) => {
+      handshakes.add(socket)
+      keepalive?.watch(socket)
+    }
   })
   const client: grpc.Client = yield* Effect.acquireRelease(
     Effect.sync(
@@ -129,14 +150,13 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
           "grpc.service_config_disable_resolution": 1,
           "grpc.initial_reconnect_backoff_ms": options.reconnectBackoffMs ?? 100,
           "grpc.max_reconnect_backoff_ms": options.reconnectBackoffMaxMs ?? 3_000,
-          ...(options.keepaliveMs === undefined ? {} : { "grpc.keepalive_time_ms": options.keepaliveMs }),
-          ...(options.keepaliveTimeoutMs === undefined
-            ? {}
-            : { "grpc.keepalive_timeout_ms": options.keepaliveTimeoutMs })
+          ...(keepaliveMs === undefined || keepalive !== undefined ? {} : { "grpc.keepalive_time_ms": keepaliveMs }),
+          "grpc.keepalive_timeout_ms": keepaliveTimeoutMs
         })
     ),
     (client) =>
       Effect.sync(() => {
+        keepalive?.watch(undefined)
         handshakes.close()
         client.close()
       })
@@ -268,10 +288,13 @@ const listen = <Request, Response>(
     end(message)
     call.cancel()
   })
-  // A call that fails emits `error` and `status`, a successful one only `status`. `status` is emitted last, after all
-  // data.
+  // A call that fails emits `error` and `status`, a successful one only `status`. Only the status OK waits for all
+  // data; see drain.ts.
   call.on("error", () => {})
-  call.on("status", (status) => end(status.code === GrpcCode.ok ? undefined : errorOf(status)))
+  call.on("status", (status) => {
+    const code = Number(status.metadata.get(codeTrailer)[0] ?? status.code)
+    end(code === GrpcCode.ok ? undefined : errorOf({ ...status, code }))
+  })
   if (listener.writable !== undefined) call.on("drain", () => !over && listener.writable?.())
   return () => over
 }
@@ -317,15 +340,26 @@ const metadataOf = (options: CallOptions | undefined, token: TokenSource | undef
 const deadlineOf = (options: CallOptions | undefined): grpc.CallOptions =>
   options?.timeoutMs === undefined ? {} : { deadline: Date.now() + options.timeoutMs }
 
+/** How grpc-js reports REFUSED_STREAM, which also ends the streams above the last id of a GOAWAY. Source: RFC 9113, 8.7. */
+const streamRefused = /^Stream refused by server$|^Write error: .*NGHTTP2_REFUSED_STREAM$/
+
 /** For one call, in the turn in which it takes its token. */
 const errorsOf = (usesTls: boolean, token: TokenSource | undefined) => {
   const sent = token?.renewals?.() ?? 0
-  return ({ code, details }: { readonly code: number; readonly details: string }): GrpcError => {
+  return ({ code, details, metadata }: grpc.StatusObject): GrpcError => {
     if (code === GrpcCode.unauthenticated && token?.renewals !== undefined) {
       return new GrpcError({ code, message: details, tokenNumbers: { sent, latest: token.renewals() } })
     }
-    const problem = details.startsWith(notConnected) ? connectionProblem(details, usesTls) : undefined
-    return new GrpcError({ code, message: problem === undefined ? details : `${notConnected}: ${problem}` })
+    if (metadata.get(notStartedTrailer).length > 0 || streamRefused.test(details)) {
+      return new GrpcError({ code, message: details, notStarted: true })
+    }
+    if (!details.startsWith(notConnected)) return new GrpcError({ code, message: details })
+    const problem = connectionProblem(details, usesTls)
+    return new GrpcError({
+      code,
+      message: problem === undefined ? details : `${notConnected}: ${problem}`,
+      notStarted: true
+    })
   }
 }
 

@@ -58,8 +58,11 @@ export interface Address {
 
 /** The kernel probes a connection without traffic for this long, and closes it if the client does not respond. */
 const TCP_KEEPALIVE_MS = 60_000
-/** After the last call, connections get this long to close by themselves; then the server closes them. */
-const CLOSE_MS = 200
+/**
+ * After the last call, connections get this long to close by themselves; then the server closes them. Until then a client's write
+ * does not fail. A client that is later reads before it writes (afterInput.ts in network-client).
+ */
+const CLOSE_MS = 1_000
 
 export interface GrpcServerService {
   /** Takes over a connection whose first unread bytes are the HTTP/2 preface. The server closes it when it stops. */

@@ -28,6 +28,8 @@ export const GrpcCode = {
 export class GrpcError extends Data.TaggedError("GrpcError")<{
   readonly code: number
   readonly message: string
+  /** The server has not started the call and never will, so it is safe to send it again. */
+  readonly notStarted?: boolean
   /** With UNAUTHENTICATED: how often the client's token had been renewed when the call began, and when it ended. */
   readonly tokenNumbers?: { readonly sent: number; readonly latest: number }
 }> {}

@@ -10,9 +10,11 @@
  * Source: grpc `doc/PROTOCOL-HTTP2.md` and `doc/compression.md`. Compressed requests are accepted; responses are not
  * compressed.
  */
+
 import { gunzipSync, inflateSync } from "node:zlib"
 import { requestTooLarge } from "@reefkv/wire"
 import type { Binding, Call, Flow, Inbound, Outbound, Reply, Sink } from "./Binding.ts"
+import { codeTrailer, drainHeader, notStartedTrailer } from "./drain.ts"
 import { GrpcCode } from "./GrpcStatus.ts"
 import type { HeaderList } from "./http2/HpackDecoder.ts"
 import type { Http2Stream, StreamListener } from "./http2/Http2Stream.ts"
@@ -34,7 +36,7 @@ const okBlock = headerBlock([["grpc-status", String(GrpcCode.ok)]])
 const messageBytesMax = 4_096
 
 /** Percent-encodes the UTF-8 bytes of the message, except printable ASCII other than `%`. */
-const statusHeaders = (code: number, message: string): ReadonlyArray<readonly [string, string]> => {
+const statusHeaders = (code: number, message: string): Array<readonly [string, string]> => {
   let text = ""
   for (const byte of Buffer.from(message, "utf8").subarray(0, messageBytesMax)) {
     const plain = byte >= 0x20 && byte <= 0x7e && byte !== 0x25
@@ -45,6 +47,8 @@ const statusHeaders = (code: number, message: string): ReadonlyArray<readonly [s
     ["grpc-message", text]
   ]
 }
+
+const notStartedHeader = [notStartedTrailer, "1"] as const
 
 // ---- all calls of a server
 
@@ -150,7 +154,7 @@ export class Calls {
 const heldTooMuch = "the server holds too many incomplete requests and unread responses; try again later"
 
 const refuse = (stream: Http2Stream, code: number, message: string): void =>
-  stream.headers(headerBlock([...responseHeaders, ...statusHeaders(code, message)]), true)
+  stream.headers(headerBlock([...responseHeaders, ...statusHeaders(code, message), notStartedHeader]), true)
 
 const valueOf = (headers: HeaderList, name: string): string | undefined => {
   for (let i = 0; i < headers.length; i++) if (headers[i]![0] === name) return headers[i]![1]
@@ -251,6 +255,8 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
 
   stop(): void {
     if (this.told?.stopping !== undefined) this.told.stopping()
+    else if (this.inbound === undefined && !this.halfClosed)
+      this.fail(GrpcCode.unavailable, "the server is stopping", true)
     else this.abort(GrpcCode.unavailable, "the server is stopping")
   }
 
@@ -385,9 +391,12 @@ export class ServerCall implements StreamListener, MessageReceiver, Reply<Uint8A
     this.stream.trailers(okBlock)
   }
 
-  fail(code: number, message: string): void {
+  fail(code: number, message: string, notStarted = false): void {
     if (!this.finish()) return
-    const status = statusHeaders(code, message)
+    const keepsResponses = this.headersSent && this.call.metadata(drainHeader) !== undefined
+    const status = statusHeaders(keepsResponses ? GrpcCode.ok : code, message)
+    if (keepsResponses) status.push([codeTrailer, String(code)])
+    if (notStarted) status.push(notStartedHeader)
     if (this.headersSent) this.stream.trailers(headerBlock(status))
     else this.stream.headers(headerBlock([...responseHeaders, ...status]), true)
   }

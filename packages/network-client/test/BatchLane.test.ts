@@ -1,7 +1,9 @@
 /** Tests a lane with a fake channel: when requests are sent, and what their waiters receive. */
+
 import { describe, expect, test } from "bun:test"
 import { type GrpcChannel, GrpcCode, GrpcError, type StreamListener } from "@reefkv/grpc"
 import { kvrpcpb, type tikvpb } from "@reefkv/wire"
+import { drainNotice } from "@reefkv/wire/internal"
 import { BatchLane, type BatchWaiter, type Ticket } from "../src/store/BatchLane.ts"
 import { roundWaitMsMax, roundWritesMax, roundWritesMin, WriteRounds } from "../src/store/WriteRounds.ts"
 
@@ -297,4 +299,21 @@ describe("the writes of one client to three stores", () => {
     turn()
     expect(sizes()[0]).toEqual([21, 2])
   })
+})
+
+test("after a drain notice nothing more is sent, and only accepted requests count as sent", () => {
+  const { lane, log, send, streams } = setUp()
+  send("accepted")
+  send("late")
+  lane.flush()
+  streams[0].listener.message(drainNotice(1))
+  send("queued")
+  streams[0].listener.writable()
+  lane.flush()
+  expect(streams[0].sent).toHaveLength(1)
+  streams[0].listener.ended(undefined)
+  send("on the next stream")
+  lane.flush()
+  streams[1].listener.ended(undefined)
+  expect(log).toEqual(["accepted lost, sent", "late lost", "queued lost", "on the next stream lost, sent"])
 })

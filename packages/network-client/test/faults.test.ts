@@ -227,6 +227,20 @@ describe("connections and stores", () => {
       })
     ))
 
+  test.each([
+    ["put", (client, options) => client.put("a", "2", { ...options, resendWrites: false })],
+    ["compareAndSwap", (client, options) => client.compareAndSwap("a", "1", "2", options)]
+  ])("a store that does not answer: a %s that cannot be sent again uses its whole timeout", (_, write) =>
+    onTestClock((client, cluster) =>
+      Effect.gen(function* () {
+        cluster.misbehave = () => "swallow"
+        const error = yield* advancing(Effect.flip(write(client, { timeoutMs: 12_000 })))
+        expect(error.reason).toBe("undetermined")
+        expect(error.message).toContain("no answer within 12000 ms (1 attempt")
+      })
+    )
+  )
+
   test("a store that does not answer: a put is sent to the new leader as soon as the scheduler has one", () =>
     onTestClock((client, cluster) =>
       Effect.gen(function* () {

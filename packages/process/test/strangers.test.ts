@@ -28,8 +28,6 @@ import {
 import { bytes, makeRawCalls, type RawCalls } from "./support/rawCalls.ts"
 
 const testTimeoutMs = 60_000
-/** A connection that the server has not closed by then is closed by the test. */
-const strangerMs = 1_000
 
 let cluster: TestCluster
 let store: StoreMember
@@ -50,29 +48,33 @@ beforeAll(async () => {
 afterAll(async () => {
   await calls[Symbol.asyncDispose]()
   await cluster[Symbol.asyncDispose]()
-})
+}, testTimeoutMs)
 
-/**
- * Sends `parts`, and reads until the server closes the connection or the time is over. Returns the received bytes as
- * Latin-1.
- */
-const visit = (address: string, parts: ReadonlyArray<Uint8Array>, leave: "end" | "destroy" | "stay" = "end") =>
-  new Promise<string>((resolve) => {
+/** Resolves when `parts` are sent or the server has closed the connection. The caller ends the visit by disposing of it. */
+const visit = (address: string, parts: ReadonlyArray<Uint8Array>, leave: "end" | "destroy" | "stay") =>
+  new Promise<Disposable>((resolve) => {
     const [host = "", port = ""] = address.split(":")
-    const heard: Array<Uint8Array> = []
+    const done = () => resolve({ [Symbol.dispose]: () => void socket.destroy() })
     const socket = connect(Number(port), host, () => {
       for (const part of parts) socket.write(part)
-      if (leave === "end") socket.end()
-      if (leave === "destroy") socket.resetAndDestroy()
+      if (leave === "end") socket.end(done)
+      else if (leave === "destroy") socket.resetAndDestroy()
+      else socket.write("", done)
     })
-    const timer = setTimeout(() => socket.destroy(), strangerMs)
-    socket.on("data", (chunk) => heard.push(Buffer.from(chunk)))
-    socket.on("error", () => {})
-    socket.on("close", () => {
-      clearTimeout(timer)
-      resolve(Buffer.concat(heard).toString("latin1"))
-    })
+    socket
+      .on("error", () => {})
+      .on("close", done)
+      .resume()
   })
+
+/** The processes must serve others both while the visitors are connected and after they have left. */
+const expectAliveWith = async (visits: ReadonlyArray<Promise<Disposable>>): Promise<void> => {
+  using connected = new DisposableStack()
+  for (const one of await Promise.all(visits)) connected.use(one)
+  await expectAlive()
+  connected.dispose()
+  await expectAlive()
+}
 
 const noise = (seed: number, length: number): Buffer => {
   const found = Buffer.alloc(length)
@@ -180,8 +182,7 @@ describe("invalid input", () => {
       test(
         `${name}, after which the client does ${leave}`,
         async () => {
-          await Promise.all(invalidInput.map(([, parts]) => visit(address(), parts(), leave)))
-          await expectAlive()
+          await expectAliveWith(invalidInput.map(([, parts]) => visit(address(), parts(), leave)))
         },
         testTimeoutMs
       )
@@ -190,11 +191,15 @@ describe("invalid input", () => {
 })
 
 describe("requests to the wrong port", () => {
-  test("HTTP to the store's gRPC port gets an error that names the status port", async () => {
-    const response = await fetch(`http://${store.address}/metrics`)
-    expect(response.status).toBe(400)
-    expect(await response.text()).toBe("this port speaks gRPC; the status port answers HTTP\n")
-  })
+  test(
+    "HTTP to the store's gRPC port gets an error that names the status port",
+    async () => {
+      const response = await fetch(`http://${store.address}/metrics`)
+      expect(response.status).toBe(400)
+      expect(await response.text()).toBe("this port speaks gRPC; the status port answers HTTP\n")
+    },
+    testTimeoutMs
+  )
   test(
     "gRPC to the status port fails and does not hang",
     async () => {
@@ -273,7 +278,7 @@ describe("clients that do not read, or disconnect in the middle of a request", (
       const strangers = Array.from({ length: 50 }, (_, i) =>
         visit(store.address, [...open(), grpcHeaders(1, paths[i % 3] ?? ""), half], i % 2 === 0 ? "destroy" : "end")
       )
-      await Promise.all(strangers)
+      await expectAliveWith(strangers)
       await awaitCondition("all calls are released", async () =>
         (await gauge("reefkv_grpc_open_calls")) <= callsBefore ? true : undefined
       )

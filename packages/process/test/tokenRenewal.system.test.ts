@@ -1,5 +1,5 @@
 /** A client with a function for tokens, whose streams to several stores keep the old tokens with which they were opened. */
-import { expect, test } from "bun:test"
+import { expect, spyOn, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { connect } from "@reefkv/client"
 import { filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
@@ -8,13 +8,18 @@ import { startLocalCluster } from "@reefkv/process"
 import { awaitCondition, makeWorkplace, quickStoreFlags } from "@reefkv/process/testing"
 import { toRegionBound } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
+import { TokenTime } from "../../server/src/access/TokenTime.ts"
 
 const testTimeoutMs = 180_000
-const lifeMs = 2_000
+const patient = { timeoutMs: testTimeoutMs, connectTimeoutMs: testTimeoutMs }
+const lifeMs = 3_600_000
 
 test(
   "calls and watches go on over several renewals, and a function that makes bad tokens fails them",
   async () => {
+    // The cluster runs in this process. Its time for tokens moves only when the test says so.
+    let nowMs = Date.now()
+    using _time = spyOn(TokenTime.prototype, "nowMs").mockImplementation(() => nowMs)
     await using workplace = makeWorkplace()
     const { directory } = workplace
     await makeCertificateSet(directory, { hosts: [], clients: [], days: 365 })
@@ -39,17 +44,15 @@ test(
       onSchedulerEvent: () => {}
     }).pipe(Scope.provide(scope), Effect.runPromise)
     await startRest.pipe(Scope.provide(scope), Effect.runPromise)
-    let endMs = 0
     let isBad = false
     const token = () => {
-      endMs = Date.now() + lifeMs
-      const claims = { sub: "shop", exp: isBad ? 1 : endMs / 1_000, rights: { write: ["shop/"] } }
+      const claims = { sub: "shop", exp: isBad ? 1 : (nowMs + lifeMs) / 1_000, rights: { write: ["shop/"] } }
       return signToken(readFileSync(keys.key, "utf8"), claims)
     }
-    /** Waits for the end of the newest token of this moment. The watch's own requests can get later ones meanwhile. */
-    const expiry = (atMs = endMs) =>
-      awaitCondition("the token expires", async () => (Date.now() > atMs + 100 ? true : undefined))
-    await using admin = await connect(schedulerAddress, { tls })
+    const expireTokens = () => {
+      nowMs += lifeMs + 1_000
+    }
+    await using admin = await connect(schedulerAddress, { tls, ...patient })
     const pems = Object.fromEntries(Object.entries(tls).map(([name, path]) => [name, readFileSync(path, "utf8")]))
     const api = (path, init = {}) => fetch(`https://${schedulerAddress}/pd/api/v1/${path}`, { ...init, tls: pems })
     const regions = async () => (await (await api("regions")).json()).regions.toSorted((a, b) => a.id - b.id)
@@ -75,7 +78,7 @@ test(
     const stores = whole.peers.map((peer) => peer.store_id)
     await lead(left, stores[0])
     await lead(right, stores[1])
-    await using kv = await connect(schedulerAddress, { tls: { ca: tls.ca }, token })
+    await using kv = await connect(schedulerAddress, { tls: { ca: tls.ca }, token, ...patient })
     const watch = kv.watch({ prefix: "shop/" })
     await watch.ready
     const changes = watch[Symbol.asyncIterator]()
@@ -84,7 +87,7 @@ test(
       await Promise.all(["shop/a", "shop/z"].map((key) => kv.snapshot().get(key)))
       await lead(right, stores[round % 2])
       await lead(left, stores[1 - (round % 2)])
-      await expiry()
+      expireTokens()
       await admin.transaction((txn) => {
         for (const key of ["shop/a", "shop/z"]) txn.put(key, `${round}`)
       })
@@ -92,7 +95,7 @@ test(
       for (const key of ["shop/a", "shop/z"]) expect(Buffer.from((await changes.next()).value.key).toString()).toBe(key)
     }
     isBad = true
-    await expiry()
+    expireTokens()
     await admin.transaction((txn) => txn.put("shop/a", "last"))
     const calls = [kv.get("shop/a"), kv.snapshot().timestamp(), changes.next()]
     const reasons = await Promise.all(calls.map((call) => call.then(String, (error) => error.reason)))

@@ -11,7 +11,6 @@
  * `gracefulShutdownMs` is the timeout of the whole stop. See docs/decisions/0011-stopping-a-store.md.
  */
 
-import type { Socket } from "node:net"
 import {
   admitStore,
   answersWithin,
@@ -44,6 +43,7 @@ import { PortAccess } from "./access/PortAccess.ts"
 import { CLUSTER_VERSION } from "./contract/clusterVersion.ts"
 import { makeProcessEvents, recordedBy } from "./events/ProcessEvent.ts"
 import { readiness } from "./monitoring/readiness.ts"
+import { makeGate } from "./port/gate.ts"
 import type { HttpHandler } from "./port/HttpServer.ts"
 import { formatAddress, isWildcard, listen, reachable } from "./port/OnePort.ts"
 import { routesHandler } from "./port/Routes.ts"
@@ -155,7 +155,7 @@ const makeStoreServer = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   const startSeconds = Math.floor(clock.currentTimeMillisUnsafe() / 1000)
 
-  const gate = makeGate<Socket>((socket) => socket.destroy())
+  const gate = makeGate(WAITING_CONNECTIONS_MAX)
   const port = yield* listen({
     host: options.host,
     port: options.port,
@@ -315,21 +315,3 @@ const HTTP_REFUSAL = (() => {
   const text = "this port speaks gRPC; the status port answers HTTP\n"
   return `HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain\r\nContent-Length: ${text.length}\r\n\r\n${text}`
 })()
-
-/** Keeps connections, up to a limit, until the server can accept them. */
-const makeGate = <Connection>(turnAway: (connection: Connection) => void) => {
-  let waiting: Array<Connection> = []
-  let serve: ((connection: Connection) => void) | undefined
-  return {
-    enter: (connection: Connection): void => {
-      if (serve !== undefined) serve(connection)
-      else if (waiting.length < WAITING_CONNECTIONS_MAX) waiting.push(connection)
-      else turnAway(connection)
-    },
-    open: (next: (connection: Connection) => void): void => {
-      serve = next
-      for (const connection of waiting) next(connection)
-      waiting = []
-    }
-  }
-}

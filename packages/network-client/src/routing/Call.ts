@@ -78,10 +78,15 @@ export class Call<Reply extends RegionReply = RegionReply> implements BatchWaite
     return Math.min(this.deadlineMs, this.attemptDueMs)
   }
 
+  /** True for a write that must not be sent again. Giving up its attempt could only lose the answer. */
+  get isSentOnce(): boolean {
+    return this.command.write && !this.command.resend
+  }
+
   /** False for a request that must not be sent again: the scheduler could be wrong, and then the first answer would be lost. */
   get isLeaderElsewhere(): boolean {
     const { command, peer, region } = this
-    if (region === undefined || command.isReplicaRead === true || (command.write && !command.resend)) return false
+    if (region === undefined || command.isReplicaRead === true || this.isSentOnce) return false
     return !region.live || region.peer.id !== peer?.id
   }
 

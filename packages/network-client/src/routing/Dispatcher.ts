@@ -8,7 +8,8 @@
  *
  * An attempt has no time limit of its own while its store answers other requests: the store is slow, and would only become
  * slower if it got every request again. While it answers nothing, the scheduler is asked whether the region has another leader:
- * a machine that has lost its power does not close its connections.
+ * a machine that has lost its power does not close its connections. A write that cannot be sent again waits for its answer until
+ * the deadline.
  *
  * Each call is settled exactly once. A write whose answer was lost is sent again only if its command allows it.
  * Otherwise it fails as `undetermined`, as does any call at its deadline if a store may have applied its write.
@@ -78,6 +79,13 @@ export class Dispatcher implements CallOwner {
 
   get openCalls(): number {
     return this.open.size
+  }
+
+  /** See StoresOptions. */
+  awaitedMs(storeId: number): number {
+    const now = this.now()
+    const waiting = this.open.all().filter((call) => call.isSentOnce && call.peer?.storeId === storeId)
+    return waiting.reduce((ms, call) => Math.max(ms, call.deadlineMs - now), 0)
   }
 
   /** The call fails `timeoutMs` from now. The listener may be called before this returns. */
@@ -179,7 +187,8 @@ export class Dispatcher implements CallOwner {
       lane.send(ticket)
       return
     }
-    const timeoutMs = Math.max(1, Math.min(call.deadlineMs, call.attemptEndsMs) - now)
+    const endsMs = call.isSentOnce ? call.deadlineMs : Math.min(call.deadlineMs, call.attemptEndsMs)
+    const timeoutMs = Math.max(1, endsMs - now)
     const headers = call.span === undefined ? {} : traceHeaders(call.span)
     const { transport } = command
     if (transport.kind === "batch") {
@@ -332,6 +341,13 @@ export class Dispatcher implements CallOwner {
       call.attemptDueMs = Math.min(nowMs + ASK_AGAIN_MS, call.attemptEndsMs)
       return
     }
+    // A ticket without an id is still in the lane's queue.
+    if (call.isSentOnce && call.ticket?.id !== 0) {
+      call.noteUnreached()
+      call.attemptDueMs = Number.POSITIVE_INFINITY
+      this.avoid(region, peer)
+      return
+    }
     const sent = call.abandonAttempt()
     call.noteUnreached()
     call.trouble = isLeaderElsewhere
@@ -346,12 +362,17 @@ export class Dispatcher implements CallOwner {
     call.attemptDueMs = Math.min(fromMs + SILENCE_MS, call.attemptEndsMs)
   }
 
-  private afterSilence(call: Call, why: string, region: CachedRegion, peer: metapb.Peer, sent: boolean): void {
+  /** Later attempts, of any call, go to another peer. */
+  private avoid(region: CachedRegion, peer: metapb.Peer): void {
     const { cache, stores } = this.options
-    if (sent) call.doubt()
     stores.suspect(peer.storeId)
     stores.onSilence?.(peer.storeId)
     if (region.live && !cache.nextPeer(region, peer)) cache.drop(region)
+  }
+
+  private afterSilence(call: Call, why: string, region: CachedRegion, peer: metapb.Peer, sent: boolean): void {
+    if (sent) call.doubt()
+    this.avoid(region, peer)
     if (call.uncertain && !call.command.resend) {
       this.fail(call, "undetermined", call.trouble)
       return

@@ -61,11 +61,10 @@ export const isRefusal = (error: GrpcError): boolean =>
   isRefusalOfAll(error) || error.code === GrpcCode.invalidArgument || error.code === GrpcCode.failedPrecondition
 
 /**
- * The connection could not be established, so nothing was sent. grpc-js reports this, and a connection that was lost
+ * The store has refused to start the call, or the connection could not be established. grpc-js reports the latter, and a connection that was lost
  * later, with the same code; only the text differs. If the text changes in a later version, a write is treated as
  * possibly sent, which is safe.
  */
 export const neverSent = (error: GrpcError | undefined): boolean =>
-  error !== undefined &&
-  error.code === GrpcCode.unavailable &&
-  (error.message.startsWith(notConnected) || isUnknownHost(error))
+  error?.notStarted === true ||
+  (error?.code === GrpcCode.unavailable && (error.message.startsWith(notConnected) || isUnknownHost(error)))

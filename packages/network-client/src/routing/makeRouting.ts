@@ -26,7 +26,9 @@ import { type Refusal, Runner } from "./Runner.ts"
 
 export interface RoutingParts {
   readonly pd: PdClient
-  readonly makeStores: (options: Pick<StoresOptions, "fork" | "defer">) => Effect.Effect<Stores, never, Scope.Scope>
+  readonly makeStores: (
+    options: Pick<StoresOptions, "awaitedMs" | "fork" | "defer">
+  ) => Effect.Effect<Stores, never, Scope.Scope>
   readonly codec: KeyCodec
   readonly context: ContextBase
   readonly options: Partial<ClientOptions>
@@ -43,7 +45,7 @@ export interface RoutingParts {
 export interface ClientOptions {
   /** The default timeout of calls. Default 15 000. */
   readonly timeoutMs: number
-  /** If a store does not answer within this time, another peer is tried, within `timeoutMs`. Default 5 000. */
+  /** If a store does not answer within this time, another peer is tried, within `timeoutMs`. A write that cannot be sent again waits on. Default 5 000. */
   readonly attemptTimeoutMs: number
   /** The most cached regions. Default 65 536. */
   readonly regionsMax: number
@@ -121,8 +123,9 @@ export const makeRouting = Effect.fnUntraced(function* (
   const defer = (task: () => void): void => turns.scheduleTask(task, 0)
   const fibers = yield* FiberSet.make<void, never>()
   const fork = yield* FiberSet.runtime(fibers)()
-  const stores = yield* parts.makeStores({ fork, defer })
   const all: Array<{ readonly cache: RegionCache; readonly locator: Locator; readonly dispatcher: Dispatcher }> = []
+  const awaitedMs = (id: number): number => Math.max(0, ...all.map(({ dispatcher }) => dispatcher.awaitedMs(id)))
+  const stores = yield* parts.makeStores({ awaitedMs, fork, defer })
   const retries = new Retries()
   let closed = false
   const stats = (): ClientStats => {

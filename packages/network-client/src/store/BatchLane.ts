@@ -7,8 +7,11 @@
  * request opens a new stream. Under load, writes may wait a moment longer (WriteRounds.ts). This is the client's hot
  * path, so it uses no Effect.
  */
+
 import { type GrpcChannel, GrpcCode, GrpcError, RECEIVE_BYTES_MAX, type RequestStream } from "@reefkv/grpc"
+import { drainOptions } from "@reefkv/grpc/internal"
 import { requestBytes, requestTooLarge, services, type tikvpb } from "@reefkv/wire"
+import { lastAcceptedIdIn } from "@reefkv/wire/internal"
 import type { Defer } from "../time/Defer.ts"
 import type { RoundLane, WriteRounds } from "./WriteRounds.ts"
 
@@ -70,6 +73,8 @@ export class BatchLane implements Lane, RoundLane {
   private full = false
   private closed = false
   private lastId = 0
+  /** From the store's drain notice: it will not run the later requests of the current stream. */
+  private lastAcceptedId = Number.POSITIVE_INFINITY
   heard = 0
   queuedWrites = 0
   awaitedWrites = 0
@@ -104,7 +109,7 @@ export class BatchLane implements Lane, RoundLane {
 
   withdraw(ticket: Ticket): boolean {
     ticket.waiter = undefined
-    return this.takeOutOfFlight(ticket)
+    return this.takeOutOfFlight(ticket) && ticket.id <= this.lastAcceptedId
   }
 
   giveUpWaiting(): void {
@@ -173,19 +178,32 @@ export class BatchLane implements Lane, RoundLane {
   }
 
   private open(): RequestStream<tikvpb.BatchCommandsRequest> {
-    const stream: RequestStream<tikvpb.BatchCommandsRequest> = this.channel.bidi(BatchCommands, {
-      message: this.onMessage,
-      writable: () => {
-        if (this.stream !== stream) return
-        this.heard++
-        this.full = false
-        this.flush()
+    const stream: RequestStream<tikvpb.BatchCommandsRequest> = this.channel.bidi(
+      BatchCommands,
+      {
+        message: (message) => {
+          const id = lastAcceptedIdIn(message)
+          if (id === undefined) this.onMessage(message)
+          else if (this.stream === stream) {
+            this.lastAcceptedId = Math.min(this.lastAcceptedId, id)
+            // A failed write would end the stream before its last responses are read.
+            this.full = true
+            stream.end()
+          }
+        },
+        writable: () => {
+          if (this.stream !== stream || Number.isFinite(this.lastAcceptedId)) return
+          this.heard++
+          this.full = false
+          this.flush()
+        },
+        // Ignore the end of an old stream: a newer one may be open.
+        ended: (error) => {
+          if (this.stream === stream) this.onEnded(error)
+        }
       },
-      // Ignore the end of an old stream: a newer one may be open.
-      ended: (error) => {
-        if (this.stream === stream) this.onEnded(error)
-      }
-    })
+      drainOptions
+    )
     return stream
   }
 
@@ -206,13 +224,15 @@ export class BatchLane implements Lane, RoundLane {
   private onEnded(error: GrpcError | undefined): void {
     this.stream = undefined
     this.full = false
+    const { lastAcceptedId } = this
+    this.lastAcceptedId = Number.POSITIVE_INFINITY
     const sent = [...this.inFlight.values()]
     const unsent = this.queue
     this.inFlight.clear()
     this.queue = []
     this.queuedWrites = 0
     this.giveUpWaiting()
-    for (const ticket of sent) ticket.waiter?.onLost(error, true)
+    for (const ticket of sent) ticket.waiter?.onLost(error, ticket.id <= lastAcceptedId)
     for (const ticket of unsent) ticket.waiter?.onLost(error, false)
   }
 }

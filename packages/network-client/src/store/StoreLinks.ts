@@ -36,7 +36,8 @@ const forwarding = (channel: Channel, address: string): Channel => {
   return {
     unary: (method, request, options) =>
       channel.unary(method, request, { ...options, headers: { ...options?.headers, ...header } }),
-    bidi: (method, listener, options) => channel.bidi(method, listener, { ...options, headers: header })
+    bidi: (method, listener, options) =>
+      channel.bidi(method, listener, { ...options, headers: { ...options?.headers, ...header } })
   }
 }
 
@@ -118,7 +119,9 @@ export class StoreLinks {
       return least
     }
     const channel = channels[0] as Channel
-    const connection = { storeId, address, call: grpcCall(channel), feed: grpcFeed(channel), lane }
+    const turnEnd = Effect.callback<void>((resume) => defer(() => resume(Effect.void)))
+    const call: StoreCall = (...args) => Effect.andThen(turnEnd, grpcCall(channel)(...args))
+    const connection = { storeId, address, call, feed: grpcFeed(channel), lane }
     this.routes.set(storeId, { connection, lanes })
     return connection
   }

@@ -8,6 +8,7 @@
  * the last known address, and its answer is applied when it arrives. A store that the scheduler no longer has is
  * removed. Requests for a store that only other stores can reach go through one of them (Detours.ts).
  */
+
 import { type GrpcChannel, makeGrpcChannel } from "@reefkv/grpc"
 import { type kvrpcpb, metapb, type StoreId } from "@reefkv/wire"
 import { Clock, Effect, Exit, type Fiber, Result, Scope, Semaphore } from "effect"
@@ -15,6 +16,7 @@ import type { ClientStats } from "../contract/ClientStats.ts"
 import type { KvError } from "../contract/KvError.ts"
 import type { FoundNow } from "../contract/options.ts"
 import type { PdClient } from "../pd/PdClient.ts"
+import { afterInput } from "../time/afterInput.ts"
 import type { Defer } from "../time/Defer.ts"
 import { monotonicMs } from "../time/monotonicMs.ts"
 import { Detours } from "./Detours.ts"
@@ -39,6 +41,8 @@ export interface StoresOptions {
   readonly batchMax: number
   /** See GrpcChannelOptions. */
   readonly keepsProcess: boolean
+  /** For how much longer open calls wait for answers of this store to writes that cannot be sent again. */
+  readonly awaitedMs: (id: StoreId) => number
   readonly defer: Defer
   readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
 }
@@ -90,8 +94,9 @@ export const makeStores = Effect.fnUntraced(function* (
   const addresses = new Map<StoreId, string>()
   /** Open requests to the scheduler, with the callers that wait for them. */
   const resolving = new Map<StoreId, Waiting>()
-  const rounds = new WriteRounds(options.defer, (ms, task) => {
-    const timer = options.fork(Effect.map(Effect.sleep(ms), task))
+  const defer = afterInput(options.defer, () => monotonicMs(clock))
+  const rounds = new WriteRounds(defer, (ms, task) => {
+    const timer = options.fork(Effect.map(Effect.sleep(ms), () => defer(task)))
     return () => timer.interruptUnsafe()
   })
 
@@ -102,11 +107,12 @@ export const makeStores = Effect.fnUntraced(function* (
       reconnectBackoffMaxMs: 1_000,
       keepaliveMs: KEEPALIVE_MS,
       keepaliveTimeoutMs: KEEPALIVE_TIMEOUT_MS,
+      awaitedMs: () => options.awaitedMs(storeId),
       keepsProcess: options.keepsProcess
     })
     const channels: Array<GrpcChannel> = []
     for (let i = 0; i < options.connectionsPerStore; i++) channels.push(yield* Scope.provide(openChannel, own))
-    const links = new StoreLinks({ storeId, address }, channels, { ...options, openChannel, rounds })
+    const links = new StoreLinks({ storeId, address }, channels, { ...options, defer, openChannel, rounds })
     // Finalizers run in reverse order: fail all requests of the lanes before the channels cancel their streams.
     yield* Scope.addFinalizer(
       own,

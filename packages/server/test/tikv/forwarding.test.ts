@@ -1,8 +1,11 @@
 /** A store forwards calls with the header `tikv-forwarded-host`: only to stores of its cluster, and only what the caller may do. */
+
 import { expect, test } from "bun:test"
-import { GrpcCode, type GrpcError } from "@reefkv/grpc"
+import { GrpcCode, type GrpcError, makeGrpcChannel } from "@reefkv/grpc"
+import { drainOptions } from "@reefkv/grpc/internal"
 import { makeTokenKeys, readTokenKeys, signToken } from "@reefkv/grpc/tokens"
 import { cdcpb, encodeMemcomparable, kvrpcpb, PERMISSION_DENIED, services } from "@reefkv/wire"
+import { lastAcceptedIdIn } from "@reefkv/wire/internal"
 import { Deferred, Effect, Exit, Queue, Scope } from "effect"
 import { Clients } from "../../src/access/Clients.ts"
 import { makeForwardTargets } from "../../src/store/tikv/index.ts"
@@ -129,3 +132,24 @@ test("nothing is sent to an address that no store of the cluster has", () =>
       expect([leader.tikv.counters().size, yield* atLeader("shop/a")]).toEqual([0, ""])
     })
   ))
+
+test.each(["direct", "forwarded"])("a store that stops names its last command, and runs no later one (%s)", (way) =>
+  run(
+    Effect.gen(function* () {
+      const { forwarded, leader, proxy, put, stopLeader } = yield* open
+      const seen = yield* Queue.unbounded()
+      const offer = (one) => void Queue.offerUnsafe(seen, one)
+      const channel = yield* makeGrpcChannel((way === "direct" ? leader : proxy).channel.address)
+      const headers = { ...(way === "forwarded" && forwarded.headers), ...drainOptions.headers }
+      const stream = channel.bidi(services.Tikv.methods.BatchCommands, { message: offer, ended: offer }, { headers })
+      const requests = [{ cmd: { case: "rawPut", value: put("shop/a") } }]
+      stream.write({ requests, requestIds: [7], clientSendTimeNs: 0n })
+      expect((yield* Queue.take(seen)).requestIds).toEqual([7])
+      yield* Effect.forkScoped(Effect.uninterruptible(stopLeader))
+      expect(lastAcceptedIdIn(yield* Queue.take(seen))).toBe(7)
+      stream.write({ requests, requestIds: [8], clientSendTimeNs: 0n })
+      stream.end()
+      expect((yield* Queue.take(seen)).code).toBe(GrpcCode.unavailable)
+    })
+  )
+)

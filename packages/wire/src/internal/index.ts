@@ -1,4 +1,5 @@
 export { ChurnMap, ChurnSet } from "../churn.ts"
+export { drainNotice, lastAcceptedIdIn } from "../drainNotice.ts"
 export type { KvErrorReason } from "../errors/KvErrorReason.ts"
 export { FORWARDED_HOST_HEADER } from "../forwarding.ts"
 export { firstNotBelow } from "../keys/firstNotBelow.ts"

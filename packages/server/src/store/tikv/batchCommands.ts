@@ -7,8 +7,8 @@
  * answered) → ended. If the client does not read its replies, or has too many commands in flight, the remaining
  * commands wait in the backlog and the stream is paused. If the client cancels the stream, later replies are dropped.
  *
- * When the client's token expires, the stream drains too. So a command without a reply was never started, and the client can send
- * it again with a new token, whatever it is.
+ * When the client's token expires, the stream drains too. Our own client is told the last accepted command (drainNotice.ts), so it
+ * can send the later ones again, whatever they are.
  *
  * Source: wire contract 4.1; tikv `src/server/service/kv.rs` (`batch_commands`).
  */
@@ -23,8 +23,10 @@ import {
   RECEIVE_BYTES_MAX,
   type Sink
 } from "@reefkv/grpc"
+import { drainHeader } from "@reefkv/grpc/internal"
 import type { BatchReply, BatchRequest } from "@reefkv/storage"
 import { type kvrpcpb, replyBytes, requestBytes, services, type tikvpb } from "@reefkv/wire"
+import { drainNotice } from "@reefkv/wire/internal"
 import type { Client } from "../../access/Client.ts"
 import { contextOf, runCommand } from "./commands.ts"
 import { ForwardedCommands } from "./forwarding/ForwardedCommands.ts"
@@ -77,6 +79,9 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
   /** False while the transport's buffer is full. */
   private hasRoom = true
   private ended = false
+  private isHalfClosed = false
+  private lastAcceptedId = 0
+  private readonly wantsNotice: boolean
   /** What the client knows about this store's health. */
   private feedbackScore = 1
   private feedbackSentMs = 0
@@ -91,13 +96,22 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
     this.sink = sink
     this.flow = flow
     this.call = call
+    this.wantsNotice = call.metadata(drainHeader) !== undefined
     const target = calls.forwardTargetOf(call)
     if (typeof target === "string") this.fail(target, GrpcCode.unavailable)
-    else this.forwarded = target && new ForwardedCommands(calls, target, (why) => this.fail(why, GrpcCode.unavailable))
+    else if (target !== undefined) {
+      this.forwarded = new ForwardedCommands(calls, target, {
+        onNotice: this.wantsNotice ? (id) => this.sink.write(drainNotice(id)) : undefined,
+        onEnded: (why) => {
+          this.flush()
+          this.fail(why, GrpcCode.unavailable)
+        }
+      })
+    }
   }
 
   message(frame: tikvpb.BatchCommandsRequest): void {
-    if (this.ended) return
+    if (this.ended || this.ending !== undefined) return
     const client = this.calls.parts.clients?.of(this.call)
     if (typeof client === "string") {
       this.drain(GrpcCode.unauthenticated, client)
@@ -109,6 +123,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
       return
     }
     this.calls.count("BatchCommands")
+    this.lastAcceptedId = requestIds.at(-1) ?? this.lastAcceptedId
     this.inFlight += requests.length
     this.backlog.push({ frame, arrivedMs: this.calls.times.arrived(), client, next: 0 })
     this.startCommands()
@@ -167,11 +182,12 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
 
   /** A command that is too large is refused here. */
   private forward(to: ForwardedCommands, id: number, bytes: number, command: BatchRequest, client: Client | undefined) {
-    return bytes <= RECEIVE_BYTES_MAX && to.run(command, client, (reply) => this.respond(id, bytes, reply))
+    return bytes <= RECEIVE_BYTES_MAX && to.run(id, command, client, (reply) => this.respond(id, bytes, reply))
   }
 
   halfClosed(): void {
-    this.ending = () => this.sink.end()
+    this.isHalfClosed = true
+    this.ending ??= () => this.sink.end()
     this.endIfDone()
   }
 
@@ -182,8 +198,11 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
   /** Ends the stream once all accepted commands are answered. */
   private drain(code: number, why: string): void {
     this.ending = () => this.sink.fail(code, why)
-    this.flow.pause()
-    this.paused = true
+    if (this.wantsNotice) {
+      this.sink.write(drainNotice(this.lastAcceptedId))
+      // Further commands are discarded. The client's half-close comes behind them.
+      this.flow.resume()
+    } else this.flow.pause()
     this.endIfDone()
   }
 
@@ -285,6 +304,7 @@ class BatchStream implements Inbound<tikvpb.BatchCommandsRequest> {
 
   private endIfDone(): void {
     if (this.ending === undefined || this.ended || this.inFlight > 0) return
+    if (this.wantsNotice && !this.isHalfClosed) return
     this.ended = true
     this.ending()
     this.forwarded?.close()

@@ -47,11 +47,11 @@ export const makeForwardTargets = Effect.fnUntraced(function* (
       const fiber = fork(
         Effect.match(channel.unary(method, request), {
           onSuccess: (response) => reply.send(response),
-          onFailure: (error) => reply.fail(GrpcCode.unavailable, failure(error))
+          onFailure: (error) => reply.fail(GrpcCode.unavailable, failure(error), error.notStarted)
         })
       )
-      // The client cancels its call at its deadline.
-      return { cancelled: () => fiber.interruptUnsafe() }
+      // The client cancels its call at its deadline. A server that stops waits for the reply.
+      return { cancelled: () => fiber.interruptUnsafe(), stopping: () => {} }
     }
     const target = { bidi: channel.bidi, unary, failure, scope }
     targets.set(address, target)
