@@ -1,8 +1,8 @@
-/** The log of a continuous backup has no raw writes, so they must cause a base. */
+/** The log of a continuous backup has no raw writes, so they must cause a raw copy. */
 import { expect, test } from "bun:test"
 import { restoreAt } from "@reefkv/backup/internal"
 import { Effect, Stream } from "effect"
-import { baseFolders, gated, inWorld, openStore, startWriter, until, viewOf } from "./writerWorld.ts"
+import { baseFolders, gated, inWorld, namesIn, openStore, startWriter, until, viewOf } from "./writerWorld.ts"
 
 const rawKeysIn = Effect.fnUntraced(function* (archive) {
   const { endpoint, raw } = yield* openStore()
@@ -10,8 +10,10 @@ const rawKeysIn = Effect.fnUntraced(function* (archive) {
   return (yield* Stream.runCollect(raw.scan())).map(([key, value]) => `${Buffer.from(key)}=${Buffer.from(value)}`)
 }, Effect.scoped)
 
+const rawCopies = (archive) => namesIn(archive, "base/").filter((name) => /raw\/\d+\/manifest/.test(name)).length
+
 test(
-  "a flush writes a base if raw keys have changed, also while no writer ran, and otherwise writes none",
+  "a flush writes a raw copy if raw keys have changed, also while no writer ran, and otherwise writes none",
   inWorld(function* ({ archive, store }) {
     const first = yield* startWriter(store, archive)
     yield* first.flush
@@ -23,7 +25,8 @@ test(
     yield* store.write({ a: "1" })
     yield* first.flush
     yield* first.close
-    expect(baseFolders(archive)).toBe(3)
+    expect([baseFolders(archive), rawCopies(archive)]).toEqual([1, 2])
+    expect(namesIn(archive, "base/").filter((name) => name.endsWith(".txn"))).toHaveLength(1)
     yield* store.raw.delete("r")
     yield* (yield* startWriter(store, archive)).flush
     expect(yield* rawKeysIn(archive)).toEqual([])
@@ -37,20 +40,20 @@ test(
     yield* store.endpoint.records.set("restore", "{}")
     yield* store.raw.put("r", "restored")
     yield* Effect.sleep(60_000)
-    expect(baseFolders(archive)).toBe(1)
+    expect(rawCopies(archive)).toBe(0)
     yield* store.endpoint.records.set("restore", undefined)
     yield* Effect.sleep(16_000)
     expect(yield* rawKeysIn(archive)).toEqual(["r=restored"])
     yield* store.raw.put("r", "later")
     yield* skip(300_000)
-    expect(baseFolders(archive)).toBe(2)
+    expect(rawCopies(archive)).toBe(1)
     yield* skip(75_000)
     expect(yield* rawKeysIn(archive)).toEqual(["r=later"])
   })
 )
 
 test(
-  "a flush does not end before the base with its raw keys, and the status says so",
+  "a flush does not end before the copy of its raw keys, and the status says so",
   inWorld(function* ({ archive, store }) {
     let isSlow = false
     const slow = gated(archive, (name) => isSlow && name.startsWith("base/"))

@@ -95,7 +95,7 @@ class LogReader {
       const object = Result.getOrUndefined(found)?.[0]
       if (object !== undefined && (object.run === before?.run || object.sha256 === this.last.sha256)) return [object]
       // The object may have been merged since the last list. A stale writer can then have left the first object of its run under
-      // the free name (writer/LogMerger.ts).
+      // the free name (writer/mergeBlock.ts).
       yield* this.list(number)
       if (this.placeOf(number).isMerged) continue
       const lost = this.merged?.find(({ first }) => first <= number)

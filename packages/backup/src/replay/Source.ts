@@ -2,6 +2,7 @@
 import { type Archive, type ArchiveError, within } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
+import { rawTimestampOf, withRawKeysOf } from "../base/rawCopies.ts"
 import { type Base, checkBase, damageError, findDamagedFiles, readBase } from "../base/readBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import { plural } from "../common/units.ts"
@@ -74,7 +75,13 @@ export const readAnnouncedBase = Effect.fnUntraced(function* (archive: Archive, 
   })
 })
 
-export const baseOf = (source: Source) => inBase(source, readAnnouncedBase(source.archive, source.base))
+export const baseOf = (source: Source) =>
+  inBase(
+    source,
+    Effect.flatMap(readAnnouncedBase(source.archive, source.base), (base) =>
+      withRawKeysOf(base, rawTimestampOf(source.base, source.target))
+    )
+  )
 
 export const checkBaseOf = (source: Source, base: Base, onProgress: OnProgress) =>
   inBase(source, checkBase(base, progressOfStep("check-base", onProgress)))

@@ -2,15 +2,18 @@
  * Decides when a base is due, and writes it beside the log. A base is due
  *
  * - if the log continues no base, as at the first start and after a gap;
- * - if raw keys have changed (RawKeys.ts);
+ * - if a restored database cannot build on the newest base;
  * - if the log has outgrown the last base, because a restore would then spend most of its time on the log;
  * - once a day. If the log has no change, the base is first only computed: etcd's keys can have changed, which the log does not have.
+ *
+ * If only raw keys have changed (RawKeys.ts), it writes a raw copy in the same way (base/rawCopies.ts).
  */
 import { type Archive, within } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import { Cause, Effect, type Scope } from "effect"
 import { type Manifest, readManifest, sha256Of } from "../base/Manifest.ts"
-import { writeBase } from "../base/writeBase.ts"
+import { rawCopyPrefix } from "../base/rawCopies.ts"
+import { type WriteBaseOptions, writeBase } from "../base/writeBase.ts"
 import { BackupError, messageOf } from "../common/BackupError.ts"
 import { bytesText, plural } from "../common/units.ts"
 import { isDamage } from "../log/findTimeline.ts"
@@ -20,6 +23,7 @@ import { abandonable } from "./abandonable.ts"
 import type { LogAppender, WriterParts } from "./LogAppender.ts"
 import { isPresent } from "./losses.ts"
 import { makeSink } from "./makeSink.ts"
+import { damagedBaseName } from "./marks.ts"
 import { RawKeys } from "./RawKeys.ts"
 import { deleteBase } from "./retention.ts"
 import { isFinal, type WriterError } from "./WriterError.ts"
@@ -39,7 +43,14 @@ const silenceMsMax = 2 * 60_000
 /** Regions at the same time. The store's own work comes first. */
 const jobs = 1
 
+interface Need {
+  readonly unlessSameAs?: string
+  /** A raw copy for this base is enough. */
+  readonly rawCopyFor?: BaseEntry
+}
+
 interface Finished {
+  /** After a raw copy, it replaces the newest entry of the catalog. */
   readonly entry: BaseEntry
   /** The bytes of the log when the base began. */
   readonly logBytes: number
@@ -57,17 +68,16 @@ export class BaseSchedule {
   hasNews = false
   private readonly parts: WriterParts
   private readonly log: LogAppender
-  private isForced: boolean
+  private isForced = false
   private finished: Finished | undefined
   private notBeforeMs = 0
   private compareAtMs: number
   /** Undefined unless the log has a current base whose manifest can be read. */
   private rawKeys: RawKeys | undefined
 
-  constructor(parts: WriterParts, log: LogAppender, options: { readonly isForced: boolean }) {
+  constructor(parts: WriterParts, log: LogAppender) {
     this.parts = parts
     this.log = log
-    this.isForced = options.isForced
     this.compareAtMs = parts.state.nowMs() + compareAfterMs
   }
 
@@ -81,6 +91,7 @@ export class BaseSchedule {
   readonly catalogWith = Effect.fnUntraced({ self: this }, function* ({ entry }: Finished) {
     const { archive, state } = this.parts
     const { bases } = this.log
+    if (entry.raw !== undefined) return bases.with(-1, entry)
     let first = 0
     for (const base of bases) {
       if (yield* state.retrying("log", isPresent(archive, base), isFinal)) break
@@ -94,18 +105,33 @@ export class BaseSchedule {
   })
 
   /** Call it once, before `maybeStart`. */
-  readonly readCurrentBase = Effect.fnUntraced({ self: this }, function* () {
-    const { archive, endpoint, state } = this.parts
-    const base = this.log.currentBase
-    if (base === undefined) return
-    const read = readManifest(within(archive, basePrefix(base.timestamp)))
-    const layer = yield* state.retrying(
-      "log",
-      Effect.catchIf(read, isDamage, () => Effect.undefined),
-      isFinal
-    )
-    this.rawKeys = layer && new RawKeys(endpoint, layer.manifest)
-  })
+  readonly readCurrentBase = Effect.fnUntraced(
+    { self: this },
+    function* ({ isRestored }: { readonly isRestored: boolean }) {
+      const { archive, endpoint, state } = this.parts
+      const base = this.log.currentBase
+      if (base === undefined) return
+      const read = (folder: string) =>
+        state.retrying(
+          "log",
+          Effect.catchIf(
+            readManifest(within(archive, basePrefix(base.timestamp) + folder)),
+            isDamage,
+            () => Effect.undefined
+          ),
+          isFinal
+        )
+      const own = yield* read("")
+      if (own === undefined) return
+      const copy = base.raw?.at(-1)
+      const layer = copy === undefined ? own : yield* read(rawCopyPrefix(copy))
+      this.rawKeys = layer && new RawKeys(endpoint, layer.manifest, base)
+      const { apiVersion, keyspace } = endpoint.data.form
+      const hasOtherForm = own.manifest.apiVersion !== apiVersion || own.manifest.keyspace !== keyspace?.name
+      const damaged = yield* state.retrying("log", endpoint.records.get(damagedBaseName(this.log.last.log)), isFinal)
+      this.isForced = (isRestored && hasOtherForm) || damaged === String(base.timestamp)
+    }
+  )
 
   /** True if the current base is enough for this flush. */
   hasBaseFor(flush: Flush): boolean {
@@ -122,15 +148,14 @@ export class BaseSchedule {
     this.finished = undefined
     this.log.runningBaseTs = undefined
     this.isForced = false
-    this.rawKeys = new RawKeys(endpoint, manifest)
+    this.rawKeys = new RawKeys(endpoint, manifest, entry)
     state.hasUnsentRawKeys = false
     // A flush may need a comparison with this base.
     this.hasNews ||= [...state.flushes].some((flush) => !this.hasBaseFor(flush))
     const notes = (manifest.leftOut ?? []).map((text) => `. Left out: ${text}`).join("")
-    state.emit(
-      "base",
-      `a base of ${plural(entry.items, "key")} (${bytesText(entry.bytes)}) is in ${archive.name}${notes}`
-    )
+    const sumOf = (field: "items" | "bytes") => manifest.files.reduce((sum, file) => sum + file[field], 0)
+    const what = `${entry.raw === undefined ? "a base" : "a raw copy"} of ${plural(sumOf("items"), "key")}`
+    state.emit("base", `${what} (${bytesText(sumOf("bytes"))}) is in ${archive.name}${notes}`)
   }
 
   /** `ts` must be above the `to` of the last object. Closing the scope gives the base up. */
@@ -140,7 +165,7 @@ export class BaseSchedule {
     if (need === undefined) return this.maybeCompare(ts)
     log.runningBaseTs = ts
     const { logBytes, number } = log.last
-    const work = this.take(ts, { firstLog: number + 1, logBytes, unlessSameAs: need.unlessSameAs })
+    const work = this.take(ts, { firstLog: number + 1, logBytes, ...need })
     return Effect.andThen(Effect.forkScoped(abandonable(work)), this.maybeCompare(ts))
   }
 
@@ -158,19 +183,20 @@ export class BaseSchedule {
     return Effect.asVoid(Effect.forkScoped(Effect.map(rawKeys.compare(ts, neededTs), onEnd)))
   }
 
-  private needAt(nowMs: number): { readonly unlessSameAs?: string } | undefined {
+  private needAt(nowMs: number): Need | undefined {
     const { baseLogBytes, currentBase, last } = this.log
     if (nowMs < this.notBeforeMs) return undefined
-    if (currentBase === undefined || this.isForced || this.rawKeys?.hasChanged !== false) return {}
+    if (currentBase === undefined || this.isForced || this.rawKeys === undefined) return {}
     const ageMs = nowMs - physicalMsOf(currentBase.timestamp)
     const grown = last.logBytes - baseLogBytes
     if (ageMs >= baseEveryMsMin && grown > Math.max(logBytesMin, currentBase.bytes)) return {}
-    if (ageMs < (this.parts.state.options.baseEveryMs ?? dayMs)) return undefined
-    if (grown > 0) return {}
+    const forRawKeys = this.rawKeys.hasChanged ? { rawCopyFor: currentBase } : undefined
+    if (ageMs < (this.parts.state.options.baseEveryMs ?? dayMs)) return forRawKeys
+    if (grown > 0 || forRawKeys !== undefined) return {}
     return nowMs < this.compareAtMs ? undefined : { unlessSameAs: currentBase.content }
   }
 
-  private write(archive: Archive, timestamp: bigint) {
+  private write(archive: Archive, timestamp: bigint, form: Pick<WriteBaseOptions, "isCompressed" | "isRawCopy"> = {}) {
     const { endpoint, state } = this.parts
     let furthest = { done: 0, atMs: state.nowMs() }
     let activeAtMs = state.nowMs()
@@ -195,7 +221,7 @@ export class BaseSchedule {
       const written = yield* writeBase(endpoint, archive, {
         timestamp,
         jobs,
-        isCompressed: true,
+        ...form,
         progress: { show, end: () => {} }
       })
       const manifest = (yield* readManifest(archive))?.manifest
@@ -209,10 +235,12 @@ export class BaseSchedule {
 
   private take(
     timestamp: bigint,
-    plan: { readonly firstLog: number; readonly logBytes: number; readonly unlessSameAs: string | undefined }
+    plan: Need & { readonly firstLog: number; readonly logBytes: number }
   ): Effect.Effect<void> {
     const { archive, state } = this.parts
-    const { firstLog, logBytes, unlessSameAs } = plan
+    const { firstLog, rawCopyFor: base, unlessSameAs } = plan
+    const logBytes = base === undefined ? plan.logBytes : this.log.baseLogBytes
+    const prefix = base === undefined ? basePrefix(timestamp) : basePrefix(base.timestamp) + rawCopyPrefix(timestamp)
     const work = Effect.gen({ self: this }, function* () {
       if (
         unlessSameAs !== undefined &&
@@ -222,9 +250,13 @@ export class BaseSchedule {
         this.log.runningBaseTs = undefined
         return
       }
-      const folder = within(archive, basePrefix(timestamp))
-      const { bytes, content, endTs, items, manifest, sha256 } = yield* this.write(folder, timestamp)
-      this.finished = { entry: { timestamp, sha256, content, firstLog, bytes, items }, logBytes, endTs, manifest }
+      const written = yield* this.write(within(archive, prefix), timestamp, { isCompressed: true, isRawCopy: !!base })
+      const { bytes, content, endTs, items, manifest, sha256 } = written
+      const entry =
+        base === undefined
+          ? { timestamp, sha256, content, firstLog, bytes, items }
+          : { ...base, raw: [...(base.raw ?? []), timestamp] }
+      this.finished = { entry, logBytes, endTs, manifest }
       this.hasNews = true
       state.wake()
     })
@@ -234,7 +266,7 @@ export class BaseSchedule {
       this.notBeforeMs = state.nowMs() + failedPauseMs
       state.onFailure("base", `the base could not be written: ${messageOf(Cause.squash(cause))}`)
       // Repeated attempts would otherwise fill the archive. If this fails too, the sweep after the next base deletes the files.
-      return Effect.catch(deleteBase(archive, timestamp), ({ message }) =>
+      return Effect.catch(deleteBase(archive, prefix), ({ message }) =>
         Effect.logDebug(`the files of an unfinished base were not deleted: ${message}`)
       )
     })

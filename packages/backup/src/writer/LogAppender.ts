@@ -8,14 +8,15 @@
  * A name can also be free because the object was deleted. Writer A freezes before it creates object 8. Writer B takes over, and
  * weeks later its retention deletes the objects up to 500. A wakes and creates 8. So a run checks at intervals, and after every
  * pause, that the object before its newest one exists and that none follows. Readers never look below the oldest base.
+ * mergeBlock.ts explains why the names that a merge frees let no writer in.
  */
 import type { Archive } from "@reefkv/archive/internal"
 import { Clock, Effect, Stream } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { type BaseEntry, encodedBytesOf, encodeLogObject, type LogChange, type LogHead } from "../log/LogObject.ts"
-import { listNumbers, logName, readLogObject } from "../log/readLog.ts"
+import { findMissing, listNumbers, logName, readLogObject } from "../log/readLog.ts"
 import { currentBaseOf, type Timeline } from "../log/Timeline.ts"
-import { checkTimeline } from "./losses.ts"
+import { checkTimeline, looksIntact } from "./losses.ts"
 import { claimOf, forgetLog, readMarks, restoredName } from "./marks.ts"
 import { Fenced, isFinal, type WriterError } from "./WriterError.ts"
 import type { WriterState } from "./WriterState.ts"
@@ -25,6 +26,9 @@ export const objectBytesMax = 4 * 1_048_576
 const checkEveryMs = 10 * 60_000
 /** While objects are written, the run looks for missing ones at this interval. */
 const verifyEveryMs = 5_000
+/** Lists find every missing object, but each costs as much as an upload. They are due after either of these. */
+const listEveryObjects = 150
+const listEveryMs = 3_600_000
 
 export interface WriterParts {
   readonly endpoint: BackupEndpoint
@@ -56,6 +60,7 @@ export class LogAppender implements Timeline {
   /** The claims of earlier runs, if the archive has lost objects. They can be above the end of its log. */
   private claimsBeforeDamage: ReadonlyArray<string> | undefined
   private verified: { readonly number: number; readonly atMs: number }
+  private listed: { readonly number: number; readonly atMs: number }
   private checkedAt: { readonly wallMs: number; readonly monotonicMs: number } | undefined
 
   constructor(parts: WriterParts, run: string, { bases, last }: Timeline, untilTs: bigint) {
@@ -67,6 +72,7 @@ export class LogAppender implements Timeline {
     this.baseLogBytes = last.baseLogBytes
     this.damagedAt = last.damagedAt
     this.verified = { number: last.number, atMs: parts.state.monotonicMs() }
+    this.listed = this.verified
   }
 
   /** True once this run has created an object. All earlier runs are then fenced. */
@@ -94,13 +100,15 @@ export class LogAppender implements Timeline {
   readonly verify = Effect.fnUntraced({ self: this }, function* ({ isThorough }: { readonly isThorough: boolean }) {
     const { archive, state } = this.parts
     const { number } = this.last
-    const found = yield* state.retrying(
-      "log",
-      checkTimeline(archive, this, isThorough ? 0 : this.verified.number),
-      isFinal
-    )
-    if (found === "continued") return yield* this.lost(number + 1)
-    if (found === "damaged") return yield* this.damaged()
+    const { listed, verified } = this
+    const isListDue = number - listed.number >= listEveryObjects || state.monotonicMs() - listed.atMs >= listEveryMs
+    const look = looksIntact(archive, this, verified.number)
+    if (isThorough || isListDue || !(yield* state.retrying("log", look, isFinal))) {
+      const found = yield* state.retrying("log", checkTimeline(archive, this, isThorough ? 0 : listed.number), isFinal)
+      if (found === "continued") return yield* this.lost(number + 1)
+      if (found === "damaged") return yield* this.damaged()
+      this.listed = { number, atMs: state.monotonicMs() }
+    }
     this.verified = { number, atMs: state.monotonicMs() }
   })
 
@@ -192,7 +200,9 @@ export class LogAppender implements Timeline {
     const ageMs = checkedAt && Math.max(now.wallMs - checkedAt.wallMs, now.monotonicMs - checkedAt.monotonicMs)
     if (ageMs !== undefined && ageMs < Math.min(checkEveryMs, state.options.keepMs)) return
     const found = yield* Stream.runCollect(Stream.take(listNumbers(archive, Math.max(0, number - 2)), 3))
-    const isStray = number > 1 && !found.includes(number - 1) && !found.includes(number + 1)
+    const isAlone = number > 1 && !found.includes(number - 1) && !found.includes(number + 1)
+    // Between merged neighbors, the object may be the fence against the run before.
+    const isStray = isAlone && (yield* findMissing(archive, number - 1, number - 1)) < number
     // The object would otherwise look like the end of a damaged log, if the whole archive was deleted.
     // Without the right to delete, the next run treats it as that.
     if (isStray)

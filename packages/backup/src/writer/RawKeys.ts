@@ -1,5 +1,5 @@
 /**
- * Tells whether the raw keys still equal those of one base. The log has no raw writes, so the writer reads the raw keys and compares
+ * Tells whether the raw keys still equal those of one base or raw copy. The log has no raw writes, so the writer reads the raw keys and compares
  * their checksums with the base's manifest. That costs a write nothing, and also finds the writes of programs without a writer.
  * A store answers without a scan for a region that has had no write since the last comparison.
  */
@@ -15,9 +15,10 @@ import { everything, firstItem } from "../common/pages.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import type { KindData } from "../endpoint/clusterData.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"
+import type { BaseEntry } from "../log/LogObject.ts"
 import { makeSink } from "./makeSink.ts"
 
-/** Changed raw keys cause a base after this time. For a large base it is longer, so that they cause at most `bytesPerHourMax`. */
+/** Changed raw keys cause a raw copy after this time. For a large copy it is longer, so that they cause at most `bytesPerHourMax`. */
 const compareEveryMsMin = 10 * 60_000
 const bytesPerHourMax = 64 * 1_048_576
 /** An empty database can be the target of a restore, whose raw keys should not wait. */
@@ -34,15 +35,15 @@ export class RawKeys {
   private comparedTs: bigint
   private isComparing = false
 
-  constructor(endpoint: BackupEndpoint, { cluster, files, timestamp }: Manifest) {
+  constructor(endpoint: BackupEndpoint, { cluster, files, timestamp }: Manifest, base: BaseEntry) {
     this.endpoint = endpoint
     this.files = files.filter(({ kind }) => isRaw(kind))
     this.sentTs = BigInt(timestamp)
     this.comparedTs = this.sentTs
     // A restored database has other regions, whose ids and indexes can be the same by chance.
     if (cluster === String(endpoint.clusterId)) for (const file of this.files) this.marks.set(file, file.mark)
-    const hours = files.reduce((sum, { bytes }) => sum + bytes, 0) / bytesPerHourMax
-    const isEmpty = files.every(({ items }) => items === 0)
+    const hours = files.reduce((sum, { bytes, kind }) => sum + (kind === "txn" ? 0 : bytes), 0) / bytesPerHourMax
+    const isEmpty = base.items === 0 && base.raw === undefined
     this.everyMs = isEmpty ? compareEmptyEveryMs : Math.max(compareEveryMsMin, hours * 3_600_000)
   }
 

@@ -10,12 +10,18 @@ const firstPauseMs = 200
 const pauseMsMax = 10_000
 /** A step of the log that takes longer is reported. A network volume whose server is away can hang without an error. */
 const silenceMsMax = 60_000
+/** A flush gives a merge this much time. Otherwise the log of containers with short lives would never be merged. */
+const mergeWaitMsMax = 2_000
 
 export interface WriterOptions {
   /** For how long a time stays restorable. */
   readonly keepMs: number
   /** The age at which a base gets a successor. The default is a day, which is too long for the simulator. */
   readonly baseEveryMs?: number
+  /** The size of a block of the log that is merged, at most `mergedObjectsMax`. The simulator needs a small one. */
+  readonly objectsPerMerge?: number
+  /** The time between two objects of the log, unless one is full. */
+  readonly intervalMs?: number | undefined
   /** Called when the state, the problem or the restorable times have changed. */
   readonly onStatus?: (status: BackupStatus) => void
   readonly onEvent?: (event: WriterEvent) => void
@@ -23,7 +29,7 @@ export interface WriterOptions {
 }
 
 /** The parts of the writer that fail and recover independently, the most important first. */
-const tasks = ["log", "feed", "base", "hold", "retention"] as const
+const tasks = ["log", "feed", "base", "hold", "retention", "merge"] as const
 export type Task = (typeof tasks)[number]
 
 export interface Flush {
@@ -38,6 +44,8 @@ export class WriterState {
   /** The time of the oldest commit that the log does not have, as far as the writer knows. */
   behindSinceMs: number | undefined
   hasUnsentRawKeys = false
+  /** True while a merge is due, and the current run has finished none. */
+  owesMerge = (): boolean => false
   private readonly to: string
   private readonly clock: Clock.Clock
   private readonly problems = new Map<Task, string>()
@@ -132,9 +140,10 @@ export class WriterState {
     this.flushes.add(flush)
     this.flushCalls++
     this.wake()
-    return Effect.ensuring(
-      Deferred.await(flush.done),
-      Effect.sync(() => this.flushes.delete(flush))
+    const limitMs = this.monotonicMs() + mergeWaitMsMax
+    return Deferred.await(flush.done).pipe(
+      Effect.ensuring(Effect.sync(() => this.flushes.delete(flush))),
+      Effect.flatMap(() => this.waitUntil(() => !this.owesMerge(), limitMs - this.monotonicMs()))
     )
   })
 

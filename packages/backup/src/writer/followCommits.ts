@@ -4,6 +4,7 @@
  */
 import { KvError } from "@reefkv/client"
 import { physicalMsOf } from "@reefkv/wire"
+import { backupIntervalMs } from "@reefkv/wire/internal/backupReport"
 import { Deferred, Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import { BaseSchedule } from "./BaseSchedule.ts"
@@ -12,8 +13,6 @@ import { type LogAppender, objectBytesMax, type WriterParts } from "./LogAppende
 import { keptBases } from "./retention.ts"
 import { isFinal, type WriterError } from "./WriterError.ts"
 
-/** Between two objects, unless one is full. The rest of a second is left for the upload. */
-const objectEveryMs = 750
 /** Between two rounds of an idle database. */
 const idleRoundMs = 15_000
 /** A round waits this long for the stores. It then sends the commits that are complete. */
@@ -25,13 +24,14 @@ export const newTimestamp = ({ endpoint, state }: WriterParts): Effect.Effect<bi
   Effect.tap(state.retrying("log", endpoint.data.timestamp, isFinal), (ts) => Effect.sync(() => state.onTimestamp(ts)))
 
 /** Fails with KvError `too-old` if the log cannot be continued without a gap. */
-export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, log: LogAppender, needsBase: boolean) {
+export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, log: LogAppender, isRestored: boolean) {
   const { endpoint, state } = parts
+  const { intervalMs = backupIntervalMs.default } = state.options
   const { openCommitFeed } = endpoint.data
   if (openCommitFeed === undefined) return yield* new BackupError({ message: "this client has no feed of commits" })
   const feed = yield* openCommitFeed(log.untilTs, state.wake)
-  const schedule = new BaseSchedule(parts, log, { isForced: needsBase })
-  yield* schedule.readCurrentBase()
+  const schedule = new BaseSchedule(parts, log)
+  yield* schedule.readCurrentBase({ isRestored })
   yield* Effect.addFinalizer(() =>
     Effect.sync(() => {
       log.runningBaseTs = undefined
@@ -96,9 +96,11 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
     }
     if (isCurrent) {
       yield* state.waitUntil(() => isUrgent() || feed.waitingBytes() > 0, Math.min(idleRoundMs, log.verifyInMs))
-      if (feed.waitingBytes() > 0) state.behindSinceMs ??= state.nowMs()
-      const hasObject = (): boolean => feed.waitingBytes() >= objectBytesMax
-      yield* state.waitUntil(() => isUrgent() || hasObject(), sentMs + objectEveryMs - state.monotonicMs())
+      if (feed.waitingBytes() > 0) {
+        state.behindSinceMs ??= state.nowMs()
+        const hasObject = (): boolean => feed.waitingBytes() >= objectBytesMax
+        yield* state.waitUntil(() => isUrgent() || hasObject(), sentMs + intervalMs - state.monotonicMs())
+      }
     }
     if (hasAdvanced) readingSinceMs = state.monotonicMs()
   }

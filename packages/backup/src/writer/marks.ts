@@ -36,6 +36,8 @@ export type Position = typeof Position.Type
 const runsPrefix = (log: string): string => `log/${log}/run/`
 const positionName = (log: string): string => `log/${log}/position`
 export const restoredName = (log: string): string => `log/${log}/restored`
+/** The timestamp of the newest base, if a restore has found damage in it or in its log. The writer then takes a new base. */
+export const damagedBaseName = (log: string): string => `log/${log}/damaged-base`
 const idOf = ({ name }: Pick<Archive, "name">): string => createHash("sha256").update(name).digest("hex").slice(0, 16)
 
 export const claimOf = ({ log, number, run }: LogHead) => ({ name: runsPrefix(log) + run, text: String(number) })

@@ -8,8 +8,9 @@ import type { Archive, ArchiveError } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import type { BaseEntry } from "../log/LogObject.ts"
+import { listMerged, mergedName } from "../log/mergedObjects.ts"
 import { listNumbers, logName, readLogObject } from "../log/readLog.ts"
-import { basePrefix, basesPrefix } from "../log/Timeline.ts"
+import { basesPrefix } from "../log/Timeline.ts"
 import type { LogAppender } from "./LogAppender.ts"
 
 const deletesAtOnce = 8
@@ -25,11 +26,11 @@ export const keptBases = (bases: ReadonlyArray<BaseEntry>, nowMs: number, keepMs
 const deleteAll = (archive: Archive, names: Stream.Stream<string, ArchiveError>) =>
   Stream.runDrain(Stream.mapEffect(names, (name) => archive.delete(name), { concurrency: deletesAtOnce }))
 
-/** For a base that was given up, and that no catalog has. */
-export const deleteBase = (archive: Archive, timestamp: bigint) =>
+/** For a base or a raw copy that was given up, and that no catalog has. */
+export const deleteBase = (archive: Archive, prefix: string) =>
   deleteAll(
     archive,
-    Stream.map(archive.list(basePrefix(timestamp)), ({ name }) => name)
+    Stream.map(archive.list(prefix), ({ name }) => name)
   )
 
 /**
@@ -43,20 +44,21 @@ export const sweep = Effect.fnUntraced(function* (
 ) {
   // If the archive was emptied and begun again, the same names belong to another log.
   if ((yield* readLogObject(archive, last.number)).sha256 !== last.sha256) return
-  const needed = new Set([runningBaseTs, ...bases.map(({ timestamp }) => timestamp)])
+  const needed = new Set([runningBaseTs, ...bases.flatMap(({ raw = [], timestamp }) => [timestamp, ...raw])])
   // What a damaged archive still has may be the only copy of its time, so it stays for as long as any other time.
   const { damagedAt = 0n } = last
   const sparedUntil = physicalMsOf(damagedAt) > physicalMsOf(last.to) - keepMs ? damagedAt : 0n
   const isGarbage = (name: string): boolean => {
-    const digits = /^(\d+)\//.exec(name.slice(basesPrefix.length))?.[1]
-    if (digits === undefined) return false
-    const timestamp = BigInt(digits)
+    const [, base, rawCopy] = /^(\d+)\/(?:raw\/(\d+)\/)?/.exec(name.slice(basesPrefix.length)) ?? []
+    if (base === undefined) return false
+    const timestamp = BigInt(rawCopy ?? base)
     return timestamp >= sparedUntil && timestamp <= last.to && !needed.has(timestamp)
   }
   const files = Stream.map(archive.list(basesPrefix), ({ name }) => name).pipe(Stream.filter(isGarbage))
   const firstLog = sparedUntil > 0n ? 0 : (bases[0]?.firstLog ?? 0)
   const objects = Stream.takeWhile(listNumbers(archive, 0), (number) => number < firstLog).pipe(Stream.map(logName))
-  yield* deleteAll(archive, Stream.concat(files, objects))
+  const merged = Stream.takeWhile(listMerged(archive, 0), (range) => range.last < firstLog).pipe(Stream.map(mergedName))
+  yield* deleteAll(archive, files.pipe(Stream.concat(objects), Stream.concat(merged)))
   yield* Effect.catch(archive.removeUnfinished("", unfinishedMs), ({ message }) =>
     Effect.logWarning(`the backup could not remove unfinished uploads: ${message}`)
   )

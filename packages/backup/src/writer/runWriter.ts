@@ -4,7 +4,7 @@
  *
  *   join the archive ─▶ follow the commits, and write a base when one is due ──changes are lost──▶ record a gap ─▶ follow …
  *
- * Two more fibers renew the hold on old versions, and delete what retention has given up.
+ * Three more fibers renew the hold on old versions, merge the log, and delete what retention has given up.
  */
 import type { Archive } from "@reefkv/archive/internal"
 import { isRangeDeletion } from "@reefkv/client/internal"
@@ -15,6 +15,7 @@ import { abandonable } from "./abandonable.ts"
 import type { BackupStatus } from "./BackupStatus.ts"
 import { followCommits, newTimestamp } from "./followCommits.ts"
 import { joinArchive } from "./joinArchive.ts"
+import { keepMerging } from "./keepMerging.ts"
 import type { LogAppender, WriterParts } from "./LogAppender.ts"
 import { holdOf, positionAt, readMarks } from "./marks.ts"
 import { sweep } from "./retention.ts"
@@ -31,7 +32,7 @@ export interface Writer {
   readonly stopped: Effect.Effect<void>
   /**
    * Returns when the archive can restore all that had committed before the call. So it waits for a first base, and through an outage.
-   * For an embedded database it also waits for a base if raw keys have changed. It fails only if the writer has stopped.
+   * For an embedded database it also waits for a raw copy if raw keys have changed. It fails only if the writer has stopped.
    */
   readonly flush: Effect.Effect<void, BackupError>
 }
@@ -62,11 +63,12 @@ const renewHold = Effect.fnUntraced(function* (parts: WriterParts, currentLog: (
   }
 })
 
-/** Sweeps after the first object of the run, and after each change of the catalog. */
+/** Sweeps after the first object of the run, and whenever a base was added or removed. */
 const keepSweeping = Effect.fnUntraced(function* ({ archive, state }: WriterParts, log: LogAppender) {
-  for (let swept: LogAppender["bases"] | undefined; ; ) {
-    yield* state.waitUntil(() => log.hasWritten && log.bases !== swept, Number.POSITIVE_INFINITY)
-    swept = log.bases
+  const span = (): string => `${log.bases[0]?.timestamp}-${log.bases.at(-1)?.timestamp}`
+  for (let swept: string | undefined; ; ) {
+    yield* state.waitUntil(() => log.hasWritten && span() !== swept, Number.POSITIVE_INFINITY)
+    swept = span()
     const attempt = Effect.suspend(() => sweep(archive, log, state.options.keepMs))
     // Credentials that may only add objects are a protection that users choose. The writer then keeps everything.
     const allowed = Effect.catchIf(
@@ -124,7 +126,7 @@ const runOnce = Effect.fnUntraced(function* (parts: WriterParts, onJoined: (log:
       }
     }
   })
-  return yield* Effect.raceFirst(follow, keepSweeping(parts, log))
+  return yield* Effect.raceAllFirst([follow, keepSweeping(parts, log), keepMerging(parts, log)])
 })
 
 /** Ends only with an error that no further attempt can cure. */
@@ -140,6 +142,7 @@ const keepWriting = (parts: WriterParts): Effect.Effect<never, WriterError> => {
       )
       log = undefined
       state.onSuccess("base")
+      state.onSuccess("merge")
       const isOvertaken = error._tag === "Fenced" && error.reason === "overtaken"
       const isDamaged = error._tag === "Fenced" && error.reason === "damaged"
       if (isFinal(error) && !isOvertaken && !isDamaged) return yield* error

@@ -15,6 +15,8 @@ export interface BackupReport {
   readonly state: (typeof states)[number]
   /** Transactions that are older than this are in the archive. */
   readonly lag_ms: number
+  /** The option `interval`, if it is above its default. So much lag is intended. */
+  readonly interval_ms?: number | undefined
   /** Unix milliseconds, oldest first. */
   readonly restorable: ReadonlyArray<{ readonly from_ms: number; readonly until_ms: number }>
   readonly problem?: string | undefined
@@ -26,7 +28,11 @@ export interface BackupReport {
 
 /** A writer that has not reported for this long counts as stopped. It is longer than an election or a takeover. */
 export const backupSilentMs = 30_000
-/** A larger lag is a problem. */
+/** The option `interval`. The default leaves the rest of a second for the upload, and the alert BackupFarBehind allows the maximum. */
+export const backupIntervalMs = { min: 100, default: 750, max: 3_600_000 } as const
+export const isBackupInterval = (ms: number): boolean => ms >= backupIntervalMs.min && ms <= backupIntervalMs.max
+export const backupIntervalText = "a time from 100ms to 1h"
+/** A lag that exceeds the interval by more than this is a problem. */
 export const backupLagMsMax = 30_000
 /** A report has only the newest intervals. */
 export const backupIntervalsMax = 32
@@ -37,7 +43,8 @@ const textLengthMax = 2_000
 
 /** Returns undefined if the value is no report. Unknown fields are dropped, and long texts are cut. */
 export const parseBackupReport = (value: unknown): BackupReport | undefined => {
-  const { is_complete, lag_ms, problem, reported_ms, restorable, source, state, to, writer } = fieldsOf(value)
+  const { interval_ms, is_complete, lag_ms, problem, reported_ms, restorable, source, state, to, writer } =
+    fieldsOf(value)
   const known = states.find((one) => one === state)
   if (known === undefined || (source !== "option" && source !== "follow")) return undefined
   if (typeof to !== "string" || to === "" || to.length > textLengthMax || typeof writer !== "string") return undefined
@@ -53,6 +60,7 @@ export const parseBackupReport = (value: unknown): BackupReport | undefined => {
     writer: writer.slice(0, textLengthMax),
     state: known,
     lag_ms,
+    ...(isTime(interval_ms) && { interval_ms }),
     restorable: intervals,
     ...(typeof problem === "string" && { problem: problem.slice(0, textLengthMax) }),
     ...(is_complete === true && { is_complete }),
@@ -138,7 +146,7 @@ export const findBackupProblem = (report: BackupReport, place: "cluster" | "dire
       "New changes can be restored when the base is complete."
     )
   }
-  if (lag_ms <= backupLagMsMax) return undefined
+  if (lag_ms <= backupLagMsMax + (report.interval_ms ?? 0)) return undefined
   return stands(
     `the backup to ${to} ${behind}${because}`,
     "Check the speed of the archive, and look for a region without a leader or a transaction that stays open."

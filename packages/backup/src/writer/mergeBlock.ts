@@ -1,0 +1,107 @@
+/**
+ * Merges the small objects of one block of numbers. Each step can be repeated, also by two writers at once:
+ *
+ *   read the single objects ─▶ create a merged object ─▶ read it back ─▶ delete the single objects
+ *
+ * A deletion frees a name, and taken names are the fence between writers (LogAppender.ts). It still holds:
+ *
+ * 1. Writer A has created object 7, and freezes. Writer B creates 8 and many more. The first object of a run is never deleted, so A
+ *    finds 8 taken whenever it wakes.
+ * 2. Writer C has read the log up to 20, and freezes before its first object. It wakes and creates 21, which a merge has freed. A run
+ *    lists the log after its first object, so C finds the later objects and ends. Its object is a *stray*. A stray exists only after
+ *    the merged object with its number, so readers and mergers recognize it by a list after their read.
+ */
+import type { Archive, ArchiveError } from "@reefkv/archive/internal"
+import { Effect, Stream } from "effect"
+import { withArchiveRetries } from "../base/BaseError.ts"
+import { type BackupError, isDamage } from "../common/BackupError.ts"
+import { encodedBytesOf, type LogHead, type LogObject } from "../log/LogObject.ts"
+import { encodeMerged, findMerged, mergedName, type NumberRange, readMerged } from "../log/mergedObjects.ts"
+import { listSingles, logName, readSingleObject } from "../log/readLog.ts"
+import type { Timeline } from "../log/Timeline.ts"
+import { objectBytesMax } from "./LogAppender.ts"
+
+/** A larger object is worth its own request. Merging it would double the work of a busy writer. */
+const storedBytesMax = 64 * 1024
+const requestsAtOnce = 8
+
+export interface MergeMemory {
+  /** The last object that was merged. Without it, the next one may be the first of its run. */
+  before?: Pick<LogHead, "sha256" | "run">
+  isDeleteDenied?: boolean
+}
+
+/** What cannot be read stays as it is, for `ctl backup verify` and for a repair. */
+const unlessUnreadable = <A>(read: Effect.Effect<A, ArchiveError | BackupError>) =>
+  Effect.catchIf(
+    withArchiveRetries(read),
+    (error) => isDamage(error) || error.reason === "wrong-key",
+    ({ message }) => Effect.as(Effect.logWarning(`the backup cannot merge a part of its log: ${message}`), undefined)
+  )
+
+/** Returns the number of merged objects that it has created. */
+export const mergeBlock = Effect.fnUntraced(function* (
+  archive: Archive,
+  { bases, last: { log } }: Timeline,
+  block: NumberRange,
+  memory: MergeMemory
+) {
+  const inBlock = Stream.takeWhile(listSingles(archive, block.first - 1), ({ number }) => number <= block.last)
+  const singles = yield* withArchiveRetries(Stream.runCollect(inBlock))
+  const small = new Set(singles.filter(({ bytes }) => bytes <= storedBytesMax).map(({ number }) => number))
+  if (small.size === 0) return 0
+
+  const remove = (number: number) =>
+    Effect.catchIf(
+      Effect.suspend(() => (memory.isDeleteDenied ? Effect.void : withArchiveRetries(archive.delete(logName(number))))),
+      ({ reason }) => reason === "denied",
+      ({ message }) => {
+        if (memory.isDeleteDenied) return Effect.void
+        memory.isDeleteDenied = true
+        return Effect.logWarning(`the backup cannot delete the objects that it has merged: ${message}`)
+      }
+    )
+  const deleteSingles = Effect.fnUntraced(function* (range: NumberRange) {
+    const numbers: Array<number> = []
+    for (const object of (yield* unlessUnreadable(readMerged(archive, range))) ?? []) {
+      const { catalog, number, previous, run, sha256 } = object
+      const continuesRun = memory.before?.sha256 === previous && memory.before.run === run
+      // An object with a catalog is read by its number alone, so no stray may take its name.
+      if (continuesRun && catalog === undefined && object.log === log && small.has(number)) numbers.push(number)
+      memory.before = { sha256, run }
+    }
+    yield* Effect.forEach(numbers, remove, { concurrency: requestsAtOnce, discard: true })
+  })
+  for (const range of yield* withArchiveRetries(findMerged(archive, block))) {
+    yield* deleteSingles(range)
+    for (const number of small) if (number >= range.first && number <= range.last) small.delete(number)
+  }
+
+  const group: Array<LogObject> = []
+  let [groupBytes, created] = [0, 0]
+  const endGroup = Effect.gen(function* () {
+    const objects = group.splice(0)
+    groupBytes = 0
+    if (objects.length < 2) return
+    const range = { first: objects[0]!.number, last: objects.at(-1)!.number }
+    if ((yield* withArchiveRetries(findMerged(archive, range))).length > 0) return
+    yield* withArchiveRetries(archive.create(mergedName(range), yield* encodeMerged(objects)))
+    created++
+    yield* deleteSingles(range)
+  })
+  const add = Effect.fnUntraced(function* (object: LogObject | undefined) {
+    if (object?.log !== log) return
+    const bytes = object.changes.reduce((sum, change) => sum + encodedBytesOf(change), 0)
+    // Retention deletes the log before a base.
+    const beginsBase = bases.some(({ firstLog }) => firstLog === object.number)
+    if (beginsBase || object.previous !== group.at(-1)?.sha256 || groupBytes + bytes > objectBytesMax) yield* endGroup
+    group.push(object)
+    groupBytes += bytes
+  })
+  yield* Stream.fromIterable([...small].filter((number) => small.has(number - 1) || small.has(number + 1))).pipe(
+    Stream.mapEffect((number) => unlessUnreadable(readSingleObject(archive, number)), { concurrency: requestsAtOnce }),
+    Stream.runForEach(add)
+  )
+  yield* endGroup
+  return created
+})
