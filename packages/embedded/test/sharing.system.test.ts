@@ -11,6 +11,7 @@ import { serializableSuite } from "../../client/test/serializableSuite.ts"
 import { txnSuite } from "../../client/test/txnSuite.ts"
 import { watchSuite } from "../../client/test/watchSuite.ts"
 import { openHost } from "../src/host/Host.ts"
+import { WriteGate } from "../src/host/WriteGate.ts"
 import { Kind, Link } from "../src/sharing/protocol/Link.ts"
 import { encodeJson } from "../src/sharing/protocol/messages.ts"
 import { isOwner, openElsewhere, until } from "./sharingProcesses.ts"
@@ -36,7 +37,7 @@ watchSuite("a guest", asGuest)
 const holdWithoutSharing = async (directory) => {
   const scope = Scope.makeUnsafe()
   const options = { engine: "sqlite", directory, historyMs: () => 0, onDamage() {}, onClockWarning() {} } as const
-  await Effect.runPromise(Scope.provide(openHost(options), scope))
+  await Effect.runPromise(Scope.provide(openHost({ ...options, gate: new WriteGate() }), scope))
   return { [Symbol.asyncDispose]: () => Effect.runPromise(Scope.close(scope, Exit.void)) }
 }
 

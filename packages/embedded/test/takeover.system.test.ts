@@ -8,6 +8,7 @@ import { physicalMsOf, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import { open } from "../../client/src/index.ts"
 import { openHost } from "../src/host/Host.ts"
+import { WriteGate } from "../src/host/WriteGate.ts"
 import { makeToolClient } from "../src/internal/index.ts"
 import { GuestConnection } from "../src/sharing/owner/GuestConnection.ts"
 import { Kind, Link } from "../src/sharing/protocol/Link.ts"
@@ -313,7 +314,7 @@ describe.concurrent("raw writes", () => {
     const directory = newDirectory()
     const scope = Scope.makeUnsafe()
     const options = { engine: "sqlite", directory, historyMs: () => 0, onDamage() {}, onClockWarning() {} } as const
-    const parts = await Effect.runPromise(Scope.provide(openHost(options), scope))
+    const parts = await Effect.runPromise(Scope.provide(openHost({ ...options, gate: new WriteGate() }), scope))
     // It announces no new frames, and ends instead of answering the swap.
     const server = createServer((socket) => {
       const guest = new GuestConnection(socket, { parts, fork: Effect.runFork, onEnded() {} })

@@ -1,4 +1,4 @@
-export { makeToolClient } from "@reefkv/embedded/internal"
+export { gateOf, makeToolClient, type Obstacle, type WriteGate, type WritePolicy } from "@reefkv/embedded/internal"
 export {
   hasDatabase,
   hasStage,

@@ -2,6 +2,7 @@
 
 import {
   type ClientOptions,
+  type Clients,
   type ClientsAndRaw,
   contextOf,
   invalidArgument,
@@ -14,6 +15,7 @@ import {
 import { Effect, Layer, type Scope } from "effect"
 import type { EmbeddedEngine } from "../directory/engines.ts"
 import { type BackupSlot, type HostOptions, openHost, type PeekedTime } from "../host/Host.ts"
+import { WriteGate } from "../host/WriteGate.ts"
 import { clientsOf, type StorePart } from "../inProcess/StorePart.ts"
 import { ownedAlone, useDirectory } from "../sharing/open/directories.ts"
 import { historyMsDefault } from "../sharing/owner/RememberedHistory.ts"
@@ -50,6 +52,21 @@ export interface EmbeddedStore {
   readonly peekTime?: () => PeekedTime | undefined
 }
 
+export interface GateAccess {
+  readonly gate: WriteGate
+  /** In the owner of the directory, the writes of these clients do not pass the gate. */
+  readonly ungatedClients: Effect.Effect<Clients, KvError, Scope.Scope>
+}
+
+const gates = new WeakMap<EmbeddedStore, GateAccess>()
+
+/** It is no member of the store, because that type is offered to users. */
+export const gateOf = (embedded: EmbeddedStore): GateAccess => {
+  const found = gates.get(embedded)
+  if (found === undefined) throw new Error("this store was not opened by makeEmbeddedClient")
+  return found
+}
+
 type EmbeddedClient = ClientsAndRaw & { readonly embedded: EmbeddedStore }
 
 export const makeEmbeddedClient = (options: EmbeddedOptions): Effect.Effect<EmbeddedClient, KvError, Scope.Scope> =>
@@ -73,13 +90,14 @@ const openClient = Effect.fnUntraced(function* (
   const host: HostOptions = {
     engine: options.engine ?? (directory === undefined ? "memory" : "sqlite"),
     directory,
+    gate: new WriteGate(),
     historyMs: () => (holds > 0 ? Number.POSITIVE_INFINITY : historyMs),
     onDamage: options.onDamage ?? (() => {}),
     onClockWarning: options.onClockWarning ?? ((message) => process.emitWarning(`reefkv: ${message}`))
   }
-  const { access, onHistory, parts } = yield* directory && host.engine === "sqlite"
+  const { access, gate, onHistory, parts } = yield* directory && host.engine === "sqlite"
     ? useDirectory({ ...host, directory, givenHistoryMs }, timeoutMs)
-    : Effect.map(openHost(host), ownedAlone)
+    : Effect.map(openHost(host), (own) => ({ ...ownedAlone(own), gate: host.gate }))
   const changeHolds = (by: number) =>
     Effect.sync(() => {
       holds += by
@@ -104,6 +122,11 @@ const openClient = Effect.fnUntraced(function* (
       return true
     }
   }
+  const ungatedClients = Effect.suspend(() => {
+    const now = access()
+    return clientsOf(now?.role === "owner" ? now.parts.map(({ ungated }) => ungated) : parts, {})
+  })
+  gates.set(embedded, { gate, ungatedClients })
   return { ...withRawMembers(yield* clientsOf(parts, options)), embedded }
 })
 

@@ -36,6 +36,7 @@ import { machineTime } from "../time/machineTime.ts"
 import { makeMovedClock } from "../time/movedClock.ts"
 import { withLongerLocks } from "./Outages.ts"
 import { SmallRegions } from "./SmallRegions.ts"
+import type { WriteGate } from "./WriteGate.ts"
 
 export interface HostOptions {
   readonly engine: EmbeddedEngine
@@ -44,6 +45,7 @@ export interface HostOptions {
   readonly historyMs: () => number
   readonly onDamage: (message: string) => void
   readonly onClockWarning: (message: string) => void
+  readonly gate: WriteGate
   readonly sharing?: Sharing
 }
 
@@ -74,6 +76,8 @@ export interface HostedPart extends StorePart {
   readonly backupSlot: BackupSlot
   readonly storeId: StoreId
   readonly storage: Storage
+  /** The same part, for writes that do not pass the gate. */
+  readonly ungated: StorePart
   /** Moves the time of timestamps and TTLs ahead. */
   readonly advanceClock: (ms: number) => void
   readonly peekTime: () => PeekedTime | undefined
@@ -181,17 +185,15 @@ const start = Effect.fnUntraced(function* (
   yield* Effect.forkScoped(Effect.forever(Effect.andThen(idleness.pause(checkClockEveryMs), checkClock)))
   yield* Effect.forkScoped(new SmallRegions(router, apiVersion, defaultStoreConfig).mergeAtIntervals)
   const pd = makeInProcessPd(storeId, router, scheduler, damage)
+  const served = sharing ? withLongerLocks(storage, () => sharing.outageMs()) : storage
   const backupSlot: BackupSlot = { answer: undefined }
   return {
     apiVersion,
     pd: { ...pd, askBackupWriter: (request) => backupSlot.answer?.(request) ?? Effect.succeed("no-writer") },
     backupSlot,
-    stores: makeInProcessStores(
-      storeId,
-      sharing ? withLongerLocks(storage, () => sharing.outageMs()) : storage,
-      damage
-    ),
-    storage,
+    stores: makeInProcessStores(storeId, options.gate.wrap(served), damage),
+    storage: options.gate.wrap(storage),
+    ungated: { apiVersion, pd, stores: makeInProcessStores(storeId, served, damage) },
     storeId,
     peekTime: () => {
       const timestamp = scheduler.client.savedTimestamp?.()

@@ -19,6 +19,7 @@ export interface User extends Pick<HostOptions, "historyMs" | "onDamage" | "onCl
 }
 
 interface Entry {
+  readonly gate: HostOptions["gate"]
   readonly users: Set<User>
   readonly opened: Effect.Effect<SharedDirectory, KvError>
   readonly close: Effect.Effect<void>
@@ -99,6 +100,7 @@ const makeEntry = Effect.fnUntraced(function* (first: Options, waitMs: number): 
   const fiber = yield* Effect.forkDetach(opening)
   return {
     users,
+    gate: first.gate,
     opened: Fiber.join(fiber),
     close: Effect.andThen(Fiber.interrupt(fiber), Scope.close(scope, Exit.void)),
     isCurrent: () => !isOpen || identity === storeIdentity(first.directory)
@@ -106,7 +108,10 @@ const makeEntry = Effect.fnUntraced(function* (first: Options, waitMs: number): 
 })
 
 /** `waitMs`: how long to wait for another process that has the directory and does not answer. */
-export const useDirectory = (options: Options, waitMs: number): Effect.Effect<SharedDirectory, KvError, Scope.Scope> =>
+export const useDirectory = (
+  options: Options,
+  waitMs: number
+): Effect.Effect<SharedDirectory & Pick<Entry, "gate">, KvError, Scope.Scope> =>
   Effect.gen(function* () {
     const path = realPath(resolve(options.directory))
     const enter = Effect.gen(function* () {
@@ -123,7 +128,8 @@ export const useDirectory = (options: Options, waitMs: number): Effect.Effect<Sh
         if (entries().get(path) === entry) entries().delete(path)
         return entry.close
       })
-    const shared = yield* (yield* Effect.acquireRelease(enter, leave)).opened
+    const { gate, opened } = yield* Effect.acquireRelease(enter, leave)
+    const shared = yield* opened
     shared.onHistory(options.givenHistoryMs !== undefined)
-    return shared
+    return { ...shared, gate }
   })

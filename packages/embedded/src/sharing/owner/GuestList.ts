@@ -60,7 +60,7 @@ export class GuestList {
     return Effect.gen({ self: this }, function* () {
       yield* Effect.addFinalizer(() => Effect.sync(() => this.writes.close()))
       this.writes.save()
-      yield* replayWrites(this.writes, this.parts[0]!)
+      yield* replayWrites(this.writes, this.parts[0]!.ungated)
       if (isTakeover) this.unclaimed = yield* lockingTransactions(this.parts.at(-1)!)
     })
   }

@@ -1,0 +1,170 @@
+/**
+ * Lets a backup stop the writes of an embedded store while another database holds their archive. The gate is in front of the
+ * storage commands, so it covers every client, and the guests of a shared directory. It has no queue: a write that must wait gets a
+ * region error, and its client repeats it until the call's timeout.
+ */
+import type { BatchReply, BatchRequest, Command, CommandRequest, Storage } from "@reefkv/storage"
+import { errorpb, kvrpcpb, services } from "@reefkv/wire"
+import { Effect, type Scope } from "effect"
+import { rawWrites } from "../inProcess/InProcessLane.ts"
+
+export interface Obstacle {
+  /** The write fails at once. Otherwise its client repeats it. */
+  readonly isFinal: boolean
+  readonly message: string
+}
+
+export interface WritePolicy {
+  /** Called before each write. */
+  admit(): Obstacle | undefined
+  /** Called after each write. If it returns false, the reply waits for `WriteGate.settle`. */
+  mayAcknowledge(): boolean
+}
+
+const gated: ReadonlySet<BatchRequest["case"]> = new Set([...rawWrites, "pessimisticLock", "prewrite", "commit"])
+const swapPath = services.Tikv.methods.RawCompareAndSwap.path
+/** A killed guest never ends its transactions, so the oldest ones are forgotten. */
+const transactionsMax = 65_536
+const noPolicy: Obstacle = { isFinal: false, message: "the backup has not checked its archive yet" }
+const lostText = "another database has taken over the archive during this write"
+
+type Reply = <Request extends CommandRequest, Response>(command: Command<Request, Response>) => Response
+
+const regionError =
+  (fields: Partial<errorpb.Error>): Reply =>
+  (command) =>
+    command.regionError(errorpb.Error.create(fields))
+const replyTo = ({ isFinal, message }: Obstacle): Reply =>
+  isFinal
+    ? (command) => command.refused(message)
+    : regionError({ message, recoveryInProgress: errorpb.RecoveryInProgress.create() })
+const undetermined = regionError({ message: lostText, undeterminedResult: errorpb.UndeterminedResult.create() })
+/** After a refusal in the reply itself, the client would look its transaction up in this store, and report a success. */
+const noRepetition = regionError({ message: lostText, flashbackInProgress: errorpb.FlashbackInProgress.create() })
+
+const conflictOf = ({ primaryLock: key }: kvrpcpb.PrewriteRequest): BatchReply => {
+  const error = kvrpcpb.KeyError.create({ conflict: kvrpcpb.WriteConflict.create({ key }) })
+  return { case: "prewrite", value: kvrpcpb.PrewriteResponse.create({ errors: [error] }) }
+}
+
+const remember = (transactions: Set<bigint>, startTs: bigint): void => {
+  transactions.add(startTs)
+  if (transactions.size > transactionsMax) transactions.delete(transactions.values().next().value ?? startTs)
+}
+
+export class WriteGate {
+  /** A transaction that began before this timestamp has read outdated data, and gets a conflict. */
+  staleBeforeTs = 0n
+  /** While this is set, no transaction commits after this timestamp, even if it has its locks. */
+  sealedTs: bigint | undefined
+  /** The writes that the store has begun and not ended. */
+  running = 0
+  private policy: WritePolicy | undefined
+  private guards = 0
+  /** The transactions between their two phases. They may finish while new writes wait. */
+  private readonly committing = new Set<bigint>()
+  private readonly lost = new Set<bigint>()
+  /** The clients' `openCallsMax` bounds them. */
+  private readonly heldReplies: Array<(isKept: boolean) => void> = []
+
+  get hasOpenCommits(): boolean {
+    return this.committing.size > 0
+  }
+
+  /** Until the returned function is called, each write needs the consent of a policy. A guest calls it before it can become the owner. */
+  guard(): () => void {
+    this.guards++
+    return () => void this.guards--
+  }
+
+  /** The policy decides until the scope closes. */
+  control(policy: WritePolicy): Effect.Effect<void, never, Scope.Scope> {
+    const set = (next: WritePolicy | undefined) =>
+      Effect.sync(() => {
+        this.policy = next
+        this.sealedTs = undefined
+        this.settle(false)
+      })
+    return Effect.acquireRelease(set(policy), () => set(undefined))
+  }
+
+  /** Sends the replies that wait. Unless the writes are kept, their calls end as `undetermined`. */
+  settle(areKept: boolean): void {
+    for (const send of this.heldReplies.splice(0)) send(areKept)
+  }
+
+  wrap(storage: Storage): Storage {
+    return {
+      ...storage,
+      run: (command, request, deadlineMs, done, trace) => {
+        if (this.guards === 0 || command.method.path !== swapPath) {
+          return storage.run(command, request, deadlineMs, done, trace)
+        }
+        const obstacle = this.admit()
+        if (obstacle !== undefined) return done(replyTo(obstacle)(command))
+        const onReply = this.begin(done, () => done(undetermined(command)))
+        storage.run(command, request, deadlineMs, onReply, trace)
+      },
+      runBatched: (request, deadlineMs, done, replyInstead) => {
+        if (this.guards > 0 && gated.has(request.case)) return this.write(storage, request, deadlineMs, done)
+        if (request.case === "batchRollback") this.committing.delete(request.value.startVersion)
+        return storage.runBatched(request, deadlineMs, done, replyInstead)
+      }
+    }
+  }
+
+  private admit(): Obstacle | undefined {
+    return this.policy === undefined ? noPolicy : this.policy.admit()
+  }
+
+  private obstacleTo(request: BatchRequest): Obstacle | undefined {
+    const { sealedTs } = this
+    if (request.case === "commit") {
+      const isLate = sealedTs !== undefined && request.value.commitVersion > sealedTs
+      const message = "the database has handed its archive over before the commit; nothing was written"
+      return isLate ? { isFinal: true, message } : undefined
+    }
+    const hasBegun = request.case === "prewrite" && this.committing.has(request.value.startVersion)
+    const obstacle = hasBegun && sealedTs === undefined ? undefined : this.admit()
+    // The locks of a waiting transaction would keep the backup from sending its rest.
+    return obstacle !== undefined && hasBegun ? { ...obstacle, isFinal: true } : obstacle
+  }
+
+  private write(storage: Storage, request: BatchRequest, deadlineMs: number, done: (reply: BatchReply) => void) {
+    const answer = (reply: Reply) => storage.runBatched(request, deadlineMs, done, reply)
+    const startTs = request.case === "prewrite" || request.case === "commit" ? request.value.startVersion : undefined
+    if (startTs !== undefined && this.lost.has(startTs)) return answer(noRepetition)
+    const obstacle = this.obstacleTo(request)
+    if (obstacle !== undefined) return answer(replyTo(obstacle))
+    if (request.case === "pessimisticLock") return storage.runBatched(request, deadlineMs, done)
+    if (request.case === "prewrite" && request.value.startVersion < this.staleBeforeTs) {
+      done(conflictOf(request.value))
+      return true
+    }
+    const onReply = this.begin(done, () => {
+      if (startTs !== undefined) remember(this.lost, startTs)
+      answer(undetermined)
+    })
+    return storage.runBatched(request, deadlineMs, (reply) => {
+      if (startTs !== undefined) this.track(startTs, reply)
+      onReply(reply)
+    })
+  }
+
+  private track(startTs: bigint, reply: BatchReply): void {
+    if (reply.case !== "prewrite") this.committing.delete(startTs)
+    else {
+      const { errors, onePcCommitTs, regionError } = reply.value
+      if (onePcCommitTs === 0n && errors.length === 0 && regionError === undefined) remember(this.committing, startTs)
+    }
+  }
+
+  private begin<Response>(done: (reply: Response) => void, onLost: () => void): (reply: Response) => void {
+    this.running++
+    return (reply) => {
+      this.running--
+      if (this.policy?.mayAcknowledge() !== false) done(reply)
+      else this.heldReplies.push((isKept) => (isKept ? done(reply) : onLost()))
+    }
+  }
+}
