@@ -1,4 +1,5 @@
 /** The configuration keys of the continuous backup, of nodes and schedulers. No key has a secret as its value. */
+import { backupIntervalMs } from "@reefkv/wire/internal/backupReport"
 import { durationMs, flag, list, text } from "./key.ts"
 
 export const backupKeys = {
@@ -9,6 +10,10 @@ export const backupKeys = {
   keepMs: durationMs(
     30 * 86_400_000,
     "Every moment of this period can be restored. Older parts of the archive are deleted."
+  ),
+  intervalMs: durationMs(
+    backupIntervalMs.default,
+    "The time between two uploads of changes, from 100ms to 1h. A longer one costs fewer requests, and a lost cluster loses the changes of that time."
   ),
   restoreIfEmpty: {
     ...flag(false, "Whether a cluster without data first restores the newest state of the archive."),

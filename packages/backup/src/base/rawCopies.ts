@@ -2,7 +2,7 @@
  * The log has neither raw keys nor etcd's keys. When raw keys change, the writer adds a *raw copy* to the current base: a backup of
  * only those kinds, in a folder below the base. For later times it replaces the base's own files of those kinds.
  */
-import { within } from "@reefkv/archive/internal"
+import { type Archive, within } from "@reefkv/archive/internal"
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import type { BaseEntry } from "../log/LogObject.ts"
@@ -15,8 +15,8 @@ export const rawCopyPrefix = (timestamp: bigint): string => `raw/${timestamp}/`
 export const rawTimestampOf = ({ raw, timestamp }: BaseEntry, target?: bigint): bigint =>
   raw?.findLast((copy) => target === undefined || copy <= target) ?? timestamp
 
-export const readRawCopy = Effect.fnUntraced(function* ([{ archive }]: Base, timestamp: bigint) {
-  const copy = yield* readBase(within(archive, rawCopyPrefix(timestamp)))
+export const readRawCopy = Effect.fnUntraced(function* (baseFolder: Archive, timestamp: bigint) {
+  const copy = yield* readBase(within(baseFolder, rawCopyPrefix(timestamp)))
   if (copy[0].manifest.timestamp === String(timestamp)) return copy
   return yield* new BackupError({
     message: `${copy[0].archive.name} is not the copy that the log names: it was replaced`
@@ -27,7 +27,7 @@ export const readRawCopy = Effect.fnUntraced(function* ([{ archive }]: Base, tim
 export const withRawKeysOf = Effect.fnUntraced(function* (base: Base, timestamp: bigint) {
   const [layer] = base
   if (layer.manifest.timestamp === String(timestamp)) return base
-  const [{ manifest }] = yield* readRawCopy(base, timestamp)
+  const [{ manifest }] = yield* readRawCopy(layer.archive, timestamp)
   const files = [
     ...layer.manifest.files.filter(({ kind }) => kind === "txn"),
     ...manifest.files.map((file) => ({ ...file, name: rawCopyPrefix(timestamp) + file.name }))

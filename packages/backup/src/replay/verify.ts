@@ -1,11 +1,13 @@
 /** Reads all that a restore could need from a continuous archive, and tells which times can be restored. It changes nothing. */
-import type { Archive } from "@reefkv/archive/internal"
+import { type Archive, within } from "@reefkv/archive/internal"
+import { physicalMsOf } from "@reefkv/wire"
 import { Effect, Result } from "effect"
+import { readRawCopy } from "../base/rawCopies.ts"
 import { findDamagedFiles } from "../base/readBase.ts"
 import type { BackupError } from "../common/BackupError.ts"
 import { plural } from "../common/units.ts"
 import { isDamage } from "../log/findTimeline.ts"
-import { type Interval, restorableOf, type Timeline } from "../log/Timeline.ts"
+import { basePrefix, type Interval, restorableOf, type Timeline } from "../log/Timeline.ts"
 import { requireLog } from "./chooseSource.ts"
 import { restorableDespite } from "./damage.ts"
 import { openLogReader, type ReadError } from "./LogReader.ts"
@@ -46,10 +48,37 @@ const checkBases = Effect.fnUntraced(function* (archive: Archive, { bases }: Tim
   return damaged
 })
 
+/** Each result has the times whose restore needs the damaged copy. */
+const checkRawCopies = Effect.fnUntraced(function* (archive: Archive, { bases }: Timeline) {
+  const damaged: Array<Interval & { readonly timestamp: bigint; readonly problem: string }> = []
+  for (const [index, { raw = [], timestamp }] of bases.entries()) {
+    for (const [at, copy] of raw.entries()) {
+      const check = Effect.flatMap(readRawCopy(within(archive, basePrefix(timestamp)), copy), findDamagedFiles)
+      const problems = yield* Effect.catch(check, (error) => Effect.map(problemOf(error), (problem) => [problem]))
+      const next = raw[at + 1] ?? bases[index + 1]?.timestamp
+      const until = next === undefined ? Number.POSITIVE_INFINITY : physicalMsOf(next) - 1
+      for (const problem of problems) damaged.push({ timestamp, problem, from: physicalMsOf(copy), until })
+    }
+  }
+  return damaged
+})
+
+const without = (intervals: ReadonlyArray<Interval>, lost: Interval): ReadonlyArray<Interval> =>
+  intervals
+    .flatMap(({ from, until }) => [
+      { from, until: Math.min(until, lost.from - 1) },
+      { from: Math.max(from, lost.until + 1), until }
+    ])
+    .filter(({ from, until }) => from <= until)
+
 const checkLog = Effect.fnUntraced(function* (archive: Archive, { bases, last }: Timeline, onProgress: OnProgress) {
   const first = bases[0]?.firstLog ?? last.number
   const total = Math.max(0, last.number - first + 1)
-  const next = yield* openLogReader(archive, first, last)
+  /** These cost no time if their single objects still exist. */
+  const merged: Array<{ readonly number: number; readonly problem: string }> = []
+  const next = yield* openLogReader(archive, first, last, {
+    onDamage: (problem, range) => merged.push({ number: range.last, problem })
+  })
   const damaged: Array<{ readonly number: number; readonly after: bigint; readonly problem: string }> = []
   let after = 0n
   let changes = 0
@@ -63,20 +92,26 @@ const checkLog = Effect.fnUntraced(function* (archive: Archive, { bases, last }:
     }
     onProgress?.({ step: "check-log", done, total, note: `${done} of ${plural(total, "object")}` })
   }
-  return { damaged, objects: total, changes }
+  return { damaged, merged, objects: total, changes }
 }, Effect.scoped)
 
 export const verifyArchive = Effect.fnUntraced(
   function* (archive: Archive, onProgress?: OnProgress) {
     const { damage, timeline: atStart } = yield* requireLog(archive)
     const damagedBases = yield* checkBases(archive, atStart, onProgress)
+    const damagedCopies = yield* checkRawCopies(archive, atStart)
     const log = yield* checkLog(archive, atStart, onProgress)
     // What the writer's retention has deleted meanwhile is no damage.
     const oldest = (yield* requireLog(archive)).timeline.bases[0]
     const timeline = { ...atStart, bases: atStart.bases.filter((base) => base.timestamp >= (oldest?.timestamp ?? 0n)) }
     const bases = damagedBases.filter(({ timestamp }) => timestamp >= (oldest?.timestamp ?? 0n))
     const objects = log.damaged.filter(({ number }) => number >= (oldest?.firstLog ?? 0))
-    const problems = [...[...bases, ...objects].map(({ problem }) => problem), ...(damage ? [damage] : [])]
+    const copies = damagedCopies.filter(({ timestamp }) => timestamp >= (oldest?.timestamp ?? 0n))
+    const merged = log.merged.filter(({ number }) => number >= (oldest?.firstLog ?? 0))
+    const problems = [
+      ...new Set([...bases, ...copies, ...merged, ...objects].map(({ problem }) => problem)),
+      ...(damage ? [damage] : [])
+    ]
     const ends = timeline.bases.flatMap(({ end }) => end ?? [])
     const verified: Verified = {
       bases: atStart.bases.length,
@@ -85,7 +120,10 @@ export const verifyArchive = Effect.fnUntraced(
       restorable:
         problems.length === 0
           ? restorableOf(timeline)
-          : restorableDespite(timeline, { bases: bases.map(({ timestamp }) => timestamp), objects }),
+          : copies.reduce(
+              without,
+              restorableDespite(timeline, { bases: bases.map(({ timestamp }) => timestamp), objects })
+            ),
       gaps: ends.filter(({ timestamp }, index) => timestamp !== ends[index - 1]?.timestamp),
       problems:
         problems.length <= problemsMax

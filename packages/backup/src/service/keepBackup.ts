@@ -5,7 +5,7 @@
  *    connect ─▶ restore, if asked ─▶ the writer runs;   after a failure: pause ─▶ connect
  */
 import type { Archive } from "@reefkv/archive/internal"
-import { type BackupReport, backupIntervalsMax } from "@reefkv/wire/internal/backupReport"
+import { type BackupReport, backupIntervalMs, backupIntervalsMax } from "@reefkv/wire/internal/backupReport"
 import { Cause, Clock, Effect, Latch, type Scope } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import type { WriterEvent } from "../writer/BackupStatus.ts"
@@ -30,6 +30,7 @@ export interface KeepOptions<R> extends Pick<BackupReport, "source" | "writer"> 
   /** Runs before the first writer, and is repeated until it succeeds. */
   readonly restore?: Effect.Effect<void, Failure, R | Scope.Scope> | undefined
   readonly keepMs: number
+  readonly intervalMs?: number | undefined
   readonly onNotice: (notice: BackupNotice) => void
 }
 
@@ -48,7 +49,7 @@ export interface KeptBackup {
 export const keepBackup = Effect.fnUntraced(function* <R>(
   options: KeepOptions<R>
 ): Effect.fn.Return<KeptBackup, never, R | Scope.Scope> {
-  const { archive, keepMs, source, writer } = options
+  const { archive, intervalMs = backupIntervalMs.default, keepMs, source, writer } = options
   const clock = yield* Clock.Clock
   const nowMs = () => clock.currentTimeMillisUnsafe()
   let restore = options.restore
@@ -83,6 +84,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
       writer,
       state: restore !== undefined ? "restoring" : failing ? "failing" : (status?.state ?? "starting"),
       lag_ms: Math.max(0, Math.round(nowMs() - currentAtMs)),
+      ...(intervalMs > backupIntervalMs.default && { interval_ms: intervalMs }),
       restorable,
       ...(cause !== undefined && { problem: cause }),
       reported_ms: nowMs()
@@ -102,7 +104,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
       currentAtMs = nowMs()
     }
     const endpoint = yield* options.connect
-    const started = yield* runWriter(endpoint, archive, { keepMs, onEvent })
+    const started = yield* runWriter(endpoint, archive, { intervalMs, keepMs, onEvent })
     running = started
     // A writer stops if it finds an object of another one, such as the last object of the previous leader.
     yield* started.stopped
@@ -147,7 +149,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
     const { problem, state } = report()
     if (problem !== undefined) return problem
     const unsent = running?.status().hasUnsentRawKeys
-      ? "the base with the changed raw keys was not complete"
+      ? "the copy of the changed raw keys was not complete"
       : "the changes were not sent"
     const work = state === "base" ? "the base was not complete" : unsent
     return `${work} within ${flushMsMax / 1_000} s`

@@ -25,7 +25,7 @@ const closeCheckMs = 20
 const ownerStartMs = 5_000
 
 export interface DirectoryBackupOptions
-  extends Pick<KeepOptions<never>, "archive" | "connect" | "keepMs" | "onNotice"> {
+  extends Pick<KeepOptions<never>, "archive" | "connect" | "intervalMs" | "keepMs" | "onNotice"> {
   /** Undefined for a database in memory. */
   readonly directory: string | undefined
   readonly embedded: EmbeddedStore

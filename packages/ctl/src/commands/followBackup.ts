@@ -6,7 +6,14 @@ import { Shell } from "@reefkv/process"
 import { askLeader, askReports, sendReport } from "@reefkv/process/internal/backup"
 import { terminalLine } from "@reefkv/wire"
 import { parseDuration } from "@reefkv/wire/internal"
-import { type BackupReport, backupAsOf, findBackupProblem } from "@reefkv/wire/internal/backupReport"
+import {
+  type BackupReport,
+  backupAsOf,
+  backupIntervalMs,
+  backupIntervalText,
+  findBackupProblem,
+  isBackupInterval
+} from "@reefkv/wire/internal/backupReport"
 import { Console, Effect, Option, Scope } from "effect"
 import { Flag } from "effect/cli"
 import { type ArchiveFlags, accessOf } from "../archiveFlags.ts"
@@ -28,6 +35,10 @@ export const followFlags = {
   ),
   keep: Flag.String("keep").pipe(
     Flag.withDescription("With --follow: every moment of this period can be restored. The default is 30d"),
+    Flag.optional
+  ),
+  interval: Flag.String("interval").pipe(
+    Flag.withDescription("With --follow: the time between two uploads of changes. The default is 750ms"),
     Flag.optional
   ),
   forget: switchFlag(
@@ -60,11 +71,18 @@ const makeSaver = Effect.gen(function* () {
     Effect.try({ try: () => saver.save(report), catch: failedWith("the directory's status cannot show this backup") })
 })
 
-const follow = Effect.fnUntraced(function* (archive: Archive, keep: Option.Option<string>) {
+const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep }: FollowFlags) {
   const keepMs = Option.isSome(keep) ? parseDuration(keep.value) : keepMsDefault
   if (keepMs === undefined || keepMs < 1_000) {
     return yield* new CtlError({
       message: `--keep: expected a time such as 12h or 30d, found ${JSON.stringify(Option.getOrNull(keep))}`,
+      exitCode: 2
+    })
+  }
+  const intervalMs = Option.isSome(interval) ? parseDuration(interval.value) : backupIntervalMs.default
+  if (intervalMs === undefined || !isBackupInterval(intervalMs)) {
+    return yield* new CtlError({
+      message: `--interval: expected ${backupIntervalText}, found ${JSON.stringify(Option.getOrNull(interval))}`,
       exitCode: 2
     })
   }
@@ -85,6 +103,7 @@ const follow = Effect.fnUntraced(function* (archive: Archive, keep: Option.Optio
   const kept = yield* (yield* backups).keepBackup({
     archive,
     connect: Effect.succeed(endpoint),
+    intervalMs,
     keepMs,
     source: "follow",
     writer: `\`ctl backup --follow\` on ${hostname()}`,
@@ -152,10 +171,12 @@ const forget = Effect.fnUntraced(function* (archive: Archive) {
 interface FollowFlags {
   readonly follow: boolean
   readonly forget: boolean
+  readonly interval: Option.Option<string>
   readonly keep: Option.Option<string>
 }
 
-export const isContinuous = (flags: FollowFlags): boolean => flags.follow || flags.forget || Option.isSome(flags.keep)
+export const isContinuous = (flags: FollowFlags): boolean =>
+  flags.follow || flags.forget || Option.isSome(flags.keep) || Option.isSome(flags.interval)
 
 /** `hasManualFlags`: the command line also has flags of a manual backup. */
 export const continuousBackup = Effect.fnUntraced(function* (
@@ -166,11 +187,12 @@ export const continuousBackup = Effect.fnUntraced(function* (
   const usage = (message: string) => new CtlError({ message, exitCode: 2 })
   if (flags.follow && flags.forget) return yield* usage("--follow and --forget exclude each other")
   if (!flags.follow && Option.isSome(flags.keep)) return yield* usage("--keep needs --follow")
+  if (!flags.follow && Option.isSome(flags.interval)) return yield* usage("--interval needs --follow")
   if (hasManualFlags) return yield* usage("--since and --keep-hours are for a manual backup, not for a continuous one")
   const { continuousLocation, openLocation } = yield* backups
   const access = yield* accessOf(flags)
   const parsed = continuousLocation(location, Option.getOrUndefined((yield* root).data))
   const opening = Effect.flatMap(Effect.fromResult(parsed), (absolute) => openLocation(absolute, access))
   const archive = yield* Effect.mapError(opening, ({ message }) => usage(message))
-  return yield* flags.follow ? follow(archive, flags.keep) : forget(archive)
+  return yield* flags.follow ? follow(archive, flags) : forget(archive)
 })

@@ -3,6 +3,7 @@
 import type { Access } from "@reefkv/backup/internal"
 import { ConfigProblems, type schedulerKeys, type Values } from "@reefkv/config"
 import { expandHome } from "@reefkv/disk/internal"
+import { backupIntervalText, isBackupInterval } from "@reefkv/wire/internal/backupReport"
 import { Context, Effect } from "effect"
 
 export type BackupValues = Values<typeof schedulerKeys>["backup"]
@@ -20,13 +21,16 @@ const problem = (text: string) => new ConfigProblems({ problems: [text] })
 
 /** Returns undefined without `backup.to`. It checks the settings and reads the keys, but does not contact the archive. */
 export const backupArchive = Effect.fnUntraced(function* (values: BackupValues, directory?: string) {
-  const { keepMs, keyFile, oldKeyFiles, restoreIfEmpty, s3Endpoint, s3Region, to } = values
+  const { intervalMs, keepMs, keyFile, oldKeyFiles, restoreIfEmpty, s3Endpoint, s3Region, to } = values
   if (to === "") {
     // With a variable that is not set, a cluster would start empty and without a backup.
     const needsArchive = restoreIfEmpty ? "restore-if-empty" : keyFile !== "" ? "key-file" : undefined
     return needsArchive === undefined ? undefined : yield* problem(`backup.${needsArchive}: needs backup.to`)
   }
   if (keepMs < keepMsMin) return yield* problem(`backup.keep: expected at least 1s, found ${keepMs}ms`)
+  if (!isBackupInterval(intervalMs)) {
+    return yield* problem(`backup.interval: expected ${backupIntervalText}, found ${intervalMs}ms`)
+  }
   const { continuousLocation, openLocation, readKeyFiles } = yield* loadBackups
   const secrets = yield* BackupSecrets
   const opening = Effect.gen(function* () {

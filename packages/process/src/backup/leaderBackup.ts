@@ -106,6 +106,7 @@ export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValue
       connect,
       restore: whyClosed === undefined ? undefined : restoreOnce(scheduler, to, connect, onNotice),
       keepMs: values.keepMs,
+      intervalMs: values.intervalMs,
       source: "option",
       writer: name,
       onNotice

@@ -11,6 +11,11 @@ export interface BackupOptions extends ArchiveAccess {
   /** Every moment of this period can be restored. Older parts of the archive are deleted. Default `"30d"`. */
   readonly keep?: Duration | undefined
   /**
+   * The time between two uploads of changes, from `"100ms"` to `"1h"`. A longer one costs fewer requests, and a lost
+   * machine loses the changes of that time. `close()` sends them at once. Default `"750ms"`.
+   */
+  readonly interval?: Duration | undefined
+  /**
    * If the database is empty, `open` first restores the newest state of the archive. It rejects if the archive cannot
    * be read.
    */

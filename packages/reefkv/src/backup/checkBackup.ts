@@ -2,6 +2,8 @@
 import { continuousLocation } from "@reefkv/backup/internal/location"
 import { checkOptions } from "@reefkv/client/internal"
 import { shown } from "@reefkv/format"
+import { parseDuration } from "@reefkv/wire/internal"
+import { backupIntervalMs, backupIntervalText, isBackupInterval } from "@reefkv/wire/internal/backupReport"
 import { Result } from "effect"
 import { millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
@@ -13,8 +15,8 @@ const where = "open: backup"
 export const checkBackup = (options: BackupOptions, directory: string | undefined) => {
   // `checkOptions` would show a text, and a URL may contain credentials.
   if (typeof options === "string") throw errorIn(where, 'expected an object such as { to: "s3://bucket/prefix" }')
-  checkOptions(where, options, ["to", "keep", "restoreIfEmpty", "key", "oldKeys", "s3"])
-  const { keep = "30d", restoreIfEmpty = false, to, ...secrets } = options
+  checkOptions(where, options, ["to", "keep", "interval", "restoreIfEmpty", "key", "oldKeys", "s3"])
+  const { interval = `${backupIntervalMs.default}ms`, keep = "30d", restoreIfEmpty = false, to, ...secrets } = options
   // With a variable that is not set, the program would run without a backup.
   if (typeof to !== "string" || to.trim() === "") {
     // An object, such as a URL, may contain credentials.
@@ -25,9 +27,13 @@ export const checkBackup = (options: BackupOptions, directory: string | undefine
     throw errorIn(where, `restoreIfEmpty must be true or false, this is ${shown(restoreIfEmpty)}`)
   }
   const keepMs = Math.round(millisOf(`${where}: keep`, keep, 1_000))
+  const intervalMs = Math.round((typeof interval === "string" ? parseDuration(interval) : undefined) ?? Number.NaN)
+  if (!isBackupInterval(intervalMs)) {
+    throw errorIn(where, `interval must be ${backupIntervalText} like "10s", this is ${shown(interval)}`)
+  }
   const location = continuousLocation(to, typeof directory === "string" && directory !== "" ? directory : undefined)
   if (Result.isFailure(location)) throw errorIn(where, location.failure.message)
-  return { location: location.success, keepMs, restoreIfEmpty, secrets }
+  return { location: location.success, intervalMs, keepMs, restoreIfEmpty, secrets }
 }
 
 export type CheckedBackup = ReturnType<typeof checkBackup>

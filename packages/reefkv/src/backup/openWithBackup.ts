@@ -54,7 +54,7 @@ export const openWithBackup = async (
   openStore: () => Promise<Store>,
   onEvent: OnEvent
 ): Promise<{ readonly store: Store; readonly backupStatus: () => Promise<BackupStatus> }> => {
-  const { keepMs, location, restoreIfEmpty: mayRestore, secrets } = checkBackup(options, directory)
+  const { intervalMs, keepMs, location, restoreIfEmpty: mayRestore, secrets } = checkBackup(options, directory)
   const archive = await run(openLocation(location, secrets))
   const tell = guarded(onEvent)
   const tellRestored = (restored: Parameters<typeof describeRestored>[0] | undefined): void => {
@@ -89,6 +89,7 @@ export const openWithBackup = async (
         archive,
         connect,
         directory,
+        intervalMs,
         keepMs,
         embedded: store.embedded,
         onReport: (report) => alarm.check(statusOf(report, "directory"), performance.now()),

@@ -80,6 +80,10 @@ const flags = {
     Flag.withDescription("Keep a continuous backup in this folder, or in s3://bucket/prefix"),
     Flag.optional
   ),
+  backupInterval: Flag.String("backup.interval").pipe(
+    Flag.withDescription("The time between two uploads of changes. The default is 750ms"),
+    Flag.optional
+  ),
   backupKeep: Flag.String("backup.keep").pipe(
     Flag.withDescription("Every moment of this period can be restored. The default is 30d"),
     Flag.optional
@@ -163,6 +167,7 @@ export const start = Command.make("start", flags, (input) =>
           "backup.to": Option.getOrElse(input.backupTo, () => ""),
           "backup.key-file": Option.getOrElse(input.backupKeyFile, () => ""),
           "backup.restore-if-empty": String(input.restoreIfEmpty),
+          ...(Option.isSome(input.backupInterval) ? { "backup.interval": input.backupInterval.value } : {}),
           ...(Option.isSome(input.backupKeep) ? { "backup.keep": input.backupKeep.value } : {})
         },
         storeFlags: {

@@ -83,6 +83,7 @@ export const nodeFlags = (
     ...(backup && {
       "backup.to": backup.location,
       "backup.keep": `${backup.keepMs}ms`,
+      "backup.interval": `${backup.intervalMs}ms`,
       "backup.restore-if-empty": String(backup.restoreIfEmpty)
     }),
     ...tlsFlags(cluster, [host, ...peers]),

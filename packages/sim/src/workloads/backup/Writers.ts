@@ -44,7 +44,12 @@ export class Writers {
     this.run = run
     this.rng = rng
     this.hosts = [new Host(run.world, "backup writer 1"), new Host(run.world, "backup writer 2")]
-    this.options = { keepMs: rng.pick([1_000, 3_000, 3_600_000]), baseEveryMs: rng.pick([1_000, 2_500, 3_600_000]) }
+    this.options = {
+      keepMs: rng.pick([1_000, 3_000, 3_600_000]),
+      baseEveryMs: rng.pick([1_000, 2_500, 3_600_000]),
+      objectsPerMerge: rng.pick([2, 3, 5]),
+      intervalMs: rng.pick([150, 750])
+    }
     const rate = rng.pick([0.003, 0.01, 0.03])
     const faults = { failureRate: rate, lostAnswerRate: 2 * rate, lateRate: rate, lateMsMax: 1_000 }
     this.archive = makeMemoryArchive({ objects: this.objects, ...faults, delayMsMax: rng.pick([1, 8]) })

@@ -59,6 +59,7 @@ const checkState = Effect.fnUntraced(function* (evidence: Evidence, objects: Obj
   if (timeline === undefined) return
   const { problems } = yield* verifyArchive(archive)
   check(run, problems.length === 0, `the archive is damaged: ${problems.join("; ")}`)
+  if ([...objects.keys()].some((name) => name.startsWith("merged/"))) run.count("mergedArchives")
   const covered = witness.sights.filter(({ timestamp }) => covers(timeline, timestamp))
   for (const { entries, timestamp } of [...covered.slice(-1), ...run.rng.shuffle(covered.slice(0, -1))].slice(
     0,
