@@ -319,3 +319,11 @@ describe("invalid arguments are rejected before a request is sent", () => {
       })
     ))
 })
+
+test("a key that occurs several times in batchPut is sent once, with its last value", () =>
+  withClient((client, cluster) =>
+    Effect.gen(function* () {
+      yield* client.batchPut(numbered(1_500).map(([, value]) => ["a", value]))
+      expect([yield* client.get("a"), cluster.counted("rawBatchPut")]).toEqual([bytes("v1499"), 1])
+    })
+  ))
