@@ -102,7 +102,7 @@ const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backup
           const { keys, left_out } = yield* restore(endpoint, settings)
           return { keys, ...ifAny(left_out) }
         }
-        const { baseTimestamp, completeUntil, damaged, keys, leftOut, timestamp } = yield* restoreAt(
+        const { completeUntil, damaged, keys, leftOut, rawTimestamp, timestamp } = yield* restoreAt(
           archive,
           yield* endpoint,
           {
@@ -114,7 +114,7 @@ const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backup
         return {
           keys,
           at: dateOf(timestamp),
-          rawKeysAt: dateOf(baseTimestamp),
+          rawKeysAt: dateOf(rawTimestamp),
           completeUntil: dateOf(completeUntil),
           ...(damaged.length > 0 && { damaged }),
           ...ifAny(leftOut)

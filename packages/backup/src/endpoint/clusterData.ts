@@ -34,6 +34,7 @@ import type { DataKind, Kind } from "../common/Kind.ts"
 import type { Pages } from "../common/pages.ts"
 import { withRetries } from "../common/withRetries.ts"
 import { holdInScope } from "./holdInScope.ts"
+import { inSmallParts, smallAtOnce } from "./smallTransactions.ts"
 
 const pageItems = 512
 /** A page ends early at this size, so that large values do not fill the memory. */
@@ -57,7 +58,7 @@ export interface KindData<K extends DataKind = Kind> {
   readonly block?: (range: KeyRange, timestamp: bigint, since?: BlockSince) => Effect.Effect<Block, KvError>
   /** Stores the values of the items, and returns how many. It deletes the keys without a value, and leaves out expired ones. */
   readonly write: (items: ReadonlyArray<Item>) => Effect.Effect<number, KvError>
-  /** Like `write`, but it stores the items only if `check` succeeds, and no other transaction has written their keys since then. */
+  /** Like `write`, but not atomic. It stores an item only if `check` succeeds, and no other transaction has written its key since then. */
   readonly writeIf?: (
     items: ReadonlyArray<Item>,
     check: Effect.Effect<unknown, KvError>
@@ -131,11 +132,16 @@ const txnData = (txn: TxnClientService): KindData => ({
     ),
   block: (range, timestamp, since) => withRetries(txn.readBlock(range, timestamp, since)),
   write: (items) => withRetries(txn.transaction((own) => Effect.sync(() => writeInto(own, items)))),
-  writeIf: (items, check) =>
-    withRetries(
-      // The start timestamp comes first, so that every write after the check is a conflict.
-      txn.transaction((own) => Effect.map(Effect.andThen(own.timestamp, check), () => writeInto(own, items)))
+  writeIf: (items, check) => {
+    const writePart = (part: ReadonlyArray<Item>) =>
+      withRetries(
+        // The start timestamp comes first, so that every write after the check is a conflict.
+        txn.transaction((own) => Effect.map(Effect.andThen(own.timestamp, check), () => writeInto(own, part)))
+      )
+    return Effect.map(Effect.forEach(inSmallParts(items), writePart, { concurrency: smallAtOnce }), (counts) =>
+      counts.reduce((sum, count) => sum + count, 0)
     )
+  }
 })
 
 /** `family`: the options that name a column family. */

@@ -34,6 +34,8 @@ const Journal = Schema.Struct({
   log: Schema.String,
   base: Schema.BigIntFromString,
   target: Schema.BigIntFromString,
+  /** The timestamp of the raw keys. If it is absent, they are those of the base. */
+  rawAt: Schema.optionalKey(Schema.BigIntFromString),
   /** Where the log ended when the target was chosen. A later end must not suggest that a later time was restored. */
   completeUntil: Schema.optionalKey(Schema.BigIntFromString),
   /** The time as the user gave it, if any. "10 minutes ago" means a later moment when the command is repeated. */

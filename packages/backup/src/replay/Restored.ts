@@ -4,7 +4,7 @@ import type { Base } from "../base/readBase.ts"
 import { isRaw } from "../common/Kind.ts"
 import { plural } from "../common/units.ts"
 import { timeText } from "../log/Timeline.ts"
-import type { Source } from "./Source.ts"
+import { rawAtOf, type Source } from "./Source.ts"
 
 export interface Restored {
   /** The name of the archive. */
@@ -20,6 +20,8 @@ export interface Restored {
   /** The timestamp of the base, and the number of changes that were applied to it. */
   readonly baseTimestamp: bigint
   readonly changes: number
+  /** The timestamp of the raw keys and of etcd's keys. */
+  readonly rawTimestamp: bigint
   /** Each text names data that is not restored. */
   readonly leftOut: ReadonlyArray<string>
   /** Sentences about that data, and about the data that is not as of `timestamp`. */
@@ -27,16 +29,18 @@ export interface Restored {
 }
 
 export const restoredOf = (
-  { archive, avoided: damaged = [], base, target, timeline }: Source,
+  source: Source,
   [{ manifest }]: Base,
   { changes, completeUntil, keys, leftOut }: Pick<Restored, "completeUntil" | "keys" | "changes" | "leftOut">
 ): Restored => {
+  const { archive, avoided: damaged = [], base, target, timeline } = source
+  const rawTimestamp = rawAtOf(source)
   const { files } = manifest
   const { end, timestamp: baseTimestamp } = base
   // A base without raw keys needs the note too, because raw keys may have been written after it.
   const rawKeys = files.reduce((sum, { items, kind }) => sum + (isRaw(kind) ? items : 0), 0)
   const what = files.some(({ kind }) => kind === "etcd") ? "Raw keys and the keys of etcd's API" : "Raw keys"
-  const asOfBase = `${what} are as of the base of ${timeText(physicalMsOf(baseTimestamp))}, because the log has only transactions. That base has ${plural(rawKeys, "raw key")}.`
+  const asOfBase = `${what} are as of ${timeText(physicalMsOf(rawTimestamp))}, because the log has only transactions. That copy has ${plural(rawKeys, "raw key")}.`
   const isBeforeGap = end?.timestamp === target && timeline.bases.every(({ timestamp }) => timestamp <= target)
   const gap = `Later changes are missing: the archive ends in a gap, because ${end?.reason}, and no base was completed afterwards.`
   const afterwards =
@@ -52,7 +56,18 @@ export const restoredOf = (
     asOfBase,
     ...leftOut.map((text) => `Left out: ${text}`)
   ]
-  return { from: archive.name, keys, timestamp: target, completeUntil, damaged, baseTimestamp, changes, leftOut, notes }
+  return {
+    from: archive.name,
+    keys,
+    timestamp: target,
+    rawTimestamp,
+    completeUntil,
+    damaged,
+    baseTimestamp,
+    changes,
+    leftOut,
+    notes
+  }
 }
 
 /** One line, and then a line for each note. */

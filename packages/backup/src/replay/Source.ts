@@ -7,17 +7,22 @@ import { type Base, checkBase, damageError, findDamagedFiles, readBase } from ".
 import { BackupError } from "../common/BackupError.ts"
 import { plural } from "../common/units.ts"
 import { findTimeline, isDamage } from "../log/findTimeline.ts"
-import type { BaseEntry, LogChange } from "../log/LogObject.ts"
+import type { BaseEntry, LogChange, LogHead, LogObject } from "../log/LogObject.ts"
 import { basePrefix, type RestorePlan, restorableOf, restorableText, type Timeline } from "../log/Timeline.ts"
 import { type Damage, restorableDespite } from "./damage.ts"
 import { openLogReader, type ReadError } from "./LogReader.ts"
 import { type OnProgress, progressOfStep } from "./RestoreProgress.ts"
+import { skipDamage } from "./skipDamage.ts"
 
 export interface Source extends RestorePlan {
   readonly archive: Archive
   readonly timeline: Timeline
   /** The damage because of which the restore uses this base. */
   readonly avoided?: ReadonlyArray<string>
+  /** Called for each damaged object of the log that the restore can do without. */
+  readonly onAvoided?: (problem: string) => void
+  /** The timestamp of the raw keys. The default is the base's last copy before the target. */
+  readonly rawAt?: bigint | undefined
 }
 
 /** An object of the source cannot be read. Another source may not need it: see detours.ts. */
@@ -75,12 +80,12 @@ export const readAnnouncedBase = Effect.fnUntraced(function* (archive: Archive, 
   })
 })
 
+export const rawAtOf = ({ base, rawAt, target }: Source): bigint => rawAt ?? rawTimestampOf(base, target)
+
 export const baseOf = (source: Source) =>
   inBase(
     source,
-    Effect.flatMap(readAnnouncedBase(source.archive, source.base), (base) =>
-      withRawKeysOf(base, rawTimestampOf(source.base, source.target))
-    )
+    Effect.flatMap(readAnnouncedBase(source.archive, source.base), (base) => withRawKeysOf(base, rawAtOf(source)))
   )
 
 export const checkBaseOf = (source: Source, base: Base, onProgress: OnProgress) =>
@@ -101,13 +106,22 @@ export const walkLog = Effect.fnUntraced(function* <E>(
   visit: (visited: Visited) => Effect.Effect<void, E>
 ) {
   const { archive, base, target, timeline } = source
-  const nextObject = yield* openLogReader(archive, first, timeline.last)
+  const nextObject = yield* openLogReader(archive, first, timeline.last, {
+    known: timeline.known,
+    onDamage: source.onAvoided
+  })
+  let before: LogHead | undefined
   const total = physicalMsOf(target) - physicalMsOf(base.timestamp) + 1
   let reached = base.timestamp
   let count = 0
   for (let number = first; reached < target && number <= timeline.last.number; number++) {
     const damage = { bases: [], objects: [{ number, after: reached }] }
-    const object = yield* Effect.catch(nextObject, explained(source, damage))
+    const object: LogObject = yield* nextObject.pipe(
+      Effect.catchIf(isDamage, (error) => skipDamage(source, nextObject, { number, before, error })),
+      Effect.catch(explained(source, damage))
+    )
+    number = object.number
+    before = object
     const changes = object.changes.filter(({ commitTs }) => commitTs > base.timestamp && commitTs <= target)
     if (object.to > reached) reached = object.to
     yield* visit({ changes, next: reached < target ? number + 1 : undefined })

@@ -4,12 +4,14 @@ import type { Base } from "../base/readBase.ts"
 import { firstKeyOf, type RestoreJournal, restoreBase } from "../base/restoreBase.ts"
 import type { BackupEndpoint, ShownProgress } from "../endpoint/BackupEndpoint.ts"
 import type { KindData } from "../endpoint/clusterData.ts"
+import { sharedCheck } from "../endpoint/smallTransactions.ts"
 import { type Journal, type OpenJournal, withPosition } from "./RestoreJournal.ts"
 
 /** Each write checks the fence of the journal. A loader needs none, because it holds the lock of its directory. */
-export const fenced = (endpoint: BackupEndpoint, { checkFence }: OpenJournal): BackupEndpoint => {
+export const fenced = (endpoint: BackupEndpoint, journal: OpenJournal): BackupEndpoint => {
   const { data, loader } = endpoint
   if (loader !== undefined) return endpoint
+  const checkFence = sharedCheck(journal.checkFence)
   const withFence = (kind: KindData): KindData => ({
     ...kind,
     write: (items) => kind.writeIf?.(items, checkFence) ?? Effect.andThen(checkFence, kind.write(items))

@@ -27,9 +27,11 @@ import { type Restored, restoredOf } from "./Restored.ts"
 import { type FoundJournal, findJournal, type Journal, openJournal } from "./RestoreJournal.ts"
 import { progressOfStep } from "./RestoreProgress.ts"
 import { replayLog } from "./replayLog.ts"
-import { baseOf, checkBaseOf, explainInBase, type Source, toBackupError, walkLog } from "./Source.ts"
+import { baseOf, checkBaseOf, explainInBase, rawAtOf, type Source, toBackupError, walkLog } from "./Source.ts"
 
 const jobsDefault = 4
+/** A result names at most so many damaged objects. */
+const problemsMax = 100
 
 /** The log does not say whether a put has added a key, so the keys are counted at the end. */
 const countKeys = Effect.fnUntraced(function* ({ data, loader }: BackupEndpoint, txn: KindData) {
@@ -95,6 +97,7 @@ const write = Effect.fnUntraced(function* (
     otherKeys: 0,
     ...progress,
     avoided,
+    rawAt: rawAtOf(source),
     completeUntil,
     from: archive.name,
     target: source.target
@@ -108,10 +111,16 @@ const write = Effect.fnUntraced(function* (
     yield* journal.change((so) => ({ ...so, replay: { next: source.base.firstLog, changes: 0, leftOut } }))
   }
   const txn = endpoint.data.kindsFor(["txn"])[0]!
-  const changes = yield* replayLog(source, txn, journal, { jobs, onProgress })
+  const damaged = new Set(avoided)
+  const onAvoided = (problem: string) => void (damaged.size < problemsMax && damaged.add(problem))
+  const changes = yield* replayLog({ ...source, onAvoided }, txn, journal, { jobs, onProgress })
   const txnKeys = changes === 0 ? txnFiles.reduce((sum, { items }) => sum + items, 0) : yield* countKeys(endpoint, txn)
   const { asked: time, isAutomatic: isOnItsOwn } = journal.current()
   yield* Effect.andThen(journal.checkFence, markHistoryStart(endpoint))
+  if (damaged.size > 0) {
+    // If the database continues the archive, its writer then begins with a new base (writer/BaseSchedule.ts).
+    yield* endpoint.records.set(`log/${timeline.last.log}/damaged-base`, String(timeline.bases.at(-1)?.timestamp))
+  }
   yield* markRestored(endpoint, timeline, {
     target: source.target,
     hasTime: time !== undefined,
@@ -119,7 +128,12 @@ const write = Effect.fnUntraced(function* (
   })
   yield* journal.remove
   const { otherKeys, replay } = journal.current()
-  return restoredOf(source, base, { keys: txnKeys + otherKeys, changes, completeUntil, leftOut: replay!.leftOut })
+  return restoredOf({ ...source, avoided: [...damaged] }, base, {
+    keys: txnKeys + otherKeys,
+    changes,
+    completeUntil,
+    leftOut: replay!.leftOut
+  })
 })
 
 /** The caller has made sure that the target is empty, or that the source continues its unfinished restore. */
@@ -130,13 +144,18 @@ export const restoreSource = Effect.fnUntraced(function* (
   options: SourceOptions
 ) {
   const downloads = yield* downloadsOf(given.archive)
-  const first = { ...given, archive: downloads.of(given.archive), avoided: found.journal?.avoided ?? [] }
   const progress = yield* stillValid(target, found.journal)
+  const first: Source = {
+    ...given,
+    archive: downloads.of(given.archive),
+    avoided: found.journal?.avoided ?? [],
+    rawAt: progress && (progress.rawAt ?? progress.base)
+  }
   if (target.loader !== undefined) {
     downloads.stopKeeping()
     const load = Effect.fnUntraced(function* (source: Source) {
       const base = yield* baseOf(source)
-      const own = source.base === first.base ? progress : undefined
+      const own = source.base === first.base && rawAtOf(source) === rawAtOf(first) ? progress : undefined
       return yield* write({ source, base }, target, yield* findJournal(target), own, options)
     })
     return yield* aroundDamage(first, load)

@@ -1,6 +1,6 @@
 /** Watches as async iterables. */
 
-import { openWatchOf, sinceOf, type TxnClientService } from "@reefkv/network-client/internal"
+import { openWatchOf, sinceOf, type TxnClientService, withOwnSince } from "@reefkv/network-client/internal"
 import type { Change, WatchOptions } from "@reefkv/network-client/internal/types"
 import { Effect, Stream } from "effect"
 import type { Watch } from "./ByteStore.ts"
@@ -32,7 +32,11 @@ export const watchOf = (client: TxnClientService, { signal, ...options }: WatchO
   )
   // Its error is also that of the first `next()`. A program need not wait for both.
   ready.catch(() => {})
-  const started = Effect.promise(async () => ({ ...options, since: await ready }))
+  const started = Effect.promise(async () => {
+    const all = { ...options, since: await ready }
+    if (sinceOf(options) === undefined) withOwnSince.add(all)
+    return all
+  })
   const changes = Stream.unwrap(Effect.map(started, (all) => client.watch(all)))
   const open = openWatchOf(client)
   const single = () => (open === undefined ? iterate(changes) : iterateChanges(Effect.flatMap(started, open)))

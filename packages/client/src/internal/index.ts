@@ -17,7 +17,10 @@ export {
   partlyWritten,
   ReadSet,
   readSetBounds,
-  recording
+  recording,
+  requestBytesMax,
+  smallBytesMax,
+  smallKeysMax
 } from "@reefkv/network-client/internal"
 export { endpointsOf, keyspaceForm, makePdClient, withSecurity } from "@reefkv/network-client/internal/connect"
 export { checkOptions } from "../facade/checkOptions.ts"

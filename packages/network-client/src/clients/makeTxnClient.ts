@@ -18,10 +18,11 @@ import { collectGarbage } from "../txn/collectGarbage.ts"
 import { makeCommit } from "../txn/commit.ts"
 import { type Begun, commitAtOnce } from "../txn/commitAtOnce.ts"
 import { staleView } from "../txn/commitConditions.ts"
+import { HistoryStart } from "../txn/HistoryStart.ts"
 import { KeyQueue } from "../txn/KeyQueue.ts"
 import { Nesting } from "../txn/Nesting.ts"
 import { type Call, OpenTransaction } from "../txn/OpenTransaction.ts"
-import { ReadTimestamp } from "../txn/ReadTimestamp.ts"
+import { GivenTimestamp, ReadTimestamp } from "../txn/ReadTimestamp.ts"
 import { RecordedReads, readSetOf } from "../txn/RecordedReads.ts"
 import { retryTurn } from "../txn/retryTurn.ts"
 import {
@@ -72,7 +73,8 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   const clearLocks = makeClearLocks(parts)
   const commit = makeCommit(parts, clearLocks)
   const retries = new KeyQueue()
-  const watch = yield* makeWatch(parts, clearLocks)
+  const history = new HistoryStart(routing)
+  const watch = yield* makeWatch(parts, clearLocks, history)
   let collecting: TxnParts | undefined
   /** Keyspaces share the cluster's safe point, so old transactions end in each of them. */
   const partsForGarbage = (): TxnParts =>
@@ -214,7 +216,10 @@ export const makeTxnClient = Effect.fnUntraced(function* (
     snapshot: (options = {}) => {
       const deadlineMs = () => runner.nowMs() + timeoutOf(options, settings.timeoutMs)
       const { fromReplicas: isReplicaRead = false, timestamp } = options
-      const ts = new ReadTimestamp(parts, deadlineMs, timestamp)
+      const ts =
+        timestamp === undefined
+          ? new ReadTimestamp(parts, deadlineMs)
+          : new GivenTimestamp(parts, deadlineMs, timestamp, () => history.check("snapshot", timestamp, deadlineMs()))
       const how = { isReplicaRead, isStale: timestamp !== undefined }
       const readSet = readSetOf(options)
       const reads =
@@ -222,7 +227,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
           ? new SnapshotReads(parts, clearLocks, ts, deadlineMs, how)
           : new RecordedReads(readSet, parts, clearLocks, ts, deadlineMs, how)
       return {
-        timestamp: ts.take,
+        timestamp: timestamp === undefined ? ts.take : Effect.succeed(timestamp),
         get: (key) => runner.started(() => reads.get(toKey(key))),
         getAsync: async (key) => reads.getAsync(toKey(key)),
         getNow: (key) => {

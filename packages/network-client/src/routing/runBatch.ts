@@ -22,7 +22,7 @@ export const EMBEDDED_ITEMS_MAX = 1_024
 /** The most keys or pairs in one request. */
 const ITEMS_MAX = 512
 /** The most bytes of keys and values in one request. A request becomes one raft entry, whose limit is much higher. */
-const BYTES_MAX = 64 * 1024
+export const BYTES_MAX = 64 * 1024
 /** After a rejected response, the next requests have this many times fewer keys. */
 const SHRINK = 8
 

@@ -26,6 +26,10 @@ export class ReadTimestamp {
     )
   }
 
+  /** The timestamp whose versions a hold keeps. */
+  get held(): bigint | undefined {
+    return this.ts
+  }
   /** Undefined before the first answer. */
   get known(): bigint | undefined {
     return this.ts
@@ -50,5 +54,29 @@ export class ReadTimestamp {
       this.set(ts)
       onTaken()
     }, onFail)
+  }
+}
+
+/** A timestamp that a program has passed in. No read uses it before `check` has succeeded. */
+export class GivenTimestamp extends ReadTimestamp {
+  private readonly given: bigint
+  private readonly check: () => Effect.Effect<void, KvError>
+
+  constructor(parts: TxnParts, deadlineMs: () => number, given: bigint, check: () => Effect.Effect<void, KvError>) {
+    super(parts, deadlineMs)
+    this.given = given
+    this.check = check
+  }
+
+  override get take(): Effect.Effect<bigint, KvError> {
+    return Effect.suspend(() =>
+      this.known === undefined ? Effect.map(this.check(), () => this.set(this.given)) : Effect.succeed(this.given)
+    )
+  }
+  override get held(): bigint {
+    return this.given
+  }
+  override takeAtOnce(_onTaken: () => void, onFail: () => void): void {
+    onFail()
   }
 }

@@ -165,7 +165,7 @@ export class SnapshotReads {
 
   hold(key?: Uint8Array): Hold {
     return this.parts.holds.hold(() =>
-      this.ts.known === undefined ? undefined : { ts: this.ts.known, key: key ?? this.scanned }
+      this.ts.held === undefined ? undefined : { ts: this.ts.held, key: key ?? this.scanned }
     )
   }
 

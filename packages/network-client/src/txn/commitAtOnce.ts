@@ -14,8 +14,8 @@ import type { CommitLimit } from "./TxnClient.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
 /** Limits of a small transaction, since the lock of its primary key names all others. Source: client-go `config`, AsyncCommit. */
-const smallKeysMax = 256
-const smallBytesMax = 4_096
+export const smallKeysMax = 256
+export const smallBytesMax = 4_096
 
 export const isSmall = (mutations: ReadonlyArray<Mutation>): boolean => {
   if (mutations.length > smallKeysMax) return false

@@ -7,6 +7,7 @@ import { type Range, usualKeyBytesMax } from "../contract/keys.ts"
 import type { Change, WatchOptions } from "../contract/options.ts"
 import type { ClearLocks } from "../txn/clearLocks.ts"
 import { getCommand, plainRead, scanLockCommand } from "../txn/commands.ts"
+import type { HistoryStart } from "../txn/HistoryStart.ts"
 import { ReadTimestamp } from "../txn/ReadTimestamp.ts"
 import { SnapshotReads } from "../txn/SnapshotReads.ts"
 import type { TxnClientService } from "../txn/TxnClient.ts"
@@ -35,12 +36,16 @@ const commitFeeds = new WeakMap<TxnClientService["watch"], OpenCommitFeed>()
 /** Undefined if a program has supplied its own `watch`. */
 export const openCommitFeedOf = ({ watch }: TxnClientService): OpenCommitFeed | undefined => commitFeeds.get(watch)
 
+/** Options whose `since` the client has taken from this database. Such a watch sees a later restore as ordinary changes. */
+export const withOwnSince = new WeakSet<WatchOptions>()
+
 const changeOf = ({ key, revision, type, value }: OrderedRow): Change => ({ type, key, value, revision })
 
 /** Closing the scope fails all watches with `closed`. */
 export const makeWatch = Effect.fnUntraced(function* (
   parts: TxnParts,
-  clearLocks: ClearLocks
+  clearLocks: ClearLocks,
+  history: HistoryStart
 ): Effect.fn.Return<TxnClientService["watch"], never, Scope.Scope> {
   const { routing } = parts
   const { codec, runner, settings } = routing
@@ -131,6 +136,7 @@ export const makeWatch = Effect.fnUntraced(function* (
       if (since !== undefined && since > now) {
         return yield* invalidArgument(`watch: revision ${since} is in the future of this cluster, which is at ${now}`)
       }
+      if (since !== undefined && !withOwnSince.has(options)) yield* history.check("watch", since, deadlineMs())
       if (options.prefix !== undefined) yield* checkPrefix(range.start, now)
       return yield* Effect.acquireRelease(
         Effect.sync(() => shared.add(range, since ?? now)),

@@ -58,7 +58,7 @@ export const kvErrorReasons: Readonly<Record<KvErrorReason, ReasonFacts>> = {
   },
   "too-old": {
     meaning:
-      "A watch needs changes that garbage collection has deleted: `since` is too old, or the watch has fallen behind. Or a range deletion of another TiKV client has removed watched keys.",
+      "A watch needs changes that garbage collection has deleted: `since` is too old, or the watch has fallen behind. Or a range deletion of another TiKV client has removed watched keys. Or the `since` of a watch or the `timestamp` of a snapshot is from before a restore.",
     mayBeWritten: false,
     retry: "Not from the same revision. Read a new snapshot, and watch from its timestamp."
   }

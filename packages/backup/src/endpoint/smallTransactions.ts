@@ -1,0 +1,40 @@
+/** A restore writes small transactions, because those commit in one phase: one Raft entry, and no locks to write and to remove. */
+import { requestBytesMax, smallBytesMax, smallKeysMax } from "@reefkv/client/internal"
+import type { Item } from "@reefkv/wire"
+import { Effect, Semaphore } from "effect"
+
+export const smallAtOnce = 8
+
+export const inSmallParts = (items: ReadonlyArray<Item>): ReadonlyArray<ReadonlyArray<Item>> => {
+  const parts: Array<Array<Item>> = []
+  let part: Array<Item> | undefined
+  let keyBytes = 0
+  let bytes = 0
+  for (const item of items) {
+    const size = item.key.length + (item.value?.length ?? 0)
+    bytes += size
+    keyBytes += item.key.length
+    if (part === undefined || part.length === smallKeysMax || keyBytes > smallBytesMax || bytes > requestBytesMax) {
+      part = []
+      parts.push(part)
+      keyBytes = item.key.length
+      bytes = size
+    }
+    part.push(item)
+  }
+  return parts
+}
+
+/** Concurrent callers share runs of `check`. Each gets the success of a run that began after its call. */
+export const sharedCheck = <E>(check: Effect.Effect<unknown, E>): Effect.Effect<void, E> => {
+  const turn = Semaphore.makeUnsafe(1)
+  let begun = 0
+  let passed = 0
+  const runAfter = Effect.fnUntraced(function* (before: number) {
+    if (passed > before) return
+    const own = ++begun
+    yield* check
+    passed = own
+  })
+  return Effect.suspend(() => turn.withPermit(runAfter(begun)))
+}

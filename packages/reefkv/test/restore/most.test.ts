@@ -1,0 +1,123 @@
+/** A restore gives the most that its archive allows, and says what it could not know. */
+import { expect, test } from "bun:test"
+import { logName, readLogObject, readTimeline, restoreAt, verifyArchive } from "@reefkv/backup/internal"
+import { physicalMsOf } from "@reefkv/wire"
+import { Effect, Stream } from "effect"
+import { inWorld, moment, openStore, startWriter } from "../writerWorld.ts"
+import { counting, twoBases, without } from "./twoBases.ts"
+
+const restored = Effect.fnUntraced(function* (archive, at?) {
+  const target = yield* openStore()
+  return { ...(yield* restoreAt(archive, target.endpoint, { at })), all: yield* target.all }
+}, Effect.scoped)
+
+test(
+  "an older base replaces a damaged one, and the result names the damage",
+  inWorld(function* (world) {
+    const { archive, bases, all } = yield* twoBases(world)
+    for (const file of ["manifest.json", ".txn"]) {
+      const damaged = without(archive, (name) => name.includes(bases[1].timestamp) && name.endsWith(file))
+      const result = yield* restored(damaged)
+      expect(result).toMatchObject({ baseTimestamp: bases[0].timestamp, damaged: [expect.stringContaining(file)] })
+      expect(result.all).toEqual(all)
+      expect((yield* verifyArchive(damaged)).restorable.at(-1).until).toBeGreaterThanOrEqual(
+        physicalMsOf(result.timestamp)
+      )
+    }
+  })
+)
+
+test(
+  "a newer base replaces a damaged one only if nothing changed until it",
+  inWorld(function* (world) {
+    const { archive, bases, early, quiet } = yield* twoBases(world)
+    const damaged = without(archive, (name) => name.includes(bases[0].timestamp))
+    const result = yield* restored(damaged, quiet.at)
+    expect(result.baseTimestamp).toBe(bases[1].timestamp)
+    expect(result.all).toEqual(quiet.all)
+    expect((yield* Effect.flip(restored(damaged, early))).message).toContain("manifest.json")
+  })
+)
+
+test(
+  "a lost object of the log is skipped exactly if it had no changes",
+  inWorld(function* ({ archive, store }) {
+    for (const key of ["a", "b", "c"]) {
+      const writer = yield* startWriter(store, archive)
+      yield* writer.flush
+      yield* store.write({ [key]: "1" })
+      yield* writer.flush
+      yield* writer.close
+    }
+    const { last } = yield* readTimeline(archive)
+    const outcomes = new Set()
+    for (let number = last.catalogAt + 1; number < last.number; number++) {
+      const isEmpty = (yield* readLogObject(archive, number)).changes.length === 0
+      const restore = restored(without(archive, (name) => name === logName(number)))
+      const named = expect.stringContaining(logName(number))
+      if (isEmpty) expect(yield* restore).toMatchObject({ all: { a: "1", b: "1", c: "1" }, damaged: [named] })
+      else expect((yield* Effect.flip(restore)).message).toEqual(named)
+      outcomes.add(isEmpty)
+    }
+    expect(outcomes.size).toBe(2)
+  })
+)
+
+test(
+  "a time after the last change gives the last state, unless it is in the future or the end is damaged",
+  inWorld(function* ({ archive, skip, store }) {
+    const writer = yield* startWriter(store, archive)
+    yield* writer.flush
+    yield* store.write({ a: "1" })
+    yield* writer.flush
+    yield* skip(3_600_000)
+    const now = yield* moment
+    const { last } = yield* readTimeline(archive)
+    expect(physicalMsOf(last.to)).toBeLessThan(now - 60_000)
+    for (const at of [now - 60_000, BigInt(now) << 18n]) {
+      expect(yield* restored(archive, at)).toMatchObject({
+        all: { a: "1" },
+        completeUntil: last.to,
+        timestamp: last.to
+      })
+    }
+    expect((yield* Effect.flip(restored(archive, now + 60_000))).message).toContain("in the future")
+    archive.objects.set(logName(last.number), new Uint8Array(3))
+    expect((yield* Effect.flip(restored(archive, now))).message).toContain(logName(last.number))
+  })
+)
+
+test(
+  "a timestamp from before a restore is too old for snapshots and watches, and a later one works",
+  inWorld(function* ({ archive, store }) {
+    const { endpoint, txn, write } = yield* openStore()
+    yield* store.write({ a: "1", b: "1" })
+    const timestamp = yield* store.endpoint.data.timestamp
+    yield* store.write({ b: undefined })
+    yield* (yield* startWriter(store, archive)).flush
+    yield* restoreAt(archive, endpoint)
+    const old = txn.snapshot({ timestamp })
+    for (const read of [
+      old.get("a"),
+      old.batchGet(["a"]),
+      Stream.runCollect(old.scan()),
+      Stream.runHead(txn.watch({ since: timestamp }))
+    ]) {
+      expect(yield* Effect.flip(read)).toMatchObject({ reason: "too-old" })
+    }
+    expect(old.getNow("a")).toBeUndefined()
+    const since = yield* endpoint.data.timestamp
+    yield* write({ a: undefined })
+    expect(yield* txn.snapshot({ timestamp: since }).get("a")).toEqual(Uint8Array.of(0x31))
+    expect((yield* Stream.runHead(txn.watch({ since }))).value.type).toBe("delete")
+  })
+)
+
+test(
+  "each object is downloaded once, although all are checked before the first write",
+  inWorld(function* (world) {
+    const counted = counting((yield* twoBases(world)).archive)
+    yield* restored(counted)
+    expect(counted.names).toEqual([...new Set(counted.names)])
+  })
+)
