@@ -88,6 +88,6 @@ test("an incremental manual backup is loaded with its TTLs, and without its hist
   })
   await using copy = await open(directory)
   expect(await copy.raw.snapshot().scan().toArray()).toEqual(await db.raw.snapshot().scan().toArray())
-  expect(await copy.raw.getKeyTtl("raw")).toBeWithin(3_000, 3_602)
+  expect(await copy.raw.getTtl("raw")).toBeWithin(3_000, 3_602)
   await expect(copy.raw.snapshot({ timestamp }).get("key1")).rejects.toMatchObject({ reason: "too-old" })
 })
