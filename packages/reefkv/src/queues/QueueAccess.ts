@@ -1,0 +1,21 @@
+/** The type of `db.in(queue)`. */
+import type { Job } from "./Attempt.ts"
+import type { ConsumeOptions, Consumer } from "./consume.ts"
+import type { QueueCounts } from "./counts.ts"
+import type { DeadLetters } from "./deadLetters.ts"
+import type { Schedules } from "./schedules.ts"
+import type { QueueWriter } from "./send.ts"
+
+/** Sends and consumes the messages of a queue. */
+export interface QueueAccess<Input, Output> extends QueueWriter<Input>, DeadLetters<Output>, Schedules<Input, Output> {
+  /**
+   * Calls `handle` for each message until you call `stop`. If `handle` returns, the message is deleted. If it throws,
+   * the message is retried later.
+   *
+   * Each message is processed at least once. It is processed again if this process dies before the message is deleted.
+   * A single consumer without `concurrency` gets the messages in the order in which they are due.
+   */
+  consume(handle: (job: Job<Output>) => unknown, options?: ConsumeOptions): Consumer
+  /** Counts the messages in each state, as of one moment. It reads all messages of the queue. */
+  counts(): Promise<QueueCounts>
+}
