@@ -1,0 +1,217 @@
+/**
+ * Keeps a database at the newest state of an archive that another database writes. It applies whole transactions from the log. If
+ * the log has a gap, or the database has writes that the archive lacks, it compares all keys with the archive instead.
+ */
+import { type Item, mapKey } from "@reefkv/wire"
+import { Effect, Stream } from "effect"
+import { rawTimestampOf } from "../base/rawCopies.ts"
+import { writeBase } from "../base/writeBase.ts"
+import { isDamage } from "../common/BackupError.ts"
+import { plural } from "../common/units.ts"
+import { encodedBytesOf, type LogChange } from "../log/LogObject.ts"
+import { readLogObject } from "../log/readLog.ts"
+import { currentBaseOf, endOf, readTimelineAt, type Timeline } from "../log/Timeline.ts"
+import { openLogReader } from "../replay/LogReader.ts"
+import type { Takeover } from "../writer/takeover.ts"
+import type { WriterError } from "../writer/WriterError.ts"
+import { type ArchivedState, baseAt, emptyState, stateAt } from "./ArchivedState.ts"
+import { adoptRawKeys, adoptTransactionalKeys, appliedBytesMax, countOwnKeys, mayHaveCommits } from "./differences.ts"
+import type { HandoverParts } from "./HandoverParts.ts"
+import { type Position, savePlace } from "./Place.ts"
+
+/** A write relies for 200 ms on what its process has read of the indexes, and the last changes may have added an index. */
+const shapeLeaseMs = 250
+
+export const isLostObject = (error: WriterError): boolean =>
+  (error._tag === "ArchiveError" || error._tag === "BackupError") && isDamage(error)
+
+export const newestTsOf = (timeline: Timeline): bigint => {
+  const base = timeline.bases.at(-1)
+  return base === undefined ? 0n : endOf(timeline, base)
+}
+
+const rawTsAt = (timeline: Timeline | undefined, ts: bigint): bigint | undefined => {
+  const base = timeline && baseAt(timeline, ts)
+  return base && rawTimestampOf(base, ts)
+}
+
+export class Follower {
+  /** Whether the database has writes that the archive lacks. It is undefined until that was checked. */
+  hasUnsent: boolean | undefined
+  private readonly parts: HandoverParts
+  private position: Position
+  /** The timeline of `position.number`, if the archive still has it. */
+  private reached: Timeline | undefined
+  /** The first object that can have changes after the position, if it is known. */
+  private next: number | undefined
+  /** The timeline that the last `catchUp` has completed. */
+  private completed: Timeline | undefined
+  private appliedAtMs = Number.NEGATIVE_INFINITY
+
+  /** `isClean`: the gate has been closed since the database had the state of the position. */
+  constructor(parts: HandoverParts, position: Position, isClean: boolean) {
+    this.parts = parts
+    this.position = position
+    this.hasUnsent = isClean ? false : undefined
+  }
+
+  /** Unsent writes stay until the archive gets other changes, because the database may yet take the archive and send them. */
+  readonly catchUp = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
+    if (timeline === this.completed) return
+    if (this.completed === undefined) yield* this.begin(timeline)
+    const ts = newestTsOf(timeline)
+    const hasRawKeys = ts >= this.position.ts && rawTsAt(timeline, ts) !== rawTsAt(this.reached, this.position.ts)
+    if (this.hasUnsent === true) {
+      if (hasRawKeys || timeline.last.logBytes !== this.reached?.last.logBytes) yield* this.setAside(timeline)
+    } else if (ts > 0n) {
+      const isApplied = yield* Effect.catchIf(this.applyLog(timeline, ts), isLostObject, () => Effect.succeed(false))
+      if (!isApplied) yield* this.adopt(timeline)
+      else if (hasRawKeys || this.reached === undefined || ts > newestTsOf(this.reached)) {
+        if (hasRawKeys) yield* adoptRawKeys(this.parts.endpoint, this.stateOf(timeline))
+        yield* this.moveTo(timeline)
+      }
+    }
+    this.completed = timeline
+  })
+
+  /** Saves a copy of the database with its unsent writes, and then gives the database the state of the archive. */
+  readonly setAside = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
+    const { archive, endpoint, openFolder, options } = this.parts
+    // A key that equals the newest state was applied just before a crash.
+    const count = yield* this.countOwn([this.stateOf(timeline)])
+    if (count > 0) {
+      const timestamp = yield* endpoint.data.timestamp
+      const folder = yield* openFolder(`unsent/${timestamp}`)
+      const copy = writeBase(endpoint, folder, { timestamp, jobs: 1, progress: { show: () => {}, end: () => {} } })
+      // Repeated attempts would otherwise fill the archive.
+      yield* Effect.tapError(copy, () => Stream.runForEach(folder.list(""), ({ name }) => folder.delete(name)))
+      const message = `another database has taken over ${archive.name} before this one had sent its changes of ${plural(count, "key")}. This database continues without them. To get them back, restore ${folder.name} into an empty database`
+      options.onEvent?.({ type: "gap", message })
+    }
+    yield* this.adopt(timeline)
+    this.hasUnsent = false
+  })
+
+  /** How the writer continues the log. Call it after `catchUp`. */
+  readonly takeover = Effect.fnUntraced({ self: this }, function* (timeline: Timeline): Effect.fn.Return<Takeover, WriterError> {
+    const { endpoint, nowMs } = this.parts
+    const { last } = timeline
+    yield* endpoint.raiseTimestamps(last.to)
+    yield* Effect.sleep(Math.max(0, this.appliedAtMs + shapeLeaseMs - nowMs()))
+    if (this.hasUnsent === true) return { type: "gap", reason: "the database has changes that it had not sent" }
+    if (currentBaseOf(timeline) === undefined) return { type: "gap", reason: "a base was interrupted" }
+    if (this.next === undefined) yield* this.applyLog(timeline, last.to)
+    // Only a gap keeps the first part of a transaction out of later restores.
+    if (this.next !== last.number + 1) return { type: "gap", reason: "the log ends inside a large transaction" }
+    return { type: "continue", untilTs: yield* endpoint.data.timestamp }
+  })
+
+  private readonly begin = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
+    const { archive, endpoint } = this.parts
+    const { cleanTs, number } = this.position
+    if (number === timeline.last.number) this.reached = timeline
+    else if (number > 0) {
+      this.reached = yield* Effect.catchIf(readTimelineAt(archive, number), isDamage, () => Effect.undefined)
+    }
+    yield* this.save(timeline)
+    this.hasUnsent ??= (yield* mayHaveCommits(endpoint, cleanTs)) && (yield* this.countOwn([])) > 0
+  })
+
+  /** If retention has deleted the state of the position, every key counts as changed since. */
+  private countOwn(others: ReadonlyArray<ArchivedState>) {
+    const { endpoint } = this.parts
+    const former = this.reached === undefined ? emptyState : this.stateOf(this.reached, this.position.ts)
+    return Effect.catchIf(countOwnKeys(endpoint, [former, ...others]), isLostObject, () =>
+      countOwnKeys(endpoint, [emptyState, ...others])
+    )
+  }
+
+  private stateOf(timeline: Timeline, ts = newestTsOf(timeline)): ArchivedState {
+    return stateAt(this.parts.archive, timeline, ts, this.parts.endpoint.data.nowSeconds)
+  }
+
+  private readonly adopt = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
+    const { endpoint } = this.parts
+    yield* this.applying(timeline, adoptTransactionalKeys(endpoint, this.stateOf(timeline)))
+    yield* adoptRawKeys(endpoint, this.stateOf(timeline))
+    this.next = undefined
+    yield* this.moveTo(timeline)
+  })
+
+  /** Returns false if the log does not lead from the position to `ts`. */
+  private readonly applyLog = Effect.fnUntraced(
+    { self: this },
+    function* (timeline: Timeline, ts: bigint) {
+      const { archive, endpoint } = this.parts
+      const { known = [], last } = timeline
+      const since = this.position.ts
+      if (since === 0n) return false
+      if (ts <= since && currentBaseOf(timeline) === undefined) return true
+      let next = this.next ?? (yield* this.findNext())
+      const isKnown = (number: number) => known.find((object) => object.number === number)
+      // The reader lists the archive, which the objects of a poll do not need.
+      const polled = Array.from({ length: Math.min(known.length + 1, last.number + 1 - next) }, (_, i) => isKnown(next + i))
+      const read = polled.includes(undefined)
+        ? yield* openLogReader(archive, next, last, { known })
+        : Effect.sync(() => polled.shift()!)
+      const whole = new Map<string, Item>()
+      let partial: ReadonlyArray<LogChange> = []
+      let bytes = 0
+      const write = Effect.suspend(() => {
+        const items = [...whole.values()]
+        whole.clear()
+        bytes = 0
+        return items.length === 0 ? Effect.void : this.applying(timeline, endpoint.data.kindsFor(["txn"])[0]!.write(items))
+      })
+      for (let [number, reached] = [next, since]; number <= last.number; number++) {
+        const { changes, from, to } = yield* read
+        if (from > reached && from < ts) return false
+        if (from > reached || from > ts) break
+        if (to > reached) reached = to
+        const all = partial.concat(changes)
+        partial = all.filter(({ commitTs }) => commitTs > to)
+        for (const change of all) {
+          if (change.commitTs <= since || change.commitTs > to) continue
+          whole.set(mapKey(change.key), { key: change.key, value: change.value, expiresAt: 0 })
+          bytes += encodedBytesOf(change)
+        }
+        if (partial.length === 0) next = number + 1
+        if (partial.length > 0 || bytes >= appliedBytesMax) yield* write
+      }
+      yield* write
+      this.next = next
+      // If the next step fails, its repetition must not take the applied objects for a gap.
+      this.position = { ...this.position, ts: ts > since ? ts : since }
+      return true
+    },
+    Effect.scoped
+  )
+
+  /** The objects before the position's own can have the first parts of a transaction that commits after it. */
+  private readonly findNext = Effect.fnUntraced({ self: this }, function* () {
+    let { number } = this.position
+    while (number > 1 && (yield* readLogObject(this.parts.archive, number)).from >= this.position.ts) number--
+    return number
+  })
+
+  private readonly applying = Effect.fnUntraced({ self: this }, function* ({ last }: Timeline, write: Effect.Effect<unknown, WriterError>) {
+    const { endpoint, gate, nowMs } = this.parts
+    // Values contain timestamps of the other database, such as the tokens of locks.
+    yield* endpoint.raiseTimestamps(last.to)
+    yield* write
+    gate.staleBeforeTs = yield* endpoint.data.timestamp
+    this.appliedAtMs = nowMs()
+  })
+
+  private readonly moveTo = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
+    const cleanTs = yield* this.parts.endpoint.data.timestamp
+    this.position = { ts: newestTsOf(timeline), number: timeline.last.number, cleanTs }
+    this.reached = timeline
+    yield* this.save(timeline)
+  })
+
+  private save({ last }: Timeline) {
+    const { endpoint, rankAt } = this.parts
+    return savePlace(endpoint, { log: last.log, rank: rankAt(last.number), position: this.position })
+  }
+}

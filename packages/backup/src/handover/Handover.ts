@@ -1,0 +1,160 @@
+/**
+ * The backup of an embedded database with `restoreIfEmpty`. README.md has the protocol.
+ *
+ *   standby ──a write, and the holder has released or is silent──▶ tenure ──released, or fenced──▶ standby
+ */
+import type { Archive } from "@reefkv/archive/internal"
+import type { WritePolicy } from "@reefkv/client/internal/embedded"
+import { Cause, Clock, Deferred, Effect, Random, type Scope } from "effect"
+import { firstKeyOf } from "../base/restoreBase.ts"
+import { BackupError, messageOf } from "../common/BackupError.ts"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { readTimeline, type Timeline } from "../log/Timeline.ts"
+import { abandonable } from "../writer/abandonable.ts"
+import type { BackupStatus } from "../writer/BackupStatus.ts"
+import { readMarks } from "../writer/marks.ts"
+import type { Writer } from "../writer/runWriter.ts"
+import type { Takeover } from "../writer/takeover.ts"
+import type { WriterOptions } from "../writer/WriterState.ts"
+import { type HandoverParts, waitBecause } from "./HandoverParts.ts"
+import { readPlace } from "./Place.ts"
+import { rankOf } from "./requests.ts"
+import { type Claim, Standby } from "./Standby.ts"
+import { Tenure } from "./Tenure.ts"
+import { checkEveryMs } from "./timing.ts"
+
+export interface HandoverOptions extends Pick<HandoverParts, "gate" | "openFolder"> {
+  /** The process takes the directory over from its last owner, so it is no newer container, and inherits the rank. */
+  readonly wasGuest: boolean
+}
+
+/** A database that has neither keys nor a past may follow any log. */
+const isBlank = Effect.fnUntraced(function* ({ archive, endpoint }: HandoverParts) {
+  const hasWritten = (yield* readMarks(endpoint)).positionsIn(archive).length > 0
+  return !hasWritten && (yield* firstKeyOf(endpoint)) === undefined
+})
+
+const takeoverOf = ({ name }: Archive, { takeover, timeline }: Claim) =>
+  takeover &&
+  (({ last }: Timeline): Takeover =>
+    last.sha256 === timeline?.last.sha256
+      ? takeover
+      : { type: "refuse", message: `another writer has continued the backup in ${name}` })
+
+export class Handover implements WritePolicy {
+  private readonly options: HandoverOptions
+  private role: Standby | Tenure | undefined
+  private rank: string | undefined
+  private hasHeld = false
+  /** The archive cannot be this database's, so it has no say in its writes. The status reports that. */
+  private isUnrelated = false
+  private problem: string | undefined
+
+  constructor(options: HandoverOptions) {
+    this.options = options
+  }
+
+  admit() {
+    if (this.isUnguarded) return undefined
+    if (this.role !== undefined) return this.role.admit()
+    return waitBecause(`this database checks that it holds its archive${this.problem ? `: ${this.problem}` : ""}`)
+  }
+
+  mayAcknowledge(): boolean {
+    return this.isUnguarded || !(this.role instanceof Tenure) || this.role.mayAcknowledge()
+  }
+
+  /** Lets the next database write without a wait. A later write of this one takes the archive again. */
+  readonly release: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
+    const { role } = this
+    if (!(role instanceof Tenure)) return
+    role.close()
+    while (this.role === role) yield* Effect.sleep(checkEveryMs)
+  })
+
+  /** It takes the place of `runWriter`. */
+  readonly start = Effect.fnUntraced(
+    { self: this },
+    function* (endpoint: BackupEndpoint, archive: Archive, options: WriterOptions): Effect.fn.Return<Writer, never, Scope.Scope> {
+      const clock = yield* Clock.Clock
+      const wallMs = () => clock.currentTimeMillisUnsafe()
+      const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
+      const [openedMs, chance] = [wallMs(), yield* Random.next]
+      const rankAt = (lastNumber: number): string => {
+        this.rank ??= rankOf(lastNumber, openedMs, chance)
+        return this.rank
+      }
+      const stopped = Deferred.makeUnsafe<void>()
+      let problem: string | undefined
+      const stop = (why: string) => {
+        problem = why
+        this.problem = why
+        this.role = undefined
+        return Deferred.succeed(stopped, undefined)
+      }
+      yield* abandonable(this.alternate({ ...this.options, archive, endpoint, options, nowMs, wallMs, rankAt })).pipe(
+        Effect.catchCause((cause) => Effect.succeed(messageOf(Cause.squash(cause)))),
+        Effect.flatMap(stop),
+        Effect.forkScoped
+      )
+      const status = (): BackupStatus => {
+        const nothing = { to: archive.name, lagMs: 0, restorable: [] }
+        if (problem !== undefined) return { ...nothing, state: "stopped", problem }
+        const found = this.role instanceof Tenure ? this.role.writer?.status() : this.role?.status()
+        return found === undefined || found.state === "stopped" ? { ...nothing, state: "starting" } : found
+      }
+      const flush = Effect.gen({ self: this }, function* () {
+        while (!(yield* this.tryFlush())) {
+          if (problem !== undefined) return yield* new BackupError({ message: problem })
+          yield* Effect.sleep(checkEveryMs)
+        }
+      })
+      return { status, flush, stopped: Deferred.await(stopped) }
+    }
+  )
+
+  private get isUnguarded(): boolean {
+    return this.isUnrelated && !(this.role instanceof Tenure && this.role.timeline !== undefined)
+  }
+
+  private tryFlush(): Effect.Effect<boolean> {
+    const { role } = this
+    if (role instanceof Standby) return Effect.succeed(role.tryFlush())
+    return role?.writer === undefined ? Effect.succeed(false) : Effect.isSuccess(role.writer.flush)
+  }
+
+  /** Returns the reason if the writer has stopped although no other database has continued its log. */
+  private readonly alternate = Effect.fnUntraced({ self: this }, function* (parts: HandoverParts) {
+    const { archive, endpoint, gate } = parts
+    let place = yield* readPlace(endpoint)
+    if (this.options.wasGuest) this.rank ??= place?.rank
+    const isNew = place === undefined && (yield* isBlank(parts))
+    let wasHolder = this.isUnrelated || (!isNew && !this.hasHeld && place?.position === undefined)
+    for (let release: Timeline | undefined; ; wasHolder = false) {
+      let claim: Claim = { timeline: undefined }
+      if (!wasHolder) {
+        this.role = new Standby(parts, place, { hasHeld: this.hasHeld, release })
+        claim = yield* this.role.awaitClaim
+      }
+      const isEmpty = !wasHolder && !claim.timeline?.bases.length && (yield* firstKeyOf(endpoint)) === undefined
+      const tenure = new Tenure(parts, { takeover: takeoverOf(archive, claim), wasHolder, isEmpty })
+      this.role = tenure
+      const problem = yield* tenure.run
+      this.isUnrelated = this.isUnguarded
+      this.hasHeld ||= tenure.timeline !== undefined
+      place = yield* readPlace(endpoint)
+      release = problem === undefined ? tenure.timeline : undefined
+      if (problem === undefined) continue
+      // An archive that cannot be read may have a successor with another key.
+      const last = (yield* Effect.catchIf(
+        readTimeline(archive),
+        ({ reason }) => wasHolder && !this.hasHeld && reason !== "unreachable",
+        () => Effect.undefined
+      ))?.last
+      const isOwnLog = place === undefined ? isNew && !this.isUnrelated : last?.log === place.log
+      this.isUnrelated = last === undefined || !isOwnLog
+      if (this.isUnrelated) gate.sealedTs = undefined
+      if (this.isUnrelated || last?.sha256 === claim.timeline?.last.sha256) return problem
+    }
+  })
+}

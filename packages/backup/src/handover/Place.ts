@@ -1,0 +1,42 @@
+/** What a database remembers of its handovers, in the record `log/handover`. */
+import { Effect, Option, Schema } from "effect"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { decodeRestored } from "../writer/takeover.ts"
+
+const placeName = "log/handover"
+
+const Position = Schema.Struct({
+  /** The database has the archive's state at this timestamp. */
+  ts: Schema.BigIntFromString,
+  /** An object whose timeline can restore that state. It is 0 for the empty state. */
+  number: Schema.Int,
+  /** A timestamp of the database at which it had exactly that state. Without it, only a comparison can tell. */
+  cleanTs: Schema.optionalKey(Schema.BigIntFromString)
+})
+export type Position = typeof Position.Type
+
+const Place = Schema.fromJsonString(
+  Schema.Struct({
+    log: Schema.String,
+    rank: Schema.optionalKey(Schema.String),
+    /** Absent if the database was the last holder, as far as it knows. */
+    position: Schema.optionalKey(Position)
+  })
+)
+export type Place = typeof Place.Type
+
+export const savePlace = ({ records }: BackupEndpoint, place: Place) =>
+  records.set(placeName, Schema.encodeSync(Place)(place))
+
+/** The first place of a database that `restoreIfEmpty` has filled comes from the mark of that restore. */
+export const readPlace = Effect.fnUntraced(function* ({ records }: BackupEndpoint) {
+  const all = yield* records.list("log/")
+  const saved = Schema.decodeUnknownOption(Place)(all.find(({ name }) => name === placeName)?.text)
+  const restored = all.flatMap(({ name, text }): ReadonlyArray<Place> => {
+    const [, log = "", kind] = name.split("/")
+    const mark = kind === "restored" ? decodeRestored(text) : undefined
+    if (mark?.isAutomatic !== true || mark.number === undefined) return []
+    return [{ log, position: { ts: mark.target, number: mark.number, cleanTs: mark.endTs } }]
+  })
+  return Option.getOrUndefined(saved) ?? restored[0]
+})

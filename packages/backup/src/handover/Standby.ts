@@ -1,0 +1,219 @@
+/** A database that does not hold its archive. It follows the log, and asks for the archive when its program wants to write. */
+import type { Obstacle } from "@reefkv/client/internal/embedded"
+import { Effect, Latch, Result } from "effect"
+import { isDamage } from "../common/BackupError.ts"
+import type { LogHead, LogObject } from "../log/LogObject.ts"
+import { checkSuccessor, readSingleObject } from "../log/readLog.ts"
+import { readTimeline, readTimelineAt, restorableOf, type Timeline } from "../log/Timeline.ts"
+import type { BackupStatus } from "../writer/BackupStatus.ts"
+import { forgetLog, readMarks } from "../writer/marks.ts"
+import type { Takeover } from "../writer/takeover.ts"
+import type { WriterError } from "../writer/WriterError.ts"
+import { Follower, newestTsOf } from "./Follower.ts"
+import { type HandoverParts, waitBecause } from "./HandoverParts.ts"
+import type { Place, Position } from "./Place.ts"
+import { hasLogObject, requestName, sendRequest } from "./requests.ts"
+import { awayMs, pollEveryMs, silenceMsMax } from "./timing.ts"
+
+const urgentPollMs = 100
+/** A waiting write is repeated at least twice a second. */
+const demandMs = 1_500
+/** After an object of a newer holder, writes are refused for this long. A later write waits for the answer to a request. */
+const aliveMs = 3_000
+/** The holder may have closed since an older poll, so only a poll of this age justifies a refusal. */
+const freshMs = 200
+/** The status shows the last refusal for this long. */
+const refusalShownMs = 60_000
+/** A standby that is further behind lists the log, whose objects may have been merged. */
+const polledObjectsMax = 4
+const pollGapMsMax = 5_000
+const never = Number.NEGATIVE_INFINITY
+
+/** The database may try to create the next object. */
+export interface Claim {
+  /** Undefined if the archive has no log. */
+  readonly timeline: Timeline | undefined
+  /** Undefined if the database has not followed this log, so that the ordinary rules of a writer decide. */
+  readonly takeover?: Takeover
+}
+
+export class Standby {
+  private readonly parts: HandoverParts
+  private readonly place: Place | undefined
+  private readonly release: Timeline | undefined
+  private readonly wanted = Latch.makeUnsafe(false)
+  private follower: Follower | undefined
+  private timeline: Timeline | undefined
+  /** The cluster id of the database that wrote the archive before this one was opened. */
+  private predecessor: string | undefined
+  private problem: string | undefined
+  private sentRequest: string | undefined
+  private isClosing = false
+  private hasFailed = false
+  private demandAtMs = never
+  private objectAtMs = never
+  private refusedAtMs = never
+  private polledAtMs: number
+  /** For how long the archive has answered without a new object, since the request. */
+  private silentMs = 0
+
+  /** `release` is the timeline with which this process has just released the archive. */
+  constructor(parts: HandoverParts, place: Place | undefined, past: { readonly hasHeld: boolean; readonly release: Timeline | undefined }) {
+    this.parts = parts
+    this.place = place
+    this.release = past.release
+    this.timeline = past.release
+    this.polledAtMs = parts.nowMs()
+    if (past.hasHeld) this.predecessor = String(parts.endpoint.clusterId)
+    if (past.release !== undefined) this.objectAtMs = parts.nowMs()
+  }
+
+  admit(): Obstacle {
+    const { archive, nowMs } = this.parts
+    if (!this.hasDemand) this.wanted.openUnsafe()
+    this.demandAtMs = nowMs()
+    const refusal = nowMs() - this.polledAtMs <= freshMs ? this.refusal(aliveMs) : undefined
+    if (refusal !== undefined) {
+      this.refusedAtMs = nowMs()
+      return { isFinal: true, message: refusal }
+    }
+    const cannotAsk = this.timeline !== undefined && this.timeline.last.holder === undefined
+    const why = cannotAsk
+      ? "its writer cannot hand it over, because it runs without restoreIfEmpty, in a cluster, or with ReefKV 0.4. Stop that writer"
+      : "the database that holds it has not handed it over yet"
+    return waitBecause(`this database writes only when it holds the archive ${archive.name}: ${this.problem ?? why}`)
+  }
+
+  status(): BackupStatus {
+    const { archive, nowMs } = this.parts
+    const { timeline } = this
+    const hasRefused = nowMs() - this.refusedAtMs < refusalShownMs
+    const problem = this.problem ?? this.refusal(hasRefused ? refusalShownMs : 0)
+    return {
+      to: archive.name,
+      state: problem !== undefined ? "failing" : this.follower?.hasUnsent === false ? "following" : "starting",
+      lagMs: 0,
+      restorable: timeline === undefined ? [] : restorableOf(timeline),
+      ...(problem !== undefined && { problem })
+    }
+  }
+
+  /** True if the archive has all writes of this database. Otherwise they are sent or set aside as soon as possible. */
+  tryFlush(): boolean {
+    this.isClosing = true
+    return this.release !== undefined || this.follower?.hasUnsent === false
+  }
+
+  readonly awaitClaim: Effect.Effect<Claim> = Effect.gen({ self: this }, function* () {
+    for (;;) {
+      this.wanted.closeUnsafe()
+      const result = yield* Effect.result(this.step())
+      if (Result.isSuccess(result) && result.success !== undefined) return result.success
+      this.problem = Result.isFailure(result) ? result.failure.message : undefined
+      this.hasFailed = Result.isFailure(result)
+      yield* Effect.timeoutOption(this.wanted.await, this.hasDemand ? urgentPollMs : pollEveryMs)
+    }
+  })
+
+  private get hasDemand(): boolean {
+    return this.parts.nowMs() - this.demandAtMs < demandMs || this.follower?.hasUnsent === true
+  }
+
+  private isOutranked({ holder, number }: LogHead): boolean {
+    return holder !== undefined && holder.rank > this.parts.rankAt(number)
+  }
+
+  /** Such a writer accepts writes also without its archive, and cannot be asked whether it lives. */
+  private isReplacedForGood({ cluster, holder }: LogHead): boolean {
+    return holder === undefined && cluster !== this.predecessor
+  }
+
+  private refusal(objectAgeMsMax: number): string | undefined {
+    const { archive, nowMs } = this.parts
+    const last = this.timeline?.last
+    if (last === undefined) return undefined
+    if (this.isReplacedForGood(last)) {
+      return `this database accepts no writes, because a database that cannot hand it back has taken over the archive ${archive.name}. Write to that one, or stop it and open this one again`
+    }
+    if (!this.isOutranked(last) || nowMs() - this.objectAtMs >= objectAgeMsMax) return undefined
+    return `this database accepts no writes while a newer one holds the archive ${archive.name}. Write to the newer database, or stop it`
+  }
+
+  private readonly step = Effect.fnUntraced({ self: this }, function* (): Effect.fn.Return<Claim | undefined, WriterError> {
+    const { archive, endpoint, nowMs, rankAt } = this.parts
+    const log = this.timeline?.last.log ?? this.place?.log
+    const timeline = yield* this.poll()
+    const rank = rankAt(timeline?.last.number ?? 0)
+    if (timeline === undefined || (log !== undefined && timeline.last.log !== log)) return { timeline }
+    const { last } = timeline
+    if (this.follower === undefined) {
+      const marks = yield* readMarks(endpoint)
+      if (marks.hasClaimed(last) && last.holder?.isReleased !== true) return { timeline }
+      const position = this.place?.position ?? (yield* this.lastSent(last))
+      // A standby reads no old versions.
+      yield* forgetLog(endpoint, last.log)
+      this.follower = new Follower(this.parts, position, this.release !== undefined)
+    }
+    const { follower } = this
+    yield* follower.catchUp(timeline)
+    const isFree = last.holder?.isReleased === true && !this.isOutranked(last)
+    if (follower.hasUnsent === true && !isFree && (this.isClosing || this.refusal(aliveMs) !== undefined)) {
+      yield* follower.setAside(timeline)
+    }
+    if (this.isReplacedForGood(last)) return undefined
+    const hasAsked = this.sentRequest === requestName(last)
+    const isSilent = this.silentMs >= silenceMsMax && (hasAsked || last.holder === undefined)
+    if ((isFree || isSilent) && (this.hasDemand || hasAsked)) {
+      return { timeline, takeover: yield* follower.takeover(timeline) }
+    }
+    const isAnswerKnown = this.isOutranked(last) && nowMs() - this.objectAtMs < aliveMs / 2
+    if (this.hasDemand && !hasAsked && !isAnswerKnown && last.holder !== undefined) {
+      if (last.holder.isReleased !== true) yield* sendRequest(archive, last, rank)
+      this.sentRequest = requestName(last)
+      this.silentMs = 0
+      this.polledAtMs = nowMs()
+    }
+    return undefined
+  })
+
+  private readonly poll = Effect.fnUntraced({ self: this }, function* () {
+    const { archive, nowMs } = this.parts
+    const before = this.timeline
+    const isRecent = before !== undefined && !this.hasFailed && nowMs() - this.polledAtMs < pollGapMsMax
+    const timeline = yield* isRecent ? this.readAfter(before) : readTimeline(archive)
+    const isSame = timeline?.last.sha256 === before?.last.sha256
+    const gapMs = nowMs() - this.polledAtMs
+    // An outage may have kept the holder from answering too.
+    this.silentMs = isSame && gapMs < awayMs ? this.silentMs + gapMs : 0
+    this.polledAtMs = nowMs()
+    if (isSame) return before
+    if (before !== undefined) this.objectAtMs = nowMs()
+    this.predecessor ??= timeline?.last.cluster
+    this.timeline = timeline
+    return timeline
+  })
+
+  private readonly readAfter = Effect.fnUntraced({ self: this }, function* ({ bases, last }: Timeline): Effect.fn.Return<Timeline | undefined, WriterError> {
+    const { archive } = this.parts
+    const known: Array<LogObject> = []
+    while (yield* hasLogObject(archive, last.number + known.length + 1)) {
+      if (known.length === polledObjectsMax) return yield* readTimeline(archive)
+      const object = yield* readSingleObject(archive, last.number + known.length + 1)
+      yield* checkSuccessor(known.at(-1) ?? last, object)
+      known.push(object)
+    }
+    return { last: known.at(-1) ?? last, bases: known.findLast(({ catalog }) => catalog)?.catalog ?? bases, known }
+  })
+
+  /** The state of the last object that this database has created. A run claims one number more than it has created. */
+  private readonly lastSent = Effect.fnUntraced({ self: this }, function* ({ log }: LogHead): Effect.fn.Return<Position, WriterError> {
+    const { archive, endpoint } = this.parts
+    const marks = yield* readMarks(endpoint)
+    const claimed = marks.highestClaim(log)
+    for (const number of [claimed, claimed - 1].filter((one) => one > 0)) {
+      const own = this.release ?? (yield* Effect.catchIf(readTimelineAt(archive, number), isDamage, () => Effect.undefined))
+      if (own !== undefined && marks.hasClaimed(own.last)) return { number: own.last.number, ts: newestTsOf(own) }
+    }
+    return { number: 0, ts: 0n }
+  })
+}

@@ -1,0 +1,68 @@
+/** Compares the keys of a database with a state of its archive. The gate must be closed. */
+import type { Item } from "@reefkv/wire"
+import { Effect } from "effect"
+import { changes, everything, join } from "../common/pages.ts"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { writeAll } from "../endpoint/clusterData.ts"
+import type { WriterError } from "../writer/WriterError.ts"
+import type { ArchivedState } from "./ArchivedState.ts"
+import { checkEveryMs } from "./timing.ts"
+
+/** Up to this size a standby applies changes in one transaction, so that its readers see all of them or none. */
+export const appliedBytesMax = 4 * 1_048_576
+
+/** The number of keys in which the database differs from every one of the states. */
+export const countOwnKeys = Effect.fnUntraced(function* ({ data }: BackupEndpoint, states: ReadonlyArray<ArchivedState>) {
+  const ts = yield* data.heldTimestamp(everything)
+  let count = 0
+  for (const { kind, pages } of [...data.kinds, ...data.families]) {
+    const archived = yield* Effect.forEach(states, (state) => state(kind))
+    const own = join(
+      archived.map((one) => changes<WriterError>(one, pages(everything, ts))),
+      (found) => (found.includes(undefined) ? undefined : found[0])
+    )
+    for (let page = yield* own; page !== undefined; page = yield* own) count += page.length
+  }
+  return count
+}, Effect.scoped)
+
+export const adoptTransactionalKeys = Effect.fnUntraced(function* ({ data }: BackupEndpoint, state: ArchivedState) {
+  const txn = data.kindsFor(["txn"])[0]!
+  const needed = changes<WriterError>(txn.pages(everything, yield* data.heldTimestamp(everything)), yield* state("txn"))
+  const items: Array<Item> = []
+  let bytes = 0
+  for (let page = yield* needed; page !== undefined; page = yield* needed) {
+    for (const item of page) {
+      items.push(item)
+      bytes += item.key.length + (item.value?.length ?? 0)
+      if (bytes < appliedBytesMax) continue
+      yield* txn.write(items.splice(0))
+      bytes = 0
+    }
+  }
+  yield* txn.write(items)
+}, Effect.scoped)
+
+export const adoptRawKeys = Effect.fnUntraced(function* ({ data }: BackupEndpoint, state: ArchivedState) {
+  for (const raw of [...data.kindsFor(["raw"]), ...data.families]) {
+    yield* writeAll(raw, changes<WriterError>(raw.pages(everything, 0n), yield* state(raw.kind)), () => {})
+  }
+}, Effect.scoped)
+
+/** False only if the store can tell that no transaction has committed after `sinceTs`. It needs no download. */
+export const mayHaveCommits = Effect.fnUntraced(
+  function* ({ data }: BackupEndpoint, sinceTs: bigint | undefined) {
+    if (sinceTs === undefined || data.openCommitFeed === undefined) return true
+    const feed = yield* data.openCommitFeed(sinceTs, () => {})
+    const ts = yield* data.timestamp
+    feed.demand(ts)
+    while (!feed.hasReached(ts)) yield* Effect.sleep(checkEveryMs)
+    const { changes, untilTs } = yield* feed.take
+    return changes.length > 0 || untilTs < ts
+  },
+  Effect.scoped,
+  Effect.catchIf(
+    ({ reason }) => reason === "too-old",
+    () => Effect.succeed(true)
+  )
+)
