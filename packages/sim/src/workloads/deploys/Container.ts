@@ -1,0 +1,145 @@
+/** A container without a volume: an embedded store in memory with `restoreIfEmpty`, and a program that writes to it. */
+import { type Archive, type MemoryArchive, makeMemoryArchive, within } from "@reefkv/archive/internal"
+import { embeddedEndpoint, Handover, keepBackup, restoreIfEmpty } from "@reefkv/backup/internal"
+import type { Clients } from "@reefkv/client"
+import { makeEmbeddedClient } from "@reefkv/client/embedded"
+import { gateOf } from "@reefkv/client/internal/embedded"
+import { Host, type Rng } from "@reefkv/sim-world/internal"
+import { Effect, Option } from "effect"
+import type { Run } from "../../Run.ts"
+import { textOf } from "../backup/Witness.ts"
+import { type Objects, start } from "../backup/Writers.ts"
+
+/** An `order` increments the counter, a `look` only reads it, and both store what they have read under a key of their own. */
+export interface Acknowledged {
+  readonly kind: "order" | "look" | "raw"
+  readonly key: string
+  readonly counter: number
+  readonly begunMs: number
+  readonly atMs: number
+}
+
+export interface ContainerPlan {
+  /** The time between `open` and the first write. */
+  readonly quietMs: number
+  /** It is killed at this step. Each creation of an object has two: before and after it. */
+  readonly lastStep?: number | undefined
+  readonly faultRate: number
+}
+
+export interface Span {
+  readonly fromMs: number
+  readonly toMs: number
+}
+
+export class Container {
+  readonly host: Host
+  readonly acknowledged: Array<Acknowledged> = []
+  readonly warnings: Array<string> = []
+  /** The times in which it was frozen or cut off for so long that it may count as killed. */
+  readonly absences: Array<Span & { readonly isCut: boolean }> = []
+  killedAtMs: number | undefined
+  hasAttempted = false
+  isOpen = false
+  private readonly run: Run
+  private readonly plan: ContainerPlan
+  private readonly rng: Rng
+  private readonly connection: MemoryArchive
+  private steps = 0
+
+  constructor(run: Run, name: string, objects: Objects, plan: ContainerPlan) {
+    const { faultRate: rate } = plan
+    this.run = run
+    this.plan = plan
+    this.rng = run.world.rng(name)
+    this.host = new Host(run.world, name)
+    this.host.wallSkewMs = this.rng.pick([0, 0, 300, -20_000, 20_000])
+    const faults = { failureRate: rate, lostAnswerRate: rate, lateRate: rate, lateMsMax: 1_000 }
+    this.connection = makeMemoryArchive({ objects, ...faults, delayMsMax: this.rng.pick([1, 20]) })
+    start(this.host, this.open(), () => {
+      this.isOpen = true
+    })
+  }
+
+  kill(): void {
+    if (this.host.phase === "down") return
+    this.killedAtMs = this.run.world.nowMs
+    this.host.kill()
+  }
+
+  /** A container that is cut off goes on running, but cannot reach the archive. */
+  beAbsent(ms: number, isCut: boolean): void {
+    const { cluster, world } = this.run
+    this.absences.push({ fromMs: world.nowMs, toMs: world.nowMs + ms, isCut })
+    world.log(`${this.host.name} is ${isCut ? "cut off" : "frozen"} for ${ms} ms`)
+    if (isCut) this.connection.faults.isAway = true
+    else this.host.pause()
+    world.after(ms, cluster.clients, () => {
+      this.connection.faults.isAway = false
+      this.host.resume()
+    })
+  }
+
+  private readonly step = Effect.suspend(() => {
+    if (this.steps++ !== this.plan.lastStep) return Effect.void
+    this.kill()
+    return Effect.never
+  })
+
+  private readonly open = Effect.fnUntraced({ self: this }, function* () {
+    const { connection, host, step } = this
+    const create: Archive["create"] = (name, content) =>
+      step.pipe(
+        Effect.andThen(connection.create(name, content)),
+        Effect.tap((answer) => Effect.sync(() => host.world.log(`${host.name}: ${name} ${answer}`))),
+        Effect.tap(step)
+      )
+    const archive = { ...connection, create }
+    const clients = yield* makeEmbeddedClient({ onClockWarning: (message) => host.world.log(message) })
+    const { gate, ungatedClients } = gateOf(clients.embedded)
+    const connect = Effect.flatMap(ungatedClients, (own) => embeddedEndpoint(own, clients.embedded))
+    yield* restoreIfEmpty(yield* connect, archive)
+    gate.guard()
+    const handover = new Handover({ gate, wasGuest: false, openFolder: (name) => Effect.succeed(within(archive, name)) })
+    yield* gate.control(handover)
+    const kept = yield* keepBackup({
+      ...{ archive, connect, handover, keepMs: 3_600_000, source: "option", writer: host.name },
+      onNotice: ({ isWarning, message }) => {
+        host.world.log(`${host.name}: ${message}`)
+        if (isWarning) this.warnings.push(message)
+      }
+    })
+    yield* Effect.addFinalizer(() => Effect.map(kept.finish, (why) => why && host.world.fail(`${host.name}: ${why}`)))
+    if (Number.isFinite(this.plan.quietMs)) {
+      for (const kind of ["order", "look", "raw"] as const) yield* Effect.forkScoped(this.keepWriting(clients, kind))
+    }
+  })
+
+  private readonly keepWriting = Effect.fnUntraced({ self: this }, function* ({ raw, txn }: Clients, kind: Acknowledged["kind"]) {
+    const { host, rng, run } = this
+    yield* Effect.sleep(this.plan.quietMs)
+    this.hasAttempted = true
+    for (let number = 0; ; number++) {
+      const key = `${kind}/${host.name}/${number}`
+      const begunMs = run.world.nowMs
+      const transact = txn.transaction(
+        Effect.fnUntraced(function* (own) {
+          const stored = yield* own.get("counter")
+          const counter = (stored === undefined ? 0 : Number(textOf(stored))) + (kind === "order" ? 1 : 0)
+          if (kind === "order") own.put("counter", String(counter))
+          own.put(key, String(counter))
+          // With these keys the commit has two phases.
+          if (rng.chance(0.1)) for (const end of "abc") own.put(end.padStart(1_500, kind), "")
+          return counter
+        })
+      )
+      const write = Effect.tapError(kind === "raw" ? Effect.as(raw.put(key, "0"), 0) : transact, ({ message, reason }) =>
+        Effect.sync(() => run.world.log(`${key}: ${reason}: ${message}`))
+      )
+      const counter = Option.getOrUndefined(yield* Effect.option(write))
+      if (counter !== undefined) this.acknowledged.push({ kind, key, counter, begunMs, atMs: run.world.nowMs })
+      run.count(counter === undefined ? "refusedWrites" : "acknowledgedWrites")
+      yield* Effect.sleep(rng.double() * (kind === "order" ? 500 : 1_500))
+    }
+  })
+}

@@ -1,0 +1,57 @@
+/** Restores the archive, and looks for every acknowledged write in it. */
+import { makeMemoryArchive, within } from "@reefkv/archive/internal"
+import { readBase, restoreAt, restoreBase } from "@reefkv/backup/internal"
+import { Effect } from "effect"
+import type { Run } from "../../Run.ts"
+import { mapEndpoint } from "../backup/mapEndpoint.ts"
+import type { Objects } from "../backup/Writers.ts"
+import type { Acknowledged, Container } from "./Container.ts"
+
+/** The interval of the log, and a few repeated requests. */
+const lagMsMax = 3_000
+/** After an outage, the writer can be in its longest pause. */
+const recoveryMsMax = 12_000
+
+/** Raw keys are sent only every ten minutes, and at a release. */
+const isInLag = ({ atMs, kind }: Acknowledged, endMs: number): boolean =>
+  atMs <= endMs && (kind === "raw" || atMs > endMs - lagMsMax)
+
+/** A frozen container checks the archive before its next acknowledgment. One that is cut off cannot. */
+const isOfAbsence = ({ absences }: Container, write: Acknowledged): boolean =>
+  absences.some(
+    ({ fromMs, isCut, toMs }) =>
+      isInLag(write, fromMs) || (isCut && write.atMs >= fromMs && write.atMs < toMs + lagMsMax)
+  )
+
+export const checkWrites = Effect.fnUntraced(function* (run: Run, objects: Objects, containers: ReadonlyArray<Container>) {
+  const archive = makeMemoryArchive({ objects })
+  const { endpoint, raw, txn } = mapEndpoint()
+  yield* restoreAt(archive, endpoint)
+  const kept: Array<Acknowledged> = []
+  for (const container of containers) {
+    const { absences, acknowledged, killedAtMs = -1, warnings } = container
+    const setAside = new Set<string>()
+    for (const folder of warnings.flatMap((text) => /unsent\/\d+/.exec(text) ?? [])) {
+      const copy = mapEndpoint()
+      const journal = { done: [], add: () => Effect.void }
+      yield* restoreBase(yield* readBase(within(archive, folder)), copy.endpoint, { jobs: 1, journal })
+      for (const key of [...copy.txn.keys(), ...copy.raw.keys()]) setAside.add(key)
+      run.count("unsentCopies")
+    }
+    for (const write of acknowledged) {
+      if ((write.kind === "raw" ? raw : txn).get(write.key) === String(write.counter)) kept.push(write)
+      else if (!isInLag(write, killedAtMs)) {
+        const what = `${write.key} was acknowledged at ${Math.round(write.atMs)} ms`
+        const hasDiedAbsent = absences.some(({ fromMs, toMs }) => killedAtMs >= fromMs && killedAtMs < toMs + recoveryMsMax)
+        run.assert(isOfAbsence(container, write), `${what}, and is lost`)
+        run.assert(setAside.has(write.key) || hasDiedAbsent, `${what}, and has vanished without a warning`)
+      }
+    }
+  }
+  const orders = [...txn.keys()].filter((key) => key.startsWith("order/")).length
+  run.assert(txn.get("counter") === String(orders), `the counter is ${txn.get("counter")} after ${orders} orders`)
+  for (const look of kept.filter(({ kind }) => kind === "look")) {
+    const missed = kept.find(({ atMs, counter }) => atMs < look.begunMs && counter > look.counter)
+    run.assert(missed === undefined, `${look.key} has committed without seeing ${missed?.key}`)
+  }
+})
