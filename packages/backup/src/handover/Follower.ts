@@ -93,7 +93,10 @@ export class Follower {
   })
 
   /** How the writer continues the log. Call it after `catchUp`. */
-  readonly takeover = Effect.fnUntraced({ self: this }, function* (timeline: Timeline): Effect.fn.Return<Takeover, WriterError> {
+  readonly takeover = Effect.fnUntraced({ self: this }, function* (timeline: Timeline): Effect.fn.Return<
+    Takeover,
+    WriterError
+  > {
     const { endpoint, nowMs } = this.parts
     const { last } = timeline
     yield* endpoint.raiseTimestamps(last.to)
@@ -150,7 +153,9 @@ export class Follower {
       let next = this.next ?? (yield* this.findNext())
       const isKnown = (number: number) => known.find((object) => object.number === number)
       // The reader lists the archive, which the objects of a poll do not need.
-      const polled = Array.from({ length: Math.min(known.length + 1, last.number + 1 - next) }, (_, i) => isKnown(next + i))
+      const polled = Array.from({ length: Math.min(known.length + 1, last.number + 1 - next) }, (_, i) =>
+        isKnown(next + i)
+      )
       const read = polled.includes(undefined)
         ? yield* openLogReader(archive, next, last, { known })
         : Effect.sync(() => polled.shift()!)
@@ -161,7 +166,9 @@ export class Follower {
         const items = [...whole.values()]
         whole.clear()
         bytes = 0
-        return items.length === 0 ? Effect.void : this.applying(timeline, endpoint.data.kindsFor(["txn"])[0]!.write(items))
+        return items.length === 0
+          ? Effect.void
+          : this.applying(timeline, endpoint.data.kindsFor(["txn"])[0]!.write(items))
       })
       for (let [number, reached] = [next, since]; number <= last.number; number++) {
         const { changes, from, to } = yield* read
@@ -194,14 +201,17 @@ export class Follower {
     return number
   })
 
-  private readonly applying = Effect.fnUntraced({ self: this }, function* ({ last }: Timeline, write: Effect.Effect<unknown, WriterError>) {
-    const { endpoint, gate, nowMs } = this.parts
-    // Values contain timestamps of the other database, such as the tokens of locks.
-    yield* endpoint.raiseTimestamps(last.to)
-    yield* write
-    gate.staleBeforeTs = yield* endpoint.data.timestamp
-    this.appliedAtMs = nowMs()
-  })
+  private readonly applying = Effect.fnUntraced(
+    { self: this },
+    function* ({ last }: Timeline, write: Effect.Effect<unknown, WriterError>) {
+      const { endpoint, gate, nowMs } = this.parts
+      // Values contain timestamps of the other database, such as the tokens of locks.
+      yield* endpoint.raiseTimestamps(last.to)
+      yield* write
+      gate.staleBeforeTs = yield* endpoint.data.timestamp
+      this.appliedAtMs = nowMs()
+    }
+  )
 
   private readonly moveTo = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
     const cleanTs = yield* this.parts.endpoint.data.timestamp

@@ -54,6 +54,10 @@ export class Handover implements WritePolicy {
     this.options = options
   }
 
+  get isStandby(): boolean {
+    return !this.isUnguarded && !(this.role instanceof Tenure && this.role.admit() === undefined)
+  }
+
   admit() {
     if (this.isUnguarded) return undefined
     if (this.role !== undefined) return this.role.admit()
@@ -75,7 +79,11 @@ export class Handover implements WritePolicy {
   /** It takes the place of `runWriter`. */
   readonly start = Effect.fnUntraced(
     { self: this },
-    function* (endpoint: BackupEndpoint, archive: Archive, options: WriterOptions): Effect.fn.Return<Writer, never, Scope.Scope> {
+    function* (
+      endpoint: BackupEndpoint,
+      archive: Archive,
+      options: WriterOptions
+    ): Effect.fn.Return<Writer, never, Scope.Scope> {
       const clock = yield* Clock.Clock
       const wallMs = () => clock.currentTimeMillisUnsafe()
       const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6

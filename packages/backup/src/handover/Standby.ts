@@ -58,7 +58,11 @@ export class Standby {
   private silentMs = 0
 
   /** `release` is the timeline with which this process has just released the archive. */
-  constructor(parts: HandoverParts, place: Place | undefined, past: { readonly hasHeld: boolean; readonly release: Timeline | undefined }) {
+  constructor(
+    parts: HandoverParts,
+    place: Place | undefined,
+    past: { readonly hasHeld: boolean; readonly release: Timeline | undefined }
+  ) {
     this.parts = parts
     this.place = place
     this.release = past.release
@@ -139,7 +143,10 @@ export class Standby {
     return `this database accepts no writes while a newer one holds the archive ${archive.name}. Write to the newer database, or stop it`
   }
 
-  private readonly step = Effect.fnUntraced({ self: this }, function* (): Effect.fn.Return<Claim | undefined, WriterError> {
+  private readonly step = Effect.fnUntraced({ self: this }, function* (): Effect.fn.Return<
+    Claim | undefined,
+    WriterError
+  > {
     const { archive, endpoint, nowMs, rankAt } = this.parts
     const log = this.timeline?.last.log ?? this.place?.log
     const timeline = yield* this.poll()
@@ -193,25 +200,32 @@ export class Standby {
     return timeline
   })
 
-  private readonly readAfter = Effect.fnUntraced({ self: this }, function* ({ bases, last }: Timeline): Effect.fn.Return<Timeline | undefined, WriterError> {
-    const { archive } = this.parts
-    const known: Array<LogObject> = []
-    while (yield* hasLogObject(archive, last.number + known.length + 1)) {
-      if (known.length === polledObjectsMax) return yield* readTimeline(archive)
-      const object = yield* readSingleObject(archive, last.number + known.length + 1)
-      yield* checkSuccessor(known.at(-1) ?? last, object)
-      known.push(object)
+  private readonly readAfter = Effect.fnUntraced(
+    { self: this },
+    function* ({ bases, last }: Timeline): Effect.fn.Return<Timeline | undefined, WriterError> {
+      const { archive } = this.parts
+      const known: Array<LogObject> = []
+      while (yield* hasLogObject(archive, last.number + known.length + 1)) {
+        if (known.length === polledObjectsMax) return yield* readTimeline(archive)
+        const object = yield* readSingleObject(archive, last.number + known.length + 1)
+        yield* checkSuccessor(known.at(-1) ?? last, object)
+        known.push(object)
+      }
+      return { last: known.at(-1) ?? last, bases: known.findLast(({ catalog }) => catalog)?.catalog ?? bases, known }
     }
-    return { last: known.at(-1) ?? last, bases: known.findLast(({ catalog }) => catalog)?.catalog ?? bases, known }
-  })
+  )
 
   /** The state of the last object that this database has created. A run claims one number more than it has created. */
-  private readonly lastSent = Effect.fnUntraced({ self: this }, function* ({ log }: LogHead): Effect.fn.Return<Position, WriterError> {
+  private readonly lastSent = Effect.fnUntraced({ self: this }, function* ({ log }: LogHead): Effect.fn.Return<
+    Position,
+    WriterError
+  > {
     const { archive, endpoint } = this.parts
     const marks = yield* readMarks(endpoint)
     const claimed = marks.highestClaim(log)
     for (const number of [claimed, claimed - 1].filter((one) => one > 0)) {
-      const own = this.release ?? (yield* Effect.catchIf(readTimelineAt(archive, number), isDamage, () => Effect.undefined))
+      const own =
+        this.release ?? (yield* Effect.catchIf(readTimelineAt(archive, number), isDamage, () => Effect.undefined))
       if (own !== undefined && marks.hasClaimed(own.last)) return { number: own.last.number, ts: newestTsOf(own) }
     }
     return { number: 0, ts: 0n }

@@ -232,7 +232,10 @@ export class Tenure implements TenureHooks, WritePolicy {
     // A base can take minutes, in which the holder goes on serving.
     yield* until(() => this.doubt !== undefined || writer.status().state !== "base")
     this.isReleasing = true
-    yield* Effect.timeoutOption(until(() => gate.running === 0 && !gate.hasOpenCommits), drainMsMax)
+    yield* Effect.timeoutOption(
+      until(() => gate.running === 0 && !gate.hasOpenCommits),
+      drainMsMax
+    )
     yield* this.seal()
     const sent = yield* Effect.timeoutOption(Effect.isSuccess(writer.flush), releaseMsMax)
     return Option.getOrElse(sent, () => false)

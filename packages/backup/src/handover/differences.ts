@@ -12,7 +12,10 @@ import { checkEveryMs } from "./timing.ts"
 export const appliedBytesMax = 4 * 1_048_576
 
 /** The number of keys in which the database differs from every one of the states. */
-export const countOwnKeys = Effect.fnUntraced(function* ({ data }: BackupEndpoint, states: ReadonlyArray<ArchivedState>) {
+export const countOwnKeys = Effect.fnUntraced(function* (
+  { data }: BackupEndpoint,
+  states: ReadonlyArray<ArchivedState>
+) {
   const ts = yield* data.heldTimestamp(everything)
   let count = 0
   for (const { kind, pages } of [...data.kinds, ...data.families]) {

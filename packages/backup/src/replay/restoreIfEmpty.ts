@@ -24,6 +24,7 @@ export const findLogUnlessEmpty = Effect.fnUntraced(function* (archive: Archive)
     })
   }
   if (log !== undefined && log.damage === undefined && log.timeline.bases.length === 0) {
+    if (log.timeline.last.holder?.isEmpty === true) return undefined
     return yield* new BackupError({
       message: `${archive.name} cannot be restored, because the database that wrote to it has not completed its first base. To start with an empty database, delete the archive or choose another one`
     })

@@ -8,8 +8,9 @@ import type { Archive } from "@reefkv/archive/internal"
 import { type BackupReport, backupIntervalMs, backupIntervalsMax } from "@reefkv/wire/internal/backupReport"
 import { Cause, Clock, Effect, Latch, type Scope } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import type { Handover } from "../handover/Handover.ts"
 import type { WriterEvent } from "../writer/BackupStatus.ts"
-import { runWriter } from "../writer/runWriter.ts"
+import { runWriter, type Writer } from "../writer/runWriter.ts"
 
 /** How long a process that stops waits for the archive. Docker kills a container after 10 s, and the message must come first. */
 export const flushMsMax = 8_000
@@ -29,6 +30,8 @@ export interface KeepOptions<R> extends Pick<BackupReport, "source" | "writer"> 
   readonly connect: Effect.Effect<BackupEndpoint, Failure, R | Scope.Scope>
   /** Runs before the first writer, and is repeated until it succeeds. */
   readonly restore?: Effect.Effect<void, Failure, R | Scope.Scope> | undefined
+  /** For an embedded database with `restoreIfEmpty`. It decides when the writer runs. */
+  readonly handover?: Handover | undefined
   readonly keepMs: number
   readonly intervalMs?: number | undefined
   readonly onNotice: (notice: BackupNotice) => void
@@ -44,6 +47,8 @@ export interface KeptBackup {
   report(): BackupReport
   /** Sends all that has committed. If the archive is refused, or after `flushMsMax`, it returns the reason. */
   readonly flush: Effect.Effect<string | undefined>
+  /** The flush before a close. It also releases the archive to the next container. */
+  readonly finish: Effect.Effect<string | undefined>
 }
 
 export const keepBackup = Effect.fnUntraced(function* <R>(
@@ -53,7 +58,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
   const clock = yield* Clock.Clock
   const nowMs = () => clock.currentTimeMillisUnsafe()
   let restore = options.restore
-  let running: Effect.Success<ReturnType<typeof runWriter>> | undefined
+  let running: Writer | undefined
   /** The last failure, until a writer works again. */
   let problem: string | undefined
   let failures = 0
@@ -104,7 +109,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
       currentAtMs = nowMs()
     }
     const endpoint = yield* options.connect
-    const started = yield* runWriter(endpoint, archive, { intervalMs, keepMs, onEvent })
+    const started = yield* (options.handover?.start ?? runWriter)(endpoint, archive, { intervalMs, keepMs, onEvent })
     running = started
     // A writer stops if it finds an object of another one, such as the last object of the previous leader.
     yield* started.stopped
@@ -154,5 +159,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
     const work = state === "base" ? "the base was not complete" : unsent
     return `${work} within ${flushMsMax / 1_000} s`
   })
-  return { report, flush: Effect.timeoutOrElse(flush, { duration: flushMsMax, orElse: () => whyNot }) }
+  const inTime = Effect.timeoutOrElse({ duration: flushMsMax, orElse: () => whyNot })
+  const finish = Effect.tap(flush, (why) => (why === undefined && options.handover?.release) || Effect.void)
+  return { report, flush: inTime(flush), finish: inTime(finish) }
 })

@@ -4,6 +4,7 @@
  * the writer when it becomes the owner.
  */
 import type { EmbeddedStore } from "@reefkv/client/embedded"
+import { gateOf } from "@reefkv/client/internal/embedded"
 import {
   type BackupAnswer,
   type BackupReport,
@@ -12,6 +13,7 @@ import {
 } from "@reefkv/wire/internal/backupReport"
 import { Clock, Deferred, Effect, FiberHandle, Scope } from "effect"
 import { answerDeadline } from "../endpoint/schedulerCalls.ts"
+import { Handover, type HandoverOptions } from "../handover/Handover.ts"
 import { flushMsMax, type KeepOptions, type KeptBackup, keepBackup } from "./keepBackup.ts"
 import { ReportSaver } from "./ReportSaver.ts"
 import { createFlushFile, type FlushFile, flushFilesIn } from "./releasedFlush.ts"
@@ -29,6 +31,8 @@ export interface DirectoryBackupOptions
   /** Undefined for a database in memory. */
   readonly directory: string | undefined
   readonly embedded: EmbeddedStore
+  /** Set with `restoreIfEmpty`. The writes of `connect` must then not pass the gate. */
+  readonly handsOver: Pick<HandoverOptions, "openFolder"> | undefined
   /** Called twice a second. */
   readonly onReport: (report: BackupReport) => void
   /** The files of the reports cannot be used. It is called once for each cause. */
@@ -36,6 +40,8 @@ export interface DirectoryBackupOptions
 }
 
 export interface DirectoryBackup {
+  /** True if another database may hold the archive. A guest knows it from the owner's last answer. */
+  readonly isStandby: () => boolean
   /** Soon after the start it waits until the writer has accepted or refused the archive. */
   readonly settledReport: Effect.Effect<BackupReport>
   /** Call it before the scope closes. It waits until the archive has all commits, or returns the reason why it has not. */
@@ -51,6 +57,11 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
   const writer = `process ${process.pid}`
   const saver = new ReportSaver(directory)
   let kept: KeptBackup | undefined
+  const { gate } = gateOf(embedded)
+  const handover =
+    options.handsOver && new Handover({ ...options.handsOver, gate, wasGuest: embedded.isOwner?.() !== true })
+  let isOwnerStandby = true
+  const isStandby = (): boolean => (kept === undefined ? isOwnerStandby : handover?.isStandby === true)
   /** What `finish` has found. */
   let end: Partial<BackupReport> = { problem: "the database was closed" }
   const openedMs = nowMs()
@@ -72,7 +83,7 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
   const answerOf = (own: KeptBackup, request: BackupRequest): Effect.Effect<BackupAnswer> =>
     Effect.map(request === "flush" ? own.flush : Effect.undefined, (unsentBecause) => {
       withFiles(() => saver.save(own.report(), { isUrgent: request === "flush" }))
-      return { report: saver.continued(own.report()), unsentBecause }
+      return { report: saver.continued(own.report()), unsentBecause, isStandby: isStandby() }
     })
   const startIfOwner = Effect.gen(function* () {
     const slot = embedded.backupSlot?.()
@@ -89,7 +100,9 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
       slot.answer = undefined
       return Deferred.succeed(closed, "no-writer" as const)
     })
-    const started = yield* keepBackup({ ...options, source: "option", writer })
+    // Another `open` of this thread may have `restoreIfEmpty`, and its writes wait for a policy.
+    yield* gate.control(handover ?? { admit: () => undefined, mayAcknowledge: () => true })
+    const started = yield* keepBackup({ ...options, handover, source: "option", writer })
     yield* Effect.addFinalizer(() =>
       Effect.sync(() =>
         withFiles(() => saver.save({ ...started.report(), state: "stopped", ...end }, { isUrgent: true }))
@@ -139,6 +152,9 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
   const report = Effect.gen(function* () {
     if (kept !== undefined) return saver.continued(kept.report())
     const answer = yield* ask("status", statusMsMax)
+    // An owner that is starting has no writer yet.
+    isOwnerStandby =
+      typeof answer === "string" ? isOwnerStandby && nowMs() - openedMs < ownerStartMs : answer.isStandby === true
     return guestReport(directory ?? "", typeof answer === "string" ? undefined : answer.report)
   })
 
@@ -187,7 +203,7 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
     yield* startIfOwner
     const ofOwner = kept === undefined && directory !== undefined ? yield* askOwner(directory) : undefined
     if (kept === undefined) return ofOwner
-    const why = yield* kept.flush
+    const why = yield* kept.finish
     end =
       why === undefined
         ? { is_complete: true, lag_ms: 0 }
@@ -204,5 +220,5 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
       yield* Effect.sleep(closeCheckMs)
     }
   })
-  return { settledReport, finish }
+  return { settledReport, finish, isStandby }
 })

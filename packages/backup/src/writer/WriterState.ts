@@ -138,14 +138,19 @@ export class WriterState {
     if (this.stoppedBecause !== undefined) return Effect.fail(new BackupError({ message: this.stoppedBecause }))
     const flush: Flush = { ts: undefined, done: Deferred.makeUnsafe() }
     this.flushes.add(flush)
-    this.flushCalls++
-    this.wake()
+    this.retryNow()
     const limitMs = this.monotonicMs() + mergeWaitMsMax
     return Deferred.await(flush.done).pipe(
       Effect.ensuring(Effect.sync(() => this.flushes.delete(flush))),
       Effect.flatMap(() => this.waitUntil(() => !this.owesMerge(), limitMs - this.monotonicMs()))
     )
   })
+
+  /** Ends the pauses after failures. */
+  readonly retryNow = (): void => {
+    this.flushCalls++
+    this.wake()
+  }
 
   /** Lets each `waitUntil` test its condition. */
   readonly wake = (): void => {

@@ -139,7 +139,9 @@ const continueLog = Effect.fnUntraced(function* (
     const loss = `${archive.name} has lost objects, so the backup begins again with a new base. \`ctl backup verify\` shows which earlier times can be restored`
     return { log, gap: lossReason, loss, isRestored }
   }
-  const untilTs = hasClaim ? marks.untilTsAfter(last) : takeover?.type === "continue" ? takeover.untilTs : last.to
+  // A database that has released the archive holds no old versions, but knows that it has not written since.
+  const start = takeover ?? parts.state.options.tenure?.takeover?.(timeline)
+  const untilTs = start?.type === "continue" ? start.untilTs : hasClaim ? marks.untilTsAfter(last) : last.to
   const log = new LogAppender(parts, run, timeline, untilTs)
   const interrupted = log.currentBase === undefined ? "a base was interrupted" : undefined
   return { log, gap: takeover?.type === "gap" ? takeover.reason : interrupted, isRestored }

@@ -162,7 +162,7 @@ export const runWriter = Effect.fnUntraced(function* (
   endpoint: BackupEndpoint,
   archive: Archive,
   options: WriterOptions
-): Effect.fn.Return<Writer & Pick<WriterState, "wake">, never, Scope.Scope> {
+): Effect.fn.Return<Writer & Pick<WriterState, "retryNow" | "wake">, never, Scope.Scope> {
   const state = new WriterState(archive.name, yield* Clock.Clock, options)
   yield* Effect.addFinalizer(() => Effect.sync(() => state.stop("the backup was closed")))
   const onEnd = (cause: Cause.Cause<WriterError>) =>
@@ -179,6 +179,7 @@ export const runWriter = Effect.fnUntraced(function* (
     status: () => state.status(),
     stopped: Effect.asVoid(Fiber.await(fiber)),
     flush: state.flush,
+    retryNow: state.retryNow,
     wake: state.wake
   }
 })

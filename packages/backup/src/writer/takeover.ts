@@ -1,12 +1,12 @@
 /**
  * When a restored database may continue the archive that it came from. The restore records what the archive had, and the writer
- * compares that with what it has now:
+ * compares that with what it has now. An embedded database with `restoreIfEmpty` follows handover/README.md instead.
  *
  * | since the restore | the restored database |
  * | --- | --- |
  * | nothing was added, and it has the newest state | continues the log without a gap |
  * | nothing was added, and it has an earlier time | continues after a gap, because its user has chosen that time |
- * | changes were added during or just after `restoreIfEmpty` | continues after a gap, because it has replaced the old database |
+ * | changes were added during or just after a cluster's `restoreIfEmpty` | continues after a gap, because it has replaced the old database |
  * | any other changes were added | is refused, because the old database is still in use |
  */
 import { physicalMsOf } from "@reefkv/wire"
@@ -40,7 +40,8 @@ export const decodeRestored = (text: string | undefined) =>
   Option.getOrUndefined(Schema.decodeUnknownOption(Restored)(text))
 
 /** It stays the same if objects without changes are added, as by a `close` or by retention. */
-const contentOf = ({ bases, last }: Timeline): string => `${last.logBytes}/${bases.at(-1)?.timestamp}`
+const contentOf = ({ bases, last }: Timeline): string =>
+  `${last.logBytes}/${bases.at(-1)?.raw?.at(-1) ?? bases.at(-1)?.timestamp}`
 
 interface RestoreFacts {
   readonly target: bigint

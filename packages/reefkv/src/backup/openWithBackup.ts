@@ -13,6 +13,7 @@ import {
 import type { open } from "@reefkv/client"
 import { hold } from "@reefkv/client"
 import { openClients } from "@reefkv/client/internal"
+import { gateOf } from "@reefkv/client/internal/embedded"
 import { runCall } from "@reefkv/client/parts"
 import { terminalLine } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -53,7 +54,11 @@ export const openWithBackup = async (
   directory: string | undefined,
   openStore: () => Promise<Store>,
   onEvent: OnEvent
-): Promise<{ readonly store: Store; readonly backupStatus: () => Promise<BackupStatus> }> => {
+): Promise<{
+  readonly store: Store
+  readonly backupStatus: () => Promise<BackupStatus>
+  readonly isStandby?: () => boolean
+}> => {
   const { intervalMs, keepMs, location, restoreIfEmpty: mayRestore, secrets } = checkBackup(options, directory)
   const archive = await run(openLocation(location, secrets))
   const tell = guarded(onEvent)
@@ -73,6 +78,9 @@ export const openWithBackup = async (
     tellRestored(await run(restoreDirectoryIfEmpty(directory, archive, { onProgress })))
   }
   const store = await openStore()
+  const { gate, ungatedClients } = gateOf(store.embedded)
+  let endGuard: (() => void) | undefined
+  const closeStore = () => store.close().finally(endGuard)
   try {
     const connect = embeddedEndpoint({ raw: store.client, txn: store.txnClient }, store.embedded)
     if (mayRestore) {
@@ -82,12 +90,15 @@ export const openWithBackup = async (
           : restoreOpenIfEmpty(directory, endpoint, archive, { onProgress })
       )
       tellRestored(await run(Effect.scoped(restoring)))
+      endGuard = gate.guard()
     }
+    const openFolder = (folder: string) => openLocation(`${archive.name.replace(/\/$/, "")}/${folder}`, secrets)
     const alarm = new BackupAlarm(tell)
     const { clients: kept, close: stop } = await openClients(
       keepDirectoryBackup({
         archive,
-        connect,
+        connect: mayRestore ? Effect.flatMap(ungatedClients, (own) => embeddedEndpoint(own, store.embedded)) : connect,
+        handsOver: mayRestore ? { openFolder } : undefined,
         directory,
         intervalMs,
         keepMs,
@@ -113,7 +124,7 @@ export const openWithBackup = async (
     let closing: Promise<void> | undefined
     const close = (): Promise<void> => {
       atExit.delete(sendAtExit)
-      closing ??= hold(sendRest().finally(stop).finally(store.close))
+      closing ??= hold(sendRest().finally(stop).finally(closeStore))
       return closing
     }
     const backupStatus = async (): Promise<BackupStatus> => {
@@ -125,9 +136,13 @@ export const openWithBackup = async (
       alarm.check(status, performance.now())
       return status
     }
-    return { store: { ...store, close, [Symbol.asyncDispose]: close }, backupStatus }
+    return {
+      store: { ...store, close, [Symbol.asyncDispose]: close },
+      backupStatus,
+      ...(mayRestore && { isStandby: kept.isStandby })
+    }
   } catch (error) {
-    await store.close()
+    await closeStore()
     throw error
   }
 }

@@ -4,6 +4,7 @@ import type { Workload } from "../Workload.ts"
 import { append } from "./append.ts"
 import { backup } from "./backup/index.ts"
 import { bank } from "./bank.ts"
+import { deploys } from "./deploys/index.ts"
 import { dual } from "./dual.ts"
 import { genericWorkloads } from "./generic/index.ts"
 import { group } from "./group/index.ts"
@@ -39,6 +40,7 @@ export const workloads: ReadonlyArray<Workload> = [
   serializable,
   watch,
   backup,
+  deploys,
   dual,
   reads,
   elections,

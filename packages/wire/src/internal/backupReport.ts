@@ -158,6 +158,8 @@ export type BackupRequest = "status" | "flush"
 
 export interface BackupAnswer {
   readonly report: BackupReport
+  /** Another database may hold the archive, so a write would ask for it. */
+  readonly isStandby?: boolean
   /** Why a flush has failed. */
   readonly unsentBecause?: string | undefined
 }

@@ -100,7 +100,11 @@ export class Container {
     const connect = Effect.flatMap(ungatedClients, (own) => embeddedEndpoint(own, clients.embedded))
     yield* restoreIfEmpty(yield* connect, archive)
     gate.guard()
-    const handover = new Handover({ gate, wasGuest: false, openFolder: (name) => Effect.succeed(within(archive, name)) })
+    const handover = new Handover({
+      gate,
+      wasGuest: false,
+      openFolder: (name) => Effect.succeed(within(archive, name))
+    })
     yield* gate.control(handover)
     const kept = yield* keepBackup({
       ...{ archive, connect, handover, keepMs: 3_600_000, source: "option", writer: host.name },
@@ -115,31 +119,35 @@ export class Container {
     }
   })
 
-  private readonly keepWriting = Effect.fnUntraced({ self: this }, function* ({ raw, txn }: Clients, kind: Acknowledged["kind"]) {
-    const { host, rng, run } = this
-    yield* Effect.sleep(this.plan.quietMs)
-    this.hasAttempted = true
-    for (let number = 0; ; number++) {
-      const key = `${kind}/${host.name}/${number}`
-      const begunMs = run.world.nowMs
-      const transact = txn.transaction(
-        Effect.fnUntraced(function* (own) {
-          const stored = yield* own.get("counter")
-          const counter = (stored === undefined ? 0 : Number(textOf(stored))) + (kind === "order" ? 1 : 0)
-          if (kind === "order") own.put("counter", String(counter))
-          own.put(key, String(counter))
-          // With these keys the commit has two phases.
-          if (rng.chance(0.1)) for (const end of "abc") own.put(end.padStart(1_500, kind), "")
-          return counter
-        })
-      )
-      const write = Effect.tapError(kind === "raw" ? Effect.as(raw.put(key, "0"), 0) : transact, ({ message, reason }) =>
-        Effect.sync(() => run.world.log(`${key}: ${reason}: ${message}`))
-      )
-      const counter = Option.getOrUndefined(yield* Effect.option(write))
-      if (counter !== undefined) this.acknowledged.push({ kind, key, counter, begunMs, atMs: run.world.nowMs })
-      run.count(counter === undefined ? "refusedWrites" : "acknowledgedWrites")
-      yield* Effect.sleep(rng.double() * (kind === "order" ? 500 : 1_500))
+  private readonly keepWriting = Effect.fnUntraced(
+    { self: this },
+    function* ({ raw, txn }: Clients, kind: Acknowledged["kind"]) {
+      const { host, rng, run } = this
+      yield* Effect.sleep(this.plan.quietMs)
+      this.hasAttempted = true
+      for (let number = 0; ; number++) {
+        const key = `${kind}/${host.name}/${number}`
+        const begunMs = run.world.nowMs
+        const transact = txn.transaction(
+          Effect.fnUntraced(function* (own) {
+            const stored = yield* own.get("counter")
+            const counter = (stored === undefined ? 0 : Number(textOf(stored))) + (kind === "order" ? 1 : 0)
+            if (kind === "order") own.put("counter", String(counter))
+            own.put(key, String(counter))
+            // With these keys the commit has two phases.
+            if (rng.chance(0.1)) for (const end of "abc") own.put(end.padStart(1_500, kind), "")
+            return counter
+          })
+        )
+        const write = Effect.tapError(
+          kind === "raw" ? Effect.as(raw.put(key, "0"), 0) : transact,
+          ({ message, reason }) => Effect.sync(() => run.world.log(`${key}: ${reason}: ${message}`))
+        )
+        const counter = Option.getOrUndefined(yield* Effect.option(write))
+        if (counter !== undefined) this.acknowledged.push({ kind, key, counter, begunMs, atMs: run.world.nowMs })
+        run.count(counter === undefined ? "refusedWrites" : "acknowledgedWrites")
+        yield* Effect.sleep(rng.double() * (kind === "order" ? 500 : 1_500))
+      }
     }
-  })
+  )
 }

@@ -23,7 +23,11 @@ const isOfAbsence = ({ absences }: Container, write: Acknowledged): boolean =>
       isInLag(write, fromMs) || (isCut && write.atMs >= fromMs && write.atMs < toMs + lagMsMax)
   )
 
-export const checkWrites = Effect.fnUntraced(function* (run: Run, objects: Objects, containers: ReadonlyArray<Container>) {
+export const checkWrites = Effect.fnUntraced(function* (
+  run: Run,
+  objects: Objects,
+  containers: ReadonlyArray<Container>
+) {
   const archive = makeMemoryArchive({ objects })
   const { endpoint, raw, txn } = mapEndpoint()
   yield* restoreAt(archive, endpoint)
@@ -42,7 +46,9 @@ export const checkWrites = Effect.fnUntraced(function* (run: Run, objects: Objec
       if ((write.kind === "raw" ? raw : txn).get(write.key) === String(write.counter)) kept.push(write)
       else if (!isInLag(write, killedAtMs)) {
         const what = `${write.key} was acknowledged at ${Math.round(write.atMs)} ms`
-        const hasDiedAbsent = absences.some(({ fromMs, toMs }) => killedAtMs >= fromMs && killedAtMs < toMs + recoveryMsMax)
+        const hasDiedAbsent = absences.some(
+          ({ fromMs, toMs }) => killedAtMs >= fromMs && killedAtMs < toMs + recoveryMsMax
+        )
         run.assert(isOfAbsence(container, write), `${what}, and is lost`)
         run.assert(setAside.has(write.key) || hasDiedAbsent, `${what}, and has vanished without a warning`)
       }

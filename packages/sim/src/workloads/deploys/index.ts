@@ -66,7 +66,10 @@ const play = (run: Run): void => {
     run.forMs(5_000)
     const writing = living().filter(({ acknowledged }) => acknowledged.some(({ atMs }) => atMs > sinceMs))
     const expected = living().some(({ hasAttempted }) => hasAttempted) ? 1 : 0
-    run.assert(before !== living().length || writing.length === expected, `${writing.length} containers acknowledge writes`)
+    run.assert(
+      before !== living().length || writing.length === expected,
+      `${writing.length} containers acknowledge writes`
+    )
   }
   for (const container of living()) stop(container)
   for (const boundMs of [settleMs, coldStartMsMax]) {
