@@ -1,4 +1,11 @@
-export { gateOf, makeToolClient, type Obstacle, type WriteGate, type WritePolicy } from "@reefkv/embedded/internal"
+export {
+  gateOf,
+  LoadedMemoryEngine,
+  makeToolClient,
+  type Obstacle,
+  type WriteGate,
+  type WritePolicy
+} from "@reefkv/embedded/internal"
 export {
   hasDatabase,
   hasStage,

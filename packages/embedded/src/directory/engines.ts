@@ -12,7 +12,7 @@ import { join } from "node:path"
 import { codeOf, ensureFolder, makeDirectory, refuseForeignLinks } from "@reefkv/disk/internal"
 import { type Engine, type EngineError, emptyPeek, type Peek, type RaftLog, runtimeProblem } from "@reefkv/engine"
 import { invalidArgument, KvError } from "@reefkv/network-client/internal"
-import { Effect, Layer, type Scope } from "effect"
+import { Context, Effect, Layer, type Scope } from "effect"
 import { cannotOpen } from "./fileErrors.ts"
 
 export type EmbeddedEngine = "memory" | "sqlite"
@@ -59,6 +59,12 @@ export interface EngineLayers {
   readonly peek: Effect.Effect<{ readonly store: Peek; readonly scheduler: Peek }, EngineError, Scope.Scope>
 }
 
+/** The simulator provides the module, because a run cannot wait for an import. */
+export const LoadedMemoryEngine = Context.Reference<typeof import("@reefkv/engine-memory") | undefined>(
+  "@reefkv/embedded/LoadedMemoryEngine",
+  { defaultValue: () => undefined }
+)
+
 export const engineLayers = (engine: EmbeddedEngine, directory?: string): Effect.Effect<EngineLayers, KvError> =>
   Effect.gen(function* () {
     switch (engine) {
@@ -68,7 +74,8 @@ export const engineLayers = (engine: EmbeddedEngine, directory?: string): Effect
             'the memory engine has no directory; leave the directory out, or use engine: "sqlite"'
           )
         }
-        const { MemoryEngine, MemoryRaftLog } = yield* load(() => import("@reefkv/engine-memory"))
+        const { MemoryEngine, MemoryRaftLog } =
+          (yield* LoadedMemoryEngine) ?? (yield* load(() => import("@reefkv/engine-memory")))
         return {
           store: Layer.merge(MemoryEngine.layer(), MemoryRaftLog.layer()),
           scheduler: MemoryEngine.layer(),

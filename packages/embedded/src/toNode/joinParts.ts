@@ -13,6 +13,7 @@ import { Effect, Stream } from "effect"
 import { replacedFolder } from "../directory/engines.ts"
 import { changeFiles } from "../directory/fileErrors.ts"
 import { openHost } from "../host/Host.ts"
+import { WriteGate } from "../host/WriteGate.ts"
 import { clientsOfPart } from "../inProcess/StorePart.ts"
 
 const copiesAtOnce = 128
@@ -20,6 +21,7 @@ const copiesAtOnce = 128
 const copyRawKeys = Effect.fnUntraced(function* (directory: string) {
   const parts = yield* openHost({
     engine: "sqlite",
+    gate: new WriteGate(),
     directory,
     historyMs: () => Number.POSITIVE_INFINITY,
     // The calls that meet the damage fail.

@@ -3,7 +3,8 @@ import { type Archive, type MemoryArchive, makeMemoryArchive, within } from "@re
 import { embeddedEndpoint, Handover, keepBackup, restoreIfEmpty } from "@reefkv/backup/internal"
 import type { Clients } from "@reefkv/client"
 import { makeEmbeddedClient } from "@reefkv/client/embedded"
-import { gateOf } from "@reefkv/client/internal/embedded"
+import { gateOf, LoadedMemoryEngine } from "@reefkv/client/internal/embedded"
+import * as memoryEngine from "@reefkv/engine-memory"
 import { Host, type Rng } from "@reefkv/sim-world/internal"
 import { Effect, Option } from "effect"
 import type { Run } from "../../Run.ts"
@@ -56,7 +57,7 @@ export class Container {
     this.host.wallSkewMs = this.rng.pick([0, 0, 300, -20_000, 20_000])
     const faults = { failureRate: rate, lostAnswerRate: rate, lateRate: rate, lateMsMax: 1_000 }
     this.connection = makeMemoryArchive({ objects, ...faults, delayMsMax: this.rng.pick([1, 20]) })
-    start(this.host, this.open(), () => {
+    start(this.host, Effect.provideService(this.open(), LoadedMemoryEngine, memoryEngine), () => {
       this.isOpen = true
     })
   }
@@ -98,7 +99,7 @@ export class Container {
     const clients = yield* makeEmbeddedClient({ onClockWarning: (message) => host.world.log(message) })
     const { gate, ungatedClients } = gateOf(clients.embedded)
     const connect = Effect.flatMap(ungatedClients, (own) => embeddedEndpoint(own, clients.embedded))
-    yield* restoreIfEmpty(yield* connect, archive)
+    yield* restoreIfEmpty(yield* connect, archive, {})
     gate.guard()
     const handover = new Handover({
       gate,
