@@ -19,6 +19,7 @@ export {
   readSetBounds,
   recording,
   requestBytesMax,
+  restoreChecks,
   smallBytesMax,
   smallKeysMax
 } from "@reefkv/network-client/internal"

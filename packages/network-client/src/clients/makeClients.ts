@@ -5,10 +5,12 @@
  * would return the records of transactions, and a raw range delete would destroy them. So the first use decides which of the two
  * can be used.
  */
+
 import { Context, Effect, type Scope } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import type { KeyForm } from "../keyForm/KeyForm.ts"
 import { bothKinds, noTransactions } from "../keyForm/refusals.ts"
+import { hasRestoreMark, restoreChecks } from "../pd/restoreCheck.ts"
 import { rawClientOver } from "../raw/makeRawClient.ts"
 import { RawClient, type RawClientService } from "../raw/RawClient.ts"
 import { makeRouting, type RoutingParts } from "../routing/makeRouting.ts"
@@ -61,6 +63,13 @@ export const makeClients = Effect.fnUntraced(function* (
       search && (() => txnRefusal(mixedEarly))
     )
   )
+  const run = Effect.runPromiseWith(yield* Effect.context<never>())
+  restoreChecks.set(txn.watch, () => {
+    const { keyspace } = parts.context
+    const id = keyspace?.case === "keyspaceId" ? keyspace.value : undefined
+    const deadlineMs = routing.runner.nowMs() + routing.settings.timeoutMs
+    return run(hasRestoreMark(parts.pd, id, deadlineMs), routing.runOptions)
+  })
   // Only a success counts: a store that does not serve transactions has refused them.
   const onCommitted = (): void => {
     usedTxn = sharesRegions() && !usedRaw

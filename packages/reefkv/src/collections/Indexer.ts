@@ -1,8 +1,10 @@
 /** Fills added indexes and removes dropped ones: in one process of a cluster at a time, and once for each definition. */
+
 import { fillerKey, shown } from "@reefkv/format"
 import type { Background } from "../common/Background.ts"
 import { CollectionError, errorIn, isOutsideRights } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
+import { refuseWhileRestoring } from "../common/isRestoring.ts"
 import { withLock } from "../lock.ts"
 import { fenced } from "./fenced.ts"
 import { fillIndexes } from "./fillIndexes.ts"
@@ -107,10 +109,11 @@ export class Indexer {
    * Runs `body` while no other process changes the indexes or the version of the collection. If this process is paused
    * and another one takes the lock, the transactions of `body` fail.
    */
-  alone(collection: string, body: (work: ShapeWork) => Promise<void>): Promise<void> {
+  async alone(collection: string, body: (work: ShapeWork) => Promise<void>): Promise<void> {
     const { background, work } = this
     const name = `of the indexes of ${collection}`
     const key = fillerKey(collection)
+    await refuseWhileRestoring(work.store, collection)
     return withLock(work.store, key, name, { ttl: "10s", wait: "7d" }, background, ({ signal, token }) =>
       body({ ...work, store: fenced(work.store, key, name, token), signal })
     )

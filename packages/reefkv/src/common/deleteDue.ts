@@ -3,9 +3,11 @@
  * entries of its rights, but a client that may read all keys also sees entries that it may not delete. It leaves them to other programs.
  * An entry or a row that cannot be read fails the run, but only after the entries of all other owners are deleted.
  */
+
 import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
 import { msOf, type Range, restOf } from "@reefkv/format"
 import { isOutsideRights, KvError } from "./errors.ts"
+import { isRestoring } from "./isRestoring.ts"
 import { pageBytesMax } from "./PageSize.ts"
 
 /** The most entries in one transaction. */
@@ -47,6 +49,8 @@ export const deleteDue = async (
     if (isOutsideRights(error)) return fromMs
     throw error
   }
+  // A restore also writes entries that were due before `fromMs`.
+  if (await isRestoring(store)) return 0
   /** Set by the first failure. From then on each transaction has the entries of one `owner`, so a failure tells which one it is. */
   let skipped: Set<string> | undefined
   let damage: { readonly error: unknown } | undefined

@@ -1,4 +1,5 @@
 /** What the queues of a database need of it. */
+
 import type { ByteStore } from "@reefkv/client/facade"
 import type { QueueKey } from "@reefkv/format/internal"
 import type { Collection } from "../collections/Collection.ts"
@@ -7,6 +8,7 @@ import type { TableReader } from "../collections/Table.ts"
 import type { Background } from "../common/Background.ts"
 import type { OnEvent } from "../common/events.ts"
 import type { Transact } from "./queue.ts"
+import type { RestoreGate } from "./RestoreGate.ts"
 
 export interface QueueSnapshot {
   in<Value>(rows: Collection<QueueKey, Value, Value, never>): TableReader<QueueKey, Value, never>
@@ -17,6 +19,7 @@ export interface QueueHost {
   readonly store: ByteStore
   readonly shapes: Shapes
   readonly background: Background
+  readonly restoreGate: RestoreGate
   readonly onEvent: OnEvent
   readonly transaction: Transact
   readonly snapshot: () => QueueSnapshot

@@ -12,6 +12,7 @@ import { type DeadLetters, makeDeadLetters } from "./deadLetters.ts"
 import { Isolation } from "./Isolation.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import type { Messages, Queue, QueueTransaction } from "./queue.ts"
+import { RestoreGate } from "./RestoreGate.ts"
 import { makeSchedules, type ScheduleHost, type Schedules } from "./schedules.ts"
 import { firstNumber, type InOrder, makeWriter, type QueueWriter } from "./send.ts"
 import { sweep } from "./sweep.ts"
@@ -53,12 +54,13 @@ export class Queues {
   private readonly sequences = new WeakMap<QueueTransaction, Sequence>()
   private readonly writes: WriteQueue
 
-  constructor(host: QueueHost, writes: WriteQueue) {
+  constructor(host: Omit<QueueHost, "restoreGate">, writes: WriteQueue) {
     this.writes = writes
     let number = firstNumber
     this.host = {
       ...host,
       onEvent: guarded(host.onEvent),
+      restoreGate: new RestoreGate(host.store, guarded(host.onEvent)),
       processed: new Set(),
       isolation: new Isolation(host.background.clock),
       closing: this.closing.signal,

@@ -115,6 +115,7 @@ export const consume = <Input, Output>(
     // What this transaction takes starts at once, so no job may begin to run alone meanwhile.
     isolation.enter()
     try {
+      if (!(await host.restoreGate.isOpen(name))) return Number.POSITIVE_INFINITY
       const { events, newerVersion = 0, nextMs, taken } = await taker.take(Math.min(free, messagesAtOnce))
       for (const event of events) onEvent(event)
       for (const one of taken) start(one)

@@ -281,6 +281,7 @@ test("the signal of a job or a lock that has ended is not tied to the database, 
 })
 
 test("stopTimeout also bounds a stop while the store does not answer", async () => {
+  await world().process().in(work).send("waiting")
   const consumer = world().process({}, { transaction: never }).in(work).consume(never, { stopTimeout: "1s" })
   await pause(100)
   const startMs = world().clock.nowMs()

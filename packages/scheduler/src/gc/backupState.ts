@@ -43,7 +43,7 @@ export const makeBackupState = (
     },
     (write) => changing.withPermit(write)
   )
-  return Effect.fnUntraced(function* ({ hold, listPrefixes, onlyIf, put, remove }) {
+  return Effect.fnUntraced(function* ({ hold, listPrefixes, namesOnly, onlyIf, put, remove }) {
     const commands: Array<Command> = remove.map((name) => ({ type: "recordGone", key: recordPrefix + name }))
     for (const { name, text } of put) {
       const record = { key: recordPrefix + name, value: new TextEncoder().encode(text) }
@@ -58,7 +58,10 @@ export const makeBackupState = (
     return {
       records: found
         .flat()
-        .map(({ key, value }) => ({ name: key.slice(recordPrefix.length), text: new TextDecoder().decode(value) }))
+        .map(({ key, value }) => ({
+          name: key.slice(recordPrefix.length),
+          text: namesOnly ? "" : new TextDecoder().decode(value)
+        }))
     }
   })
 }

@@ -7,7 +7,7 @@
 
 import { SAVED_SAFE_POINT_KEY } from "@reefkv/scheduler"
 import { everyCommand } from "@reefkv/storage"
-import { decode, equalBytes, etcdserverpb, meta_storagepb, services, startsWith, WireError } from "@reefkv/wire"
+import { decode, equalBytes, etcdserverpb, meta_storagepb, pdpb, services, startsWith, WireError } from "@reefkv/wire"
 import type { Level } from "./Client.ts"
 
 type Served = { readonly path: string }
@@ -131,17 +131,23 @@ export const levelOf = (path: string): Level | "keys" | undefined => byPath.get(
 
 const text = new TextEncoder()
 const serviceRegistry = text.encode("/ms/")
+const restoreMark = /^(keyspace\/\d+\/)?restore$/
 const savedSafePoint = text.encode(SAVED_SAFE_POINT_KEY)
 
 /**
  * What Go clients read among the keys of TiDB: other services of the scheduler while they connect, for which they wait five seconds,
- * and the safe point, without which their transactions do not read.
+ * and the safe point, without which their transactions do not read. Our own clients ask whether a restore is unfinished.
  */
 export const isClientsRead = (path: string, request: Uint8Array): boolean => {
   try {
     if (path === KV.methods.Range.path) {
       const { key, rangeEnd } = decode(etcdserverpb.RangeRequest, request)
       return rangeEnd.length === 0 && equalBytes(key, savedSafePoint)
+    }
+    if (path === PD.methods.UpdateBackupState.path) {
+      const { hold, listPrefixes, namesOnly, put, remove } = decode(pdpb.UpdateBackupStateRequest, request)
+      const changes = hold !== undefined || put.length > 0 || remove.length > 0
+      return namesOnly && !changes && listPrefixes.length === 1 && restoreMark.test(listPrefixes.join())
     }
     if (path !== MetaStorage.methods.Get.path) return false
     const { key, rangeEnd } = decode(meta_storagepb.GetRequest, request)

@@ -8063,6 +8063,8 @@ export interface UpdateBackupStateRequest {
   listPrefixes: string[]
   /** The records change only if this record has this text. An empty text stands for an absent record. */
   onlyIf: BackupRecord | undefined
+  /** The listed records are returned without their texts. */
+  namesOnly: boolean
 }
 
 function makeUpdateBackupStateRequest(partial: Partial<UpdateBackupStateRequest> = {}): UpdateBackupStateRequest {
@@ -8072,11 +8074,16 @@ function makeUpdateBackupStateRequest(partial: Partial<UpdateBackupStateRequest>
     remove: partial.remove ?? [],
     hold: partial.hold,
     listPrefixes: partial.listPrefixes ?? [],
-    onlyIf: partial.onlyIf
+    onlyIf: partial.onlyIf,
+    namesOnly: partial.namesOnly ?? false
   }
 }
 
 export function writeUpdateBackupStateRequest(m: UpdateBackupStateRequest, w: Writer): void {
+  if (m.namesOnly) {
+    w.bool(m.namesOnly)
+    w.tag(56)
+  }
   if (m.onlyIf !== undefined) {
     const start = w.mark()
     writeBackupRecord(m.onlyIf, w)
@@ -8118,7 +8125,8 @@ export function readUpdateBackupStateRequest(r: Reader, end: number): UpdateBack
     remove: [],
     hold: undefined,
     listPrefixes: [],
-    onlyIf: undefined
+    onlyIf: undefined,
+    namesOnly: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -8153,8 +8161,11 @@ export function readUpdateBackupStateRequest(r: Reader, end: number): UpdateBack
         r.leave(to)
         break
       }
+      case 56:
+        m.namesOnly = r.bool()
+        break
       default:
-        r.unknown(tag, "pdpb.UpdateBackupStateRequest", [1, 2, 3, 4, 5, 6])
+        r.unknown(tag, "pdpb.UpdateBackupStateRequest", [1, 2, 3, 4, 5, 6, 7])
     }
   }
   return m

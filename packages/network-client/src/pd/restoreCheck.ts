@@ -1,0 +1,28 @@
+/** Asks the scheduler for the record that a restore keeps from before its first write until after its last one. */
+import { KEYSPACE_ID_DEFAULT, KEYSPACE_ID_NONE, pdpb, services } from "@reefkv/wire"
+import { Effect } from "effect"
+import { KvError } from "../contract/KvError.ts"
+import { isUnimplemented, type PdClient } from "./PdClient.ts"
+
+/** The check of each transactional client. The key is its `watch`, which copies of the client share. */
+export const restoreChecks = new WeakMap<object, () => Promise<boolean>>()
+
+/** The names are those of `restoreMark.ts` in the package `backup`. */
+export const hasRestoreMark = Effect.fnUntraced(
+  function* (pd: PdClient, keyspaceId: number | undefined, deadlineMs: number) {
+    const isWhole = keyspaceId === undefined || keyspaceId === KEYSPACE_ID_NONE || keyspaceId === KEYSPACE_ID_DEFAULT
+    const mark = isWhole ? "restore" : `keyspace/${keyspaceId}/restore`
+    const isMark = ({ name }: pdpb.BackupRecord) => name === mark
+    const request = pdpb.UpdateBackupStateRequest.create({ listPrefixes: [mark], namesOnly: true })
+    if (pd.updateBackupState !== undefined) return (yield* pd.updateBackupState(request, deadlineMs)).some(isMark)
+    const { header, records } = yield* pd.call(services.PD.methods.UpdateBackupState, request, deadlineMs)
+    const refusal = header?.error?.message ?? ""
+    if (refusal !== "") return yield* new KvError({ reason: "refused", message: `the scheduler: ${refusal}` })
+    return records.some(isMark)
+  },
+  // TiKV's PD keeps no such record, and a scheduler of an earlier release shows it only to administrators.
+  Effect.catchIf(
+    (error) => isUnimplemented(error) || error.reason === "denied",
+    () => Effect.succeed(false)
+  )
+)
