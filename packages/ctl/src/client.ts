@@ -16,7 +16,7 @@ export const clientsOf = Effect.fnUntraced(function* (version: ApiVersion) {
   })
 })
 
-const clients = Effect.flatMap(findApiVersion, clientsOf)
+export const clients = Effect.flatMap(findApiVersion, clientsOf)
 
 export const client = Effect.map(clients, ({ raw }) => raw)
 export const txnClient = Effect.map(clients, ({ txn }) => txn)

@@ -1,8 +1,10 @@
 /** All commands of the tool. */
+
 import { Shell, version } from "@reefkv/process"
 import { Command, Completions } from "effect/cli"
 import { backup } from "./commands/backup.ts"
 import { certs } from "./commands/certs.ts"
+import { checkIndexes } from "./commands/checkIndexes.ts"
 import { collections, row, rows } from "./commands/collections.ts"
 import { config } from "./commands/config.ts"
 import { consistencyCheck } from "./commands/consistencyCheck.ts"
@@ -59,7 +61,21 @@ const groups = [
   { group: "Set up", commands: [certs, token] },
   {
     group: "Data",
-    commands: [collections, rows, row, backup, restore, exportLines, importLines, get, put, remove, scan, versions]
+    commands: [
+      collections,
+      rows,
+      row,
+      checkIndexes,
+      backup,
+      restore,
+      exportLines,
+      importLines,
+      get,
+      put,
+      remove,
+      scan,
+      versions
+    ]
   }
 ] as const
 

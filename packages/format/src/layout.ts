@@ -7,6 +7,7 @@
  *    (name, 1, field, value, ...key)   → (...key)               an indexed field; indexEntries.ts has several fields and arrays
  *    (name, 2)                         → the shape              shapes.ts
  *    (name, 2, 0)                      → nothing                deleted to cause a conflict; uniqueAcrossVersions.ts
+ *    (name, 2, 1, field, ...key)       → (...key)               the row lacks a field that has a default; gaps.ts
  *    ("", 0, ...key)                   → a bigint               a counter
  *    ("", 1, ...key)                   → { token, until }       a lock
  *    ("", 2, time, name, ...key)       → (...key)               the row may expire at this time
@@ -72,6 +73,15 @@ export const indexOf = (collection: string, name: string): Uint8Array =>
 export const shapeKey = (collection: string): Uint8Array => packKey([collection, shape])
 
 export const uniqueCheckKey = (collection: string): Uint8Array => packKey([collection, shape, 0n])
+
+/** What the entries of all indexes begin with. */
+export const allIndexesOf = (collection: string): Uint8Array => join(packKey([collection]), indexesPart)
+
+const gapsPart = packKey([shape, 1n])
+
+/** What all gaps of a field begin with. */
+export const gapsOf = (collection: string, field: string): Uint8Array =>
+  join(join(packKey([collection]), gapsPart), packKey([field]))
 
 /** What the keys of all counters begin with. */
 export const allCounters = (): Uint8Array => packKey([common, counters])

@@ -1,6 +1,9 @@
 /** The calls with which an application completes a change of its definitions, or takes it back; docs/guide/deploys.md. */
+
 import { hold } from "@reefkv/client"
-import type { KeyPart } from "@reefkv/format"
+import { checkOptions } from "@reefkv/client/internal"
+import { type KeyPart, shown } from "@reefkv/format"
+import type { IndexReport } from "@reefkv/format/internal"
 import type { Collection } from "./collections/Collection.ts"
 import { type DowngradeOptions, downgrade, downgradeTargetOf, upgrade } from "./collections/changeVersion.ts"
 import type { Indexer } from "./collections/Indexer.ts"
@@ -22,6 +25,15 @@ export interface SchemaChanges {
    */
   indexed<K extends Key, I, O, F extends IndexFields>(collection: Collection<K, I, O, F>): Promise<void>
   /**
+   * Compares the indexes and expiry entries of the collection with its rows, as the definition reads them. With `repair`,
+   * it corrects the entries, and stores indexed and generated defaults in the rows that lack them. Storing a row is a
+   * write by the definition, so it also stores new migrations.
+   */
+  checkIndexes<K extends Key, I, O, F extends IndexFields>(
+    collection: Collection<K, I, O, F>,
+    options?: { readonly repair?: boolean | undefined }
+  ): Promise<IndexReport>
+  /**
    * Deletes a stored index that the definition does not declare. If the definition lists the fields in `index`, only
    * the unique constraint is removed. Returns false if there is nothing to remove. If another program still declares
    * the index, its writes do not add the index again.
@@ -33,7 +45,7 @@ export interface SchemaChanges {
   /**
    * Completes the migrations that have a `down`: later writes store the new form, and the indexes of the new form are
    * filled. Afterwards a program with fewer migrations cannot use the collection, and cannot consume new messages of
-   * the queue.
+   * the queue. The call also declares that programs with other defaults, or with `reefkv` 0.4 or older, are gone.
    */
   upgrade<K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>): Promise<void>
   /**
@@ -48,6 +60,15 @@ export interface SchemaChanges {
 
 export const makeSchemaChanges = (work: ShapeWork, indexer: Indexer): SchemaChanges => ({
   indexed: async (collection) => hold(indexer.indexed(checked("indexed", collection))),
+  checkIndexes: async (collection, options = {}) => {
+    const definition = checked("checkIndexes", collection)
+    checkOptions("checkIndexes", options, ["repair"])
+    const { repair = false } = options
+    if (typeof repair !== "boolean")
+      throw errorIn("checkIndexes", `repair must be true or false, this is ${shown(repair)}`)
+    const { verifyIndexes } = await import("./collections/verifyIndexes.ts")
+    return hold(verifyIndexes(work, definition, repair))
+  },
   dropIndex: async (collection, fields) => hold(indexer.drop(checked("dropIndex", collection), fields)),
   upgrade: async (given) => {
     const definition = checkedOrQueue("upgrade", given)

@@ -12,6 +12,7 @@ export type {
   Watch
 } from "@reefkv/client/facade"
 export type { KeyOf, KeyPart, KeyPartType, PrefixOf } from "@reefkv/format"
+export type { IndexFault, IndexReport } from "@reefkv/format/internal"
 export type { ArchiveAccess, BackupProgress, Backups } from "./BackupCalls.ts"
 export type { BackupOptions, BackupStatus } from "./backup/BackupOptions.ts"
 export type { ClusterOptions } from "./cluster/ClusterOptions.ts"

@@ -1,8 +1,10 @@
 /** `ctl` and `dashboard` on the directory of a program that is running. */
+
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { indexOf, tuplesWith } from "@reefkv/format"
 import { spawnProcess } from "@reefkv/process/testing"
 import { collection, connect, open, queue, unchecked } from "../src/index.ts"
 
@@ -37,6 +39,15 @@ test("ctl shows collections and rows", async () => {
     "0 ['ada', 1]\t{ state: 'paid\\x1B[2J', at: 1970-01-01T00:00:00.000Z, cents: 5n }"
   )
   expect(await inDirectory("--json", "rows", "(counters)")).toBe('0 {"key":["visits"],"value":"7"}')
+})
+
+test("ctl checks and repairs indexes", async () => {
+  await db.raw.transaction(async (txn) => {
+    for await (const [entry] of txn.scan({ ...tuplesWith(indexOf("orders", "state")), limit: 1 })) txn.delete(entry)
+  })
+  expect(await inDirectory("check-indexes")).toMatch(/^1 .*missing: row \["bob", 0\] in state/s)
+  expect(await inDirectory("check-indexes", "orders", "--repair")).toMatch(/^0 orders: .*faults 1, repaired 1/)
+  expect(await db.in(orders).by("state", "new").count()).toBe(60)
 })
 
 test("ctl searches by an index, shows one row in full, and tells queues apart", async () => {

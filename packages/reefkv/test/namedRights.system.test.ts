@@ -1,9 +1,12 @@
 /** Rights for collections, queues, counters and locks by name: they cover all that these need, and nothing of another name. */
+
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { connectEndpoint } from "@reefkv/backup/internal"
 import { connect as connectStore } from "@reefkv/client"
+import { withSecurity } from "@reefkv/client/internal"
 import {
   countersDueBetween,
   expiriesBetween,
@@ -238,6 +241,33 @@ test(
     }
     await db.transaction(offer, { isolation: "serializable" })
     expect(await db.in(offers).get(1)).toBe(2)
+  },
+  testTimeoutMs
+)
+
+test.each(versions)(
+  "a client with the right for one collection notices a restore, and reads no record: %s",
+  async (version) => {
+    const { ca, key } = filesIn(folder, "token")
+    const withRecords = (rights, use) => {
+      const token = signToken(readFileSync(key, "utf8"), { sub: "shop", exp: Date.now() / 1_000 + 3_600, rights })
+      const endpoints = [addresses[version]]
+      const connecting = connectEndpoint({ endpoints, keyspace: version === "v2" ? "DEFAULT" : undefined })
+      const work = withSecurity(
+        { endpoints, tls: { ca }, token },
+        Effect.flatMap(connecting, ({ records }) => use(records))
+      )
+      return Effect.runPromise(Effect.scoped(work))
+    }
+    const rights = { "write-collections": ["restored"] }
+    const restored = named("restored", { index: ["a"] })
+    await using db = await databaseWith(version, rights, [])
+    await db.in(restored).put([1], { a: 1 })
+    await withRecords({ admin: true }, (records) => records.set("restore", "{}"))
+    expect(await outcome(db.checkIndexes(restored))).toBe("refused")
+    expect(await outcome(withRecords(rights, (records) => records.get("restore")))).toBe("denied")
+    await withRecords({ admin: true }, (records) => records.set("restore", undefined))
+    expect(await db.checkIndexes(restored)).toMatchObject({ rows: 1, entries: 1, faults: 0 })
   },
   testTimeoutMs
 )

@@ -1,6 +1,8 @@
 /** These names serve only our own packages. The offered names are included, so that a file needs only one import. */
 export { tooLarge } from "../Copier.ts"
+export type { IndexFault, IndexReport } from "../check/IndexReport.ts"
 export * from "../expansion.ts"
+export * from "../gaps.ts"
 export * from "../index.ts"
 export * from "../indexEntries.ts"
 export * from "../indexPaths.ts"

@@ -74,8 +74,7 @@ export interface CollectionOptions<
    * working, append `{ up, down }` instead: rows are then written in the old form until you call `db.upgrade`.
    *
    * A new field that is optional or has a default needs no migration, because a read adds missing defaults. An index on
-   * such a field includes the existing rows. A row that an older program writes later enters the index at its next
-   * update.
+   * such a field includes the rows that were written without it.
    */
   readonly migrations?: Migrations
 }

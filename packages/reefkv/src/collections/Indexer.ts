@@ -8,9 +8,9 @@ import { refuseWhileRestoring } from "../common/isRestoring.ts"
 import { withLock } from "../lock.ts"
 import { fenced } from "./fenced.ts"
 import { fillIndexes } from "./fillIndexes.ts"
-import { type AnyCollection, isComplete, needsOf } from "./fitShape.ts"
+import { type AnyCollection, demandsOf, isComplete, needsOf } from "./fitShape.ts"
 import { type IndexFields, nameOf } from "./indexEntries.ts"
-import { refreshIndexes } from "./refreshIndexes.ts"
+import { closeGaps, refreshIndexes } from "./refreshIndexes.ts"
 import { removeDropped } from "./removeIndexes.ts"
 import type { ShapeWork } from "./ShapeWork.ts"
 import { shared } from "./shapes.ts"
@@ -47,10 +47,10 @@ export class Indexer {
   /** Ends when no work on the indexes of the definition is left. */
   async complete(definition: AnyCollection): Promise<void> {
     const { shapes } = this.work
-    const needs = await needsOf(definition)
+    const demands = await demandsOf(definition)
     for (;;) {
       shapes.forget(definition.name)
-      if (isComplete(await shapes.declare(definition), needs)) return
+      if (isComplete(await shapes.declare(definition), demands)) return closeGaps(this.work, definition)
       await shared(this.running, definition, () => this.fill(definition))
     }
   }

@@ -1,4 +1,5 @@
 /** Changes the form in which the rows of a collection are written, for migrations that have a way back. */
+
 import type { ByteStore } from "@reefkv/client/facade"
 import { checkOptions } from "@reefkv/client/internal"
 import { decodeValue, isLiteralInShape, join, type Row, rowsOf, shown, unpackKey } from "@reefkv/format/internal"
@@ -11,7 +12,8 @@ import { type AnyCollection, checkFit, dueIn, isFreshIn, missingIn, type Need, n
 import { forEachRow } from "./forEachRow.ts"
 import type { Indexer } from "./Indexer.ts"
 import { IndexTrial } from "./IndexTrial.ts"
-import { readValue } from "./readValue.ts"
+import { valueToStore } from "./readValue.ts"
+import { settleDefaults } from "./refreshIndexes.ts"
 import { removeIndexes } from "./removeIndexes.ts"
 import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
 import { isDroppedIn, readShape, type StoredShape, targetOf, updateShape, writtenVersionOf } from "./storedShape.ts"
@@ -70,6 +72,7 @@ export const upgrade = async (work: ShapeWork, indexer: Indexer, definition: Any
     await outlastLease(alone)
   })
   await indexer.complete(definition)
+  await indexer.alone(collection, (alone) => settleDefaults(alone, definition))
   // The lock is free again, so the mark can belong to a later upgrade or downgrade of another process.
   await removeMark(
     work.store,
@@ -102,7 +105,7 @@ const tryNewForm = async (
   // Writes keep the indexes of the older program too, so the new form must fit them.
   const declared = (await needsOf(definition)).map(({ field }) => field)
   const foreign = targetOf(collection, shape).indexes.filter(({ field }) => !declared.includes(declaredNameOf(field)))
-  const formOf = async (packed: Uint8Array, row: Row) => readValue(definition, row, join(rowsOf(collection), packed))
+  const formOf = async (packed: Uint8Array, row: Row) => valueToStore(definition, row, join(rowsOf(collection), packed))
   const trial = new IndexTrial(definition, formOf)
   await forEachRow(store, collection, signal, async (txn, packed, row) => {
     const value = await formOf(packed, row)
@@ -159,7 +162,7 @@ export const downgrade = async (indexer: Indexer, definition: AnyCollection, tar
     const value =
       row.version < target
         ? migrated(migrations, decodeValue(row.encoded), row.version, target, () => details)
-        : await olderForm(definition, await readValue(definition, row, join(rows, packed)), target, details)
+        : await olderForm(definition, await valueToStore(definition, row, join(rows, packed)), target, details)
     return { ...row, encoded: encoded(value, details, limits), version: target }
   }
   await indexer.alone(collection, async (work) => {

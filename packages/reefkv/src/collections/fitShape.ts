@@ -1,11 +1,18 @@
 /** Compares a definition with the stored shape: whether it may use the collection, and what a write by it adds. */
 import { type LocalProcess, localProcess } from "@reefkv/client/internal"
-import { isLiteralInShape, type KeyPart, pathsOfIndex, stepsOf } from "@reefkv/format/internal"
+import { isLiteralInShape, type KeyPart, stepsOf } from "@reefkv/format/internal"
 import { CollectionError } from "../common/errors.ts"
 import { newerVersion, olderNameOf, oldestVersionOf } from "../schemas/upgraded.ts"
 import type { Collection } from "./Collection.ts"
 import { checkAddedIndexes, literalFieldsIn } from "./checkIndexes.ts"
-import { indexedWithDefaults } from "./indexDefaults.ts"
+import {
+  defaultedWith,
+  type FieldDefault,
+  fieldDefaultsOf,
+  firstDefaulted,
+  isListedIn,
+  isSearchableIn
+} from "./indexDefaults.ts"
 import { fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
 import {
   type AddedIndex,
@@ -24,33 +31,55 @@ import { twinOf } from "./twinIndex.ts"
 export type AnyCollection = Collection<ReadonlyArray<KeyPart>, any, any, IndexFields>
 
 /** An index of a definition. `migrations` is the oldest version in which its fields have the values of the newest. */
-export interface Need extends Freshness, IndexKind {}
+export interface Need extends Freshness, IndexKind {
+  readonly defaults: ReadonlyArray<FieldDefault>
+}
+
+/** What a definition needs of the shape. `defaults` also has the generated ones of fields without an index. */
+export interface Demands {
+  readonly needs: ReadonlyArray<Need>
+  readonly defaults: ReadonlyArray<FieldDefault & Pick<Freshness, "migrations">>
+}
 
 /** The first call takes more microtasks than later ones. So simulated processes must not share the results, or a seed would not repeat. */
-const needsByProcess = new WeakMap<LocalProcess, WeakMap<AnyCollection, Promise<ReadonlyArray<Need>>>>()
+const demandsByProcess = new WeakMap<LocalProcess, WeakMap<AnyCollection, Promise<Demands>>>()
 
-export const needsOf = (definition: AnyCollection): Promise<ReadonlyArray<Need>> => {
-  const needs = needsByProcess.get(localProcess) ?? new WeakMap<AnyCollection, Promise<ReadonlyArray<Need>>>()
-  const known = needs.get(definition)
+export const demandsOf = (definition: AnyCollection): Promise<Demands> => {
+  const demands = demandsByProcess.get(localProcess) ?? new WeakMap<AnyCollection, Promise<Demands>>()
+  const known = demands.get(definition)
   if (known !== undefined) return known
-  needsByProcess.set(localProcess, needs)
+  demandsByProcess.set(localProcess, demands)
   const names = [...definition.unique, ...definition.index].map(nameOf)
-  const found = indexedWithDefaults(definition.schema, names.flatMap(fieldsOf)).then((defaults) =>
-    names.map((field, i) => ({
-      field,
-      unique: i < definition.unique.length,
-      migrations:
-        definition.migrations.findLastIndex(
-          (one) =>
-            typeof one === "function" ||
-            !fieldsOf(field).every((name) => one.keeps?.some((kept) => kept === name || kept === stepsOf(name)?.[0]))
-        ) + 1,
-      hasDefault: fieldsOf(field).some((one) => defaults.includes(one))
-    }))
-  )
-  needs.set(definition, found)
+  const migrationsOf = (field: string) =>
+    definition.migrations.findLastIndex(
+      (one) =>
+        typeof one === "function" ||
+        !fieldsOf(field).every((name) => one.keeps?.some((kept) => kept === name || kept === stepsOf(name)?.[0]))
+    ) + 1
+  const found = fieldDefaultsOf(definition.schema, names.flatMap(fieldsOf)).then((all) => ({
+    defaults: all.map((one) => ({ ...one, migrations: migrationsOf(one.field) })),
+    needs: names.map((field, i) => {
+      const defaults = all.filter((one) => fieldsOf(field).includes(one.field))
+      const unique = i < definition.unique.length
+      return { field, unique, migrations: migrationsOf(field), hasDefault: defaults.length > 0, defaults }
+    })
+  }))
+  demands.set(definition, found)
   return found
 }
+
+export const needsOf = async (definition: AnyCollection): Promise<ReadonlyArray<Need>> =>
+  (await demandsOf(definition)).needs
+
+/** The defaults of the fields that rows of this version have. */
+export const defaultsAt = (version: number, { defaults }: Demands): ReadonlyArray<FieldDefault> =>
+  defaults.filter(({ migrations }) => migrations <= version)
+
+/** The default of one of the need's fields, under the name that the field has in the stored index. */
+export const asStored = (own: FieldDefault, need: Need, index: string): FieldDefault => ({
+  ...own,
+  field: fieldsOf(index)[fieldsOf(need.field).indexOf(own.field)] ?? own.field
+})
 
 /** Throws if the definition cannot use a collection with this shape. */
 export const checkFit = (stored: StoredShape, { keyTypes, migrations, name: collection }: AnyCollection): void => {
@@ -74,7 +103,9 @@ export const isFreshIn = (shape: StoredShape, need: Freshness): boolean => {
 
 /** Whether searches can use the stored index with the name of the need, whichever kind it has. */
 const isReadyIn = (shape: StoredShape, need: Need): boolean =>
-  indexIn(shape, need.field)?.state === "whole" && isFreshIn(shape, need)
+  indexIn(shape, need.field)?.state === "whole" &&
+  isFreshIn(shape, need) &&
+  need.defaults.every((own) => isSearchableIn(shape, own))
 
 /** The name of the stored index that a search can use. While an old form is written, that can be the index of a renamed field. */
 export const searchedIn = (shape: StoredShape, { migrations }: AnyCollection, need: Need): string | undefined => {
@@ -88,31 +119,24 @@ export const searchedIn = (shape: StoredShape, { migrations }: AnyCollection, ne
   if (!fields.every((field) => field !== undefined)) return undefined
   const field = nameOf(fields.length === 1 ? fields.join() : fields)
   if (isLiteralInShape(shape, field)) return undefined
-  return isReadyIn(shape, { ...need, field, migrations: shape.migrations }) ? field : undefined
-}
-
-/**
- * A definition with only the index that a search may add, so that a program that never writes gets its index. Undefined if that could
- * make another version fail: a unique index refuses its writes, one on a path refuses older packages, and a migration refuses it all.
- */
-export const addedBySearch = (shape: StoredShape, definition: AnyCollection, need: Need): AnyCollection | undefined => {
-  const isOneVersion = writtenVersionOf(shape) === definition.migrations.length
-  if (need.unique || !isOneVersion || isDroppedIn(shape, need) || pathsOfIndex(need.field).length > 0) return undefined
-  return { ...definition, unique: [], index: definition.index.filter((fields) => nameOf(fields) === need.field) }
+  const defaults = need.defaults.map((own) => asStored(own, need, field))
+  return isReadyIn(shape, { ...need, field, defaults, migrations: shape.migrations }) ? field : undefined
 }
 
 /** Whether no work on indexes is left for a definition. */
-export const isComplete = (shape: StoredShape, all: ReadonlyArray<Need>): boolean =>
+export const isComplete = (shape: StoredShape, demands: Demands): boolean =>
+  defaultsAt(writtenVersionOf(shape), demands).every((own) => isListedIn(shape, own)) &&
   !indexesIn(shape).some((index) => isDroppedIn(shape, index)) &&
-  dueIn(shape, all).every(
+  dueIn(shape, demands.needs).every(
     (need) =>
       isReadyIn(shape, need) && (!need.unique || [need.field, twinOf(need.field)].some((n) => shape.unique.includes(n)))
   )
 
 /** A new collection has the oldest form that the definition can write, so that an older program can come back. */
-export const firstShapeOf = (definition: AnyCollection, all: ReadonlyArray<Need>): StoredShape => {
+export const firstShapeOf = (definition: AnyCollection, demands: Demands): StoredShape => {
   const migrations = oldestVersionOf(definition.migrations)
-  const due = all.filter((need) => need.migrations <= migrations)
+  const defaulted = defaultsAt(migrations, demands).map((own) => firstDefaulted(own, migrations))
+  const due = demands.needs.filter((need) => need.migrations <= migrations)
   return {
     version: 1,
     key: definition.keyTypes,
@@ -121,7 +145,11 @@ export const firstShapeOf = (definition: AnyCollection, all: ReadonlyArray<Need>
     adding: [],
     literal: literalsFor(definition, due),
     migrations,
-    fresh: due.filter((need) => need.migrations > 0 || need.hasDefault).map(({ unique: _, ...fresh }) => fresh),
+    fresh: due
+      .filter((need) => need.migrations > 0 || need.hasDefault)
+      .map(({ defaults: _, unique: __, ...fresh }) => fresh),
+    ...(defaulted.length > 0 ? { defaulted } : {}),
+    listsGaps: true,
     changes: 0
   }
 }
@@ -130,16 +158,22 @@ export const firstShapeOf = (definition: AnyCollection, all: ReadonlyArray<Need>
 export const additionsTo = (
   stored: StoredShape,
   definition: AnyCollection,
-  all: ReadonlyArray<Need>
+  demands: Demands
 ): ShapeChange | undefined => {
   checkFit(stored, definition)
   const oldest = oldestVersionOf(definition.migrations)
   const isBehind = writtenVersionOf(stored) < oldest
   const { downgradingTo: _, ...settled } = stored
   const shape = isBehind ? { ...settled, migrations: Math.max(stored.migrations, oldest) } : stored
-  const missing = missingIn(shape, dueIn(shape, all))
-  if (!isBehind && missing.length === 0) return undefined
-  return { migrations: shape.migrations, downgradingTo: shape.downgradingTo, ...withAdded(shape, definition, missing) }
+  const missing = missingIn(shape, dueIn(shape, demands.needs))
+  const defaulted = defaultedWith(shape, defaultsAt(writtenVersionOf(shape), demands))
+  if (!isBehind && missing.length === 0 && defaulted === undefined) return undefined
+  return {
+    migrations: shape.migrations,
+    downgradingTo: shape.downgradingTo,
+    defaulted: defaulted ?? shape.defaulted,
+    ...withAdded(shape, definition, missing)
+  }
 }
 
 export const withAdded = (

@@ -2,6 +2,7 @@
  * Finds rows by an index. The place of a row in an index is the values of its fields, then its key. That is its entry, except in a
  * unique index, whose entries end before the key. Ranges and cursors are made of places.
  */
+
 import type { KvSnapshot } from "@reefkv/client/facade"
 import {
   entryStart,
@@ -24,7 +25,8 @@ import { literalFieldsIn } from "./checkIndexes.ts"
 import { fieldsOf, type IndexFields, indexing, nameOf } from "./indexEntries.ts"
 import { isIn, LowestPlaces, type Placed } from "./LowestPlaces.ts"
 import { bytesOfCursor, type Listed } from "./listOf.ts"
-import { readValue } from "./readValue.ts"
+import { valueToStore } from "./readValue.ts"
+import { gapsFor, noGaps } from "./searchGaps.ts"
 import type { AnyCollection, Shapes } from "./shapes.ts"
 import type { FindOptions } from "./Table.ts"
 
@@ -41,6 +43,7 @@ export interface Search {
   /** What is left of it after the cursor. */
   readonly range: Range
   readonly reverse: boolean
+  readonly isByValue: boolean
 }
 
 /** A value for an index on one field, an array of values for one on several. */
@@ -56,13 +59,14 @@ export const searchOf = (
   const { name: collection } = definition
   const name = nameAmong(definition, [...definition.unique, ...definition.index], fields, "index")
   const all = rangeOf(collection, name, wanted)
-  if (cursor === undefined) return { definition, name, all, range: all, reverse }
+  const isByValue = "value" in wanted
+  if (cursor === undefined) return { definition, name, all, range: all, reverse, isByValue }
   const place = bytesOfCursor(collection, cursor)
   const last = join(indexOf(collection, name), place)
   if (tupleLength(place) !== fieldsOf(name).length + definition.keyTypes.length || !isIn(all, last)) {
     throw errorIn(collection, "the cursor belongs to another list")
   }
-  return { definition, name, all, range: restOf(all, last, reverse), reverse }
+  return { definition, name, all, range: restOf(all, last, reverse), reverse, isByValue }
 }
 
 /** Checks the arguments of `getBy`. */
@@ -143,13 +147,15 @@ export const searchIndex = async function* (
   limit = Number.POSITIVE_INFINITY
 ): AsyncGenerator<ReadonlyArray<Listed>> {
   const index = await shapes.readyIndex(asked.definition, asked.name, reader)
-  const search = index === undefined || index.field === asked.name ? asked : inIndex(asked, index.field)
+  const stored = index === undefined || index.field === asked.name ? asked : inIndex(asked, index.field)
+  const hasPaths = pathsOfIndex(stored.name).length > 0
+  const { isLiteral, isUsable } = hasPaths ? await meaningOf(shapes, reader, stored) : asPaths
+  const gaps = index?.defaults.length ? await gapsFor(shapes, reader, asked, index, isLiteral) : noGaps
+  const isReady = index !== undefined && isUsable && gaps !== undefined
+  const search = isReady ? stored : asked
   const { definition, name, reverse } = search
   const rows = rowsOf(definition.name)
   const placeStart = indexOf(definition.name, name).length
-  const hasPaths = pathsOfIndex(name).length > 0
-  const { isLiteral, isUsable } = hasPaths ? await meaningOf(shapes, reader, search) : asPaths
-  const isReady = index !== undefined && isUsable
   const lowest = new LowestPlaces(definition.name, { field: name, isLiteral }, search.all)
   // An index on plain fields has one entry for each row, and `hitsInRows` gives each row once.
   const mayRepeat = isReady && hasPaths
@@ -163,8 +169,9 @@ export const searchIndex = async function* (
     const page = await (isReady
       ? hitsInIndex(reader, { ...search, range }, size, index.isUnique)
       : hitsInRows(reader, { ...search, range }, size, lowest))
+    const placed = isReady ? gaps.merged(page, page.length < size) : page
     // The entry of a unique index is before its place, so a reverse search meets the row of its cursor again.
-    for (const left = page.filter(({ place }) => isIn(search.range, place)); left.length > 0; ) {
+    for (const left = placed.filter(({ place }) => isIn(search.range, place)); left.length > 0; ) {
       const next = left.splice(0, atOnce.rows)
       const hits = next
         .filter((hit) => !lowest.isKnownElsewhere(hit))
@@ -178,7 +185,7 @@ export const searchIndex = async function* (
         const { key, place } = hit
         // The row can be gone too: a transaction reads newer values of the keys that it has locked.
         const row = await rowIn(key, values[i], reader)
-        if (row === undefined || (mayRepeat && !lowest.isLowest(hit, row))) skipped += 1
+        if (row === undefined || (mayRepeat && !gaps.has(hit) && !lowest.isLowest(hit, row))) skipped += 1
         else if (found.push([key, row, partOfBytes(place, placeStart)]) === wanted) break
       }
       wanted -= found.length
@@ -223,7 +230,7 @@ const hitsInRows = async (
   for await (const page of scanRows(reader, tuplesWith(rows), undefined)) {
     for (const [key, row] of page) {
       const packed = key.subarray(rows.length)
-      const value = await readValue(definition, row, key)
+      const value = await valueToStore(definition, row, key)
       const entry = lowest.of(value, packed)
       if (entry === undefined || !isIn(range, entry)) continue
       if (hits.push({ entry, place: entry, packed }) >= 2 * limit) hits = first(hits)

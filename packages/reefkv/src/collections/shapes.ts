@@ -1,8 +1,7 @@
 /**
  * What a database knows of the shapes of its collections: the types of their keys, their indexes, and the version of their rows. The
- * first write stores a shape, and writes by later definitions add to it. A read changes nothing that could make another version of
- * the program fail; a search adds the plain index that it needs. An index that is added passes through these states, as in F1 and TiDB, and one that is dropped
- * passes through them backwards:
+ * first write stores a shape, and writes by later definitions add to it. A read stores nothing. An index that is added passes
+ * through these states, as in F1 and TiDB, and one that is dropped passes through them backwards:
  *
  *   deletes   writes delete the entries of changed rows, and add none
  *   writes    writes keep the index as if it were whole; the rows from before are being added (fillIndexes.ts)
@@ -13,6 +12,7 @@
  * process that fills the index waits that long before each step. Without the first state a write that does not know the index yet
  * could leave an entry of a deleted row behind.
  */
+
 import type { ByteStore, CommitLimit, Isolation, KvSnapshot } from "@reefkv/client/facade"
 import { outsideTransaction } from "@reefkv/client/internal"
 import { later } from "@reefkv/format"
@@ -22,15 +22,17 @@ import type { OnEvent } from "../common/events.ts"
 import { checkSearchedIndexes, noteProperties } from "./checkIndexes.ts"
 import {
   type AnyCollection,
-  addedBySearch,
   additionsTo,
+  asStored,
   checkFit,
+  defaultsAt,
+  demandsOf,
   firstShapeOf,
   isComplete,
   type Need,
-  needsOf,
   searchedIn
 } from "./fitShape.ts"
+import { type FieldDefault, mayHaveUnlisted } from "./indexDefaults.ts"
 import { type Index, nameOf } from "./indexEntries.ts"
 import {
   indexIn,
@@ -65,24 +67,46 @@ export interface ShapeReader extends KvSnapshot {
   readonly isolation?: Isolation
 }
 
+export interface ReadyIndex extends Index {
+  /** The fields whose gaps a search must read too. */
+  readonly defaults: ReadonlyArray<{
+    readonly own: FieldDefault
+    readonly storedField: string
+    readonly hasUnlisted: boolean
+  }>
+}
+
+/** A definition that the shape has been prepared for. */
+interface Writer {
+  readonly definition: AnyCollection
+  readonly defaults: ReadonlyArray<FieldDefault>
+  /** The written version for which the shape has got what the definition needs. */
+  readonly version: number
+  /** When its searches may next start the closing of gaps. */
+  closeGapsMs: number
+}
+
+const closeGapsEveryMs = 10_000
+
 export class Shapes {
   private readonly store: ByteStore
   private readonly clock: Clock
   private readonly leaseMs: number
-  /** Called when a definition with an index that is not ready begins to write, or searches by it. */
+  /** Called when a definition with an index that is not ready begins to write, or a definition that writes finds gaps. */
   private readonly onIncomplete: (definition: AnyCollection) => void
   private readonly onEvent: OnEvent
   private readonly checked = new WeakSet<AnyCollection>()
-  /** The written version for which the shape has got what the definition needs. */
-  private readonly prepared = new WeakMap<AnyCollection, number>()
+  private readonly prepared = new WeakMap<AnyCollection, Writer>()
   /** What is under way. Calls at the same time share it; otherwise 500 first writes at once would change the shape 500 times. */
   private readonly preparing = new Map<AnyCollection, Promise<void>>()
   private readonly reading = new Map<string, Promise<Shape | undefined>>()
   private readonly known = new Map<string, Shape>()
   /** Between which timestamps searches can rely on an index without a look at the shape. */
-  private readonly ready = new WeakMap<Need, { readonly index: Index; readonly from: bigint; readonly to: bigint }>()
-  private readonly reported = new WeakSet<Need>()
-  private readonly searched = new WeakSet<Need>()
+  private readonly ready = new WeakMap<
+    Need,
+    { readonly index: ReadyIndex; readonly from: bigint; readonly to: bigint }
+  >()
+  private readonly reported = new WeakSet<Need | FieldDefault>()
 
   constructor(
     store: ByteStore,
@@ -129,7 +153,10 @@ export class Shapes {
       if (this.prepared.has(definition)) {
         const shape = await this.current(definition.name)
         if (shape.stored.migrations > definition.migrations.length) checkFit(shape.stored, definition)
-        if (this.prepared.get(definition) === shape.version) return shape
+        const writer = this.prepared.get(definition)
+        if (writer?.version === shape.version) {
+          return shape.target.defaulted.length === 0 ? shape : { ...shape, target: { ...shape.target, writer } }
+        }
       }
       await this.prepare(definition)
     }
@@ -148,8 +175,8 @@ export class Shapes {
   }
 
   /** The stored index, if it has all rows that the reader sees, with the values that the definition gives them. */
-  async readyIndex(definition: AnyCollection, field: string, reader: ShapeReader): Promise<Index | undefined> {
-    const need = (await needsOf(definition)).find((one) => one.field === field)
+  async readyIndex(definition: AnyCollection, field: string, reader: ShapeReader): Promise<ReadyIndex | undefined> {
+    const need = (await demandsOf(definition)).needs.find((one) => one.field === field)
     if (need === undefined) return undefined
     const timestamp = await reader.timestamp()
     const known = reader.readsShape === true || reader.isolation === "serializable" ? undefined : this.ready.get(need)
@@ -161,25 +188,43 @@ export class Shapes {
     const name = searchedIn(shape, definition, need)
     if (name === undefined) {
       this.reportUnused(definition, shape, need)
-      this.addForSearch(definition, shape, need)
       return undefined
     }
-    const index = { field: name, isUnique: shape.unique.includes(name) }
+    const defaults = need.defaults.map((own) => {
+      const stored = asStored(own, need, name)
+      return { own, storedField: stored.field, hasUnlisted: mayHaveUnlisted(shape, stored) }
+    })
+    const index = { field: name, isUnique: shape.unique.includes(name), defaults }
     this.ready.set(need, { index, from: timestamp, to: later(timestamp, this.leaseMs) })
     return index
+  }
+
+  /** A search has found gaps. Only a definition that writes the collection anyway stores its defaults in those rows. */
+  onGaps(definition: AnyCollection): void {
+    const writer = this.prepared.get(definition)
+    if (writer === undefined || this.clock.nowMs() < writer.closeGapsMs) return
+    writer.closeGapsMs = this.clock.nowMs() + closeGapsEveryMs
+    this.onIncomplete(definition)
+  }
+
+  reportUnlisted({ name: collection }: AnyCollection, own: FieldDefault): void {
+    if (this.reported.has(own)) return
+    this.reported.add(own)
+    const message = `searches that can match the default of ${own.field} read all rows, because a program with an older reefkv package may write rows without that field. Call db.upgrade when no such program is left`
+    this.onEvent({ type: "index-unused", collection, field: own.field, message })
   }
 
   /** Stores the shape of a new collection, or adds the indexes and migrations that it lacks. */
   async declare(definition: AnyCollection): Promise<StoredShape> {
     const { name } = definition
-    const needs = await needsOf(definition)
+    const demands = await demandsOf(definition)
     const seen = (await this.read(name))?.stored
-    if (seen !== undefined && additionsTo(seen, definition, needs) === undefined) return seen
+    if (seen !== undefined && additionsTo(seen, definition, demands) === undefined) return seen
     await this.store.transaction(async (txn) => {
       const found = await readShape(txn, name)
-      if (found === undefined) return writeShape(txn, name, firstShapeOf(definition, needs))
+      if (found === undefined) return writeShape(txn, name, firstShapeOf(definition, demands))
       // Another process may have added it in the meantime.
-      const added = additionsTo(found, definition, needs)
+      const added = additionsTo(found, definition, demands)
       if (added !== undefined) writeShape(txn, name, { ...found, ...added, changes: found.changes + 1 })
     })
     this.forget(name)
@@ -199,31 +244,28 @@ export class Shapes {
 
   private async prepareNow(definition: AnyCollection): Promise<void> {
     const shape = await this.declare(definition)
-    const needs = await needsOf(definition)
-    for (const need of needs) if (isDroppedIn(shape, need)) this.reportUnused(definition, shape, need)
-    if (!isComplete(shape, needs)) this.onIncomplete(definition)
-    this.prepared.set(definition, writtenVersionOf(shape))
+    const demands = await demandsOf(definition)
+    for (const need of demands.needs) if (isDroppedIn(shape, need)) this.reportUnused(definition, shape, need)
+    if (!isComplete(shape, demands)) this.onIncomplete(definition)
+    const version = writtenVersionOf(shape)
+    this.prepared.set(definition, { definition, defaults: defaultsAt(version, demands), version, closeGapsMs: 0 })
     this.checked.add(definition)
   }
 
-  private addForSearch(definition: AnyCollection, shape: StoredShape, need: Need): void {
-    if (this.prepared.has(definition) || this.preparing.has(definition) || this.searched.has(need)) return
-    const withIndex = addedBySearch(shape, definition, need)
-    if (withIndex === undefined) return
-    this.searched.add(need)
-    this.onIncomplete(withIndex)
-  }
-
   /** Reports an index that will not become ready by itself, once for each definition. */
-  private reportUnused({ name: collection }: AnyCollection, shape: StoredShape, need: Need): void {
+  private reportUnused(definition: AnyCollection, shape: StoredShape, need: Need): void {
+    const { name: collection } = definition
     const { field } = need
     const isDropped = isDroppedIn(shape, need)
     const waitsForUpgrade = need.migrations > writtenVersionOf(shape) && shape.upgradingFrom === undefined
-    if (this.reported.has(need) || !(isDropped || waitsForUpgrade)) return
+    const waitsForWrite = !this.prepared.has(definition) && !this.preparing.has(definition) && !indexIn(shape, field)
+    if (this.reported.has(need) || !(isDropped || waitsForUpgrade || waitsForWrite)) return
     this.reported.add(need)
     const message = isDropped
       ? `the ${need.unique ? "unique " : ""}index of ${field} was dropped, and this program still declares it. db.indexed adds it again`
-      : `searches by ${field} read all rows until db.upgrade. If migration ${need.migrations} does not change its value, name it in keeps or renames`
+      : !waitsForUpgrade
+        ? `searches by ${field} read all rows until a write or db.indexed adds its index`
+        : `searches by ${field} read all rows until db.upgrade. If migration ${need.migrations} does not change its value, name it in keeps or renames`
     this.onEvent({ type: "index-unused", collection, field, message })
   }
 

@@ -1,6 +1,7 @@
 /** The shape of a collection as it is stored, at the key `(name, 2)`. shapes.ts says how it changes while programs write. */
 import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import {
+  type DefaultedField,
   decodeValue,
   encodeValue,
   isLiteralInShape,
@@ -52,6 +53,9 @@ export interface StoredShape extends WithLiterals {
   /** For a queue, this is the version in which messages are sent, unless the sender cannot write it. */
   readonly messageVersion?: number
   readonly fresh: ReadonlyArray<Freshness>
+  readonly defaulted?: ReadonlyArray<DefaultedField>
+  /** All writers list gaps: a package that does so has created the collection, or has run `db.upgrade`. */
+  readonly listsGaps?: boolean
   /** Grows with each change, so that equal bytes mean that nothing has happened in between. */
   readonly changes: number
 }
@@ -130,6 +134,7 @@ export const isDroppedIn = ({ dropped = [] }: StoredShape, { field, unique }: In
 export const targetOf = (collection: string, shape: StoredShape): Target => ({
   collection,
   keyTypes: shape.key,
+  defaulted: shape.defaulted ?? [],
   indexes: indexesIn(shape).map(({ field, state, unique }) => ({
     field,
     isUnique: unique,

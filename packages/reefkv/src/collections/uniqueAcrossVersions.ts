@@ -20,7 +20,7 @@ import { orElse } from "../schemas/compare.ts"
 import { migrated, oldestVersionOf } from "../schemas/upgraded.ts"
 import { type AnyCollection, needsOf } from "./fitShape.ts"
 import { areSameEntries, entriesOf } from "./indexEntries.ts"
-import { readValue } from "./readValue.ts"
+import { valueToStore } from "./readValue.ts"
 import type { Shape } from "./shapes.ts"
 import { isDroppedIn } from "./storedShape.ts"
 import { declaredNameOf } from "./twinIndex.ts"
@@ -114,7 +114,7 @@ export const checkUniqueAcrossVersions = async (
       for (const [key, row] of page) {
         const holder = key.subarray(prefix.length)
         if (written.has(mapKey(holder))) continue
-        for (const one of valuesIn(field, await readValue(definition, row, key), holder)) {
+        for (const one of valuesIn(field, await valueToStore(definition, row, key), holder)) {
           const packed = open.get(mapKey(one))
           if (packed !== undefined) throw taken(packed, holder)
         }

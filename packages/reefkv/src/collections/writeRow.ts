@@ -1,6 +1,7 @@
-/** Writes a row with everything that belongs to it: its index entries and its expiry. */
+/** Writes a row with everything that belongs to it: its index entries, its gaps and its expiry. */
 
 import {
+  type DefaultedField,
   decodeRow,
   decodeValue,
   describeKey,
@@ -8,16 +9,20 @@ import {
   expiryKey,
   join,
   keyBytesMax,
+  lacksField,
   type Row,
   rowsOf,
   unpackKey
-} from "@reefkv/format"
+} from "@reefkv/format/internal"
 import { CollectionError, tooLong } from "../common/errors.ts"
 import type { ExpiryReader } from "../common/expiries.ts"
 import { hasExpired } from "../common/storedRows.ts"
 import { checkSize } from "../schemas/validated.ts"
+import type { AnyCollection } from "./fitShape.ts"
+import type { FieldDefault } from "./indexDefaults.ts"
 import { entriesNotIn, entriesOf, fieldsOf, type Index } from "./indexEntries.ts"
 import { declaredNameOf } from "./twinIndex.ts"
+import { gapKeyOf, gapsIn, withUniqueDefaults } from "./writeGaps.ts"
 
 /** What the write of a row needs of its transaction. */
 export interface RowStore extends ExpiryReader {
@@ -31,6 +36,9 @@ export interface Target {
   readonly collection: string
   readonly keyTypes: ReadonlyArray<string>
   readonly indexes: ReadonlyArray<Index & { readonly isAddedTo: boolean; readonly isWhole: boolean }>
+  readonly defaulted: ReadonlyArray<DefaultedField>
+  /** Work without a definition, such as the deletion of expired rows, has none. */
+  readonly writer?: { readonly definition: AnyCollection; readonly defaults: ReadonlyArray<FieldDefault> }
 }
 
 export interface Found extends Row {
@@ -58,7 +66,7 @@ export const writeRow = async (
   previous: Row | undefined,
   next: Row | undefined
 ): Promise<void> => {
-  const { collection, indexes, keyTypes } = target
+  const { collection, defaulted, indexes, keyTypes } = target
   const removed: Array<Uint8Array> = []
   const added: Array<Uint8Array> = []
   const key = () => unpackKey(packed, keyTypes)
@@ -68,8 +76,16 @@ export const writeRow = async (
     throw new CollectionError("invalid-key", tooLong("with a ttl the key", length, keyBytesMax), { collection })
   }
   // Entries are made of what is stored, as they will be when the row is changed again.
-  const previousValue = indexes.length > 0 && previous && decodeValue(previous.encoded)
-  const nextValue = indexes.length > 0 && next && decodeValue(next.encoded)
+  const needsValues = indexes.length > 0 || defaulted.length > 0
+  const previousValue = needsValues && previous && decodeValue(previous.encoded)
+  const nextValue = needsValues && next && decodeValue(next.encoded)
+  for (const one of defaulted) if (lacksField(previousValue, one.field)) removed.push(gapKeyOf(target, one, packed))
+  if (next !== undefined && defaulted.some(({ field }) => lacksField(nextValue, field))) {
+    const gaps = await gapsIn(target, packed, next, nextValue)
+    const completed = withUniqueDefaults(target, packed, next, gaps)
+    if (completed !== undefined) return writeRow(txn, target, packed, previous, completed)
+    added.push(...gaps.map((gap) => gapKeyOf(target, gap, packed)))
+  }
   // A released program fills an index without the rows that have expired, so such a row may lack its entries.
   const mayLackEntries =
     indexes.length > 0 &&
@@ -125,7 +141,7 @@ export const claimEntries = async (
 }
 
 export const takenError = (
-  { collection, keyTypes }: Omit<Target, "indexes">,
+  { collection, keyTypes }: Pick<Target, "collection" | "keyTypes">,
   field: string,
   packed: Uint8Array,
   holder: Uint8Array

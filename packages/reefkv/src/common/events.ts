@@ -18,7 +18,7 @@ export type DatabaseEvent =
   | { readonly type: "indexes-filled"; readonly collection: string }
   /** The rows do not fit a new index, so searches read all rows. Correct the rows and call `indexed`. */
   | { readonly type: "index-refused"; readonly collection: string; readonly error: CollectionError }
-  /** A declared index was dropped or waits for `upgrade`, so searches may read all rows. */
+  /** A declared index was dropped, or waits for a write or for `upgrade`, so searches may read all rows. */
   | { readonly type: "index-unused"; readonly collection: string; readonly field: string; readonly message: string }
   /** Files of an embedded database are damaged. Calls that need these files fail. */
   | { readonly type: "damaged"; readonly message: string }

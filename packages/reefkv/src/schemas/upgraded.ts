@@ -3,7 +3,7 @@
 import { textOf } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
 import type { Schema } from "./parts.ts"
-import { isFields, withDefaults } from "./withDefaults.ts"
+import { type Added, isFields, withDefaults } from "./withDefaults.ts"
 
 /**
  * Converts a stored value to the next version. Give the parameter the type that the values had before the migration.
@@ -65,10 +65,11 @@ export const upgraded = (
   { migrations, schema }: Versioned,
   stored: unknown,
   version: number,
-  details: () => CollectionErrorDetails
+  details: () => CollectionErrorDetails,
+  added?: Added
 ): unknown => {
   if (version > migrations.length) throw newerVersion(version, migrations.length, details())
-  return withDefaults(schema, migrated(migrations, stored, version, migrations.length, details))
+  return withDefaults(schema, migrated(migrations, stored, version, migrations.length, details), added)
 }
 
 /** Takes a value from one version to another, in either direction. May change `given`. */

@@ -1,0 +1,33 @@
+/** The result of comparing the indexes of a collection with its rows. */
+import type { KeyPart } from "../key.ts"
+
+/** A difference between a row and an index. */
+export interface IndexFault {
+  /**
+   * `missing`: searches do not find the row. `stale`: an entry belongs to no value of a row. `duplicate`: another row has the
+   * same unique value. `missing-expiry`: the row would never be deleted after its TTL. `generated`: the row lacks a field whose
+   * default differs at each read. `invalid`: the row cannot be read, or its value cannot be indexed.
+   */
+  readonly type: "missing" | "stale" | "duplicate" | "missing-expiry" | "generated" | "invalid"
+  /** The key of the row. */
+  readonly key: ReadonlyArray<KeyPart>
+  /** The name of the index or field, if the fault concerns one. */
+  readonly field?: string | undefined
+  /** A repair leaves duplicate and invalid rows, because only you know their right values. */
+  readonly isRepaired: boolean
+}
+
+/** What `db.checkIndexes` has found. The collection is in order if `faults` equals `repaired`. */
+export interface IndexReport {
+  readonly collection: string
+  /** How many rows were checked. */
+  readonly rows: number
+  /** How many index entries were checked. */
+  readonly entries: number
+  /** How many faults were found. */
+  readonly faults: number
+  /** How many of the faults were repaired. */
+  readonly repaired: number
+  /** Up to 100 of the faults. Those that are not repaired come first. */
+  readonly examples: ReadonlyArray<IndexFault>
+}

@@ -1,0 +1,143 @@
+/**
+ * Compares rows with index entries within one transaction. A repair writes only entries. A concurrent write that changes whether
+ * an entry should exist writes the same entry, so one of the two transactions runs again.
+ */
+import { equalBytes, startsWith } from "@reefkv/wire"
+import { unlessForeign } from "../browse/storedRow.ts"
+import { addConstant, type DefaultedField, lacksField } from "../gaps.ts"
+import { type Index, newEntriesOf, storedEntriesOf } from "../indexEntries.ts"
+import { fieldsOfIndex } from "../indexPaths.ts"
+import { unpackKey } from "../key.ts"
+import { decodeRow, expiryKey, gapsOf, indexOf, join, keyBytesMax, type Range, type Row, rowsOf } from "../layout.ts"
+import { isLiteralInShape, withoutPathGuards } from "../pathsInShape.ts"
+import { decodeValue } from "../values.ts"
+import type { IndexFault } from "./IndexReport.ts"
+
+export type Pair = readonly [key: Uint8Array, value: Uint8Array]
+
+/** A transaction of `@reefkv/client`. */
+export interface CheckTransaction {
+  timestamp(): Promise<bigint>
+  get(key: Uint8Array): Promise<Uint8Array | undefined>
+  getMany(keys: Array<Uint8Array>): Promise<ReadonlyArray<Uint8Array | undefined>>
+  scan(options: Range & { readonly limit: number }): { toArray(): Promise<ReadonlyArray<Pair>> }
+  put(key: Uint8Array, value: Uint8Array): void
+  delete(key: Uint8Array): void
+}
+
+interface Shape {
+  readonly key: ReadonlyArray<string>
+  readonly unique: ReadonlyArray<string>
+  readonly index: ReadonlyArray<string>
+  readonly adding?: ReadonlyArray<{ readonly field: string; readonly unique: boolean; readonly state: string }>
+  readonly fresh?: ReadonlyArray<{ readonly field: string; readonly hasDefault: boolean }>
+  readonly defaulted?: ReadonlyArray<DefaultedField>
+}
+
+export class PageCheck {
+  readonly faults: Array<IndexFault> = []
+  /** The rows that lack an indexed field for which only the program knows the default. */
+  undecided = 0
+  /** The keys and bytes that were read beside the page itself. */
+  readonly work = { keys: 0, bytes: 0 }
+  private readonly txn: CheckTransaction
+  private readonly collection: string
+  private readonly shape: Required<Shape>
+  /** Only the whole ones. The others are being filled or removed. */
+  private readonly indexes: ReadonlyArray<Index>
+  private readonly nowMs: number
+  private readonly repairs: boolean
+
+  constructor(txn: CheckTransaction, collection: string, shapeBytes: Uint8Array, nowMs: number, repairs: boolean) {
+    const shape = withoutPathGuards({ adding: [], fresh: [], defaulted: [], ...(decodeValue(shapeBytes) as Shape) })
+    this.txn = txn
+    this.collection = collection
+    this.shape = shape
+    this.nowMs = nowMs
+    this.repairs = repairs
+    this.indexes = [...shape.unique, ...shape.index].map((field) => ({
+      field,
+      isUnique: shape.unique.includes(field),
+      isLiteral: isLiteralInShape(shape, field)
+    }))
+  }
+
+  /** Returns the row if it is alive and readable. */
+  async checkRow(packed: Uint8Array, bytes: Uint8Array): Promise<Row | undefined> {
+    const { collection, txn } = this
+    const row = decodeRow(bytes)
+    const decoded = Number.isNaN(row.expiresMs) ? undefined : unlessForeign(() => [decodeValue(row.encoded)])
+    if (decoded === undefined) return void this.note("invalid", packed)
+    // An expiry entry without its row is no fault: writes may leave it, and it is deleted when it is due.
+    const expiry = Number.isFinite(row.expiresMs) ? expiryKey(row.expiresMs, collection, packed) : undefined
+    if (expiry !== undefined && (await txn.get(expiry)) === undefined) {
+      this.note("missing-expiry", packed, undefined, () => txn.put(expiry, packed))
+    }
+    if (row.expiresMs <= this.nowMs) return undefined
+    for (const index of this.indexes) {
+      const entries = unlessForeign(() => newEntriesOf(collection, index, decoded[0], packed))
+      if (entries === undefined) this.note("invalid", packed, index.field)
+      else if (entries.length > 0) await this.findEntries(index, entries, packed)
+    }
+    return row
+  }
+
+  /** Without the schema, a gap is known to be missing only where the shape has the default. */
+  async checkGaps(packed: Uint8Array, { encoded, version }: Row): Promise<void> {
+    const { collection, indexes, shape, txn } = this
+    const filled = shape.fresh.filter(
+      ({ field, hasDefault }) => hasDefault && indexes.some((one) => one.field === field)
+    )
+    const value = filled.length === 0 ? undefined : decodeValue(encoded)
+    let isUndecided = false
+    for (const field of new Set(filled.flatMap((one) => fieldsOfIndex(one.field)))) {
+      const known = shape.defaulted.find((one) => one.field === field)
+      if (!lacksField(value, field) || (known === undefined && shape.defaulted.length > 0)) continue
+      const gap = join(gapsOf(collection, field), packed)
+      if (known !== undefined && (await txn.get(gap)) !== undefined) continue
+      if (known?.isListed !== true || known.version !== version || known.constants.length === 0) isUndecided = true
+      else if (known.constants.some((constant) => addConstant(decodeValue(encoded), constant))) {
+        this.note("missing", packed, field, () => txn.put(gap, packed))
+      }
+    }
+    if (isUndecided) this.undecided += 1
+  }
+
+  async checkEntry([entry, packed]: Pair): Promise<void> {
+    const hasEntry = ({ field }: { readonly field: string }) => startsWith(entry, indexOf(this.collection, field))
+    if (this.shape.adding.some(hasEntry)) return
+    const index = this.indexes.find(hasEntry)
+    if (index !== undefined && (await this.rowWith(index, entry, packed)) !== undefined) return
+    this.note("stale", packed, index?.field, () => this.txn.delete(entry))
+  }
+
+  private async findEntries(index: Index, entries: ReadonlyArray<Uint8Array>, packed: Uint8Array): Promise<void> {
+    const holders = await this.txn.getMany([...entries])
+    this.work.keys += entries.length
+    for (const [i, entry] of entries.entries()) {
+      const holder = holders[i]
+      if (holder !== undefined && equalBytes(holder, packed)) continue
+      const other = holder && (await this.rowWith(index, entry, holder))
+      if (other !== undefined && other.expiresMs > this.nowMs) this.note("duplicate", packed, index.field)
+      else this.note("missing", packed, index.field, () => this.txn.put(entry, packed))
+    }
+  }
+
+  /** The row with this key, if the entry belongs to it. A row that cannot be read keeps its entries. */
+  private async rowWith(index: Index, entry: Uint8Array, packed: Uint8Array): Promise<Row | undefined> {
+    const key = join(rowsOf(this.collection), packed)
+    const bytes = key.length > keyBytesMax ? undefined : await this.txn.get(key)
+    if (bytes === undefined) return undefined
+    const row = decodeRow(bytes)
+    const entries = unlessForeign(() => storedEntriesOf(this.collection, index, decodeValue(row.encoded), packed))
+    this.work.bytes += bytes.length
+    this.work.keys += entries?.length ?? 0
+    return entries === undefined || entries.some((one) => equalBytes(one, entry)) ? row : undefined
+  }
+
+  private note(type: IndexFault["type"], packed: Uint8Array, field?: string, repair?: () => void): void {
+    if (this.repairs) repair?.()
+    const key = unlessForeign(() => unpackKey(packed, this.shape.key)) ?? [packed]
+    this.faults.push({ type, key, field, isRepaired: this.repairs && repair !== undefined })
+  }
+}

@@ -1,0 +1,77 @@
+/** Checks all index entries of a collection and then all rows, while programs write. Each page is one short transaction. */
+import { allIndexesOf, type Range, type Row, restOf, rowsOf, shapeKey, tuplesWith } from "../layout.ts"
+import { msOf } from "../timestamps.ts"
+import type { IndexFault, IndexReport } from "./IndexReport.ts"
+import { type CheckTransaction, PageCheck, type Pair } from "./PageCheck.ts"
+
+const examplesMax = 100
+/** A page ends at the first of these bounds. */
+const pageMax = { pairs: 128, keys: 4_096, bytes: 4 * 2 ** 20 }
+
+export interface CompareOptions<Txn> {
+  readonly repair: boolean
+  /** Finds the faults that only the schema shows. It is called for each row that is alive. */
+  readonly checkAsRead?: (txn: Txn, packed: Uint8Array, row: Row) => Promise<ReadonlyArray<IndexFault>>
+}
+
+/** `undecided` counts the rows that cannot be judged without `checkAsRead`. */
+export const compareIndexes = async <Txn extends CheckTransaction>(
+  transaction: <A>(body: (txn: Txn) => Promise<A>) => Promise<A>,
+  collection: string,
+  { checkAsRead, repair }: CompareOptions<Txn>
+): Promise<IndexReport & { readonly undecided: number }> => {
+  const counts = { faults: 0, repaired: 0, undecided: 0 }
+  let examples: ReadonlyArray<IndexFault> = []
+  type Visit = (check: PageCheck, pair: Pair, txn: Txn) => Promise<void>
+
+  const checkPage = async (txn: Txn, range: Range, limit: number, visit: Visit) => {
+    const shape = await txn.get(shapeKey(collection))
+    if (shape === undefined) return undefined
+    const check = new PageCheck(txn, collection, shape, msOf(await txn.timestamp()), repair)
+    const { work } = check
+    let last: Uint8Array | undefined
+    let count = 0
+    for (const pair of await txn.scan({ ...range, limit }).toArray()) {
+      await visit(check, pair, txn)
+      last = pair[0]
+      count += 1
+      work.bytes += pair[1].length
+      if (work.keys >= pageMax.keys || work.bytes >= pageMax.bytes) break
+    }
+    // This causes a conflict if an index has been added or dropped meanwhile.
+    if (check.faults.some(({ isRepaired }) => isRepaired)) txn.put(shapeKey(collection), shape)
+    return last && { check, count, rest: restOf(range, last) }
+  }
+
+  /** Returns how many keys it has visited. */
+  const checkAll = async (prefix: Uint8Array, visit: Visit): Promise<number> => {
+    let range = tuplesWith(prefix)
+    for (let limit = 1, visited = 0; ; ) {
+      let attempts = 0
+      // After a conflict the pages begin small again, so that rows which change all the time do not stop the work.
+      const page = await transaction((txn) => checkPage(txn, range, attempts++ === 0 ? limit : 1, visit))
+      if (page === undefined) return visited
+      const { faults, undecided } = page.check
+      counts.faults += faults.length
+      counts.repaired += faults.filter(({ isRepaired }) => isRepaired).length
+      counts.undecided += undecided
+      examples = [...examples, ...faults]
+        .sort((a, b) => Number(a.isRepaired) - Number(b.isRepaired))
+        .slice(0, examplesMax)
+      visited += page.count
+      limit = Math.min(2 * page.count, pageMax.pairs)
+      range = page.rest
+    }
+  }
+
+  const entries = await checkAll(allIndexesOf(collection), (check, pair) => check.checkEntry(pair))
+  const head = rowsOf(collection)
+  const rows = await checkAll(head, async (check, [key, bytes], txn) => {
+    const packed = key.subarray(head.length)
+    const row = await check.checkRow(packed, bytes)
+    if (row === undefined) return
+    if (checkAsRead === undefined) await check.checkGaps(packed, row)
+    else check.faults.push(...(await checkAsRead(txn, packed, row)))
+  })
+  return { collection, rows, entries, ...counts, examples }
+}

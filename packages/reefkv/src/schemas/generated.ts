@@ -1,0 +1,69 @@
+/** Finds out whether a default or a migration generates its value from chance, a counter or the time, by running it again. */
+import { eachElement } from "@reefkv/format/internal"
+import { isEqual } from "./compare.ts"
+import { isFields } from "./withDefaults.ts"
+
+export type Path = ReadonlyArray<string>
+
+/** A choice between two values goes unnoticed in so many runs once in 65,536 times. */
+export const thoroughRuns = 16
+/** It changes each part of a date, from the year to the millisecond. */
+const shiftMs = 400 * 86_400_000 + 3_661_001
+
+/** Continues without a promise unless `value` is one. */
+export const andThen = <A, B>(value: A | Promise<A>, next: (value: A) => B | Promise<B>): B | Promise<B> =>
+  value instanceof Promise ? value.then(next) : next(value)
+
+/** Two runs in a row see the same date, so one run gets another. Only the synchronous part of `run` sees it. */
+const atAnotherTime = (run: () => unknown): unknown => {
+  const real = Date
+  let aheadMs = shiftMs
+  const now = () => real.now() + aheadMs
+  const shifted = new Proxy(real, {
+    construct: (target, args, made) => Reflect.construct(target, args.length === 0 ? [now()] : args, made),
+    get: (target, name) => (name === "now" ? now : Reflect.get(target, name))
+  })
+  Reflect.set(globalThis, "Date", shifted)
+  try {
+    return run()
+  } finally {
+    aheadMs = 0
+    Reflect.set(globalThis, "Date", real)
+  }
+}
+
+/** An absent part is no difference: a check of the schema can fail at another time, and then no default is added. */
+const differenceOf = (a: unknown, b: unknown): Path | undefined => {
+  if (b === undefined || isEqual(a, b)) return undefined
+  const areArrays = Array.isArray(a) && Array.isArray(b) && a.length === b.length
+  if (!areArrays && !(isFields(a) && isFields(b))) return []
+  for (const [name, part] of Object.entries(a as object)) {
+    const path = differenceOf(part, Reflect.get(b as object, name))
+    if (path !== undefined) return [areArrays ? eachElement : name, ...path]
+  }
+  return undefined
+}
+
+/**
+ * The path at which one of `runs` further results differs from `first`. The last of several runs is at another time, so a
+ * generator of ordered ids, which remembers the time, is found before it sees a wrong one.
+ */
+export const changeIn = (
+  first: unknown,
+  run: () => unknown,
+  runs: number,
+  done = 0
+): Path | undefined | Promise<Path | undefined> =>
+  done === runs
+    ? undefined
+    : andThen(
+        done > 0 && done === runs - 1 ? atAnotherTime(run) : run(),
+        (next) => differenceOf(first, next) ?? changeIn(first, run, runs, done + 1)
+      )
+
+/** `default(Date.now)` holds the real function, which `atAnotherTime` cannot replace. */
+export const returnsNow = (make: () => unknown): boolean => {
+  const { now } = Date
+  const [before, made, after] = [now(), make(), now()]
+  return typeof made === "number" && before <= made && made <= after
+}

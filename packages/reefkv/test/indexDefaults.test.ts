@@ -1,0 +1,204 @@
+/** A search agrees with a list, and a row reads the same each time, whichever version of a schema has written the row. */
+import { afterEach, beforeEach, expect, test } from "bun:test"
+import { gapsOf, rowsOf, tuplesWith } from "@reefkv/format/internal"
+import { type } from "arktype"
+import { Effect, Schema } from "effect"
+import * as v from "valibot"
+import { z } from "zod"
+import { z as z3 } from "zod/v3"
+import { collection, type Database, unchecked } from "../src/index.ts"
+import { type VirtualStore, virtualStore } from "./virtualStore.ts"
+
+let world: VirtualStore
+let db: Database
+beforeEach(async () => {
+  world = await virtualStore()
+  db = world.process()
+})
+afterEach(() => world.close())
+
+const define = (value, options = {}) => collection("orders", { key: [Number], value, ...options })
+const olderTable = () => world.process().in(define(unchecked()))
+const ids = async (list) => (await list.toArray()).map(([[id]]) => id)
+const everything = () => world.store.snapshot().scan().toArray()
+const gaps = (field) =>
+  world.store
+    .snapshot()
+    .scan(tuplesWith(gapsOf("orders", field)))
+    .toArray()
+/** A program that fails if it scans the rows. */
+const byIndexOnly = () =>
+  world.process(
+    {},
+    {
+      snapshot: (options) => {
+        const snapshot = world.store.snapshot(options)
+        const scan = (range) => {
+          expect(range.start).not.toEqual(rowsOf("orders"))
+          return snapshot.scan(range)
+        }
+        return Object.create(snapshot, { scan: { value: scan } })
+      }
+    }
+  )
+
+const item = z.object({ item: z.string() })
+const state = z.string().default("open")
+const libraries = Object.entries({
+  zod: (make) => item.extend({ state: z.any().default(make) }),
+  zod3: (make) => z3.object({ item: z3.string(), state: z3.any().default(make) }),
+  valibot: (make) => v.object({ item: v.string(), state: v.optional(v.any(), make) }),
+  arktype: (make) => type({ item: "string", state: ["string | number | Date", "=", make] }),
+  Effect: (make) =>
+    Schema.toStandardSchemaV1(
+      Schema.Struct({ item: Schema.String, state: Schema.Any.pipe(Schema.withDecodingDefault(Effect.sync(make))) })
+    )
+})
+const computed = v.pipe(
+  v.object({ item: v.string() }),
+  v.transform((row) => ({ ...row, state: row.item.toLowerCase() }))
+)
+
+test.each([
+  ...libraries.map(([name, schemaWith]) => [name, schemaWith(() => "open"), "state"]),
+  ["catch", item.extend({ state: z.string().catch("open") }), "state"],
+  ["fallback", v.object({ state: v.fallback(v.string(), "open") }), "state"],
+  ["coercion", item.extend({ state: z.coerce.string().prefault(["open"]) }), "state"],
+  ["computed", computed, "state"],
+  ["morph", type({ item: "string" }).pipe((row) => ({ ...row, state: "open" })), "state"],
+  ["union", z.union([z.object({ other: z.number() }), item.extend({ state })]), "state"],
+  ["asynchronous", v.objectAsync({ state: v.optionalAsync(v.string(), async () => "open") }), "state"],
+  ["another library", { "~standard": { ...item.extend({ state })["~standard"], vendor: "other" } }, "state"],
+  ["parent", item.extend({ at: z.object({ state }).prefault({}) }), "at.state"],
+  ["array", item.extend({ tags: z.array(z.string()).default(["open", "a"]) }), "tags[]"],
+  ["elements", item.extend({ lines: z.array(z.object({ state })) }), "lines[].state"]
+])("the index has the rows of an older version: %s", async (_, value, field) => {
+  const row = { item: "OPEN", lines: [{ state: "paid" }, {}] }
+  const older = olderTable()
+  await older.putMany([1, 2].map((id) => [[id], row]))
+  const newer = define(value, { index: [field, ["item", field]] })
+  await db.indexed(newer)
+  await older.putMany([2, 3, 4].map((id) => [[id], row]))
+  await older.delete(4)
+  const table = byIndexOnly().in(newer)
+  for (const count of [2, 0]) {
+    expect(await gaps(field)).toHaveLength(count)
+    expect(await ids(table.by(field, "open"))).toEqual([1, 2, 3])
+    expect(await ids(table.by(["item", field], ["OPEN", "open"]))).toEqual([1, 2, 3])
+    expect(await ids(table.listBy(["item", field], { reverse: true }))).toEqual([3, 2, 1])
+    expect(await db.checkIndexes(newer)).toMatchObject({ rows: 3, faults: 0 })
+    await db.indexed(newer)
+  }
+})
+
+test("pages keep their order, and each version finds its own default", async () => {
+  const versions = ["b", "d"].map((name) => define(z.object({ state: z.string().default(name) }), { index: ["state"] }))
+  await db.indexed(versions[0])
+  await olderTable().putMany(Array.from({ length: 200 }, (_, id) => [[id], { state: "abcde"[id % 7] }]))
+  for (const [i, version] of versions.entries()) {
+    const table = byIndexOnly().in(version)
+    const sorted = (await db.in(version).list().toArray()).sort(([, a], [, b]) => a.state.localeCompare(b.state))
+    expect(await table.listBy("state").toArray()).toEqual(sorted)
+    const paged = []
+    let cursor: string | undefined
+    do {
+      const page = table.listBy("state", { cursor, limit: 31, reverse: i === 1 })
+      paged.push(...(await page.toArray()))
+      cursor = page.cursor
+    } while (cursor !== undefined)
+    expect(paged).toEqual(i === 1 ? sorted.reverse() : sorted)
+  }
+})
+
+test("an index from before the default gains the rows, and an optional field has no gaps", async () => {
+  const older = world.process().in(define(type({ "state?": "string" }), { index: ["state"] }))
+  await older.put([1], {})
+  expect(await gaps("state")).toEqual([])
+  const newer = define(type({ state: "string = 'open'" }), { index: ["state"] })
+  expect(await ids(db.in(newer).by("state", "open"))).toEqual([1])
+  await db.indexed(newer)
+  await older.put([2], {})
+  expect(await ids(db.in(newer).by("state", "open"))).toEqual([1, 2])
+  await world.clock.pause(100)
+  expect(await gaps("state")).toEqual([])
+})
+
+test("the gaps of a renamed field are found", async () => {
+  await db.indexed(define(z.object({ state }), { index: ["state"] }))
+  await olderTable().put([1], {})
+  const migrations = [
+    { up: (row) => ({ step: row.state }), down: (row) => ({ state: row.step }), renames: { state: "step" } }
+  ]
+  const renamed = define(z.object({ step: state }), { index: ["step"], migrations })
+  expect(await ids(byIndexOnly().in(renamed).by("step", "open"))).toEqual([1])
+})
+
+test.each(libraries)("a default in a unique index binds the older version: %s", async (_, schemaWith) => {
+  const newer = define(
+    schemaWith(() => "open"),
+    { unique: [["item", "state"]] }
+  )
+  await db.indexed(newer)
+  const older = olderTable()
+  await older.put([1], { item: "tea" })
+  for (const table of [older, db.in(newer)])
+    await expect(table.put([2], { item: "tea" })).rejects.toMatchObject({ reason: "taken" })
+})
+
+test("a row without a computed unique field is refused until its version is gone", async () => {
+  const older = define(unchecked())
+  await db.in(older).put([1], { item: "Tea" })
+  await db.indexed(define(computed, { unique: ["state"] }))
+  await expect(db.in(older).put([2], { item: "TEA" })).rejects.toMatchObject({
+    reason: "invalid-value",
+    field: "state"
+  })
+  await db.upgrade(older)
+  await db.in(older).put([2], { item: "TEA" })
+})
+
+let serial = 0
+const generators = Object.entries({
+  counter: () => serial++,
+  now: Date.now,
+  day: () => new Date().toISOString().slice(0, 10)
+})
+
+test.each(libraries.flatMap(([name, schemaWith]) => generators.map(([kind, make]) => [name, kind, schemaWith(make)])))(
+  "a generated default is refused until it is stored: %s, %s",
+  async (_, __, value) => {
+    const older = olderTable()
+    const newer = define(value)
+    const waysOut = [
+      () => db.indexed(newer),
+      () => db.indexed(newer),
+      () => db.checkIndexes(newer, { repair: true }),
+      () => db.in(newer).update([1], (row) => row)
+    ]
+    for (const store of waysOut) {
+      await older.put([1], { item: "tea" })
+      await expect(db.in(newer).get(1)).rejects.toMatchObject({ reason: "invalid-value", field: "state" })
+      await store()
+      expect(await older.get(1)).toHaveProperty("state")
+      expect(await db.in(newer).get(1)).toEqual(await older.get(1))
+    }
+  }
+)
+
+test("a value that a migration generates is refused until it is stored", async () => {
+  await olderTable().put([1], {})
+  const newer = define(unchecked(), { migrations: [() => ({ lines: [{ id: serial++ }] })] })
+  await expect(db.in(newer).list().toArray()).rejects.toMatchObject({ field: "lines[].id" })
+  expect(await db.checkIndexes(newer, { repair: true })).toMatchObject({ faults: 1, repaired: 1 })
+  expect(await db.in(newer).get(1)).toEqual(await db.in(newer).get(1))
+})
+
+test("a search and a check store nothing", async () => {
+  await olderTable().put([1], { item: "tea" })
+  const before = await everything()
+  const preview = define(item.extend({ state }), { index: ["state"] })
+  expect(await ids(db.in(preview).by("state", "open"))).toEqual([1])
+  await db.checkIndexes(preview)
+  await world.clock.pause(5_000)
+  expect(await everything()).toEqual(before)
+})
