@@ -17,7 +17,7 @@ import { inWrittenForm } from "./inWrittenForm.ts"
 import { makeTableReader } from "./makeTableReader.ts"
 import { PackedRows } from "./PackedRows.ts"
 import type { ReadAccess } from "./ReadAccess.ts"
-import { readValue } from "./readValue.ts"
+import { valueToStore } from "./readValue.ts"
 import { checkIterable, keyIn, packedKey, rangeOf } from "./rowKeys.ts"
 import type { Shape } from "./shapes.ts"
 import type { PutOptions, Table } from "./Table.ts"
@@ -192,8 +192,8 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
         if (previous === undefined || previous.isExpired) return undefined
         const hasForms = hasSeveralForms(definition, shape)
         // `change` can change its argument.
-        const before = hasForms ? await readValue(definition, previous, join(rows, packed)) : undefined
-        const stored = (await readValue(definition, previous, join(rows, packed))) as O
+        const before = hasForms ? await valueToStore(definition, previous, join(rows, packed)) : undefined
+        const stored = (await valueToStore(definition, previous, join(rows, packed))) as O
         const next = isUnchecked(schema)
           ? change(stored)
           : await updatedKeepingUnknowns(schema, stored, change, details)
