@@ -67,15 +67,15 @@ test("an added index has the rows from before, and searches find them also until
   expect(await idsBy(newer, "email", "299@x.org")).toEqual([])
 })
 
-test("a program that only searches gets its plain index, and adds no constraint", async () => {
+test("a program that only searches adds no index, and learns that it reads all rows", async () => {
   await older.in(before).put([1], { email: "ada@x.org", age: 36 })
-  const { promise: filled, resolve } = Promise.withResolvers()
+  const { promise: reported, resolve } = Promise.withResolvers()
   const reader = world.process({ leaseMs: 300, onEvent: resolve })
   expect(await idsBy(reader, "email", "ada@x.org")).toEqual([1])
   expect(await idsBy(reader, "age", 36)).toEqual([1])
-  expect(await filled).toEqual({ type: "indexes-filled", collection: "users" })
-  expect(await entries("age")).toEqual(["36 → 1"])
-  expect(await readShape(store.snapshot(), "users")).toMatchObject({ unique: [], index: ["age"], adding: [] })
+  expect(await reported).toMatchObject({ type: "index-unused", collection: "users", field: "email" })
+  await world.clock.pause(2_000)
+  expect(await readShape(store.snapshot(), "users")).toMatchObject({ unique: [], index: [], adding: [] })
 })
 
 test("a transaction that began before the index was known, and would commit after it was filled, runs again", async () => {

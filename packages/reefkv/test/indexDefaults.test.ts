@@ -62,12 +62,16 @@ const computed = v.pipe(
 test.each([
   ...libraries.map(([name, schemaWith]) => [name, schemaWith(() => "open"), "state"]),
   ["catch", item.extend({ state: z.string().catch("open") }), "state"],
-  ["fallback", v.object({ state: v.fallback(v.string(), "open") }), "state"],
+  ["fallback", v.object({ item: v.string(), state: v.fallback(v.string(), "open") }), "state"],
   ["coercion", item.extend({ state: z.coerce.string().prefault(["open"]) }), "state"],
   ["computed", computed, "state"],
   ["morph", type({ item: "string" }).pipe((row) => ({ ...row, state: "open" })), "state"],
   ["union", z.union([z.object({ other: z.number() }), item.extend({ state })]), "state"],
-  ["asynchronous", v.objectAsync({ state: v.optionalAsync(v.string(), async () => "open") }), "state"],
+  [
+    "asynchronous",
+    v.objectAsync({ item: v.string(), state: v.optionalAsync(v.string(), async () => "open") }),
+    "state"
+  ],
   ["another library", { "~standard": { ...item.extend({ state })["~standard"], vendor: "other" } }, "state"],
   ["parent", item.extend({ at: z.object({ state }).prefault({}) }), "at.state"],
   ["array", item.extend({ tags: z.array(z.string()).default(["open", "a"]) }), "tags[]"],

@@ -1,5 +1,5 @@
 /** These names serve only our own packages. The offered names are included, so that a file needs only one import. */
-export { indexNamed } from "../browse/collections.ts"
+export { collectionNamed, indexNamed } from "../browse/collections.ts"
 export { timeText } from "../browse/forPeople.ts"
 export * from "../browse/index.ts"
 export { messageAt, messagesIn, queueSummary } from "../browse/queues.ts"
