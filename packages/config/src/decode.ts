@@ -3,9 +3,11 @@
  * typed values. If there are problems, it fails with all of them; each says the key, its source, the expected form and the
  * value. A flag overrides the environment, the environment overrides the file, and the file overrides the default.
  */
+
 import { Effect, Result, Schema } from "effect"
 import type { Key } from "./key.ts"
 import { parseTomlFile } from "./toml.ts"
+import { unusedValues, type Written } from "./unusedValues.ts"
 
 /** Sections of keys, both in camelCase. They are kebab-case in files and flags, and upper-case in the environment. */
 export type Table = Readonly<Record<string, Readonly<Record<string, Key<unknown>>>>>
@@ -38,11 +40,6 @@ export const keyName = (section: string, key: string): string => `${kebab(sectio
 export const envName = (section: string, key: string): string =>
   envPrefix + `${kebab(section)}_${keyPart(key)}`.replaceAll("-", "_").toUpperCase()
 
-interface Written {
-  readonly text: string
-  readonly where: string
-}
-
 /** Variables of control tools and other servers, which may be set in the same environment. */
 const othersVariables: ReadonlySet<string> = new Set([
   "REEFKV_PD",
@@ -64,7 +61,11 @@ export interface Adjustment {
 
 /** Decodes all keys; fails with all problems at once. An unknown variable that starts with REEFKV_ is a problem too. */
 export const decodeConfig = <T extends Table>(table: T, sources: Sources): Effect.Effect<Values<T>, ConfigProblems> =>
-  Effect.map(decodeAndAdjust(table, sources), ({ values }) => values)
+  Effect.gen(function* () {
+    const { adjustments, values } = yield* decodeAndAdjust(table, sources)
+    for (const { isWarning, text } of adjustments) if (isWarning) yield* Effect.logWarning(text)
+    return values
+  })
 
 /** `decodeConfig`, with what the rules between keys have changed. */
 export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(table: T, sources: Sources) {
@@ -74,12 +75,14 @@ export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(tab
   readEnv(table, sources, written, problems)
   readFlags(table, sources, written, problems)
 
+  const defaults = new Map<string, string>()
   const values: Record<string, Record<string, unknown>> = {}
   for (const [section, keys] of Object.entries(table)) {
     const decoded: Record<string, unknown> = {}
     values[section] = decoded
     for (const [key, spec] of Object.entries(keys)) {
       const name = keyName(section, key)
+      defaults.set(name, spec.defaultText)
       const found = written.get(name)
       const decodedKey = Schema.decodeUnknownResult(spec.schema)(found?.text ?? spec.defaultText)
       if (Result.isSuccess(decodedKey)) decoded[key] = decodedKey.success
@@ -90,10 +93,13 @@ export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(tab
       }
     }
   }
+  const unused = unusedValues(written, defaults, sources.env?.["REEFKV_BACKUP_KEY"] !== undefined)
+  problems.push(...unused.problems)
   if (problems.length > 0) return yield* new ConfigProblems({ problems })
   const adjustments = Object.entries(table).flatMap(([section, keys]) =>
     adjust(section, keys, values[section]!, written)
   )
+  adjustments.push(...unused.warnings.map((text) => ({ isWarning: true, text })))
   // Each value was decoded by its own key, so the record has the table's shape.
   return { values: values as Values<T>, adjustments }
 })
@@ -157,7 +163,7 @@ const readToml = (table: Table, { toml }: Sources, written: Map<string, Written>
       else {
         const parts = partsOf(value, ofPairs.has(name))
         const nested = parts.find((part) => typeof part === "object")
-        if (nested === undefined) written.set(name, { text: parts.join(","), where: toml.path })
+        if (nested === undefined) written.set(name, { text: parts.join(","), where: toml.path, isInFile: true })
         else problems.push(`${name} (${toml.path}): expected a single value, found ${kindOf(nested)}`)
       }
     }

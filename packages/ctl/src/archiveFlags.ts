@@ -1,8 +1,10 @@
 /** The flags of all commands that read or write a backup: its keys, and the server of its bucket. */
+
 import { Effect, Option } from "effect"
 import { Flag } from "effect/cli"
 import { withCtlErrors } from "./backup/withCtlErrors.ts"
 import { backups } from "./openEndpoint.ts"
+import { warnOfUnused } from "./unusedFlags.ts"
 
 const oldKeysMax = 64
 
@@ -36,6 +38,10 @@ export interface ArchiveFlags {
 
 /** Reads the key files. The credentials for S3 come only from the environment. */
 export const accessOf = Effect.fnUntraced(function* ({ keyFile, oldKeyFiles, s3Endpoint, s3Region }: ArchiveFlags) {
+  yield* warnOfUnused("because it is empty", {
+    "s3-endpoint": Option.contains(s3Endpoint, ""),
+    "s3-region": Option.contains(s3Region, "")
+  })
   const keys = yield* (yield* backups).readKeyFiles(Option.getOrUndefined(keyFile), oldKeyFiles)
   return { ...keys, s3: { endpoint: Option.getOrUndefined(s3Endpoint), region: Option.getOrUndefined(s3Region) } }
 }, withCtlErrors)

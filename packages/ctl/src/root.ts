@@ -8,6 +8,7 @@ import { CtlError } from "./CtlError.ts"
 import { tlsFlags, tokenFlag } from "./connections.ts"
 import { switchFlag } from "./flags.ts"
 import { makePdApi } from "./PdApi.ts"
+import { usualAddress } from "./unusedFlags.ts"
 
 export const root = Command.make("ctl").pipe(
   Command.withDescription("Inspect and change a ReefKV cluster"),
@@ -17,11 +18,15 @@ export const root = Command.make("ctl").pipe(
         "The address of a scheduler (PD) as host:port, or several with commas. The variable REEFKV_PD replaces the default"
       ),
       Flag.withFallbackConfig(Config.NonEmptyString("REEFKV_PD")),
-      Flag.withDefault("127.0.0.1:2379")
+      Flag.withDefault(usualAddress)
     ),
     data: Flag.String("data").pipe(
       Flag.withDescription(
         "Use the embedded database in this directory instead of a cluster. Only the commands that read and write data accept it"
+      ),
+      Flag.filter(
+        (path) => path !== "",
+        () => "a directory; the value is empty"
       ),
       Flag.map(expandHome),
       Flag.optional

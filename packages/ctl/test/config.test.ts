@@ -75,6 +75,10 @@ test("ctl config shows each setting as a file has it; --json and the names of th
   )
   expect((await config()).filter((row) => !row.startsWith("cluster-version")).sort()).toEqual(inFile.sort())
 
+  expect(await runAt(address, "config", "gc-life-time", "3600")).toContain("3600 has no unit. Write 3600s")
+  expect(await config("gc-life-time")).toEqual(["schedule.gc-life-time 10m"])
+  await runAt(address, "config", "gc-life-time", "3600000")
+  expect(await config("gc-life-time")).toEqual(["schedule.gc-life-time 1h"])
   await runAt(address, "config", "max-store-down", "2d")
   expect(await config("max-store-down")).toEqual(["schedule.max-store-down 2d"])
   expect(await config("max-store-down-time")).toEqual(["schedule.max-store-down-time 48h0m0s"])

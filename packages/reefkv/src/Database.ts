@@ -1,9 +1,11 @@
 /** A database: collections and counters, in transactions or without, and the bytes below them. */
+
 import { hold } from "@reefkv/client"
 import type { ByteStore, KvTransaction, SnapshotOptions, TransactionOptions } from "@reefkv/client/facade"
-import { callingTransaction, orderedWrites, WriteQueue } from "@reefkv/client/internal"
+import { callingTransaction, checkingSurplus, orderedWrites, WriteQueue } from "@reefkv/client/internal"
 import { describeKey, type KeyPart } from "@reefkv/format"
 import { Adder } from "./Adder.ts"
+import { argumentCounts } from "./argumentCounts.ts"
 import type { Backups } from "./BackupCalls.ts"
 import type { BackupStatus } from "./backup/BackupOptions.ts"
 import type { Collection } from "./collections/Collection.ts"
@@ -195,13 +197,11 @@ export const makeDatabase = (
     const tx: DatabaseTransaction = {
       in: <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>) => {
         expiry()
-        return (isQueue(definition) ? queues.writer(definition, tx, calls) : makeTable(access, definition)) as Table<
-          K,
-          I,
-          O,
-          F
-        > &
-          QueueWriter<I>
+        return (
+          isQueue(definition)
+            ? checkingSurplus(queues.writer(definition, tx, calls), argumentCounts.queueWriter)
+            : makeTable(access, definition)
+        ) as Table<K, I, O, F> & QueueWriter<I>
       },
       add: (key, amount, options) => {
         if (options !== undefined) expiry()
@@ -273,12 +273,13 @@ export const makeDatabase = (
   const embedded = embeddedOf.get(raw)
   if (embedded !== undefined) embeddedOf.set(orderedRaw, embedded)
 
-  return {
+  const database: Database = {
     in: <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>) => {
       queries.checkOutside("db.in")
       expiry()
-      return (isQueue(definition) ? queues.access(definition) : liveTableOf(definition)) as LiveTable<K, I, O, F> &
-        QueueAccess<I, O>
+      return (
+        isQueue(definition) ? checkingSurplus(queues.access(definition), argumentCounts.queue) : liveTableOf(definition)
+      ) as LiveTable<K, I, O, F> & QueueAccess<I, O>
     },
     add: (key, amount, options) => {
       queries.checkOutside("db.add")
@@ -315,6 +316,7 @@ export const makeDatabase = (
     close,
     [Symbol.asyncDispose]: close
   }
+  return checkingSurplus(database, argumentCounts.database)
 }
 
 const notInSimulation = (): Promise<Backups> => {

@@ -1,4 +1,5 @@
 /** `db.backup` and `db.restore`. It is imported by their first call. */
+
 import { resolve } from "node:path"
 import {
   absoluteLocation,
@@ -16,11 +17,12 @@ import {
 } from "@reefkv/backup/internal"
 import type { Kv, NetworkClientOptions } from "@reefkv/client"
 import type { EmbeddedStore } from "@reefkv/client/embedded"
-import { checkOptions, endpointsOf, withSecurity } from "@reefkv/client/internal"
+import { checkOptions, endpointsOf, warnOfArgument, withSecurity } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/parts"
 import { physicalMsOf, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Result, type Scope } from "effect"
 import type { Backups, CallOptions } from "./BackupCalls.ts"
+import { warnOfAccess } from "./backup/warnOfAccess.ts"
 import { errorIn, KvError } from "./common/errors.ts"
 
 /** Regions at the same time. The work shares its thread with the program. */
@@ -87,6 +89,7 @@ const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backup
       checkOptions("backup", options, ["since", ...callOptionNames])
       const since = options.since === undefined ? undefined : locationOf("backup: since", options.since)
       const settings = { ...settingsOf("backup", options), folder: locationOf("backup", to), since, keepHours: 0 }
+      warnOfAccess("backup", options, [settings.folder, since])
       const { bytes, items, left_out, timestamp } = await run("backup", backUp(endpoint, settings), options)
       return { keys: items, bytes, timestamp: BigInt(timestamp), ...ifAny(left_out) }
     },
@@ -102,6 +105,7 @@ const backupsOf = (endpoint: Work<BackupEndpoint>, closing: AbortSignal): Backup
           const { keys, left_out } = yield* restore(endpoint, settings)
           return { keys, ...ifAny(left_out) }
         }
+        if (progressDir !== undefined) warnOfArgument("restore", "progressDir is not used for a continuous backup")
         const { completeUntil, damaged, keys, leftOut, rawTimestamp, timestamp } = yield* restoreAt(
           archive,
           yield* endpoint,

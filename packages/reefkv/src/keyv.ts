@@ -1,5 +1,6 @@
 /** `reefkv/keyv`: a database as the store of Keyv 5 and 6. */
 
+import { warnOfUnknown } from "@reefkv/client/internal"
 import { shown } from "@reefkv/format"
 import { collection, unchecked } from "./collections/Collection.ts"
 import type { PutOptions } from "./collections/Table.ts"
@@ -41,7 +42,9 @@ export interface KeyvStore {
  * `a::b`. If several Keyv 5 namespaces share one adapter, `clear` rejects, because it cannot know which namespace is
  * meant.
  */
-export const keyvStore = (db: Database, { collection: name = "keyv" }: KeyvStoreOptions = {}): KeyvStore => {
+export const keyvStore = (db: Database, options: KeyvStoreOptions = {}): KeyvStore => {
+  warnOfUnknown("keyvStore", options, ["collection"])
+  const { collection: name = "keyv" } = options
   const entries = collection(name, { key: [String], value: unchecked<unknown>() })
   const table = db.in(entries)
   const get = async <Value>(key: string) => (await table.get(key)) as Value | undefined

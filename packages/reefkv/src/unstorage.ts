@@ -2,7 +2,7 @@
  * `reefkv/unstorage`: a driver for unstorage, and so for Nitro and Nuxt: `{ driver: "reefkv/unstorage", directory: "app.db" }`.
  */
 
-import { checkOptions } from "@reefkv/client/internal"
+import { checkOptions, warnOfArgument } from "@reefkv/client/internal"
 import { rowsOf } from "@reefkv/format"
 import { collection, unchecked } from "./collections/Collection.ts"
 import { packedKey } from "./collections/rowKeys.ts"
@@ -71,6 +71,11 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
     const message = "the driver has a database, a directory or endpoints, not several of them"
     throw new KvError({ reason: "invalid-argument", message })
   }
+  if (options.connect !== undefined && endpoints === undefined)
+    warnOfArgument("the driver", "connect is not used without endpoints")
+  const unset =
+    (database ?? directory ?? endpoints) === undefined && ["database", "endpoints"].find((one) => one in options)
+  if (unset) warnOfArgument("the driver", `${unset} is undefined, so the data is in memory and is lost at the end`)
   // Values are text, except those of setItemRaw.
   const items = collection(name, { key: [String], value: unchecked<unknown>() })
   const cluster = endpoints && JSON.stringify([[endpoints].flat().sort(), options.connect?.keyspace])

@@ -1,6 +1,7 @@
 /** The server for KV Connect, used by the client that Deno publishes for other runtimes. package.test.ts uses Deno itself. */
-import { afterAll, describe, expect, test } from "bun:test"
+import { afterAll, describe, expect, spyOn, test } from "bun:test"
 import { type Kv, type KvService, KvU64, makeLimitedV8Serializer, openKv } from "@deno/kv"
+import { denokv } from "@reefkv/wire"
 import { open } from "../src/index.ts"
 import { serveKvConnect } from "../src/kvConnect.ts"
 
@@ -163,6 +164,17 @@ test("a watch sends the values, and each later state", async () => {
   await kv.delete(["watched", 1])
   expect(await next()).toEqual([null, "second"])
   await reader.cancel()
+})
+
+test("a watch marks no key as unchanged, because Deno would show it as deleted", async () => {
+  using created = spyOn(denokv.WatchOutput, "create")
+  await kv.set(["same"], "1")
+  const reader = kv.watch([["same"], ["other"]]).getReader()
+  await reader.read()
+  await kv.set(["other"], "2")
+  await reader.read()
+  await reader.cancel()
+  expect(created.mock.lastCall[0].keys.map(({ changed }) => changed)).toEqual([true, true])
 })
 
 describe("refusals", () => {

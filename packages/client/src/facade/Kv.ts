@@ -1,4 +1,5 @@
 /** Makes the promise interface from the clients. */
+
 import {
   type Clients,
   invalidArgument,
@@ -15,6 +16,7 @@ import { backgroundClock, hold, run } from "./idle.ts"
 import { runTransaction, snapshotOf } from "./KvTransaction.ts"
 import { optionNames as names } from "./optionNames.ts"
 import { scanOf } from "./Scan.ts"
+import { checkingSurplus, warnOfArgument } from "./unusedArguments.ts"
 import { watchOf } from "./Watch.ts"
 
 /** A byte store with its clients, for programs that use Effect. */
@@ -50,7 +52,7 @@ export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
   const checkOpen = (): void => {
     if (closing !== undefined) throw new KvError({ reason: "closed", message: "the client is closed" })
   }
-  return {
+  const kv: Kv = {
     client,
     txnClient,
     transaction: (body, options) =>
@@ -97,6 +99,7 @@ export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
         if (value === undefined) throw invalidArgument(`deleteRange: ${bound} is undefined`)
       }
       check("deleteRange", options, names.write)
+      if (options?.atomic) warnOfArgument("deleteRange", "atomic is not used; only writes of single keys can be atomic")
       return run(client.deleteRange(range, options))
     },
     scan: (options) => {
@@ -105,6 +108,8 @@ export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
     },
     compareAndSwap: async (key, expected, value, options) => {
       check("compareAndSwap", options, names.put)
+      if (options?.resendWrites)
+        warnOfArgument("compareAndSwap", "resendWrites is not used; a swap is never sent twice")
       return run(client.compareAndSwap(key, expected, value, options))
     },
     getTtl: async (key, options) => {
@@ -119,6 +124,7 @@ export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
     close: closeOnce,
     [Symbol.asyncDispose]: closeOnce
   }
+  return checkingSurplus(kv, { collectGarbage: 1, scan: 1, watch: 1 })
 }
 
 const check = (call: string, options: unknown, known: ReadonlyArray<string>): void => {

@@ -18,21 +18,29 @@ import { hold, run } from "./idle.ts"
 import { localProcess } from "./localProcess.ts"
 import { optionNames } from "./optionNames.ts"
 import { scanOf } from "./Scan.ts"
+import { checkSurplus } from "./unusedArguments.ts"
 
 const noHold = { release: () => {} }
+const ttlAdvice = "Raw keys outside of a transaction and rows of collections can expire"
 
 export const snapshotOf = (snapshot: Snapshot): KvSnapshot => ({
-  get: async (key) => {
+  get: async (key, ...surplus: ReadonlyArray<unknown>) => {
+    checkSurplus("get", 1, surplus)
     const now = snapshot.getNow(key)
     return now === undefined ? hold(snapshot.getAsync(key)) : now.value
   },
   getNow: snapshot.getNow,
-  getString: async (key) => {
+  getString: async (key, ...surplus: ReadonlyArray<unknown>) => {
+    checkSurplus("getString", 1, surplus)
     const value = await hold(snapshot.getAsync(key))
     return value === undefined ? undefined : toText(value)
   },
-  getMany: (keys) => run(snapshot.batchGet(keys)),
-  scan: (options) => {
+  getMany: (keys, ...surplus: ReadonlyArray<unknown>) => {
+    checkSurplus("getMany", 1, surplus)
+    return run(snapshot.batchGet(keys))
+  },
+  scan: (options, ...surplus: ReadonlyArray<unknown>) => {
+    checkSurplus("scan", 1, surplus)
     if (options !== undefined) checkOptions("scan", options, optionNames.txnScan)
     return scanOf(snapshot.scan(options))
   },
@@ -89,19 +97,31 @@ class PromisedTransaction implements KvTransaction {
     return this.snapshot.timestamp
   }
   get put(): KvTransaction["put"] {
-    return this.txn.put
+    return (key, value, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("put", 2, surplus, ttlAdvice)
+      return this.txn.put(key, value)
+    }
   }
   get insert(): KvTransaction["insert"] {
-    return this.txn.insert
+    return (key, value, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("insert", 2, surplus, ttlAdvice)
+      return this.txn.insert(key, value)
+    }
   }
   get delete(): KvTransaction["delete"] {
     return this.txn.delete
   }
   get getForUpdate(): KvTransaction["getForUpdate"] {
-    return (key) => run(this.txn.getForUpdate(key))
+    return (key, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("getForUpdate", 1, surplus)
+      return run(this.txn.getForUpdate(key))
+    }
   }
   get lock(): KvTransaction["lock"] {
-    return (keys) => run(this.txn.lock(keys))
+    return (keys, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("lock", 1, surplus)
+      return run(this.txn.lock(keys))
+    }
   }
   get limitCommit(): KvTransaction["limitCommit"] {
     return (limit) => this.txn.limitCommit(limitOf(limit))

@@ -6,6 +6,7 @@
 import { invalidArgument, type KvError } from "@reefkv/network-client/internal"
 import { terminalLine } from "@reefkv/wire"
 import { looksSecret, shown, textOf } from "@reefkv/wire/internal"
+import { isObject, warnOfArgument } from "./unusedArguments.ts"
 
 /** Returns what is wrong with the options, or undefined. `where` begins the message. */
 export const wrongOptions = (where: string, options: unknown, known: ReadonlyArray<string>): KvError | undefined => {
@@ -14,6 +15,7 @@ export const wrongOptions = (where: string, options: unknown, known: ReadonlyArr
     return errorIn(where, `the options must be an object with ${known.join(", ")}, this is ${given}`)
   }
   const unknown = Object.keys(options).filter((option) => !known.includes(option))
+  warnOfTypes(where, options)
   if (unknown.length === 0) return undefined
   return errorIn(where, `unknown option ${unknown.join(", ")}; there are ${known.join(", ")}`)
 }
@@ -25,5 +27,17 @@ export const checkOptions = (where: string, options: unknown, known: ReadonlyArr
 
 const errorIn = (where: string, problem: string): KvError => invalidArgument(terminalLine(`${where}: ${problem}`))
 
-/** A URL, a promise or a map has no properties of its own, so it would count as empty options. */
-const isObject = (value: unknown): value is object => Object.prototype.toString.call(value) === "[object Object]"
+/** The options that their calls do not check. The text "false" of a variable would count as true. */
+const types: ReadonlyMap<string, string> = new Map([
+  ...["atomic", "fromReplicas", "keysOnly", "resendWrites", "reverse"].map((name) => [name, "boolean"] as const),
+  ...["onCertificateWarning", "onClockWarning", "onDamage", "onEvent"].map((name) => [name, "function"] as const)
+])
+
+const warnOfTypes = (where: string, options: object): void => {
+  for (const name in options) {
+    const type = types.get(name)
+    const found = typeof Reflect.get(options, name)
+    if (type === undefined || found === type || found === "undefined") continue
+    warnOfArgument(where, `${name} must be a ${type}, this has the type ${found}`)
+  }
+}

@@ -8,6 +8,7 @@ import { checkOptions } from "./checkOptions.ts"
 import { type Kv, makeKv, openClients } from "./Kv.ts"
 import { optionNames } from "./optionNames.ts"
 import { withOrderedWrites } from "./orderedWrites.ts"
+import { warnOfArgument, warnOfUnknown } from "./unusedArguments.ts"
 
 export type ConnectOptions = Omit<NetworkClientOptions, "endpoints">
 
@@ -22,6 +23,10 @@ export const connect = async (endpoints: string | ReadonlyArray<string>, options
 /** For a database, which orders the writes itself. */
 export const connectStore = async (endpoints: string | ReadonlyArray<string>, options: ConnectOptions): Promise<Kv> => {
   checkOptions("connect", options, optionNames.connect)
+  warnOfUnknown("connect: tracing", options.tracing || undefined, ["ratio", "url"])
+  if (![undefined, "V1", "V2"].includes(options.apiVersion)) {
+    warnOfArgument("connect", 'apiVersion is not used, because it is neither "V1" nor "V2"')
+  }
   const { makeNetworkClient } = await import("@reefkv/network-client/internal/connect")
   const { clients, close } = await openClients(makeNetworkClient({ ...options, endpoints }, false))
   return makeKv(clients, close)

@@ -2,6 +2,7 @@
  * `open`: an embedded store, without Effect. The store's code is imported by the first call, so a program that only
  * uses `connect` does not load it.
  */
+
 import { resolve } from "node:path"
 import type { EmbeddedOptions, EmbeddedStore } from "@reefkv/embedded/internal"
 import { invalidArgument } from "@reefkv/network-client/internal"
@@ -9,14 +10,19 @@ import { checkOptions } from "./checkOptions.ts"
 import { type Kv, makeKv, openClients } from "./Kv.ts"
 import { optionNames } from "./optionNames.ts"
 import { withOrderedWrites } from "./orderedWrites.ts"
+import { checkSurplus, warnOfArgument } from "./unusedArguments.ts"
 
 /**
  * `open()` opens a store in memory, `open("some/directory")` one with SQLite files in that directory, which other
  * processes can open too. Rejects with a KvError if the store cannot be opened.
  */
-export const open = async (
-  directoryOrOptions: string | EmbeddedOptions = {}
-): Promise<Kv & { readonly embedded: EmbeddedStore }> => {
+export const open: (
+  directoryOrOptions?: string | EmbeddedOptions
+) => Promise<Kv & { readonly embedded: EmbeddedStore }> = async (
+  directoryOrOptions = {},
+  ...surplus: ReadonlyArray<unknown>
+) => {
+  checkSurplus("open", 1, surplus)
   const options = typeof directoryOrOptions === "string" ? { directory: directoryOrOptions } : directoryOrOptions
   return withOrderedWrites(await openStore(options), options.timeoutMs)
 }
@@ -24,6 +30,12 @@ export const open = async (
 /** For a database, which orders the writes itself. */
 export const openStore = async (options: EmbeddedOptions): Promise<Kv & { readonly embedded: EmbeddedStore }> => {
   checkOptions("open", options, optionNames.open)
+  if ("directory" in options && options.directory === undefined && options.engine === undefined) {
+    warnOfArgument(
+      "open",
+      'the directory is undefined, so the data is in memory. If that is meant, give engine: "memory"'
+    )
+  }
   if (options.directory !== undefined && typeof options.directory !== "string") {
     throw invalidArgument(`open: directory must be a string, this is ${String(options.directory)}`)
   }

@@ -33,5 +33,6 @@ export { enterProcess, type LocalProcess, localProcess } from "../facade/localPr
 export { openStore } from "../facade/open.ts"
 export { orderedWrites } from "../facade/orderedWrites.ts"
 export { makePaced } from "../facade/paced.ts"
+export { checkingSurplus, checkSurplus, warnOfArgument, warnOfUnknown } from "../facade/unusedArguments.ts"
 export { pagesInBackground } from "../facade/Watch.ts"
 export { type Space, type Start, type Turn, WriteQueue } from "../facade/WriteQueue.ts"

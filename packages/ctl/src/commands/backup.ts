@@ -11,6 +11,7 @@ import { CtlError } from "../CtlError.ts"
 import { countFlag } from "../flags.ts"
 import { backups, openEndpoint } from "../openEndpoint.ts"
 import { print, root } from "../root.ts"
+import { warnOfUnused } from "../unusedFlags.ts"
 import { continuousBackup, followFlags, isContinuous } from "./followBackup.ts"
 import { verifyBackup } from "./verifyBackup.ts"
 
@@ -44,7 +45,12 @@ export const backup = Command.make(
   },
   Effect.fnUntraced(
     function* ({ folder, jobs, keepHours, since, verified, ...flags }) {
+      if (![folder, ...Option.toArray(verified), ...Option.toArray(since)].some((place) => /^\s*s3:/i.test(place))) {
+        yield* warnOfUnused("for a folder", { "s3-endpoint": flags.s3Endpoint, "s3-region": flags.s3Region })
+      }
       if (Option.isSome(verified)) {
+        const { follow, forget, keep } = flags
+        yield* warnOfUnused("by backup verify", { follow, forget, keep, "keep-hours": keepHours > 0, since })
         if (folder === "verify") return yield* verifyBackup(verified.value, yield* accessOf(flags))
         return yield* new CtlError({
           message: "backup takes one folder. To check a backup, run: ctl backup verify ARCHIVE",

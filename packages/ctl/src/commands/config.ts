@@ -1,6 +1,6 @@
 /** `config`, `config <name> <value>`: the scheduler's settings, without a restart. */
 import { findSetting, settingFromJson, settingText, settingToJson } from "@reefkv/config/internal"
-import { Effect, Option } from "effect"
+import { Console, Effect, Option } from "effect"
 import { Argument, Command } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
 import { pdApi, print } from "../root.ts"
@@ -48,6 +48,20 @@ export const changeOf = (name: string, text: string): readonly [name: string, js
   return [setting.jsonName, settingToJson(setting, value)]
 }
 
+/**
+ * The HTTP API reads a plain number as milliseconds, and scripts rely on that. It is refused where seconds may be meant and GC would
+ * then delete history, which cannot be undone.
+ */
+const checkUnit = (name: string, text: string): Effect.Effect<void, CtlError> => {
+  const [setting, ms] = [findSetting(name), valueOf(text)]
+  if (!setting?.field.endsWith("Ms") || name.endsWith("-ms") || typeof ms !== "number" || ms <= 0) return Effect.void
+  const message = `${name}: ${ms} has no unit. Write ${ms}s for seconds, or ${ms}ms for milliseconds`
+  const keepsHistory = setting.field === "gcLifeTimeMs" || setting.field === "gcHoldMaxMs"
+  return keepsHistory && ms < Number(settingFromJson(setting, setting.key.defaultText))
+    ? Effect.fail(new CtlError({ message, exitCode: 2 }))
+    : Console.error(`warning: ${message}. It is read as milliseconds`)
+}
+
 export const config = Command.make(
   "config",
   {
@@ -63,6 +77,7 @@ export const config = Command.make(
   Effect.fnUntraced(function* ({ name, value }) {
     const api = yield* pdApi
     if (Option.isSome(name) && Option.isSome(value)) {
+      yield* checkUnit(name.value, value.value)
       const said = yield* api.changeSetting(...changeOf(name.value, value.value))
       yield* print({ name: name.value, value: valueOf(value.value), message: said }, () => said)
       return

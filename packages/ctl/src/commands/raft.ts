@@ -12,6 +12,7 @@ import { dataDir, readStopped } from "../raft/stopped.ts"
 import { pdApi, print, storeOf } from "../root.ts"
 import { askStore } from "../StoreApi.ts"
 import { table } from "../table.ts"
+import { warnOfUnused } from "../unusedFlags.ts"
 
 /** A replica of a running store, or why there is no answer. */
 interface Found {
@@ -107,6 +108,7 @@ const region = Command.make(
   "region",
   { id: regionId.pipe(Argument.optional), store: storeFlag, dataDir },
   Effect.fnUntraced(function* ({ dataDir, id, store }) {
+    if (Option.isSome(dataDir)) yield* warnOfUnused("with --data-dir", { store })
     if (Option.isNone(dataDir)) {
       if (Option.isNone(id)) return yield* new CtlError({ message: "name a region, or a stopped store by --data-dir" })
       const found = yield* liveReplicas(id.value, store)
@@ -144,6 +146,7 @@ const log = Command.make(
     )
   },
   Effect.fnUntraced(function* ({ dataDir, from, id, last, store }) {
+    if (Option.isSome(dataDir)) yield* warnOfUnused("with --data-dir", { store })
     const first = Option.getOrUndefined(from)
     const entries: LogEntries = Option.isSome(dataDir)
       ? yield* readStopped(dataDir.value, ({ raftLog }) => readLogText(raftLog, id, { from: first, limit: last }))

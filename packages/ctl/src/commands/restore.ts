@@ -1,4 +1,5 @@
 /** `restore <folder>`, for a manual backup and for the archive of a continuous one. */
+
 import { plural } from "@reefkv/backup/internal/data"
 import { physicalMsOf, terminalLine } from "@reefkv/wire"
 import { Clock, Effect, Option, Result } from "effect"
@@ -12,6 +13,7 @@ import { CtlError } from "../CtlError.ts"
 import { noteWrite } from "../noteWrite.ts"
 import { backups, openEndpoint } from "../openEndpoint.ts"
 import { print, root } from "../root.ts"
+import { warnOfUnused } from "../unusedFlags.ts"
 
 const momentOf = Effect.fnUntraced(function* (text: string) {
   const parsed = (yield* backups).parseMoment(text, yield* Clock.currentTimeMillis)
@@ -54,6 +56,7 @@ export const restore = Command.make(
       const at = asked === undefined ? undefined : yield* momentOf(asked)
       const access = yield* accessOf(flags)
       const archive = yield* openContinuous(folder, access, at)
+      yield* warnOfUnused("for a continuous backup", { "progress-dir": progressDir })
       const { data } = yield* root
       if (archive === undefined) {
         const options = { progressOf, folder, access, jobs, progressDir: Option.getOrUndefined(progressDir) }

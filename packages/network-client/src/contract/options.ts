@@ -12,7 +12,7 @@ export interface WriteOptions extends CallOptions {
   /** False: a write whose answer was lost fails as `undetermined` and is not sent again. */
   readonly resendWrites?: boolean
   /**
-   * Makes the write atomic with respect to compare-and-swaps of the same key, at additional cost. Ignored by range
+   * Makes the write atomic with respect to compare-and-swaps of the same key, at additional cost. Not for range
    * deletes.
    */
   readonly atomic?: boolean

@@ -1,4 +1,5 @@
 /** Checks the option `backup` before anything is opened. */
+
 import { continuousLocation } from "@reefkv/backup/internal/location"
 import { checkOptions } from "@reefkv/client/internal"
 import { shown } from "@reefkv/format"
@@ -8,6 +9,7 @@ import { Result } from "effect"
 import { millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
 import type { BackupOptions } from "./BackupOptions.ts"
+import { warnOfAccess } from "./warnOfAccess.ts"
 
 const where = "open: backup"
 
@@ -33,6 +35,7 @@ export const checkBackup = (options: BackupOptions, directory: string | undefine
   }
   const location = continuousLocation(to, typeof directory === "string" && directory !== "" ? directory : undefined)
   if (Result.isFailure(location)) throw errorIn(where, location.failure.message)
+  warnOfAccess(where, secrets, [location.success])
   return { location: location.success, intervalMs, keepMs, restoreIfEmpty, secrets }
 }
 

@@ -45,6 +45,11 @@ export const kvConnect = Command.make(
           return yield* new StartError({ message: "--data: a cluster (--pd) has its own directories" })
         }
         const tls = tlsOf(pems)
+        if (Option.isNone(pd) && (tls !== undefined || Option.isSome(apiVersion) || Option.isSome(clusterToken))) {
+          yield* Console.error(
+            `warning: --api-version, --ca, --cert, --key and --token are not used without --pd. The token of Deno's clients is ${tokenVariable}`
+          )
+        }
         const token = process.env[tokenVariable]
         const isOpen = token === undefined || token === ""
         const db = yield* Effect.acquireRelease(

@@ -28,6 +28,8 @@ import { runWithCluster } from "./runWithCluster.ts"
 
 const storesMax = 16
 const usualPort = 2379
+const settingVariables =
+  /^REEFKV_(?!BACKUP_(KEY|OLD_KEYS)$)(BACKUP|LOG|NODE|RAFTSTORE|SCHEDULE|SECURITY|SERVER|STORAGE|TRACING)_/
 
 const flags = {
   command: Argument.String("command").pipe(
@@ -141,6 +143,19 @@ export const start = Command.make("start", flags, (input) =>
           message: `${data.value} has the data of ${found} stores: give --stores ${found}`
         })
       }
+      for (const [name, value] of Object.entries({ advertise, data, host: Option.some(host) })) {
+        if (Option.contains(value, ""))
+          return yield* new StartError({ message: `--${name} is empty: give a value, or leave the flag out` })
+      }
+      for (const name of Object.keys(process.env).filter((one) => settingVariables.test(one))) {
+        yield* Console.error(
+          `warning: ${terminalLine(name)} is not used: reefkv start reads only its flags, unlike reefkv node`
+        )
+      }
+      const keyFile = Option.filter(
+        input.backupKeyFile,
+        (path) => path !== "" || process.env["REEFKV_BACKUP_KEY"] === undefined
+      )
       const engine = Option.getOrUndefined(input.engine) ?? (Option.isSome(data) ? "sqlite" : "memory")
       if (engine === "memory" && Option.isSome(data)) {
         return yield* new StartError({
@@ -164,8 +179,8 @@ export const start = Command.make("start", flags, (input) =>
           // These stores share one thread, so spreading a hot region over them would only cost time.
           "schedule.hot-region-schedule-limit": "0",
           ...(Option.isSome(input.gcLifeTime) ? { "schedule.gc-life-time": input.gcLifeTime.value } : {}),
-          "backup.to": Option.getOrElse(input.backupTo, () => ""),
-          "backup.key-file": Option.getOrElse(input.backupKeyFile, () => ""),
+          ...(Option.isSome(input.backupTo) ? { "backup.to": input.backupTo.value } : {}),
+          ...(Option.isSome(keyFile) ? { "backup.key-file": keyFile.value } : {}),
           "backup.restore-if-empty": String(input.restoreIfEmpty),
           ...(Option.isSome(input.backupInterval) ? { "backup.interval": input.backupInterval.value } : {}),
           ...(Option.isSome(input.backupKeep) ? { "backup.keep": input.backupKeep.value } : {})

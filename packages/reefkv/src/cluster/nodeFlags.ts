@@ -1,6 +1,6 @@
 /** Checks the options of a node inside an application, before anything is opened, and writes them as flags of `reefkv node`. */
 import { resolve } from "node:path"
-import { checkOptions } from "@reefkv/client/internal"
+import { checkOptions, warnOfArgument } from "@reefkv/client/internal"
 import { shown } from "@reefkv/format"
 import type { CheckedBackup } from "../backup/checkBackup.ts"
 import { errorIn } from "../common/errors.ts"
@@ -76,10 +76,15 @@ export const nodeFlags = (
   }
   const host = cluster.host.trim()
   const peers = peersOf(cluster)
-  return {
+  const { "backup.key-file": keyFile, ...settings } = settingFlags(cluster)
+  const hasKey = backup?.secrets.key !== undefined
+  if (keyFile && hasKey) warnOfArgument(where, "settings: backup.key-file is not used beside the option backup.key")
+  const needsNoKeyFile = keyFile === "" && (hasKey || process.env["REEFKV_BACKUP_KEY"] !== undefined)
+  const flags: NodeFlags = {
     "log.level": "warning",
     ...historyFlags(historyMs),
-    ...settingFlags(cluster),
+    ...settings,
+    ...(keyFile === undefined || needsNoKeyFile ? {} : { "backup.key-file": keyFile }),
     ...(backup && {
       "backup.to": backup.location,
       "backup.keep": `${backup.keepMs}ms`,
@@ -91,4 +96,9 @@ export const nodeFlags = (
     "node.host": host,
     "node.peers": peers.join(",")
   }
+  for (const [name, value] of Object.entries(settings)) {
+    if (flags[name] !== value) warnOfArgument(where, `settings: ${name} is not used beside the option backup`)
+    if (name in historyFlags(historyMs)) warnOfArgument(where, `historyMs is not used beside the setting ${name}`)
+  }
+  return flags
 }

@@ -1,6 +1,6 @@
 /** Writes the rows of a collection. */
 import type { KvTransaction } from "@reefkv/client/facade"
-import { type Claim, checkOptions, type Space, type Start, type Turn } from "@reefkv/client/internal"
+import { type Claim, checkOptions, checkSurplus, type Space, type Start, type Turn } from "@reefkv/client/internal"
 import { join, type KeyPart, msOf, type Range, rowsOf, unpackKey } from "@reefkv/format"
 import { millisOf } from "../common/duration.ts"
 import { afterDeletes, CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
@@ -183,7 +183,8 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     insert: (key, value, options) => putOne("insert", key, value, options),
     putMany: (given, options) => putMany("put", given, options),
     insertMany: (given, options) => putMany("insert", given, options),
-    update: async (key, change) => {
+    update: async (key, change, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("update", 2, surplus, "To change a TTL, use get and put in a transaction")
       if (typeof change !== "function") throw errorIn(collection, "update needs a function that returns the new value")
       const packed = packedKey(rows, definition, key)
       const details = { collection, key }
@@ -211,7 +212,8 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       const packed = packedKey(rows, definition, keyIn(args))
       return write(packed, (txn, { target }) => deleteRow(txn, target, packed))
     },
-    deleteMany: async (keys) => {
+    deleteMany: async (keys, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("deleteMany", 1, surplus)
       const all = listed(collection, "deleteMany", keys, "keys")
       const writes = new PackedRows(all.length)
       for (const [index, key] of all.entries()) writes.set(index, packedKey(rows, definition, key))
@@ -224,7 +226,8 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
         return count
       })
     },
-    clear: async (keys = {}) => {
+    clear: async (keys = {}, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("clear", 1, surplus)
       checkOptions(collection, keys, ["from", "prefix", "to"])
       for (const [bound, value] of Object.entries(keys)) {
         // A variable that was never set must not delete everything.

@@ -1,6 +1,6 @@
 /** Reads the rows of a collection. */
 import type { KvSnapshot } from "@reefkv/client/facade"
-import { checkOptions, nextTurn } from "@reefkv/client/internal"
+import { checkOptions, checkSurplus, nextTurn } from "@reefkv/client/internal"
 import { decodeRow, type KeyPart, rowsOf, unpackKey } from "@reefkv/format"
 import { hasExpired, holding, rowIn, scanRows } from "../common/storedRows.ts"
 import { rowsPerTurn } from "../common/Turns.ts"
@@ -41,7 +41,8 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
       const row = await rowIn(key, await view.get(key), view)
       return row && (readValue(definition, row, key) as O)
     })
-  const list: TableReader<K, O, F>["list"] = (options = {}) => {
+  const list: TableReader<K, O, F>["list"] = (options = {}, ...surplus: ReadonlyArray<unknown>) => {
+    checkSurplus("list", 1, surplus)
     checkOptions(name, options, ["cursor", "from", "limit", "prefix", "reverse", "to"])
     const range = rangeOf(definition, options)
     return listed(options, (view, limit) => scanRows(view, range, limit, options.reverse))
@@ -66,7 +67,8 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
       if (row.expiresMs !== Number.POSITIVE_INFINITY && (await hasExpired(packed, row, reader()))) return undefined
       return readValue(definition, row, packed) as O
     },
-    getMany: async (keys) => {
+    getMany: async (keys, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("getMany", 1, surplus)
       checkIterable(name, "getMany", keys, "keys")
       const packed = Array.from(keys, (key) => rowKey(rows, definition, key))
       return read(async (snapshot) => {
@@ -84,11 +86,13 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
       })
     },
     list,
-    count: async (range = {}) => {
+    count: async (range = {}, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("count", 1, surplus)
       checkOptions(name, range, ["from", "prefix", "to"])
       return list(range).count()
     },
-    getBy: async (fields: IndexFields, value: unknown) => {
+    getBy: async (fields: IndexFields, value: unknown, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("getBy", 2, surplus)
       const search = uniqueSearchOf(definition, fields, value)
       return read(async (view) => {
         for await (const [first] of searchIndex(shapes, view, search, 1)) {
@@ -100,11 +104,13 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
         return undefined
       })
     },
-    by: (fields: IndexFields, value: unknown, options: FindOptions = {}) => {
+    by: (fields: IndexFields, value: unknown, options: FindOptions = {}, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("by", 3, surplus)
       checkOptions(name, options, ["cursor", "limit", "reverse"])
       return found(searchOf(definition, fields, { value }, options), options)
     },
-    listBy: (fields: IndexFields, options: IndexListOptions<unknown> = {}) => {
+    listBy: (fields: IndexFields, options: IndexListOptions<unknown> = {}, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("listBy", 2, surplus)
       checkOptions(name, options, [
         "cursor",
         "from",

@@ -2,10 +2,11 @@
  * `serveKvConnect`: an HTTP server for KV Connect, the protocol of Deno's remote KV databases. Clients first ask for the
  * metadata, and then send their reads, writes and watches to the address that it names.
  */
+
 import { createHash, timingSafeEqual } from "node:crypto"
-import { checkOptions } from "@reefkv/client/internal"
+import { checkOptions, warnOfArgument } from "@reefkv/client/internal"
 import { type Codec, denokv, encode, terminalLine } from "@reefkv/wire"
-import { KvError } from "../common/errors.ts"
+import { errorIn, KvError } from "../common/errors.ts"
 import type { Database } from "../Database.ts"
 import { DenoStore } from "./DenoStore.ts"
 import { listen, type Request, type Response } from "./listen.ts"
@@ -38,6 +39,11 @@ const versions = [3, 2]
 export const serveKvConnect = async (db: Database, options: KvConnectOptions = {}): Promise<KvConnectServer> => {
   checkOptions("serveKvConnect", options, ["host", "port", "token"])
   const { host = "127.0.0.1", port = portDefault, token } = options
+  if (token === "" || token === null)
+    throw errorIn("serveKvConnect", "token is empty. Give a token, or leave the option out to accept all")
+  if ("token" in options && token === undefined)
+    warnOfArgument("serveKvConnect", "token is undefined, so every token is accepted")
+  if (host === "") throw errorIn("serveKvConnect", 'host is empty. To listen on all addresses, give "0.0.0.0"')
   const store = new DenoStore(db.raw)
   const databaseId = await store.id()
   const isAllowed = makeTokenCheck(token)

@@ -1,5 +1,5 @@
 /**
- * Sends the values of the watched keys, and then those that have changed. Changes that follow each other quickly are sent as
+ * Sends the values of the watched keys, and again when one has changed. Changes that follow each other quickly are sent as
  * one, which the protocol allows.
  */
 import { once } from "node:events"
@@ -33,11 +33,10 @@ export const watchKeys = async (store: DenoStore, request: denokv.Watch, respons
   try {
     while (!signal.aborted) {
       const entries = await store.readKeys(keys)
-      const outputs = entries.map((entry, i) =>
-        denokv.WatchKeyOutput.create({ changed: sent === undefined || !isSame(entry, sent[i]), entryIfChanged: entry })
-      )
       if (sent === undefined) response.setHeader("content-type", "application/octet-stream")
-      if (outputs.some(({ changed }) => changed)) {
+      if (entries.some((entry, i) => sent === undefined || !isSame(entry, sent[i]))) {
+        // Deno shows a key that is marked as unchanged as deleted, so every message has all values.
+        const outputs = entries.map((entry) => denokv.WatchKeyOutput.create({ changed: true, entryIfChanged: entry }))
         const message = denokv.WatchOutput.create({ status: denokv.SnapshotReadStatus.SR_SUCCESS, keys: outputs })
         await send(encode(denokv.WatchOutput, message))
         sentMs = performance.now()
