@@ -1,5 +1,8 @@
 import { expect, jest, spyOn, test } from "bun:test"
-import { Keepalive } from "../src/Keepalive.ts"
+import { kvrpcpb, services } from "@reefkv/wire"
+import { Effect } from "effect"
+import { GrpcCode, makeGrpcChannel, makeGrpcServer, unary } from "../src/index.ts"
+import { Keepalive, probePath } from "../src/Keepalive.ts"
 
 test.each([
   ["a silent server, for which no caller waits", 0, () => false, 1],
@@ -17,4 +20,19 @@ test.each([
   keepalive.watch({ destroy: () => closed.push(probes) })
   jest.advanceTimersByTime(200)
   expect([closed[0], probes]).toEqual([closedAtProbe, closedAtProbe ?? 20])
+})
+
+test("a channel fails its calls when the probe gets no answer", async () => {
+  const { RawGet } = services.Tikv.methods
+  const error = await Effect.gen(function* () {
+    const bindings = [RawGet, { ...RawGet, path: probePath }].map((method) => unary(method, () => {}))
+    const { port } = yield* (yield* makeGrpcServer({ bindings, graceMs: 0 })).listen("127.0.0.1", 0)
+    const channel = yield* makeGrpcChannel(`127.0.0.1:${port}`, {
+      keepaliveMs: 10,
+      keepaliveTimeoutMs: 10,
+      awaitedMs: () => 0
+    })
+    return yield* Effect.flip(channel.unary(RawGet, kvrpcpb.RawGetRequest.create()))
+  }).pipe(Effect.scoped, Effect.runPromise)
+  expect([error.code, error.notStarted]).toEqual([GrpcCode.unavailable, undefined])
 })
