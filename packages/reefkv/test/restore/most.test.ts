@@ -121,3 +121,23 @@ test(
     expect(counted.names).toEqual([...new Set(counted.names)])
   })
 )
+
+test(
+  "an earlier copy of the raw keys replaces a damaged one",
+  inWorld(function* ({ archive, skip, store }) {
+    yield* store.write({ a: "1".repeat(100_000) })
+    yield* store.raw.put("raw", "old")
+    const writer = yield* startWriter(store, archive)
+    yield* writer.flush
+    yield* store.raw.put("raw", "new")
+    yield* skip(7_200_000)
+    yield* writer.flush
+    const [{ raw, timestamp }] = (yield* readTimeline(archive)).bases
+    expect(yield* restored(archive)).toMatchObject({ rawTimestamp: raw[0], damaged: [] })
+    const damaged = without(archive, (name) => name.includes("/raw/") && name.endsWith(".raw"))
+    expect(yield* restored(damaged)).toMatchObject({
+      rawTimestamp: timestamp,
+      damaged: [expect.stringContaining("/raw/")]
+    })
+  })
+)
