@@ -39,7 +39,7 @@ const withEarlierRawKeys = Effect.fnUntraced(function* (source: Source) {
   const own = yield* Effect.catchIf(readAnnouncedBase(source.archive, source.base), isDamage, () => Effect.undefined)
   if (own === undefined) return undefined
   const earlier: Source = { ...source, rawAt: rawTimestampOf(source.base, rawAt - 1n) }
-  return yield* Effect.flatMap(readRawCopy(own, rawAt), (copy) => checkBase(copy)).pipe(
+  return yield* Effect.flatMap(readRawCopy(own[0].archive, rawAt), (copy) => checkBase(copy)).pipe(
     Effect.as(undefined),
     Effect.catchIf(isDamage, () => Effect.succeed(earlier))
   )
