@@ -25,6 +25,7 @@ export {
 export type { DowngradeOptions } from "./collections/changeVersion.ts"
 export type { IndexableField, IndexOn } from "./collections/IndexOn.ts"
 export type {
+  CopyOptions,
   FindOptions,
   IndexListOptions,
   KeyRange,

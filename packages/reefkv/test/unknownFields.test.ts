@@ -76,7 +76,11 @@ describe.each([...libraries, ["another library", other]])("%s", (name, schema) =
     const change = ({ byName, first, lines, state }) => ({
       state,
       first: rebuilt(first),
-      lines: [rebuilt(lines[2]), { sku: "d", count: 7 }, rebuilt(lines[0])],
+      lines: [
+        { sku: "c", count: 1 },
+        { sku: "d", count: 7 },
+        { ...lines[0], count: 2 }
+      ],
       byName: { b: rebuilt(byName.b), e: { sku: "e", count: 1 } }
     })
     // The program of a loose schema has these fields in its type, and may leave one out on purpose.
@@ -85,7 +89,7 @@ describe.each([...libraries, ["another library", other]])("%s", (name, schema) =
       state: "new",
       plan: "paid",
       first: line("a", 2),
-      lines: [line("c", 2), { sku: "d", count: 7 }, line("a", 2)],
+      lines: [c, { sku: "d", count: 7 }, line("a", 2)],
       byName: { b: line("b", 2), e: { sku: "e", count: 1 } }
     })
   })
@@ -122,7 +126,7 @@ test("maps, sets, tuples and recursive schemas", async () => {
   const row = { map: new Map([[1, a]]), set: new Set([b]), pair: [1, c], node: { next: { depth: 1 } } }
   const change = ({ map, pair, set }) => ({
     map: new Map([[1, rebuilt(map.get(1))]]),
-    set: new Set([...set].map(rebuilt)),
+    set: new Set([...set].map((old) => ({ ...old, count: 2 }))),
     pair: [2, rebuilt(pair[1])],
     node: { next: {} }
   })
@@ -139,18 +143,50 @@ test("an element with another id does not inherit the fields of the one that it 
 })
 
 test.each([
-  [{ user: "ada" }, { user: "eve" }, false],
-  [{ sku: "a", count: 1 }, { sku: "b", count: 1 }, false],
-  [{ role: "member", user: "ada" }, { role: "member", user: "eve" }, false],
-  [{ user: 1, role: "member" }, { user: 2, role: "member" }, false],
-  [{ role: "member", userId: 1 }, { role: "member", userId: 2 }, false],
-  [{ role: "member", userId: 1 }, { role: "guest", userId: 1 }, true],
-  [{ id: 1, teamId: 1 }, { id: 1, teamId: 2 }, true],
-  [{ sku: "a", count: 1 }, { sku: "a", count: 2 }, true]
-])("the element %j that is replaced by %j passes its unknown fields on: %p", async (before, next, isSame) => {
+  [{ user: "ada" }, { user: "eve" }, "new"],
+  [{ id: 1, teamId: 1 }, { id: 2, teamId: 1 }, "new"],
+  [{ id: 1, teamId: 1 }, { id: 1, teamId: 2 }, "the same"],
+  [{ sku: "a", count: 1 }, { sku: "a", count: 1 }, "the same"],
+  [{ teamId: 1, email: "ada" }, { teamId: 1, email: "eve" }, "in doubt"],
+  [{ id: null, email: "ada" }, { id: null, email: "eve" }, "in doubt"],
+  [{ role: "member", userId: 1 }, { role: "guest", userId: 1 }, "in doubt"],
+  [{ sku: "a", count: 1 }, { sku: "a", count: 2 }, "in doubt"]
+])("in the place of the element %j, the element %j is %s", async (before, next, kind) => {
   const element = z.object(Object.fromEntries(Object.keys(before).map((name) => [name, z.any()])))
-  expect(await after(z.array(element), [{ ...before, admin: true }], () => [next])).toEqual([
-    isSame ? { ...next, admin: true } : next
+  const replace = (by) =>
+    after(z.object({ all: z.array(element) }), { all: [{ ...before, admin: true }] }, () => ({ all: [by] }))
+  if (kind === "in doubt")
+    await expect(replace(next)).rejects.toMatchObject({ reason: "invalid-value", field: "all.0" })
+  else expect(await replace(next)).toEqual({ all: [kind === "new" ? next : { ...next, admin: true }] })
+  expect(await replace({ ...next, admin: undefined })).toEqual({ all: [next] })
+})
+
+test("a spread element does not inherit from another one that it has come to equal", async () => {
+  const change = (all) => all.map((one) => ({ ...one, n: one.n + 1 }))
+  const all = [{ n: 1 }, { n: 2, admin: true }, { n: 3, tag: "c" }]
+  expect(await after(z.array(z.object({ n: z.number() })), all, change)).toEqual(change(all))
+})
+
+test("a new object gets no unknown field from its place, or from a value that another object has", async () => {
+  const user = z.object({ email: z.string(), rights: z.object({}) })
+  const schema = z.object({ owner: user, all: z.array(user) })
+  const row = { owner: { email: "ada", rights: { admin: true } }, all: [] }
+  await expect(after(schema, row, (old) => ({ ...old, owner: { email: "eve", rights: {} } }))).rejects.toMatchObject({
+    field: "owner"
+  })
+  const members = z.array(z.object({ email: z.string() }))
+  await expect(
+    after(members, [{ email: "ada", admin: true }], (all) => [...all, { email: "eve", admin: true }])
+  ).rejects.toMatchObject({ field: "1.admin" })
+})
+
+test("unknown fields and transformed values follow the elements that the schema sorts", async () => {
+  const one = z.object({ sku: z.string(), price: z.number().transform((euros) => euros * 100) })
+  const schema = z.array(one).transform((all) => all.toSorted((x, y) => x.price - y.price))
+  const row = [{ sku: "b", price: 200, gift: true }]
+  expect(await after(schema, row, (all) => [...all, { sku: "a", price: 1 }])).toEqual([
+    { sku: "a", price: 100 },
+    ...row
   ])
 })
 

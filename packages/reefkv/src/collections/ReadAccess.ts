@@ -1,7 +1,7 @@
 /** Where a table reads. A call that needs several requests makes them all on one unchanging view. */
 import type { FoundNow, KvSnapshot } from "@reefkv/client/facade"
 import type { CallOrder } from "../common/CallOrder.ts"
-import type { Shapes } from "./shapes.ts"
+import type { AnyCollection, Shapes } from "./shapes.ts"
 
 type View = KvSnapshot & { release?(): void }
 
@@ -17,6 +17,14 @@ export interface ReadAccess {
 
 /** Reads the same as `reader().get`, within the call. Undefined: not possible now. */
 export type GetNow = (key: Uint8Array) => FoundNow | undefined
+
+/** The property by which a table gives its stored rows to `copyFrom`. */
+export const copySource: unique symbol = Symbol("copySource")
+
+export interface CopySource {
+  readonly access: ReadAccess
+  readonly definition: AnyCollection
+}
 
 export const readInView = async <A>(access: ReadAccess, read: (view: KvSnapshot) => Promise<A>): Promise<A> => {
   const view: View = access.view === undefined ? access.reader() : await access.view()

@@ -21,6 +21,13 @@ export interface PutOptions {
    * The time until the row expires, such as `"30s"`, `"5m"`, `"1.5h"` or `"7d"`. By default the row does not expire.
    */
   readonly ttl?: Duration
+  /** Treats all of the value as new input: the schema also strips and transforms the parts that a read has returned. */
+  readonly fresh?: boolean
+}
+
+export interface CopyOptions<Key extends ReadonlyArray<KeyPart>> extends KeyRange<Key> {
+  /** Also replaces the rows that this collection has. By default they are kept. */
+  readonly overwrite?: boolean
 }
 
 export interface FindOptions {
@@ -177,7 +184,10 @@ export interface Table<
   Field extends IndexFields,
   Unique extends IndexFields = Field
 > extends TableReader<Key, Output, Field, Unique> {
-  /** Creates the row, or replaces its value and its expiry time. */
+  /**
+   * Creates the row, or replaces its value and its expiry time. The parts of the value that come unchanged from a read of
+   * the row are neither stripped nor transformed again.
+   */
   put(key: Key, value: Input, options?: PutOptions): Promise<void>
   /** Works like `put`, but rejects with `exists` if a row with this key exists. */
   insert(key: Key, value: Input, options?: PutOptions): Promise<void>
@@ -187,7 +197,7 @@ export interface Table<
    * transaction runs its writes one at a time.
    *
    * The schema validates the whole value, but transforms only the parts that `change` has changed. A part that equals
-   * the stored part is not transformed again. If you want it to be transformed, use `put`.
+   * the stored part is not transformed again. If you want it to be transformed, use `put` with `fresh`.
    */
   update(key: Key, change: (value: Output) => Input): Promise<Output | undefined>
   /** Deletes the row. Returns false if there was no such row. */
@@ -207,6 +217,12 @@ export interface Table<
    * page, so an error can leave a part of the rows deleted.
    */
   clear(range?: KeyRange<Key>): Promise<number>
+  /**
+   * Copies the rows of a table of any database or snapshot as they are stored, with their expiry times, and returns the
+   * number of copied rows. Migrations and indexes apply, but the schema does not check or transform the rows. Outside a
+   * transaction it copies page by page, so an error can leave a part of the rows copied.
+   */
+  copyFrom(source: Pick<TableReader<Key, unknown, never>, "getMany">, options?: CopyOptions<Key>): Promise<number>
 }
 
 /** Reads, writes and watches the rows of a collection outside a transaction. */

@@ -4,22 +4,24 @@
  */
 import { type KeyPart, rowsOf } from "@reefkv/format"
 import { type CollectionErrorDetails, errorIn } from "../common/errors.ts"
-import { validatedNow } from "../schemas/validated.ts"
 import { PackedRows } from "./PackedRows.ts"
+import { putValue } from "./putValue.ts"
+import type { ReadAccess } from "./ReadAccess.ts"
 import { packedKey } from "./rowKeys.ts"
 import type { AnyCollection } from "./shapes.ts"
 
 /** The rows are one transaction, which is in memory until it commits. */
 const manyBytesMax = 64 * 2 ** 20
 
-/** Returns a promise only if the schema is asynchronous. A wrong key is reported before a wrong value. */
+/** Returns a promise only if `putValue` does. A wrong key is reported before a wrong value. */
 export const encodeRows = (
+  access: ReadAccess | undefined,
   definition: AnyCollection,
   call: string,
   pairs: ReadonlyArray<unknown>,
   encode: (value: unknown, details: CollectionErrorDetails) => Uint8Array
 ): PackedRows | Promise<PackedRows> => {
-  const { name: collection, schema } = definition
+  const { name: collection } = definition
   const prefix = rowsOf(collection)
   const rows = new PackedRows(pairs.length)
   let bytes = 0
@@ -42,7 +44,9 @@ export const encodeRows = (
       if (wrongValue !== undefined) continue
       const details = { collection, key }
       try {
-        const adding = validatedNow(schema, pair[1], details, (output) => add(index, packed, output, details))
+        const adding = putValue(access, definition, packed, pair[1], details, (output) =>
+          add(index, packed, output, details)
+        )
         if (adding !== undefined) checking.push(adding)
       } catch (error) {
         wrongValue = { error }

@@ -3,7 +3,7 @@
 import { type Row, rowsOf, shown, unpackKey } from "@reefkv/format"
 import { errorIn } from "../common/errors.ts"
 import { Turns } from "../common/Turns.ts"
-import { readValue } from "./readValue.ts"
+import { handedOut, type ReadScope } from "./handedOut.ts"
 import type { AnyCollection } from "./shapes.ts"
 import type { FindOptions, List } from "./Table.ts"
 
@@ -12,6 +12,7 @@ export type Listed = readonly [key: Uint8Array, row: Row, place?: Uint8Array]
 
 /** `read` gets the most rows that are needed, and returns them in pages. */
 export const listOf = <Key, Value>(
+  access: ReadScope,
   definition: AnyCollection,
   { limit }: FindOptions,
   read: (limit: number | undefined) => AsyncIterable<ReadonlyArray<Listed>>
@@ -50,7 +51,7 @@ export const listOf = <Key, Value>(
     async *[Symbol.asyncIterator]() {
       for await (const page of pages()) {
         for (const listed of page) {
-          const value = readValue(definition, listed[1], listed[0])
+          const value = handedOut(access, definition, listed[1], listed[0])
           yield entryOf(listed, value instanceof Promise ? await value : value)
         }
       }
@@ -60,7 +61,7 @@ export const listOf = <Key, Value>(
       const all: Array<[Key, Value]> = []
       for await (const page of pages()) {
         for (const listed of page) {
-          const value = readValue(definition, listed[1], listed[0])
+          const value = handedOut(access, definition, listed[1], listed[0])
           all.push(entryOf(listed, value instanceof Promise ? await value : value))
         }
       }

@@ -7,15 +7,19 @@ import { afterDeletes, CollectionError, type CollectionErrorDetails, errorIn } f
 import { onOwnExpiry } from "../common/expiries.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { hasExpired, readPage } from "../common/storedRows.ts"
-import { updatedKeepingUnknowns } from "../schemas/keepingUnknowns.ts"
 import { isUnchecked } from "../schemas/parts.ts"
-import { encoded, inTime, validatedNow } from "../schemas/validated.ts"
+import { isFresh } from "../schemas/passedOn.ts"
+import { updatedKeepingUnknowns } from "../schemas/rewritten.ts"
+import { encoded, inTime } from "../schemas/validated.ts"
 import type { Collection } from "./Collection.ts"
+import { copyRows } from "./copyRows.ts"
 import { encodeRows } from "./encodeRows.ts"
+import { updatedValue } from "./handedOut.ts"
 import type { IndexFields } from "./indexEntries.ts"
 import { inWrittenForm } from "./inWrittenForm.ts"
 import { makeTableReader } from "./makeTableReader.ts"
 import { PackedRows } from "./PackedRows.ts"
+import { putValue } from "./putValue.ts"
 import type { ReadAccess } from "./ReadAccess.ts"
 import { valueToStore } from "./readValue.ts"
 import { checkIterable, keyIn, packedKey, rangeOf } from "./rowKeys.ts"
@@ -65,9 +69,15 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       })
     return inTime(transaction, checking)
   }
-  const encodeInput = (key: Key, value: unknown): Uint8Array | Promise<Uint8Array> => {
+  const readsFor = (options: PutOptions | undefined) => (isFresh(collection, options) ? undefined : access)
+  const encodeInput = (
+    key: Key,
+    packed: Uint8Array,
+    value: unknown,
+    options: PutOptions | undefined
+  ): Uint8Array | Promise<Uint8Array> => {
     const details = { collection, key }
-    return validatedNow(schema, value, details, (output) => encode(output, details), wait)
+    return putValue(readsFor(options), definition, packed, value, details, (output) => encode(output, details), wait)
   }
 
   // These functions and `putOne` do not await. A suspended function takes over 500 bytes, and a burst has one for each waiting call.
@@ -131,7 +141,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     try {
       const ttlMs = ttlOf(collection, options)
       const packed = packedKey(rows, definition, key)
-      const encoding = withSchema(() => encodeInput(key, value))
+      const encoding = withSchema(() => encodeInput(key, packed, value, options))
       if (!(encoding instanceof Promise)) return write(packed, putting(mode, packed, ttlMs, encoding))
       const checking = encoding.then((encoded) => putting(mode, packed, ttlMs, encoded))
       return writeChecked(packed, checking)
@@ -143,7 +153,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     const call = `${mode}Many`
     const ttlMs = ttlOf(collection, options)
     const pairs = listed(collection, call, given, "[key, value]")
-    const encoding = withSchema(() => encodeRows(definition, call, pairs, encode))
+    const encoding = withSchema(() => encodeRows(readsFor(options), definition, call, pairs, encode))
     const puttingAll =
       (writes: PackedRows): Body<void> =>
       async (txn, shape) => {
@@ -160,6 +170,8 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     const keys = pairs.map((pair) => packedKey(rows, definition, (pair as [Key, unknown])[0]))
     return writeChecked(() => keys, wait(encoding, pairs.length).then(puttingAll))
   }
+  const inRange = <A>({ end, start }: Range, work: Start<A>): Promise<A> =>
+    access.inOrder(collection, { start: start.subarray(rows.length), end: end.subarray(rows.length) }, work)
   const clear = async (turn: Turn, all: Range): Promise<number> => {
     const size = new PageSize(clearedRowsMax)
     let count = 0
@@ -205,7 +217,8 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
           expiresMs: previous.expiresMs,
           version: shape.version
         })
-        return next as O
+        const newest = { encoded: row.encoded, version: definition.migrations.length }
+        return updatedValue(access, definition, newest, packed, next) as O
       })
     },
     delete: async (...args: ReadonlyArray<unknown>) => {
@@ -234,9 +247,14 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
         if (value === undefined) throw errorIn(collection, `clear: ${bound} is undefined`)
       }
       const range = rangeOf(definition, keys)
-      const claim = { start: range.start.subarray(rows.length), end: range.end.subarray(rows.length) }
-      return access.inOrder(collection, claim, (turn) => clear(turn, range))
-    }
+      return inRange(range, (turn) => clear(turn, range))
+    },
+    copyFrom: (source, options) =>
+      copyRows(
+        { definition, isOwn, inOrder: (range, copy) => inRange(range, (turn) => copy((body) => begin(turn, body))) },
+        source,
+        options
+      )
   }
 }
 
@@ -276,7 +294,7 @@ const listed = <A>(collection: string, call: string, given: Iterable<A>, what: s
 
 const ttlOf = (collection: string, options: PutOptions | undefined): number | undefined => {
   if (options === undefined) return undefined
-  checkOptions(collection, options, ["ttl"])
+  checkOptions(collection, options, ["fresh", "ttl"])
   return options.ttl === undefined ? undefined : millisOf(`${collection}: ttl`, options.ttl)
 }
 

@@ -5,10 +5,10 @@ import { decodeRow, type KeyPart, rowsOf, unpackKey } from "@reefkv/format"
 import { hasExpired, holding, rowIn, scanRows } from "../common/storedRows.ts"
 import { rowsPerTurn } from "../common/Turns.ts"
 import type { Collection } from "./Collection.ts"
+import { handedOut } from "./handedOut.ts"
 import type { IndexFields } from "./indexEntries.ts"
 import { type Listed, listOf } from "./listOf.ts"
-import { pagesInView, type ReadAccess, readInView } from "./ReadAccess.ts"
-import { readValue } from "./readValue.ts"
+import { type CopySource, copySource, pagesInView, type ReadAccess, readInView } from "./ReadAccess.ts"
 import { checkIterable, keyIn, rangeOf, rowKey } from "./rowKeys.ts"
 import { type Search, searchIndex, searchOf, uniqueSearchOf } from "./searchIndex.ts"
 import type { FindOptions, IndexListOptions, TableReader } from "./Table.ts"
@@ -18,7 +18,7 @@ type Key = ReadonlyArray<KeyPart>
 export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
   access: ReadAccess,
   definition: Collection<K, I, O, F>
-): TableReader<K, O, F> => {
+): TableReader<K, O, F> & { readonly [copySource]: () => CopySource } => {
   const { name } = definition
   const rows = rowsOf(name)
   const { calls, getNow, reader, shapes } = access
@@ -29,7 +29,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
     })
   type Pages = (view: KvSnapshot, limit: number | undefined) => AsyncIterable<ReadonlyArray<Listed>>
   const listed = (options: FindOptions, pages: Pages) =>
-    listOf<K, O>(definition, options, (limit) =>
+    listOf<K, O>(access, definition, options, (limit) =>
       pagesInView(access, async (view) => {
         await shapes.check(definition)
         return pages(view, limit)
@@ -39,7 +39,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
     readInView(access, async (view) => {
       await (checking ?? shapes.check(definition))
       const row = await rowIn(key, await view.get(key), view)
-      return row && (readValue(definition, row, key) as O)
+      return row && (handedOut(access, definition, row, key) as O)
     })
   const list: TableReader<K, O, F>["list"] = (options = {}, ...surplus: ReadonlyArray<unknown>) => {
     checkSurplus("list", 1, surplus)
@@ -51,6 +51,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
     listed(options, (view, limit) => holding(view, searchIndex(shapes, view, search, limit)))
 
   return {
+    [copySource]: () => ({ access, definition }),
     get: async (...args: ReadonlyArray<unknown>) => {
       const packed = rowKey(rows, definition, keyIn(args))
       if (calls?.hasEarlier === true) return getInView(packed)
@@ -65,7 +66,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
       if (bytes === undefined) return undefined
       const row = decodeRow(bytes)
       if (row.expiresMs !== Number.POSITIVE_INFINITY && (await hasExpired(packed, row, reader()))) return undefined
-      return readValue(definition, row, packed) as O
+      return handedOut(access, definition, row, packed) as O
     },
     getMany: async (keys, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("getMany", 1, surplus)
@@ -78,7 +79,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
           if (at > 0) await nextTurn()
           const reading = packed.slice(at, at + rowsPerTurn).map(async (key, i) => {
             const row = await rowIn(key, found[at + i], snapshot)
-            return row && (readValue(definition, row, key) as O)
+            return row && (handedOut(access, definition, row, key) as O)
           })
           values.push(...(await Promise.all(reading)))
         }
@@ -99,7 +100,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
           if (first === undefined) continue
           const [key, row] = first
           const parts: Key = unpackKey(key, definition.keyTypes, rows.length)
-          return [parts as K, (await readValue(definition, row, key)) as O] as const
+          return [parts as K, (await handedOut(access, definition, row, key)) as O] as const
         }
         return undefined
       })

@@ -5,8 +5,8 @@ import { checkOptions } from "@reefkv/client/internal"
 import { decodeRow, join, type KeyPart, keyBytesMax, packKey, rowsOf, tuplesWith, unpackKey } from "@reefkv/format"
 import { CollectionError, tooLong } from "../common/errors.ts"
 import type { Collection } from "./Collection.ts"
+import { handedOut } from "./handedOut.ts"
 import type { IndexFields } from "./indexEntries.ts"
-import { readValue } from "./readValue.ts"
 import { checkedKey } from "./rowKeys.ts"
 import type { Shapes } from "./shapes.ts"
 import type { RowChange, RowWatch, WatchOptions } from "./Table.ts"
@@ -35,7 +35,12 @@ export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends Inde
   ): Promise<RowChange<K, O>> => {
     const key = unpackKey(packed.subarray(rows.length), keyTypes) as unknown as K
     if (value === undefined) return { type: "delete", key, value, revision }
-    return { type: "put", key, value: (await readValue(definition, decodeRow(value), packed)) as O, revision }
+    return {
+      type: "put",
+      key,
+      value: (await handedOut({ shapes }, definition, decodeRow(value), packed)) as O,
+      revision
+    }
   }
   const iterate = (): AsyncIterator<RowChange<K, O>> => {
     const iterator = changes[Symbol.asyncIterator]()

@@ -82,11 +82,13 @@ export const errorIn = (where: string, problem: string, reason: KvErrorReason = 
   new KvError({ reason, message: terminalLine(`${where}: ${problem}`) })
 
 /** The error of a `clear` whose earlier steps have deleted rows. */
-export const afterDeletes = (error: unknown, count: number): unknown => {
-  if (count === 0) return error
-  const deleted = `${count} rows were deleted before that; call clear again for the others`
-  if (error instanceof ClientError) return partlyWritten(error, deleted)
-  if (error instanceof CollectionError) error.message += `; ${deleted}`
+export const afterDeletes = (error: unknown, count: number): unknown =>
+  count === 0 ? error : afterPart(error, `${count} rows were deleted before that; call clear again for the others`)
+
+/** Adds to an error what its call has committed before. */
+export const afterPart = (error: unknown, done: string): unknown => {
+  if (error instanceof ClientError) return partlyWritten(error, done)
+  if (error instanceof CollectionError) error.message += `; ${done}`
   return error
 }
 

@@ -15,7 +15,8 @@ import { Held, type Holder, retryMsMax, type Taken } from "./Held.ts"
 import type { Isolation } from "./Isolation.ts"
 import { runAsJob } from "./jobContext.ts"
 import { without } from "./QueueRows.ts"
-import { messageValue, type Queue, type QueueTransaction } from "./queue.ts"
+import { type Queue, type QueueTransaction, readMessage } from "./queue.ts"
+import { handling } from "./sentValue.ts"
 import { overlapMs } from "./Taker.ts"
 
 export interface Job<Value> {
@@ -169,15 +170,18 @@ export class Attempt<Output> {
     if (timeoutMs !== undefined) void this.limitTime(timeoutMs, ended)
     let outcome: Outcome = { type: "done" }
     try {
+      const { origin, value } = await readMessage(queue, message)
       const job: Job<Output> = {
         id: messageId(key, message),
-        value: await messageValue(queue, message),
+        value,
         attempt: attemptsOf(message) + 1,
         ...(occurrence && { occurrence: { name: occurrence.name, at: new Date(occurrence.atMs) } }),
         signal: this.aborting.signal,
         done: (tx) => (this.refusal === undefined ? this.held.done(tx) : Promise.reject(this.refusal))
       }
-      await (timeoutMs === undefined ? handle(job) : runAsJob(this.timedOut.signal, () => handle(job)))
+      await handling(origin, () =>
+        timeoutMs === undefined ? handle(job) : runAsJob(this.timedOut.signal, () => handle(job))
+      )
     } catch (error) {
       outcome = { type: "failed", error }
     }

@@ -14,9 +14,11 @@ import { type Collection, collection, unchecked } from "../collections/Collectio
 import type { Shapes } from "../collections/shapes.ts"
 import type { Table } from "../collections/Table.ts"
 import { CollectionError, errorIn, KvError, tooLong } from "../common/errors.ts"
+import { isAtRisk, type Origin, stamp } from "../schemas/origins.ts"
 import { type Migrations, upgraded } from "../schemas/upgraded.ts"
 import { encoded, inTime, validated } from "../schemas/validated.ts"
 import { messageForm } from "./messageForm.ts"
+import { sentValue } from "./sentValue.ts"
 
 export type Messages = Collection<QueueKey, Message, Message, never>
 
@@ -84,32 +86,43 @@ const nameBytesMax = 512
 export const storedValue = async (
   { shapes, write }: { readonly shapes: Shapes; readonly write: Transact },
   queue: Queue<unknown, unknown>,
-  given: unknown
+  given: unknown,
+  isFresh = false
 ): Promise<Pick<Message, "value" | "version">> => {
   const details = { collection: queue.name }
   const copy = (output: unknown) => decodeValue(encoded(output, details, messageLimits))
-  const value = await validated(queue.schema, given, details, copy, (checking) => inTime(write, checking))
+  const check = isFresh ? validated : sentValue
+  const value = await check(queue.schema, given, details, copy, (checking) => inTime(write, checking))
   const form = await messageForm(shapes, queue, value)
   // An older form is a new value, which can be larger.
   return form.value === value ? form : { ...form, value: copy(form.value) }
 }
 
 /** What a consumer gets: a copy, with migrations and defaults. */
-export const messageValue = async <Output>(
+export const readMessage = async <Output>(
   queue: Queue<unknown, Output>,
   message: Pick<Message, "value" | "version">
-): Promise<Output> =>
-  upgraded(queue, copyOf(message.value), message.version ?? 0, () => ({ collection: queue.name })) as Output
+): Promise<{ readonly value: Output; readonly origin?: Origin }> => {
+  const read = () => upgraded(queue, copyOf(message.value), message.version ?? 0, () => ({ collection: queue.name }))
+  const value = (await read()) as Output
+  if (!isAtRisk(queue.schema, value)) return { value }
+  const origin = { schema: queue.schema, value: read }
+  stamp(value, origin)
+  return { value, origin }
+}
 
 /** The same for lists, which must also show a value that cannot be migrated. It is returned as it was sent. */
 export const listedValue = <Output>(
   queue: Queue<unknown, Output>,
   message: Pick<Message, "value" | "version">
 ): Promise<Output> =>
-  messageValue(queue, message).catch((reason: unknown) => {
-    if (reason instanceof CollectionError) return message.value as Output
-    throw reason
-  })
+  readMessage(queue, message).then(
+    ({ value }) => value,
+    (reason: unknown) => {
+      if (reason instanceof CollectionError) return message.value as Output
+      throw reason
+    }
+  )
 
 /** Checks the id of a message or the name of a schedule. Both become a part of keys. */
 export const checkName = (queue: string, what: string, name: unknown): void => {

@@ -5,6 +5,7 @@ import { generatedId, type Message, msOf, queueKeys, type Serial, shown, stateOf
 import type { Shapes } from "../collections/shapes.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
+import { isFresh } from "../schemas/passedOn.ts"
 import { QueueRows, type Stored, serialIn } from "./QueueRows.ts"
 import { checkName, type Queue, storedValue, type Transact } from "./queue.ts"
 
@@ -20,6 +21,8 @@ export interface SendOptions {
   readonly id?: string
   /** How long the `id` stays blocked after the message is done. */
   readonly keepId?: Duration
+  /** Treats all of the value as new input, even the parts that equal those of the message that the caller handles. */
+  readonly fresh?: boolean
 }
 
 /** Sends messages. In a transaction, a message is sent only if the transaction commits. */
@@ -62,7 +65,7 @@ export const makeWriter = <Input, Output>(
     const { atMs, delayMs, fields } = checked(queue.name, options)
     const { id } = fields
     const number = nextNumber()
-    const storing = storedValue({ shapes, write }, queue, value)
+    const storing = storedValue({ shapes, write }, queue, value, isFresh(queue.name, options))
     // The call reports the rejection when it has its turn.
     storing.catch(() => {})
     const send = (message: Message) =>
@@ -109,7 +112,7 @@ const findById = async (rows: QueueRows, id: string): Promise<Stored | undefined
 }
 
 const checked = (name: string, options: SendOptions) => {
-  checkOptions(name, options, ["at", "delay", "id", "keepId"])
+  checkOptions(name, options, ["at", "delay", "fresh", "id", "keepId"])
   const { at, delay, id, keepId } = options
   if (at !== undefined && delay !== undefined) throw errorIn(name, "a message has at or delay, not both")
   // `instanceof` would refuse the dates of a test runner's sandbox.

@@ -6,7 +6,12 @@ import { isFields } from "./withDefaults.ts"
 export type Outline = () => ReadonlyArray<Option>
 
 /** A value fits one of the options of its outline. Intersections are options too: their fields add up in the same way. */
-export type Option =
+export type Option = Kind & {
+  /** A transform makes the stored value from this input, and may change it again in a second run. */
+  readonly isMade?: boolean
+}
+
+type Kind =
   | ObjectOption
   | { readonly type: "array"; readonly first: ReadonlyArray<Outline>; readonly rest: Outline }
   | { readonly type: "map" | "set"; readonly rest: Outline }
@@ -75,6 +80,8 @@ export const elementIn = (outline: Outline, type: "array" | "map" | "set", index
 }
 
 export const isOpen = (outline: Outline): boolean => outline().some(({ type }) => type === "any")
+
+export const isMade = (outline: Outline): boolean => outline().some((option) => option.isMade === true)
 
 /** Whether only a wider schema allows the value: it is a new member of an enum or of a union, or null. */
 export const isForeign = (outline: Outline, value: unknown): boolean => {

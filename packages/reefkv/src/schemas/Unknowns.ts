@@ -1,36 +1,26 @@
 /**
  * The parts of a stored value that another version of the program has written, and that this schema does not know: further fields, and
- * values such as a new member of an enum. An update keeps them from the schema, which would remove or refuse them, and puts them back into
+ * values such as a new member of an enum. A write keeps them from the schema, which would remove or refuse them, and puts them back into
  * its output. A field is left out for that, and a value is replaced by a sample that the schema takes.
  */
 
-import { copyOf } from "@reefkv/format"
+import { copyOf, shown } from "@reefkv/format"
 import { contentOf, isEqual } from "./compare.ts"
-import { elementIn, fieldIn, isForeign, isOpen, type Outline, sampleOf, variantsOf } from "./Outline.ts"
-import { pairElements } from "./pairElements.ts"
-import { haveOtherIds, sameElements } from "./sameElements.ts"
+import {
+  type Container,
+  elementOf,
+  hasParts,
+  isContainer,
+  knownVariantsOf,
+  marksOf,
+  objectsIn,
+  partsOf,
+  withElements
+} from "./leaves.ts"
+import { haveOtherIds, idOf, matchElements, matchOutputs } from "./matchElements.ts"
+import { fieldIn, isForeign, isMade, isOpen, type Outline, sampleOf } from "./Outline.ts"
+import type { Path } from "./validated.ts"
 import { type Fields, isFields } from "./withDefaults.ts"
-
-/** Undefined if the outline says nothing about the fields of the value. */
-const knownVariantsOf = (outline: Outline, value: unknown) => {
-  if (!isFields(value) || isOpen(outline)) return undefined
-  const variants = variantsOf(outline, value)
-  return variants.length === 0 ? undefined : variants
-}
-
-type Container = Array<unknown> | Set<unknown> | Map<unknown, unknown>
-
-const isContainer = (value: unknown): value is Container =>
-  Array.isArray(value) || value instanceof Map || value instanceof Set
-
-const elementOf = (outline: Outline, value: Container, index: number): Outline =>
-  elementIn(outline, Array.isArray(value) ? "array" : value instanceof Map ? "map" : "set", index)
-
-/** A container like `value` with other elements. */
-const withElements = (value: Container, elements: Array<unknown>): Container => {
-  if (value instanceof Map) return new Map(Array.from(value.keys(), (key, i) => [key, elements[i]]))
-  return value instanceof Set ? new Set(elements) : elements
-}
 
 /** The value without the fields that the outline lacks, also those that the schema would pass on. */
 export const knownPartOf = (outline: Outline, value: unknown): unknown => {
@@ -63,14 +53,56 @@ interface Split {
 
 const asItIs = (input: unknown): Split => ({ input, restore: (output) => output })
 
+/** One call of `split`. */
+export interface Splitting {
+  /** Chooses the samples. Without it, unknown values stay in the input. */
+  readonly attempt: number | undefined
+  /** An object also gets the unknown fields that the program has left out. */
+  readonly inherits: boolean
+  /** The outline does not show where the schema transforms. */
+  readonly isOpaque: boolean
+  readonly onKept: (path: Path) => void
+  readonly onDoubt: (path: Path, problem: string) => void
+}
+
+/** A part of the given value, with the stored part that it was made from. */
+interface Place {
+  readonly outline: Outline
+  readonly given: unknown
+  readonly stored: unknown
+  readonly path: Path
+  /** The path of the object, this one or one around it, that may be a new one instead. */
+  readonly doubt: Path | undefined
+  /** A key identifies the part: it is the row, or an entry of a record or a map. */
+  readonly hasKey: boolean
+  /** A transform gets an object around the part. */
+  readonly isMade: boolean
+}
+
+interface Walk extends Splitting {
+  /** How often each unknown field with each content was kept, and a place where it was not stored before. */
+  readonly kept: Map<string, { count: number; readonly stored: number; gained?: Path }>
+}
+
+const idName = /^_?(id|ID|uuid)$|[a-z](Id|ID)$|_id$/
+
+/** An object whose text or reference has changed may stand for something else, such as another owner. */
+const mayBeReplaced = (given: Fields, stored: Fields): boolean =>
+  (idOf(given) === undefined || idOf(stored) === undefined) &&
+  Object.entries(given).some(
+    ([name, part]) =>
+      (typeof part === "string" || idName.test(name)) && stored[name] !== undefined && !isEqual(part, stored[name])
+  )
+
 export class Unknowns {
-  /** The contents of the unknown fields, by their names. */
-  readonly fields = new Map<string, Set<string>>()
+  /** How often each content of an unknown field is stored, by the name of the field. */
+  readonly fields = new Map<string, Map<string, number>>()
+  private objects: Map<string, unknown> | undefined
   private readonly values = new Set<string>()
   /** The stored object of each object in the copy that the program changes. */
   private readonly originals = new Map<unknown, unknown>()
-  private readonly outline: Outline
-  private readonly stored: unknown
+  readonly outline: Outline
+  readonly stored: unknown
 
   constructor(outline: Outline, stored: unknown) {
     this.outline = outline
@@ -90,9 +122,8 @@ export class Unknowns {
   copy(): unknown {
     const copy = copyOf(this.stored)
     const note = (part: unknown, original: unknown): void => {
-      if (!isFields(part) && !isContainer(part)) return
+      if (!hasParts(part)) return
       this.originals.set(part, original)
-      const partsOf = (one: unknown) => (isContainer(one) ? [...one.values()] : Object.values(one as Fields))
       const originals = partsOf(original)
       for (const [i, one] of partsOf(part).entries()) note(one, originals[i])
     }
@@ -100,9 +131,33 @@ export class Unknowns {
     return copy
   }
 
-  /** Splits a value that the program has made from the stored one. `attempt` chooses the samples; without it, values stay in the input. */
-  split(given: unknown, attempt: number | undefined): Split {
-    return this.splitPart(this.outline, given, this.stored, attempt, 0)
+  /** Splits a value that the program has made from the stored one. */
+  split(given: unknown, splitting: Splitting): Split {
+    const { outline, stored } = this
+    const walk: Walk = { ...splitting, kept: new Map() }
+    const split = this.splitPart(walk, {
+      outline,
+      given,
+      stored,
+      path: [],
+      doubt: undefined,
+      hasKey: true,
+      isMade: walk.isOpaque
+    })
+    for (const { count, gained, stored } of walk.kept.values()) {
+      if (gained === undefined || count <= stored) continue
+      walk.onDoubt(
+        gained,
+        "is unknown to the schema, and may be new input or copied from another object of the row. Give this object only the fields that the schema knows"
+      )
+    }
+    return split
+  }
+
+  /** The stored object that equals this one, at any place in the row. */
+  private equalOf(given: unknown): unknown {
+    this.objects ??= new Map(Array.from(objectsIn(this.stored), (one) => [contentOf(one), one]))
+    return this.objects.get(contentOf(given))
   }
 
   private collect(outline: Outline, value: unknown): void {
@@ -117,50 +172,81 @@ export class Unknowns {
       for (const [name, part] of Object.entries(value as Fields)) {
         const field = fieldIn(variants, name)
         if (field !== undefined) this.collect(field, part)
-        else this.fields.set(name, (this.fields.get(name) ?? new Set<string>()).add(contentOf(part)))
+        else {
+          const [counts, content] = [this.fields.get(name) ?? new Map<string, number>(), contentOf(part)]
+          this.fields.set(name, counts.set(content, (counts.get(content) ?? 0) + 1))
+        }
       }
     }
   }
 
-  /** `atPlace` is what was stored where `given` is. */
-  private splitPart(
-    outline: Outline,
-    given: unknown,
-    atPlace: unknown,
-    attempt: number | undefined,
-    depth: number
-  ): Split {
-    if (depth > depthMax || isOpen(outline)) return asItIs(given)
-    const stored = this.originals.get(given) ?? atPlace
-    if (isForeign(outline, given)) {
-      if (attempt === undefined || !isEqual(given, stored)) return asItIs(given)
-      return { input: sampleOf(outline, attempt), restore: () => stored }
+  private splitPart(walk: Walk, at: Place): Split {
+    const { given, outline, path } = at
+    if (path.length > depthMax || isOpen(outline)) return asItIs(given)
+    const original = this.originals.get(given)
+    const place = {
+      ...at,
+      isMade: at.isMade || isMade(outline),
+      ...(original !== undefined && { stored: original, doubt: undefined, hasKey: true })
     }
-    const next = (inner: Outline, part: unknown, storedPart: unknown) =>
-      this.splitPart(inner, part, storedPart, attempt, depth + 1)
-    if (isContainer(given)) return this.splitElements(outline, given, stored, next)
+    if (isForeign(outline, given)) {
+      if (walk.attempt === undefined || !isEqual(given, place.stored)) return asItIs(given)
+      walk.onKept(path)
+      return { input: sampleOf(outline, walk.attempt), restore: () => place.stored }
+    }
+    if (isContainer(given)) return this.splitElements(walk, place, given)
+    return isFields(given) ? this.splitFields(walk, place, given) : asItIs(given)
+  }
+
+  private splitFields(walk: Walk, place: Place, given: Fields): Split {
+    const { hasKey, outline, path, stored } = place
     const variants = knownVariantsOf(outline, given)
     if (variants === undefined) return asItIs(given)
 
     // After a change to another variant of a union, the further fields of the old one have no meaning.
     const storedVariants = knownVariantsOf(outline, stored) ?? []
-    const isSameVariant = storedVariants.some((one) => variants.includes(one))
-    const before = (isFields(stored) ? stored : {}) as Fields
+    const isOtherVariant = storedVariants.length > 0 && !storedVariants.some((one) => variants.includes(one))
+    const isOther = path.length > 0 && !this.originals.has(given) && haveOtherIds(given, stored)
+    const before = isFields(stored) && !isOther ? stored : {}
+    const doubt = place.doubt ?? (!hasKey && mayBeReplaced(given, before) ? path : undefined)
     const isUnknown = (name: string) => this.fields.has(name) && fieldIn(variants, name) === undefined
-    // The row itself is identified by its key.
-    const isSameObject = isSameVariant && (depth === 0 || !haveOtherIds(given, stored))
-    const kept = new Map(isSameObject ? Object.entries(before).filter(([name]) => isUnknown(name)) : [])
+    const isSameVariant = storedVariants.length > 0 && !isOtherVariant
+    const inherited = new Set(walk.inherits && isSameVariant ? Object.keys(before).filter(isUnknown) : [])
     const isLoose = variants.some((variant) => variant.isLoose === true)
+    const kept = new Map<string, unknown>()
     const parts = new Map<string, Split>()
-    for (const [name, part] of Object.entries(given as Fields)) {
+    for (const [name, part] of Object.entries(given)) {
       const field = fieldIn(variants, name)
-      if (field !== undefined) parts.set(name, next(field, part, before[name]))
+      if (field !== undefined) {
+        const hasKey = !variants.some(({ fields }) => fields.has(name))
+        const inner = { outline: field, given: part, stored: before[name], path: [...path, name], doubt, hasKey }
+        parts.set(name, this.splitPart(walk, { ...place, ...inner }))
+        continue
+      }
       // Leaving a field out can be ignorance, but setting it to undefined cannot.
-      else if (part === undefined && isUnknown(name)) kept.delete(name)
-      // A spread has brought it along. A value that was never stored is input like any other, so no update gets past the schema.
-      else if (!isLoose && this.fields.get(name)?.has(contentOf(part)) === true) {
-        if (isSameVariant || stored === undefined) kept.set(name, part)
-      } else parts.set(name, asItIs(part))
+      const isRemoved = part === undefined && isUnknown(name)
+      // A value that was never stored is input like any other, so no write gets past the schema.
+      const isCarried = !isLoose && this.fields.get(name)?.has(contentOf(part)) === true
+      if (isRemoved || isCarried || isLoose) inherited.delete(name)
+      if (!isRemoved && !isCarried) parts.set(name, asItIs(part))
+      else if (!isRemoved && !isOtherVariant) kept.set(name, copyOf(part))
+    }
+    for (const name of inherited) {
+      kept.set(name, before[name])
+      if (doubt === undefined) continue
+      walk.onDoubt(
+        doubt,
+        `may be a new object, or a stored one that has the unknown field ${shown(name)}. To change the stored object, spread it or keep its id. To replace it, remove it in an earlier update, or set that field to undefined`
+      )
+    }
+    for (const [name, part] of kept) {
+      walk.onKept([...path, name])
+      const content = contentOf(part)
+      const key = `${name}\0${content}`
+      const use = walk.kept.get(key) ?? { count: 0, stored: this.fields.get(name)?.get(content) ?? 0 }
+      walk.kept.set(key, use)
+      use.count += 1
+      if (!isEqual(part, before[name]) && this.equalOf(given) === undefined) use.gained = [...path, name]
     }
     return {
       input: Object.fromEntries(Array.from(parts, ([name, { input }]) => [name, input])),
@@ -179,55 +265,63 @@ export class Unknowns {
     }
   }
 
-  private splitElements(
-    outline: Outline,
-    given: Container,
-    stored: unknown,
-    next: (outline: Outline, part: unknown, storedPart: unknown) => Split
-  ): Split {
-    const origins = this.originsOf(outline, given, stored)
-    const parts = Array.from(given.values(), (one, i) => next(elementOf(outline, given, i), one, origins[i]))
+  private splitElements(walk: Walk, place: Place, given: Container): Split {
+    const { outline, stored } = place
+    const [elements, before] = [partsOf(given), isContainer(stored) ? partsOf(stored) : []]
+    const keys = given instanceof Map ? [...given.keys()] : undefined
+    const tupleLength = Math.max(0, ...outline().map((one) => (one.type === "array" ? one.first.length : 0)))
+    const matches =
+      keys !== undefined
+        ? []
+        : matchElements(elements, before, {
+            originalOf: (one) => this.originals.get(one),
+            marksOf: (one, i) => marksOf(elementOf(outline, given, i), one),
+            knownOf: (one, i) => knownPartOf(elementOf(outline, given, i), one)
+          })
+    let hasKept = false
+    const onKept = (path: Path): void => {
+      hasKept = true
+      walk.onKept(path)
+    }
+    const inner = { ...walk, onKept }
+    const parts = elements.map((one, i) => {
+      const path = [...place.path, keys === undefined ? i : keys[i]]
+      const at = { ...place, outline: elementOf(outline, given, i), given: one, path, hasKey: true }
+      if (keys !== undefined) {
+        return this.splitPart(inner, { ...at, stored: stored instanceof Map ? stored.get(keys[i]) : undefined })
+      }
+      const match = matches[i]
+      if (match?.isCertain === true) return this.splitPart(inner, { ...at, stored: before[match.place] })
+      // A position in a tuple is like the name of a field.
+      if (i < tupleLength) return this.splitPart(inner, { ...at, stored: before[i], hasKey: false })
+      return this.splitPart(inner, { ...at, stored: match && before[match.place], doubt: place.doubt ?? path })
+    })
     const inputs = parts.map(({ input }) => input)
     return {
       input: withElements(given, inputs),
       restore: (output) => {
-        if (!isContainer(output)) return output
+        if (!hasKept || !isContainer(output)) return output
         const outputs = [...output.values()]
         if (given instanceof Set && new Set(inputs).size < inputs.length) {
           // A sample has equalled a real element, so the schema has seen one for both.
           const distinct = [...new Set(inputs)]
           return new Set(parts.map(({ input, restore }) => restore(outputs[distinct.indexOf(input)])))
         }
-        // The schema may have sorted or filtered them.
-        const isInPlace = outputs.length === inputs.length
-        const equal = outputs.map((one, i) => (isEqual(one, inputs[i]) ? i : undefined))
-        const places = pairElements(outputs, inputs, equal)
-        const taken = new Set(places)
-        return withElements(
-          output,
-          outputs.map((one, i) => {
-            const place = places[i] ?? (isInPlace && !taken.has(i) ? i : undefined)
-            return place === undefined ? one : parts[place]?.restore(one)
-          })
-        )
+        if (!place.isMade)
+          return withElements(
+            output,
+            outputs.map((one, i) => parts[i]?.restore(one))
+          )
+        const restored = matchOutputs(outputs, inputs).map((match, i) => {
+          if (match?.isCertain === true) return parts[match.place]?.restore(outputs[i])
+          walk.onDoubt(
+            [...place.path, i],
+            "cannot be told from the other elements after the schema's transform, so their unknown fields could be mixed up. Give the elements an id that the transform keeps"
+          )
+          return outputs[i]
+        })
+        return withElements(output, restored)
       }
     }
-  }
-
-  /** For each element the stored one that it is made of, if any. */
-  private originsOf(outline: Outline, given: Container, stored: unknown): Array<unknown> {
-    if (given instanceof Map)
-      return Array.from(given.keys(), (key) => (stored instanceof Map ? stored.get(key) : undefined))
-    if (!isContainer(stored)) return []
-    const [elements, before] = [[...given.values()], [...stored.values()]]
-    const placeOf = new Map(before.map((one, place) => [one, place]))
-    const certain = elements.map((one) => (this.originals.has(one) ? placeOf.get(this.originals.get(one)) : undefined))
-    // Elements can differ in their unknown fields alone.
-    const whole = Map.groupBy([...before.keys()].reverse(), (place) => contentOf(before[place]))
-    const known = (all: Array<unknown>) => all.map((one, i) => knownPartOf(elementOf(outline, given, i), one))
-    const equal = elements.map((one, i) => certain[i] ?? whole.get(contentOf(one))?.pop())
-    return sameElements(known(elements), known(before), equal).map((place) =>
-      place === undefined ? undefined : before[place]
-    )
   }
 }

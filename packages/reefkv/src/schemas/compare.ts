@@ -1,6 +1,6 @@
 /** Compares values by their content. */
 
-import { encodeExactly } from "@reefkv/format"
+import { copyOf, encodeExactly } from "@reefkv/format"
 
 // An import of `node:util` makes Node load its streams and threads too, which slows the start.
 export const isEqual: (a: unknown, b: unknown) => boolean = process.getBuiltinModule("node:util").isDeepStrictEqual
@@ -12,6 +12,12 @@ export const orElse = <A>(encode: () => A, otherwise: A): A => {
   } catch {
     return otherwise
   }
+}
+
+/** A copy, unless it would differ from the value, as for an instance of a class. */
+export const ownCopyOf = (value: unknown): unknown => {
+  const copy = orElse(() => copyOf(value), value)
+  return isEqual(copy, value) ? copy : value
 }
 
 /** A text for maps that values with the same encoding share. It is empty if the value cannot be stored. */

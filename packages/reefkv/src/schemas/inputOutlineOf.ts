@@ -54,6 +54,12 @@ const simple = (kind: unknown): ReadonlyArray<Option> => {
   return found === undefined ? anything() : [{ type: "primitive", samples: found }]
 }
 
+/** Marks the options of the nodes that transform their input. */
+const marking =
+  (transforms: (node: Node) => boolean, read: Reader): Reader =>
+  (node) =>
+    transforms(node) ? read(node).map((option) => ({ ...option, isMade: true })) : read(node)
+
 /** Builds the options of one library's nodes. */
 const builder = (read: Reader) => {
   const of = (node: unknown): Outline => lazily(read, node)
@@ -65,6 +71,7 @@ const builder = (read: Reader) => {
     }
   ]
   return {
+    of,
     object,
     /** For a schema that was declared to take any further field. Its program knows those, and may leave one out on purpose. */
     openObject: (fields: Iterable<readonly [unknown, unknown]>): Array<Option> =>
@@ -136,7 +143,16 @@ const readZod: Reader = (node) => {
     }
   }
 }
-const zod = builder(readZod)
+const zodTransforms = (node: Node): boolean => {
+  const def = nodeAt(node, "_zod", "def")
+  if (def !== undefined) {
+    const overwrites = listOf(def["checks"]).some((check) => nodeAt(check, "_zod", "def")?.["check"] === "overwrite")
+    return overwrites || def["type"] === "pipe" || def["type"] === "transform"
+  }
+  const effect = nodeAt(node, "_def", "effect")
+  return effect === undefined ? nodeAt(node, "_def", "out") !== undefined : effect["type"] !== "refinement"
+}
+const zod = builder(marking(zodTransforms, readZod))
 
 /** Source: valibot.dev/api, the properties of each schema. A pipe has those of its first schema. */
 const readValibot: Reader = (node) => {
@@ -179,7 +195,16 @@ const readValibot: Reader = (node) => {
       return node["wrapped"] === undefined ? simple(kind) : valibot.or(node["wrapped"])
   }
 }
-const valibot = builder(readValibot)
+/** These actions leave their own output as it is. */
+const settledActions = new Set<unknown>(["brand", "flavor", "readonly", "trim", "to_lower_case", "to_upper_case"])
+const valibotTransforms = (node: Node): boolean =>
+  (node["type"] === "lazy" && (node["getter"] as () => unknown).length > 0) ||
+  listOf(node["pipe"]).some((step, i) =>
+    step["kind"] === "schema"
+      ? i > 0 || valibotTransforms(step)
+      : step["kind"] === "transformation" && !settledActions.has(step["type"])
+  )
+const valibot = builder(marking(valibotTransforms, readValibot))
 
 /** Source: `@ark/schema`, the `kind` and `inner` of its nodes. */
 const readArktype: Reader = (node) => {
@@ -207,7 +232,7 @@ const readArktype: Reader = (node) => {
     structure["undeclared"] === undefined
   )
 }
-const arktype = builder(readArktype)
+const arktype = builder(marking((node) => node["kind"] === "morph", readArktype))
 
 /** Source: Effect's `SchemaAST`. The second names are those of Effect 3. */
 const readEffect: Reader = (node) => {
@@ -241,16 +266,16 @@ const readEffect: Reader = (node) => {
       return simple(String(node["_tag"]).replace("Keyword", "").toLowerCase())
   }
 }
-const effect = builder(readEffect)
+const effect = builder(marking((node) => (node["encoding"] ?? node["transformation"]) !== undefined, readEffect))
 
 /** Undefined if the library is another one. */
 export const inputOutlineOf = (schema: Schema): Outline | undefined => {
   const node = schema as unknown as Node
   const { vendor } = schema["~standard"]
-  if (vendor === "zod" && (node["_zod"] ?? node["_def"]) !== undefined) return lazily(readZod, node)
-  if (vendor === "valibot" && node["kind"] === "schema") return lazily(readValibot, node)
-  if (vendor === "arktype" && node["internal"] !== undefined) return lazily(readArktype, node["internal"])
-  return vendor === "effect" && node["ast"] !== undefined ? lazily(readEffect, node["ast"]) : undefined
+  if (vendor === "zod" && (node["_zod"] ?? node["_def"]) !== undefined) return zod.of(node)
+  if (vendor === "valibot" && node["kind"] === "schema") return valibot.of(node)
+  if (vendor === "arktype" && node["internal"] !== undefined) return arktype.of(node["internal"])
+  return vendor === "effect" && node["ast"] !== undefined ? effect.of(node["ast"]) : undefined
 }
 
 /** For other libraries: the schema knows the fields of its output. */

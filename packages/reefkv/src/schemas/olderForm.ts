@@ -3,8 +3,10 @@
 import { copyOf, shownPath } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
 import { isEqual } from "./compare.ts"
+import { haveOtherIds, matchElements } from "./matchElements.ts"
 import { migrated, olderNameOf, upgraded, type Versioned } from "./upgraded.ts"
-import { isFields, withDefaults } from "./withDefaults.ts"
+import { inDoubt, type Path } from "./validated.ts"
+import { isFields, withAbsent, withDefaults } from "./withDefaults.ts"
 
 /**
  * `value` is storable and of the newest version; it is not changed. Throws CollectionError if a read would give another value.
@@ -26,12 +28,20 @@ export const olderForm = async (
   const older = down(value)
   checkUnchanged(definition, value, older, version, details)
   if (before !== undefined) {
+    const doubts: Array<Path> = []
     try {
-      const merged = withChanges(before, down(await read(before)), older)
-      if (differenceOf(wanted, await read(merged)) === undefined) return merged
+      const merged = withChanges(before, down(await read(before)), older, [], doubts)
+      if (doubts.length === 0 && differenceOf(wanted, await read(merged)) === undefined) return merged
     } catch (error) {
       // The migrations need not take the value from before, nor a mixture. The new value is checked by itself below.
       if (!(error instanceof CollectionError)) throw error
+    }
+    if (doubts[0] !== undefined) {
+      throw inDoubt(
+        doubts[0],
+        "may be a new element, or a stored one with values that the migration leaves out. Keep the element's id, let up pass these values on, or remove the stored element in an earlier update",
+        details
+      )
     }
   }
   const path = differenceOf(wanted, await read(older))
@@ -57,15 +67,25 @@ const checkUnchanged = (
   }
 }
 
-/** `stored` with the changes that lead from `base` to `next`. */
-const withChanges = (stored: unknown, base: unknown, next: unknown): unknown => {
+/** `stored` with the changes that lead from `base` to `next`. `doubts` gets the elements whose origin matters and is not certain. */
+const withChanges = (stored: unknown, base: unknown, next: unknown, path: Path, doubts: Array<Path>): unknown => {
   if (isEqual(base, next)) return stored
+  if (isEqual(base, stored) || (path.length > 0 && haveOtherIds(base, next))) return next
   if (Array.isArray(stored) && Array.isArray(base) && Array.isArray(next) && stored.length === base.length) {
-    return next.map((element, i) => (isEqual(base[i], element) && i < stored.length ? stored[i] : element))
+    return matchElements(next, base).map((match, i) => {
+      if (match === undefined) return next[i]
+      const merged = withChanges(stored[match.place], base[match.place], next[i], [...path, i], doubts)
+      // A default that a read has added is no loss.
+      if (!match.isCertain && !isEqual(withAbsent(copyOf(merged), next[i]), next[i])) doubts.push([...path, i])
+      return match.isCertain ? merged : next[i]
+    })
   }
   if (!isFields(stored) || !isFields(base) || !isFields(next)) return next
   const names = new Set([...Object.keys(stored), ...Object.keys(next)])
-  const fields = Array.from(names, (name) => [name, withChanges(stored[name], base[name], next[name])] as const)
+  const fields = Array.from(
+    names,
+    (name) => [name, withChanges(stored[name], base[name], next[name], [...path, name], doubts)] as const
+  )
   return Object.fromEntries(fields.filter(([name, part]) => part !== undefined || Object.hasOwn(next, name)))
 }
 

@@ -30,7 +30,7 @@ export const validated = async <Output, A>(
   wait?: Wait
 ): Promise<A> => validatedNow(schema, value, details, use, wait)
 
-type Wait = <A>(checking: Promise<A>) => Promise<A>
+export type Wait = <A>(checking: Promise<A>) => Promise<A>
 
 /** Works like `validated`, but returns a promise only if the schema is asynchronous. Otherwise it throws its errors. */
 export const validatedNow = <Output, A>(
@@ -79,6 +79,15 @@ export const inTime = <A>(transaction: (body: () => Promise<A>) => Promise<A>, c
   // The transaction may begin later, and reports the rejection then.
   checking.catch(() => {})
   return transaction(() => checking)
+}
+
+export type Path = ReadonlyArray<unknown>
+
+/** The refusal of a write whose meaning is in doubt. `problem` continues a sentence that begins with the path. */
+export const inDoubt = (path: Path, problem: string, details: CollectionErrorDetails): CollectionError => {
+  const field = shownPath(path)
+  const more = field === "" ? details : { ...details, field }
+  return new CollectionError("invalid-value", `${field || "the value"} ${problem}`, more)
 }
 
 export const pathOf = ({ path = [] }: StandardSchemaV1.Issue): Array<PropertyKey> =>

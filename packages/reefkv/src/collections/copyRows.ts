@@ -1,0 +1,180 @@
+/** Copies rows as they are stored, with their expiry. No schema runs, so nothing is stripped or transformed again. */
+import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import { checkOptions } from "@reefkv/client/internal"
+import { decodeValue, join, type KeyPart, msOf, type Range, type Row, rowsOf, shown, unpackKey } from "@reefkv/format"
+import { mapKey } from "@reefkv/wire"
+import { afterPart, errorIn } from "../common/errors.ts"
+import { onOwnExpiry } from "../common/expiries.ts"
+import { PageSize } from "../common/PageSize.ts"
+import { hasExpired, readPage, rowIn } from "../common/storedRows.ts"
+import { olderForm } from "../schemas/olderForm.ts"
+import { migrated, newerVersion, oldestVersionOf } from "../schemas/upgraded.ts"
+import { encoded } from "../schemas/validated.ts"
+import { PackedRows } from "./PackedRows.ts"
+import { type CopySource, copySource } from "./ReadAccess.ts"
+import { packedKey, rangeOf } from "./rowKeys.ts"
+import type { AnyCollection, Shape } from "./shapes.ts"
+import type { CopyOptions } from "./Table.ts"
+import { checkUniqueAcrossVersions, hasSeveralForms } from "./uniqueAcrossVersions.ts"
+import { writeMany } from "./writeMany.ts"
+import { findRow, writeRow } from "./writeRow.ts"
+
+type Write = <A>(body: (txn: KvTransaction, shape: Shape) => Promise<A>) => Promise<A>
+
+interface Destination {
+  readonly definition: AnyCollection
+  /** Each page has a transaction of its own. */
+  readonly isOwn: boolean
+  /** Calls `copy` after the earlier writes of the range. */
+  readonly inOrder: (range: Range, copy: (write: Write) => Promise<number>) => Promise<number>
+}
+
+interface Copied {
+  readonly key: ReadonlyArray<KeyPart>
+  readonly packed: Uint8Array
+  readonly row: Row
+}
+
+/** The most rows of one step. `PageSize` also bounds their bytes. */
+const copiedRowsMax = 512
+
+export const copyRows = async (
+  to: Destination,
+  table: unknown,
+  options: CopyOptions<ReadonlyArray<KeyPart>> = {}
+): Promise<number> => {
+  const { definition } = to
+  const source = checkedSource(definition, table, options)
+  const [range, sourceRange] = [rangeOf(definition, options), rangeOf(source.definition, options)]
+  // The view of a transaction waits for the earlier calls, so it must be requested before this call takes its place.
+  const viewing = source.access.view?.()
+  let count = 0
+  const copy = async (write: Write): Promise<number> => {
+    const view = (await viewing) ?? source.access.reader()
+    const hold = view.hold?.()
+    try {
+      await source.access.shapes.check(source.definition)
+      for await (const page of pagesOf(view, sourceRange, source.definition, definition)) {
+        count += await write((txn, shape) =>
+          copyPage(txn, shape, to, source.definition, page, options.overwrite === true)
+        )
+      }
+      return count
+    } catch (error) {
+      throw to.isOwn && count > 0
+        ? afterPart(error, `${count} rows were copied before that; call copyFrom again for the others`)
+        : error
+    } finally {
+      hold?.release()
+    }
+  }
+  try {
+    return await to.inOrder(range, copy)
+  } finally {
+    const view = await viewing
+    view?.release?.()
+  }
+}
+
+const checkedSource = (
+  { keyTypes, name }: AnyCollection,
+  table: unknown,
+  options: CopyOptions<ReadonlyArray<KeyPart>>
+): CopySource => {
+  const source = (table as { readonly [copySource]?: () => CopySource } | undefined)?.[copySource]?.()
+  if (source === undefined) throw errorIn(name, "copyFrom needs the table to copy from, such as before.in(orders)")
+  checkOptions(name, options, ["from", "overwrite", "prefix", "to"])
+  const { overwrite = false, ...bounds } = options
+  if (typeof overwrite !== "boolean")
+    throw errorIn(name, `copyFrom: overwrite must be true or false, this is ${shown(overwrite)}`)
+  for (const [bound, value] of Object.entries(bounds)) {
+    // A variable that was never set must not copy everything.
+    if (value === undefined) throw errorIn(name, `copyFrom: ${bound} is undefined`)
+  }
+  const [own, others] = [keyTypes.join(", "), source.definition.keyTypes.join(", ")]
+  if (own !== others)
+    throw errorIn(
+      name,
+      `copyFrom: the source has keys of [${others}], and this collection of [${own}]. List its rows, and put them with their new keys`
+    )
+  return source
+}
+
+const pagesOf = async function* (
+  view: KvSnapshot,
+  all: Range,
+  from: AnyCollection,
+  to: AnyCollection
+): AsyncGenerator<ReadonlyArray<Copied>> {
+  const size = new PageSize(copiedRowsMax)
+  const [keyStart, prefix] = [rowsOf(from.name).length, rowsOf(to.name)]
+  for (let range: Range | undefined = all; range !== undefined; ) {
+    const { rest, rows } = await readPage(view, range, size)
+    const page: Array<Copied> = []
+    for (const [stored, row] of rows) {
+      if (await hasExpired(stored, row, view)) continue
+      const key = unpackKey(stored, from.keyTypes, keyStart)
+      page.push({ key, packed: packedKey(prefix, to, key), row })
+    }
+    if (page.length > 0) yield page
+    range = rest
+  }
+}
+
+const copyPage = async (
+  txn: KvTransaction,
+  shape: Shape,
+  { definition, isOwn }: Destination,
+  from: AnyCollection,
+  page: ReadonlyArray<Copied>,
+  overwrites: boolean
+): Promise<number> => {
+  const prefix = rowsOf(definition.name)
+  const found = overwrites ? [] : await txn.getMany(page.map(({ packed }) => join(prefix, packed)))
+  const copies = new Map<string, Copied>()
+  for (const [i, one] of page.entries()) {
+    const stored = join(prefix, one.packed)
+    if ((await rowIn(stored, found[i], txn)) !== undefined) continue
+    if (one.row.expiresMs <= msOf(await txn.timestamp())) continue
+    copies.set(mapKey(one.packed), { ...one, row: await inVersion(shape.version, from, definition, one) })
+  }
+  const inForm = async (version: number) => {
+    const rows = []
+    for (const one of copies.values())
+      rows.push({ packed: one.packed, encoded: (await inVersion(version, definition, definition, one)).encoded })
+    return rows
+  }
+  if (hasSeveralForms(definition, shape))
+    await checkUniqueAcrossVersions(txn, definition, shape, await inForm(definition.migrations.length))
+  const writes = PackedRows.from(await inForm(shape.version))
+  await writeMany(txn, shape.target, writes, { isOwn, readsRows: true }, async (store, { packed }) => {
+    const { row } = copies.get(mapKey(packed)) as Copied
+    if (Number.isFinite(row.expiresMs)) onOwnExpiry(store, join(prefix, packed), row.expiresMs)
+    await writeRow(store, shape.target, packed, await findRow(store, definition.name, packed), row)
+  })
+  return copies.size
+}
+
+/** The row in the form that `to` has after `version` migrations. */
+const inVersion = async (
+  version: number,
+  from: AnyCollection,
+  to: AnyCollection,
+  { key, row }: Copied
+): Promise<Row> => {
+  const details = { collection: to.name, key }
+  const isSame = from.name === to.name
+  // Two definitions of one collection share their first migrations. Two collections agree only in their newest forms.
+  const reading = isSame && row.version <= to.migrations.length ? to : from
+  const writing = isSame ? reading : to
+  const newest = reading.migrations.length
+  if (row.version > newest || version < oldestVersionOf(writing.migrations))
+    throw newerVersion(row.version, to.migrations.length, details)
+  const isUp = isSame && row.version <= version
+  const needsDown = !isUp && version < writing.migrations.length
+  const reached = isUp ? version : newest
+  if (reached === row.version && !needsDown) return { ...row, version }
+  const value = migrated(reading.migrations, decodeValue(row.encoded), row.version, reached, () => details)
+  const written = needsDown ? await olderForm(writing, value, version, details) : value
+  return { ...row, version, encoded: encoded(written, details, to.limits) }
+}

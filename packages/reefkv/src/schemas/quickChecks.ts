@@ -1,0 +1,71 @@
+/** What every read and every put asks about its schema. The answers are prepared once for each outline. */
+
+import { marksOf } from "./leaves.ts"
+import { isOpen, type Option, type Outline, variantsOf } from "./Outline.ts"
+import { type Fields, isFields } from "./withDefaults.ts"
+
+/** "containers": a transform gets a whole object or array, so it can also move elements. */
+export type Transforms = "none" | "values" | "containers"
+
+const innerOutlinesOf = (option: Option): Array<Outline> => [
+  ...(option.type === "object" ? option.fields.values() : option.type === "array" ? option.first : []),
+  ...("rest" in option && option.rest !== undefined ? [option.rest] : [])
+]
+
+/** A lazy schema that makes a new one at each level has no end. Above this number of outlines, the worst is assumed. */
+const outlinesMax = 2_000
+
+const transforms = new WeakMap<Outline, Transforms>()
+
+export const transformsOf = (outline: Outline): Transforms => {
+  let found = transforms.get(outline)
+  if (found !== undefined) return found
+  found = "none"
+  const all = new Set([outline])
+  for (const one of all) {
+    for (const option of one()) {
+      for (const inner of innerOutlinesOf(option)) all.add(inner)
+      if (option.isMade !== true || found === "containers") continue
+      found = option.type === "primitive" || option.type === "literal" ? "values" : "containers"
+    }
+    if (all.size > outlinesMax) found = "containers"
+    if (found === "containers") break
+  }
+  transforms.set(outline, found)
+  return found
+}
+
+type Check = (value: unknown) => boolean
+
+const checks = new WeakMap<Outline, Check>()
+
+/** Tells whether a stored value has parts that the schema does not know. For the usual values it allocates nothing. */
+export const unknownsCheckOf = (outline: Outline): Check => {
+  let check = checks.get(outline)
+  if (check === undefined) {
+    check = isOpen(outline) ? () => false : checkOf(outline)
+    checks.set(outline, check)
+  }
+  return check
+}
+
+const checkOf = (outline: Outline): Check => {
+  const options = outline()
+  const types = options.flatMap((one) => (one.type === "primitive" ? [typeof one.samples[0]] : []))
+  const literals = new Set(options.flatMap((one) => (one.type === "literal" ? [one.value] : [])))
+  const objects = options.filter((one) => one.type === "object")
+  const [array, otherArray] = options.filter((one) => one.type === "array")
+  const elements = otherArray === undefined && array?.first.length === 0 ? array.rest : undefined
+  return (value) => {
+    if (types.includes(typeof value) || literals.has(value)) return false
+    if (elements !== undefined && Array.isArray(value)) return value.some(unknownsCheckOf(elements))
+    const variants = !isFields(value) ? undefined : objects.length > 1 ? variantsOf(outline, value) : objects
+    const object = variants?.length === 1 ? variants[0] : undefined
+    if (object === undefined) return marksOf(outline, value).length > 0
+    for (const name in value as Fields) {
+      const field = object.fields.get(name) ?? object.rest
+      if (field === undefined || unknownsCheckOf(field)((value as Fields)[name])) return true
+    }
+    return false
+  }
+}

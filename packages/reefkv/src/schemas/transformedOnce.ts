@@ -1,0 +1,77 @@
+/**
+ * Runs a schema on a changed row. The program gets the schema's output and writes its input, mostly as
+ * `{ ...row, stock: 2 }`. The schema would transform the parts that it has left alone a second time: 500 cents would become 50,000.
+ * So these parts keep what is stored, and only the changed ones get the schema's output.
+ *
+ * A schema can also compute one field from others, and such a field must follow them. It is distinguished from a transformed one by running
+ * the schema on the stored value: a computed field stays as it is.
+ */
+
+import { copyOf, shownPath } from "@reefkv/format"
+import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
+import { orElse } from "./compare.ts"
+import { Merge, partOf, unknown } from "./Merge.ts"
+import { mayTransform, type Schema } from "./parts.ts"
+import { awaited, type Steps } from "./steps.ts"
+import { inDoubt, type Path, pathOf, validatedNow } from "./validated.ts"
+import { tried } from "./withDefaults.ts"
+
+export interface Rewritten {
+  readonly value: unknown
+  /** The path of a part that has kept its stored value against the schema. Undefined: `value` is the schema's output. */
+  readonly kept: Path | undefined
+}
+
+/** `mayReorder`: a transform of the schema can move the elements of an array. */
+export function* transformedOnce(
+  schema: Schema,
+  stored: unknown,
+  returned: unknown,
+  mayReorder: boolean,
+  details: CollectionErrorDetails
+): Steps<Rewritten> {
+  // A transform may change its input in place.
+  const given = mayTransform(schema) ? orElse(() => copyOf(returned), returned) : returned
+  const output = yield* awaited(validatedNow(schema, returned, details, (value) => value))
+  const plain = { value: output, kept: undefined }
+  if (!mayTransform(schema)) return plain
+  if (new Merge({ stored, again: unknown, given, output, second: output }, mayReorder).kept === undefined) return plain
+
+  const again = yield* outputForStored(schema, stored, given)
+  const second = yield* awaited(
+    tried(
+      schema,
+      orElse(() => copyOf(given), given)
+    )
+  )
+  const sides = { stored, again, given, output, second: second?.issues === undefined ? second?.value : output }
+  const { copied, kept, unclear, value } = new Merge(sides, mayReorder)
+  if (kept === undefined) return plain
+  if (copied !== undefined) {
+    throw inDoubt(
+      copied,
+      "may be new input, or a copy of a stored object whose values the schema has transformed before. For a copy, give the schema's input for these values. For new input, put the input of the whole row with { fresh: true }",
+      details
+    )
+  }
+  if (unclear === undefined) return { value, kept }
+  const problem = `the schema would compute ${shownPath(unclear) || "the value"} from parts that it has transformed before. Return its input for these parts too`
+  throw new CollectionError("invalid-value", problem, details)
+}
+
+/** Where a transform has changed the type, the stored value is no input. These parts are taken from `given`. */
+function* outputForStored(schema: Schema, stored: unknown, given: unknown): Steps<unknown> {
+  let result = yield* awaited(tried(schema, copyOf(stored)))
+  if (result?.issues !== undefined) {
+    const input = copyOf(stored)
+    for (const path of result.issues.map(pathOf)) {
+      const name = path.at(-1)
+      const parent = path.slice(0, -1).reduce(partOf, input)
+      if (name !== undefined && typeof parent === "object" && parent !== null) {
+        Reflect.set(parent, name, path.reduce(partOf, given))
+      }
+    }
+    result = yield* awaited(tried(schema, input))
+  }
+  return result === undefined || result.issues !== undefined ? unknown : result.value
+}

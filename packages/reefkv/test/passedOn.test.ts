@@ -1,0 +1,172 @@
+/** What a program reads and writes again stays as it was stored, and new input still gets the schema's output. */
+import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { deepStrictEqual } from "node:assert"
+import { type } from "arktype"
+import { Schema as S, SchemaGetter } from "effect"
+import * as v from "valibot"
+import { z } from "zod"
+import { z as z3 } from "zod/v3"
+import { collection, type Database, open, queue, unchecked } from "../src/index.ts"
+
+let db: Database
+beforeEach(async () => {
+  db = await open()
+})
+afterEach(() => db.close())
+
+const toCents = (euros) => euros * 100
+const itemsOf = (value, name = "items") => collection(name, { key: [Number], value })
+const raw = itemsOf(unchecked())
+const ofZod = (lib, object, transform = toCents) =>
+  object({ name: lib.string(), price: lib.number().transform(transform), stock: lib.number() })
+const ofValibot = (object) =>
+  object({ name: v.string(), price: v.pipe(v.number(), v.transform(toCents)), stock: v.number() })
+const ofArktype = (undeclared) =>
+  type({ "+": undeclared, name: "string", price: type("number").pipe(toCents), stock: "number" })
+const ofEffect = (parseOptions) => {
+  const price = S.Number.pipe(S.decode({ decode: SchemaGetter.transform(toCents), encode: SchemaGetter.passthrough() }))
+  return S.toStandardSchemaV1(S.Struct({ name: S.String, price, stock: S.Number }), { parseOptions })
+}
+const item = ofZod(z, z.object)
+const libraries = Object.entries({
+  zod: item,
+  "strict zod": ofZod(z, z.strictObject),
+  "asynchronous zod": ofZod(z, z.object, async (euros) => toCents(euros)),
+  "zod 3": ofZod(z3, z3.object),
+  valibot: ofValibot(v.object),
+  "strict valibot": ofValibot(v.strictObject),
+  arktype: ofArktype("delete"),
+  "strict arktype": ofArktype("reject"),
+  Effect: ofEffect({}),
+  "strict Effect": ofEffect({ onExcessProperty: "error" }),
+  "another library": { "~standard": { ...item["~standard"], vendor: "other" } }
+})
+const tea = { name: "tea", price: 500, stock: 0, plan: "paid" }
+const more = (row) => ({ ...row, stock: row.stock + 1 })
+
+describe.each(libraries)("%s", (name, schema) => {
+  const items = itemsOf(schema)
+
+  test("each way to read and write a row keeps its unknown and transformed values", async () => {
+    const ways = [
+      async (table) => table.put([1], more(await table.get(1))),
+      async (table) => table.put([1], more(structuredClone((await table.getMany([[1]]))[0]))),
+      async (table) => table.put([1], Object.assign(await table.get(1), { stock: 1 })),
+      async (table) => table.put([1], more(await table.update([1], (row) => row))),
+      async (table) => table.putMany((await table.list().toArray()).map(([key, row]) => [key, more(row)]))
+    ]
+    let stored = tea
+    for (const way of ways) {
+      for (const write of [() => way(db.in(items)), () => db.transaction((tx) => way(tx.in(items)))]) {
+        stored = { ...tea, price: stored.price + 1 }
+        await db.in(raw).put([1], stored)
+        await write()
+        deepStrictEqual(await db.in(items).get(1), more(stored))
+      }
+    }
+  })
+
+  test("new input is stripped and transformed, also if it equals the stored row", async () => {
+    const fresh = { name: "tea", price: 50_000, stock: 0 }
+    await db.in(raw).put([1], tea)
+    await db.in(items).put([1], { name: "tea", price: 500, stock: 0 })
+    expect(await db.in(items).get(1)).toEqual(fresh)
+    const putting = db.in(items).put([1], tea)
+    await (name.startsWith("strict") ? expect(putting).rejects.toThrow("plan") : putting)
+    expect(await db.in(items).get(1)).toEqual(fresh)
+    await db.in(items).put([1], fresh, { fresh: true })
+    expect((await db.in(raw).get(1)).price).toBe(5_000_000)
+  })
+
+  test("a job passes its message on", async () => {
+    const [first, second] = [queue("first", { value: schema }), queue("second", { value: schema })]
+    await db.in(queue("first", { value: unchecked() })).send(tea)
+    const { promise, reject, resolve } = Promise.withResolvers()
+    db.in(first).consume(({ value }) => db.in(second).send(more(value)).catch(reject))
+    db.in(second).consume(({ value }) => resolve(value))
+    expect(await promise).toEqual(more(tea))
+  })
+})
+
+const items = itemsOf(item)
+
+test("without a transform, unknown fields and members of an enum stay at any depth", async () => {
+  const table = db.in(
+    itemsOf(z.strictObject({ stock: z.number(), all: z.array(z.strictObject({ state: z.enum(["new"]) })) }))
+  )
+  for (const all of [[{ state: "new", admin: true }], [{ state: "lost" }]]) {
+    await db.in(raw).put([1], { stock: 0, all })
+    await table.put([1], more(structuredClone(await table.get(1))))
+    expect(await db.in(raw).get(1)).toEqual({ stock: 1, all })
+  }
+})
+
+test("a value that the row has lost since the read is refused", async () => {
+  await db.in(raw).put([1], tea)
+  const row = await db.in(items).get(1)
+  await db.in(raw).put([1], { ...tea, plan: "free" })
+  await expect(db.in(items).put([1], more(row))).rejects.toThrow("the row has changed since")
+  expect(await db.in(raw).get(1)).toEqual({ ...tea, plan: "free" })
+})
+
+test("a row moves to another key, and a value that only resembles it is refused", async () => {
+  await db.in(raw).put([1], tea)
+  const row = await db.in(items).get(1)
+  await db.in(items).insert([2], row)
+  await db.transaction(async (tx) => tx.in(items).put([3], { ...(await tx.in(items).get(1)) }))
+  await expect(db.in(items).put([4], more(row))).rejects.toThrow("another key")
+  await db.in(items).put([5], { name: "pot", price: 500, stock: 3, plan: "paid" })
+  expect(await db.in(raw).getMany([[2], [3], [4], [5]])).toEqual([
+    tea,
+    tea,
+    undefined,
+    { name: "pot", price: 50_000, stock: 3 }
+  ])
+})
+
+test("objects of another collection stay under their own schema, and are input for another one", async () => {
+  const [carts, orders] = ["carts", "orders"].map((name) => db.in(itemsOf(z.object({ lines: z.array(item) }), name)))
+  await db.in(itemsOf(unchecked(), "carts")).put([1], { lines: [tea] })
+  const { lines } = await carts.get(1)
+  await orders.putMany([
+    [[1], { lines }],
+    [[2], { lines: [] }]
+  ])
+  await orders.update([2], (order) => ({ lines: [...order.lines, ...lines] }))
+  expect(await orders.getMany([[1], [2]])).toEqual([{ lines: [tea] }, { lines: [tea] }])
+  await db.in(itemsOf(z.object({ name: z.string() }))).put([1], lines[0])
+  expect(await db.in(raw).get(1)).toEqual({ name: "tea" })
+})
+
+test("an element that moves to another array is not transformed again", async () => {
+  const table = db.in(itemsOf(z.object({ open: z.array(item), done: z.array(item) })))
+  await db.in(raw).put([1], { open: [tea], done: [] })
+  expect(await table.update([1], (row) => ({ open: [], done: row.open.map(more) }))).toEqual({
+    open: [],
+    done: [more(tea)]
+  })
+  const add = (one) => table.update([1], (row) => ({ ...row, done: [...row.done, one] }))
+  await expect(add({ name: "tea", price: 500, stock: 7 })).rejects.toMatchObject({ field: "done.1" })
+  expect((await add({ name: "pot", price: 500, stock: 7 })).done[1].price).toBe(50_000)
+})
+
+test("rows beyond the memory of reads are compared with the stored ones", async () => {
+  const rows = Array.from({ length: 100 }, (_, n) => [[n], { ...tea, name: "x".repeat(100_000), price: n + 1 }])
+  await db.in(raw).putMany(rows)
+  const changed = (all) => all.map(([key, row]) => [key, { ...row, name: "" }])
+  await db.in(items).putMany(changed(await db.in(items).list().toArray()))
+  expect(await db.in(raw).list().toArray()).toEqual(changed(rows))
+})
+
+test("what a migration leaves out follows an element that moves", async () => {
+  const migrations = [{ up: (all) => all.map(({ note: _, ...rest }) => rest), down: (all) => all }]
+  const table = db.in(collection("items", { key: [Number], value: unchecked(), migrations }))
+  const stored = [
+    { id: 1, stock: 0, note: "a" },
+    { name: "b", stock: 0, note: "b" }
+  ]
+  await db.in(raw).put([1], stored)
+  await table.update([1], ([first, second]) => [second, more(first)])
+  await expect(table.update([1], (all) => all.map(more))).rejects.toMatchObject({ field: "0" })
+  expect(await db.in(raw).get(1)).toEqual([stored[1], more(stored[0])])
+})
