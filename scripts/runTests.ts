@@ -39,7 +39,8 @@ export const runTests = async (
     [...(hasOwnNetwork === true ? inOwnNetwork : []), process.execPath, "test", ...flags, ...args],
     {
       cwd: root,
-      env: { ...process.env, ...env },
+      // A process that a test starts without `env` gets these variables, not those that seed.ts sets.
+      env: { ...process.env, ...env, AWS_EC2_METADATA_DISABLED: "true" },
       stdout: "inherit",
       stderr: "inherit"
     }

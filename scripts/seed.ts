@@ -2,6 +2,15 @@
  * Loaded before every test (bunfig.toml). A property without a seed of its own gets this one, so that a commit passes or fails
  * whenever it is tested. `bun run hunt` sets a new one.
  */
+import { devNull } from "node:os"
 import fc from "fast-check"
 
 fc.configureGlobal({ seed: Number(process.env["REEFKV_SEED"] ?? 20261226) })
+
+// Without credentials, the AWS SDK would ask the metadata service of the machine, or use the profile or role of the developer.
+for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) delete process.env[name]
+Object.assign(process.env, {
+  AWS_EC2_METADATA_DISABLED: "true",
+  AWS_CONFIG_FILE: devNull,
+  AWS_SHARED_CREDENTIALS_FILE: devNull
+})

@@ -56,6 +56,7 @@ export const startMinio = async ({ port = freePort() }: { readonly port?: number
   const restart = async (): Promise<void> => {
     const started = Bun.spawn([minioPath, "server", "--quiet", "--address", `127.0.0.1:${port}`, join(home, "data")], {
       env: {
+        AWS_EC2_METADATA_DISABLED: "true",
         HOME: home,
         PATH: process.env["PATH"],
         MINIO_ROOT_USER: s3.accessKeyId,

@@ -74,7 +74,7 @@ export const spawnProcess = ({ name, main, args, env, cwd, fileKibMax }: SpawnOp
     stdin: "ignore",
     stdout: "pipe",
     stderr: "pipe",
-    env: { ...inheritedEnv(), ...env },
+    env: { ...inheritedEnv(), ...env, AWS_EC2_METADATA_DISABLED: "true" },
     ...(cwd === undefined ? {} : { cwd })
   })
   running.add(child)
