@@ -25,7 +25,7 @@ export interface DefaultedField {
   /** The next two fields keep unique indexes unique. They apply to rows of this version. */
   readonly version: number
   readonly constants: ReadonlyArray<ConstantDefault>
-  /** A read has given a row a value that only the schema can compute. */
+  /** Only the schema can compute the value, and the existing rows have not shown that it leaves the field absent. */
   readonly isComputed: boolean
 }
 

@@ -86,6 +86,7 @@ test("a backup by ctl is restored into a directory and into a cluster, whose das
   const cluster = start("start", "--port", "0", "--stores", "1")
   const [, pd] = await cluster.waitForLine(/connect\("(.*?)"/)
   expect(await ctl("--pd", pd, "restore", folder)).toContain("restored, read again and found equal")
+  expect(await ctl("--pd", pd, "check-indexes")).toBe("0 orders: rows 61, entries 61, faults 0, repaired 0")
   await using client = await connect(pd)
   expect(await client.total(["visits"])).toBe(7n)
   expect((await client.backup(join(root, "of-cluster"))).keys).toBeGreaterThan(60)

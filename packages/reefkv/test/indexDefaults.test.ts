@@ -149,17 +149,20 @@ test.each(libraries)("a default in a unique index binds the older version: %s", 
     await expect(table.put([2], { item: "tea" })).rejects.toMatchObject({ reason: "taken" })
 })
 
-test("a row without a computed unique field is refused until its version is gone", async () => {
-  const older = define(unchecked())
-  await db.in(older).put([1], { item: "Tea" })
-  await db.indexed(define(computed, { unique: ["state"] }))
-  await expect(db.in(older).put([2], { item: "TEA" })).rejects.toMatchObject({
-    reason: "invalid-value",
-    field: "state"
-  })
-  await db.upgrade(older)
-  await db.in(older).put([2], { item: "TEA" })
-})
+test.each([true, false])(
+  "a row without a computed unique field is refused until the upgrade; old rows: %p",
+  async (hasRows) => {
+    const older = define(unchecked())
+    if (hasRows) await db.in(older).put([1], { item: "Tea" })
+    await db.indexed(define(computed, { unique: ["state"] }))
+    await expect(db.in(older).put([2], { item: "TEA" })).rejects.toMatchObject({
+      reason: "invalid-value",
+      field: "state"
+    })
+    await db.upgrade(older)
+    await db.in(older).put([2], { item: "TEA" })
+  }
+)
 
 let serial = 0
 const generators = Object.entries({
@@ -205,4 +208,12 @@ test("a search and a check store nothing", async () => {
   await db.checkIndexes(preview)
   await world.clock.pause(5_000)
   expect(await everything()).toEqual(before)
+})
+
+test("the search of an older program does not miss a row of a newer form within its lease", async () => {
+  const older = world.process().in(define(unchecked(), { index: ["mail"] }))
+  await older.put([1], { mail: "a" })
+  expect(await ids(older.by("mail", "a"))).toEqual([1])
+  await db.in(define(unchecked(), { migrations: [({ mail }) => ({ email: mail })] })).put([1], { email: "a" })
+  await expect(ids(older.by("mail", "a"))).rejects.toMatchObject({ reason: "other-shape" })
 })

@@ -140,7 +140,7 @@ test("the first write to a collection that was searched does not count as a writ
   expect([await db.in(staff).count(), await db.in(guests).count()]).toEqual([1, 0])
 })
 
-test("the filling of an index that a search has started does not count as a write through db", async () => {
+test("a search by an index that is not stored changes no shape, so it causes no further run", async () => {
   await using setup = await withUsers()
   const { clock, db } = setup
   const [staff, guests] = ["staff", "guests"].map((name) => ({
@@ -153,8 +153,7 @@ test("the filling of an index that a search has started does not count as a writ
     await tx.in(indexed).by("age", 1).toArray()
     await clock.pause(1_000)
   }
-  // The third run is the first one during which no shape changes.
-  expect(await runsWith(db, searchSlowly, () => db.in(users).put([15], user(15)))).toBe(3)
+  expect(await runsWith(db, searchSlowly, () => db.in(users).put([15], user(15)))).toBe(2)
 })
 
 test.each([

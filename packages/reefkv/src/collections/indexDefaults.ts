@@ -105,15 +105,12 @@ export const mayHaveUnlisted = (shape: StoredShape, { field, kind }: FieldDefaul
   return shape.listsGaps !== true && stored?.isLate === true && (kind !== "transformed" || stored.isComputed)
 }
 
-export const firstDefaulted = ({ constants, field, sources }: FieldDefault, version: number): DefaultedField => ({
-  field,
-  sources,
-  isListed: true,
-  isLate: false,
-  version,
-  constants,
-  isComputed: false
-})
+export const needsSchema = ({ kind }: FieldDefault): boolean => kind === "conditional" || kind === "transformed"
+
+export const firstDefaulted = (own: FieldDefault, version: number): DefaultedField => {
+  const { constants, field, sources } = own
+  return { field, sources, isListed: true, isLate: false, version, constants, isComputed: needsSchema(own) }
+}
 
 /** The shape's `defaulted` with these fields, or undefined if it has them. */
 export const defaultedWith = (
@@ -129,7 +126,13 @@ export const defaultedWith = (
     const wasFilled = shape.fresh.some(({ field, hasDefault }) => hasDefault && fieldsOf(field).includes(own.field))
     const isLate = stored !== undefined || shape.listsGaps === true || !wasFilled
     const sources = [...new Set([...(stored?.sources ?? []), ...own.sources])]
-    return { ...firstDefaulted(own, version), sources, isListed: false, isLate }
+    return {
+      ...firstDefaulted(own, version),
+      sources,
+      isListed: false,
+      isLate,
+      isComputed: stored?.isComputed === true
+    }
   })
   if (changed.length === 0) return undefined
   return [...(shape.defaulted ?? []).filter(({ field }) => !changed.some((one) => one.field === field)), ...changed]

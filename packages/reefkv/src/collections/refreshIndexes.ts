@@ -7,7 +7,7 @@ import { refuseWhileRestoring } from "../common/isRestoring.ts"
 import { pageBytesMax } from "../common/PageSize.ts"
 import { type AnyCollection, defaultsAt, demandsOf, dueIn, isFreshIn } from "./fitShape.ts"
 import { forEachRow } from "./forEachRow.ts"
-import { defaultedIn, type FieldDefault, mayHaveUnlisted } from "./indexDefaults.ts"
+import { defaultedIn, mayHaveUnlisted, needsSchema } from "./indexDefaults.ts"
 import { refreshRow } from "./refreshRow.ts"
 import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
 import { changeShape, readShape, updateShape, writtenVersionOf } from "./storedShape.ts"
@@ -16,19 +16,18 @@ import { findRow } from "./writeRow.ts"
 /** The most gaps that one transaction closes. It conflicts with each write of their rows. */
 const pageGapsMax = 32
 
-/** Returns the defaulted fields that some row has gained. */
+/** Returns the defaulted fields that some row has gained, or undefined if there is no row to learn from. */
 const refreshRows = async (
   { shapes, signal, store }: ShapeWork,
   definition: AnyCollection
-): Promise<ReadonlySet<string>> => {
-  const filled = new Set<string>()
+): Promise<ReadonlySet<string> | undefined> => {
+  let filled: Set<string> | undefined
   await forEachRow(store, definition.name, signal, async (txn, packed, row) => {
+    filled ??= new Set()
     for (const field of await refreshRow(txn, shapes, definition, packed, row)) filled.add(field)
   })
   return filled
 }
-
-const needsSchema = ({ kind }: FieldDefault): boolean => kind === "conditional" || kind === "transformed"
 
 /** Rejects with CollectionError if a migration fails, or its result does not fit an index. */
 export const refreshIndexes = async (work: ShapeWork, definition: AnyCollection): Promise<void> => {
@@ -52,7 +51,11 @@ export const refreshIndexes = async (work: ShapeWork, definition: AnyCollection)
     const defaulted = shape.defaulted?.map((one) => {
       const own = defaults.find(({ field }) => field === one.field)
       if (own === undefined) return one
-      return { ...one, isListed: true, isComputed: one.isComputed || (needsSchema(own) && filled.has(one.field)) }
+      return {
+        ...one,
+        isListed: true,
+        isComputed: one.isComputed || (needsSchema(own) && (filled?.has(one.field) ?? true))
+      }
     })
     // What another version has reached stays, or the two would refresh the rows in turns.
     const reached = stale.map(({ field, hasDefault, migrations: count }) => {

@@ -166,9 +166,11 @@ export const searchIndex = async function* (
   while (wanted > 0) {
     // Expired rows take the places of others. The more there were, the more will probably follow.
     const size = Math.min(wanted + skipped, isReady ? pageMax : sortedMax)
-    const page = await (isReady
+    const checking = isReady && range === search.range ? shapes.checkVersion(definition, index, reader) : undefined
+    const reading = isReady
       ? hitsInIndex(reader, { ...search, range }, size, index.isUnique)
-      : hitsInRows(reader, { ...search, range }, size, lowest))
+      : hitsInRows(reader, { ...search, range }, size, lowest)
+    const page = checking === undefined ? await reading : (await Promise.all([reading, checking]))[0]
     const placed = isReady ? gaps.merged(page, page.length < size) : page
     // The entry of a unique index is before its place, so a reverse search meets the row of its cursor again.
     for (const left = placed.filter(({ place }) => isIn(search.range, place)); left.length > 0; ) {

@@ -15,7 +15,8 @@
 
 import type { ByteStore, CommitLimit, Isolation, KvSnapshot } from "@reefkv/client/facade"
 import { outsideTransaction } from "@reefkv/client/internal"
-import { later } from "@reefkv/format"
+import { later, shapeKey } from "@reefkv/format"
+import { equalBytes } from "@reefkv/wire"
 import type { Clock } from "../common/Clock.ts"
 import { CollectionError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
@@ -35,6 +36,7 @@ import {
 import { type FieldDefault, mayHaveUnlisted } from "./indexDefaults.ts"
 import { type Index, nameOf } from "./indexEntries.ts"
 import {
+  decodeShape,
   indexIn,
   isDroppedIn,
   readShape,
@@ -68,6 +70,9 @@ export interface ShapeReader extends KvSnapshot {
 }
 
 export interface ReadyIndex extends Index {
+  /** The stored shape in which the index was found ready. */
+  readonly shapeBytes: Uint8Array
+  readonly shapeKey: Uint8Array
   /** The fields whose gaps a search must read too. */
   readonly defaults: ReadonlyArray<{
     readonly own: FieldDefault
@@ -181,8 +186,9 @@ export class Shapes {
     const timestamp = await reader.timestamp()
     const known = reader.readsShape === true || reader.isolation === "serializable" ? undefined : this.ready.get(need)
     if (known !== undefined && known.from <= timestamp && timestamp <= known.to) return known.index
-    const shape = await readShape(reader, definition.name)
-    if (shape === undefined) return undefined
+    const shapeBytes = await reader.get(shapeKey(definition.name))
+    if (shapeBytes === undefined) return undefined
+    const shape = decodeShape(shapeBytes)
     // The rows of a newer program may be missing from the index of an older one.
     checkFit(shape, definition)
     const name = searchedIn(shape, definition, need)
@@ -194,9 +200,27 @@ export class Shapes {
       const stored = asStored(own, need, name)
       return { own, storedField: stored.field, hasUnlisted: mayHaveUnlisted(shape, stored) }
     })
-    const index = { field: name, isUnique: shape.unique.includes(name), defaults }
+    const index = {
+      field: name,
+      isUnique: shape.unique.includes(name),
+      defaults,
+      shapeKey: shapeKey(definition.name),
+      shapeBytes
+    }
     this.ready.set(need, { index, from: timestamp, to: later(timestamp, this.leaseMs) })
     return index
+  }
+
+  /**
+   * A newer program writes rows of its form without waiting for the lease, and the index of an older program can lack them. So
+   * each search also reads the shape, at the same time as its first entries. Returns undefined if that needs no wait.
+   */
+  checkVersion(definition: AnyCollection, index: ReadyIndex, reader: KvSnapshot): Promise<void> | undefined {
+    const check = (bytes: Uint8Array | undefined): undefined => {
+      if (bytes !== undefined && !equalBytes(bytes, index.shapeBytes)) checkFit(decodeShape(bytes), definition)
+    }
+    const now = reader.getNow(index.shapeKey)
+    return now === undefined ? reader.get(index.shapeKey).then(check) : check(now.value)
   }
 
   /** A search has found gaps. Only a definition that writes the collection anyway stores its defaults in those rows. */

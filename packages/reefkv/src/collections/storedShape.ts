@@ -66,9 +66,12 @@ export type ShapeChange = { readonly [Name in keyof StoredShape]?: StoredShape[N
 /** Programs in other languages can leave these out. */
 const unchanged = { adding: [], migrations: 0, fresh: [], changes: 0 }
 
+export const decodeShape = (bytes: Uint8Array): StoredShape =>
+  withoutPathGuards({ ...unchanged, ...(decodeValue(bytes) as StoredShape) })
+
 export const readShape = async (reader: KvSnapshot, collection: string): Promise<StoredShape | undefined> => {
   const bytes = await reader.get(shapeKey(collection))
-  return bytes === undefined ? undefined : withoutPathGuards({ ...unchanged, ...(decodeValue(bytes) as StoredShape) })
+  return bytes === undefined ? undefined : decodeShape(bytes)
 }
 
 /** `shape` has all fields that are not optional. */

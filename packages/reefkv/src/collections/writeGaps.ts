@@ -65,7 +65,7 @@ export const withUniqueDefaults = (
     isChanged ||= isAdded
     const isDeclared = own === undefined && [...definition.unique, ...definition.index].flat().includes(field)
     if (isComputed || (isAdded && isDeclared)) {
-      const problem = `${field} is missing. It is in a unique index, and another version of the program reads a value for it. Write the field, or call db.upgrade if that version is gone`
+      const problem = `${field} is missing. It is in a unique index, and another version of the program can read a value for it. Write the field, or call db.upgrade if that version is gone`
       throw new CollectionError("invalid-value", problem, { ...details, field })
     }
   }
