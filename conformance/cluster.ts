@@ -18,7 +18,7 @@ const anyPort = "127.0.0.1:0"
 const spawn = (app: string, args: ReadonlyArray<string>) =>
   spawnProcess({ name: app, main: join(import.meta.dir, `../apps/${app}/src/main.ts`), args })
 
-const ctl = async (...args: ReadonlyArray<string>): Promise<string> => {
+export const ctl = async (...args: ReadonlyArray<string>): Promise<string> => {
   const { code, lines, stderr } = await spawn("ctl", args).awaitEnd()
   if (code !== 0) throw new Error(`ctl ${args.join(" ")}: ${stderr}`)
   return lines.join("\n")

@@ -51,7 +51,8 @@ export const builds = {
         "Suite.java",
         "Raw.java",
         "Transactions.java",
-        "Failover.java"
+        "Failover.java",
+        "Deaths.java"
       ]
     ]
   },
@@ -179,6 +180,19 @@ export const programs: ReadonlyArray<Program> = [
     build: "client-rust",
     apiVersion: "v2",
     run: rustRun("transactions", "--keyspace", "DEFAULT")
+  }
+]
+
+/** See deaths.ts. */
+export const dyingPrograms: ReadonlyArray<Pick<Program, "name" | "build" | "run"> & { readonly commitsOnce?: true }> = [
+  { name: "go", build: "client-go", run: (output, address) => [output, "-pd", address] },
+  { name: "java", build: "client-java", run: javaRun("Deaths") },
+  { name: "rust", build: "client-rust", run: rustRun() },
+  {
+    name: "python",
+    build: "client-py",
+    run: (output, address) => [join(output, "bin", "python"), "-B", folder("python", "deaths.py"), address],
+    commitsOnce: true
   }
 ]
 

@@ -5,6 +5,7 @@
  *
  * `bun run conformance build`: only builds the programs.
  * `bun run conformance failover`: only kills a node under the clients; see failover.ts.
+ * `bun run conformance deaths`: only reads the commits of dead clients; see deaths.ts.
  * `bun run conformance containers`: builds and runs what deploy/ has for Docker; see containers.ts.
  * `bun run conformance h2spec`: tests HTTP/2 on the ports of a scheduler and a store; see h2spec.ts.
  * `bun run conformance pd PATH`: runs stores and client under the real PD whose binary is at PATH; see pd.ts.
@@ -17,7 +18,8 @@ import { join } from "node:path"
 import { buildTestExecutable } from "../scripts/testExecutable.ts"
 import { startCluster } from "./cluster.ts"
 import { runContainers } from "./containers.ts"
-import { countsOf, totalLine } from "./counts.ts"
+import { type Counts, countsOf, totalLine } from "./counts.ts"
+import { runDeaths } from "./deaths.ts"
 import { runFailover } from "./failover.ts"
 import { readGuide } from "./guide/readGuide.ts"
 import { runH2spec } from "./h2spec.ts"
@@ -26,6 +28,7 @@ import {
   apiVersions,
   type BuildName,
   builds,
+  dyingPrograms,
   failoverPrograms,
   type Language,
   languages,
@@ -131,9 +134,11 @@ if (suite === "pd") {
   finish(passed, failed)
 }
 const known = Object.keys(languages) as ReadonlyArray<Language>
-const wanted = known.filter((language) => [undefined, "build", "failover", language].includes(suite))
+const wanted = known.filter((language) => [undefined, "build", "deaths", "failover", language].includes(suite))
 if (wanted.length === 0) {
-  console.error(`unknown suite "${suite}"; known: ${known.join(", ")}, build, containers, failover, h2spec, pd, suites`)
+  console.error(
+    `unknown suite "${suite}"; known: ${known.join(", ")}, build, containers, deaths, failover, h2spec, pd, suites`
+  )
   process.exit(2)
 }
 const installed: Array<Language> = []
@@ -148,16 +153,23 @@ if (suite === "build") process.exit(failedBuilds.size === 0 ? 0 : 1)
 let checks = 0
 let passed = 0
 let failed = failedBuilds.size
-const ofFailover = failoverPrograms
-  .filter(({ build }) => installed.includes(builds[build].language) && !failedBuilds.has(build))
-  .map(({ build, name, run }) => ({ name, command: (address: string) => run(join(builtFolder, build), address, "") }))
-for (const counts of await runFailover(ofFailover)) {
+const add = (counts: Counts): void => {
   checks += counts.checks
   passed += counts.passed
   failed += counts.failed
 }
+const runnable = <One extends Pick<Program, "build" | "run">>(all: ReadonlyArray<One>) =>
+  all
+    .filter(({ build }) => installed.includes(builds[build].language) && !failedBuilds.has(build))
+    .map((one) => ({ ...one, command: (address: string) => one.run(join(builtFolder, one.build), address, "") }))
+if (suite !== "deaths") for (const counts of await runFailover(runnable(failoverPrograms))) add(counts)
 if (suite === "failover") finish(passed, failed)
 const directory = await mkdtemp(join(tmpdir(), "reefkv-conformance-"))
+add(await runDeaths(runnable(dyingPrograms), join(directory, "deaths")))
+if (suite === "deaths") {
+  await rm(directory, { recursive: true })
+  finish(passed, failed)
+}
 const certificates = join(directory, "certificates")
 const clusters = [
   ...apiVersions.map((apiVersion) => ({ apiVersion, usesTls: false })),
@@ -177,10 +189,7 @@ for (const { apiVersion, usesTls } of clusters) {
   })
   for (const program of chosen) {
     console.log(`\n== ${program.name}`)
-    const counts = await runProgram(program, cluster.address, certificates)
-    checks += counts.checks
-    passed += counts.passed
-    failed += counts.failed
+    add(await runProgram(program, cluster.address, certificates))
   }
   await cluster.stop()
 }

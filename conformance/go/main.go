@@ -104,6 +104,13 @@ func main() {
 	started := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Minute)
 	defer cancel()
+	if flag.NArg() > 0 {
+		if err := dieOrRead(ctx, *pd, flag.Arg(0), flag.Args()[1:]); err != nil {
+			fmt.Println(err)
+			os.Exit(1)
+		}
+		return
+	}
 	security, err := securityOf(*certificates)
 	if err != nil {
 		fmt.Println("certificates:", err)

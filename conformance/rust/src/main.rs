@@ -7,6 +7,7 @@
 mod bank;
 mod client;
 mod cluster;
+mod deaths;
 mod failover;
 mod pessimistic;
 mod raw;
@@ -60,6 +61,11 @@ fn options() -> Option<Options> {
 
 #[tokio::main]
 async fn main() {
+    if let [_, address, action, names @ ..] = std::env::args().collect::<Vec<_>>().as_slice() {
+        if action == "die" || action == "read" {
+            return deaths::run(address, action == "die", names).await.expect("the transactions succeed");
+        }
+    }
     let Some(Options { address, is_raw, is_failover, seed, keyspace, only }) = options() else {
         eprintln!("usage: reefkv-conformance ADDRESS raw|transactions|failover [--seed N] [--keyspace NAME] [--only TEXT]");
         std::process::exit(2);

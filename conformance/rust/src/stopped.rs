@@ -63,8 +63,8 @@ pub async fn run(t: &Transactions) -> Result<()> {
     let left = t.client.resolve_locks(t.locks().await?, t.client.current_timestamp().await?, PATIENT).await?;
     s.equal(left.len(), 0, "locks that stay after `resolve_locks`");
 
-    // With async commit a transaction is committed as soon as all its keys are locked. Readers of this client do not finish
-    // it, only `cleanup_locks` does.
+    // With async commit a transaction is committed as soon as all its keys are locked. `cleanup_locks` finishes it
+    // before its locks expire.
     write_and_stop(t, optimistic().use_async_commit(), "after-prewrite", 4).await?;
     fail::remove("after-prewrite");
     let now = t.client.current_timestamp().await?;
