@@ -5,6 +5,7 @@ import { runSeed } from "../src/index.ts"
 import { append } from "../src/workloads/append.ts"
 import { bank } from "../src/workloads/bank.ts"
 import { dual } from "../src/workloads/dual.ts"
+import { olderClients } from "../src/workloads/olderClients.ts"
 import { reshape } from "../src/workloads/reshape.ts"
 import { serializable, serializableWith } from "../src/workloads/serializable.ts"
 
@@ -24,8 +25,18 @@ for (const seed of [3, 5, 9]) {
   })
 }
 
-// Any change of the code changes what a seed does. So these two tests take as many seeds as they need, usually one or two.
+// Any change of the code changes what a seed does. So these tests take as many seeds as they need, usually one or two.
 const seedsMax = 12
+
+test("readers that do not know async commit meet its locks, and undo no commit", () => {
+  let missing = ["cleanups", "statusChecks", "killedClients"]
+  for (let seed = 1; seed <= seedsMax && missing.length > 0; seed++) {
+    const { counts, failure } = runSeed(olderClients, seed)
+    expect(failure).toBeUndefined()
+    missing = missing.filter((name) => !(counts[name] > 0))
+  }
+  expect(missing).toEqual([])
+}, 120_000)
 
 test("serializable checks and refuses commits, beside writers that commit at once", () => {
   let missing = ["checks", "refusals", "onePhase", "asyncCommits", "killedClients", "splits", "merges"]

@@ -29,6 +29,7 @@ export {
   makeSimClient,
   makeSimClients,
   makeSimTxnClient,
+  makeSimTxnRouting,
   type SimClient,
   type WireTap
 } from "../network/clientWires.ts"

@@ -77,6 +77,13 @@ export const makeSimTxnClient = (
 ): Effect.Effect<TxnClientService, KvError, Scope.Scope> =>
   Effect.flatMap(makeSimRouting(wires, makeStores(wires), makeKeyCodec(api, "txn"), options), makeTxnClient)
 
+/** For a workload that builds transactional requests itself. The stores must have API version V1. */
+export const makeSimTxnRouting = (
+  wires: ClientWires,
+  options: Partial<ClientOptions>
+): Effect.Effect<Routing, KvError, Scope.Scope> =>
+  makeSimRouting(wires, makeStores(wires), makeKeyCodec("V1", "txn"), options)
+
 /** Both clients, as `connect` makes them. The stores must have the API version DUAL. */
 export const makeSimClients = (wires: ClientWires, options: Partial<ClientOptions>) =>
   Effect.flatMap(makePd(wires), (pd) =>

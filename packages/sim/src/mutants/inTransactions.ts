@@ -9,6 +9,13 @@ export const inTransactions: MutantsByName = {
     from: "return !(read.ts === TIMESTAMP_MAX && isBeforeCommit && !read.isReplicaRead)",
     to: "return false"
   },
+  "rollback-trusted": {
+    what: "a store rolls back the lock of an async commit for a client that does not know async commit",
+    workload: "older-clients",
+    in: "removedWithoutProof",
+    from: "lock.secondaries === undefined && equalBytes(write.key, txn.primary)",
+    to: "true"
+  },
   "newest-version-read": {
     what: "a read returns the newest version instead of that of its timestamp",
     workload: "bank",

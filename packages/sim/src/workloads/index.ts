@@ -11,6 +11,7 @@ import { group } from "./group/index.ts"
 import { health } from "./health/index.ts"
 import { lifecycle } from "./lifecycle.ts"
 import { mix, small } from "./mix.ts"
+import { olderClients } from "./olderClients.ts"
 import { raw } from "./raw.ts"
 import { reshape } from "./reshape.ts"
 import { rot } from "./rot.ts"
@@ -36,6 +37,7 @@ export const workloads: ReadonlyArray<Workload> = [
   ttl,
   bank,
   append,
+  olderClients,
   reshape,
   serializable,
   watch,
