@@ -40,6 +40,7 @@ test("a range with very many known regions: each is registered once", () => {
     feed: () => ({ write: (request) => asked.push(request) > 0, cancel: () => {} })
   }
   const routing = {
+    pd: {},
     cache,
     codec,
     settings: { watchBytesMax: 1_000 },

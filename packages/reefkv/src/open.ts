@@ -156,6 +156,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
     openStore({
       ...storeOptions,
       onDamage: (message) => onEvent({ type: "damaged", message }),
+      onWatchWarning: (message) => onEvent({ type: "watch-waits", message }),
       onClockWarning: (message) => onEvent({ type: "clock-set", message })
     })
   const { backupStatus, store } =
@@ -208,8 +209,9 @@ export const connect = async (
     "tracing"
   ])
   const { onEvent = makeWarn(), ...storeOptions } = options
+  const onWatchWarning = (message: string) => onEvent({ type: "watch-waits", message })
   const onCertificateWarning = (message: string) => onEvent({ type: "certificate-ends", message })
-  const store = await connectStore(endpoints, { ...storeOptions, onCertificateWarning })
+  const store = await connectStore(endpoints, { ...storeOptions, onCertificateWarning, onWatchWarning })
   return makeDatabase(store, {
     leaseMs: clusterLeaseMs,
     timeoutMs: options.timeoutMs,

@@ -10,7 +10,7 @@ import { answerDeadline, answerMs } from "./schedulerCalls.ts"
 
 const refusedMs = 500
 
-/** Stores of TiKV without a status port do not tell their version. Only V1TTL and V2 answer this request. */
+/** Stores of TiKV without a status port do not tell their version. Without TTLs the client refuses this call, and sends nothing. */
 const answersTtl = (raw: RawClientService) =>
   withRetries(raw.getKeyTtl("x")).pipe(
     Effect.as(true),

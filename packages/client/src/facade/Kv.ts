@@ -3,6 +3,7 @@
 import {
   type Clients,
   invalidArgument,
+  KeepProcess,
   KvError,
   ownTransaction,
   type RawClientService,
@@ -12,7 +13,7 @@ import {
 import { Clock, Effect, Exit, Scope } from "effect"
 import type { ByteStore } from "./ByteStore.ts"
 import { checkOptions, wrongOptions } from "./checkOptions.ts"
-import { backgroundClock, hold, run } from "./idle.ts"
+import { backgroundClock, hold, keepProcess, run } from "./idle.ts"
 import { runTransaction, snapshotOf } from "./KvTransaction.ts"
 import { optionNames as names } from "./optionNames.ts"
 import { scanOf } from "./Scan.ts"
@@ -26,12 +27,13 @@ export interface Kv extends ByteStore {
   readonly txnClient: TxnClientService
 }
 
-/** Opens clients in a scope that lasts until `close`. Their background work does not keep the process alive. */
+/** Opens clients in a scope that lasts until `close`. Of their background work, only second phases keep the process alive. */
 export const openClients = async <A>(opening: Effect.Effect<A, KvError, Scope.Scope>) => {
   const scope = Scope.makeUnsafe()
   const close = () => run(Scope.close(scope, Exit.void))
   try {
-    const clients = await run(Effect.provideServiceEffect(Scope.provide(opening, scope), Clock.Clock, backgroundClock))
+    const scoped = Effect.provideService(Scope.provide(opening, scope), KeepProcess, keepProcess)
+    const clients = await run(Effect.provideServiceEffect(scoped, Clock.Clock, backgroundClock))
     return { clients, close }
   } catch (error) {
     await close()

@@ -30,6 +30,12 @@ const sleepMillis = (ms: number): Effect.Effect<void> => {
 /** Keeps the process alive until the call ends. */
 export const hold = <A>(call: Promise<A>): Promise<A> => localProcess.hold(call)
 
+/** See `KeepProcess`. */
+export const keepProcess = (ms: number): (() => void) => {
+  const timer = realTimers.setTimeout(() => {}, ms)
+  return () => realTimers.clearTimeout(timer)
+}
+
 /** Runs an Effect as a call. */
 export const run = <A, E>(effect: Effect.Effect<A, E>): Promise<A> =>
   localProcess.hold(Effect.runPromiseWith(localProcess.context)(effect))

@@ -31,7 +31,8 @@ const client: Names<ClientOptions> = {
   openCallsMax: true,
   watchBytesMax: true,
   resendWrites: true,
-  isolation: true
+  isolation: true,
+  onWatchWarning: true
 }
 
 export const optionNames = {

@@ -3,8 +3,11 @@ import { backuppb, EMPTY, type KeyCodec, type kvrpcpb, services } from "@reefkv/
 import { Effect } from "effect"
 import { nonEmpty } from "../contract/arguments.ts"
 import { own } from "../contract/Bytes.ts"
+import { KvError } from "../contract/KvError.ts"
 import { type Range, requestBounds } from "../contract/keys.ts"
+import { serversOf } from "../keyForm/Servers.ts"
 import { type Command, type RegionReply, unary } from "../routing/Command.ts"
+import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
 
 export interface Block {
@@ -29,6 +32,14 @@ export interface BlockSince {
 export interface BlockReply extends RegionReply {
   readonly value: backuppb.ReadBlockResponse
 }
+
+/** Refuses to read a block from TiKV's stores. A backup scans them instead. */
+export const ifServed = <A>(routing: Routing, read: Effect.Effect<A, KvError>): Effect.Effect<A, KvError> =>
+  Effect.flatMap(serversOf(routing).learn(routing.runner.nowMs() + routing.settings.timeoutMs), ({ name }) =>
+    name === "ReefKV"
+      ? read
+      : Effect.fail(new KvError({ reason: "refused", message: "readBlock: only ReefKV's stores serve it; use a scan" }))
+  )
 
 /** `contextOf` adds what the read needs to the context of requests to the region. `ts` undefined: raw keys. */
 export const blockCommand = (

@@ -6,13 +6,15 @@
  *    └────────────────────────────────────────────────────────────────────────────────────┘
  */
 import { hex, makeAllKeyspacesCodec, mapKey } from "@reefkv/wire"
-import { Cause, Effect, Exit, FiberSet, Random, type Scope } from "effect"
+import { Cause, Effect, Exit, Random, type Scope } from "effect"
+import { ifServed } from "../backup/blocks.ts"
 import { countOf, isolationOf, keyItems, signalOf, timeoutOf } from "../contract/arguments.ts"
 import { checkedKey, toKey } from "../contract/Bytes.ts"
 import { KvError } from "../contract/KvError.ts"
 import type { TransactionOptions } from "../contract/options.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import { Backoff } from "../time/backoff.ts"
+import { makeCheckGiven } from "../txn/checkGiven.ts"
 import { makeClearLocks } from "../txn/clearLocks.ts"
 import { collectGarbage } from "../txn/collectGarbage.ts"
 import { makeCommit } from "../txn/commit.ts"
@@ -35,13 +37,11 @@ import {
 } from "../txn/runBody.ts"
 import { SnapshotReads } from "../txn/SnapshotReads.ts"
 import { ownSafePoints } from "../txn/safePoints.ts"
+import { makeSecondPhases } from "../txn/secondPhases.ts"
 import { TimeLimit } from "../txn/TimeLimit.ts"
 import type { TxnClientService } from "../txn/TxnClient.ts"
 import { TxnParts } from "../txn/TxnParts.ts"
 import { makeWatch } from "../watch/makeWatch.ts"
-
-/** How long closing the client waits for the second phase of its last transactions. */
-const finishMsMax = 1_000
 
 /** An attempt whose body has ended, and the part of its commit that is done. */
 interface Attempt<A, E> {
@@ -62,11 +62,9 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   routing: Routing
 ): Effect.fn.Return<TxnClientService, never, Scope.Scope> {
   const { runner, settings } = routing
-  const unfinished = yield* FiberSet.make<void>()
-  const run = yield* FiberSet.runtime(unfinished)()
-  yield* Effect.addFinalizer(() => Effect.timeoutOption(FiberSet.awaitEmpty(unfinished), finishMsMax))
+  const finish = yield* makeSecondPhases()
   const random = yield* Random.Random
-  const parts = new TxnParts(routing, random, (effect) => void run(effect))
+  const parts = new TxnParts(routing, random, finish)
   // This finalizer runs before the one above, which then waits for the removal of the locks.
   yield* Effect.addFinalizer(() => Effect.sync(() => parts.bodies.close()))
   yield* Effect.forkScoped(parts.holds.run())
@@ -74,13 +72,12 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   const commit = makeCommit(parts, clearLocks)
   const retries = new KeyQueue()
   const history = new HistoryStart(routing)
+  const checkGiven = makeCheckGiven(routing, history)
   const watch = yield* makeWatch(parts, clearLocks, history)
   let collecting: TxnParts | undefined
   /** Keyspaces share the cluster's safe point, so old transactions end in each of them. */
   const partsForGarbage = (): TxnParts =>
-    routing.codec.api === "V2"
-      ? new TxnParts(routing.forKeys(makeAllKeyspacesCodec("txn")), random, (effect) => void run(effect))
-      : parts
+    routing.codec.api === "V2" ? new TxnParts(routing.forKeys(makeAllKeyspacesCodec("txn")), random, finish) : parts
 
   /** As Commit, and without a fiber if nothing is in the way. */
   const end = (open: OpenTransaction): Effect.Effect<KvError | undefined, KvError> =>
@@ -219,7 +216,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
       const ts =
         timestamp === undefined
           ? new ReadTimestamp(parts, deadlineMs)
-          : new GivenTimestamp(parts, deadlineMs, timestamp, () => history.check("snapshot", timestamp, deadlineMs()))
+          : new GivenTimestamp(parts, deadlineMs, timestamp, () => checkGiven(timestamp, deadlineMs()))
       const how = { isReplicaRead, isStale: timestamp !== undefined }
       const readSet = readSetOf(options)
       const reads =
@@ -240,7 +237,11 @@ export const makeTxnClient = Effect.fnUntraced(function* (
             return Effect.map(reads.batchGet(items), (found) => items.map(({ key }) => found.get(mapKey(key))))
           }),
         scan: (range = {}) => reads.scan(range),
-        hold: (key) => reads.hold(key === undefined || key.length === 0 ? undefined : toKey(key))
+        hold: (key) => {
+          // The hold begins after the check. If that fails, the first read repeats it and gets the error.
+          if (timestamp !== undefined && ts.held === undefined) routing.fork(Effect.ignore(ts.take))
+          return reads.hold(key === undefined || key.length === 0 ? undefined : toKey(key))
+        }
       }
     },
     newestNow: (key) => {
@@ -251,7 +252,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
       runner.started(() => {
         const deadlineMs = () => runner.nowMs() + settings.timeoutMs
         const ts = new ReadTimestamp(parts, deadlineMs, timestamp)
-        return new SnapshotReads(parts, clearLocks, ts, deadlineMs).block(range, since)
+        return ifServed(routing, new SnapshotReads(parts, clearLocks, ts, deadlineMs).block(range, since))
       }),
     watch,
     collectGarbage: (options) =>

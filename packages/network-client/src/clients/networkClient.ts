@@ -4,6 +4,7 @@ import type { ApiVersion } from "@reefkv/wire"
 import { Clock, Effect, Layer, Scope } from "effect"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
 import { askApiVersion } from "../keyForm/askApiVersion.ts"
+import { type AskedServers, askServers } from "../keyForm/askServers.ts"
 import { type KeyForm, keyspaceForm } from "../keyForm/KeyForm.ts"
 import { searchedForm } from "../keyForm/searchedForm.ts"
 import { makePdClient } from "../pd/makePdClient.ts"
@@ -71,10 +72,14 @@ export const makeNetworkClient = (
   options: NetworkClientOptions,
   keepsProcess = true
 ): Effect.Effect<ClientsAndRaw, KvError, Scope.Scope> =>
-  // Connections are opened on first use. In the caller's scope they would close before its earlier finalizers have run.
-  Effect.flatMap(Effect.flatMap(Effect.scope, Scope.fork), (own) =>
-    Scope.provide(withSecurity(options, connect(options, keepsProcess)), own)
-  )
+  inOwnScope(withSecurity(options, connect(options, keepsProcess)))
+
+/**
+ * Connections are opened on first use. In the caller's scope they would close before the finalizers that were added until then, such
+ * as the one that waits for the second phases of commits.
+ */
+const inOwnScope = <A, E>(opening: Effect.Effect<A, E, Scope.Scope>): Effect.Effect<A, E, Scope.Scope> =>
+  Effect.flatMap(Effect.flatMap(Effect.scope, Scope.fork), (own) => Scope.provide(opening, own))
 
 /** The connections that `work` opens use the certificates and the token of the options. */
 export const withSecurity = Effect.fnUntraced(function* <A, E, R>(
@@ -136,11 +141,15 @@ const connect = Effect.fnUntraced(function* (
     timeoutMs: connectTimeoutMs,
     refusedMs: options.connectTimeoutMs ?? REFUSED_MS,
     keepsProcess
-  })
+  }).pipe(inOwnScope)
+  const servers = yield* askServers(pd, keepsProcess)
   const clients = yield* makeClients({
-    pd,
-    ...(yield* keyForm(pd, options, connectTimeoutMs, keepsProcess)),
-    makeStores: (parts) => makeStores(pd, { ...parts, connectionsPerStore, batchMax, keepsProcess }),
+    pd: { ...pd, servers },
+    ...(yield* keyForm(pd, servers, options, connectTimeoutMs, keepsProcess)),
+    makeStores: (parts) =>
+      inOwnScope(
+        makeStores({ ...pd, allStores: servers.allStores }, { ...parts, connectionsPerStore, batchMax, keepsProcess })
+      ),
     options,
     renewToken: (yield* Security).token?.renew,
     traces
@@ -160,6 +169,7 @@ export const endpointsOf = (endpoints: unknown): ReadonlyArray<string> | undefin
 
 const keyForm = Effect.fnUntraced(function* (
   pd: PdClient,
+  { onKind }: AskedServers,
   { apiVersion, keyspace }: NetworkClientOptions,
   timeoutMs: number,
   keepsProcess: boolean
@@ -167,7 +177,7 @@ const keyForm = Effect.fnUntraced(function* (
   if (apiVersion === "V2" || keyspace !== undefined) {
     return yield* keyspaceForm(pd, monotonicMs(yield* Clock.Clock) + timeoutMs, keyspace)
   }
-  return yield* searchedForm(pd, keepsProcess, apiVersion === "V1")
+  return yield* searchedForm(pd, keepsProcess, apiVersion === "V1", onKind)
 })
 
 /**

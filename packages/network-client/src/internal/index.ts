@@ -47,6 +47,7 @@ export {
   outsideTransaction,
   ownTransaction
 } from "../txn/runBody.ts"
+export { KeepProcess } from "../txn/secondPhases.ts"
 export { type Snapshot, type Transaction, TxnClient, type TxnClientService } from "../txn/TxnClient.ts"
 export { refusalOf, TxnParts } from "../txn/TxnParts.ts"
 export type { CommitFeed, Commits, OpenCommitFeed } from "../watch/CommitFeed.ts"

@@ -1,11 +1,20 @@
-/** Finds out the API version of the stores. The scheduler knows it only if they and it are new enough, so the stores are asked. */
-import { GrpcCode, type GrpcError, isDenial, makeGrpcChannel, Security } from "@reefkv/grpc"
+/** Finds out the API version and the kind of the stores. The scheduler knows it only if they and it are new enough, so the stores are asked. */
+import { type GrpcChannel, GrpcCode, type GrpcError, isDenial, makeGrpcChannel, Security } from "@reefkv/grpc"
 import { TokenRetries } from "@reefkv/grpc/internal"
-import { type ApiVersion, metapb, type StoreId, services, versionInRefusal, versionQuestion } from "@reefkv/wire"
+import {
+  type ApiVersion,
+  kvrpcpb,
+  metapb,
+  type StoreId,
+  services,
+  versionInRefusal,
+  versionQuestion
+} from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import { storeProblem, unreachableStores } from "../contract/unreachable.ts"
 import type { PdClient } from "../pd/PdClient.ts"
+import { reefKv, type ServerKind } from "./Servers.ts"
 
 /** The longest wait for one store. */
 const answerMsMax = 3_000
@@ -22,6 +31,28 @@ export interface VersionQuestion {
   readonly isV1?: boolean
   /** Gets what the question waits for, whenever that changes. */
   readonly onWait: (what: string) => void
+  /** Gets the kind of the stores, if an answer tells it. Without `isV1` one always does. */
+  readonly onKind?: (kind: ServerKind) => void
+  /** The caller ignores the result. */
+  readonly needsOnlyKind?: boolean
+}
+
+/** Only our stores fill these fields. The first releases do not, but the stores of every release answer `versionQuestion`. */
+export const isOwnStore = ({ apiVersion, run }: metapb.Store): boolean => apiVersion !== "" || run !== undefined
+
+/**
+ * TiKV with V1 and TTLs refuses every transactional read, and names its version before it looks for the region. Source: tikv
+ * `storage/mod.rs`, `check_api_version`.
+ */
+const isV1Ttl = (channel: GrpcChannel, { clusterId }: PdClient): Effect.Effect<boolean, GrpcError> => {
+  const request = kvrpcpb.GetRequest.create({ context: kvrpcpb.Context.create({ clusterId }), key: Uint8Array.of(0) })
+  return channel.unary(services.Tikv.methods.KvGet, request, { timeoutMs: answerMsMax }).pipe(
+    Effect.map(({ error }) => /\bV1ttl\b/i.test(error?.abort ?? "")),
+    Effect.catchIf(
+      ({ code }) => code === GrpcCode.unimplemented,
+      () => Effect.succeed(false)
+    )
+  )
 }
 
 /** Undefined: the stores answer but name no version, as those of TiKV. Fails as `unavailable` if no store answers. */
@@ -29,6 +60,8 @@ export const askApiVersion = Effect.fnUntraced(function* ({
   deadlineMs,
   isV1 = false,
   keepsProcess,
+  needsOnlyKind = false,
+  onKind,
   onWait,
   pd
 }: VersionQuestion): Effect.fn.Return<ApiVersion | undefined, KvError> {
@@ -38,6 +71,9 @@ export const askApiVersion = Effect.fnUntraced(function* ({
   if (stores.length === 0) {
     return yield* new KvError({ reason: "unavailable", message: "the cluster has no store yet" })
   }
+  const isReefKv = stores.some(isOwnStore)
+  if (isReefKv) onKind?.(reefKv)
+  if (isReefKv && needsOnlyKind) return undefined
   if (stores.some(({ apiVersion }) => apiVersion === "DUAL")) return "DUAL"
   if (isV1) return "V1"
   const problems = new Map<StoreId, string>()
@@ -63,8 +99,11 @@ export const askApiVersion = Effect.fnUntraced(function* ({
       if (renew === undefined || Result.isFailure(yield* Effect.result(renew))) break
       answer = yield* question
     }
-    if (Result.isSuccess(answer)) return versionInRefusal(answer.success)
-    if (answer.failure.code === GrpcCode.unimplemented) return undefined
+    if (Result.isSuccess(answer) || answer.failure.code === GrpcCode.unimplemented) {
+      const version = Result.isSuccess(answer) ? versionInRefusal(answer.success) : undefined
+      if (!isReefKv) onKind?.(version === undefined ? { name: "TiKV", isV1Ttl: yield* isV1Ttl(channel, pd) } : reefKv)
+      return version
+    }
     if (isDenial(answer.failure)) denial = answer.failure
     note(store, answer.failure)
     return yield* answer.failure

@@ -7,6 +7,11 @@ const refused = (message: string): KvError => new KvError({ reason: "refused", m
 export const noTransactions = (): KvError =>
   refused(`the cluster serves raw requests only (API version V1TTL). ${TRANSACTIONS_ADVICE}`)
 
+export const noTtls = (): KvError =>
+  refused(
+    'this TiKV has no TTLs for raw keys, so the call was not sent. They need a new cluster with storage.enable-ttl = true. If it has storage.api-version = 2, connect with the option apiVersion: "V2"'
+  )
+
 export const bothKinds = (used: string, other: string): KvError =>
   refused(
     `this client has used ${used}, so it refuses ${other}: with API version V1 they would damage each other's data. ${TRANSACTIONS_ADVICE}`

@@ -14,11 +14,13 @@ import type { KvError } from "../contract/KvError.ts"
 import type { PdClient } from "../pd/PdClient.ts"
 import { askApiVersion } from "./askApiVersion.ts"
 import { type KeyForm, keyspaceForm, plainForm, type VersionSearch } from "./KeyForm.ts"
+import type { ServerKind } from "./Servers.ts"
 
 export const searchedForm = Effect.fnUntraced(function* (
   pd: PdClient,
   keepsProcess: boolean,
-  isV1: boolean
+  isV1: boolean,
+  onKind: (kind: ServerKind) => void
 ): Effect.fn.Return<KeyForm> {
   // Calls may run in fibers that lack this client's certificates and token.
   const security = yield* Security
@@ -31,7 +33,7 @@ export const searchedForm = Effect.fnUntraced(function* (
   }
   const find = Effect.fnUntraced(function* (deadlineMs: number): Effect.fn.Return<void, KvError> {
     if (found !== undefined) return
-    const version = (yield* askApiVersion({ pd, keepsProcess, deadlineMs, isV1, onWait })) ?? "V1"
+    const version = (yield* askApiVersion({ pd, keepsProcess, deadlineMs, isV1, onKind, onWait })) ?? "V1"
     waitsFor = undefined
     if (version === "V2") {
       const { context, rawCodec, txnCodec } = yield* keyspaceForm(pd, deadlineMs)

@@ -11,6 +11,7 @@ import type { BackupAnswer, BackupRequest } from "@reefkv/wire/internal/backupRe
 import { Clock, Effect, FiberSet, Random, Result, Scheduler, type Scope } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
+import type { Servers } from "../keyForm/Servers.ts"
 import { Backoff, backoffs } from "../time/backoff.ts"
 import { monotonicMs } from "../time/monotonicMs.ts"
 import { judgeNoLeader } from "./noLeader.ts"
@@ -32,6 +33,8 @@ export interface RegionInfo {
  * undefined.
  */
 export interface PdClient {
+  /** The kind of the stores. Only a client on the network has it: see `serversOf`. */
+  readonly servers?: Servers
   readonly clusterId: ClusterId
   readonly region: (key: Uint8Array, deadlineMs: number) => Effect.Effect<RegionInfo | undefined, KvError>
   /** The region before the one that contains `key`. */

@@ -2,7 +2,7 @@
 
 import { mapKey } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
-import { blockCommand, blockOf } from "../backup/blocks.ts"
+import { blockCommand, blockOf, ifServed } from "../backup/blocks.ts"
 import {
   boundsOf,
   cfOf,
@@ -19,6 +19,7 @@ import { invalidArgument, KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import type { CallOptions, PutOptions, ScanOptions, WriteOptions } from "../contract/options.ts"
 import { partlyWritten } from "../contract/partlyWritten.ts"
+import { isReefKv } from "../keyForm/Servers.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
 import { BATCH_CONCURRENCY, runBatch } from "../routing/runBatch.ts"
@@ -39,6 +40,7 @@ import type { RawClientService } from "./RawClient.ts"
 import { listRegions, splitAt } from "./regionCalls.ts"
 import { entriesOf, valueOf } from "./replies.ts"
 import { scan } from "./scans.ts"
+import { withTtls } from "./withTtls.ts"
 import { writeBatch } from "./writeBatch.ts"
 
 export const rawClientOver = (routing: Routing): RawClientService => {
@@ -59,6 +61,15 @@ export const rawClientOver = (routing: Routing): RawClientService => {
     command: new PutCommand(codec, toKey(key), toValue(value), ttlOf(options), how(options)),
     timeoutMs: timeout(options)
   })
+  const writing = <A>(options: PutOptions | undefined, write: (deadlineMs: number) => Effect.Effect<A, KvError>) => {
+    const deadlineMs = deadline(options)
+    return ttlOf(options) === 0 ? write(deadlineMs) : withTtls(routing, deadlineMs, () => write(deadlineMs))
+  }
+  const putEffect: RawClientService["put"] = (key, value, options) =>
+    runner.started(() => {
+      const { command } = put(key, value, options)
+      return writing(options, (deadlineMs) => Effect.asVoid(runner.runUntil(command, deadlineMs)))
+    })
   const remove = (key: Bytes, options?: WriteOptions) => ({
     command: deleteCommand(codec, toKey(key), how(options)),
     timeoutMs: timeout(options)
@@ -71,18 +82,17 @@ export const rawClientOver = (routing: Routing): RawClientService => {
         const { command, timeoutMs } = get(key, options)
         return Effect.map(runner.run(command, timeoutMs), ({ reply }) => valueOf(reply))
       }),
-    put: (key, value, options) =>
-      runner.started(() => {
-        const { command, timeoutMs } = put(key, value, options)
-        return Effect.asVoid(runner.run(command, timeoutMs))
-      }),
+    put: putEffect,
     delete: (key, options) =>
       runner.started(() => {
         const { command, timeoutMs } = remove(key, options)
         return Effect.asVoid(runner.run(command, timeoutMs))
       }),
     getAsync: (key, options) => runner.promised(() => get(key, options), valueOf),
-    putAsync: (key, value, options) => runner.promised(() => put(key, value, options), nothing),
+    putAsync: (key, value, options) =>
+      options?.ttlSeconds === undefined || isReefKv(routing)
+        ? runner.promised(() => put(key, value, options), nothing)
+        : Effect.runPromise(putEffect(key, value, options), routing.runOptions),
     deleteAsync: (key, options) => runner.promised(() => remove(key, options), nothing),
 
     batchGet: (keys, options) =>
@@ -106,11 +116,11 @@ export const rawClientOver = (routing: Routing): RawClientService => {
     batchPut: (entries, options) =>
       runner.started(() => {
         const ttl = ttlOf(options)
-        return writeBatch(routing, {
-          items: pairItems(entries),
-          deadlineMs: deadline(options),
-          make: (group) => batchPutCommand(codec, group, ttl, how(options))
-        })
+        const items = pairItems(entries)
+        const writeHow = how(options)
+        return writing(options, (deadlineMs) =>
+          writeBatch(routing, { items, deadlineMs, make: (group) => batchPutCommand(codec, group, ttl, writeHow) })
+        )
       }),
     batchDelete: (keys, options) =>
       runner.started(() =>
@@ -152,17 +162,21 @@ export const rawClientOver = (routing: Routing): RawClientService => {
       runner.started(() => {
         const before = expected === undefined ? undefined : toValue(expected)
         const command = swapCommand(codec, toKey(key), before, toValue(value), cfOf(options), ttlOf(options))
-        return Effect.map(runner.run(command, timeout(options)), ({ reply }) => ({
+        const swap = writing(options, (deadlineMs) => runner.runUntil(command, deadlineMs))
+        return Effect.map(swap, ({ reply }) => ({
           swapped: reply.succeed,
           previous: reply.previousNotExist ? undefined : own(reply.previousValue)
         }))
       }),
     getKeyTtl: (key, options) =>
-      runner.started(() =>
-        Effect.map(runner.run(ttlCommand(codec, toKey(key), cfOf(options)), timeout(options)), ({ reply }) =>
+      runner.started(() => {
+        const command = ttlCommand(codec, toKey(key), cfOf(options))
+        const deadlineMs = deadline(options)
+        const asked = withTtls(routing, deadlineMs, () => runner.runUntil(command, deadlineMs))
+        return Effect.map(asked, ({ reply }) =>
           reply.notFound ? undefined : reply.ttl === 0 ? Number.POSITIVE_INFINITY : reply.ttl
         )
-      ),
+      }),
     checksum: (range = {}, options) =>
       runner.started(() => {
         const deadlineMs = deadline(options)
@@ -199,7 +213,7 @@ export const rawClientOver = (routing: Routing): RawClientService => {
     readBlock: (range, since) =>
       runner.started(() =>
         Effect.flatMap(
-          runner.run(blockCommand(codec, range, undefined, since), settings.timeoutMs),
+          ifServed(routing, runner.run(blockCommand(codec, range, undefined, since), settings.timeoutMs)),
           ({ region, reply: { value } }) => {
             const [refusal] = value.errors
             return refusal === undefined

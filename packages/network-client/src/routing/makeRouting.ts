@@ -60,6 +60,8 @@ export interface ClientOptions {
   readonly resendWrites: boolean
   /** The default isolation of transactions. Default `"snapshot"`. */
   readonly isolation?: Isolation | undefined
+  /** Called when a watch has waited five seconds for a running transaction, at most once a minute. Default: a warning of the process. */
+  readonly onWatchWarning?: ((message: string) => void) | undefined
 }
 
 /** Uses the default for each option that is not given. */
@@ -70,7 +72,8 @@ const withDefaults = (given: Partial<ClientOptions>): ClientOptions => ({
   openCallsMax: given.openCallsMax ?? 65_536,
   watchBytesMax: given.watchBytesMax ?? 16 * 1_048_576,
   resendWrites: given.resendWrites ?? true,
-  isolation: given.isolation
+  isolation: given.isolation,
+  onWatchWarning: given.onWatchWarning
 })
 
 /** The options with their defaults. Fails if one is out of its range. */

@@ -4,10 +4,11 @@
  */
 import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
+import { isReefKv } from "../keyForm/Servers.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
 export class ReadTimestamp {
-  private readonly parts: TxnParts
+  protected readonly parts: TxnParts
   private readonly deadlineMs: () => number
   private ts: bigint | undefined
   private setMs = 0
@@ -73,8 +74,9 @@ export class GivenTimestamp extends ReadTimestamp {
       this.known === undefined ? Effect.map(this.check(), () => this.set(this.given)) : Effect.succeed(this.given)
     )
   }
-  override get held(): bigint {
-    return this.given
+  /** A hold is a read, which only our stores may get before the check. */
+  override get held(): bigint | undefined {
+    return isReefKv(this.parts.routing) ? this.given : this.known
   }
   override takeAtOnce(_onTaken: () => void, onFail: () => void): void {
     onFail()

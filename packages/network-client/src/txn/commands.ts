@@ -174,6 +174,8 @@ export interface Prewriting extends Writing {
   readonly maxCommitTs: bigint
   /** The keys fit into the lock of the primary key, so that the transaction can commit without a second phase. */
   readonly isSmall: boolean
+  /** False unless the stores are known to be ReefKV's: TiKV lets a client that does not know async commit roll one back. */
+  readonly allowsAsyncCommit: boolean
   /** The transaction is serializable, and its reads must be checked before its primary key is committed. */
   readonly checksReads: boolean
   /** Set when a request that can commit the transaction has got no answer. */
@@ -198,7 +200,7 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
     items,
     ({ context }, taken, isRetryRequest) => {
       const tryOnePc = txn.isSmall && taken.length === txn.mutations.length
-      const useAsyncCommit = txn.isSmall && !tryOnePc
+      const useAsyncCommit = txn.isSmall && !tryOnePc && txn.allowsAsyncCommit
       const isPessimistic = txn.forUpdateTs !== 0n
       const isPrimary = ({ key }: KeyItem): boolean => equalBytes(key, txn.primary)
       return kvrpcpb.PrewriteRequest.create({

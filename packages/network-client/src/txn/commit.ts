@@ -18,6 +18,7 @@ import { Deferred, Effect, Exit, Result } from "effect"
 
 import { KvError, nothingWritten } from "../contract/KvError.ts"
 import { type KeyItem, sizeOf } from "../contract/keys.ts"
+import { isReefKv, serversOf } from "../keyForm/Servers.ts"
 import { Backoff } from "../time/backoff.ts"
 import { checkReads, needsCheck } from "./checkReads.ts"
 import type { ClearLocks } from "./clearLocks.ts"
@@ -184,6 +185,7 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
   ): Effect.fn.Return<Prewriting, KvError> {
     const { deadlineMs, isUnstarted } = open
     yield* open.settleReads()
+    if (!isReefKv(parts.routing)) yield* Effect.mapError(serversOf(parts.routing).learn(deadlineMs), notCommitted)
     const startTs = yield* open.timestamp
     if (needsCheck(open)) return makeCheckedPrewriting(open, mutations, startTs)
     // A transaction that committed since this one began may have told others about it. They must not see this one without it.

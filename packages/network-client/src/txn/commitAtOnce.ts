@@ -3,6 +3,7 @@
  * one phase. If anything else happens, commit.ts goes on with what was done here.
  */
 import type { KvError } from "../contract/KvError.ts"
+import { isReefKv } from "../keyForm/Servers.ts"
 import { fitsOneRequest } from "../routing/runBatch.ts"
 import type { BatchedReply } from "../store/BatchLane.ts"
 import { needsCheck } from "./checkReads.ts"
@@ -69,6 +70,7 @@ export const makePrewriting = (
   minCommitTs: newestTs + 1n,
   maxCommitTs: leastLimit(open.commitLimits),
   isSmall: isSmall(mutations),
+  allowsAsyncCommit: isReefKv(open.parts.routing),
   checksReads: false,
   hasLostAnswer: false
 })

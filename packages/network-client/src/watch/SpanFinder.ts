@@ -1,6 +1,7 @@
 /** Finds the region of each span and a connection to the store that leads it, again after every error. */
 import { Effect, Result } from "effect"
 import type { KvError } from "../contract/KvError.ts"
+import { serversOf } from "../keyForm/Servers.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
 import type { StoreConnection } from "../store/Stores.ts"
@@ -83,6 +84,19 @@ export class SpanFinder {
 
   private toStore(span: Span, region: CachedRegion, attempt: object): void {
     const { onFound, routing } = this.parts
+    const servers = serversOf(routing)
+    // The first request of a stream depends on the kind of the store.
+    if (servers.known() === undefined) {
+      const learned = Effect.result(servers.learn(routing.runner.nowMs() + routing.settings.timeoutMs))
+      this.parts.fork(
+        Effect.map(learned, (kind) => {
+          if (this.isVoid(span, attempt)) return
+          if (Result.isFailure(kind)) this.onSchedulerFailure(span, kind.failure)
+          else this.find(span)
+        })
+      )
+      return
+    }
     const { storeId } = region.peer
     const connection = routing.stores.connected(storeId)
     if (connection !== undefined) {

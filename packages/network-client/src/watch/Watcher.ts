@@ -10,11 +10,12 @@
  */
 import { GrpcCode, type GrpcError, isDenial } from "@reefkv/grpc"
 import { TokenRetries } from "@reefkv/grpc/internal"
-import { cdcpb, compareEnds, errorpb, type metapb, type StoreId } from "@reefkv/wire"
+import { cdcpb, compareEnds, errorpb, type kvrpcpb, type metapb, type StoreId } from "@reefkv/wire"
 import { Effect, type Fiber, Result } from "effect"
 import { own } from "../contract/Bytes.ts"
 import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
+import { isReefKv } from "../keyForm/Servers.ts"
 import { followRegionError } from "../routing/followRegionError.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
@@ -27,7 +28,7 @@ import { ChangeOrder, type OrderedRow, type Span } from "./ChangeOrder.ts"
 import type { FeedMonitor, QuietFeed } from "./FeedMonitor.ts"
 import { rangeDeletionError } from "./rangeDeletion.ts"
 import { SpanFinder } from "./SpanFinder.ts"
-import { unblock } from "./unblock.ts"
+import { type Blocked, unblock } from "./unblock.ts"
 
 /** The longest wait for the scheduler's safe point before it is asked again. */
 const safePointMs = 5_000
@@ -38,8 +39,9 @@ export interface WatcherParts {
   readonly routing: Routing
   readonly random: () => number
   readonly monitor: Pick<FeedMonitor, "isSilent">
-  /** Ends locks of transactions that do not run any more, up to a timestamp. */
-  readonly clearLocks: (range: Range, ts: bigint) => Effect.Effect<void, KvError>
+  /** Ends locks of transactions that do not run any more, up to a timestamp. Returns a lock that stays. */
+  readonly clearLocks: (range: Range, ts: bigint) => Effect.Effect<kvrpcpb.LockInfo | undefined, KvError>
+  readonly onLongWait?: Blocked["onLongWait"]
 }
 
 /**
@@ -263,7 +265,7 @@ export class Watcher {
         checkpointTs: resolvedTs,
         startKey: start,
         endKey: end,
-        wantsRangeDeletions: true,
+        wantsRangeDeletions: isReefKv(this.parts.routing),
         requestId
       })
     )
@@ -491,6 +493,7 @@ export class Watcher {
     const unblocked = unblock({
       routing: this.parts.routing,
       ranges: () => this.spansBelow(awaitedTs).map(({ range }) => range),
+      onLongWait: this.parts.onLongWait,
       clearLocks: (range) => this.parts.clearLocks(range, awaitedTs),
       offer: (schedulerTs) => {
         const streams = this.spansBelow(awaitedTs).flatMap((span) => this.registered.get(span)?.stream ?? [])
@@ -512,6 +515,8 @@ export class Watcher {
 
   /** Without `ts` it is the first request of a stream. For that and for `schedulerTs`, see `notify_txn_status` in the store's ChangeFeed.ts. */
   private ask(stream: StoreStream, ts: bigint | undefined, schedulerTs = 0n): void {
+    // This request ends the process of a TiKV store, which resolves timestamps by itself. Source: tikv `cdc/src/service.rs`.
+    if (!isReefKv(this.parts.routing)) return
     if (ts !== undefined && ts > stream.askedTs) stream.askedTs = ts
     const first = this.onDemand === undefined ? [] : [TxnStatus.create({ isRolledBack: true })]
     const txnStatus = ts === undefined ? first : [TxnStatus.create({ commitTs: ts, startTs: schedulerTs })]

@@ -1,5 +1,5 @@
 /** `TxnClient.watch`: a reader of SharedWatchers.ts as a stream. */
-import { isOverLimit, printable } from "@reefkv/wire"
+import { isOverLimit, kvrpcpb, printable } from "@reefkv/wire"
 import { Cause, Effect, Exit, Fiber, Option, Random, Schedule, type Scope, Stream } from "effect"
 import { rangeOf, sinceOf } from "../contract/arguments.ts"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
@@ -23,6 +23,10 @@ import type { WatchReader } from "./WatchReader.ts"
 const locksAtOnce = 1_024
 const valuesAtOnce = 16
 const againLater = Schedule.spaced(200)
+/** For all watches of a client together. */
+const warnEveryMs = 60_000
+
+const printWarning = (message: string): void => globalThis.process?.emitWarning(`reefkv: ${message}`)
 
 /** Returns the next changes of a watch, or none after its scope was closed. One call at a time. Rejects with KvError. */
 export type NextChanges = () => Promise<ReadonlyArray<Change>>
@@ -53,10 +57,27 @@ export const makeWatch = Effect.fnUntraced(function* (
   const deadlineMs = (): number => runner.nowMs() + settings.timeoutMs
 
   /** One answer for each region. What is left is found the next time. */
-  const clearRange = Effect.fnUntraced(function* (range: Range, ts: bigint): Effect.fn.Return<void, KvError> {
+  const clearRange = Effect.fnUntraced(function* (range: Range, ts: bigint) {
     const { reply } = yield* runner.runUntil(scanLockCommand(codec, range, ts, locksAtOnce), deadlineMs())
-    yield* clearLocks(reply.value.locks, 0n, deadlineMs())
+    const { locks } = reply.value
+    // Pessimistic locks hold a range back only by their number.
+    const inTheWay =
+      locks.length < locksAtOnce ? locks.filter(({ lockType }) => lockType !== kvrpcpb.Op.PessimisticLock) : locks
+    return (yield* clearLocks(inTheWay, 0n, deadlineMs())).held
   })
+  let warnAgainMs = Number.NEGATIVE_INFINITY
+  const onLongWait = ({ key, lockVersion }: kvrpcpb.LockInfo, waitedMs: number): void => {
+    if (runner.nowMs() < warnAgainMs) return
+    warnAgainMs = runner.nowMs() + warnEveryMs
+    const message = `changes have waited ${Math.floor(waitedMs / 1_000)} s for transaction ${lockVersion}, which is committing and has locked ${printable(codec.decodeKey(key))}. Watches and live queries continue when it ends`
+    // An exception of the program's listener must not end the fiber that clears locks.
+    routing.fork(
+      Effect.tapDefect(
+        Effect.sync(() => (settings.onWatchWarning ?? printWarning)(message)),
+        Effect.logError
+      )
+    )
+  }
   const monitor = new FeedMonitor(routing)
   const watcherParts: WatcherParts = {
     routing,
@@ -68,7 +89,7 @@ export const makeWatch = Effect.fnUntraced(function* (
     backlogBytesMax: settings.watchBytesMax,
     holds: parts.holds,
     start: (range, sinceTs) => {
-      const watcher = new Watcher(watcherParts, range, sinceTs)
+      const watcher = new Watcher({ ...watcherParts, onLongWait }, range, sinceTs)
       parts.holds.add(watcher)
       monitor.add(watcher)
       return watcher

@@ -2,6 +2,7 @@
  * Helps the stores when a change waits for their resolved timestamps. Two things can hold those back at a leader that is well: the
  * locks of a client that has stopped, and a store that cannot get timestamps from the scheduler.
  */
+import type { kvrpcpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
@@ -11,24 +12,36 @@ import type { Routing } from "../routing/makeRouting.ts"
 const blockedMs = 200
 const clearAgainMs = 1_000
 const timestampMsMax = 1_000
+/** Longer than the locks of most stopped clients last. */
+const longWaitMs = 5_000
 
 export interface Blocked {
   readonly routing: Routing
   /** The ranges that have not resolved the change. */
   readonly ranges: () => ReadonlyArray<Range>
-  /** Ends the locks of transactions that do not run any more. */
-  readonly clearLocks: (range: Range) => Effect.Effect<void, KvError>
+  /** Ends the locks of transactions that do not run any more. Returns a lock that stays. */
+  readonly clearLocks: (range: Range) => Effect.Effect<kvrpcpb.LockInfo | undefined, KvError>
+  /** Called in each turn in which the change has waited long, and a running transaction holds it back. */
+  readonly onLongWait: ((lock: kvrpcpb.LockInfo, waitedMs: number) => void) | undefined
   /** Sends a new timestamp of the scheduler to the stores of those ranges. */
   readonly offer: (ts: bigint) => void
 }
 
 /** Returns when no range is left. What fails is repeated in the next turn. */
-export const unblock = Effect.fnUntraced(function* ({ clearLocks, offer, ranges, routing }: Blocked) {
+export const unblock = Effect.fnUntraced(function* ({ clearLocks, offer, onLongWait, ranges, routing }: Blocked) {
+  const sinceMs = routing.runner.nowMs()
   yield* Effect.sleep(blockedMs)
   if (ranges().length === 0) return
+  const heldIn = (range: Range) => Effect.orElseSucceed(clearLocks(range), () => undefined)
   const clearing = Effect.gen(function* () {
     for (;;) {
-      for (const range of ranges()) yield* Effect.ignore(clearLocks(range))
+      for (const range of ranges()) {
+        const waitedMs = routing.runner.nowMs() - sinceMs
+        // In TiKV, and in ReefKV before 0.5, every lock of the region holds the range back.
+        const region = waitedMs < clearAgainMs ? undefined : routing.cache.locate(range.start)
+        const held = (yield* heldIn(range)) ?? (region && (yield* heldIn(region)))
+        if (held !== undefined && waitedMs >= longWaitMs) onLongWait?.(held, waitedMs)
+      }
       yield* Effect.sleep(clearAgainMs)
     }
   })

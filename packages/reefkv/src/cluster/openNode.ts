@@ -49,8 +49,9 @@ export const openNode = async (
   try {
     const endpoints = await awaitCluster(thread, startTimeoutMs, onEvent)
     const given = { ...(tls === undefined ? {} : { tls }), ...(timeoutMs === undefined ? {} : { timeoutMs }) }
+    const onWatchWarning = (message: string) => onEvent({ type: "watch-waits", message })
     const onCertificateWarning = (message: string) => onEvent({ type: "certificate-ends", message })
-    store = await connectStore(endpoints, { ...given, isolation, onCertificateWarning })
+    store = await connectStore(endpoints, { ...given, isolation, onCertificateWarning, onWatchWarning })
     client = { ...given, endpoints }
     if (flags["backup.to"] !== undefined) store = await withBackupEvents(store, clusterReader(client), onEvent)
   } catch (error) {

@@ -66,6 +66,11 @@ export type DatabaseEvent =
   | { readonly type: "backup-restored"; readonly message: string }
   /** `close` could not send the last changes to the archive. They are still in the database. */
   | { readonly type: "backup-incomplete"; readonly message: string }
+  /**
+   * Changes have waited five seconds for a running transaction that commits keys in their range. That delays watches, live
+   * queries, and the wake-ups of consumers and locks. The event is sent at most once a minute.
+   */
+  | { readonly type: "watch-waits"; readonly message: string }
   /** Background work has failed and will be retried. */
   | { readonly type: "failed"; readonly work: string; readonly error: unknown }
 
@@ -97,7 +102,7 @@ export const warn: OnEvent = (event) => {
   if (event.type === "certificate-ends" || event.type === "half-restored") print(event.message)
   if (event.type === "backup-stalled" || event.type === "backup-incomplete") print(event.message)
   if (event.type === "backup-restoring" || event.type === "backup-restored") print(event.message)
-  if (event.type === "backup-gap") print(event.message)
+  if (event.type === "backup-gap" || event.type === "watch-waits") print(event.message)
   if (event.type === "node-log" && event.level === "error") print(event.message)
   if (event.type === "node-stopped") print(`${event.error.message}; calls go on if enough other nodes run`)
   if (event.type === "failed") print(`${event.work}: ${textOf(event.error)}; it will be repeated`)

@@ -1,0 +1,65 @@
+/** The `Servers` of a client on the network. An embedded store must not import this: it loads gRPC. */
+import { Security } from "@reefkv/grpc"
+import { Clock, Duration, Effect, Semaphore } from "effect"
+import { KvError } from "../contract/KvError.ts"
+import type { PdClient } from "../pd/PdClient.ts"
+import { monotonicMs } from "../time/monotonicMs.ts"
+import { askApiVersion, isOwnStore } from "./askApiVersion.ts"
+import { reefKv, type ServerKind, type Servers } from "./Servers.ts"
+
+/** The pause while no store answers. */
+const againMs = 100
+
+export interface AskedServers extends Servers {
+  /** For the search of the API version, whose answers tell the kind too. */
+  readonly onKind: (kind: ServerKind) => void
+  /** For the first connection to a store. After it a stale read does not need the scheduler to learn the kind. */
+  readonly allStores: PdClient["allStores"]
+}
+
+export const askServers = Effect.fnUntraced(function* (
+  pd: PdClient,
+  keepsProcess: boolean
+): Effect.fn.Return<AskedServers> {
+  // Calls may run in fibers that lack this client's certificates, token and clock.
+  const security = yield* Security
+  const clock = yield* Clock.Clock
+  const asking = yield* Semaphore.make(1)
+  let kind: ServerKind | undefined
+  let waitsFor = "the scheduler has not named the stores"
+  const onKind = (found: ServerKind): void => {
+    kind ??= found
+  }
+  const onWait = (what: string): void => {
+    waitsFor = what
+  }
+  const ask = Effect.fnUntraced(function* (deadlineMs: number): Effect.fn.Return<ServerKind, KvError> {
+    while (kind === undefined) {
+      yield* Effect.catchIf(
+        askApiVersion({ pd, keepsProcess, deadlineMs, onKind, onWait, needsOnlyKind: true }),
+        ({ reason }) => reason === "unavailable",
+        ({ message }) =>
+          Effect.andThen(
+            Effect.sync(() => onWait(message)),
+            clock.sleep(Duration.millis(againMs))
+          )
+      )
+    }
+    return kind
+  })
+  const learn: Servers["learn"] = (deadlineMs) =>
+    Effect.suspend(() => {
+      if (kind !== undefined) return Effect.succeed(kind)
+      const over = clock.sleep(Duration.millis(Math.max(1, deadlineMs - monotonicMs(clock))))
+      return Effect.raceFirst(
+        Effect.provideService(asking.withPermit(ask(deadlineMs)), Security, security),
+        Effect.flatMap(over, () => Effect.fail(new KvError({ reason: "unavailable", message: waitsFor })))
+      )
+    })
+  const allStores: PdClient["allStores"] = (deadlineMs) =>
+    Effect.map(pd.allStores(deadlineMs), (stores) => {
+      if (stores.some(isOwnStore)) onKind(reefKv)
+      return stores
+    })
+  return { known: () => kind, learn, onKind, allStores }
+})

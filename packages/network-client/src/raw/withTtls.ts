@@ -1,0 +1,19 @@
+/** A default TiKV has no TTLs, and ends its process when it is asked for one. Source: tikv `storage/raw/store.rs`, `raw_get_key_ttl`. */
+import { Effect } from "effect"
+import type { KvError } from "../contract/KvError.ts"
+import { noTtls } from "../keyForm/refusals.ts"
+import { isReefKv, serversOf } from "../keyForm/Servers.ts"
+import type { Routing } from "../routing/makeRouting.ts"
+
+/** Runs a call that reads or writes a TTL, unless the stores are TiKV's and have none. Ours refuse such a call themselves. */
+export const withTtls = <A>(
+  routing: Routing,
+  deadlineMs: number,
+  call: () => Effect.Effect<A, KvError>
+): Effect.Effect<A, KvError> =>
+  // TiKV checks the API version of a request first, and V2 always has TTLs.
+  isReefKv(routing) || routing.codec.api === "V2"
+    ? call()
+    : Effect.flatMap(serversOf(routing).learn(deadlineMs), (kind) =>
+        kind.name === "ReefKV" || kind.isV1Ttl ? call() : Effect.fail(noTtls())
+      )
