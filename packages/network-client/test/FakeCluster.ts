@@ -585,7 +585,9 @@ const pdBindings = (
       guarded("GetAllStores", () =>
         pdpb.GetAllStoresResponse.create({
           header,
-          stores: [...cluster.stores.values()].map(({ address, id }) => metapb.Store.create({ id, address }))
+          stores: [...cluster.stores.values()].map(({ address, id }) =>
+            metapb.Store.create({ id, address, apiVersion: "V1TTL" })
+          )
         })
       )
     )

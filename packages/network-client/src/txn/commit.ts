@@ -140,12 +140,13 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
     open: OpenTransaction
   ): Effect.fn.Return<bigint | KvError, KvError> {
     const { deadlineMs } = open
+    // The timestamp, the renewal of a limit and the check of reads can each take longer than the locks last.
+    open.startHeartBeats(txn.startTs, txn.primary)
     for (;;) {
       const commitTs = yield* parts.timestamp(deadlineMs)
       const passed = yield* checkLimits(open, commitTs)
       if (passed !== undefined) return passed
       if (txn.checksReads) {
-        open.startHeartBeats(txn.startTs, txn.primary)
         const changed = yield* Effect.mapError(checkReads(open, commitTs, { isPrewritten: true }), notCommitted)
         if (changed !== undefined) return changed
       }

@@ -16,6 +16,7 @@ import { Effect, Exit } from "effect"
 import type { Command, CommandRequest, Outcome, Plan } from "../command/Command.ts"
 import type { Runner } from "../command/Runner.ts"
 import type { OldLocks } from "../gc/OldLocks.ts"
+import type { RegionBounds } from "../mvcc/VersionBounds.ts"
 import { type Fork, fiberFailure } from "../region/SlicedReads.ts"
 import { type Doubt, doubtsOf, type FindDoubts } from "./doubts.ts"
 
@@ -52,8 +53,11 @@ export const keepingCommits = (runner: Runner, locks: OldLocks, fork: Fork): Run
       return doubts.length === 0 ? outcome : { reply: undecided, writes: [] }
     }
     const withCheck = (plan: Plan<Response>): Plan<Response> => {
-      if (plan.type === "atomic") return { ...plan, run: (view, bounds) => checked(view, plan.run(view, bounds)) }
-      return plan.type === "sweep" ? { ...plan, run: (view, keys) => checked(view, plan.run(view, keys)) } : plan
+      if (plan.type === "atomic")
+        return { ...plan, run: (view: ReadView, bounds: RegionBounds) => checked(view, plan.run(view, bounds)) }
+      return plan.type === "sweep"
+        ? { ...plan, run: (view: ReadView, keys: ReadonlyArray<Uint8Array>) => checked(view, plan.run(view, keys)) }
+        : plan
     }
     const decide = ({ key, lock }: Doubt): Effect.Effect<void> =>
       Effect.map(locks.decide(key, lock, decideMsMax), (commitTs) => void ends.set(lock.startTs, commitTs))
