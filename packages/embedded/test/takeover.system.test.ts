@@ -259,6 +259,7 @@ describe.concurrent("raw writes", () => {
         )
       })
     })
+    await until(async () => (await Bun.$`ps -o state= -p ${guest.child.pid}`.text()).includes("T"))
     await owner.run((self) => self.kv.close())
     await owner.kill()
     guest.child.kill("SIGCONT")
