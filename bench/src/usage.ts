@@ -170,7 +170,7 @@ aging
 
 backup
   --only LIST            manual, continuous, or parts of continuous: embedded, nodes, sizes, restore,
-                         restore-open, restore-cluster (default: all). The restores take --against
+                         restore-open, restore-cluster, bytes, day (default: all). The last five take --against
   --engine NAME          ${engineKinds.join(" or ")} (default ${backupDefaults.engine})
   --megabytes N          size of the data (default ${backupDefaults.megabytes})
   --concurrency N, --rounds N

@@ -17,11 +17,12 @@ import { keyOf, seedDefault, seededRandom, valuesOf } from "../process/seeded.ts
 import { type Cell, environment, environmentLine, table, writeJson } from "../report.ts"
 import { loop } from "../txn/loop.ts"
 import type { BackupOptions } from "./backup.ts"
+import { costParts, measureCosts } from "./costs.ts"
 import { filesIn, lagsOf, type Period } from "./lags.ts"
 import { measureRestores, restoreParts } from "./restores.ts"
 import { measureSizes } from "./sizes.ts"
 
-export const continuousParts = ["embedded", "nodes", "sizes", ...restoreParts] as const
+export const continuousParts = ["embedded", "nodes", "sizes", ...restoreParts, ...costParts] as const
 
 const keys = 20_000
 const valueBytes = 256
@@ -165,6 +166,7 @@ export const benchContinuous = async (options: BackupOptions, parts: ReadonlyArr
   }
   if (parts.includes("sizes")) rows.push(...(await measureSizes(directory, options.megabytes)))
   rows.push(...(await measureRestores(directory, parts, options)))
+  rows.push(...(await measureCosts(parts, options.against)))
   if (idle !== undefined && parts.length > 1) {
     const seconds = Math.round((performance.now() - idle.sinceMs) / 1_000)
     rows.push([

@@ -1,5 +1,5 @@
 /** The lag of a continuous backup in a folder, from the times at which its files appeared. */
-import { readdirSync, statSync } from "node:fs"
+import { existsSync, readdirSync, statSync } from "node:fs"
 import { basename, join } from "node:path"
 import { makeFolderArchive } from "@reefkv/archive/internal"
 import { logName, readLogObject } from "@reefkv/backup/internal"
@@ -24,6 +24,7 @@ export const filesIn = (folder: string): ReadonlyArray<string> =>
  * consist of the end of one period and the start of the next.
  */
 export const lagsOf = async (folder: string, periods: ReadonlyArray<Period>): Promise<ReadonlyArray<number>> => {
+  if (existsSync(join(folder, "merged"))) throw new Error("merged objects have lost their times: use fewer rounds")
   const archive = makeFolderArchive(folder)
   const objects: Array<{ readonly firstCommitMs: number; readonly appearedMs: number }> = []
   // The writer deletes the objects before its first base, so the numbers do not begin at 1.
