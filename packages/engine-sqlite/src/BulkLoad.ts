@@ -5,7 +5,7 @@
 import { type ColumnFamily, perFamily } from "@reefkv/engine"
 import { rowSum } from "@reefkv/engine/checksum"
 import type { Database } from "better-sqlite3"
-import { deleteRange, deleteRow, putRow, putRows, rowSums } from "./generated/statements.ts"
+import { deleteRange, deleteRow, putRow, putRows, rowSums, rowsFrom } from "./generated/statements.ts"
 import { OpenFile } from "./OpenFile.ts"
 import { openDirectory } from "./storeDirectory.ts"
 import { dataRole, filePath } from "./storeFile.ts"
@@ -21,16 +21,35 @@ const openFamily = (db: Database, cf: ColumnFamily) => {
   const putOne = db.prepare(putRow(cf))
   const deleteOne = db.prepare(deleteRow(cf))
   let columns: Array<Uint8Array | number> = []
+  let run: { readonly start: Uint8Array; rows: number; sum: number } | undefined
   return {
     /** The row may wait until the end of `write`. */
     put: (key: Uint8Array, value: Uint8Array): void => {
-      if (columns.push(key, rowSum(key, value), value) < putsAtOnce * columnsPerRow) return
+      const sum = rowSum(key, value)
+      run ??= { start: key, rows: 0, sum: 0 }
+      run.rows++
+      run.sum = (run.sum + sum) >>> 0
+      if (columns.push(key, sum, value) < putsAtOnce * columnsPerRow) return
       const full = columns
       columns = []
       putMany.run(...full)
     },
     delete: (key: Uint8Array): void => void deleteOne.run(key),
     clear: (): void => void db.prepare(deleteRange(cf, false)).run(firstKey),
+    beginRun: (): void => {
+      run = undefined
+    },
+    /** Reads the rows that this transaction has put. Their keys must be ascending, without other rows between them. */
+    isAsWritten: (): boolean => {
+      if (run === undefined) return true
+      let [rows, sum] = [0, 0]
+      const stored = db.prepare<[Uint8Array], [Uint8Array, number, Uint8Array]>(rowsFrom(cf)).raw()
+      for (const [key, , value] of stored.iterate(run.start)) {
+        sum = (sum + rowSum(key, value)) >>> 0
+        if (++rows === run.rows) break
+      }
+      return rows === run.rows && sum === run.sum
+    },
     flush: (): void => {
       while (columns.length > 0) putOne.run(...columns.splice(0, columnsPerRow))
     }
@@ -61,7 +80,10 @@ export class BulkLoad {
   write(change: (families: LoadedFamilies) => void): void {
     const { db, wal } = this.file
     wal.open()
-    if (!db.inTransaction) db.exec("BEGIN IMMEDIATE")
+    if (!db.inTransaction) {
+      db.exec("BEGIN IMMEDIATE")
+      for (const family of Object.values(this.families)) family.beginRun()
+    }
     change(this.families)
     for (const family of Object.values(this.families)) family.flush()
   }

@@ -125,7 +125,19 @@ test(
     await shop.in(users).put([1], { email: "ada@x.org" })
     expect((await shop.backup(at("shop"))).leftOut[0]).toStartWith("1 other keyspace (DEFAULT)")
     await using other = await connect(address, { tls: { ca }, token })
+    const timestamp = await shop.transaction((tx) => tx.timestamp())
     await other.restore(at("shop"))
+    const ofReader = signToken(readFileSync(filesIn(at("tls"), "token").key, "utf8"), {
+      ...claims,
+      rights: { read: [".."] }
+    })
+    await using reader = await connect(address, { tls: { ca }, token: ofReader })
+    const readOld = (db) =>
+      db.raw
+        .snapshot({ timestamp })
+        .get("a")
+        .catch(({ reason }) => reason)
+    expect([await readOld(reader), await readOld(shop)]).toEqual(["too-old", undefined])
     expect(await emailsOf(other)).toEqual(["ada@x.org"])
   },
   timeoutMs

@@ -43,6 +43,7 @@ export const restoreRestOfBase = Effect.fnUntraced(function* (
   const all = base[0].manifest.files
   const positions = new Map(all.map(({ name }, position) => [name, position]))
   const add: RestoreJournal["add"] = Effect.fnUntraced(function* (part) {
+    if (manual !== undefined && endpoint.loader !== undefined) yield* endpoint.loader.compare
     const position = positions.get(part.name)!
     const counted = manual === undefined && all[position]!.kind === "txn" ? 0 : part.items
     yield* journal.change((so) => ({

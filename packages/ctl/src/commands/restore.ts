@@ -67,8 +67,7 @@ export const restore = Command.make(
             )
           : yield* restoreManual(openEndpoint(), options)
         yield* noteWrite
-        const compared = Option.isSome(data) ? "" : ", read again and found equal"
-        const text = `${plural(done.keys, "key")} restored${compared}${leftOutLines(done.left_out)}`
+        const text = `${plural(done.keys, "key")} restored, read again and found equal${leftOutLines(done.left_out)}`
         return yield* print(done, () => text)
       }
       const restored = yield* showSteps(

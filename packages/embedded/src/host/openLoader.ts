@@ -53,22 +53,26 @@ export const openLoader = Effect.fnUntraced(function* (directory: string, earlie
         Effect.andThen(asked(scheduler.updateBackupState(request))),
         Effect.map(({ records }) => records)
       ),
-    /** The keys must differ. It leaves out expired keys, and returns the number of stored values. */
+    /** The keys must differ. Expired values are not counted, but they are stored, so that a repeated write gives the same rows. */
     write: Effect.fnUntraced(function* (kind: "txn" | "raw", items: ReadonlyArray<Item>, mayExist: boolean) {
       const now = nowSeconds()
       let stored = 0
       yield* change((families) => {
         for (const item of items) {
-          if (item.expiresAt !== 0 && item.expiresAt <= now) continue
           if (kind === "txn") rows.txn(families, item, mayExist)
           else rows.raw(families, item)
-          if (item.value !== undefined) stored++
+          if (item.value !== undefined && (item.expiresAt === 0 || item.expiresAt > now)) stored++
         }
       })
       return stored
     }),
     /** Discards the writes since the last use of the records. */
     rollback: changeFiles(problem, () => file.rollback()),
+    /** Fails unless the engine has those writes as they were given. They must be one sorted range of keys. */
+    compare: change((families) => {
+      if (!families.default.isAsWritten() || !families.write.isAsWritten())
+        throw new Error("data.db does not return the rows that were written: check the disk")
+    }),
     clear: change((families) => {
       families.default.clear()
       families.write.clear()

@@ -132,11 +132,13 @@ export const levelOf = (path: string): Level | "keys" | undefined => byPath.get(
 const text = new TextEncoder()
 const serviceRegistry = text.encode("/ms/")
 const restoreMark = /^(keyspace\/\d+\/)?restore$/
+const historyStart = /^keyspace\/\d+\/history-start$/
 const savedSafePoint = text.encode(SAVED_SAFE_POINT_KEY)
 
 /**
  * What Go clients read among the keys of TiDB: other services of the scheduler while they connect, for which they wait five seconds,
- * and the safe point, without which their transactions do not read. Our own clients ask whether a restore is unfinished.
+ * and the safe point, without which their transactions do not read. Our own clients ask whether a restore is unfinished,
+ * and when the last one ended.
  */
 export const isClientsRead = (path: string, request: Uint8Array): boolean => {
   try {
@@ -147,7 +149,7 @@ export const isClientsRead = (path: string, request: Uint8Array): boolean => {
     if (path === PD.methods.UpdateBackupState.path) {
       const { hold, listPrefixes, namesOnly, put, remove } = decode(pdpb.UpdateBackupStateRequest, request)
       const changes = hold !== undefined || put.length > 0 || remove.length > 0
-      return namesOnly && !changes && listPrefixes.length === 1 && restoreMark.test(listPrefixes.join())
+      return !changes && listPrefixes.length === 1 && (namesOnly ? restoreMark : historyStart).test(listPrefixes.join())
     }
     if (path !== MetaStorage.methods.Get.path) return false
     const { key, rangeEnd } = decode(meta_storagepb.GetRequest, request)
