@@ -33,6 +33,9 @@ export interface Collection<
   readonly "~key"?: Key
 }
 
+// biome-ignore lint/suspicious/noExplicitAny: only the stored shape matters here, not the types of the rows
+export type AnyCollection = Collection<ReadonlyArray<KeyPart>, any, any, IndexFields>
+
 export interface CollectionOptions<
   Types extends ReadonlyArray<KeyPartType>,
   Schema extends StandardSchemaV1,

@@ -1,19 +1,13 @@
 /** Compares a definition with the stored shape: whether it may use the collection, and what a write by it adds. */
+
 import { type LocalProcess, localProcess } from "@reefkv/client/internal"
-import { isLiteralInShape, type KeyPart, stepsOf } from "@reefkv/format/internal"
+import { isLiteralInShape, stepsOf } from "@reefkv/format/internal"
 import { CollectionError } from "../common/errors.ts"
 import { newerVersion, olderNameOf, oldestVersionOf } from "../schemas/upgraded.ts"
-import type { Collection } from "./Collection.ts"
+import type { AnyCollection } from "./Collection.ts"
 import { checkAddedIndexes, literalFieldsIn } from "./checkIndexes.ts"
-import {
-  defaultedWith,
-  type FieldDefault,
-  fieldDefaultsOf,
-  firstDefaulted,
-  isListedIn,
-  isSearchableIn
-} from "./indexDefaults.ts"
-import { fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
+import { defaultedWith, fieldDefaultsOf, firstDefaulted, isListedIn, isSearchableIn } from "./indexDefaults.ts"
+import { fieldsOf, nameOf } from "./indexEntries.ts"
 import {
   type AddedIndex,
   type Freshness,
@@ -25,10 +19,10 @@ import {
   type StoredShape,
   writtenVersionOf
 } from "./storedShape.ts"
+import type { FieldDefault } from "./Target.ts"
 import { twinOf } from "./twinIndex.ts"
 
-// biome-ignore lint/suspicious/noExplicitAny: only the stored shape matters here, not the types of the rows
-export type AnyCollection = Collection<ReadonlyArray<KeyPart>, any, any, IndexFields>
+export type { AnyCollection }
 
 /** An index of a definition. `migrations` is the oldest version in which its fields have the values of the newest. */
 export interface Need extends Freshness, IndexKind {

@@ -1,4 +1,5 @@
 /** The fields whose gaps a definition needs listed, and what that adds to the shape; see gaps.ts in `@reefkv/format`. */
+
 import {
   type ConstantDefault,
   copyOf,
@@ -14,12 +15,7 @@ import type { Schema } from "../schemas/parts.ts"
 import { eachValue, isOnPath, type ValueSource, valueSourcesOf } from "../schemas/valueSources.ts"
 import { fieldsOf } from "./indexEntries.ts"
 import { type StoredShape, writtenVersionOf } from "./storedShape.ts"
-
-/** How a read can give a field a value that is not stored. */
-export interface FieldDefault extends Pick<DefaultedField, "constants" | "field" | "sources"> {
-  /** A `conditional` field has a default in some rows, or behind a transform. A `transformed` one has only a transform above it. */
-  readonly kind: "constant" | "generated" | "conditional" | "transformed"
-}
+import type { FieldDefault } from "./Target.ts"
 
 interface Tried extends ValueSource {
   readonly value?: unknown

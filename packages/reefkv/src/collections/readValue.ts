@@ -7,7 +7,7 @@ import { isUnchecked } from "../schemas/parts.ts"
 import { upgraded } from "../schemas/upgraded.ts"
 import { isOnPath, valueSourcesOf } from "../schemas/valueSources.ts"
 import { type Added, withDefaults } from "../schemas/withDefaults.ts"
-import type { AnyCollection } from "./shapes.ts"
+import type { AnyCollection } from "./Collection.ts"
 
 /** `key` is the stored key of the row, for errors. Returns a promise only if the schema is asynchronous. */
 export const readValue = (definition: AnyCollection, row: Row, key: Uint8Array): unknown => {

@@ -1,16 +1,18 @@
 /** Adds to a search the rows that get an indexed value only when they are read; see gaps.ts in `@reefkv/format`. */
+
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { entryStart, gapsOf, indexOf, join, type Range, rowsOf, tuplesWith } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
 import { PageSize } from "../common/PageSize.ts"
 import { rowIn } from "../common/storedRows.ts"
 import { orElse } from "../schemas/compare.ts"
-import { type FieldDefault, valuesFrom } from "./indexDefaults.ts"
+import { valuesFrom } from "./indexDefaults.ts"
 import { fieldsOf } from "./indexEntries.ts"
 import { LowestPlaces, type Placed } from "./LowestPlaces.ts"
 import { valueToStore } from "./readValue.ts"
-import type { Search } from "./searchIndex.ts"
+import type { Search } from "./Search.ts"
 import type { ReadyIndex, Shapes } from "./shapes.ts"
+import type { FieldDefault } from "./Target.ts"
 
 /** With more gaps in a field, a search reads all rows. */
 const gapsMax = 8_192

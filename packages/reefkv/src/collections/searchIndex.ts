@@ -26,6 +26,7 @@ import { fieldsOf, type IndexFields, indexing, nameOf } from "./indexEntries.ts"
 import { isIn, LowestPlaces, type Placed } from "./LowestPlaces.ts"
 import { bytesOfCursor, type Listed } from "./listOf.ts"
 import { valueToStore } from "./readValue.ts"
+import type { Search } from "./Search.ts"
 import { gapsFor, noGaps } from "./searchGaps.ts"
 import type { AnyCollection, Shapes } from "./shapes.ts"
 import type { FindOptions } from "./Table.ts"
@@ -35,16 +36,7 @@ const pageMax = 128
 /** Without the index, each pass through all rows finds this many. */
 const sortedMax = 8_192
 
-export interface Search {
-  readonly definition: AnyCollection
-  readonly name: string
-  /** The range of all pages. */
-  readonly all: Range
-  /** What is left of it after the cursor. */
-  readonly range: Range
-  readonly reverse: boolean
-  readonly isByValue: boolean
-}
+export type { Search }
 
 /** A value for an index on one field, an array of values for one on several. */
 type Bounds = Partial<Record<"from" | "prefix" | "to", unknown>>

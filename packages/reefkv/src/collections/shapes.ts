@@ -33,7 +33,7 @@ import {
   type Need,
   searchedIn
 } from "./fitShape.ts"
-import { type FieldDefault, mayHaveUnlisted } from "./indexDefaults.ts"
+import { mayHaveUnlisted } from "./indexDefaults.ts"
 import { type Index, nameOf } from "./indexEntries.ts"
 import {
   decodeShape,
@@ -45,6 +45,7 @@ import {
   writeShape,
   writtenVersionOf
 } from "./storedShape.ts"
+import type { FieldDefault } from "./Target.ts"
 import type { Target } from "./writeRow.ts"
 
 export type { AnyCollection }

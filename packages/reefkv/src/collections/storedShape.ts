@@ -10,8 +10,8 @@ import {
   withoutPathGuards,
   withPathGuards
 } from "@reefkv/format/internal"
+import type { Target } from "./Target.ts"
 import { declaredNameOf } from "./twinIndex.ts"
-import type { Target } from "./writeRow.ts"
 
 export interface IndexKind {
   readonly field: string

@@ -16,7 +16,7 @@ import { encoded } from "../schemas/validated.ts"
 import { covers, valuesOf } from "./indexDefaults.ts"
 import { fieldsOf } from "./indexEntries.ts"
 import { valueToStore } from "./readValue.ts"
-import type { Target } from "./writeRow.ts"
+import type { Target } from "./Target.ts"
 
 /** The fields that the row lacks, without those that the writer knows to stay absent in every read. */
 export const gapsIn = async (

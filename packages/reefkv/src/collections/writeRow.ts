@@ -1,7 +1,6 @@
 /** Writes a row with everything that belongs to it: its index entries, its gaps and its expiry. */
 
 import {
-  type DefaultedField,
   decodeRow,
   decodeValue,
   describeKey,
@@ -18,27 +17,18 @@ import { CollectionError, tooLong } from "../common/errors.ts"
 import type { ExpiryReader } from "../common/expiries.ts"
 import { hasExpired } from "../common/storedRows.ts"
 import { checkSize } from "../schemas/validated.ts"
-import type { AnyCollection } from "./fitShape.ts"
-import type { FieldDefault } from "./indexDefaults.ts"
 import { entriesNotIn, entriesOf, fieldsOf, type Index } from "./indexEntries.ts"
+import type { Target } from "./Target.ts"
 import { declaredNameOf } from "./twinIndex.ts"
 import { gapKeyOf, gapsIn, withUniqueDefaults } from "./writeGaps.ts"
+
+export type { Target }
 
 /** What the write of a row needs of its transaction. */
 export interface RowStore extends ExpiryReader {
   get(key: Uint8Array): Promise<Uint8Array | undefined>
   put(key: Uint8Array, value: Uint8Array): void
   delete(key: Uint8Array): void
-}
-
-/** What must be known of a collection to write its rows. */
-export interface Target {
-  readonly collection: string
-  readonly keyTypes: ReadonlyArray<string>
-  readonly indexes: ReadonlyArray<Index & { readonly isAddedTo: boolean; readonly isWhole: boolean }>
-  readonly defaulted: ReadonlyArray<DefaultedField>
-  /** Work without a definition, such as the deletion of expired rows, has none. */
-  readonly writer?: { readonly definition: AnyCollection; readonly defaults: ReadonlyArray<FieldDefault> }
 }
 
 export interface Found extends Row {

@@ -2,8 +2,10 @@
 import { collectedAt } from "./ApplicationProcess.ts"
 import { plannedFailure } from "./app/jobCalls.ts"
 
-export const isPlanned = ({ error, field, queue, type }) => {
+export const isPlanned = ({ error, field, message, queue, type }) => {
   if (type === "job-failed" || type === "job-dead") return error.message === plannedFailure || queue === "imports"
+  // A new version can search before its first write has added the index.
+  if (type === "index-unused" && message.includes("until a write")) return true
   // Version 3 has no index on `town` until the upgrade, and the older ones have none on `city` after `dropIndex`.
   return type === "indexes-filled" || (type === "index-unused" && ["town", "city"].includes(field))
 }

@@ -56,12 +56,10 @@ export const makeBackupState = (
     if (hold !== undefined) yield* setHold(holdPrefix + hold.id, hold.ts, hold.ttlSeconds)
     const found = yield* Effect.forEach(listPrefixes, (prefix) => log.records(recordPrefix + prefix, recordsMax))
     return {
-      records: found
-        .flat()
-        .map(({ key, value }) => ({
-          name: key.slice(recordPrefix.length),
-          text: namesOnly ? "" : new TextDecoder().decode(value)
-        }))
+      records: found.flat().map(({ key, value }) => ({
+        name: key.slice(recordPrefix.length),
+        text: namesOnly ? "" : new TextDecoder().decode(value)
+      }))
     }
   })
 }

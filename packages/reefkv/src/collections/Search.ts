@@ -1,0 +1,14 @@
+/** A search by an index, with its arguments checked. */
+import type { Range } from "@reefkv/format"
+import type { AnyCollection } from "./Collection.ts"
+
+export interface Search {
+  readonly definition: AnyCollection
+  readonly name: string
+  /** The range of all pages. */
+  readonly all: Range
+  /** What is left of it after the cursor. */
+  readonly range: Range
+  readonly reverse: boolean
+  readonly isByValue: boolean
+}
