@@ -82,6 +82,7 @@ const roomRules = [
     ["log", "manual"],
     ["writer"],
     ["replay"],
+    ["handover"],
     ["service"],
     ["internal"]
   ]),

@@ -41,7 +41,7 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
     "scripts/release.test.ts"
   ],
   hunt: [
-    "packages/reefkv/test/backup/{guideCluster,outages,secured}.test.ts",
+    "packages/reefkv/test/backup/{guideCluster,outages,secured,twentyDeploys}.test.ts",
     "packages/reefkv/test/frameworks/{builds,deploy}.test.ts",
     "packages/reefkv/test/mistakes/allForms.test.ts",
     "packages/reefkv/test/releases/toGroup.test.ts",

@@ -23,6 +23,7 @@ import { Background } from "./common/Background.ts"
 import { type Clock, type PeekTime, realClock } from "./common/Clock.ts"
 import { KvError } from "./common/errors.ts"
 import type { OnEvent } from "./common/events.ts"
+import { forceCommit } from "./common/forceCommit.ts"
 import { withNamedKeys } from "./common/namedKeys.ts"
 import { withSnapshotIsolation } from "./common/snapshotIsolation.ts"
 import { storedKey } from "./common/storedKey.ts"
@@ -127,6 +128,8 @@ export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposa
 
 export interface DatabaseOptions {
   readonly backupStatus?: Database["backupStatus"] | undefined
+  /** With `restoreIfEmpty`: true if a write would ask another database for the archive. */
+  readonly isStandby?: (() => boolean) | undefined
   /** How long writes may rely on what they know of the indexes; see shapes.ts. */
   readonly leaseMs: number
   /** The timeout with which the store was opened. */
@@ -150,6 +153,7 @@ export const makeDatabase = (
     backupStatus = async () => undefined,
     clock = realClock,
     isEmbedded = false,
+    isStandby,
     peekTime,
     leaseMs,
     newestNow = () => undefined,
@@ -164,18 +168,23 @@ export const makeDatabase = (
   const work = { store, shapes, leaseMs, clock, signal: background.signal }
   const indexer: Indexer = new Indexer(work, background, onEvent)
   const expiry = once(() =>
-    background.run(() => deleteAtIntervals(store, shapes, background, onEvent, isEmbedded, peekTime))
+    background.run(() => deleteAtIntervals(store, shapes, background, onEvent, isEmbedded, peekTime, isStandby))
   )
   const writes = new WriteQueue(clock, timeoutMs)
   const adder = new Adder(store, writes)
   const queries = new QueryContext()
   const reader = queries.outside("a read of db", () => store.snapshot())
   const getNow = queries.outside("a read of db", newestNow)
+  const writeAsStandby: ByteStore["transaction"] = (body, options) =>
+    store.transaction((txn) => {
+      if (isStandby?.() === true) forceCommit(txn)
+      return body(txn)
+    }, options)
   const tables: WriteAccess = {
     shapes,
     reader,
     getNow,
-    write: store.transaction,
+    write: isStandby === undefined ? store.transaction : writeAsStandby,
     inOrder: (space, claim, start) => {
       queries.checkOutside("a write of db")
       return writes.run(space, claim, start)
@@ -225,7 +234,7 @@ export const makeDatabase = (
       }
       queries.checkOutside("a transaction of db")
       return given.transaction(async (txn) => {
-        const access = transactionAccess(shapes, txn)
+        const access = transactionAccess(shapes, txn, isStandby?.() === true)
         const result = await body(transactionOf(txn, access))
         // Otherwise the commit would have only some of the writes that the function has not awaited.
         const settling = access.calls.settled()

@@ -28,6 +28,12 @@ export const findTimeline = Effect.fnUntraced(function* (
     const found = yield* Effect.result(withArchiveRetries(readTimelineAt(archive, number)))
     if (Result.isSuccess(found)) return { timeline: found.success, damage: first?.message }
     if (!isDamage(found.failure)) return yield* found.failure
+    if (first === undefined && skipped < skippedMax) {
+      // A writer may have gone on since the list, and its retention may have deleted the object.
+      const newer: number | undefined = yield* withArchiveRetries(findLastNumber(archive, number))
+      number = newer ?? number
+      if (newer !== undefined) continue
+    }
     first ??= found.failure
     // If this object is intact, the one with its catalog is damaged, and all objects in between refer to that one.
     const catalogAt: number = yield* withArchiveRetries(readLogObject(archive, number)).pipe(

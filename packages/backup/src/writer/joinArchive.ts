@@ -91,6 +91,10 @@ const readEnd = Effect.fnUntraced(function* ({
   if (number === undefined) return undefined
   const object = yield* Effect.catchIf(readLogObject(archive, number), isDamage, () => Effect.undefined)
   const found = yield* Effect.catchIf(findTimeline(archive), isDamage, () => Effect.undefined)
+  // The first read has raced with the retention of another writer.
+  if (found !== undefined && found.damage === undefined) {
+    return { number: found.timeline.last.number, head: found.timeline.last, timeline: found.timeline }
+  }
   return { number, head: object, timeline: found?.timeline, damage: read.failure.message }
 })
 

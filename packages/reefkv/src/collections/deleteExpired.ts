@@ -48,7 +48,8 @@ export const deleteAtIntervals = async (
   { clock, signal }: Lifetime,
   onEvent: OnEvent,
   isEmbedded: boolean,
-  peekTime: PeekTime | undefined
+  peekTime: PeekTime | undefined,
+  isStandby?: () => boolean
 ): Promise<void> => {
   const sweepOf = (
     work: string,
@@ -77,12 +78,14 @@ export const deleteAtIntervals = async (
   }
   const run = async (isEnded: () => boolean): Promise<void> => {
     for (const sweep of sweeps) {
+      // The holder of the archive deletes these rows, and a write would take the archive from it.
+      if (isStandby?.() === true) return
       try {
         const fromMs = Math.max(0, sweep.doneMs - overlapMs)
         if (sweep.doneMs > 0 && !(await mayHaveDue(sweep.between, fromMs))) continue
         sweep.doneMs = await sweep.deleteFrom(fromMs, isEnded)
       } catch (error) {
-        if (!signal.aborted) onEvent({ type: "failed", work: sweep.work, error })
+        if (!signal.aborted && isStandby?.() !== true) onEvent({ type: "failed", work: sweep.work, error })
       }
     }
   }

@@ -2,6 +2,7 @@
 import type { KvTransaction } from "@reefkv/client/facade"
 import { frozenView } from "@reefkv/client/internal"
 import { CallOrder } from "../common/CallOrder.ts"
+import { forceCommit } from "../common/forceCommit.ts"
 import { makeSequence } from "../common/sequence.ts"
 import { Turns } from "../common/Turns.ts"
 import type { WriteAccess } from "./makeTable.ts"
@@ -13,7 +14,7 @@ export interface TransactionAccess extends WriteAccess {
 
 const turn = { begin: () => {} }
 
-export const transactionAccess = (shapes: Shapes, txn: KvTransaction): TransactionAccess => {
+export const transactionAccess = (shapes: Shapes, txn: KvTransaction, isStandby: boolean): TransactionAccess => {
   const calls = new CallOrder()
   // The writes that a schema makes are outside the order of the calls. They too must not run during another write,
   // which reads the row and its index entries first.
@@ -25,7 +26,11 @@ export const transactionAccess = (shapes: Shapes, txn: KvTransaction): Transacti
     reader: () => txn,
     getNow: txn.getNow,
     view: () => (calls.hasEarlier ? calls.run(() => frozenView(txn)) : frozenView(txn)),
-    write: (change) => alone(() => turns.before(1)?.then(() => change(txn)) ?? change(txn)),
+    write: (change) =>
+      alone(() => {
+        if (isStandby) forceCommit(txn)
+        return turns.before(1)?.then(() => change(txn)) ?? change(txn)
+      }),
     inOrder: (_space, _claim, start) => calls.run(() => start(turn))
   }
 }

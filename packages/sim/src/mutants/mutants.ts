@@ -5,6 +5,7 @@ import { inClient } from "./inClient.ts"
 import { inCollection } from "./inCollection.ts"
 import { inDual } from "./inDual.ts"
 import { inGroup } from "./inGroup.ts"
+import { inHandovers } from "./inHandovers.ts"
 import { inHealth } from "./inHealth.ts"
 import { inJobs } from "./inJobs.ts"
 import { inLive } from "./inLive.ts"
@@ -36,6 +37,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   inCollection,
   inWatches,
   inBackups,
+  inHandovers,
   inLive,
   inRows,
   inJobs

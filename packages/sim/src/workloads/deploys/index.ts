@@ -41,9 +41,11 @@ const play = (run: Run): void => {
     const lastStep = rng.chance(0.3) ? Math.floor(rng.double() * 12) : undefined
     deploy({ quietMs: rng.pick([0, 0, 3_000, Number.POSITIVE_INFINITY]), lastStep })
   }
-  const beAbsent = (container: Container): void => {
+  const beAbsent = (other: Container): void => {
+    const isWriting = ({ acknowledged }: Container) => acknowledged.some(({ atMs }) => atMs > world.nowMs - 1_000)
+    const container = (rng.chance(0.8) && living().find(isWriting)) || other
     if (!container.isOpen) return
-    const ms = rng.pick([4_000, 14_000])
+    const ms = rng.pick([4_000, 9_000, 14_000, 14_000])
     container.beAbsent(ms, rng.chance(0.5))
     if (living().length < containersMax) deployAny()
     run.forMs(ms + 3_000)

@@ -1,0 +1,185 @@
+/** Databases with `restoreIfEmpty` that overlap on one archive. The simulator's workload `deploys` adds crashes and faults. */
+import { expect, test } from "bun:test"
+import { within } from "@reefkv/archive/internal"
+import { embeddedEndpoint, Handover, keepBackup, logName, readTimeline, restoreIfEmpty } from "@reefkv/backup/internal"
+import { gateOf } from "@reefkv/client/internal/embedded"
+import { Clock, Effect, Exit, Fiber, Scope } from "effect"
+import { dayMs, gated, inWorld, keysAt, namesIn, openStore, startWriter, until, viewOf } from "./writerWorld.ts"
+
+/** With `kept`, a container starts again on its volume. */
+const start = Effect.fnUntraced(function* (shared, kept?, archive = viewOf(shared)) {
+  const store = kept ?? (yield* openStore())
+  const { gate, ungatedClients } = gateOf(store.embedded)
+  yield* restoreIfEmpty(store.endpoint, archive)
+  const endGuard = gate.guard()
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const handover = new Handover({ gate, wasGuest: false, openFolder: (name) => Effect.succeed(within(archive, name)) })
+  const warnings: Array<string> = []
+  const connect = Effect.flatMap(ungatedClients, (own) => embeddedEndpoint(own, store.embedded))
+  const onNotice = ({ isWarning, message }) => isWarning && warnings.push(message)
+  const options = { archive, connect, handover, keepMs: dayMs, onNotice, source: "option", writer: "test" }
+  const backup = yield* Scope.provide(Effect.andThen(gate.control(handover), keepBackup(options)), scope)
+  yield* Effect.sleep(50)
+  const kill = Effect.map(Scope.close(scope, Exit.void), endGuard)
+  const stop = Effect.flatMap(backup.finish, (why) => Effect.map(kill, () => expect(why).toBeUndefined()))
+  return { ...store, ...backup, archive, warnings, kill, stop }
+})
+
+const msOf = Effect.fnUntraced(function* (work) {
+  const beganMs = yield* Clock.currentTimeMillis
+  yield* work
+  return (yield* Clock.currentTimeMillis) - beganMs
+})
+
+test(
+  "a standby follows with GETs alone, and the old database refuses all writes until its successor dies",
+  inWorld(function* ({ archive }) {
+    const old = yield* start(archive)
+    yield* old.write({ a: "1" })
+    const next = yield* start(archive)
+    const { list } = next.archive.requests
+    yield* old.write({ b: "1" })
+    yield* Effect.sleep(3_000)
+    expect(yield* next.all).toEqual({ a: "1", b: "1" })
+    expect(next.archive.requests).toMatchObject({ create: 0, list })
+    yield* old.raw.put("raw", "1")
+    expect(yield* msOf(next.write({ migrated: "1" }))).toBeLessThan(2_500)
+    expect(yield* next.raw.get("raw")).toBeDefined()
+    const { raw } = old
+    for (const write of [
+      old.write({ c: "1" }),
+      raw.put("r", ""),
+      raw.delete("raw"),
+      raw.compareAndSwap("r", undefined, "")
+    ]) {
+      expect(yield* Effect.flip(write)).toMatchObject({
+        reason: "refused",
+        message: expect.stringContaining("a newer one holds")
+      })
+      yield* Effect.sleep(6_000)
+    }
+    expect(old.report().problem).toContain("a newer one holds")
+    yield* next.kill
+    yield* old.write({ d: "1" })
+    yield* old.stop
+    expect(yield* keysAt(archive)).toEqual({ a: "1", b: "1", d: "1", migrated: "1" })
+    expect([...old.warnings, ...next.warnings]).toEqual([])
+    expect(yield* msOf((yield* start(archive)).write({ e: "1" }))).toBeLessThan(100)
+  })
+)
+
+test(
+  "an outage stops no write of the holder, also after a restart, and does not count as its silence",
+  inWorld(function* ({ archive }) {
+    const first = yield* start(archive)
+    yield* first.write({ a: "1" })
+    yield* first.stop
+    first.archive.faults.isAway = true
+    const old = yield* start(archive, first, first.archive)
+    yield* old.write({ b: "1" })
+    old.archive.faults.isAway = false
+    yield* old.flush
+    const next = yield* start(archive)
+    old.archive.faults.isAway = true
+    const waiting = yield* Effect.forkChild(Effect.flip(next.write({ never: "" })))
+    yield* Effect.sleep(4_000)
+    next.archive.faults.isAway = true
+    expect(yield* Fiber.join(waiting)).toMatchObject({
+      reason: "deadline",
+      message: expect.stringContaining("is away")
+    })
+    expect(yield* msOf(old.write({ c: "1" }))).toBeLessThan(100)
+    next.archive.faults.isAway = false
+    yield* Effect.sleep(5_000)
+    old.archive.faults.isAway = false
+    yield* next.write({ d: "1" })
+    expect(yield* next.all).toEqual({ a: "1", b: "1", c: "1", d: "1" })
+  })
+)
+
+for (const isRestarted of [false, true]) {
+  test(
+    `a superseded holder sets its unsent writes aside${isRestarted ? ", after a restart" : ""}`,
+    inWorld(function* ({ archive }) {
+      let old = yield* start(archive)
+      yield* old.write({ a: "1", b: "1" })
+      yield* old.flush
+      old.archive.faults.isAway = true
+      yield* old.write({ a: undefined, unsent: "1" })
+      const next = yield* start(archive)
+      yield* next.write({ b: "2" })
+      yield* next.stop
+      if (isRestarted) old = yield* Effect.andThen(old.kill, start(archive, old))
+      old.archive.faults.isAway = false
+      yield* until("the warning", () => old.warnings.length > 0)
+      yield* old.write({ c: "1" })
+      yield* old.stop
+      expect(old.warnings).toEqual([expect.stringContaining("its changes of 2 keys")])
+      expect(namesIn(archive, "unsent/").at(-1)).toEndWith("manifest.json")
+      expect(yield* old.all).toEqual({ a: "1", b: "2", c: "1" })
+      expect(yield* keysAt(archive)).toEqual(yield* old.all)
+    })
+  )
+}
+
+test(
+  "a restored directory keeps what a program without the option has written to it",
+  inWorld(function* ({ archive }) {
+    const first = yield* start(archive)
+    yield* Effect.andThen(first.write({ a: "1" }), first.stop)
+    const built = yield* start(archive)
+    yield* Effect.andThen(built.stop, built.write({ seed: "1" }))
+    yield* (yield* start(archive, built)).stop
+    expect(yield* keysAt(archive)).toEqual({ a: "1", seed: "1" })
+  })
+)
+
+test(
+  "a writer that cannot hand over keeps the archive while it writes, and after it has taken the archive",
+  inWorld(function* ({ archive, store }) {
+    const writer = yield* startWriter(store, archive)
+    yield* writer.flush
+    const next = yield* start(archive)
+    let count = 0
+    const load = yield* Effect.forkChild(
+      Effect.forever(
+        Effect.delay(
+          Effect.suspend(() => store.write({ [count++]: "" })),
+          2_000
+        )
+      )
+    )
+    expect((yield* Effect.flip(next.write({ a: "1" }))).message).toContain("Stop that writer")
+    yield* Fiber.interrupt(load).pipe(Effect.andThen(writer.flush), Effect.andThen(writer.close))
+    yield* Effect.andThen(next.write({ a: "2" }), next.flush)
+    expect(yield* next.all).toEqual({ ...(yield* store.all), a: "2" })
+    const copy = yield* Effect.tap(openStore(), ({ endpoint }) => restoreIfEmpty(endpoint, archive))
+    yield* (yield* startWriter(copy, archive)).flush
+    yield* Effect.sleep(20_000)
+    expect((yield* Effect.flip(next.write({ a: "3" }))).message).toContain("cannot hand it back")
+  })
+)
+
+for (const isKilled of [false, true]) {
+  test(
+    `standbys apply a transaction of two objects ${isKilled ? "not at all if its end is lost" : "whole"}`,
+    inWorld(function* ({ archive }) {
+      let heldName = ""
+      const slow = gated(viewOf(archive), (name) => name === heldName)
+      const old = yield* start(archive, undefined, slow)
+      yield* Effect.andThen(old.write({ a: "1" }), old.flush)
+      const early = yield* start(archive)
+      heldName = logName((yield* readTimeline(archive))!.last.number + 2)
+      yield* old.write(Object.fromEntries(Array.from({ length: 10 }, (_, i) => [`k${i}`, "x".repeat(500_000)])))
+      yield* Effect.sleep(3_000)
+      const late = yield* start(archive)
+      expect([slow.waiting, Object.keys(yield* early.all)]).toEqual([[heldName], ["a"]])
+      yield* isKilled ? old.kill : slow.latch.open
+      yield* Effect.andThen(late.write({ b: "1" }), late.stop)
+      yield* Effect.sleep(2_000)
+      for (const keys of [yield* early.all, yield* late.all, yield* keysAt(archive)]) {
+        expect(Object.keys(keys)).toHaveLength(isKilled ? 2 : 12)
+      }
+    })
+  )
+}

@@ -1,0 +1,62 @@
+/** Bugs in the handover of an archive between containers. */
+import type { MutantsByName } from "./Mutant.ts"
+
+export const inHandovers: MutantsByName = {
+  "holder-writes-while-releasing": {
+    what: "a holder goes on acknowledging writes while it sends its rest",
+    workload: "deploys",
+    in: "Tenure.sendRest",
+    from: "this.isReleasing = true"
+  },
+  "holder-releases-without-its-rest": {
+    what: "a holder records its release without a flush",
+    workload: "deploys",
+    in: "Tenure.sendRest",
+    from: "Effect.isSuccess(writer.flush)",
+    to: "Effect.succeed(true)"
+  },
+  "holder-yields-to-an-older-one": {
+    what: "a holder releases the archive to every request, so two containers take it in turns",
+    workload: "deploys",
+    in: "Tenure.serve",
+    from: "heir > rank",
+    to: "true"
+  },
+  "woken-holder-does-not-check": {
+    what: "a holder that was frozen acknowledges writes without a look at the archive",
+    workload: "deploys",
+    in: "Tenure.noticePause",
+    from: "this.doubt = { sinceMs: nowMs }"
+  },
+  "successor-does-not-wait": {
+    what: "a standby takes the archive without waiting for the answer to its request",
+    workload: "deploys",
+    in: "Standby.step",
+    from: "this.silentMs >= silenceMsMax &&"
+  },
+  "successor-commits-stale-reads": {
+    what: "a transaction that has read before the catch-up commits",
+    workload: "deploys",
+    in: "Follower.applying",
+    from: "gate.staleBeforeTs = yield* endpoint.data.timestamp"
+  },
+  "successor-lacks-raw-keys": {
+    what: "a standby applies only the log",
+    workload: "deploys",
+    in: "Follower.catchUp",
+    from: "if (hasRawKeys) yield* adoptRawKeys(this.parts.endpoint, this.stateOf(timeline))"
+  },
+  "unsent-writes-vanish": {
+    what: "a holder that was superseded drops its unsent writes without a copy or a warning",
+    workload: "deploys",
+    in: "Follower.setAside",
+    from: "count > 0",
+    to: "false"
+  },
+  "first-crash-blocks-the-archive": {
+    what: "no container starts after the first one was killed before its first base",
+    workload: "deploys",
+    in: "findLogUnlessEmpty",
+    from: "if (log.timeline.last.holder?.isEmpty === true) return undefined"
+  }
+}
