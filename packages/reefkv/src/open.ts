@@ -159,7 +159,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
       onWatchWarning: (message) => onEvent({ type: "watch-waits", message }),
       onClockWarning: (message) => onEvent({ type: "clock-set", message })
     })
-  const { backupStatus, store } =
+  const { store, ...ofBackup } =
     backup === undefined
       ? await withoutBackup(await openAlone(), path, onEvent)
       : await (await import("./backup/openWithBackup.ts")).openWithBackup(backup, path, openAlone, onEvent)
@@ -183,7 +183,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
     newestNow,
     peekTime: store.embedded.peekTime,
     clock,
-    backupStatus,
+    ...ofBackup,
     backups
   })
 }

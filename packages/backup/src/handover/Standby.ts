@@ -74,8 +74,9 @@ export class Standby {
 
   admit(): Obstacle {
     const { archive, nowMs } = this.parts
-    if (!this.hasDemand) this.wanted.openUnsafe()
+    const { hasDemand } = this
     this.demandAtMs = nowMs()
+    if (!hasDemand) this.wanted.openUnsafe()
     const refusal = nowMs() - this.polledAtMs <= freshMs ? this.refusal(aliveMs) : undefined
     if (refusal !== undefined) {
       this.refusedAtMs = nowMs()
@@ -95,7 +96,7 @@ export class Standby {
     const problem = this.problem ?? this.refusal(hasRefused ? refusalShownMs : 0)
     return {
       to: archive.name,
-      state: problem !== undefined ? "failing" : this.follower?.hasUnsent === false ? "following" : "starting",
+      state: problem !== undefined ? "failing" : this.hasSentAll ? "following" : "starting",
       lagMs: 0,
       restorable: timeline === undefined ? [] : restorableOf(timeline),
       ...(problem !== undefined && { problem })
@@ -105,6 +106,10 @@ export class Standby {
   /** True if the archive has all writes of this database. Otherwise they are sent or set aside as soon as possible. */
   tryFlush(): boolean {
     this.isClosing = true
+    return this.hasSentAll
+  }
+
+  private get hasSentAll(): boolean {
     return this.release !== undefined || this.follower?.hasUnsent === false
   }
 
@@ -153,6 +158,8 @@ export class Standby {
     const rank = rankAt(timeline?.last.number ?? 0)
     if (timeline === undefined || (log !== undefined && timeline.last.log !== log)) return { timeline }
     const { last } = timeline
+    // A database that closes stays the last holder, so that its next start does not need the archive.
+    if (timeline === this.release && last.holder?.rank === "" && !this.hasDemand) return undefined
     if (this.follower === undefined) {
       const marks = yield* readMarks(endpoint)
       if (marks.hasClaimed(last) && last.holder?.isReleased !== true) return { timeline }

@@ -13,7 +13,7 @@ export const startContainer = (programs, name: string, backup: object, { callers
     /** Waits for so many further lines that begin with the word. */
     prints: (word: string, count = 1) => {
       const needed = linesWith(word).length + count
-      return awaitCondition(`${name} prints ${word}`, () => linesWith(word).length >= needed, 60_000)
+      return awaitCondition(`${name} prints ${word}`, () => linesWith(word)[needed - 1], 60_000)
     }
   }
 }

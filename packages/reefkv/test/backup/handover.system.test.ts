@@ -18,7 +18,7 @@ test.concurrent(
     await using programs = makePrograms()
     await using old = await openIn(programs, "old", { interval: "10s" })
     await old.in(orders).put(["expired"], row, { ttl: "1s" })
-    await awaitCondition("the expiry", async () => (await old.in(orders).get(["expired"])) === undefined)
+    await awaitCondition("the expiry", async () => (await old.in(orders).get(["expired"])) === undefined || undefined)
     // The close of a second user flushes.
     await (await openIn(programs, "old")).close()
     await using next = await openIn(programs, "next")
