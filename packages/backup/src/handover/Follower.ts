@@ -8,6 +8,7 @@ import { rawTimestampOf } from "../base/rawCopies.ts"
 import { writeBase } from "../base/writeBase.ts"
 import { isDamage } from "../common/BackupError.ts"
 import { plural } from "../common/units.ts"
+import { markHistoryStart } from "../endpoint/historyStart.ts"
 import { encodedBytesOf, type LogChange } from "../log/LogObject.ts"
 import { readLogObject } from "../log/readLog.ts"
 import { currentBaseOf, endOf, readTimelineAt, type Timeline } from "../log/Timeline.ts"
@@ -22,7 +23,7 @@ import { type Position, savePlace } from "./Place.ts"
 /** A write relies for 200 ms on what its process has read of the indexes, and the last changes may have added an index. */
 const shapeLeaseMs = 250
 
-export const isLostObject = (error: WriterError): boolean =>
+const isLostObject = (error: WriterError): boolean =>
   (error._tag === "ArchiveError" || error._tag === "BackupError") && isDamage(error)
 
 export const newestTsOf = (timeline: Timeline): bigint => {
@@ -100,6 +101,8 @@ export class Follower {
     const { endpoint, nowMs } = this.parts
     const { last } = timeline
     yield* endpoint.raiseTimestamps(last.to)
+    // The applied changes have later timestamps here, so a timestamp of the other database would give a wrong snapshot.
+    if (Number.isFinite(this.appliedAtMs)) yield* markHistoryStart(endpoint)
     yield* Effect.sleep(Math.max(0, this.appliedAtMs + shapeLeaseMs - nowMs()))
     if (this.hasUnsent === true) return { type: "gap", reason: "the database has changes that it had not sent" }
     if (currentBaseOf(timeline) === undefined) return { type: "gap", reason: "a base was interrupted" }

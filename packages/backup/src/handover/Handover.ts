@@ -48,6 +48,7 @@ export class Handover implements WritePolicy {
   private hasHeld = false
   /** The archive cannot be this database's, so it has no say in its writes. The status reports that. */
   private isUnrelated = false
+  private unusable: string | undefined
   private problem: string | undefined
 
   constructor(options: HandoverOptions) {
@@ -122,6 +123,7 @@ export class Handover implements WritePolicy {
   )
 
   private get isUnguarded(): boolean {
+    if (this.unusable !== undefined) return true
     return this.isUnrelated && !(this.role instanceof Tenure && this.role.timeline !== undefined)
   }
 
@@ -134,6 +136,7 @@ export class Handover implements WritePolicy {
   /** Returns the reason if the writer has stopped although no other database has continued its log. */
   private readonly alternate = Effect.fnUntraced({ self: this }, function* (parts: HandoverParts) {
     const { archive, endpoint, gate } = parts
+    if (this.unusable !== undefined) return this.unusable
     let place = yield* readPlace(endpoint)
     if (this.options.wasGuest) this.rank ??= place?.rank
     const isNew = place === undefined && (yield* isBlank(parts))
@@ -143,6 +146,8 @@ export class Handover implements WritePolicy {
       if (!wasHolder) {
         this.role = new Standby(parts, place, { hasHeld: this.hasHeld, release })
         claim = yield* this.role.awaitClaim
+        this.unusable = claim.unusable
+        if (claim.unusable !== undefined) return claim.unusable
       }
       const isEmpty = !wasHolder && !claim.timeline?.bases.length && (yield* firstKeyOf(endpoint)) === undefined
       const tenure = new Tenure(parts, { takeover: takeoverOf(archive, claim), wasHolder, isEmpty })

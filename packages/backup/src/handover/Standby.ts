@@ -1,4 +1,5 @@
 /** A database that does not hold its archive. It follows the log, and asks for the archive when its program wants to write. */
+import { checkConditions } from "@reefkv/archive/internal"
 import type { Obstacle } from "@reefkv/client/internal/embedded"
 import { Effect, Latch, Result } from "effect"
 import { isDamage } from "../common/BackupError.ts"
@@ -35,6 +36,8 @@ export interface Claim {
   readonly timeline: Timeline | undefined
   /** Undefined if the database has not followed this log, so that the ordinary rules of a writer decide. */
   readonly takeover?: Takeover
+  /** Why no database can hold the archive: its server has no conditional writes. */
+  readonly unusable?: string
 }
 
 export class Standby {
@@ -49,6 +52,7 @@ export class Standby {
   private problem: string | undefined
   private sentRequest: string | undefined
   private isClosing = false
+  private hasConditions: boolean
   private hasFailed = false
   private demandAtMs = never
   private objectAtMs = never
@@ -65,6 +69,7 @@ export class Standby {
   ) {
     this.parts = parts
     this.place = place
+    this.hasConditions = past.hasHeld
     this.release = past.release
     this.timeline = past.release
     this.polledAtMs = parts.nowMs()
@@ -175,6 +180,15 @@ export class Standby {
       yield* follower.setAside(timeline)
     }
     if (this.isReplacedForGood(last)) return undefined
+    if (this.hasDemand && !this.hasConditions) {
+      const unusable = yield* Effect.catchIf(
+        checkConditions(archive),
+        ({ reason }) => reason === "unsupported",
+        ({ message }) => Effect.succeed(message)
+      )
+      if (unusable !== undefined) return { timeline, unusable }
+      this.hasConditions = true
+    }
     const hasAsked = this.sentRequest === requestName(last)
     const isSilent = this.silentMs >= silenceMsMax && (hasAsked || last.holder === undefined)
     if ((isFree || isSilent) && (this.hasDemand || hasAsked)) {

@@ -16,7 +16,7 @@ if (import.meta.main) {
       const id = `${name}-${count++}`
       const order = db.transaction(async (tx) => {
         await tx.in(orders).put([id], { by: name })
-        await tx.add(["orders"], 1)
+        await tx.add(["orders"], 1n)
       })
       console.log(
         await order.then(
