@@ -17,7 +17,7 @@ export interface BackupOptions extends ArchiveAccess {
   readonly interval?: Duration | undefined
   /**
    * If the database is empty, `open` first restores the newest state of the archive. It rejects if the archive cannot
-   * be read.
+   * be read. If several embedded databases have this option and one archive, only one of them accepts writes at a time.
    */
   readonly restoreIfEmpty?: boolean | undefined
 }

@@ -58,7 +58,7 @@ export type DatabaseEvent =
   | { readonly type: "backup-current"; readonly status: BackupStatus }
   /** The continuous backup of an embedded database has written a base, which is a copy of all data. */
   | { readonly type: "backup-base"; readonly message: string }
-  /** The archive of an embedded database has a gap: some times cannot be restored. The message says why. */
+  /** The archive of an embedded database cannot restore some times, or unsent writes were set aside. The message says why. */
   | { readonly type: "backup-gap"; readonly message: string }
   /** The progress of `restoreIfEmpty` in an embedded database, every five seconds. */
   | { readonly type: "backup-restoring"; readonly message: string }
