@@ -5,32 +5,19 @@ import { Alarm } from "../common/Alarm.ts"
 import type { CallOrder } from "../common/CallOrder.ts"
 import { type OnEvent, print } from "../common/events.ts"
 import { makeSequence, type Sequence } from "../common/sequence.ts"
-import { type Job, windDownMs } from "./Attempt.ts"
-import { type ConsumeOptions, type Consumer, type ConsumerHost, consume, handBackMsMax } from "./consume.ts"
-import { countMessages, type QueueCounts } from "./counts.ts"
-import { type DeadLetters, makeDeadLetters } from "./deadLetters.ts"
+import { windDownMs } from "./Attempt.ts"
+import { type ConsumerHost, consume, handBackMsMax } from "./consume.ts"
+import { countMessages } from "./counts.ts"
+import { makeDeadLetters } from "./deadLetters.ts"
 import { Isolation } from "./Isolation.ts"
+import type { QueueAccess } from "./QueueAccess.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import type { Messages, Queue, QueueTransaction } from "./queue.ts"
 import { RestoreGate } from "./RestoreGate.ts"
-import { makeSchedules, type ScheduleHost, type Schedules } from "./schedules.ts"
+import { makeSchedules, type ScheduleHost } from "./schedules.ts"
 import { firstNumber, type InOrder, makeWriter, type QueueWriter } from "./send.ts"
 import { sweep } from "./sweep.ts"
 import { sendOccurrences } from "./timers.ts"
-
-/** Sends and consumes the messages of a queue. */
-export interface QueueAccess<Input, Output> extends QueueWriter<Input>, DeadLetters<Output>, Schedules<Input, Output> {
-  /**
-   * Calls `handle` for each message until you call `stop`. If `handle` returns, the message is deleted. If it throws,
-   * the message is retried later.
-   *
-   * Each message is processed at least once. It is processed again if this process dies before the message is deleted.
-   * A single consumer without `concurrency` gets the messages in the order in which they are due.
-   */
-  consume(handle: (job: Job<Output>) => unknown, options?: ConsumeOptions): Consumer
-  /** Counts the messages in each state, as of one moment. It reads all messages of the queue. */
-  counts(): Promise<QueueCounts>
-}
 
 /** How long running jobs may go on after `close`. */
 const closeGraceMs = 1_000

@@ -7,8 +7,10 @@ import type { Mutant } from "./Mutant.ts"
 import { mutants } from "./mutants.ts"
 import { placeOf } from "./places.ts"
 
+type Planted = Omit<Mutant, "what" | "workload"> & Partial<Mutant>
+
 /** The changed text of all files that a mutant changes, by path under `packages/`. */
-export const changedBy = ({ name, also = [], ...patch }: Mutant): ReadonlyMap<string, string> => {
+export const changedBy = ({ name, also = [], ...patch }: Planted): ReadonlyMap<string, string> => {
   const changed = new Map<string, string>()
   try {
     // From the end of a file to its start, so that the remaining positions stay valid.
@@ -25,9 +27,14 @@ export const changedBy = ({ name, also = [], ...patch }: Mutant): ReadonlyMap<st
 /** Must run before the first import of the changed files. False if the mutant does not exist. */
 export const plantMutant = (name: string): boolean => {
   const mutant = mutants.find((one) => one.name === name)
-  if (mutant === undefined) return false
+  if (mutant !== undefined) plant(mutant)
+  return mutant !== undefined
+}
+
+/** The same for a bug that a test outside the simulator must find. */
+export const plant = (mutant: Planted): void => {
   plugin({
-    name: `mutant ${name}`,
+    name: `mutant ${mutant.name}`,
     setup: (build) => {
       for (const [file, contents] of changedBy(mutant)) {
         const filter = new RegExp(`/packages/${RegExp.escape(file)}$`)
@@ -35,5 +42,4 @@ export const plantMutant = (name: string): boolean => {
       }
     }
   })
-  return true
 }

@@ -1,0 +1,64 @@
+/** What a program can do. ReefKV and SQLite both provide it, and must give the same answers. */
+import type { Item, Version } from "./items.ts"
+
+export type Key = [id: number]
+export type Row = [Key, Item]
+export interface Bounds<Bound> {
+  readonly from?: Bound
+  readonly to?: Bound
+  readonly reverse?: boolean
+  readonly limit?: number
+  readonly cursor?: string | undefined
+}
+export interface Rows extends AsyncIterable<Row> {
+  count(): Promise<number>
+  readonly cursor: string | undefined
+}
+export interface Ttl {
+  readonly ttl?: `${number}h`
+}
+
+export interface Items {
+  get(key: Key): Promise<Item | undefined>
+  getMany(keys: Array<Key>): Promise<Array<Item | undefined>>
+  getBy(field: "email", value: string): Promise<Row | undefined>
+  list(options?: Bounds<Key>): Rows
+  by(field: string, value: string | number, options?: Bounds<never>): Rows
+  listBy(field: string, options?: Bounds<string | number>): Rows
+  put(key: Key, item: Item, options?: Ttl): Promise<void>
+  insert(key: Key, item: Item, options?: Ttl): Promise<void>
+  putMany(rows: Array<Row>, options?: Ttl): Promise<void>
+  insertMany(rows: Array<Row>, options?: Ttl): Promise<void>
+  update(key: Key, change: (item: Item) => Item): Promise<Item | undefined>
+  delete(key: Key): Promise<boolean>
+  deleteMany(keys: Array<Key>): Promise<number>
+  clear(range: Bounds<Key>): Promise<number>
+}
+
+/** A database or a transaction. */
+export interface Scope {
+  items(version: Version): Items
+  add(key: [string], amount: bigint): Promise<bigint>
+  total(key: [string]): Promise<bigint>
+}
+
+export interface ByteTransaction {
+  put(key: string, value: string): void
+  delete(key: string): void
+  scan(options: { prefix: string; reverse?: boolean; limit?: number }): {
+    strings(): AsyncIterable<readonly [string, string]>
+  }
+}
+
+export interface Side extends Scope {
+  transaction<A>(body: (tx: Scope) => Promise<A>, isolation: "serializable" | "snapshot"): Promise<A>
+  byteTransaction<A>(body: (txn: ByteTransaction) => Promise<A>): Promise<A>
+  /** Lets the background work run. */
+  rest(): Promise<void>
+  indexFaults(): Promise<number>
+  passDay(): Promise<void>
+  /** Closes the database, and opens it again. */
+  restart(): Promise<void>
+  /** Takes a base backup, runs `meanwhile`, and goes on with a restored copy. */
+  restoreAfter<A>(meanwhile: () => Promise<A>): Promise<A>
+}

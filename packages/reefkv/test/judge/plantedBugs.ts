@@ -1,0 +1,77 @@
+/** Bugs that the judge must find. Each takes out one protection; `rows` is the size at which it shows. */
+import type { Mutant } from "../../../sim/src/mutants/Mutant.ts"
+
+export const plantedBugs: ReadonlyArray<Omit<Mutant, "what" | "workload"> & { readonly rows: number }> = [
+  {
+    name: "a loop sees its own writes",
+    rows: 140,
+    in: "WriteBuffer.set",
+    from: "this.history?.keep(id, this.known(id), this.version)"
+  },
+  {
+    name: "writes of one row overtake each other",
+    rows: 12,
+    in: "WriteQueue.enter",
+    from: "!place.isWaiting",
+    to: "true"
+  },
+  {
+    name: "calls of a transaction overtake each other",
+    rows: 12,
+    in: "CallOrder.run",
+    from: "this.isInPart",
+    to: "true"
+  },
+  {
+    name: "a commit does not wait for unawaited writes",
+    rows: 12,
+    in: "CallOrder.settled",
+    from: "this.open === 0",
+    to: "true"
+  },
+  {
+    name: "close does not wait for accepted writes",
+    rows: 12,
+    in: "WriteQueue.until",
+    from: "if (isDone()) return",
+    to: "return"
+  },
+  {
+    name: "a new element inherits from a similar one",
+    rows: 12,
+    in: "matchElements",
+    from: "leavesOf(one) : []), false)",
+    to: "leavesOf(one) : []), true)"
+  },
+  {
+    name: "a put of a spread row strips unknown fields",
+    rows: 12,
+    in: "putValue",
+    from: "mayBePassedOn(schema, value)",
+    to: "false"
+  },
+  {
+    name: "an index misses the rows of an older program",
+    rows: 12,
+    in: "writeRow",
+    from: "added.push(...gaps.map((gap) => gapKeyOf(target, gap, packed)))"
+  },
+  { name: "expiry runs during a restore", rows: 12, in: "deleteDue", from: "await isRestoring(store)", to: "false" },
+  {
+    name: "a generated default changes with each read",
+    rows: 12,
+    in: "readValue",
+    from: "path === undefined",
+    to: "true"
+  },
+  {
+    name: "a search stores its index",
+    rows: 12,
+    in: "Shapes.readyIndex",
+    from: "this.reportUnused(definition, shape, need)",
+    to: "void this.prepare(definition)"
+  }
+]
+
+/** Each bug must show with one of the seeds from 1 to this one. */
+export const plantedSeedsMax = 20

@@ -1,0 +1,20 @@
+import { expect, test } from "bun:test"
+import { changedBy } from "../../../sim/src/mutants/plant.ts"
+import { judge } from "./judge.ts"
+import { plantedBugs } from "./plantedBugs.ts"
+
+test.each([
+  [1, 12],
+  [2, 12],
+  [1, 140]
+])(
+  "seed %d gets SQLite's answers with %d rows",
+  async (seed, rows) => {
+    expect(await judge(seed, rows)).toBeUndefined()
+  },
+  120_000
+)
+
+test("each planted bug fits the source", () => {
+  for (const bug of plantedBugs) expect(changedBy(bug).size).toBeGreaterThan(0)
+})

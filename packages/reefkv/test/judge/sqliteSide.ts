@@ -1,0 +1,158 @@
+/**
+ * The judge: plain SQLite tables. Each call runs completely before it returns its promise, and a loop reads its rows
+ * with one statement. It shares no code with ReefKV.
+ */
+import { Database } from "bun:sqlite"
+import type { Item, Version } from "./items.ts"
+import type { Bounds, ByteTransaction, Items, Row, Rows, Side, Ttl } from "./Side.ts"
+
+const tables = `
+  create table items (id integer primary key, price, email unique, note, tags, members, state, expires);
+  create table counters (name primary key, total);
+  create table bytes (key primary key, value);`
+
+/** Marks what was read. A spread copies the mark, so the older version passes on what it does not know. */
+const wasRead = Symbol("was read")
+
+const reasons = { SQLITE_CONSTRAINT_PRIMARYKEY: "exists", SQLITE_CONSTRAINT_UNIQUE: "taken" }
+
+const rowOf = ({ email, id, members, note, price, state, tags }): Row => {
+  const read = JSON.parse(members).map((member) => ({ ...member, [wasRead]: true }))
+  const item = {
+    price,
+    ...(email !== null && { email }),
+    note,
+    tags: JSON.parse(tags),
+    members: read,
+    state,
+    [wasRead]: true
+  }
+  return [[id], item]
+}
+
+export const sqliteSide = (): Side & Disposable => {
+  const db = new Database(":memory:")
+  db.run(tables)
+  let hours = 0
+  const all = (sql: string, ...values) => db.query<never, never[]>(sql).all(...(values as never[]))
+  const first = (sql: string, ...values) => db.query(sql).values(...values)[0]?.[0]
+  const changes = (sql: string, ...values) => db.query(sql).run(...values).changes
+  const atomically = async <A>(work: () => A): Promise<A> => {
+    try {
+      return db.transaction(work)()
+    } catch (error) {
+      throw Object.assign(error as Error, { reason: reasons[(error as { code: string }).code] })
+    }
+  }
+  const inTransaction = async <A>(body: () => Promise<A>): Promise<A> => {
+    db.run("begin")
+    try {
+      const result = await body()
+      db.run("commit")
+      return result
+    } catch (error) {
+      db.run("rollback")
+      throw error
+    }
+  }
+
+  const select = (field: string, { cursor, from, limit, reverse, to }: Bounds<unknown>, equal?: unknown): Rows => {
+    const [source, place] = field === "tags[]" ? ["items, json_each(tags) tag", "tag.value"] : ["items", field]
+    const [order, after] = reverse ? ["desc", "<"] : ["asc", ">"]
+    const sql = `select items.*, min(${place}) place from ${source}
+      where ${place} >= coalesce(?1, ${place}) and (?2 is null or ${place} < ?2) and (?3 is null or ${place} = ?3)
+      group by items.id having ?4 is null or (place, items.id) ${after} (?4, ?5) order by place ${order}, items.id ${order}`
+    const bounds = [from, to, equal].flat().map((bound) => bound ?? null)
+    const read = () => all(sql, ...bounds, ...JSON.parse(cursor ?? "[null, null]"))
+    const rows = {
+      cursor: undefined as string | undefined,
+      count: async () => read().slice(0, limit).length,
+      async *[Symbol.asyncIterator]() {
+        const found = read()
+        const last = limit !== undefined && found.length > limit ? found[limit - 1] : undefined
+        rows.cursor = last && JSON.stringify([last["place"], last["id"]])
+        yield* found.slice(0, limit).map(rowOf)
+      }
+    }
+    return rows
+  }
+
+  const items = (version: Version): Items => {
+    const newField = (given: object, name: string) =>
+      version !== "older" || wasRead in given ? given[name] : undefined
+    const get = (id: number) => all("select * from items where id = ?", id).map(rowOf)[0]?.[1]
+    const remove = (id: number) => changes("delete from items where id = ?", id)
+    const insert = (id: number, item: Item, expires: unknown): void => {
+      const members = item.members.map((one) => ({ ...one, admin: newField(one, "admin") ?? false }))
+      const values = [item.price, item.email ?? null, item.note, JSON.stringify(item.tags), JSON.stringify(members)]
+      changes(
+        "insert into items values (?, ?, ?, ?, ?, ?, ?, ?)",
+        id,
+        ...values,
+        newField(item, "state") ?? "open",
+        expires
+      )
+    }
+    const write = (rows: Array<Row>, replaces: boolean, { ttl }: Ttl = {}) =>
+      atomically(() => {
+        for (const [[id], item] of rows) {
+          if (replaces) remove(id)
+          insert(id, item, ttl === undefined ? null : hours + Number.parseInt(ttl, 10))
+        }
+      })
+    return {
+      get: async ([id]) => get(id),
+      getMany: async (keys) => keys.map(([id]) => get(id)),
+      getBy: async (_, email) => all("select * from items where email = ?", email).map(rowOf)[0],
+      list: (options = {}) => select("id", options),
+      by: (field, value, options = {}) => select(field, options, value),
+      listBy: (field, options = {}) => select(field, options),
+      put: (key, item, options) => write([[key, item]], true, options),
+      insert: (key, item, options) => write([[key, item]], false, options),
+      putMany: (rows, options) => write(rows, true, options),
+      insertMany: (rows, options) => write(rows, false, options),
+      update: ([id], change) =>
+        atomically(() => {
+          const item = get(id)
+          if (item !== undefined)
+            insert(id, change(item), first("delete from items where id = ? returning expires", id))
+          return get(id)
+        }),
+      delete: async ([id]) => remove(id) > 0,
+      deleteMany: async (keys) => keys.reduce((count, [id]) => count + remove(id), 0),
+      clear: async ({ from, to }) =>
+        changes("delete from items where id >= ? and id < ?", from?.[0] ?? -Infinity, to?.[0] ?? Infinity)
+    }
+  }
+
+  const bytes: ByteTransaction = {
+    put: (key, value) => void changes("replace into bytes values (?, ?)", key, value),
+    delete: (key) => void changes("delete from bytes where key = ?", key),
+    scan: ({ limit = -1, prefix, reverse }) => ({
+      async *strings() {
+        const sql = `select * from bytes where key glob ? order by key ${reverse ? "desc" : "asc"} limit ?`
+        yield* all(sql, `${prefix}*`, limit).map(({ key, value }) => [key, value] as const)
+      }
+    })
+  }
+
+  const addition = "insert into counters values (?1, ?2) on conflict do update set total = total + ?2 returning total"
+  const side: Side & Disposable = {
+    items,
+    add: async ([name], amount) => BigInt(Number(first(addition, name, amount))),
+    total: async ([name]) => BigInt(Number(first("select total from counters where name = ?", name) ?? 0)),
+    transaction: (body) => inTransaction(() => body(side)),
+    byteTransaction: (body) => inTransaction(() => body(bytes)),
+    passDay: async () => {
+      hours += 24
+      changes("delete from items where expires <= ?", hours)
+    },
+    indexFaults: async () => all("select * from pragma_integrity_check where integrity_check != 'ok'").length,
+    // These three must change no answer.
+    rest: async () => {},
+    restart: async () => {},
+    restoreAfter: (meanwhile) => meanwhile(),
+    [Symbol.dispose]: () => db.close()
+  }
+  return side
+}
