@@ -6,7 +6,7 @@ import { open } from "../../client/src/index.ts"
 
 /** As another process would, which does not know what this one has open. */
 export const openElsewhere = (options) => {
-  globalThis[Symbol.for("reefkv/directories/1")]?.clear()
+  globalThis[Symbol.for("reefkv/directories/2")]?.clear()
   return open(options)
 }
 

@@ -431,6 +431,11 @@ feedTest(
     await pass(1_000)
     expect(await world.scan(atSecond(4))).toEqual(["error", "error"])
     world.clock.timestamp = BigInt(atSecond(7))
+    // A time in which the store could not receive heartbeats does not count.
+    world.clock.outageMs = 3_000
+    await pass(1_000)
+    expect(await world.scan(atSecond(4))).toEqual(["error", "error"])
+    world.clock.outageMs = 0
     for (const ms of [1_000, 100]) await pass(ms)
     expect(reader.read()).toEqual([
       `COMMITTED b ${atSecond(3)}-${minCommitTs} kept`,

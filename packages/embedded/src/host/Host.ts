@@ -20,6 +20,7 @@ import { Idleness } from "@reefkv/engine/internal"
 import { KvError } from "@reefkv/network-client/internal"
 import { MachineTime, makeEmbeddedTime, makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
 import { assembleStore, type Storage } from "@reefkv/storage"
+import { ClientOutage } from "@reefkv/storage/internal"
 import { metapb, type pdpb, type StoreId } from "@reefkv/wire"
 import type { BackupAnswer, BackupRequest } from "@reefkv/wire/internal/backupReport"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
@@ -157,6 +158,7 @@ const start = Effect.fnUntraced(function* (
     transport: Effect.succeed(noTransport)
   }).pipe(
     Effect.provideContext(storeEngines),
+    Effect.provideService(ClientOutage, () => sharing?.outageMs() ?? 0),
     Effect.provideService(SchedulerClient, { ...scheduler.client, reportResolved }),
     Effect.provideService(StoreEvents, {
       listening: () => true,

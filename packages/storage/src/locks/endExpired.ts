@@ -2,7 +2,8 @@
  * Ends the transactions whose expired locks hold back the resolved timestamp of a region, for change feeds and stale reads. No client
  * may ever read those keys, and one that only watches may lack the right to remove a lock.
  */
-import { Effect } from "effect"
+import { composeTimestamp, physicalMsOf } from "@reefkv/wire"
+import { Context, Effect } from "effect"
 import type { TakeTimestamp } from "../command/CommitTimestamps.ts"
 import type { OnExpired } from "../command/ResolvedTimestamps.ts"
 import type { OldLocks } from "../gc/OldLocks.ts"
@@ -14,13 +15,21 @@ const transactionsAtOnce = 8
 /** Heartbeats prolong only the primary lock, so the other locks of a running transaction look expired. It is checked this often. */
 const againMs = 500
 
+/** For how many milliseconds clients have just been unable to send heartbeats, because of this store. Locks live that much longer. */
+export const ClientOutage = Context.Reference<() => number>("reefkv/storage/ClientOutage", {
+  defaultValue: () => () => 0
+})
+
 export const endExpired = (locks: OldLocks, timestamp: TakeTimestamp, fork: Fork): OnExpired => {
   const busy = new Set<number>()
+  const currentTs = ClientOutage.use((outageMs) =>
+    Effect.map(timestamp, (ts) => composeTimestamp(Math.max(0, physicalMsOf(ts) - outageMs()), 0))
+  )
   return (regionId, expired) => {
     if (busy.has(regionId) || busy.size >= regionsAtOnce) return
     busy.add(regionId)
     // The timestamp by which the locks looked expired can be a client's.
-    const ended = Effect.flatMap(timestamp, (ts) =>
+    const ended = Effect.flatMap(currentTs, (ts) =>
       Effect.forEach(expired, ({ key, lock }) => locks.resolveAt(key, lock, ts), {
         concurrency: transactionsAtOnce,
         discard: true

@@ -13,6 +13,7 @@ import {
   type StorageConfig,
   type TransactionStepSink
 } from "../../src/index.ts"
+import { ClientOutage } from "../../src/locks/endExpired.ts"
 import { MemoryRouter } from "../../src/testing/index.ts"
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
@@ -24,7 +25,7 @@ export interface World {
   readonly disk: MemoryDisk
   readonly engine: ReturnType<typeof makeMemoryEngine>
   /** `gcSafePoint` and `timestamp`: what the scheduler answers. */
-  readonly clock: { seconds: number; ms: number; gcSafePoint: bigint; timestamp: bigint }
+  readonly clock: { seconds: number; ms: number; outageMs: number; gcSafePoint: bigint; timestamp: bigint }
   readonly context: (regionId?: number) => kvrpcpb.Context
   readonly call: <Request extends CommandRequest, Response>(
     command: Command<Request, Response>,
@@ -58,7 +59,7 @@ export const makeWorld = async (
 ): Promise<World> => {
   const disk = new MemoryDisk()
   const engine = makeMemoryEngine({ disk })
-  const clock = { seconds: 1_000, ms: 0, gcSafePoint: 0n, timestamp: 0n }
+  const clock = { seconds: 1_000, ms: 0, outageMs: 0, gcSafePoint: 0n, timestamp: 0n }
   const router = new MemoryRouter(engine, [wholeRegion()], {
     storeId: 1,
     raftEntryMaxBytes,
@@ -79,6 +80,7 @@ export const makeWorld = async (
       }
     }).pipe(
       Scope.provide(scope),
+      Effect.provideService(ClientOutage, () => clock.outageMs),
       Effect.updateService(Clock.Clock, (clock) => timers ?? clock),
       Effect.updateService(Logger.CurrentLoggers, (loggers) => (logger === undefined ? loggers : new Set([logger])))
     )
