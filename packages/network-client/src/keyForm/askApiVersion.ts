@@ -12,9 +12,9 @@ import {
 } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import { KvError } from "../contract/KvError.ts"
+import { reefKv, type ServerKind } from "../contract/Servers.ts"
 import { storeProblem, unreachableStores } from "../contract/unreachable.ts"
 import type { PdClient } from "../pd/PdClient.ts"
-import { reefKv, type ServerKind } from "./Servers.ts"
 
 /** The longest wait for one store. */
 const answerMsMax = 3_000

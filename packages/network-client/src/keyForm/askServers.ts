@@ -2,10 +2,10 @@
 import { Security } from "@reefkv/grpc"
 import { Clock, Duration, Effect, Semaphore } from "effect"
 import { KvError } from "../contract/KvError.ts"
+import { reefKv, type ServerKind, type Servers } from "../contract/Servers.ts"
 import type { PdClient } from "../pd/PdClient.ts"
 import { monotonicMs } from "../time/monotonicMs.ts"
 import { askApiVersion, isOwnStore } from "./askApiVersion.ts"
-import { reefKv, type ServerKind, type Servers } from "./Servers.ts"
 
 /** The pause while no store answers. */
 const againMs = 100

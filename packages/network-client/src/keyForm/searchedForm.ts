@@ -11,10 +11,10 @@ import { Security } from "@reefkv/grpc"
 import { type ApiVersion, makeKeyCodec } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
 import type { KvError } from "../contract/KvError.ts"
+import type { ServerKind } from "../contract/Servers.ts"
 import type { PdClient } from "../pd/PdClient.ts"
 import { askApiVersion } from "./askApiVersion.ts"
 import { type KeyForm, keyspaceForm, plainForm, type VersionSearch } from "./KeyForm.ts"
-import type { ServerKind } from "./Servers.ts"
 
 export const searchedForm = Effect.fnUntraced(function* (
   pd: PdClient,

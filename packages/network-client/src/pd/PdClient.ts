@@ -11,7 +11,7 @@ import type { BackupAnswer, BackupRequest } from "@reefkv/wire/internal/backupRe
 import { Clock, Effect, FiberSet, Random, Result, Scheduler, type Scope } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
-import type { Servers } from "../keyForm/Servers.ts"
+import type { Servers } from "../contract/Servers.ts"
 import { Backoff, backoffs } from "../time/backoff.ts"
 import { monotonicMs } from "../time/monotonicMs.ts"
 import { judgeNoLeader } from "./noLeader.ts"

@@ -1,8 +1,8 @@
 /** A default TiKV has no TTLs, and ends its process when it is asked for one. Source: tikv `storage/raw/store.rs`, `raw_get_key_ttl`. */
 import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
+import { isReefKv, serversOf } from "../contract/Servers.ts"
 import { noTtls } from "../keyForm/refusals.ts"
-import { isReefKv, serversOf } from "../keyForm/Servers.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 
 /** Runs a call that reads or writes a TTL, unless the stores are TiKV's and have none. Ours refuse such a call themselves. */

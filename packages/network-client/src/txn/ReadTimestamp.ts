@@ -4,7 +4,7 @@
  */
 import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
-import { isReefKv } from "../keyForm/Servers.ts"
+import { isReefKv } from "../contract/Servers.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
 export class ReadTimestamp {

@@ -2,7 +2,7 @@
 import { TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect } from "effect"
 import { invalidArgument, type KvError } from "../contract/KvError.ts"
-import { serversOf } from "../keyForm/Servers.ts"
+import { serversOf } from "../contract/Servers.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import type { HistoryStart } from "./HistoryStart.ts"
 

@@ -18,7 +18,7 @@ import { Deferred, Effect, Exit, Result } from "effect"
 
 import { KvError, nothingWritten } from "../contract/KvError.ts"
 import { type KeyItem, sizeOf } from "../contract/keys.ts"
-import { isReefKv, serversOf } from "../keyForm/Servers.ts"
+import { isReefKv, serversOf } from "../contract/Servers.ts"
 import { Backoff } from "../time/backoff.ts"
 import { checkReads, needsCheck } from "./checkReads.ts"
 import type { ClearLocks } from "./clearLocks.ts"

@@ -3,7 +3,7 @@
  * one phase. If anything else happens, commit.ts goes on with what was done here.
  */
 import type { KvError } from "../contract/KvError.ts"
-import { isReefKv } from "../keyForm/Servers.ts"
+import { isReefKv } from "../contract/Servers.ts"
 import { fitsOneRequest } from "../routing/runBatch.ts"
 import type { BatchedReply } from "../store/BatchLane.ts"
 import { needsCheck } from "./checkReads.ts"

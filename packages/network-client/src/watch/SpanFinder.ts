@@ -1,7 +1,7 @@
 /** Finds the region of each span and a connection to the store that leads it, again after every error. */
 import { Effect, Result } from "effect"
 import type { KvError } from "../contract/KvError.ts"
-import { serversOf } from "../keyForm/Servers.ts"
+import { serversOf } from "../contract/Servers.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
 import type { StoreConnection } from "../store/Stores.ts"

@@ -9,7 +9,7 @@ testTable("in a shared directory", async () => {
   const workplace = makeWorkplace()
   const owner = await open(workplace.directory)
   // A thread uses one store for all its `open` calls of a directory. Without that record it connects, as another process does.
-  const directories = Symbol.for("reefkv/directories/1")
+  const directories = Symbol.for("reefkv/directories/2")
   const opened = globalThis[directories]
   globalThis[directories] = new Map()
   const guest = await open(workplace.directory).finally(() => {

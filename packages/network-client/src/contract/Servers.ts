@@ -1,9 +1,9 @@
 /**
  * Whether the stores are ReefKV's or TiKV's. Some requests that ours serve end the process of a TiKV store, so every part of the
- * client that sends one asks here first. A client on the network finds it out once (askServers.ts).
+ * client that sends one asks here first. A client on the network finds it out once (keyForm/askServers.ts).
  */
 import { Effect } from "effect"
-import type { KvError } from "../contract/KvError.ts"
+import type { KvError } from "./KvError.ts"
 
 export type ServerKind =
   | { readonly name: "ReefKV" }
