@@ -18,6 +18,6 @@ export const checkConditions = Effect.fnUntraced(function* (archive: Archive) {
   if (second === "exists") return
   return yield* new ArchiveError({
     reason: "unsupported",
-    message: `${archive.name} overwrote an object although the request had the condition "If-None-Match: *". A backup needs a server with conditional writes`
+    message: `${archive.name} overwrote an object although the request had the condition "If-None-Match: *". A continuous backup needs a server with conditional writes`
   })
 })

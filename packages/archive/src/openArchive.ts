@@ -6,19 +6,22 @@ import { keysOf } from "./encryption/keys.ts"
 import { withKeys } from "./encryption/withKeys.ts"
 import { makeFolderArchive } from "./folder/folderArchive.ts"
 import { type ArchiveOptions, type Environment, invalidOption } from "./options.ts"
-import { makeS3Archive } from "./s3/s3Archive.ts"
+import { openS3Archive } from "./s3/s3Archive.ts"
 import { s3SettingsOf } from "./s3/settings.ts"
 
 const expected = "An archive is a folder or s3://bucket/prefix"
 
-const placeOf = Effect.fnUntraced(function* ({ location, s3 }: ArchiveOptions, environment: Environment) {
+const placeOf = Effect.fnUntraced(function* (
+  { hasOneWriter = false, location, s3 }: ArchiveOptions,
+  environment: Environment
+) {
   if (typeof location !== "string" || location === "" || location.includes("\0")) {
     return yield* invalidOption(`${expected}, and its location must be given as text`)
   }
   // A single letter is a drive of Windows.
   const scheme = /^\s*([a-z][a-z0-9+]{1,15}):\//i.exec(location)?.[1]?.toLowerCase()
   if (scheme === undefined) return makeFolderArchive(location)
-  if (scheme === "s3") return makeS3Archive(yield* s3SettingsOf(location, s3 ?? {}, environment))
+  if (scheme === "s3") return yield* openS3Archive(yield* s3SettingsOf(location, s3 ?? {}, environment), hasOneWriter)
   if (scheme !== "file") {
     const hint = "For another server with the S3 protocol, put its URL into AWS_ENDPOINT_URL"
     return yield* invalidOption(`${expected}, but this location begins with ${scheme}://. ${hint}`)
@@ -27,6 +30,6 @@ const placeOf = Effect.fnUntraced(function* ({ location, s3 }: ArchiveOptions, e
   return makeFolderArchive(yield* Effect.try({ try: () => fileURLToPath(location), catch: notLocal }))
 })
 
-/** Checks the options. It sends no request, and creates no folder. */
+/** Checks the options. It sends no request to the archive, and creates no folder. */
 export const openArchive = (options: ArchiveOptions, environment: Environment): Effect.Effect<Archive, ArchiveError> =>
   Effect.zipWith(placeOf(options, environment), keysOf(options, environment), withKeys)

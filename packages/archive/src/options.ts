@@ -1,6 +1,14 @@
 /** What a user writes to name an archive. */
 import { ArchiveError } from "./Archive.ts"
 
+export interface Credentials {
+  readonly accessKeyId: string
+  readonly secretAccessKey: string
+  readonly sessionToken?: string | undefined
+  /** Without it, the credentials are used until the server refuses them. */
+  readonly expiration?: Date | undefined
+}
+
 /** Each option replaces a variable of the environment. */
 export interface S3Options {
   /** The URL of a server other than Amazon's. Default: `AWS_ENDPOINT_URL_S3` or `AWS_ENDPOINT_URL`. */
@@ -13,6 +21,8 @@ export interface S3Options {
   readonly secretAccessKey?: string | undefined
   /** Default: `AWS_SESSION_TOKEN`, if the two keys come from the environment too. */
   readonly sessionToken?: string | undefined
+  /** Takes the place of the three values above. It is called again for each renewal. */
+  readonly credentials?: ((options: { forceRefresh: boolean }) => Credentials | PromiseLike<Credentials>) | undefined
 }
 
 export interface ArchiveOptions {
@@ -23,9 +33,15 @@ export interface ArchiveOptions {
   /** Keys that only read. "none" accepts objects that are not encrypted. Default: `REEFKV_BACKUP_OLD_KEYS`. */
   readonly oldKeys?: ReadonlyArray<string | Uint8Array> | undefined
   readonly s3?: S3Options | undefined
+  /** No other process writes here. On a server that refuses conditional writes, `create` then looks for the name first. */
+  readonly hasOneWriter?: boolean
 }
 
 export type Environment = Readonly<Record<string, string | undefined>>
+
+/** The first value that is not empty. A secret from a file often ends with a line break. */
+export const firstOf = (...values: ReadonlyArray<string | undefined>): string | undefined =>
+  values.map((value) => value?.trim()).find((value) => value !== undefined && value !== "")
 
 /** The message must not repeat a wrong value, which can be a secret in the wrong place. */
 export const invalidOption = (message: string): ArchiveError => new ArchiveError({ reason: "invalid", message })

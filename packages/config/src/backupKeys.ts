@@ -5,7 +5,7 @@ import { durationMs, flag, list, text } from "./key.ts"
 export const backupKeys = {
   to: text(
     "",
-    "The archive of a continuous backup: s3://bucket/prefix, or a folder that all machines share. Give every node or scheduler the same value, because the leader of the schedulers writes the backup. The credentials for S3 come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
+    "The archive of a continuous backup: s3://bucket/prefix, or a folder that all machines share. Give every node or scheduler the same value, because the leader of the schedulers writes the backup. The credentials for S3 come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or else from the profile or the role."
   ),
   keepMs: durationMs(
     30 * 86_400_000,

@@ -10,6 +10,7 @@ import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
 import { basename, join, resolve } from "node:path"
 import type { BunPlugin } from "bun"
 import { transform } from "esbuild"
+import { awsSdkFile, withAwsSdkLoader, writeAwsSdk } from "./awsSdk.ts"
 import { byLines } from "./byLines.ts"
 import { withRuntime } from "./forBundlers.ts"
 import { markFunctionsAtStart } from "./runAtStart.ts"
@@ -158,7 +159,14 @@ export const bundle = async ({ entries, external, target, version, workers }: Bu
     minChunkSize: chunkBytesMin,
     sourcemap: "linked",
     external: [...external],
-    plugins: [withVersion(version), withoutNamespaceObjects, withoutAssert, withoutGrpcServer, withSqliteLoader]
+    plugins: [
+      withVersion(version),
+      withoutNamespaceObjects,
+      withoutAssert,
+      withoutGrpcServer,
+      withSqliteLoader,
+      withAwsSdkLoader
+    ]
   })
   splitChunks(target, startModules)
   copyFileSync(join(packed, "sqlite.cjs"), join(target, "sqlite.cjs"))
@@ -166,7 +174,8 @@ export const bundle = async ({ entries, external, target, version, workers }: Bu
   // They are in `git`, because an installation from git needs them before it is built.
   for (const name of ["runtime.js", "unsupported.cjs"])
     copyFileSync(join(import.meta.dir, "../git", name), join(target, name))
-  writeTraced(target, [...workers.map((path) => `${basename(path, ".ts")}.js`), "runtime.js"])
+  await writeAwsSdk(target)
+  writeTraced(target, [...workers.map((path) => `${basename(path, ".ts")}.js`), "runtime.js", awsSdkFile])
   markFunctionsAtStart(target, names)
   await Promise.all(names.map((name) => shorten(join(target, name))))
 }

@@ -26,7 +26,7 @@ const libraries = [
   ...["x64", "arm64"].map((arch) => `fs-native-extensions/prebuilds/linux-${arch}/fs-native-extensions.node`)
 ]
 
-/** `programs`: the modules of the directory that run as threads. */
+/** `programs`: the modules of the directory that run as threads, or are loaded by their path. */
 export const writeTraced = (directory: string, programs: ReadonlyArray<string>): void => {
   // An installation from git has the package one folder deeper.
   const beside = libraries.flatMap((path) => [`../${path}`, `../../${path}`])

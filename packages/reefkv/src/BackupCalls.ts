@@ -1,12 +1,21 @@
 /** The types of `db.backup` and `db.restore`. */
 
+/** What the function `s3.credentials` returns. It is called again before they expire, and after a refusal. */
+export interface S3Credentials {
+  readonly accessKeyId: string
+  readonly secretAccessKey: string
+  readonly sessionToken?: string | undefined
+  /** Without it, the credentials are used until the server refuses them. */
+  readonly expiration?: Date | undefined
+}
+
 /** The keys of a backup, and the access to its bucket. They also apply to the backups that it builds on. */
 export interface ArchiveAccess {
   /** The key that encrypts the backup: 32 random bytes, also as base64 or hex. The default is `REEFKV_BACKUP_KEY`. */
   readonly key?: string | Uint8Array | undefined
   /** Earlier keys, which only decrypt. The default is the variable `REEFKV_BACKUP_OLD_KEYS`. */
   readonly oldKeys?: ReadonlyArray<string | Uint8Array> | undefined
-  /** The server and the credentials. The defaults are the usual `AWS_` variables. */
+  /** The server and the credentials. The defaults are the usual `AWS_` variables, and then the profile or the role. */
   readonly s3?:
     | {
         readonly endpoint?: string | undefined
@@ -14,6 +23,9 @@ export interface ArchiveAccess {
         readonly accessKeyId?: string | undefined
         readonly secretAccessKey?: string | undefined
         readonly sessionToken?: string | undefined
+        readonly credentials?:
+          | ((options: { forceRefresh: boolean }) => S3Credentials | PromiseLike<S3Credentials>)
+          | undefined
       }
     | undefined
 }

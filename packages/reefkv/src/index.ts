@@ -13,7 +13,7 @@ export type {
 } from "@reefkv/client/facade"
 export type { KeyOf, KeyPart, KeyPartType, PrefixOf } from "@reefkv/format"
 export type { IndexFault, IndexReport } from "@reefkv/format/internal"
-export type { ArchiveAccess, BackupProgress, Backups } from "./BackupCalls.ts"
+export type { ArchiveAccess, BackupProgress, Backups, S3Credentials } from "./BackupCalls.ts"
 export type { BackupOptions, BackupStatus } from "./backup/BackupOptions.ts"
 export type { ClusterOptions } from "./cluster/ClusterOptions.ts"
 export {

@@ -7,6 +7,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { type RealProcess, spawnProcess } from "@reefkv/process/testing"
+import { backUpWithRoles } from "./backup/withRole.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-executable-"))
 const executable = process.env["TEST_EXECUTABLE"] ?? join(root, "reefkv")
@@ -118,6 +119,8 @@ test("start --engine chooses the engine, and refuses a directory for the one in 
   expect(await run("rocksdb")).toMatchObject({ code: 0, lines: ["rocksdb"] })
   expect(await run("memory")).toMatchObject({ code: 1, stderr: expect.stringContaining("leave out --data") })
 }, 60_000)
+
+test("it finds the credentials of a role", () => backUpWithRoles([executable], root), 60_000)
 
 test("without a temporary folder a cluster in memory starts, and an engine with files names the cause", async () => {
   const env = { TMPDIR: join(root, "absent") }

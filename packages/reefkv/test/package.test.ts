@@ -25,12 +25,15 @@ import { decode } from "@jridgewell/sourcemap-codec"
 import { freeAddresses } from "@reefkv/process/testing"
 import { Effect } from "effect"
 import { makeRealCluster } from "../../client/test/RealCluster.ts"
+import { backUpWithRoles } from "./backup/withRole.ts"
 import { run, writeTarball } from "./installable.ts"
 
 const oldestNode = 22
 const answerTimeoutMs = 30_000
 const installTimeoutMs = 180_000
 const packageBytesMax = 8_500_000
+/** In addition to the rest of the package. */
+const awsSdkBytesMax = 350_000
 const startBytesMax = 1_500_000
 const installedBytesMax = 40_000_000
 const root = mkdtempSync(join(tmpdir(), "reefkv-package-"))
@@ -253,8 +256,14 @@ test.skipIf(nodes.length === 0)("a new store opens without the parts of Node tha
 })
 
 const newNodes = nodes.filter(({ version }) => Bun.semver.satisfies(version, "^22.15.0 || >=23.6.0"))
-const withNewNodes = (name: string, body: (path: string) => void) =>
-  test.skipIf(newNodes.length === 0)(name, () => newNodes.forEach(({ path }) => void body(path)), installTimeoutMs)
+const withNewNodes = (name: string, body: (path: string) => unknown) =>
+  test.skipIf(newNodes.length === 0)(
+    name,
+    async () => {
+      for (const { path } of newNodes) await body(path)
+    },
+    installTimeoutMs
+  )
 /** A map also lists the sources whose code was split off into another module. */
 const sourcesOf = (path: string): ReadonlyArray<string> => {
   if (!existsSync(`${path}.map`)) return []
@@ -293,6 +302,10 @@ withNewNodes("errors have their names, and stack traces name functions and, with
   expect(plain).toMatch(/^KvError: collection "": .* at collection\d* \(/ms)
   expect(run([path, "--enable-source-maps", "errors.mjs"], user)).toMatch(/packages\/reefkv\/src\/open\.ts:\d+/)
 })
+
+withNewNodes("the command line finds the credentials of a role", (path) =>
+  backUpWithRoles([path, join(built, "reefkv.js")], root)
+)
 
 withNewNodes("the command line keeps its compiled code in the user's cache, unless that is turned off", (path) => {
   const filesWith = (env) => {
@@ -446,6 +459,8 @@ const bytesOf = (directory: string): number =>
 
 test("the package is small, with all that npm installs", () => {
   expect(bytesOf(built)).toBeGreaterThan(1_000_000)
-  expect(bytesOf(built)).toBeLessThan(packageBytesMax)
+  const sdkBytes = statSync(join(built, "awsSdk.cjs")).size
+  expect(sdkBytes).toBeLessThan(awsSdkBytesMax)
+  expect(bytesOf(built) - sdkBytes).toBeLessThan(packageBytesMax)
   expect(bytesOf(join(user, "node_modules"))).toBeLessThan(installedBytesMax)
 })

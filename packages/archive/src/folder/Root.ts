@@ -2,6 +2,7 @@
 import { readdirSync, statSync } from "node:fs"
 import { statfs } from "node:fs/promises"
 import { makeDirectory } from "@reefkv/disk/internal"
+import { checkMounted } from "./mounts.ts"
 
 /** A call that no cache of this machine can answer. */
 export type AskVolume = (path: string) => Promise<unknown>
@@ -38,6 +39,8 @@ export class Root {
     const found = statSync(this.path, { bigint: true, throwIfNoEntry: false })
     if (found !== undefined && !found.isDirectory()) throw new Error("it is not a folder")
     const identity = found && `${found.dev}:${found.ino}`
+    if (this.identity === undefined && (found === undefined || readdirSync(this.path).length === 0))
+      checkMounted(this.path)
     if (identity === this.identity) return found !== undefined
     if (this.identity !== undefined && (found === undefined || readdirSync(this.path).length === 0)) {
       throw new Error("the folder has disappeared. If its volume is not mounted, mount it again")

@@ -3,13 +3,15 @@
  * server's time from refusals, as Amazon's own clients do. Text from the server or the runtime is cleared of the credentials.
  */
 import { createHash } from "node:crypto"
-import { terminalLine } from "@reefkv/wire"
 import { AwsV4Signer } from "aws4fetch"
 import { Clock, Effect, Random, Result } from "effect"
 import { ArchiveError } from "../Archive.ts"
+import type { Credentials } from "../options.ts"
 import { OnSilence } from "../silence.ts"
 import { type Answer, exchange, silenceMsMax, silenceMsTold } from "./exchange.ts"
+import { Renewal, secretsOf } from "./Renewal.ts"
 import { meaningOf } from "./refusals.ts"
+import { hidden, quoted } from "./secrets.ts"
 import { bucketUrl, isRegion, type S3Settings } from "./settings.ts"
 import { rootOf, textOf, type XmlElement } from "./xml.ts"
 
@@ -24,7 +26,6 @@ const firstPauseMs = 400
 const uploadBytesPerMsMin = 256
 /** A body is hashed in slices, so that the thread can serve a store in between. */
 const hashSliceBytes = 1024 * 1024
-const quotedLengthMax = 300
 /** aws4fetch keeps a signing key for each day and region. */
 const signingKeysMax = 8
 
@@ -64,19 +65,32 @@ const monotonicMs = Effect.clockWith((clock) => Effect.succeed(Number(clock.mono
 
 export class Bucket {
   readonly settings: S3Settings
+  /** Whether uploads carry `If-None-Match`. "optional" becomes "absent" when the server refuses that header. */
+  conditions: "required" | "optional" | "absent"
+  private readonly renewal: Renewal
   private region: string
   /** How far the server's clock is ahead of this machine's. */
   private skewMs = 0
   private toldAtMs = Number.NEGATIVE_INFINITY
   private readonly signingKeys = new Map<string, ArrayBuffer>()
 
-  constructor(settings: S3Settings) {
+  constructor(settings: S3Settings, hasOneWriter: boolean) {
+    this.conditions = hasOneWriter ? "optional" : "required"
+    this.renewal = new Renewal(settings.credentials)
     this.settings = settings
     this.region = settings.region
   }
 
   failure(reason: ArchiveError["reason"], action: string, problem: string): ArchiveError {
     return new ArchiveError({ reason, message: `${this.settings.name}: cannot ${action}: ${problem}` })
+  }
+
+  /** A program without any credentials must not start as if it had a backup. A source that is only away fails the requests instead. */
+  checkCredentials(): Effect.Effect<unknown, ArchiveError> {
+    if (!this.settings.credentials.mayBeAbsent) return Effect.void
+    return Effect.catch(this.renewal.current(), ({ message, reason }) =>
+      reason === "unreachable" ? Effect.void : Effect.fail(this.failure(reason, "sign requests", message))
+    )
   }
 
   send<A>(request: S3Request<A>): Effect.Effect<A, ArchiveError> {
@@ -97,11 +111,14 @@ export class Bucket {
     })
   }
 
-  private attempt<A>(request: S3Request<A>, failures: number): Effect.Effect<A, ArchiveError> {
+  private attempt<A>(request: S3Request<A>, failures: number, mayRenew = true): Effect.Effect<A, ArchiveError> {
     return Effect.gen({ self: this }, function* () {
       const { action, body, method } = request
       const { region } = this
-      const { headers, url } = yield* this.sign(request, yield* Clock.currentTimeMillis)
+      const named = ({ message, reason }: ArchiveError) => this.failure(reason, action, message)
+      const credentials = yield* Effect.mapError(this.renewal.current(), named)
+      const quote = (text: string) => quoted(hidden(text, secretsOf(credentials)))
+      const { headers, url } = yield* this.sign(request, credentials, yield* Clock.currentTimeMillis)
       // A compressed answer would not have the bytes that its range names. Proxies change this header, so it is not signed.
       headers.set("accept-encoding", "identity")
       const uploadMs = ((body?.length ?? 0) / uploadBytesPerMsMin) * 2 ** failures
@@ -113,11 +130,7 @@ export class Bucket {
           this.tellSilence(url)
         ),
         ({ isForbidden, why }) =>
-          this.failure(
-            isForbidden ? "denied" : "unreachable",
-            action,
-            `${url.origin} cannot be reached: ${this.quote(why)}`
-          )
+          this.failure(isForbidden ? "denied" : "unreachable", action, `${url.origin} cannot be reached: ${quote(why)}`)
       )
       const { status } = answer
       const success = status < 300 ? request.onSuccess(answer) : undefined
@@ -129,7 +142,12 @@ export class Bucket {
       if (expected !== undefined) return expected
       this.learn(answer, error, yield* Clock.currentTimeMillis)
       const { advice, reason } = meaningOf(status, code)
-      const said = error ? this.quote(`${code}: ${textOf(error, "Message") ?? ""}`) : "without a valid answer of S3"
+      // A backup without the right to delete is denied that all the time, and a revoked session is denied everything.
+      const isOfCredentials = reason === "denied" && !(code === "AccessDenied" && method === "DELETE")
+      if (isOfCredentials && mayRenew && (yield* Effect.mapError(this.renewal.replace(credentials), named))) {
+        return yield* this.attempt(request, failures, false)
+      }
+      const said = error ? quote(`${code}: ${textOf(error, "Message") ?? ""}`) : "without a valid answer of S3"
       const problem = `${url.origin} answered ${status} ${said.replace(/[.: ]+$/, "")}${advice ? `. ${advice}` : ""}`
       return yield* this.failure(region === this.region ? reason : "unreachable", action, problem)
     })
@@ -147,13 +165,19 @@ export class Bucket {
     })
   }
 
-  private sign({ headers, method, name, query }: S3Request<unknown>, nowMs: number) {
-    const { credentials, prefix } = this.settings
+  private sign(
+    { headers, method, name, query }: S3Request<unknown>,
+    { accessKeyId, secretAccessKey, sessionToken }: Credentials,
+    nowMs: number
+  ) {
+    const { prefix } = this.settings
     const path = name === undefined ? "" : (prefix + name).split("/").map(escapeUrl).join("/")
     const search = present(query).map(([field, value]) => `${field}=${escapeUrl(value)}`)
     if (this.signingKeys.size > signingKeysMax) this.signingKeys.clear()
     const signer = new AwsV4Signer({
-      ...credentials,
+      accessKeyId,
+      secretAccessKey,
+      ...(sessionToken && { sessionToken }),
       method,
       url: `${bucketUrl(this.settings, this.region)}/${path}${search.length > 0 ? "?" : ""}${search.join("&")}`,
       headers: present(headers),
@@ -170,11 +194,5 @@ export class Bucket {
     if ([301, 307, 400].includes(status) && isRegion(region)) this.region = region
     const serverMs = Date.parse(headers.get("date") ?? "")
     if (textOf(error, "Code") === "RequestTimeTooSkewed" && !Number.isNaN(serverMs)) this.skewMs = serverMs - nowMs
-  }
-
-  private quote(text: string): string {
-    const secrets = Object.values<string>({ ...this.settings.credentials }).sort((a, b) => b.length - a.length)
-    const cleared = secrets.reduce((rest, secret) => rest.replaceAll(secret, "[hidden]"), text)
-    return terminalLine(cleared.slice(0, quotedLengthMax).toWellFormed())
   }
 }

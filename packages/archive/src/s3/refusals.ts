@@ -36,11 +36,14 @@ const byCode: ReadonlyMap<string, Meaning> = new Map([
   ["NoSuchBucket", { reason: "invalid", advice: "Create the bucket, or check its name and the endpoint" }]
 ])
 
+export const isNotImplemented = (status: number, code: string): boolean => status === 501 || code === "NotImplemented"
+
 /** `code` is empty if the answer has no error of S3, like that of a proxy. */
 export const meaningOf = (status: number, code: string): Meaning => {
   const known = byCode.get(code)
   if (known !== undefined) return known
-  if (status === 501) return { reason: "unsupported", advice: "A backup needs a server with conditional writes" }
+  if (isNotImplemented(status, code))
+    return { reason: "unsupported", advice: "A continuous backup needs a server with conditional writes" }
   if (status === 401 || status === 403) return { reason: "denied", advice: "Check the credentials" }
   // An error with status 200 has happened after S3 began its answer. 409 is a conflict with a concurrent request.
   if (status < 300 || status >= 500 || [307, 408, 409, 429].includes(status)) return again

@@ -1,14 +1,19 @@
 /** An archive under a prefix of an S3 bucket. It needs only `fetch`, so it works on Bun, Node and Deno. */
 import { Clock, Effect, Stream } from "effect"
-import { type Archive, checkName, checkPrefix } from "../Archive.ts"
+import { type Archive, type ArchiveError, checkName, checkPrefix } from "../Archive.ts"
 import { Bucket } from "./Bucket.ts"
 import { download } from "./download.ts"
 import { listObjects, listUploads } from "./lists.ts"
 import type { S3Settings } from "./settings.ts"
 import { abortUpload, upload } from "./upload.ts"
 
-export const makeS3Archive = (settings: S3Settings): Archive => {
-  const bucket = new Bucket(settings)
+export const openS3Archive = (settings: S3Settings, hasOneWriter: boolean): Effect.Effect<Archive, ArchiveError> => {
+  const bucket = new Bucket(settings, hasOneWriter)
+  return Effect.as(bucket.checkCredentials(), archiveIn(bucket))
+}
+
+const archiveIn = (bucket: Bucket): Archive => {
+  const { settings } = bucket
   return {
     name: settings.name,
     create: (name, content) => Effect.andThen(checkName(settings.name, name), upload(bucket, name, content)),

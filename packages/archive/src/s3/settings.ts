@@ -1,13 +1,8 @@
-/** Where a bucket is, and how requests to it are signed. Credentials come only from the options and the environment. */
+/** Where a bucket is, and how requests to it are signed. */
 import { Effect } from "effect"
 import { ArchiveError, isName } from "../Archive.ts"
-import { type Environment, invalidOption, type S3Options } from "../options.ts"
-
-export interface Credentials {
-  readonly accessKeyId: string
-  readonly secretAccessKey: string
-  readonly sessionToken?: string
-}
+import { type Environment, firstOf, invalidOption, type S3Options } from "../options.ts"
+import { type CredentialSource, credentialSourceOf } from "./credentials.ts"
 
 export interface S3Settings {
   /** `s3://bucket/prefix`, for messages. */
@@ -18,7 +13,7 @@ export interface S3Settings {
   /** The URL of the bucket, without a `/` at its end. Undefined for Amazon, where it depends on the region. */
   readonly url: string | undefined
   readonly region: string
-  readonly credentials: Credentials
+  readonly credentials: CredentialSource
 }
 
 const optionNames = ["endpoint", "region", "accessKeyId", "secretAccessKey", "sessionToken"]
@@ -32,10 +27,6 @@ export const bucketUrl = ({ bucket, url }: S3Settings, region: string): string =
   return url ?? (/^[a-z0-9-]+$/.test(bucket) ? `https://${bucket}.${host}` : `https://${host}/${bucket}`)
 }
 
-/** The first value that is not empty. A secret from a file often ends with a line break. */
-const firstOf = (...values: ReadonlyArray<string | undefined>): string | undefined =>
-  values.map((value) => value?.trim()).find((value) => value !== undefined && value !== "")
-
 /** Other servers than Amazon's get the bucket in the path, unless the endpoint has a place for it. */
 const urlAt = (endpoint: string, bucket: string): Effect.Effect<string, ArchiveError> => {
   const url = URL.parse(endpoint.replace("{bucket}", bucket))
@@ -48,37 +39,20 @@ const urlAt = (endpoint: string, bucket: string): Effect.Effect<string, ArchiveE
   return Effect.succeed(url.href.replace(/\/+$/, "") + (endpoint.includes("{bucket}") ? "" : `/${bucket}`))
 }
 
-/** The three values belong together, so they never come from both sources. */
-const credentialsOf = (name: string, options: S3Options, environment: Environment) => {
-  const isGiven = options.accessKeyId !== undefined || options.secretAccessKey !== undefined
-  const accessKeyId = firstOf(isGiven ? options.accessKeyId : environment["AWS_ACCESS_KEY_ID"])
-  const secretAccessKey = firstOf(isGiven ? options.secretAccessKey : environment["AWS_SECRET_ACCESS_KEY"])
-  const sessionToken = firstOf(options.sessionToken, isGiven ? undefined : environment["AWS_SESSION_TOKEN"])
-  if (accessKeyId === undefined || secretAccessKey === undefined) {
-    const message = isGiven
-      ? `${name} needs both s3.accessKeyId and s3.secretAccessKey`
-      : `${name} needs credentials. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; profiles and instance roles are not read`
-    return Effect.fail(new ArchiveError({ reason: "denied", message }))
-  }
-  // The runtime would refuse such a header with an error that repeats its value.
-  if (/[^ -~]/.test(accessKeyId + (sessionToken ?? ""))) {
-    return Effect.fail(
-      invalidOption(`${name}: the access key id or the session token has a character that is not ASCII text`)
-    )
-  }
-  return Effect.succeed<Credentials>({ accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) })
-}
-
 export const s3SettingsOf = Effect.fnUntraced(function* (
   location: string,
   options: S3Options,
   environment: Environment
 ): Effect.fn.Return<S3Settings, ArchiveError> {
   const isKnown = ([option, value]: [string, unknown]) =>
-    optionNames.includes(option) && (value === undefined || typeof value === "string")
+    option === "credentials"
+      ? value === undefined || typeof value === "function"
+      : optionNames.includes(option) && (value === undefined || typeof value === "string")
   // A misspelled `endpoint` would send the backup to Amazon.
   if (typeof options !== "object" || !Object.entries(options).every(isKnown)) {
-    return yield* invalidOption(`The option s3 can have only ${optionNames.join(", ")}, each as a string`)
+    return yield* invalidOption(
+      `The option s3 can have only ${optionNames.join(", ")}, each as a string, and the function credentials`
+    )
   }
   const [, bucket, path = ""] = /^s3:\/\/([a-z0-9][\w.-]{1,254})(?:\/([^?#]*?)\/*)?$/i.exec(location.trim()) ?? []
   if (bucket === undefined || (path !== "" && (!isName(path) || path.startsWith(".") || path.includes("/.")))) {
@@ -100,6 +74,6 @@ export const s3SettingsOf = Effect.fnUntraced(function* (
     prefix: path === "" ? "" : `${path}/`,
     url: endpoint === undefined ? undefined : yield* urlAt(endpoint, bucket),
     region,
-    credentials: yield* credentialsOf(name, options, environment)
+    credentials: yield* credentialSourceOf(name, region, options, environment)
   }
 })

@@ -5,8 +5,9 @@
 import { Effect, Exit, Fiber } from "effect"
 import type { ArchiveError, Chunks } from "../Archive.ts"
 import { BlockReader, chunksOf } from "../chunks.ts"
-import type { Bucket } from "./Bucket.ts"
+import type { Bucket, S3Request } from "./Bucket.ts"
 import { exists } from "./download.ts"
+import { isNotImplemented } from "./refusals.ts"
 import { escapeXml, rootOf, textOf } from "./xml.ts"
 
 /** S3 needs at least 5 MiB in each part but the last, and some servers need parts of equal size. */
@@ -16,15 +17,33 @@ const partsMax = 10_000
 /** A failed or interrupted upload waits only this long for its removal. */
 const abortMsMax = 2000
 
-const ifAbsent = { "if-none-match": "*" }
 type Outcome = "created" | "exists"
 
+/** Sends the request that makes the object appear. */
+const sendIfAbsent = Effect.fnUntraced(function* <A>(
+  bucket: Bucket,
+  request: S3Request<A> & { readonly name: string }
+): Effect.fn.Return<A | "exists", ArchiveError> {
+  if (bucket.conditions !== "absent") {
+    const outcome = yield* bucket.send<A | "not implemented">({
+      ...request,
+      headers: { ...request.headers, "if-none-match": "*" },
+      onRefusal: (status, code) =>
+        bucket.conditions !== "required" && isNotImplemented(status, code)
+          ? "not implemented"
+          : request.onRefusal?.(status, code)
+    })
+    if (outcome !== "not implemented") return outcome
+    bucket.conditions = "absent"
+  }
+  return (yield* exists(bucket, request.name)) ? "exists" : yield* bucket.send(request)
+})
+
 const put = (bucket: Bucket, name: string, body: Uint8Array) =>
-  bucket.send<Outcome>({
+  sendIfAbsent<Outcome>(bucket, {
     action: `write ${name}`,
     method: "PUT",
     name,
-    headers: ifAbsent,
     body,
     // A server that answers 200 to everything has stored nothing.
     onSuccess: ({ headers }) => (headers.has("etag") ? "created" : undefined),
@@ -51,12 +70,12 @@ const complete = Effect.fnUntraced(function* (
   const parts = etags.map(
     (etag, at) => `<Part><PartNumber>${at + 1}</PartNumber><ETag>${escapeXml(etag)}</ETag></Part>`
   )
-  const outcome = yield* bucket.send<Outcome | "ended">({
+  const outcome = yield* sendIfAbsent<Outcome | "ended">(bucket, {
     action,
     method: "POST",
     name,
     query: { uploadId },
-    headers: { ...ifAbsent, "content-type": "application/xml" },
+    headers: { "content-type": "application/xml" },
     body: Buffer.from(`<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`),
     // S3 sends the status 200 before it knows the outcome, so only the body tells.
     onSuccess: ({ body }) => (rootOf(body)?.name === "CompleteMultipartUploadResult" ? "created" : undefined),

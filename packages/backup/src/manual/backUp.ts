@@ -66,7 +66,7 @@ const run = Effect.fnUntraced(function* <E, R>(
   openEndpoint: Effect.Effect<BackupEndpoint, E, R>,
   { access, folder, jobs, keepHours, progressOf, since }: BackupOptions
 ) {
-  const archive = yield* openLocation(folder, access)
+  const archive = yield* openLocation(folder, { ...access, hasOneWriter: true })
   const earlier = yield* takePlace(archive, folder)
   const base = since === undefined ? undefined : yield* readBackup(since, access)
   if (earlier !== undefined && earlier.since?.sha256 !== base?.[0].sha256) {

@@ -7,6 +7,7 @@ import { existsSync } from "node:fs"
 import { Worker } from "node:worker_threads"
 import { errorIn, type KvError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
+import { answerFor, withoutFunction } from "./credentialCalls.ts"
 import type { FromNode, NodeStart, ToNode } from "./messages.ts"
 
 /** Beside this file: in the sources, and in the package. */
@@ -46,13 +47,16 @@ export class NodeThread {
     this.ended = ended.promise
     let failure: KvError | undefined
     let hasReported = false
+    let hasExited = false
     // The application's flags, such as --import or --input-type, are not meant for this program.
-    this.worker = new Worker(findProgram(), { workerData: start, execArgv: [] })
+    this.worker = new Worker(findProgram(), { workerData: withoutFunction(start), execArgv: [] })
     const onExit = (): void => {
+      hasExited = true
       this.isEnding = true
       ended.resolve(hasReported ? failure : (failure ?? errorIn(where, "its thread was ended", "unavailable")))
     }
     const end = (): void => {
+      hasExited = true
       this.isEnding = true
       // Idle connections would keep the thread.
       this.worker.terminate().then(onExit, onExit)
@@ -65,6 +69,10 @@ export class NodeThread {
         for (const { onEvent } of this.listeners) onEvent({ ...message, type: "node-log" })
       } else if (message.type === "backup-incomplete") {
         for (const { onEvent } of this.listeners) onEvent(message)
+      } else if (message.type === "credentials") {
+        void answerFor(start, message.call).then(
+          (answer) => hasExited || this.worker.postMessage(answer satisfies ToNode)
+        )
       } else {
         hasReported = true
         failure = message.failure && errorIn(where, message.failure.message, message.failure.reason)

@@ -1,4 +1,5 @@
 /** What the application's thread and the node's thread send to each other. */
+import type { S3Credentials } from "../BackupCalls.ts"
 import type { CheckedBackup } from "../backup/checkBackup.ts"
 import type { KvErrorReason } from "../common/errors.ts"
 
@@ -9,9 +10,15 @@ export type NodeFlags = Readonly<Record<string, string>>
 export interface NodeStart {
   readonly flags: NodeFlags
   readonly backupSecrets: CheckedBackup["secrets"]
+  /** The application has a function for credentials; see credentialCalls.ts. */
+  readonly asksForCredentials?: boolean
 }
 
-export type ToNode = "stop"
+export type CredentialsAnswer =
+  | { readonly call: number; readonly credentials: S3Credentials }
+  | { readonly call: number; readonly error: { readonly name: string; readonly message: string } }
+
+export type ToNode = "stop" | CredentialsAnswer
 
 export type FromNode =
   | { readonly type: "log"; readonly level: "debug" | "info" | "warning" | "error"; readonly message: string }
@@ -23,5 +30,6 @@ export type FromNode =
   | { readonly type: "replicated" }
   /** An event for the application, as it is. */
   | { readonly type: "backup-incomplete"; readonly message: string }
+  | { readonly type: "credentials"; readonly call: number }
   /** The last message: files and ports are closed. */
   | { readonly type: "ended"; readonly failure?: { readonly reason: KvErrorReason; readonly message: string } }

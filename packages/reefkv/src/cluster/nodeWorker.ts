@@ -5,7 +5,8 @@ import { BackupSecrets, OnBackupIncomplete } from "@reefkv/process/internal"
 import { Cause, Effect, Exit, Predicate } from "effect"
 import { dashboardFiles } from "../cli/dashboardFiles.ts"
 import type { KvErrorReason } from "../common/errors.ts"
-import type { FromNode, NodeStart } from "./messages.ts"
+import { withFunction } from "./credentialCalls.ts"
+import type { FromNode, NodeStart, ToNode } from "./messages.ts"
 
 if (parentPort === null) throw new Error("nodeWorker runs as a thread of `open` only")
 const port = parentPort
@@ -82,8 +83,10 @@ const messageOf = (error: unknown): string => {
   return Predicate.hasProperty(error, "message") ? String(error.message) : String(error)
 }
 
-const fiber = Effect.runFork(run(workerData))
-port.on("message", () => fiber.interruptUnsafe())
+const fiber = Effect.runFork(run(withFunction(workerData, port)))
+port.on("message", (message: ToNode) => {
+  if (message === "stop") fiber.interruptUnsafe()
+})
 fiber.addObserver((exit) => {
   if (Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)) return send({ type: "ended" })
   const error = Cause.squash(exit.cause)

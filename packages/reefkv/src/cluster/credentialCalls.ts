@@ -1,0 +1,50 @@
+/** A function cannot be sent to the node's thread. So that thread asks the application's thread to call `s3.credentials`. */
+import type { MessagePort } from "node:worker_threads"
+import type { S3Credentials } from "../BackupCalls.ts"
+import type { CredentialsAnswer, FromNode, NodeStart, ToNode } from "./messages.ts"
+
+export const withoutFunction = (start: NodeStart): NodeStart => {
+  const { s3 } = start.backupSecrets
+  if (typeof s3?.credentials !== "function") return start
+  return {
+    ...start,
+    asksForCredentials: true,
+    backupSecrets: { ...start.backupSecrets, s3: { ...s3, credentials: undefined } }
+  }
+}
+
+/** Runs in the application's thread, and never rejects. The archive checks the result, and clears an error of secrets. */
+export const answerFor = async ({ backupSecrets }: NodeStart, call: number): Promise<CredentialsAnswer> => {
+  try {
+    const result = await backupSecrets.s3?.credentials?.({ forceRefresh: true })
+    const { accessKeyId = "", expiration, secretAccessKey = "", sessionToken } = result ?? {}
+    return { call, credentials: structuredClone({ accessKeyId, expiration, secretAccessKey, sessionToken }) }
+  } catch (thrown) {
+    const { message, name } =
+      thrown instanceof Error ? thrown : new Error(typeof thrown === "string" ? thrown : "it has thrown no Error")
+    return { call, error: { message, name } }
+  }
+}
+
+/** A function that never returns leaves its calls open. The archive has given up the oldest ones long before this number. */
+const openCallsMax = 64
+
+/** Runs in the node's thread. */
+export const withFunction = (start: NodeStart, port: MessagePort): NodeStart => {
+  if (start.asksForCredentials !== true) return start
+  const open = new Map<number, PromiseWithResolvers<S3Credentials>>()
+  let calls = 0
+  port.on("message", (answer: ToNode) => {
+    if (answer === "stop") return
+    if ("error" in answer) open.get(answer.call)?.reject(answer.error)
+    else open.get(answer.call)?.resolve(answer.credentials)
+    open.delete(answer.call)
+  })
+  const credentials = (): Promise<S3Credentials> => {
+    const [call, result] = [++calls, Promise.withResolvers<S3Credentials>()]
+    open.set(call, result).delete(call - openCallsMax)
+    port.postMessage({ type: "credentials", call } satisfies FromNode)
+    return result.promise
+  }
+  return { ...start, backupSecrets: { ...start.backupSecrets, s3: { ...start.backupSecrets.s3, credentials } } }
+}
