@@ -9,7 +9,7 @@ import { createEmptyFile, makeDirectory, syncDataLater, syncDirectory } from "@r
 import { Effect, Option, Schema, Semaphore } from "effect"
 import type { RestoredPart } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
-import { onFile } from "./onFile.ts"
+import { onFile } from "../manual/onFile.ts"
 
 /** The checksum of the manifest, and where its keys are restored to. */
 const Plan = Schema.Struct({ backup: Schema.String, keyspace: Schema.String })

@@ -17,9 +17,11 @@ import type { BackupEndpoint, ShownProgress } from "../endpoint/BackupEndpoint.t
 import { embeddedEndpoint } from "../endpoint/embeddedEndpoint.ts"
 import { markHistoryStart } from "../endpoint/historyStart.ts"
 import { halfRestored } from "../endpoint/restoreMark.ts"
-import { openDownloads } from "../replay/Downloads.ts"
-import { finishedFirst, inStage } from "../replay/inStage.ts"
-import { fenced, restoreRestOfBase, stillValid } from "../replay/journaledBase.ts"
+import { type Access, manualLocation, readBackup, withErrorsAt } from "../manual/locations.ts"
+import { openDownloads } from "./Downloads.ts"
+import { finishedFirst, inStage } from "./inStage.ts"
+import { fenced, restoreRestOfBase, stillValid } from "./journaledBase.ts"
+import { openJournalFile, readJournalFile } from "./progressFile.ts"
 import {
   type FoundJournal,
   findJournalIfKept,
@@ -28,9 +30,7 @@ import {
   manualJournal,
   openJournal,
   withPosition
-} from "../replay/RestoreJournal.ts"
-import { type Access, manualLocation, readBackup, withErrorsAt } from "./locations.ts"
-import { openJournalFile, readJournalFile } from "./progressFile.ts"
+} from "./RestoreJournal.ts"
 
 export interface RestoreOptions {
   /** A folder, or `s3://bucket/prefix`. */
