@@ -116,10 +116,6 @@ export const encodeLogObject = (
 ): Effect.Effect<{ readonly head: LogHead; readonly bytes: Uint8Array }> =>
   Effect.map(seal(encodeContent(fields, changes)), ({ bytes, sha256 }) => ({ head: { ...fields, sha256 }, bytes }))
 
-const onlyLaterText = "which only a later release of ReefKV reads"
-/** True if an object could not be read because of its format. It is not damaged then. */
-export const isOfLaterRelease = ({ message }: { readonly message: string }): boolean => message.endsWith(onlyLaterText)
-
 /** The keys and values of the result are views of `bytes`. A failure is the end of a sentence that begins with the object's name. */
 export const decodeContent = (bytes: Uint8Array, sha256: string): Result.Result<LogObject, string> => {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)

@@ -5,7 +5,7 @@ import { manifestName } from "../base/Manifest.ts"
 import { BackupError } from "../common/BackupError.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"
 import { findTimeline, isDamage } from "../log/findTimeline.ts"
-import { isOfLaterRelease, type LogHead } from "../log/LogObject.ts"
+import type { LogHead } from "../log/LogObject.ts"
 import { findLastNumber, readLogObject } from "../log/readLog.ts"
 import { basesPrefix, readTimeline, type Timeline } from "../log/Timeline.ts"
 import { LogAppender, type WriterParts } from "./LogAppender.ts"
@@ -86,7 +86,7 @@ const readEnd = Effect.fnUntraced(function* ({
     const timeline = read.success
     return timeline && { number: timeline.last.number, head: timeline.last, timeline }
   }
-  if (!isDamage(read.failure) || isOfLaterRelease(read.failure)) return yield* read.failure
+  if (!isDamage(read.failure)) return yield* read.failure
   const number = yield* findLastNumber(archive)
   if (number === undefined) return undefined
   const object = yield* Effect.catchIf(readLogObject(archive, number), isDamage, () => Effect.undefined)
