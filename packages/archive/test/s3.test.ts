@@ -220,6 +220,9 @@ describe("a message", () => {
     [{ s3: { ...s3, endpoint: "hunter2" } }, "must be a URL"],
     [{ s3: { ...s3, region: "hunter2/+" } }, "the region must be"],
     [{ s3: { ...s3, sessionToken: "hunter2\nx" } }, "not ASCII text"],
+    [{ s3: { ...s3, accessKeyId: '"hunter2"' } }, "in quotes"],
+    [{ s3: { ...s3, credentials: () => credentials } }, "not both"],
+    [{ key: new Uint8Array(0) }, "is empty"],
     [{ s3: { ...s3, secretKey: "hunter2" } }, "can have only"],
     [{ s3: { endpoint: s3.endpoint, secretAccessKey: "hunter2" } }, "needs both"]
   ])("about a wrong option does not repeat its value (%#)", async (options, cause) => {

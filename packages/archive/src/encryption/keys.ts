@@ -28,7 +28,7 @@ const parseKey = (given: unknown): Key | undefined => {
 const keyOf = (given: unknown, what: string): Effect.Effect<Key, ArchiveError> => {
   const key = parseKey(given)
   if (key !== undefined) return Effect.succeed(key)
-  const problem = given === "" ? "is empty" : "is not a key"
+  const problem = given === "" || (given instanceof Uint8Array && given.length === 0) ? "is empty" : "is not a key"
   const rule = `A key is ${keyBytes} random bytes, as base64 or hex. "openssl rand -base64 ${keyBytes}" makes one`
   return Effect.fail(invalidOption(`${what} ${problem}. ${rule}`))
 }

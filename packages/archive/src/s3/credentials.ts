@@ -25,6 +25,9 @@ const checked = (source: string, given: unknown): Effect.Effect<Credentials, Arc
   // The runtime would refuse such a header with an error that repeats its value.
   if (/[^ -~]/.test(accessKeyId + (sessionToken ?? "")))
     return refusal("the access key id or the session token has a character that is not ASCII text")
+  // Neither a profile nor Docker's file of variables removes quotes.
+  if (/^(["']).*\1$/.test(accessKeyId))
+    return refusal("the access key id is in quotes. Write the credentials without them")
   const time = (given as Credentials).expiration ?? undefined
   // Credentials from JSON have the time as text.
   const expiration = time === undefined ? undefined : new Date(time)
