@@ -1,4 +1,5 @@
 /** Plays the program of one seed on ReefKV and on SQLite, and compares each answer. */
+import { spyOn } from "bun:test"
 import { Rng } from "@reefkv/sim-world/internal"
 import { fill } from "./calls.ts"
 import { Draw } from "./items.ts"
@@ -23,6 +24,9 @@ const differenceOf = (got: unknown, expected: unknown, path = "answer"): string 
 /** Each round has each kind of step once, in a random order. Returns the first difference, if there is one. */
 export const judge = async (seed: number, rows: number, rounds = 1): Promise<string | undefined> => {
   const draw = new Draw(new Rng(`judge ${seed} ${rows}`), rows)
+  // Background work draws its pauses from `Math.random`, and a failure must be repeatable.
+  const pauses = new Rng(`pauses ${seed}`)
+  using _random = spyOn(Math, "random").mockImplementation(() => pauses.double())
   await using reef = await reefSide()
   using sqlite = sqliteSide()
   const play = async ({ on }: Step) => differenceOf(await on(reef).catch(String), await on(sqlite))

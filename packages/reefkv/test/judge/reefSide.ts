@@ -53,15 +53,15 @@ export const reefSide = async (): Promise<Side & AsyncDisposable> => {
       await db.close()
       await world.run(Effect.all([writer.flush, writer.close, store.close]))
       store = await newStore()
+      // Whenever the restore saves its progress, a program starts, and its background work gets some time.
+      const visit = Effect.promise(async () => {
+        await using _visitor = start(store)
+        await world.clock.pause(1_000)
+      })
+      const { records } = store.endpoint
+      const update: typeof records.update = (...args) => Effect.tap(records.update(...args), () => visit)
+      await world.run(restoreAt(archive, { ...store.endpoint, records: { ...records, update } }))
       db = start(store)
-      // The program's background work gets time between the base and the log.
-      let isDelayed = false
-      const onProgress = ({ step }): void => {
-        isDelayed ||= step === "base"
-      }
-      const read: typeof archive.read = (name, ...rest) =>
-        Effect.delay(archive.read(name, ...rest), isDelayed && name.startsWith("log/") ? restMs : 0)
-      await world.run(Effect.scoped(restoreAt({ ...archive, read }, store.endpoint, { jobs: 1, onProgress })))
       return result
     },
     [Symbol.asyncDispose]: world.close
