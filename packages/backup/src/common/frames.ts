@@ -6,12 +6,13 @@
  * The calls of zlib are synchronous, because its thread pool would make a simulation depend on real time. So a frame is small, and
  * other work runs between two frames.
  */
-// The simulator also runs in a browser, where the replacement of this module has only a default export.
-import zlib from "node:zlib"
 import { Effect, Result } from "effect"
 import { messageOf } from "./BackupError.ts"
 
-export const frameHeadBytes = 8
+/** It is not imported, because the simulator is also bundled for browsers, which have no zlib. */
+const zlib = () => process.getBuiltinModule("node:zlib")
+
+const frameHeadBytes = 8
 export const frameBytesMax = 256 * 1024
 /** The writer shares its thread with the database. So the level is a fast one. */
 const level = 2
@@ -25,7 +26,7 @@ const mayShrink = (plain: Uint8Array): boolean => {
   const sample = Buffer.concat(
     Array.from({ length: samples }, (_, i) => plain.subarray(i * step, i * step + sampleBytes))
   )
-  return zlib.deflateSync(sample, { level }).length < 0.95 * sample.length
+  return zlib().deflateSync(sample, { level }).length < 0.95 * sample.length
 }
 
 /** The result shares no memory with `bytes`. */
@@ -34,7 +35,7 @@ export const compress = Effect.fnUntraced(function* (bytes: Uint8Array): Effect.
   for (let at = 0; at < bytes.length; at += frameBytesMax) {
     if (at > 0) yield* Effect.yieldNow
     const plain = bytes.subarray(at, at + frameBytesMax)
-    const deflated = mayShrink(plain) ? zlib.deflateSync(plain, { level }) : plain
+    const deflated = mayShrink(plain) ? zlib().deflateSync(plain, { level }) : plain
     const stored = deflated.length < plain.length ? deflated : plain
     const head = Buffer.alloc(frameHeadBytes)
     head.writeUInt32BE(plain.length, 0)
@@ -68,7 +69,7 @@ export const expandFrame = (bytes: Uint8Array): Result.Result<Frame | undefined,
   if (storedBytes === plainBytes) return Result.succeed({ plain: stored, rest })
   try {
     // With room to spare, zlib needs only one buffer.
-    const plain = zlib.inflateSync(stored, { maxOutputLength: plainBytes, chunkSize: plainBytes + 64 })
+    const plain = zlib().inflateSync(stored, { maxOutputLength: plainBytes, chunkSize: plainBytes + 64 })
     return plain.length === plainBytes ? Result.succeed({ plain, rest }) : Result.fail(shortText(plainBytes))
   } catch (error) {
     const isTooLarge = (error as { readonly code?: string }).code === "ERR_BUFFER_TOO_LARGE"
