@@ -81,6 +81,7 @@ const named = (item: ModuleItem): ReadonlyArray<Named> => {
 const memberName = (member: ClassMember): string | undefined => {
   if (!("key" in member)) return undefined
   const { key } = member
-  if (key.type === "PrivateName") return `#${key.id.value}`
+  // The parser gives a private name a `value`, although its types declare an `id`.
+  if (key.type === "PrivateName") return `#${"value" in key ? key.value : key.id.value}`
   return key.type === "Identifier" || key.type === "StringLiteral" ? key.value : undefined
 }

@@ -86,16 +86,16 @@ export const inRows: MutantsByName = {
   "update-erases-unknown-fields": {
     what: "an update by the older program erases the field that only the newer one knows",
     workload: "migrations",
-    in: "updatedKeepingUnknowns",
-    from: "return restore(await updated(schema, before, () => own, details))",
-    to: "return updated(schema, before, () => own, details)"
+    in: "checked",
+    from: "value: restore(output.value)",
+    to: "value: output.value"
   },
   "upgrade-keeps-old-entries": {
     what: "an upgrade does not rewrite the rows that the index of a renamed field needs",
     workload: "migrations",
-    in: "refreshIndexes",
-    from: "if (isSame) return",
-    to: "return"
+    in: "refreshRows",
+    from: "await refreshRow(txn, shapes, definition, packed, row)",
+    to: "[]"
   },
   "downgrade-unannounced": {
     what: "a downgrade lets processes write the old form while others still rely on the indexes of the new form",
