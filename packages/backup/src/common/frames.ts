@@ -19,6 +19,8 @@ const level = 2
 /** zlib is slowest for bytes that it cannot shrink, such as images. A few samples of a frame reveal those. */
 const samples = 4
 const sampleBytes = 2048
+/** Keys and timestamps alone save about a tenth, which is not worth the time. */
+const worthwhileShare = 0.8
 
 const mayShrink = (plain: Uint8Array): boolean => {
   const step = Math.floor(plain.length / samples)
@@ -26,7 +28,7 @@ const mayShrink = (plain: Uint8Array): boolean => {
   const sample = Buffer.concat(
     Array.from({ length: samples }, (_, i) => plain.subarray(i * step, i * step + sampleBytes))
   )
-  return zlib().deflateSync(sample, { level }).length < 0.95 * sample.length
+  return zlib().deflateSync(sample, { level }).length < worthwhileShare * sample.length
 }
 
 /** The result shares no memory with `bytes`. */
