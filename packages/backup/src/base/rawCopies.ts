@@ -5,14 +5,19 @@
 import { type Archive, within } from "@reefkv/archive/internal"
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
-import type { BaseEntry } from "../log/LogObject.ts"
 import { type Base, readBase } from "./readBase.ts"
+
+/** The timestamps of a base and of its raw copies, as the catalog has them. */
+interface BaseTimes {
+  readonly timestamp: bigint
+  readonly raw?: ReadonlyArray<bigint>
+}
 
 /** Relative to the folder of the base. */
 export const rawCopyPrefix = (timestamp: bigint): string => `raw/${timestamp}/`
 
 /** The timestamp of the raw keys that a restore of `target` gets from this base. Without a target, it is the newest one. */
-export const rawTimestampOf = ({ raw, timestamp }: BaseEntry, target?: bigint): bigint =>
+export const rawTimestampOf = ({ raw, timestamp }: BaseTimes, target?: bigint): bigint =>
   raw?.findLast((copy) => target === undefined || copy <= target) ?? timestamp
 
 export const readRawCopy = Effect.fnUntraced(function* (baseFolder: Archive, timestamp: bigint) {
