@@ -26,3 +26,9 @@ for (const [name, seeds] of Object.entries(fixed)) {
     })
   }
 }
+
+test("deploys seed 1", () => {
+  const { failure, counts } = runSeed(workloadNamed("deploys")!, 1)
+  expect(failure).toBeUndefined()
+  expect(counts["unsentCopies"]).toBeGreaterThan(0)
+})

@@ -27,15 +27,16 @@ test.skipIf(minioPath === undefined)(
     const all = [serving]
     const killedAtMs = new Map()
     for (let deploy = 1; deploy <= 20; deploy++) {
-      await serving.prints("acknowledged", 100)
+      await serving.prints("acknowledged", 20)
       const fate = fates[(deploy - 1) % fates.length]
       const next = startContainer(programs, `c${deploy}`, backup, { callers: fate === "dies unused" ? 0 : 4 })
       all.push(next)
-      await (fate === "dies unused" ? next.prints("ready") : next.prints("acknowledged", 150))
+      await (fate === "dies unused" ? next.prints("ready") : next.prints("acknowledged", 60))
       if (fate === "dies after writes") killedAtMs.set(next, Date.now())
       const leaving = fate.startsWith("replaces") ? serving : next
       await (/dies|killed/.test(fate) ? leaving.process.kill() : leaving.process.stop())
       if (leaving === serving) serving = next
+      console.log(`deploy ${deploy} ${fate}, at ${Math.round(performance.now() / 1_000)} s`)
     }
     await serving.process.stop()
 

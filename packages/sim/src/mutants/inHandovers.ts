@@ -20,7 +20,8 @@ export const inHandovers: MutantsByName = {
     workload: "deploys",
     in: "Tenure.serve",
     from: "heir > rank",
-    to: "true"
+    to: "true",
+    also: [{ in: "Standby.isOutranked", from: "holder.rank >", to: 'holder.rank !== "" && holder.rank !==' }]
   },
   "woken-holder-does-not-check": {
     what: "a holder that was frozen acknowledges writes without a look at the archive",

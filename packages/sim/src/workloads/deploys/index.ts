@@ -61,6 +61,7 @@ const play = (run: Run): void => {
   }
 
   // Exactly one of the containers that want to write does so, without the help of a person.
+  while (living().length < 2) deploy({})
   for (let before = -1; before !== living().length; ) {
     before = living().length
     run.forMs(settleMs)
