@@ -1,6 +1,11 @@
 import type { Holder } from "../log/Holder.ts"
 import type { Timeline } from "../log/Timeline.ts"
-import type { Takeover } from "./takeover.ts"
+
+export type Takeover =
+  /** The database had the archive's newest state at `untilTs`. */
+  | { readonly type: "continue"; readonly untilTs: bigint }
+  | { readonly type: "gap"; readonly reason: string }
+  | { readonly type: "refuse"; readonly message: string }
 
 /** How a handover steers the writer of a database with `restoreIfEmpty`. */
 export interface TenureHooks {

@@ -16,6 +16,7 @@ import { readLogObject } from "../log/readLog.ts"
 import { currentBaseOf, endOf, type Timeline, timeText } from "../log/Timeline.ts"
 import type { WriterParts } from "./LogAppender.ts"
 import { type Marks, restoredName } from "./marks.ts"
+import type { Takeover } from "./TenureHooks.ts"
 import type { WriterError } from "./WriterError.ts"
 
 /** For how long after `restoreIfEmpty` the old database may have written. */
@@ -62,12 +63,6 @@ export const markRestored = Effect.fnUntraced(function* (
   const mark = { content, target, number: timeline.last.number, hasNewest, isAutomatic, endTs: yield* data.timestamp }
   yield* records.set(restoredName(timeline.last.log), Schema.encodeSync(Restored)(mark))
 })
-
-export type Takeover =
-  /** The database had the archive's newest state at `untilTs`. */
-  | { readonly type: "continue"; readonly untilTs: bigint }
-  | { readonly type: "gap"; readonly reason: string }
-  | { readonly type: "refuse"; readonly message: string }
 
 /** Undefined if the database was not restored from this archive. */
 export const planTakeover = Effect.fnUntraced(function* (

@@ -58,6 +58,8 @@ test(
     await writeHistory(to)
     const backup = { to, keep: "7d", restoreIfEmpty: true, key, oldKeys: [oldKey] }
     await using db = await open({ backup, onEvent() {} })
+    // Only the holder of an archive deletes from it, and a write makes this database the holder.
+    await db.raw.delete("absent")
     await following(db)
     await expectWeekKept(to)
   },

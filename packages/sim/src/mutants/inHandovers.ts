@@ -21,7 +21,10 @@ export const inHandovers: MutantsByName = {
     in: "Tenure.serve",
     from: "heir > rank",
     to: "true",
-    also: [{ in: "Standby.isOutranked", from: "holder.rank >", to: 'holder.rank !== "" && holder.rank !==' }]
+    also: [
+      { in: "Standby.isOutranked", from: "holder.rank >", to: 'holder.rank !== "" && holder.rank !==' },
+      { in: "Standby.step", from: "&& !isAnswerKnown" }
+    ]
   },
   "woken-holder-does-not-check": {
     what: "a holder that was frozen acknowledges writes without a look at the archive",
