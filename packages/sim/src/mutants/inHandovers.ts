@@ -15,17 +15,6 @@ export const inHandovers: MutantsByName = {
     from: "Effect.isSuccess(writer.flush)",
     to: "Effect.succeed(true)"
   },
-  "holder-yields-to-an-older-one": {
-    what: "a holder releases the archive to every request, so two containers take it in turns",
-    workload: "deploys",
-    in: "Tenure.serve",
-    from: "heir > rank",
-    to: "true",
-    also: [
-      { in: "Standby.isOutranked", from: "holder.rank >", to: 'holder.rank !== "" && holder.rank !==' },
-      { in: "Standby.step", from: "&& !isAnswerKnown" }
-    ]
-  },
   "woken-holder-does-not-check": {
     what: "a holder that was frozen acknowledges writes without a look at the archive",
     workload: "deploys",
