@@ -317,3 +317,11 @@ test("after a drain notice nothing more is sent, and only accepted requests coun
   streams[1].listener.ended(undefined)
   expect(log).toEqual(["accepted lost, sent", "late lost", "queued lost", "on the next stream lost, sent"])
 })
+
+test("a request that is withdrawn after a drain notice counts as sent if the store has accepted it", () => {
+  const { lane, send, streams } = setUp()
+  const tickets = [send("accepted"), send("late")]
+  lane.flush()
+  streams[0].listener.message(drainNotice(1))
+  expect(tickets.map((ticket) => lane.withdraw(ticket))).toEqual([true, false])
+})

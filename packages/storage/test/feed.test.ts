@@ -454,3 +454,16 @@ feedTest("thousands of pessimistic locks of a dead client do not stop the feed",
   for (const ms of [0, 100, 1_000]) await pass(ms)
   expect(reader.read()).toEqual(["INITIALIZED", `resolved ${atSecond(9)}`])
 })
+
+feedTest("ranges with the same start are resolved separately", async (world, reader, pass) => {
+  await world.prewrite(atSecond(1), { x: "1" }, { lockTtl: 60_000 })
+  world.clock.timestamp = BigInt(atSecond(9))
+  const longer = readerOf(world)
+  for (const one of [reader, longer]) one.notify()
+  reader.register(0, { endKey: encodeMemcomparable(bytes("n")) })
+  longer.register(0)
+  for (const ms of [0, 100]) await pass(ms)
+  expect(reader.read()).toEqual(["INITIALIZED", `resolved ${atSecond(9)}`])
+  expect(longer.read()).toEqual(["INITIALIZED", `resolved ${atSecond(1)}`])
+  longer.input.close()
+})
