@@ -77,6 +77,7 @@ test.each([
   ),
   ...rows(
     "cannot set a TTL",
+    () => raw.putMany([["k", "v", { ttlSeconds: 1 }]]),
     () => table.update([1], () => eve, { ttl: "1h" }),
     () => db.transaction((tx) => tx.in(users).update([1], () => eve, { expireIn: 5 })),
     () => raw.transaction((txn) => txn.put("k", "v", { ttlSeconds: 1 })),
@@ -131,12 +132,14 @@ test.each([
     () => table.clear({ from: [5] }, odd),
     () => jobs.resend("id", { delay: "1s" }),
     () => raw.scan({}, odd),
+    () => raw.transaction((txn) => txn.delete("a", "b")),
     () => raw.snapshot().get("k", odd),
     () => raw.transaction((txn) => txn.lock(["k"], odd)),
     () => closed(openBytes({}, odd))
   ),
   ...rows(
     "argument 3 is not used",
+    () => raw.putMany([["r", "v", 60]]),
     () => table.update([1], () => ada, odd),
     () => table.getBy("name", "a", odd)
   ),

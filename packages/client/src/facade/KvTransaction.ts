@@ -109,7 +109,10 @@ class PromisedTransaction implements KvTransaction {
     }
   }
   get delete(): KvTransaction["delete"] {
-    return this.txn.delete
+    return (key, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("delete", 1, surplus)
+      return this.txn.delete(key)
+    }
   }
   get getForUpdate(): KvTransaction["getForUpdate"] {
     return (key, ...surplus: ReadonlyArray<unknown>) => {

@@ -13,6 +13,7 @@ import type { Bytes, CallOptions } from "@reefkv/network-client/internal/types"
 import type { ByteStore } from "./ByteStore.ts"
 import { checkOptions } from "./checkOptions.ts"
 import { optionNames as names } from "./optionNames.ts"
+import { checkSurplus } from "./unusedArguments.ts"
 import { type QueueClock, WriteQueue } from "./WriteQueue.ts"
 
 const rawKeys = Symbol("raw keys")
@@ -56,7 +57,7 @@ export const orderedWrites = (store: RawWrites, queue: WriteQueue): RawWrites =>
       )
     },
     putMany: async (given, options) => {
-      const entries = pairItems(given).map(({ key, value }) => [key, value] as const)
+      const entries = pairItems(given, checkEntrySurplus).map(({ key, value }) => [key, value] as const)
       const claim = () => entries.map(([key]) => key)
       return inOrder(claim, copied("putMany", options, names.put), (own) => store.putMany(entries, own))
     },
@@ -74,6 +75,9 @@ export const orderedWrites = (store: RawWrites, queue: WriteQueue): RawWrites =>
     }
   }
 }
+
+const checkEntrySurplus = (parts: ReadonlyArray<unknown>): void =>
+  checkSurplus("an entry of putMany", 2, parts, "Give ttlSeconds in the options of putMany, or use put for each key")
 
 const kept = (value: Bytes): Bytes => (typeof value === "string" ? value : toValue(value))
 

@@ -56,11 +56,15 @@ export const keyItems = (keys: Iterable<Bytes>): Array<KeyItem> => {
   return items
 }
 
-export const pairItems = (entries: Iterable<readonly [Bytes, Bytes]>): Array<PairItem> => {
+export const pairItems = (
+  entries: Iterable<readonly [Bytes, Bytes]>,
+  onSurplus?: (parts: ReadonlyArray<unknown>) => void
+): Array<PairItem> => {
   checkIterable("entries [key, value]", entries)
   const items: Array<PairItem> = []
   for (const entry of entries) {
     if (!Array.isArray(entry)) throw invalidArgument(`an entry must be an array [key, value], this is ${typeof entry}`)
+    if (entry.length > 2) onSurplus?.(entry.slice(2))
     items.push({ key: toKey(entry[0]), value: toValue(entry[1]) })
   }
   return items
