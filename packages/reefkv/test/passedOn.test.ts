@@ -154,7 +154,10 @@ test("rows beyond the memory of reads are compared with the stored ones", async 
   const rows = Array.from({ length: 100 }, (_, n) => [[n], { ...tea, name: "x".repeat(100_000), price: n + 1 }])
   await db.in(raw).putMany(rows)
   const changed = (all) => all.map(([key, row]) => [key, { ...row, name: "" }])
-  await db.in(items).putMany(changed(await db.in(items).list().toArray()))
+  const given = changed(await db.in(items).list().toArray())
+  const putting = db.in(items).putMany(given)
+  for (const [, row] of given) row.name = "changed after the call"
+  await putting
   expect(await db.in(raw).list().toArray()).toEqual(changed(rows))
 })
 
@@ -169,4 +172,29 @@ test("what a migration leaves out follows an element that moves", async () => {
   await table.update([1], ([first, second]) => [second, more(first)])
   await expect(table.update([1], (all) => all.map(more))).rejects.toMatchObject({ field: "0" })
   expect(await db.in(raw).get(1)).toEqual([stored[1], more(stored[0])])
+})
+
+test("a later read of the key does not make the spread of an earlier one new input", async () => {
+  await db.in(raw).put([1], tea)
+  await db.transaction(async (tx) => {
+    const row = await tx.in(items).get(1)
+    await tx.in(items).update([1], (one) => ({ ...one, price: 7 }))
+    await tx.in(items).put([1], { ...more(row), name: "pot" })
+  })
+  expect(await db.in(raw).get(1)).toEqual({ ...more(tea), name: "pot" })
+})
+
+test("a change may make a row equal to another row, or to an earlier version", async () => {
+  const table = db.in(
+    itemsOf(
+      z.object({ done: z.boolean(), price: z.number() }).transform((row) => ({ ...row, price: toCents(row.price) }))
+    )
+  )
+  await table.putMany([1, 2].map((id) => [[id], { done: false, price: 5 }]))
+  for (const done of [true, false, true]) {
+    for (const id of [1, 2]) {
+      await table.put([id], { ...(await table.get(id)), done })
+      expect(await table.get(id)).toEqual({ done, price: 500 })
+    }
+  }
 })

@@ -7,10 +7,12 @@
  * 3. an earlier read of the same key, if the stored row still has these parts. If it does not, the write is refused: new input
  *    must not bring back a right that was revoked;
  * 4. a read of another key in this transaction, with an equal value. A value that is only alike is refused.
+ *
+ * Neither refusal applies if the key was read, and its stored row leads to the same output.
  */
 import { decodeRow, join, rowsOf } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
-import type { CollectionErrorDetails } from "../common/errors.ts"
+import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
 import { isEqual, orElse, ownCopyOf } from "../schemas/compare.ts"
 import { copyWithStamps, hasStamps } from "../schemas/origins.ts"
 import { closestOf, marksIn, mayBePassedOn, provenBaseOf, replacing } from "../schemas/passedOn.ts"
@@ -91,24 +93,42 @@ function* outputOf(
     value
   )
   const isMoved = base !== undefined && base.origin === reads.ownAlike && isEqual(base.stored, value)
+  const isCertain = base === undefined || isMoved || certain.includes(base.origin)
+  // A transform may change its input in place.
+  const input = isCertain ? undefined : copyWithStamps(value)
   const { kept, value: output } = yield* replacing(schema, base?.stored, value, details)
-  if (kept === undefined || base === undefined || isMoved || certain.includes(base.origin)) return output
-  if (!reads.earlier.includes(base.origin)) {
+  if (kept === undefined || isCertain) return output
+  const own = ownCopyOf(output)
+  const isOfKey = reads.earlier.includes(base.origin)
+  const [row] = certain.length + reads.earlier.length > 0 ? yield* storedRow(reads, definition) : []
+  if (row !== undefined) {
+    const stored = yield* awaited(row.value())
+    const marks = marksIn(schema, stored)
+    if (isOfKey && base.shared.every((mark) => marks.has(mark))) return own
+    if (yield* leadsTo(own, replacing(schema, stored, input, details))) return own
+  }
+  if (!isOfKey) {
     throw inDoubt(
       kept,
       `may be copied from a row with another key, and the schema would change it. For a copy, pass the object that was read, as in Object.assign(row, changes). ${orFresh}`,
       details
     )
   }
-  const own = ownCopyOf(output)
-  const [stored] = yield* storedRow(reads, definition)
-  const marks = marksIn(schema, yield* awaited(stored?.value()))
-  if (base.shared.every((mark) => marks.has(mark))) return own
   throw inDoubt(
     kept,
     `is as an earlier read returned it, but the row has changed since. Use update, or read and put in one transaction. ${orFresh}`,
     details
   )
+}
+
+/** False also if the schema refuses the value on this way. */
+function* leadsTo(output: unknown, way: ReturnType<typeof replacing>): Steps<boolean> {
+  try {
+    return isEqual((yield* way).value, output)
+  } catch (error) {
+    if (error instanceof CollectionError) return false
+    throw error
+  }
 }
 
 /** The most keys of one request for stored rows. */
