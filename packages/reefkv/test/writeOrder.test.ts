@@ -201,3 +201,20 @@ test("a serializable loop depends on a row that it locks before it reaches the r
   }
   expect(await db.raw.transaction(lastSeen, { isolation: "serializable" })).toBe("new")
 })
+
+test("a putMany holds its place for each key while its schema waits", async () => {
+  const table = db.in(checkedBy((ms) => world.clock.pause(ms)))
+  await Promise.all([table.putMany([1, 2].map((id) => [[id], 50])), table.delete(2)])
+  expect(await table.getMany([[1], [2]])).toEqual([50, undefined])
+})
+
+test("the commit waits for a call that starts when an unawaited one ends", async () => {
+  const slow = checkedBy((ms) => world.clock.pause(ms))
+  await db.transaction((tx) => {
+    void tx
+      .in(slow)
+      .put([1], 5)
+      .then(() => tx.in(slow).put([2], 50))
+  })
+  expect(await db.in(slow).getMany([[1], [2]])).toEqual([5, 50])
+})
