@@ -100,3 +100,11 @@ test("wrong arguments are refused", async () => {
     await expect(copyFrom(before.in(raw), options)).rejects.toThrow(Object.keys(options)[0])
   }
 })
+
+test("an expired row of the target counts as missing", async () => {
+  await before.in(raw).put([1], "copy")
+  await db.in(raw).put([1], "expired", { ttl: "1s" })
+  worlds[0].block(2_000)
+  expect(await db.in(raw).copyFrom(before.in(raw))).toBe(1)
+  expect(await db.in(raw).get(1)).toBe("copy")
+})

@@ -217,3 +217,16 @@ test("the search of an older program does not miss a row of a newer form within 
   await db.in(define(unchecked(), { migrations: [({ mail }) => ({ email: mail })] })).put([1], { email: "a" })
   await expect(ids(older.by("mail", "a"))).rejects.toMatchObject({ reason: "other-shape" })
 })
+
+test("only a repair stores a generated value, and the row keeps its TTL", async () => {
+  let count = 0
+  const orders = define(item.extend({ number: z.number().default(() => ++count) }))
+  const older = olderTable()
+  await older.put([1], { item: "tea" }, { ttl: "1h" })
+  expect(await db.checkIndexes(orders)).toMatchObject({ faults: 1, repaired: 0 })
+  expect(await older.get(1)).toEqual({ item: "tea" })
+  await db.checkIndexes(orders, { repair: true })
+  expect(await older.get(1)).toEqual({ item: "tea", number: expect.any(Number) })
+  world.block(3_601_000)
+  expect(await older.get(1)).toBeUndefined()
+})
