@@ -23,7 +23,7 @@ import { Background } from "./common/Background.ts"
 import { type Clock, type PeekTime, realClock } from "./common/Clock.ts"
 import { KvError } from "./common/errors.ts"
 import type { OnEvent } from "./common/events.ts"
-import { forceCommit } from "./common/forceCommit.ts"
+import { forceCommit, recheckingDuplicates, takeArchive } from "./common/forceCommit.ts"
 import { withNamedKeys } from "./common/namedKeys.ts"
 import { withSnapshotIsolation } from "./common/snapshotIsolation.ts"
 import { storedKey } from "./common/storedKey.ts"
@@ -161,7 +161,7 @@ export const makeDatabase = (
     timeoutMs
   }: DatabaseOptions
 ): Database => {
-  const forApplication = withNamedKeys(raw)
+  const forApplication = withNamedKeys(isStandby === undefined ? raw : recheckingDuplicates(raw, isStandby))
   const store = withSnapshotIsolation(forApplication)
   const background = new Background(clock)
   const shapes = new Shapes(store, clock, leaseMs, (definition) => indexer.fillInBackground(definition), onEvent)
@@ -208,7 +208,7 @@ export const makeDatabase = (
         expiry()
         return (
           isQueue(definition)
-            ? checkingSurplus(queues.writer(definition, tx, calls), argumentCounts.queueWriter)
+            ? checkingSurplus(queues.writer(definition, tx, access), argumentCounts.queueWriter)
             : makeTable(access, definition)
         ) as Table<K, I, O, F> & QueueWriter<I>
       },
@@ -255,7 +255,11 @@ export const makeDatabase = (
       timestamp: snapshot.timestamp
     }
   }
-  const queues: Queues = new Queues({ store, shapes, background, onEvent, transaction, snapshot: snapshotOf }, writes)
+  const write = transactionIn({ ...store, transaction: isStandby === undefined ? store.transaction : writeAsStandby })
+  const queues: Queues = new Queues(
+    { store, shapes, background, onEvent, transaction, write, snapshot: snapshotOf },
+    writes
+  )
 
   const liveTableOf = <K extends Key, I, O, F extends IndexFields>(
     definition: Collection<K, I, O, F>
@@ -267,6 +271,8 @@ export const makeDatabase = (
   const run: CompoundWrite<Database["transaction"]> = (collection, claim, write) =>
     tables.inOrder(collection, claim, (turn) => {
       turn.begin()
+      // It may list the rows that it deletes outside its transactions.
+      if (isStandby?.() === true) return takeArchive(store).then(() => write(applicationTransaction))
       return write(applicationTransaction)
     })
   const rawTransaction: ByteStore["transaction"] = (body, options) => {

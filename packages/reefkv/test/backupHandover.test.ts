@@ -108,6 +108,7 @@ for (const isRestarted of [false, true]) {
       yield* old.write({ a: undefined, unsent: "1" })
       const next = yield* start(archive)
       yield* next.write({ b: "2" })
+      yield* next.raw.put("raw", "1")
       yield* next.stop
       if (isRestarted) old = yield* Effect.andThen(old.kill, start(archive, old))
       old.archive.faults.isAway = false
@@ -117,6 +118,7 @@ for (const isRestarted of [false, true]) {
       expect(old.warnings).toEqual([expect.stringContaining("its changes of 2 keys")])
       expect(namesIn(archive, "unsent/").at(-1)).toEndWith("manifest.json")
       expect(yield* old.all).toEqual({ a: "1", b: "2", c: "1" })
+      expect(yield* old.raw.get("raw")).toBeDefined()
       expect(yield* keysAt(archive)).toEqual(yield* old.all)
     })
   )

@@ -10,6 +10,8 @@ import type { Shapes } from "./shapes.ts"
 
 export interface TransactionAccess extends WriteAccess {
   readonly calls: CallOrder
+  /** For a call that may find nothing to write; see forceCommit.ts. */
+  readonly intendWrite: () => void
 }
 
 const turn = { begin: () => {} }
@@ -20,7 +22,11 @@ export const transactionAccess = (shapes: Shapes, txn: KvTransaction, isStandby:
   // which reads the row and its index entries first.
   const alone = makeSequence()
   const turns = new Turns()
+  const intendWrite = (): void => {
+    if (isStandby) forceCommit(txn)
+  }
   return {
+    intendWrite,
     shapes,
     calls,
     reader: () => txn,
@@ -28,7 +34,7 @@ export const transactionAccess = (shapes: Shapes, txn: KvTransaction, isStandby:
     view: () => (calls.hasEarlier ? calls.run(() => frozenView(txn)) : frozenView(txn)),
     write: (change) =>
       alone(() => {
-        if (isStandby) forceCommit(txn)
+        intendWrite()
         return turns.before(1)?.then(() => change(txn)) ?? change(txn)
       }),
     inOrder: (_space, _claim, start) => calls.run(() => start(turn))

@@ -22,6 +22,8 @@ export interface QueueHost {
   readonly restoreGate: RestoreGate
   readonly onEvent: OnEvent
   readonly transaction: Transact
+  /** For the changes that a program asks for. On a standby it takes the archive even if it finds nothing to change. */
+  readonly write: Transact
   readonly snapshot: () => QueueSnapshot
 }
 

@@ -1,8 +1,8 @@
 /** The queues of one database: what their senders and consumers share, and their end when the database closes. */
 import type { WriteQueue } from "@reefkv/client/internal"
 import { textOf } from "@reefkv/format"
+import type { TransactionAccess } from "../collections/transactionAccess.ts"
 import { Alarm } from "../common/Alarm.ts"
-import type { CallOrder } from "../common/CallOrder.ts"
 import { type OnEvent, print } from "../common/events.ts"
 import { makeSequence, type Sequence } from "../common/sequence.ts"
 import { windDownMs } from "./Attempt.ts"
@@ -59,7 +59,7 @@ export class Queues {
   /** For `db.in(queue)`. */
   access<Input, Output>(queue: Queue<Input, Output>): QueueAccess<Input, Output> {
     const { host } = this
-    const { nextNumber, shapes, snapshot, transaction } = host
+    const { nextNumber, shapes, snapshot, write } = host
     const inOrder: InOrder = (id, call) =>
       id === undefined
         ? this.writes.track("writes", call)
@@ -68,7 +68,7 @@ export class Queues {
             return call()
           })
     return {
-      ...makeWriter(queue, { nextNumber, shapes, write: transaction, inOrder }),
+      ...makeWriter(queue, { nextNumber, shapes, write, inOrder }),
       ...makeDeadLetters(host, queue, inOrder),
       ...makeSchedules(host, queue, inOrder, () => this.runTimersUntil(queue.messages, host.closing)),
       counts: async () => countMessages(snapshot(), queue.messages),
@@ -83,11 +83,18 @@ export class Queues {
   }
 
   /** For `tx.in(queue)`. */
-  writer<Input, Output>(queue: Queue<Input, Output>, tx: QueueTransaction, calls: CallOrder): QueueWriter<Input> {
+  writer<Input, Output>(
+    queue: Queue<Input, Output>,
+    tx: QueueTransaction,
+    { calls, intendWrite }: TransactionAccess
+  ): QueueWriter<Input> {
     return makeWriter(queue, {
       nextNumber: this.host.nextNumber,
       shapes: this.host.shapes,
-      write: (body) => body(tx),
+      write: (body) => {
+        intendWrite()
+        return body(tx)
+      },
       inOrder: (id, call) => {
         if (id === undefined) return calls.track(call)
         const inOrder = this.sequences.get(tx) ?? makeSequence()

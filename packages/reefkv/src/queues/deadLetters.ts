@@ -32,14 +32,14 @@ export interface DeadLetters<Value> {
 }
 
 export const makeDeadLetters = <Input, Output>(
-  { snapshot, transaction }: QueueHost,
+  { snapshot, write }: QueueHost,
   queue: Queue<Input, Output>,
   inOrder: InOrder
 ): DeadLetters<Output> => {
   const change = async (id: string, body: (rows: QueueRows, serial: Serial) => Promise<boolean>): Promise<boolean> => {
     checkName(queue.name, "the id", id)
     return inOrder(id, () =>
-      transaction(async (tx) => {
+      write(async (tx) => {
         const rows = new QueueRows(tx, queue.messages)
         const serial = await findDead(rows, id)
         return serial !== undefined && body(rows, serial)

@@ -85,7 +85,7 @@ export const makeSchedules = <Input, Output>(
   stopRepeating: async (name) => {
     checkName(queue.name, "the name of a schedule", name)
     return inOrder(name, () =>
-      host.transaction(async (tx) => {
+      host.write(async (tx) => {
         const rows = new QueueRows(tx, queue.messages)
         const schedule = await rows.schedules.get(...queueKeys.schedule(name))
         if (schedule === undefined) return false

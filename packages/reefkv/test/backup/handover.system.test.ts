@@ -2,7 +2,8 @@
 import { expect, test } from "bun:test"
 import { cpSync } from "node:fs"
 import { awaitCondition } from "@reefkv/process/testing"
-import { open } from "../../src/index.ts"
+import { open, queue, unchecked } from "../../src/index.ts"
+import { deletePrefix } from "../../src/stringKeys.ts"
 import { orders } from "./container.ts"
 import { startContainer } from "./containers.ts"
 import { makePrograms } from "./programs.ts"
@@ -82,6 +83,63 @@ test.concurrent(
         expected
       )
     }
+  },
+  timeoutMs
+)
+
+const mails = queue("mails", { value: unchecked<number>() })
+const send = (db, id: string) => db.in(mails).send(1, { id, delay: "1h" })
+const delayedIn = async (db) => (await db.in(mails).counts()).delayed
+const insert = (db) => db.in(orders).insert(["gone"], row)
+const countIn = (db) => db.in(orders).count()
+
+for (const [name, call, expected] of [
+  [
+    "send",
+    (db) =>
+      send(db, "gone")
+        .then(() => send(db, "last"))
+        .then(() => delayedIn(db)),
+    3
+  ],
+  ["cancel", (db) => db.in(mails).cancel("new"), true],
+  ["cancel in a transaction", (db) => db.transaction((tx) => tx.in(mails).cancel("new")), true],
+  ["stopRepeating", (db) => db.in(mails).stopRepeating("yearly"), true],
+  ["insert", (db) => insert(db).then(() => countIn(db)), 2],
+  ["insert in a transaction", (db) => db.transaction(insert).then(() => countIn(db)), 2],
+  ["the clear of a cache", (db) => deletePrefix(db, orders, "n", async () => undefined).then(() => countIn(db)), 0]
+] as const) {
+  test.concurrent(
+    `${name} on a standby acts on the changes that the holder has not sent yet`,
+    async () => {
+      await using programs = makePrograms()
+      await using old = await openIn(programs, "old", { interval: "1m" })
+      await Promise.all([insert(old), send(old, "gone")])
+      await (await openIn(programs, "old")).close()
+      await using next = await openIn(programs, "next")
+      await Promise.all([old.in(orders).delete(["gone"]), old.in(mails).cancel("gone")])
+      await Promise.all([old.in(orders).put(["new"], row), send(old, "new")])
+      await old.in(mails).repeat("yearly", 1, { cron: "0 0 1 1 *" })
+      expect(await call(next)).toBe(expected)
+    },
+    timeoutMs
+  )
+}
+
+test.concurrent(
+  "a deploy that rotates the key gets the unsent writes, and refuses a timestamp of its predecessor",
+  async () => {
+    await using programs = makePrograms()
+    const [key, newKey] = [7, 8].map((byte) => Buffer.alloc(32, byte).toString("base64"))
+    await using old = await openIn(programs, "old", { key, interval: "1m" })
+    await old.in(orders).put(["sent"], row)
+    await using next = await openIn(programs, "next", { key: newKey, oldKeys: [key] })
+    await old.in(orders).put(["unsent"], row)
+    const timestamp = await old.snapshot().timestamp()
+    await next.in(orders).put(["next"], row)
+    expect(await countIn(next)).toBe(3)
+    const past = await countIn(next.snapshot({ timestamp })).catch(({ reason }) => reason)
+    expect(past).toBe("too-old")
   },
   timeoutMs
 )
