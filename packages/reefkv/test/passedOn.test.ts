@@ -1,5 +1,5 @@
 /** What a program reads and writes again stays as it was stored, and new input still gets the schema's output. */
-import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { afterEach, beforeEach, describe, expect, setSystemTime, test } from "bun:test"
 import { deepStrictEqual } from "node:assert"
 import { type } from "arktype"
 import { Schema as S, SchemaGetter } from "effect"
@@ -196,5 +196,39 @@ test("a change may make a row equal to another row, or to an earlier version", a
       await table.put([id], { ...(await table.get(id)), done })
       expect(await table.get(id)).toEqual({ done, price: 500 })
     }
+  }
+})
+
+test("no copy of a listed row is transformed again, and new rows with the same prices are", async () => {
+  const rows = Array.from({ length: 500 }, (_, n) => [[n], { name: `tea ${n}`, price: 100 * (n + 1), stock: 0 }])
+  await db.in(raw).putMany(rows)
+  for (const [[n], row] of await db.in(items).list().toArray()) {
+    await expect(db.in(items).put([1000 + n], more(row))).rejects.toThrow("another key")
+  }
+  await db.in(items).put([1000], { name: "pot", price: 100, stock: 0 })
+  expect(
+    await db
+      .in(raw)
+      .list({ from: [1000] })
+      .toArray()
+  ).toEqual([[[1000], { name: "pot", price: 10_000, stock: 0 }]])
+})
+
+test.each([
+  ["a date", () => new Date()],
+  ["a text", () => new Date().toISOString()],
+  ["milliseconds", () => Date.now()],
+  ["seconds", () => Math.floor(Date.now() / 1000)]
+])("a put renews the time that a transform sets, as %s", async (_, now) => {
+  const table = db.in(itemsOf(item.extend({ updatedAt: z.unknown().transform(now) })))
+  try {
+    await table.put([1], { name: "tea", price: 5, stock: 0, updatedAt: null })
+    for (const change of [more, (row) => row]) {
+      setSystemTime(Date.now() + 2000)
+      await table.put([1], change(await table.get(1)))
+      expect(await table.get(1)).toEqual({ name: "tea", price: 500, stock: 1, updatedAt: now() })
+    }
+  } finally {
+    setSystemTime()
   }
 })

@@ -17,7 +17,7 @@ const generationBytesMax = 4 * 2 ** 20
 /** An estimate of the objects around the bytes of a row. */
 const entryBytes = 400
 /** How many different values of one key are remembered. */
-const versionsMax = 8
+const versionsMax = 32
 /** The size of the filter of forgotten keys, a power of two. It is allocated when the first generation is forgotten. */
 const filterBits = 2 ** 25
 
@@ -72,40 +72,50 @@ interface Entry {
   readonly fields: Fields
 }
 
+/** The place of the last entry with one value of a field, and whether a row with another key has that value too. */
+interface Holder {
+  readonly at: number
+  readonly isShared: boolean
+}
+
+const lookalikeBytesMax = 2 * generationBytesMax
+const bytesOf = ({ content, id }: ReadRow): number => entryBytes + id.length + content.length
+
 /** Finds a row of another key that a value may be a spread of. */
 export class Lookalikes {
   private entries: Array<Entry> = []
-  /** The last entry with each value of each field. It is filled by the first write after a read. */
-  private holders = new Map<string, Map<unknown, Entry>>()
+  private bytes = 0
+  /** It is filled by the first write after a read. */
+  private holders = new Map<string, Map<unknown, Holder>>()
   private indexed = 0
-  private readonly rowsMax: number
+  private readonly recentMax: number
 
-  /** It remembers at least the last `rowsMax` rows, and at most twice as many. */
-  constructor(rowsMax: number) {
-    this.rowsMax = rowsMax
+  /** A row before the last `recentMax` may be alike by chance, so it counts only with a text that no other row has. */
+  constructor(recentMax: number) {
+    this.recentMax = recentMax
   }
 
   add(row: ReadRow, fields: Fields): void {
-    if (this.entries.push({ row, fields }) < 2 * this.rowsMax) return
-    this.entries = this.entries.slice(this.rowsMax)
+    this.bytes += bytesOf(row)
+    if (this.entries.push({ row, fields }) < 2 * this.recentMax || this.bytes < lookalikeBytesMax) return
+    this.entries = this.entries.slice(this.entries.length >> 1)
+    this.bytes = this.entries.reduce((sum, entry) => sum + bytesOf(entry.row), 0)
     if (this.indexed > 0) this.holders = new Map()
     this.indexed = 0
   }
 
   /** The row whose fields the value has in the same order, with equal values in most of them, and in at least two. */
   find(value: Fields): ReadRow | undefined {
-    for (; this.indexed < this.entries.length; this.indexed++) {
-      const entry = this.entries[this.indexed] as Entry
-      for (const [name, part] of Object.entries(entry.fields)) {
-        this.holders.set(name, (this.holders.get(name) ?? new Map<unknown, Entry>()).set(part, entry))
-      }
-    }
+    this.fillHolders()
     const names = Object.keys(value)
     let best: ReadRow | undefined
     let most = Math.max(1, names.length / 2)
     for (const name of names) {
-      const entry = this.holders.get(name)?.get(value[name])
-      if (entry === undefined) continue
+      const holder = this.holders.get(name)?.get(value[name])
+      if (holder === undefined) continue
+      const isRecent = holder.at >= this.entries.length - this.recentMax
+      if (!isRecent && (holder.isShared || typeof value[name] !== "string")) continue
+      const entry = this.entries[holder.at] as Entry
       let equal = 0
       for (const one of names) if (entry.fields[one] === value[one]) equal += 1
       if (equal <= most || !Object.keys(entry.fields).every((one, i) => names[i] === one)) continue
@@ -113,5 +123,17 @@ export class Lookalikes {
       most = equal
     }
     return best
+  }
+
+  private fillHolders(): void {
+    for (; this.indexed < this.entries.length; this.indexed++) {
+      const { fields, row } = this.entries[this.indexed] as Entry
+      for (const name in fields) {
+        const holders = this.holders.get(name) ?? new Map<unknown, Holder>()
+        const last = holders.get(fields[name])
+        const isShared = last !== undefined && (last.isShared || this.entries[last.at]?.row.id !== row.id)
+        this.holders.set(name, holders.set(fields[name], { at: this.indexed, isShared }))
+      }
+    }
   }
 }

@@ -41,9 +41,12 @@ export class Merge {
   private readonly path: Array<unknown> = []
   private readonly whole: Sides
   private readonly mayReorder: boolean
+  private readonly isRenewed: (output: unknown) => boolean
   private objects: ReturnType<typeof indexObjects> | undefined
 
-  constructor(whole: Sides, mayReorder: boolean) {
+  /** `isRenewed` is true of an output that replaces even a part that was passed on. */
+  constructor(whole: Sides, mayReorder: boolean, isRenewed: (output: unknown) => boolean) {
+    this.isRenewed = isRenewed
     this.whole = whole
     this.mayReorder = mayReorder
     this.value = this.merge(whole)
@@ -51,11 +54,11 @@ export class Merge {
 
   private merge(atPlace: Sides): unknown {
     const { given, output, second } = atPlace
-    if (isEqual(output, given)) return output
+    if (isEqual(output, given) || this.isRenewed(output)) return output
     const sides = { ...atPlace, ...this.movedFrom(atPlace) }
     const { again, stored } = sides
     const isUnchanged = isEqual(given, stored)
-    if (!isUnchanged || !isEqual(output, again)) {
+    if (!isUnchanged || !isEqual(output, again) || this.hasRenewed(output)) {
       const merged = this.parts(sides)
       if (merged !== undefined) return merged
     }
@@ -68,6 +71,11 @@ export class Merge {
     }
     this.unclear ??= [...this.path]
     return output
+  }
+
+  private hasRenewed(output: unknown): boolean {
+    for (const one of objectsIn(output)) if (partsOf(one).some(this.isRenewed)) return true
+    return false
   }
 
   /** The stored object that the program has moved or copied here from another place of the row. */

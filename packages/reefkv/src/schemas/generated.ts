@@ -67,3 +67,21 @@ export const returnsNow = (make: () => unknown): boolean => {
   const [before, made, after] = [now(), make(), now()]
   return typeof made === "number" && before <= made && made <= after
 }
+
+/**
+ * Starts to watch the clock that a schema sees. The result ends that, and tells whether a value is a time from in between: a date,
+ * its ISO text, or Unix milliseconds or seconds.
+ */
+export const watchClock = (): (() => (value: unknown) => boolean) => {
+  const { now } = Date
+  const from = now()
+  return () => {
+    const to = now()
+    const isWithin = (ms: number) => from <= ms && ms <= to
+    return (value) => {
+      if (value instanceof Date) return isWithin(value.getTime())
+      if (typeof value === "string") return value[10] === "T" && isWithin(Date.parse(value))
+      return typeof value === "number" && (isWithin(value) || (Math.floor(from / 1000) <= value && value <= to / 1000))
+    }
+  }
+}

@@ -66,7 +66,8 @@ function* checked(
   const mayReorder = isOpaque || transformsOf(outline) === "containers"
   // The stored value is no input if a transform changes a type, and the given one may not lead to the field any more.
   for (const value of mayReorder ? [stored, given] : []) yield* leaveOutComputed(schema, outline, unknowns, value)
-  if (unknowns.isEmpty) return yield* transformedOnce(schema, stored, given, mayReorder, details)
+  const rules = { mayReorder, renewsTimes: !inherits }
+  if (unknowns.isEmpty) return yield* transformedOnce(schema, stored, given, rules, details)
 
   let doubt: CollectionError | undefined
   const onDoubt = (path: Path, problem: string): never => {
@@ -88,7 +89,7 @@ function* checked(
       schema,
       before,
       mayTransform(schema) ? ownCopyOf(input) : input,
-      mayReorder,
+      rules,
       details
     )
     return { value: restore(output.value), kept: kept ?? output.kept }

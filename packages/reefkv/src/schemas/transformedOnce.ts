@@ -10,6 +10,7 @@
 import { copyOf, shownPath } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
 import { orElse } from "./compare.ts"
+import { watchClock } from "./generated.ts"
 import { Merge, partOf, unknown } from "./Merge.ts"
 import { mayTransform, type Schema } from "./parts.ts"
 import { awaited, type Steps } from "./steps.ts"
@@ -22,20 +23,29 @@ export interface Rewritten {
   readonly kept: Path | undefined
 }
 
-/** `mayReorder`: a transform of the schema can move the elements of an array. */
+interface Rules {
+  /** A transform of the schema can move the elements of an array. */
+  readonly mayReorder: boolean
+  /** A transform that gives the current time, as for `updatedAt`, applies to a part that was passed on too. */
+  readonly renewsTimes: boolean
+}
+
 export function* transformedOnce(
   schema: Schema,
   stored: unknown,
   returned: unknown,
-  mayReorder: boolean,
+  { mayReorder, renewsTimes }: Rules,
   details: CollectionErrorDetails
 ): Steps<Rewritten> {
   // A transform may change its input in place.
   const given = mayTransform(schema) ? orElse(() => copyOf(returned), returned) : returned
+  const stopWatch = watchClock()
   const output = yield* awaited(validatedNow(schema, returned, details, (value) => value))
   const plain = { value: output, kept: undefined }
   if (!mayTransform(schema)) return plain
-  if (new Merge({ stored, again: unknown, given, output, second: output }, mayReorder).kept === undefined) return plain
+  const isRenewed = renewsTimes ? stopWatch() : () => false
+  if (new Merge({ stored, again: unknown, given, output, second: output }, mayReorder, isRenewed).kept === undefined)
+    return plain
 
   const again = yield* outputForStored(schema, stored, given)
   const second = yield* awaited(
@@ -45,7 +55,7 @@ export function* transformedOnce(
     )
   )
   const sides = { stored, again, given, output, second: second?.issues === undefined ? second?.value : output }
-  const { copied, kept, unclear, value } = new Merge(sides, mayReorder)
+  const { copied, kept, unclear, value } = new Merge(sides, mayReorder, isRenewed)
   if (kept === undefined) return plain
   if (copied !== undefined) {
     throw inDoubt(
