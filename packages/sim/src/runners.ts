@@ -2,6 +2,7 @@
 import { applications } from "./applications/index.ts"
 import { runApplication } from "./applications/runApplication.ts"
 import { type RunResult, runSeed } from "./runSeed.ts"
+import { clusterWorkloads } from "./workloads/clusterWorkloads.ts"
 import { workloads } from "./workloads/index.ts"
 
 export type Result = Omit<RunResult, "events">
@@ -19,7 +20,7 @@ export const workloadRunners = (run: typeof runSeed): ReadonlyArray<Runner> =>
   workloads.map((workload) => ({
     name: workload.name,
     what: workload.what,
-    isInTab: true,
+    isInTab: clusterWorkloads.includes(workload),
     run: (seed, echo) => run(workload, seed, echo === undefined ? {} : { echo })
   }))
 

@@ -1,5 +1,6 @@
 /** Runs a seed of `bun run sim` and shows it. The observer does not change the run, so the hash is that of the command line. */
-import { type RunResult, runSeed, workloadNamed } from "@reefkv/sim"
+import { type RunResult, runSeed } from "@reefkv/sim"
+import { clusterWorkloads } from "@reefkv/sim/internal"
 import { Trace } from "@reefkv/sim/parts"
 import { Observer } from "./Observer.ts"
 import type { Frame, RanResult, RunName } from "./protocol.ts"
@@ -9,8 +10,9 @@ const frameMs = 50
 const traceLines = 400
 
 export const watchRun = (run: RunName, onFrame: ((frame: Frame) => void) | undefined): RanResult => {
-  const workload = workloadNamed(run.workload)
-  if (workload === undefined) throw new Error(`there is no workload ${run.workload}; see: bun run sim list`)
+  const workload = clusterWorkloads.find(({ name }) => name === run.workload)
+  if (workload === undefined)
+    throw new Error(`there is no workload ${run.workload} for browsers; see: bun run sim list`)
   const startedMs = performance.now()
   let observer: Observer | undefined
   const result: RunResult = runSeed(workload, run.seed, {

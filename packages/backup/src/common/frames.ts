@@ -9,7 +9,7 @@
 import { Effect, Result } from "effect"
 import { messageOf } from "./BackupError.ts"
 
-/** It is not imported, because the simulator is also bundled for browsers, which have no zlib. */
+/** It is loaded on first use, because most programs have no backup. */
 const zlib = () => process.getBuiltinModule("node:zlib")
 
 const frameHeadBytes = 8

@@ -1,63 +1,11 @@
 /** All workloads. */
 
 import type { Workload } from "../Workload.ts"
-import { append } from "./append.ts"
 import { backup } from "./backup/index.ts"
-import { bank } from "./bank.ts"
+import { clusterWorkloads } from "./clusterWorkloads.ts"
 import { deploys } from "./deploys/index.ts"
-import { dual } from "./dual.ts"
-import { genericWorkloads } from "./generic/index.ts"
-import { group } from "./group/index.ts"
-import { health } from "./health/index.ts"
-import { lifecycle } from "./lifecycle.ts"
-import { mix, small } from "./mix.ts"
-import { olderClients } from "./olderClients.ts"
-import { raw } from "./raw.ts"
-import { reshape } from "./reshape.ts"
-import { rot } from "./rot.ts"
-import { workloadsOf } from "./scenarios/calm.ts"
-import { scenarios } from "./scenarios/index.ts"
-import { membership } from "./scenarios/membership/aimed.ts"
-import { merges } from "./scenarios/merge/aimed.ts"
-import { elections } from "./scenarios/raft/aimed.ts"
-import { reads } from "./scenarios/serving/aimedReads.ts"
-import { swaps } from "./scenarios/serving/aimedSwaps.ts"
-import { snapshots } from "./scenarios/snapshots/aimed.ts"
-import { splits } from "./scenarios/splits/aimed.ts"
-import { longChurn } from "./scenarios/transactions/churn.ts"
-import { serializable } from "./serializable.ts"
-import { ttl } from "./ttl.ts"
-import { watch } from "./watch.ts"
 
-export const workloads: ReadonlyArray<Workload> = [
-  mix,
-  small,
-  lifecycle,
-  raw,
-  ttl,
-  bank,
-  append,
-  olderClients,
-  reshape,
-  serializable,
-  watch,
-  backup,
-  deploys,
-  dual,
-  reads,
-  elections,
-  splits,
-  merges,
-  snapshots,
-  membership,
-  swaps,
-  rot,
-  group,
-  health,
-  ...scenarios,
-  ...genericWorkloads,
-  ...workloadsOf("aging", longChurn)
-]
+export const workloads: ReadonlyArray<Workload> = [...clusterWorkloads, backup, deploys]
 
 /** Whether `name` is that of the workload or of its folder: `scenario` means every `scenario/…`. */
 export const isNamed = (workload: { readonly name: string }, name: string): boolean =>

@@ -1,0 +1,1 @@
+export { clusterWorkloads } from "../workloads/clusterWorkloads.ts"

@@ -1,0 +1,56 @@
+/** The workloads that need only a simulated cluster, and therefore run in a browser too. */
+
+import type { Workload } from "../Workload.ts"
+import { append } from "./append.ts"
+import { bank } from "./bank.ts"
+import { dual } from "./dual.ts"
+import { genericWorkloads } from "./generic/index.ts"
+import { group } from "./group/index.ts"
+import { health } from "./health/index.ts"
+import { lifecycle } from "./lifecycle.ts"
+import { mix, small } from "./mix.ts"
+import { olderClients } from "./olderClients.ts"
+import { raw } from "./raw.ts"
+import { reshape } from "./reshape.ts"
+import { rot } from "./rot.ts"
+import { workloadsOf } from "./scenarios/calm.ts"
+import { scenarios } from "./scenarios/index.ts"
+import { membership } from "./scenarios/membership/aimed.ts"
+import { merges } from "./scenarios/merge/aimed.ts"
+import { elections } from "./scenarios/raft/aimed.ts"
+import { reads } from "./scenarios/serving/aimedReads.ts"
+import { swaps } from "./scenarios/serving/aimedSwaps.ts"
+import { snapshots } from "./scenarios/snapshots/aimed.ts"
+import { splits } from "./scenarios/splits/aimed.ts"
+import { longChurn } from "./scenarios/transactions/churn.ts"
+import { serializable } from "./serializable.ts"
+import { ttl } from "./ttl.ts"
+import { watch } from "./watch.ts"
+
+export const clusterWorkloads: ReadonlyArray<Workload> = [
+  mix,
+  small,
+  lifecycle,
+  raw,
+  ttl,
+  bank,
+  append,
+  olderClients,
+  reshape,
+  serializable,
+  watch,
+  dual,
+  reads,
+  elections,
+  splits,
+  merges,
+  snapshots,
+  membership,
+  swaps,
+  rot,
+  group,
+  health,
+  ...scenarios,
+  ...genericWorkloads,
+  ...workloadsOf("aging", longChurn)
+]
