@@ -7,6 +7,9 @@ import { toText } from "../../network-client/src/contract/Bytes.ts"
 import type { BatchedRequest, Lane } from "../../network-client/src/store/BatchLane.ts"
 import { WriteBuffer } from "../../network-client/src/txn/WriteBuffer.ts"
 import { advancing } from "../../network-client/test/clock.ts"
+import { ResolvedTimestamps } from "../../storage/src/command/ResolvedTimestamps.ts"
+import { Runner } from "../../storage/src/command/Runner.ts"
+import { kvResolveLock } from "../../storage/src/txn/resolveLock.ts"
 import { makeEmbeddedClient } from "../src/embedded/index.ts"
 import { makeKv } from "../src/facade/Kv.ts"
 import type { KvTransaction } from "../src/index.ts"
@@ -190,8 +193,35 @@ describe("the locks of a large transaction whose client has stopped", () => {
       Effect.fnUntraced(function* (newClient) {
         yield* leaveLocks(newClient, false)
         const client = yield* newClient()
+        // For a watch the store sends the request itself, so requests are counted where they run.
+        using runs = spyOn(Runner.prototype, "run")
         yield* call(client) as Effect.Effect<unknown, unknown>
-        expect(client.count("resolveLock")).toBeWithin(1, 3)
+        const resolves = runs.mock.calls.filter(([command]) => Object.is(command.method, kvResolveLock.method))
+        expect(resolves.length).toBeWithin(1, 3)
+        expect(client.count("resolveLock")).toBe(call === others["a watch"] ? 0 : resolves.length)
+        yield* expectNoLocks(newClient)
+      })
+    )
+  )
+
+  test.each(["k", "z"])("a watch from %s removes them itself at a store that does not, such as TiKV", (start) =>
+    run(
+      Effect.fnUntraced(function* (newClient) {
+        const { resolve } = ResolvedTimestamps.prototype
+        // Such a store resolves only whole regions, and ends no transaction.
+        using _ = spyOn(ResolvedTimestamps.prototype, "resolve").mockImplementation(function (
+          this: ResolvedTimestamps,
+          regionId,
+          ts
+        ) {
+          return resolve.call(Object.create(this, { onExpired: { value: () => {} } }), regionId, ts)
+        })
+        yield* leaveLocks(newClient, false)
+        const { count, txn } = yield* newClient()
+        const since = yield* txn.snapshot().timestamp
+        yield* txn.transaction((one) => Effect.sync(() => one.put("z", "")))
+        yield* Effect.timeout(Stream.runHead(txn.watch({ since, start })), 10_000)
+        expect(count("resolveLock")).toBeWithin(1, 3)
         yield* expectNoLocks(newClient)
       })
     )

@@ -104,3 +104,13 @@ test("while another region is unavailable, only the transaction's own client can
   await rollbacks.BatchRollback(s, "a")
   expect(await s.read("a")).toBe("")
 })
+
+test("a ResolveLock of several transactions keeps an async commit behind one that it rolls back", async () => {
+  await using s = await stage()
+  const lost = startVersion - 1n
+  const mutations = [kvrpcpb.Mutation.create({ key: bytes("n"), value: bytes("lost") })]
+  await s.send("n", KvPrewrite, { mutations, primaryLock: bytes("b"), startVersion: lost, lockTtl: 3_000 })
+  for (const key of ["a", "z"]) await s.prewrite(key, true)
+  await s.send("z", KvResolveLock, { txnInfos: [lost, startVersion].map((txn) => kvrpcpb.TxnInfo.create({ txn })) })
+  expect([await s.read("n"), await s.read("z")]).toEqual(["", "new"])
+})
