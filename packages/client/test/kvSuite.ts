@@ -190,7 +190,7 @@ export const kvSuite = (name: string, open: () => Promise<Opened>): void => {
       await expect(kv.scan().toArray()).rejects.toMatchObject({ reason: "closed" })
     })
 
-    test("calls that are open during close end", async () => {
+    test("close lets accepted writes finish", async () => {
       const calls = Array.from({ length: 50 }, (_, i) =>
         kv.put(`k${i}`, "v").then(
           () => "done",
@@ -198,7 +198,7 @@ export const kvSuite = (name: string, open: () => Promise<Opened>): void => {
         )
       )
       await kv.close()
-      for (const outcome of await Promise.all(calls)) expect(["done", "closed", "undetermined"]).toContain(outcome)
+      for (const outcome of await Promise.all(calls)) expect(outcome).toBe("done")
     })
   })
 }

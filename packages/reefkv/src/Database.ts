@@ -2,7 +2,7 @@
 
 import { hold } from "@reefkv/client"
 import type { ByteStore, KvTransaction, SnapshotOptions, TransactionOptions } from "@reefkv/client/facade"
-import { callingTransaction, checkingSurplus, orderedWrites, WriteQueue } from "@reefkv/client/internal"
+import { callingTransaction, checkingSurplus, throughQueue, WriteQueue } from "@reefkv/client/internal"
 import { describeKey, type KeyPart } from "@reefkv/format"
 import { Adder } from "./Adder.ts"
 import { argumentCounts } from "./argumentCounts.ts"
@@ -275,16 +275,7 @@ export const makeDatabase = (
       if (isStandby?.() === true) return takeArchive(store).then(() => write(applicationTransaction))
       return write(applicationTransaction)
     })
-  const rawTransaction: ByteStore["transaction"] = (body, options) => {
-    if (typeof body !== "function") return raw.transaction(body, options)
-    const untilClosed = async (txn: KvTransaction) => {
-      const result = await body(txn)
-      writes.checkNotGivenUp()
-      return result
-    }
-    return writes.track("transactions", () => raw.transaction(untilClosed, options))
-  }
-  const orderedRaw = { ...raw, ...orderedWrites(raw, writes), transaction: rawTransaction, [compoundWrite]: { run } }
+  const orderedRaw = { ...throughQueue(raw, writes), [compoundWrite]: { run } }
   const embedded = embeddedOf.get(raw)
   if (embedded !== undefined) embeddedOf.set(orderedRaw, embedded)
 

@@ -141,6 +141,9 @@ export interface ByteStore extends AsyncDisposable {
    * regularly.
    */
   collectGarbage(options: GarbageOptions): Promise<bigint>
-  /** Closes the client, with its connections or files; open calls fail. Can be called several times. */
+  /**
+   * Waits up to 5 seconds for running transactions and up to 30 seconds for other writes, and closes the connections or
+   * files. Calls that are still open fail. Can be called several times.
+   */
   close(): Promise<void>
 }

@@ -17,7 +17,7 @@ import { backgroundClock, hold, keepProcess, run } from "./idle.ts"
 import { runTransaction, snapshotOf } from "./KvTransaction.ts"
 import { optionNames as names } from "./optionNames.ts"
 import { scanOf } from "./Scan.ts"
-import { checkingSurplus, warnOfArgument } from "./unusedArguments.ts"
+import { warnOfArgument } from "./unusedArguments.ts"
 import { watchOf } from "./Watch.ts"
 
 /** A byte store with its clients, for programs that use Effect. */
@@ -54,7 +54,7 @@ export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
   const checkOpen = (): void => {
     if (closing !== undefined) throw new KvError({ reason: "closed", message: "the client is closed" })
   }
-  const kv: Kv = {
+  return {
     client,
     txnClient,
     transaction: (body, options) =>
@@ -126,7 +126,6 @@ export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
     close: closeOnce,
     [Symbol.asyncDispose]: closeOnce
   }
-  return checkingSurplus(kv, { collectGarbage: 1, scan: 1, watch: 1 })
 }
 
 const check = (call: string, options: unknown, known: ReadonlyArray<string>): void => {

@@ -73,6 +73,7 @@ export class WriteQueue {
   private writes = 0
   private transactions = 0
   private state: "open" | "closing" | "closed" = "open"
+  private closing: Promise<void> | undefined
   private onEnded: (() => void) | undefined
 
   constructor(clock: QueueClock, timeoutMs = defaultTimeoutMs) {
@@ -108,7 +109,12 @@ export class WriteQueue {
   }
 
   /** Refuses further calls, and waits for the accepted ones. */
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    this.closing ??= this.closeOnce()
+    return this.closing
+  }
+
+  private async closeOnce(): Promise<void> {
     this.state = "closing"
     await this.until(() => this.writes + this.transactions === 0, closeTransactionsMsMax)
     await this.until(() => this.writes === 0, closeWritesMsMax - closeTransactionsMsMax)

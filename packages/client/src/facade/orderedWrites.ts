@@ -1,4 +1,4 @@
-/** Sends the raw writes of a store through a WriteQueue. */
+/** Sends the raw writes, the transactions and the close of a store through a WriteQueue. */
 import {
   boundsOf,
   type Claim,
@@ -10,10 +10,11 @@ import {
   toValue
 } from "@reefkv/network-client/internal"
 import type { Bytes, CallOptions } from "@reefkv/network-client/internal/types"
-import type { ByteStore } from "./ByteStore.ts"
+import type { ByteStore, KvTransaction } from "./ByteStore.ts"
 import { checkOptions } from "./checkOptions.ts"
+import { hold } from "./idle.ts"
 import { optionNames as names } from "./optionNames.ts"
-import { checkSurplus } from "./unusedArguments.ts"
+import { checkingSurplus, checkSurplus } from "./unusedArguments.ts"
 import { type QueueClock, WriteQueue } from "./WriteQueue.ts"
 
 const rawKeys = Symbol("raw keys")
@@ -21,7 +22,7 @@ const rawKeys = Symbol("raw keys")
 type RawWrites = Pick<ByteStore, "compareAndSwap" | "delete" | "deleteMany" | "deleteRange" | "put" | "putMany">
 
 /** Each call copies its arguments at once, because the program may fill its buffers again while the call waits. */
-export const orderedWrites = (store: RawWrites, queue: WriteQueue): RawWrites => {
+const orderedWrites = (store: RawWrites, queue: WriteQueue): RawWrites => {
   const inOrder = <Options extends CallOptions, A>(
     claim: Claim,
     options: Options | undefined,
@@ -100,8 +101,44 @@ const clientClock: QueueClock = {
     })
 }
 
+const argumentCounts = {
+  checksum: 2,
+  close: 0,
+  collectGarbage: 1,
+  compareAndSwap: 4,
+  delete: 2,
+  deleteMany: 2,
+  deleteRange: 2,
+  get: 2,
+  getMany: 2,
+  getString: 2,
+  getTtl: 2,
+  put: 3,
+  putMany: 2,
+  scan: 1,
+  snapshot: 1,
+  transaction: 2,
+  watch: 1
+}
+
+/** The store as a program gets it. Its `close` lets the accepted writes and transactions finish. */
+export const throughQueue = <Store extends ByteStore>(store: Store, queue: WriteQueue): Store => {
+  const transaction: ByteStore["transaction"] = (body, options) => {
+    if (typeof body !== "function") return store.transaction(body, options)
+    const untilClosed = async (txn: KvTransaction) => {
+      const result = await body(txn)
+      queue.checkNotGivenUp()
+      return result
+    }
+    return queue.track("transactions", () => store.transaction(untilClosed, options))
+  }
+  let closing: Promise<void> | undefined
+  const close = (): Promise<void> => (closing ??= hold(queue.close().then(() => store.close())))
+  const queued = { ...store, ...orderedWrites(store, queue), transaction, close, [Symbol.asyncDispose]: close }
+  checkingSurplus<ByteStore>(queued, argumentCounts)
+  return queued
+}
+
 /** For a client that is used without a database, and so needs a queue of its own. */
-export const withOrderedWrites = <Store extends ByteStore>(store: Store, timeoutMs: number | undefined): Store => ({
-  ...store,
-  ...orderedWrites(store, new WriteQueue(clientClock, timeoutMs))
-})
+export const withOrderedWrites = <Store extends ByteStore>(store: Store, timeoutMs: number | undefined): Store =>
+  throughQueue(store, new WriteQueue(clientClock, timeoutMs))
