@@ -33,15 +33,17 @@ export const unusedValues = (
   const warnings: Array<string> = []
   const textOf = (name: string): string => written.get(name)?.text.trim() ?? ""
   for (const [name, { isInFile, text, where }] of written) {
-    if (isInFile && text === defaults.get(name)) continue
     const [subject, needed] = [`${name} (${where})`, needs[name]]
+    if (name === "backup.key-file" && textOf(name) === "" && textOf("backup.to") !== "" && !hasBackupKey) {
+      // A file can be a copy of the example, but also a template whose variable was not set.
+      const list = isInFile && text === "" ? warnings : problems
+      list.push(`${subject} is empty, so the archive would not be encrypted. Name a key file, or leave the setting out`)
+      continue
+    }
+    if (isInFile && text === defaults.get(name)) continue
     if (textOf(name) === "") {
       const meaning = emptyMeans.find(([names]) => names.test(name))?.[1]
-      if (name === "backup.key-file" && textOf("backup.to") !== "" && !hasBackupKey) {
-        problems.push(
-          `${subject} is empty, so the archive would not be encrypted. Name a key file, or leave the setting out`
-        )
-      } else if (meaning !== undefined) warnings.push(`${subject} is empty, so ${meaning}`)
+      if (meaning !== undefined) warnings.push(`${subject} is empty, so ${meaning}`)
     } else if (needed !== undefined && textOf(needed) === "") warnings.push(`${subject} is not used without ${needed}`)
     else if (name.startsWith("backup.s3-") && !/^s3:/i.test(textOf("backup.to"))) {
       warnings.push(`${subject} is not used, because backup.to is a folder`)

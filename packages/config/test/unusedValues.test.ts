@@ -15,7 +15,8 @@ test.each([
   [{ flags: { "node.data-dir": "" } }, /^node.data-dir .* empty/],
   [{ flags: { "backup.keep": "1d" } }, /^backup.keep .* without backup.to/],
   [{ flags: { ...to, "backup.s3-region": "r" } }, /^backup.s3-region .* folder/],
-  [{ flags: to, toml: { path: "example.toml", text: exampleToml(nodeKeys) } }, /^$/]
+  [{ flags: to, toml: { path: "a.toml", text: '[backup]\nkey-file = ""' } }, /^backup.key-file .* not be encrypted/],
+  [{ flags: to, env: { REEFKV_BACKUP_KEY: "k" }, toml: { path: "example.toml", text: exampleToml(nodeKeys) } }, /^$/]
 ])("a setting without its expected effect is refused or warned of (%#)", (sources, expected) => {
   const said = Effect.match(decodeAndAdjust(nodeKeys, sources), {
     onFailure: ({ message }) => `refused: ${message}`,
