@@ -22,7 +22,8 @@ const signatureOf = (declaration: Declaration): Signature => {
   }
   const value = node.type === "FunctionDeclaration" ? node : node.init
   if ((value?.type === "ArrowFunctionExpression" || value?.type === "FunctionDeclaration") && value.returnType) {
-    const head = source.between(value.span.start, value.returnType.span.end)
+    // An empty rest parameter only serves the warning about surplus arguments.
+    const head = source.between(value.span.start, value.returnType.span.end).replace(/(,\s*)?\.\.\.surplus: \[\]/, "")
     return {
       text: `function ${name}${head.replace(/^(export )?(async )?(function \w+)?/, "")}`,
       tree: [value.params, value.returnType, value.typeParameters]

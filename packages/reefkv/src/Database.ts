@@ -2,7 +2,7 @@
 
 import { hold } from "@reefkv/client"
 import type { ByteStore, KvTransaction, SnapshotOptions, TransactionOptions } from "@reefkv/client/facade"
-import { callingTransaction, checkingSurplus, throughQueue, WriteQueue } from "@reefkv/client/internal"
+import { callingTransaction, checkingSurplus, checkSurplus, throughQueue, WriteQueue } from "@reefkv/client/internal"
 import { describeKey, type KeyPart } from "@reefkv/format"
 import { Adder } from "./Adder.ts"
 import { argumentCounts } from "./argumentCounts.ts"
@@ -212,7 +212,8 @@ export const makeDatabase = (
             : makeTable(access, definition)
         ) as Table<K, I, O, F> & QueueWriter<I>
       },
-      add: (key, amount, options) => {
+      add: (key, amount, options, ...surplus: ReadonlyArray<unknown>) => {
+        checkSurplus("tx.add", 3, surplus)
         if (options !== undefined) expiry()
         return calls.run(() => write(() => add(txn, key, amount, options)))
       },
@@ -265,7 +266,10 @@ export const makeDatabase = (
     definition: Collection<K, I, O, F>
   ): LiveTable<K, I, O, F> => ({
     ...makeTable(tables, definition),
-    watch: (options) => watchRows({ shapes, store }, definition, options)
+    watch: (options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("watch", 1, surplus)
+      return watchRows({ shapes, store }, definition, options)
+    }
   })
 
   const run: CompoundWrite<Database["transaction"]> = (collection, claim, write) =>

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
 import type { NetworkClientOptions } from "@reefkv/client"
 import type { Isolation } from "@reefkv/client/facade"
-import { checkOptions, connectStore, localProcess, openStore } from "@reefkv/client/internal"
+import { checkOptions, checkSurplus, connectStore, localProcess, openStore } from "@reefkv/client/internal"
 import type { BackupOptions } from "./backup/BackupOptions.ts"
 import { clusterReader, withoutBackup } from "./backup/statusReaders.ts"
 import { checkHalfRestored } from "./checkHalfRestored.ts"
@@ -124,6 +124,7 @@ const optionsOf = ([first, second]: OpenArguments): OpenOptions => {
  */
 export const open = async (...args: OpenArguments): Promise<Database> => {
   localProcess.refuseRealDatabase?.("open")
+  checkSurplus("open", 2, args.slice(2))
   const [given] = args
   const { backup, cluster, ...options } = optionsOf(args)
   const { directory, onEvent = makeWarn(), ...others } = options
@@ -194,9 +195,11 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
  */
 export const connect = async (
   endpoints: string | ReadonlyArray<string>,
-  options: ConnectOptions = {}
+  options: ConnectOptions = {},
+  ...surplus: []
 ): Promise<Database> => {
   localProcess.refuseRealDatabase?.("connect")
+  checkSurplus("connect", 2, surplus)
   checkOptions("connect", options, [
     "apiVersion",
     "connectTimeoutMs",

@@ -119,6 +119,12 @@ test.each([
     "argument 1 is not used",
     () => jobs.counts(odd),
     () => jobs.dead({ limit: 1 }),
+    () => jobs.repeating("name"),
+    () => table.list().toArray(10),
+    () => table.list().count(nothing),
+    () => raw.scan().toArray(10),
+    () => unchecked(unchecked()),
+    () => jobs.consume(nothing).stop({ timeout: 5 }),
     async () => (await open()).close(odd)
   ),
   ...rows(
@@ -131,7 +137,8 @@ test.each([
     () => table.list({}, { limit: 1 }),
     () => table.clear({ from: [5] }, odd),
     () => jobs.resend("id", { delay: "1s" }),
-    () => raw.scan({}, odd),
+    () => raw.scan({}, 10),
+    () => table.watch({}, odd),
     () => raw.transaction((txn) => txn.delete("a", "b")),
     () => raw.snapshot().get("k", odd),
     () => raw.transaction((txn) => txn.lock(["k"], odd)),
@@ -141,7 +148,23 @@ test.each([
     "argument 3 is not used",
     () => raw.putMany([["r", "v", 60]]),
     () => table.update([1], () => ada, odd),
-    () => table.getBy("name", "a", odd)
+    () => table.getBy("name", "a", odd),
+    () => collection("c", { key: [Number], value: unchecked() }, { unique: ["name"] }),
+    () => queue("q", { value: unchecked() }, { attempts: 3 }),
+    () => closed(open(":memory:", {}, odd)),
+    () => expect(connect(1, {}, odd)).rejects.toThrow("endpoints"),
+    () => db.checkIndexes(users, {}, odd),
+    () => table.putMany([], {}, odd),
+    () => table.insertMany([], {}, odd),
+    () => table.copyFrom(db.snapshot().in(users), {}, odd),
+    () => raw.get("k", {}, odd),
+    () => raw.transaction(nothing, {}, odd)
+  ),
+  ...rows(
+    "argument 4 is not used",
+    () => raw.put("r", "v", {}, odd),
+    () => table.insert([3], eve, {}, odd),
+    () => db.transaction((tx) => tx.add(["t"], 1n, {}, odd))
   ),
   ...rows(
     "odd is not used",

@@ -6,6 +6,7 @@ import { Stream } from "effect"
 import type { Scan } from "./ByteStore.ts"
 import { hold, run } from "./idle.ts"
 import { localProcess } from "./localProcess.ts"
+import { checkSurplus } from "./unusedArguments.ts"
 
 export const scanOf = (stream: Stream.Stream<Entry, KvError>): Scan => ({
   [Symbol.asyncIterator]: () => iterate(stream),
@@ -13,7 +14,10 @@ export const scanOf = (stream: Stream.Stream<Entry, KvError>): Scan => ({
     [Symbol.asyncIterator]: () => iterate(Stream.map(stream, ([key, value]) => [toText(key), toText(value)] as const))
   }),
   pages: () => ({ [Symbol.asyncIterator]: () => iterate(Stream.chunks(stream)) }),
-  toArray: () => run(Stream.runCollect(stream))
+  toArray: (...surplus: ReadonlyArray<unknown>) => {
+    checkSurplus("scan.toArray", 0, surplus)
+    return run(Stream.runCollect(stream))
+  }
 })
 
 export const iterate = <A>(stream: Stream.Stream<A, KvError>): AsyncIterator<A> => {

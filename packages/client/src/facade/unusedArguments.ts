@@ -25,12 +25,17 @@ export const warnOfUnknown = (where: string, options: unknown, known: ReadonlyAr
   warnOfArgument(where, `${what} is not used; there are ${known.join(", ")}`)
 }
 
+/** Programs give these methods to events and test hooks. */
+const listeners: ReadonlyArray<string> = ["close", "stop"]
+/** In other libraries such calls take a limit or a delay as a number. */
+const takeNumberElsewhere: ReadonlyArray<string> = ["clear", "list", "resend", "scan"]
+
 /** What `map`, `forEach`, `Array.from`, an event or a test hook passes to its callback. */
-const isOfCallback = (taken: number, surplus: ReadonlyArray<unknown>): boolean => {
+const isOfCallback = (where: string, taken: number, surplus: ReadonlyArray<unknown>): boolean => {
   const last = surplus.at(-1)
   if (typeof last === "object" && last !== null && Symbol.iterator in last) return taken + surplus.length === 3
-  if (taken === 0) return !isObject(last) || Object.values(last).some((value) => Object(value) === value)
-  return taken === 1 && typeof last === "number"
+  if (listeners.includes(where)) return !isObject(last) || Object.values(last).some((value) => Object(value) === value)
+  return taken === 1 && typeof last === "number" && !takeNumberElsewhere.includes(where)
 }
 
 const namesIn = (value: unknown): ReadonlyArray<string> =>
@@ -46,7 +51,7 @@ export const checkSurplus = (
   surplus: ReadonlyArray<unknown>,
   ttlAdvice?: string
 ): void => {
-  if (surplus.length === 0 || isOfCallback(taken, surplus)) return
+  if (surplus.length === 0 || isOfCallback(where, taken, surplus)) return
   const names = surplus.flatMap(namesIn)
   if (names.length === 0 && surplus.every((one) => one === undefined || isObject(one))) return
   if (ttlAdvice !== undefined && names.some((name) => /^(ttl|expir)/i.test(name))) {

@@ -1,5 +1,6 @@
 /** The definition of a collection: its name, the types of its keys and values, and its indexes. */
 
+import { checkSurplus } from "@reefkv/client/internal"
 import { type KeyOf, type KeyPart, type KeyPartType, type Limits, shown, typeName } from "@reefkv/format"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { errorIn } from "../common/errors.ts"
@@ -93,7 +94,8 @@ export const collection = <
   const Index extends IndexOn<StandardSchemaV1.InferOutput<Schema>> = never
 >(
   name: string,
-  options: CollectionOptions<Types, Schema, Unique, Index>
+  options: CollectionOptions<Types, Schema, Unique, Index>,
+  ...surplus: []
 ): Collection<
   KeyOf<Types>,
   StandardSchemaV1.InferInput<Schema>,
@@ -101,6 +103,7 @@ export const collection = <
   Unique | Index,
   Unique
 > => {
+  checkSurplus("collection", 2, surplus)
   const wrong = (problem: string) => errorIn(`collection ${shown(name)}`, problem)
   if (typeof name !== "string" || name === "") throw wrong("the name must be a string that is not empty")
   // Different names would be stored as the same one.
@@ -141,6 +144,7 @@ export const collection = <
 }
 
 /** Returns a schema that accepts every value. Use it if your program validates its data elsewhere. */
-export const unchecked = <Value>(): StandardSchemaV1<Value, Value> => ({
-  "~standard": { version: 1, vendor: "reefkv", validate: (value) => ({ value: value as Value }) }
-})
+export const unchecked = <Value>(...surplus: []): StandardSchemaV1<Value, Value> => {
+  checkSurplus("unchecked", 0, surplus)
+  return { "~standard": { version: 1, vendor: "reefkv", validate: (value) => ({ value: value as Value }) } }
+}

@@ -1,5 +1,6 @@
 /** Lists with a limit and a cursor, made from a function that reads rows. */
 
+import { checkSurplus } from "@reefkv/client/internal"
 import { type Row, rowsOf, shown, unpackKey } from "@reefkv/format"
 import { errorIn } from "../common/errors.ts"
 import { Turns } from "../common/Turns.ts"
@@ -57,7 +58,8 @@ export const listOf = <Key, Value>(
       }
     },
     // Without the iterator, whose promises would take as long as the rows.
-    toArray: async () => {
+    toArray: async (...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("toArray", 0, surplus)
       const all: Array<[Key, Value]> = []
       for await (const page of pages()) {
         for (const listed of page) {
@@ -67,7 +69,8 @@ export const listOf = <Key, Value>(
       }
       return all
     },
-    count: async () => {
+    count: async (...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("count", 0, surplus)
       let count = 0
       const turns = new Turns()
       for await (const page of read(limit)) {

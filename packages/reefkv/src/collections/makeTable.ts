@@ -191,10 +191,22 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
 
   return {
     ...makeTableReader(access, definition),
-    put: (key, value, options) => putOne("put", key, value, options),
-    insert: (key, value, options) => putOne("insert", key, value, options),
-    putMany: (given, options) => putMany("put", given, options),
-    insertMany: (given, options) => putMany("insert", given, options),
+    put: (key, value, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("put", 3, surplus)
+      return putOne("put", key, value, options)
+    },
+    insert: (key, value, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("insert", 3, surplus)
+      return putOne("insert", key, value, options)
+    },
+    putMany: (given, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("putMany", 2, surplus)
+      return putMany("put", given, options)
+    },
+    insertMany: (given, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("insertMany", 2, surplus)
+      return putMany("insert", given, options)
+    },
     update: async (key, change, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("update", 2, surplus, "To change a TTL, use get and put in a transaction")
       if (typeof change !== "function") throw errorIn(collection, "update needs a function that returns the new value")
@@ -249,12 +261,14 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       const range = rangeOf(definition, keys)
       return inRange(range, (turn) => clear(turn, range))
     },
-    copyFrom: (source, options) =>
-      copyRows(
+    copyFrom: (source, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("copyFrom", 2, surplus)
+      return copyRows(
         { definition, isOwn, inOrder: (range, copy) => inRange(range, (turn) => copy((body) => begin(turn, body))) },
         source,
         options
       )
+    }
   }
 }
 

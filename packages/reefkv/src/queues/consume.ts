@@ -3,7 +3,7 @@
  * function runs. If this process dies, the lease ends and another consumer takes the message.
  */
 import { checkSignal, hold } from "@reefkv/client"
-import { checkOptions } from "@reefkv/client/internal"
+import { checkingSurplus, checkOptions } from "@reefkv/client/internal"
 import { generatedId, join, packKey, rowsOf, serialOf, shown } from "@reefkv/format/internal"
 import { changesUnder } from "../common/changes.ts"
 import { type Duration, millisOf, msMax } from "../common/duration.ts"
@@ -175,7 +175,7 @@ export const consume = <Input, Output>(
     stopping.abort()
     return Promise.race([ended, givenUp.promise])
   }
-  return { consumer: { stop, [Symbol.asyncDispose]: stop }, stopped, ended }
+  return { consumer: checkingSurplus({ stop, [Symbol.asyncDispose]: stop }, { stop: 0 }), stopped, ended }
 }
 
 const checked = (name: string, options: ConsumeOptions) => {

@@ -7,7 +7,7 @@
  *                 └── resend ── ["dead", 0, sent, number] ◀── after the last attempt
  */
 
-import { checkOptions } from "@reefkv/client/internal"
+import { checkOptions, checkSurplus } from "@reefkv/client/internal"
 import { copyOf, decodeValue, type Message, noLimits, type QueueKey, shown, valueLimits } from "@reefkv/format/internal"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { type Collection, collection, unchecked } from "../collections/Collection.ts"
@@ -45,8 +45,10 @@ export interface QueueOptions<Schema extends StandardSchemaV1> {
 /** Defines a queue. A queue and a collection cannot have the same name. */
 export const queue = <Schema extends StandardSchemaV1>(
   name: string,
-  options: QueueOptions<Schema>
+  options: QueueOptions<Schema>,
+  ...surplus: []
 ): Queue<StandardSchemaV1.InferInput<Schema>, StandardSchemaV1.InferOutput<Schema>> => {
+  checkSurplus("queue", 2, surplus)
   checkOptions(`queue ${shown(name)}`, options, ["migrations", "value"])
   // Checks the name and the schema.
   const { migrations, schema } = collection(name, { ...options, key: [String] })
