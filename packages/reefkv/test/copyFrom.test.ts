@@ -108,3 +108,31 @@ test("an expired row of the target counts as missing", async () => {
   expect(await db.in(raw).copyFrom(before.in(raw))).toBe(1)
   expect(await db.in(raw).get(1)).toBe("copy")
 })
+
+test("a copy that fails in a transaction writes nothing", async () => {
+  await before.in(raw).putMany(rows)
+  await db.in(items).put([99], { sku: "s49", price: 1 })
+  const error = await db.transaction((tx) =>
+    tx
+      .in(items)
+      .copyFrom(before.in(items))
+      .catch((reason) => reason)
+  )
+  expect(error.reason).toBe("taken")
+  expect(await db.in(items).count()).toBe(1)
+})
+
+test("a transaction restores rows that have exchanged their unique values", async () => {
+  await before.in(raw).putMany(rows)
+  await db.in(items).putMany(rows.map((_, n) => [[n], { sku: `s${49 - n}`, price: 1 }]))
+  expect(await db.transaction((tx) => tx.in(items).copyFrom(before.in(items), { overwrite: true }))).toBe(50)
+  expect(await db.in(items).list().toArray()).toEqual(rows)
+  expect(await db.checkIndexes(items)).toMatchObject({ entries: 50, faults: 0 })
+})
+
+test("later writes wait for a copy that is not awaited", async () => {
+  await before.in(raw).putMany(rows)
+  const table = db.in(raw)
+  await Promise.all([table.copyFrom(before.in(raw), { overwrite: true }), table.put([48], "later"), table.delete(49)])
+  expect(await table.getMany([[48], [49]])).toEqual(["later", undefined])
+})

@@ -35,8 +35,12 @@ interface Copied {
   readonly row: Row
 }
 
+type Pages = AsyncIterable<ReadonlyArray<Copied>> | Iterable<ReadonlyArray<Copied>>
+
 /** The most rows of one step. `PageSize` also bounds their bytes. */
 const copiedRowsMax = 512
+/** The most rows that one call copies in a transaction of the program. They are in memory until it commits. */
+const heldRowsMax = 100_000
 
 export const copyRows = async (
   to: Destination,
@@ -54,14 +58,19 @@ export const copyRows = async (
     const hold = view.hold?.()
     try {
       await source.access.shapes.check(source.definition)
-      for await (const page of pagesOf(view, sourceRange, source.definition, definition)) {
-        count += await write((txn, shape) =>
-          copyPage(txn, shape, to, source.definition, page, options.overwrite === true)
-        )
-      }
+      const pages = pagesOf(view, sourceRange, source.definition, definition)
+      const step = (some: Pages) =>
+        write(async (txn, shape) => {
+          const copies = await chosenOf(txn, shape, definition, source.definition, some, options.overwrite === true)
+          await writeCopies(txn, shape, to, copies)
+          return copies.size
+        })
+      // A program may catch the error and commit, so its transaction gets all rows or none.
+      if (!to.isOwn) return await step(pages)
+      for await (const page of pages) count += await step([page])
       return count
     } catch (error) {
-      throw to.isOwn && count > 0
+      throw count > 0
         ? afterPart(error, `${count} rows were copied before that; call copyFrom again for the others`)
         : error
     } finally {
@@ -121,23 +130,42 @@ const pagesOf = async function* (
   }
 }
 
-const copyPage = async (
+/** The rows to write, by the `mapKey` of their keys. */
+const chosenOf = async (
+  txn: KvTransaction,
+  shape: Shape,
+  definition: AnyCollection,
+  from: AnyCollection,
+  pages: Pages,
+  overwrites: boolean
+): Promise<ReadonlyMap<string, Copied>> => {
+  const prefix = rowsOf(definition.name)
+  const copies = new Map<string, Copied>()
+  for await (const page of pages) {
+    txn.allowTimeFor(page.length, 0)
+    const found = overwrites ? [] : await txn.getMany(page.map(({ packed }) => join(prefix, packed)))
+    for (const [i, one] of page.entries()) {
+      const stored = join(prefix, one.packed)
+      if ((await rowIn(stored, found[i], txn)) !== undefined) continue
+      if (one.row.expiresMs <= msOf(await txn.timestamp())) continue
+      copies.set(mapKey(one.packed), { ...one, row: await inVersion(shape.version, from, definition, one) })
+    }
+    if (copies.size > heldRowsMax)
+      throw errorIn(
+        definition.name,
+        `copyFrom copies ${heldRowsMax} rows at most in a transaction; select a range, or call it outside`
+      )
+  }
+  return copies
+}
+
+const writeCopies = async (
   txn: KvTransaction,
   shape: Shape,
   { definition, isOwn }: Destination,
-  from: AnyCollection,
-  page: ReadonlyArray<Copied>,
-  overwrites: boolean
-): Promise<number> => {
+  copies: ReadonlyMap<string, Copied>
+): Promise<void> => {
   const prefix = rowsOf(definition.name)
-  const found = overwrites ? [] : await txn.getMany(page.map(({ packed }) => join(prefix, packed)))
-  const copies = new Map<string, Copied>()
-  for (const [i, one] of page.entries()) {
-    const stored = join(prefix, one.packed)
-    if ((await rowIn(stored, found[i], txn)) !== undefined) continue
-    if (one.row.expiresMs <= msOf(await txn.timestamp())) continue
-    copies.set(mapKey(one.packed), { ...one, row: await inVersion(shape.version, from, definition, one) })
-  }
   const inForm = async (version: number) => {
     const rows = []
     for (const one of copies.values())
@@ -146,13 +174,18 @@ const copyPage = async (
   }
   if (hasSeveralForms(definition, shape))
     await checkUniqueAcrossVersions(txn, definition, shape, await inForm(definition.migrations.length))
-  const writes = PackedRows.from(await inForm(shape.version))
-  await writeMany(txn, shape.target, writes, { isOwn, readsRows: true }, async (store, { packed }) => {
+  const rows = await inForm(shape.version)
+  // Rows may exchange unique values, so all of them are deleted first. Between pages that commit, that could lose rows.
+  const deletesFirst = !isOwn && shape.target.indexes.some(({ isUnique }) => isUnique)
+  const deletes = deletesFirst ? rows.map(({ packed }) => ({ packed, encoded: new Uint8Array() })) : []
+  const writes = PackedRows.from([...deletes, ...rows])
+  await writeMany(txn, shape.target, writes, { isOwn, readsRows: true }, async (store, { encoded, packed }) => {
+    const previous = await findRow(store, definition.name, packed)
+    if (encoded.length === 0) return writeRow(store, shape.target, packed, previous, undefined)
     const { row } = copies.get(mapKey(packed)) as Copied
     if (Number.isFinite(row.expiresMs)) onOwnExpiry(store, join(prefix, packed), row.expiresMs)
-    await writeRow(store, shape.target, packed, await findRow(store, definition.name, packed), row)
+    await writeRow(store, shape.target, packed, previous, row)
   })
-  return copies.size
 }
 
 /** The row in the form that `to` has after `version` migrations. */
