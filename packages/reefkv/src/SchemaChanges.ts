@@ -8,6 +8,7 @@ import type { Collection } from "./collections/Collection.ts"
 import { type DowngradeOptions, downgrade, downgradeTargetOf, upgrade } from "./collections/changeVersion.ts"
 import type { Indexer } from "./collections/Indexer.ts"
 import type { IndexFields } from "./collections/indexEntries.ts"
+import { loadIndexCheck } from "./collections/loadIndexCheck.ts"
 import type { ShapeWork } from "./collections/ShapeWork.ts"
 import type { AnyCollection } from "./collections/shapes.ts"
 import { errorIn } from "./common/errors.ts"
@@ -66,7 +67,7 @@ export const makeSchemaChanges = (work: ShapeWork, indexer: Indexer): SchemaChan
     const { repair = false } = options
     if (typeof repair !== "boolean")
       throw errorIn("checkIndexes", `repair must be true or false, this is ${shown(repair)}`)
-    const { verifyIndexes } = await import("./collections/verifyIndexes.ts")
+    const { verifyIndexes } = await loadIndexCheck()
     return hold(verifyIndexes(work, definition, repair))
   },
   dropIndex: async (collection, fields) => hold(indexer.drop(checked("dropIndex", collection), fields)),

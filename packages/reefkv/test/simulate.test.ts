@@ -237,3 +237,9 @@ test("a long story is shortened to its faults and its end", () => {
   expect(short.split("\n").length).toBeLessThanOrEqual(62)
   expect(short).toMatch(/call 699\n.*FAULT: call 700\n.*call 701\n[\s\S]*call 4999$/)
 })
+
+test("checkIndexes ends in virtual time, although its module is loaded on demand", () =>
+  calmRun({
+    processes: { writer: (db) => db.in(rows).put(["a"], 1) },
+    check: async (db) => expect(await db.checkIndexes(rows)).toMatchObject({ rows: 1, faults: 0 })
+  }))

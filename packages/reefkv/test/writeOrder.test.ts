@@ -218,3 +218,13 @@ test("the commit waits for a call that starts when an unawaited one ends", async
   })
   expect(await db.in(slow).getMany([[1], [2]])).toEqual([5, 50])
 })
+
+test("a loop does not see its first write on a later page", async () => {
+  const rows = Array.from({ length: 600 }, (_, n) => [[n], n])
+  const seen = []
+  await db.transaction(async (tx) => {
+    await tx.in(items).putMany(rows)
+    for await (const row of tx.in(items).list()) if (seen.push(row) === 1) await tx.in(items).put([599], -1)
+  })
+  expect(seen).toEqual(rows)
+})

@@ -5,6 +5,7 @@
  */
 import { types } from "node:util"
 import { type Cluster, Violation } from "@reefkv/sim-world/internal"
+import { loadIndexCheck } from "../collections/loadIndexCheck.ts"
 import { loadCronLibrary } from "../queues/cron.ts"
 import { AppProcess, type Main, type Role } from "./AppProcess.ts"
 import { Driver, Failure } from "./Driver.ts"
@@ -31,7 +32,7 @@ export interface SeedResult {
 const catchUpMs = 5_000
 
 export const runSeed = async <State>(plan: Plan<State>, seed: number): Promise<SeedResult> => {
-  await loadCronLibrary()
+  await Promise.all([loadCronLibrary(), loadIndexCheck()])
   const driver = new Driver(seed)
   let faults = noFaults()
   await withSimulatedGlobals(driver, async () => {
