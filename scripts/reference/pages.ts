@@ -2,6 +2,7 @@
 import { envName, keyName, nodeKeys, schedulerKeys, storeKeys, type Table } from "../../packages/config/src/index.ts"
 import {
   collectionErrorReasons,
+  kvErrorCodes,
   kvErrorReasons,
   type ReasonFacts
 } from "../../packages/reefkv/src/common/errorReasons.ts"
@@ -34,6 +35,12 @@ export const errorsPage = (): string =>
     "The store could not do what was asked. The client has already repeated what it safely could, within `timeoutMs`.",
     reasonsTable(kvErrorReasons),
     "`putMany`, `deleteMany` and `deleteRange` of `db.raw` are not atomic: after any error, a part of them may have been applied.",
+    "### Codes",
+    "If a reason has several causes, the error may also have a `code`. Compare the code, never the message. Only `reason` says whether data may have been written. Later releases add codes, so expect unknown ones and `undefined`.",
+    table(
+      ["code", "cause"],
+      Object.entries(kvErrorCodes).map(([name, cause]) => [code(name), cause])
+    ),
     "## CollectionError",
     "The data or the arguments do not fit a collection.",
     reasonsTable(collectionErrorReasons)

@@ -6,6 +6,7 @@ export {
   type Clients,
   type ClientsAndRaw,
   KvError,
+  type KvErrorCode,
   type KvErrorReason,
   RawClient,
   type RawClientService,

@@ -19,5 +19,8 @@ test("the writes of a burst start in order and in their own contexts, also if th
 test("the writes in groups count for the bound of open writes", async () => {
   const queue = makeQueue()
   for (let i = 0; i < openWritesMax; i++) void queue.run("rows", `${i % startingMax}`, never)
-  await expect(queue.run("rows", "more", never)).rejects.toMatchObject({ reason: "unavailable" })
+  await expect(queue.run("rows", "more", never)).rejects.toMatchObject({
+    reason: "unavailable",
+    code: "too-many-calls"
+  })
 })

@@ -249,7 +249,7 @@ describe("open", () => {
     test("a store whose only region is damaged is not opened", async () => {
       const directory = await damaged("update cf_raft set value = zeroblob(9) where key like 'region/%apply'")
       const error = await open(directory).catch((reason: unknown) => reason)
-      expect(error).toMatchObject({ _tag: "KvError", reason: "refused" })
+      expect(error).toMatchObject({ _tag: "KvError", reason: "refused", code: "damaged" })
       expect(String(error)).toContain(`cannot open the store in ${directory}: its data is damaged: `)
       expect(String(error)).toContain("its checksum does not match")
     })
@@ -271,7 +271,7 @@ describe("open", () => {
       ]
       for (const call of calls) {
         const error = await call().catch((failure: unknown) => failure)
-        expect(error).toMatchObject({ _tag: "KvError" })
+        expect(error).toMatchObject({ _tag: "KvError", code: "damaged" })
         expect(String(error)).toContain(reason)
       }
       expect(reported).toHaveLength(1)

@@ -140,7 +140,7 @@ export const watchSuite = (name: string, open: () => Promise<Opened>): void => {
       let safe = 0n
       while (safe <= old) safe = await kv.collectGarbage({ historyMs: 0 })
       const error = await failure({ since: old })
-      expect(error.reason).toBe("too-old")
+      expect([error.reason, error.code]).toEqual(["too-old", "history-collected"])
       expect(error.message).toContain(`after revision ${old}`)
       const next = take(1, kv.watch({ prefix: "b", since: safe }))
       await write({ b: "3" })

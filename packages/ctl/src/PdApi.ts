@@ -4,6 +4,7 @@
  */
 import { connectionProblem, Security } from "@reefkv/grpc"
 import type { ApiVersion } from "@reefkv/wire"
+import { isUnknownPath } from "@reefkv/wire/internal"
 import { Effect, Inspectable, Option, Schema } from "effect"
 import { HttpBody, HttpClient, HttpClientRequest } from "effect/http"
 import { CtlError } from "./CtlError.ts"
@@ -129,7 +130,7 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
 
   const changeGroup = (method: "DELETE" | "POST", path: string) =>
     Effect.mapError(change(method, path), (error) =>
-      error.message.startsWith("unknown path")
+      isUnknownPath(error.message)
         ? new CtlError({ message: "this scheduler runs alone: it was started without server.initial-cluster" })
         : error
     )
@@ -141,7 +142,7 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     const said = typeof body === "string" ? body : `status ${status}`
     if (status === 503) return yield* unanswered(said)
     return yield* new CtlError({
-      message: said.startsWith("unknown path")
+      message: isUnknownPath(said)
         ? "the scheduler that leads runs alone, or is of an earlier release: upgrade all nodes first, or use `ctl remove-store`"
         : said
     })

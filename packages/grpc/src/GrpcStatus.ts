@@ -32,6 +32,7 @@ export class GrpcError extends Data.TaggedError("GrpcError")<{
   readonly notStarted?: boolean
   /** With UNAUTHENTICATED: how often the client's token had been renewed when the call began, and when it ended. */
   readonly tokenNumbers?: { readonly sent: number; readonly latest: number }
+  readonly cause?: unknown
 }> {}
 
 /** The server does not know this client, or the client may not make this call. */

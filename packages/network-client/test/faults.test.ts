@@ -420,6 +420,7 @@ describe("connections and stores", () => {
           yield* Effect.yieldNow
           const error = yield* Effect.flip(client.get("c"))
           expect(error.reason).toBe("unavailable")
+          expect(error.code).toBe("too-many-calls")
           expect(error.message).toContain("2 calls are open")
           yield* Fiber.interruptAll(fibers)
         }),

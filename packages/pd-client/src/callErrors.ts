@@ -1,14 +1,14 @@
-/** What the status of a failed call says about the member that got it. PD has no codes for these cases, only texts. */
+/** What the status of a failed call says about the member that got it. */
 import { GrpcCode, type GrpcError } from "@reefkv/grpc"
 import { isOverLimit } from "@reefkv/wire"
+import { saysNotLeader, saysWrongCluster } from "@reefkv/wire/internal"
 
 /** The member does not lead, and has not run the request. */
-export const isNotLeader = ({ message }: GrpcError): boolean =>
-  /not leader|no leader|is not served|not primary/.test(message)
+export const isNotLeader = ({ message }: GrpcError): boolean => saysNotLeader(message)
 
 /** A member of another cluster has the address now, and has not run the request. */
 export const isWrongCluster = ({ code, message }: GrpcError): boolean =>
-  code === GrpcCode.failedPrecondition && message.includes("mismatch cluster id")
+  code === GrpcCode.failedPrecondition && saysWrongCluster(message)
 
 const unanswered: ReadonlyArray<number> = [
   GrpcCode.unavailable,

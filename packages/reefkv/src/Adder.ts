@@ -53,7 +53,7 @@ export class Adder {
     this.writes.checkAccepts()
     if (this.open >= additionsMax) {
       const message = `add: ${additionsMax} calls are open already; wait for some of them`
-      throw new KvError({ reason: "unavailable", message })
+      throw new KvError({ reason: "unavailable", code: "too-many-calls", message })
     }
     this.open += 1
     return new Promise<bigint>((resolve, reject) => this.enqueue({ change, resolve, reject }, caller)).finally(() => {

@@ -23,6 +23,7 @@ import { physicalMsOf, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Result, type Scope } from "effect"
 import type { Backups, CallOptions } from "./BackupCalls.ts"
 import { warnOfAccess } from "./backup/warnOfAccess.ts"
+import { codeOf } from "./common/codeOf.ts"
 import { errorIn, KvError } from "./common/errors.ts"
 
 /** Regions at the same time. The work shares its thread with the program. */
@@ -68,7 +69,12 @@ const ifAny = (leftOut: ReadonlyArray<string>) => (leftOut.length > 0 ? { leftOu
 
 const kvErrorOf = (where: string, error: Error): KvError => {
   if (error instanceof KvError) return error
-  return errorIn(where, error.message, "reason" in error && error.reason === "unavailable" ? "unavailable" : "refused")
+  return errorIn(
+    where,
+    error.message,
+    "reason" in error && error.reason === "unavailable" ? "unavailable" : "refused",
+    codeOf(error)
+  )
 }
 
 /** `closing` aborts when the database is closed. That ends the calls, which may have connections of their own. */

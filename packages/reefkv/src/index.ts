@@ -41,7 +41,13 @@ export type {
   WatchOptions
 } from "./collections/Table.ts"
 export type { Duration } from "./common/duration.ts"
-export { CollectionError, type CollectionErrorReason, KvError, type KvErrorReason } from "./common/errors.ts"
+export {
+  CollectionError,
+  type CollectionErrorReason,
+  KvError,
+  type KvErrorCode,
+  type KvErrorReason
+} from "./common/errors.ts"
 export type { DatabaseEvent } from "./common/events.ts"
 export type { AddOptions } from "./counters.ts"
 export type { Database, DatabaseTransaction } from "./Database.ts"

@@ -91,6 +91,8 @@ test(
       expect.stringMatching(/^unavailable: .* the port is in use/),
       expect.stringMatching(/^invalid-argument: .*log\.levl/)
     ])
+    const inUse = await open(at("b"), { cluster: { host: twice, peers: twice } }).catch((error) => error)
+    expect(inUse.code).toBe("in-use")
     expect([at("b"), at("c")].filter(existsSync)).toEqual([])
   },
   timeoutMs

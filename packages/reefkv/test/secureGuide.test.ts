@@ -69,7 +69,10 @@ test(
       const named = (name: string) => collection(name, { key: [Number], value: unchecked<string>() })
       await db.in(named("users")).put([1], "Ada")
       expect(await db.in(named("users")).get(1)).toBe("Ada")
-      await expect(db.in(named("others")).put([1], "Ada")).rejects.toMatchObject({ reason: "denied" })
+      await expect(db.in(named("others")).put([1], "Ada")).rejects.toMatchObject({
+        reason: "denied",
+        code: "missing-right"
+      })
     }
     const refused = await ctl("ctl config halt-scheduling true", env)
     expect(refused).toMatchObject({ code: 1, text: expect.stringContaining("that is for an administrator") })

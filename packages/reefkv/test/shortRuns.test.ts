@@ -34,7 +34,7 @@ test("expired rows are deleted, and old versions refused, without a run that las
           .snapshot({ timestamp })
           .in(rows)
           .get(0)
-          .catch(({ message }) => message.includes("garbage collected"))
+          .catch(({ code }) => code === "history-collected")
       ])
     }
     expect(found).toEqual(expected)

@@ -79,7 +79,8 @@ export const readManifest = Effect.fnUntraced(function* (archive: Archive) {
   const bytes = yield* readWhole(archive, manifestName)
   if (bytes === undefined) return undefined
   const path = pathOf(archive, manifestName)
-  const damaged = (why: string) => new BackupError({ message: `${path} is damaged; nothing was written. ${why}` })
+  const damaged = (why: string) =>
+    new BackupError({ code: "damaged", message: `${path} is damaged; nothing was written. ${why}` })
   const { backup, sha256 } = yield* Effect.try(() => textOfFile(bytes)).pipe(
     Effect.flatMap(Schema.decodeUnknownEffect(Schema.fromJsonString(Sealed))),
     Effect.mapError(() => damaged("It is not JSON with the fields sha256 and backup"))
@@ -87,7 +88,9 @@ export const readManifest = Effect.fnUntraced(function* (archive: Archive) {
   if (sha256Of(JSON.stringify(backup)) !== sha256)
     return yield* damaged("It does not fit its checksum: a value or the order of its fields was changed")
   const { moreFiles = [], ...manifest } = yield* Schema.decodeUnknownEffect(Stored)(backup).pipe(
-    Effect.mapError((error) => new BackupError({ message: `${path} is of another version: ${error.message}` }))
+    Effect.mapError(
+      (error) => new BackupError({ code: "unusable", message: `${path} is of another version: ${error.message}` })
+    )
   )
   const layer: Layer = { archive, manifest: { ...manifest, files: [...manifest.files, ...moreFiles] }, sha256 }
   return layer

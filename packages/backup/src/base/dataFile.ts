@@ -107,8 +107,8 @@ export const checkDataFile = Effect.fnUntraced(function* (archive: Archive, name
 
 const openDataFile = Effect.fnUntraced(function* (archive: Archive, name: string, sum: Sum, expected?: Checksum) {
   const pieces = yield* readPlain(archive, name, expected)
-  if (pieces === undefined) return yield* new BackupError({ message: missingText(archive, name) })
-  const refuse = (what: string) => new BackupError({ message: `${pathOf(archive, name)} ${what}` })
+  if (pieces === undefined) return yield* new BackupError({ code: "damaged", message: missingText(archive, name) })
+  const refuse = (what: string) => new BackupError({ code: "damaged", message: `${pathOf(archive, name)} ${what}` })
   let rest: Uint8Array = new Uint8Array()
   let isEnded = false
   const pages: Pages<ArchiveError | BackupError> = Effect.gen(function* () {
@@ -141,7 +141,7 @@ export const readDataFile = Effect.fnUntraced(function* (archive: Archive, name:
     (page) =>
       page !== undefined || sum.equals(expected)
         ? Effect.void
-        : Effect.fail(new BackupError({ message: `${pathOf(archive, name)} is damaged` }))
+        : Effect.fail(new BackupError({ code: "damaged", message: `${pathOf(archive, name)} is damaged` }))
   )
   return pages
 })

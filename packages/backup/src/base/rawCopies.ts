@@ -24,6 +24,7 @@ export const readRawCopy = Effect.fnUntraced(function* (baseFolder: Archive, tim
   const copy = yield* readBase(within(baseFolder, rawCopyPrefix(timestamp)))
   if (copy[0].manifest.timestamp === String(timestamp)) return copy
   return yield* new BackupError({
+    code: "damaged",
     message: `${copy[0].archive.name} is not the copy that the log names: it was replaced`
   })
 })

@@ -19,12 +19,14 @@ const layersMax = 1_000
 /** Files that are checked at the same time. */
 const checksMax = 4
 
-const noEarlier: OpenEarlier = ({ name }) => new BackupError({ message: `${name} is not a full backup` })
+const noEarlier: OpenEarlier = ({ name }) =>
+  new BackupError({ code: "unusable", message: `${name} is not a full backup` })
 
 const readLayer = Effect.fnUntraced(function* (archive: Archive) {
   const layer = yield* withArchiveRetries(readManifest(archive))
   if (layer !== undefined) return layer
   return yield* new BackupError({
+    code: "unusable",
     message: `${archive.name} has no ${manifestName}: it holds no backup, or one that is not complete`
   })
 })
@@ -39,11 +41,12 @@ export const readBase = Effect.fnUntraced(function* (
     const layer: Layer = yield* readLayer(yield* openEarlier(last.archive, since.folder))
     if (layer.sha256 !== since.sha256) {
       return yield* new BackupError({
+        code: "unusable",
         message: `${last.archive.name} builds on another backup than the one that is now in ${layer.archive.name}`
       })
     }
     if (layers.length === layersMax) {
-      return yield* new BackupError({ message: `more than ${layersMax} backups in a row` })
+      return yield* new BackupError({ code: "unusable", message: `more than ${layersMax} backups in a row` })
     }
     layers.push(layer)
     last = layer
@@ -77,7 +80,7 @@ export const findDamagedFiles = Effect.fnUntraced(function* (base: Base, progres
 
 /** Each line after the first is indented like the text after "error: ". */
 export const damageError = (lines: ReadonlyArray<string>): BackupError =>
-  new BackupError({ message: lines.join("\n       ") })
+  new BackupError({ code: "damaged", message: lines.join("\n       ") })
 
 /** The check before the first write. It fails with the names of the files that are damaged or absent. */
 export const checkBase = Effect.fnUntraced(function* (base: Base, progress?: ShownProgress) {

@@ -5,11 +5,21 @@ import { Schema } from "effect"
 export class BackupError extends Schema.TaggedError<BackupError>()("BackupError", {
   message: Schema.String,
   /** The cluster or the archive did not answer, so another attempt may succeed. */
-  reason: Schema.optionalKey(Schema.Literal("unavailable"))
+  reason: Schema.optionalKey(Schema.Literal("unavailable")),
+  /** Why one object cannot be read. An `unusable` one may be intact: it is of another version or backup, or was never written. */
+  code: Schema.optional(Schema.Literals(["damaged", "wrong-key", "unusable"])),
+  /** The code of a failed operation on a local file, such as `ENOENT`. */
+  errno: Schema.optional(Schema.String)
 }) {}
 
 /** True if the error concerns one object, so that others may still be readable. */
 export const isDamage = (error: ArchiveError | BackupError): boolean =>
-  error._tag === "BackupError" ? error.reason === undefined : error.reason === "damaged"
+  error._tag === "BackupError" ? error.code !== undefined : error.reason === "damaged"
+
+/** The code for a BackupError that wraps this error. */
+export const codeOf = (error: ArchiveError | BackupError): BackupError["code"] => {
+  if (error._tag === "BackupError") return error.code
+  return error.reason === "damaged" || error.reason === "wrong-key" ? error.reason : undefined
+}
 
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))

@@ -41,7 +41,7 @@ export const readTimelineAt = Effect.fnUntraced(function* (archive: Archive, num
   const { catalog, log } = withCatalog
   if (catalog === undefined || log !== last.log) {
     const message = `${logName(last.catalogAt)} and ${logName(number)} in ${archive.name} are not of the same backup: one of them was replaced`
-    return yield* new BackupError({ message })
+    return yield* new BackupError({ code: "damaged", message })
   }
   const timeline: Timeline = { last, bases: catalog, known: [withCatalog, object] }
   return timeline

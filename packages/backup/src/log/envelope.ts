@@ -37,7 +37,7 @@ export const seal = Effect.fnUntraced(function* (content: Uint8Array) {
 })
 
 export const objectError = (archive: Archive, name: string, what: string): BackupError =>
-  new BackupError({ message: `${name} in ${archive.name} ${what}` })
+  new BackupError({ code: "damaged", message: `${name} in ${archive.name} ${what}` })
 
 /** Fails if the object is missing, cut or changed. */
 export const readSealed = Effect.fnUntraced(function* (archive: Archive, name: string) {

@@ -104,5 +104,5 @@ export const checkSuccessor = (previous: LogHead, object: LogHead): Effect.Effec
   if (object.previous === previous.sha256) return Effect.void
   const why = object.log === previous.log ? "was replaced" : "belongs to the archive of another database"
   const message = `${logName(object.number)} does not continue ${logName(previous.number)}: one of the two ${why}`
-  return Effect.fail(new BackupError({ message }))
+  return Effect.fail(new BackupError({ code: "damaged", message }))
 }

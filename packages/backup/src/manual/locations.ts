@@ -3,7 +3,7 @@ import { isAbsolute, posix, relative, resolve } from "node:path"
 import { ArchiveError, type ArchiveOptions, openArchive } from "@reefkv/archive/internal"
 import { Effect } from "effect"
 import { readBase } from "../base/readBase.ts"
-import { BackupError } from "../common/BackupError.ts"
+import { BackupError, codeOf } from "../common/BackupError.ts"
 import { absoluteLocation, isFolder, parseLocation } from "../common/location.ts"
 
 /** The keys and the access to S3. They apply to all backups of a chain. What is absent comes from the environment. */
@@ -46,5 +46,9 @@ export const withErrorsAt = <A, E, R>(location: string, work: Effect.Effect<A, E
   Effect.mapError(work, (error) => {
     if (!(error instanceof ArchiveError)) return error as Exclude<E, ArchiveError>
     const isUnavailable = error.reason === "unreachable" && !isFolder(location)
-    return new BackupError({ message: error.message, ...(isUnavailable && { reason: "unavailable" }) })
+    return new BackupError({
+      code: codeOf(error),
+      message: error.message,
+      ...(isUnavailable && { reason: "unavailable" })
+    })
   })

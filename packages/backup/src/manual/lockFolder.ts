@@ -36,7 +36,7 @@ export const lockFolder = (folder: string) => {
     }
   })
   const takeOver = Effect.fnUntraced(function* (error: BackupError) {
-    if (!error.message.includes("EEXIST")) return yield* error
+    if (error.errno !== "EEXIST") return yield* error
     const [host, id] = (yield* onFile(path, () => readFile(path, "utf8"))).split(" ")
     const pid = Number(id)
     // In a container, each start can have the same process id.

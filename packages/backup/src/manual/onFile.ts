@@ -4,4 +4,8 @@ import { BackupError, messageOf } from "../common/BackupError.ts"
 
 /** An operation on a file, with the path in its error. */
 export const onFile = <A>(path: string, use: () => Promise<A>): Effect.Effect<A, BackupError> =>
-  Effect.tryPromise({ try: use, catch: (cause) => new BackupError({ message: `${path}: ${messageOf(cause)}` }) })
+  Effect.tryPromise({
+    try: use,
+    catch: (cause) =>
+      new BackupError({ message: `${path}: ${messageOf(cause)}`, errno: (cause as NodeJS.ErrnoException).code })
+  })

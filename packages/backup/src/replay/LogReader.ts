@@ -147,7 +147,7 @@ class LogReader {
         ]
     if (objects.every(({ log }) => log === last.log)) return objects
     const message = `${stored.name} and ${logName(last.number)} in ${archive.name} belong to the archives of different databases`
-    return yield* new BackupError({ message })
+    return yield* new BackupError({ code: "damaged", message })
   })
 }
 

@@ -4,7 +4,7 @@ import { physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
 import { rawTimestampOf, withRawKeysOf } from "../base/rawCopies.ts"
 import { type Base, checkBase, damageError, findDamagedFiles, readBase } from "../base/readBase.ts"
-import { BackupError } from "../common/BackupError.ts"
+import { BackupError, codeOf } from "../common/BackupError.ts"
 import { plural } from "../common/units.ts"
 import { findTimeline, isDamage } from "../log/findTimeline.ts"
 import type { BaseEntry, LogChange, LogHead, LogObject } from "../log/LogObject.ts"
@@ -32,8 +32,8 @@ export class DamagedSource extends BackupError {
   /** Its number, if it belongs to the log. */
   readonly object: number | undefined
 
-  constructor(message: string, problem: string, object: number | undefined) {
-    super({ message })
+  constructor(message: string, problem: string, object: number | undefined, code: BackupError["code"]) {
+    super({ code, message })
     this.problem = problem
     this.object = object
   }
@@ -42,7 +42,11 @@ export class DamagedSource extends BackupError {
 export const toBackupError = <E>(error: E | ArchiveError): Exclude<E, ArchiveError> | BackupError => {
   if ((error as { readonly _tag?: string })._tag !== "ArchiveError") return error as Exclude<E, ArchiveError>
   const { message, reason } = error as ArchiveError
-  return new BackupError({ message, ...(reason === "unreachable" && { reason: "unavailable" }) })
+  return new BackupError({
+    code: codeOf(error as ArchiveError),
+    message,
+    ...(reason === "unreachable" && { reason: "unavailable" })
+  })
 }
 
 export const sentences = (...parts: ReadonlyArray<string>): string =>
@@ -63,9 +67,9 @@ const explained = ({ archive, base }: Source, damage: Damage) =>
     const { timeline } = found
     const isDeleted = found.damage === undefined && !timeline.bases.some(({ sha256 }) => sha256 === base.sha256)
     const left = `${restorableText(restorableDespite(timeline, damage))}, unless \`ctl backup verify\` finds further damage`
-    if (isDeleted) return yield* new BackupError({ message: deletedText(timeline) })
+    if (isDeleted) return yield* new BackupError({ code: "unusable", message: deletedText(timeline) })
     const [problem = ""] = error.message.split("\n")
-    return yield* new DamagedSource(sentences(error.message, left), problem, damage.objects[0]?.number)
+    return yield* new DamagedSource(sentences(error.message, left), problem, damage.objects[0]?.number, codeOf(error))
   })
 
 const inBase = <A>(source: Source, read: Effect.Effect<A, ReadError>) =>
@@ -76,6 +80,7 @@ export const readAnnouncedBase = Effect.fnUntraced(function* (archive: Archive, 
   const base = yield* readBase(within(archive, basePrefix(entry.timestamp)))
   if (base[0].sha256 === entry.sha256) return base
   return yield* new BackupError({
+    code: "damaged",
     message: `${base[0].archive.name} is not the base that the log names: it was replaced, perhaps by that of another database`
   })
 })

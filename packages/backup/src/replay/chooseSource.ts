@@ -71,7 +71,10 @@ export const newSource = Effect.fnUntraced(function* (
   const isIdle = isAfterEnd && damage === undefined && currentBaseOf(timeline) !== undefined
   const plan = yield* Effect.result(planRestore(timeline, isIdle ? undefined : at))
   if (damage !== undefined && (at === undefined || Result.isFailure(plan))) {
-    return yield* new BackupError({ message: sentences(damage, restorableText(restorableOf(timeline))) })
+    return yield* new BackupError({
+      code: "damaged",
+      message: sentences(damage, restorableText(restorableOf(timeline)))
+    })
   }
   if (Result.isFailure(plan)) return yield* new BackupError({ message: `${archive.name}: ${plan.failure.message}` })
   return { archive, timeline, ...plan.success }

@@ -30,7 +30,7 @@ const withAdvice = Effect.mapError(
 export const readJournalFile = Effect.fnUntraced(function* (path: string, { backup, keyspace }: Plan) {
   const text = yield* onFile(path, () => readFile(path, "utf8")).pipe(
     Effect.catchIf(
-      ({ message }) => message.includes("ENOENT"),
+      ({ errno }) => errno === "ENOENT",
       () => Effect.succeed("")
     ),
     withAdvice

@@ -7,7 +7,7 @@
  * Three more fibers renew the hold on old versions, merge the log, and delete what retention has given up.
  */
 import type { Archive } from "@reefkv/archive/internal"
-import { isRangeDeletion } from "@reefkv/client/internal"
+import type { KvError } from "@reefkv/client"
 import { Cause, Clock, Effect, Fiber, type Scope } from "effect"
 import { type BackupError, messageOf } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
@@ -89,13 +89,11 @@ const beginAfterGap = Effect.fnUntraced(function* (parts: WriterParts, log: LogA
   if (hadBase) state.emit("gap", `the backup in ${archive.name} has a gap until its next base, because ${reason}`)
 })
 
-const reasonOf = (lost: { readonly message: string }): string => {
-  if (isRangeDeletion(lost)) {
+const reasonOf = (lost: KvError): string => {
+  if (lost.code === "range-deleted") {
     return "a client deleted a range of keys without a transaction (KvDeleteRange or UnsafeDestroyRange)"
   }
-  return lost.message.startsWith("watch: ")
-    ? "the stores had deleted changes before the backup read them"
-    : lost.message
+  return lost.code === "history-collected" ? "the stores had deleted changes before the backup read them" : lost.message
 }
 
 const runOnce = Effect.fnUntraced(function* (parts: WriterParts, onJoined: (log: LogAppender) => void) {

@@ -143,7 +143,11 @@ export class WriteQueue {
     // A running transaction can finish only if the calls of its function work.
     if (this.state === "closed" || (this.state === "closing" && !isInsideTransaction())) return closedError()
     if (this.writes < openWritesMax) return undefined
-    return new KvError({ reason: "unavailable", message: `${openWritesMax} writes are open; wait for some of them` })
+    return new KvError({
+      reason: "unavailable",
+      code: "too-many-calls",
+      message: `${openWritesMax} writes are open; wait for some of them`
+    })
   }
 
   private join(): Promise<void> {

@@ -6,7 +6,6 @@ export {
   contextSlowsPromises,
   isInsideTransaction,
   isolationOf,
-  isRangeDeletion,
   isUnimplemented,
   makeClients,
   type OpenCommitFeed,

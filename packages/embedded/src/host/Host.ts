@@ -28,7 +28,7 @@ import { admit, type EmbeddedVersion } from "../directory/admit.ts"
 import { type EmbeddedEngine, type EngineLayers, engineLayers, makeParts } from "../directory/engines.ts"
 import { cannotOpen } from "../directory/fileErrors.ts"
 import { noticeDeletion } from "../directory/noticeDeletion.ts"
-import { Damage, embeddedMessage } from "../inProcess/Damage.ts"
+import { codeOfEngine, Damage, embeddedMessage } from "../inProcess/Damage.ts"
 import { makeInProcessPd } from "../inProcess/InProcessPd.ts"
 import { makeInProcessStores } from "../inProcess/InProcessStores.ts"
 import type { StorePart } from "../inProcess/StorePart.ts"
@@ -171,10 +171,10 @@ const start = Effect.fnUntraced(function* (
   const reason = damage.ofAll(router.regions().length)
   if (reason !== undefined) {
     const why = `its data is damaged: ${reason}. It has no other replica, so restore a backup`
-    return yield* cannotOpen(options.directory, why)
+    return yield* cannotOpen(options.directory, why, undefined, "damaged")
   }
   yield* Effect.forkScoped(
-    Effect.catch(stopped, (error) => Effect.sync(() => damage.onStopped(embeddedMessage(error))))
+    Effect.catch(stopped, (error) => Effect.sync(() => damage.onStopped(embeddedMessage(error), codeOfEngine(error))))
   )
   if (options.directory !== undefined) {
     yield* Effect.forkScoped(Effect.map(noticeDeletion(engine), (message) => damage.onStopped(message)))
@@ -222,5 +222,6 @@ const openError = (
         : error.message
   // A locked directory may become available later; the other errors last until the user changes something.
   const reason = error._tag === "EngineError" && error.reason === "locked" ? "unavailable" : "refused"
-  return new KvError({ reason, message: `cannot open ${where}: ${why}`, cause: error })
+  const code = error._tag === "EngineError" ? codeOfEngine(error) : undefined
+  return new KvError({ reason, code, message: `cannot open ${where}: ${why}`, cause: error })
 }

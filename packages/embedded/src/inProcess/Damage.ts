@@ -3,12 +3,15 @@
  * would ask again until its time is over.
  */
 import { type EngineError, rejoinAdvice } from "@reefkv/engine"
-import { KvError } from "@reefkv/network-client/internal"
+import { KvError, type KvErrorCode } from "@reefkv/network-client/internal"
 import type { RegionId } from "@reefkv/wire"
 
 /** The message of an engine's error for a store that is not in a cluster: there, its advice would delete the only replica. */
 export const embeddedMessage = ({ message }: EngineError): string =>
   message.replace(rejoinAdvice, "the store has no other replica, so restore a backup")
+
+export const codeOfEngine = ({ reason }: EngineError): KvErrorCode | undefined =>
+  reason === "corrupt" ? "damaged" : reason === "locked" ? "in-use" : undefined
 
 export class Damage {
   private readonly regions = new Map<RegionId, string>()
@@ -25,9 +28,9 @@ export class Damage {
   }
 
   /** The store has stopped, because the file cannot be trusted or written any more. */
-  onStopped(message: string): void {
+  onStopped(message: string, code?: KvErrorCode): void {
     if (this.stopped !== undefined) return
-    this.stopped = new KvError({ reason: "refused", message: `the store has stopped: ${message}` })
+    this.stopped = new KvError({ reason: "refused", code, message: `the store has stopped: ${message}` })
     this.onDamage(message)
   }
 
@@ -39,7 +42,7 @@ export class Damage {
     const reason = this.regions.get(regionId)
     return reason === undefined
       ? undefined
-      : new KvError({ reason: "refused", message: `the data is damaged: ${reason}` })
+      : new KvError({ reason: "refused", code: "damaged", message: `the data is damaged: ${reason}` })
   }
 
   /** The reason, if no region can be used. */

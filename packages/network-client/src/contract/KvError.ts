@@ -1,7 +1,8 @@
 /** The error of the clients, and how a refusal of a store becomes one. */
-import { isOverLimit, PERMISSION_DENIED } from "@reefkv/wire"
+import { isOverLimit } from "@reefkv/wire"
+import { codeOfText } from "@reefkv/wire/internal"
 
-export type { KvErrorReason } from "@reefkv/wire/internal"
+export type { KvErrorCode, KvErrorReason } from "@reefkv/wire/internal"
 export { invalidArgument, KvError } from "@reefkv/wire/internal/KvError"
 
 export const nothingWritten = "; nothing was written"
@@ -11,4 +12,4 @@ export const explained = (text: string): string => (isOverLimit(text) ? `${text}
 
 /** The reason of an error that a store has put into a reply as text: `denied` or `refused`. */
 export const reasonOfText = (text: string): "denied" | "refused" =>
-  text.startsWith(PERMISSION_DENIED) ? "denied" : "refused"
+  codeOfText(text) === "missing-right" ? "denied" : "refused"

@@ -8,6 +8,7 @@ const passing: ReadonlyArray<KvErrorReason> = ["deadline", "unavailable", "close
 export const partlyWritten = (error: KvError, written: string): KvError =>
   new KvError({
     reason: passing.includes(error.reason) ? "undetermined" : error.reason,
+    code: error.code,
     message: `${error.message.replace(nothingWritten, "")}; ${written}`,
     keyHex: error.keyHex,
     cause: error

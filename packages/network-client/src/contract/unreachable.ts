@@ -1,21 +1,17 @@
 /** How errors name an address that the cluster has told this client, and that it cannot reach. */
-import { GrpcCode, type GrpcError, notConnected } from "@reefkv/grpc"
+import { GrpcCode, type GrpcError } from "@reefkv/grpc"
 import type { StoreId } from "@reefkv/wire"
-
-const tlsProblem = `${notConnected}: `
-
-/** grpc-js has no code for it. */
-export const isUnknownHost = ({ code, message }: GrpcError): boolean =>
-  code === GrpcCode.unavailable && /ENOTFOUND|EAI_AGAIN|Name resolution failed/.test(message)
+import { errnoOf, isConnectionRefused, isNotConnected, isUnknownHost, tlsProblemOf } from "./grpcTexts.ts"
 
 /** What follows the address in a sentence. Undefined: the error says nothing about the address. No error: it is silent. */
 const causeOf = (error: GrpcError | undefined): string | undefined => {
   if (error === undefined || error.code === GrpcCode.deadlineExceeded) return "does not answer"
   if (isUnknownHost(error)) return "is no known host"
-  if (error.message.startsWith(tlsProblem)) return `cannot be used: ${error.message.slice(tlsProblem.length)}`
-  if (!error.message.startsWith(notConnected)) return undefined
-  if (error.message.includes("ECONNREFUSED")) return "refuses connections"
-  return `cannot be reached (${/\bE[A-Z]{4,}\b/.exec(error.message)?.[0] ?? "no connection"})`
+  const tlsProblem = tlsProblemOf(error)
+  if (tlsProblem !== undefined) return `cannot be used: ${tlsProblem}`
+  if (!isNotConnected(error)) return undefined
+  if (isConnectionRefused(error)) return "refuses connections"
+  return `cannot be reached (${errnoOf(error) ?? "no connection"})`
 }
 
 const described = (who: string, address: string, error: GrpcError | undefined): string =>

@@ -15,7 +15,7 @@ export {
 } from "../contract/arguments.ts"
 export { toBytes, toKey, toText, toValue } from "../contract/Bytes.ts"
 export type { ClientStats } from "../contract/ClientStats.ts"
-export { invalidArgument, KvError, type KvErrorReason, nothingWritten } from "../contract/KvError.ts"
+export { invalidArgument, KvError, type KvErrorCode, type KvErrorReason, nothingWritten } from "../contract/KvError.ts"
 export { partlyWritten } from "../contract/partlyWritten.ts"
 export type { Retried } from "../contract/Retries.ts"
 export { formInKeyspace, type KeyForm, plainForm } from "../keyForm/KeyForm.ts"
@@ -52,4 +52,3 @@ export { type Snapshot, type Transaction, TxnClient, type TxnClientService } fro
 export { refusalOf, TxnParts } from "../txn/TxnParts.ts"
 export type { CommitFeed, Commits, OpenCommitFeed } from "../watch/CommitFeed.ts"
 export { type NextChanges, openCommitFeedOf, openWatchOf, withOwnSince } from "../watch/makeWatch.ts"
-export { isRangeDeletion } from "../watch/rangeDeletion.ts"

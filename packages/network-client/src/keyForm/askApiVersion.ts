@@ -10,7 +10,9 @@ import {
   versionInRefusal,
   versionQuestion
 } from "@reefkv/wire"
+import { namesV1Ttl } from "@reefkv/wire/internal"
 import { Effect, Result } from "effect"
+import { codeOfStatus } from "../contract/grpcTexts.ts"
 import { KvError } from "../contract/KvError.ts"
 import { reefKv, type ServerKind } from "../contract/Servers.ts"
 import { storeProblem, unreachableStores } from "../contract/unreachable.ts"
@@ -47,7 +49,7 @@ export const isOwnStore = ({ apiVersion, run }: metapb.Store): boolean => apiVer
 const isV1Ttl = (channel: GrpcChannel, { clusterId }: PdClient): Effect.Effect<boolean, GrpcError> => {
   const request = kvrpcpb.GetRequest.create({ context: kvrpcpb.Context.create({ clusterId }), key: Uint8Array.of(0) })
   return channel.unary(services.Tikv.methods.KvGet, request, { timeoutMs: answerMsMax }).pipe(
-    Effect.map(({ error }) => /\bV1ttl\b/i.test(error?.abort ?? "")),
+    Effect.map(({ error }) => namesV1Ttl(error?.abort ?? "")),
     Effect.catchIf(
       ({ code }) => code === GrpcCode.unimplemented,
       () => Effect.succeed(false)
@@ -111,6 +113,6 @@ export const askApiVersion = Effect.fnUntraced(function* ({
   return yield* Effect.mapError(Effect.raceAll(stores.map(ask)), () =>
     denial === undefined
       ? new KvError({ reason: "unavailable", message: unreachableStores([...problems.values()]) })
-      : new KvError({ reason: "denied", message: denial.message, cause: denial })
+      : new KvError({ reason: "denied", code: codeOfStatus(denial), message: denial.message, cause: denial })
   )
 })

@@ -7,8 +7,10 @@ import { GrpcCode, GrpcError, isDenial, type TokenSource } from "@reefkv/grpc"
 import { TokenRetries } from "@reefkv/grpc/internal"
 import { foreignMember, isTransient, type PdConnection, type PdLeader } from "@reefkv/pd-client"
 import { type ClusterId, type Method, type metapb, pdpb, type RegionId, type StoreId, services } from "@reefkv/wire"
+import { isUnknownStore } from "@reefkv/wire/internal"
 import type { BackupAnswer, BackupRequest } from "@reefkv/wire/internal/backupReport"
 import { Clock, Effect, FiberSet, Random, Result, Scheduler, type Scope } from "effect"
+import { codeOfStatus } from "../contract/grpcTexts.ts"
 import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import type { Servers } from "../contract/Servers.ts"
@@ -127,7 +129,8 @@ export const pdClientOver = Effect.fnUntraced(function* (
     let tokenRetries: TokenRetries | undefined
     /** Gets a new token if the old one is not accepted any more, and fails for clients that have no other. */
     const orNewToken = Effect.fnUntraced(function* (denial: GrpcError): Effect.fn.Return<void, KvError> {
-      const denied = (why: string) => new KvError({ reason: "denied", message: `${what}: ${why}`, cause: denial })
+      const denied = (why: string) =>
+        new KvError({ reason: "denied", code: codeOfStatus(denial), message: `${what}: ${why}`, cause: denial })
       tokenRetries ??= new TokenRetries()
       const renew = tokenRetries.after(denial, renewToken)
       if (renew === undefined) return yield* denied(denial.message)
@@ -184,6 +187,7 @@ export const pdClientOver = Effect.fnUntraced(function* (
         if (!isTransient(failure)) {
           return yield* new KvError({
             reason: "refused",
+            code: codeOfStatus(failure),
             message: `the scheduler at ${current.channel.address} rejected ${what}: ${failure.message}`,
             cause: failure
           })
@@ -303,8 +307,7 @@ export const pdClientOver = Effect.fnUntraced(function* (
     }),
     store: Effect.fnUntraced(function* (storeId, deadlineMs) {
       const response = yield* call(methods.GetStore, pdpb.GetStoreRequest.create({ storeId }), deadlineMs)
-      // PD reports an unknown store as an error in the header, which only its text distinguishes from others.
-      if (response.header?.error?.message.includes("not found") === true) return undefined
+      if (isUnknownStore(response.header?.error?.message ?? "")) return undefined
       return (yield* checked("GetStore", response)).store
     }),
     raiseTimestamps: (above, deadlineMs) =>

@@ -1,6 +1,7 @@
 /** A failed search for the scheduler's leader, as the client reports it. */
-import { GrpcCode, type GrpcError, isDenial, notConnected } from "@reefkv/grpc"
+import { GrpcCode, type GrpcError, isDenial } from "@reefkv/grpc"
 import type { MemberReport, NoLeader } from "@reefkv/pd-client"
+import { isConnectionRefused, isUnresolved, tlsProblemOf } from "../contract/grpcTexts.ts"
 import { unreachableLeader } from "../contract/unreachable.ts"
 
 export interface NoLeaderVerdict {
@@ -13,14 +14,12 @@ export interface NoLeaderVerdict {
   readonly denial: GrpcError | undefined
 }
 
-const tlsProblem = `${notConnected}: `
-
 /** Why an endpoint will not accept this client soon, in plain words; undefined for all other errors. */
-const refusalIn = ({ code, message }: GrpcError): string | undefined => {
-  if (message.includes("ECONNREFUSED")) return " refuses connections"
-  if (/ENOTFOUND|Name resolution failed/.test(message)) return " is no known host"
-  if (isDenial({ code })) return `: ${message}`
-  return message.startsWith(tlsProblem) ? `: ${message.slice(tlsProblem.length)}` : undefined
+const refusalIn = (error: GrpcError): string | undefined => {
+  if (isConnectionRefused(error)) return " refuses connections"
+  if (isUnresolved(error)) return " is no known host"
+  const problem = isDenial(error) ? error.message : tlsProblemOf(error)
+  return problem === undefined ? undefined : `: ${problem}`
 }
 
 /** A follower is named in the text of its leader. */

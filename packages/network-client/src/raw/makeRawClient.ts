@@ -1,6 +1,7 @@
 /** The methods of the raw client: they check arguments, make commands and read replies. */
 
 import { mapKey } from "@reefkv/wire"
+import { codeOfText } from "@reefkv/wire/internal"
 import { Effect, Stream } from "effect"
 import { blockCommand, blockOf, ifServed } from "../backup/blocks.ts"
 import {
@@ -218,7 +219,7 @@ export const rawClientOver = (routing: Routing): RawClientService => {
             const [refusal] = value.errors
             return refusal === undefined
               ? Effect.succeed(blockOf(codec, range, region, value))
-              : new KvError({ reason: "refused", message: refusal.abort })
+              : new KvError({ reason: "refused", code: codeOfText(refusal.abort), message: refusal.abort })
           }
         )
       ),

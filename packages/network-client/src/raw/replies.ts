@@ -1,6 +1,7 @@
 /** Converts responses of stores to results: user keys, and copies of the bytes. */
 
 import type { KeyCodec, kvrpcpb } from "@reefkv/wire"
+import { codeOfText } from "@reefkv/wire/internal"
 import { own } from "../contract/Bytes.ts"
 import { KvError, reasonOfText } from "../contract/KvError.ts"
 import type { Entry } from "../contract/options.ts"
@@ -22,5 +23,6 @@ export const entriesOf = (codec: KeyCodec, pairs: ReadonlyArray<kvrpcpb.KvPair>)
 export const refusalOf = (error: kvrpcpb.KeyError): KvError =>
   new KvError({
     reason: reasonOfText(error.abort),
+    code: codeOfText(error.abort),
     message: withVersionAdvice(error.abort) || error.retryable || "the store rejected the request without a message"
   })

@@ -17,7 +17,9 @@
 import { GrpcCode, GrpcError, isDenial, type TokenSource, traceHeaders } from "@reefkv/grpc"
 import { TokenRetries } from "@reefkv/grpc/internal"
 import { isOverLimit, type metapb } from "@reefkv/wire"
+import { codeOfText, type KvErrorCode } from "@reefkv/wire/internal"
 import { type Clock, Effect, type Fiber, type Random, Result } from "effect"
+import { codeOfStatus } from "../contract/grpcTexts.ts"
 import { type KvError, type KvErrorReason, nothingWritten, reasonOfText } from "../contract/KvError.ts"
 import type { Retries } from "../contract/Retries.ts"
 import { isUnreachable } from "../contract/unreachable.ts"
@@ -99,7 +101,12 @@ export class Dispatcher implements CallOwner {
     if (this.options.traces !== undefined) call.span = this.options.traces.begin(command.name)
     if (this.closed) this.fail(call, "closed", "the client is closed")
     else if (this.open.size >= this.options.openCallsMax) {
-      this.fail(call, "unavailable", `${this.options.openCallsMax} calls are open already; wait for some of them`)
+      this.fail(
+        call,
+        "unavailable",
+        `${this.options.openCallsMax} calls are open already; wait for some of them`,
+        "too-many-calls"
+      )
     } else {
       this.open.add(call)
       this.open.moved(call)
@@ -237,7 +244,7 @@ export class Dispatcher implements CallOwner {
     region.peersFailed = 0
     if (error !== undefined && error !== "") {
       if (isOverLimit(error)) this.refuseForSize(call, error)
-      else this.fail(call, reasonOfText(error), withVersionAdvice(error))
+      else this.fail(call, reasonOfText(error), withVersionAdvice(error), codeOfText(error))
       return
     }
     this.settle(call)
@@ -261,7 +268,7 @@ export class Dispatcher implements CallOwner {
         return
       case "refuse":
         if (error.raftEntryTooLarge !== undefined) this.refuseForSize(call, call.trouble)
-        else this.fail(call, "refused", call.trouble)
+        else this.fail(call, "refused", call.trouble, codeOfText(error.message))
         return
       case "undetermined":
         call.doubt()
@@ -298,7 +305,7 @@ export class Dispatcher implements CallOwner {
     if (error !== undefined && isRefusal(error)) {
       // The stream was rejected because of one request in it; it may have applied others before that.
       if (sent && call.command.transport.kind === "batch" && !isRefusalOfAll(error)) call.doubt()
-      this.fail(call, isDenial(error) ? "denied" : "refused", call.trouble)
+      this.fail(call, isDenial(error) ? "denied" : "refused", call.trouble, codeOfStatus(error))
       return
     }
     this.afterSilence(call, "connectionLost", region, peer, sent && !neverSent(error))
@@ -385,7 +392,7 @@ export class Dispatcher implements CallOwner {
     call.trouble = error.message
     if (error.reason === "unavailable") this.retry(call, "scheduler", backoffs.scheduler)
     else if (error.cause instanceof GrpcError && isTooLarge(error.cause)) this.refuseForSize(call, error.message)
-    else this.fail(call, error.reason, error.message)
+    else this.fail(call, error.reason, error.message, error.code)
   }
 
   // --- retry or fail
@@ -423,11 +430,11 @@ export class Dispatcher implements CallOwner {
   }
 
   private refuseForSize(call: Call, why: string): void {
-    this.fail(call, "refused", call.command.write && !call.uncertain ? `${why}${nothingWritten}` : why)
+    this.fail(call, "refused", call.command.write && !call.uncertain ? `${why}${nothingWritten}` : why, "too-large")
   }
 
-  private fail(call: Call, because: KvErrorReason, what: string): void {
-    const error = failureOf(call, because, what)
+  private fail(call: Call, because: KvErrorReason, what: string, code?: KvErrorCode): void {
+    const error = failureOf(call, because, what, code)
     this.settle(call, error)
     call.listener.onFail(error)
   }

@@ -1,8 +1,9 @@
 /** Builds the error of a failed call, and classifies errors of gRPC for the Dispatcher. */
-import { GrpcCode, type GrpcError, isDenial, notConnected } from "@reefkv/grpc"
+import { GrpcCode, type GrpcError, isDenial } from "@reefkv/grpc"
 import { isOverLimit, printable } from "@reefkv/wire"
-import { KvError, type KvErrorReason } from "../contract/KvError.ts"
-import { isUnknownHost, unreachableStores } from "../contract/unreachable.ts"
+import { isNotConnected, isUnknownHost } from "../contract/grpcTexts.ts"
+import { KvError, type KvErrorCode, type KvErrorReason } from "../contract/KvError.ts"
+import { unreachableStores } from "../contract/unreachable.ts"
 import type { Call } from "./Call.ts"
 import type { Command, RegionReply } from "./Command.ts"
 import type { Locator } from "./Locator.ts"
@@ -25,11 +26,16 @@ const callText = (command: Command<RegionReply>): string => {
   return `${nameOf(command)}${where}`
 }
 
-export const failureOf = ({ command, uncertain }: Call, because: KvErrorReason, what: string): KvError => {
+export const failureOf = (
+  { command, uncertain }: Call,
+  because: KvErrorReason,
+  what: string,
+  code?: KvErrorCode
+): KvError => {
   // An earlier attempt may have been applied, whatever the last error is.
   const reason = uncertain ? "undetermined" : because
   const advice = reason === "undetermined" ? `; ${mayBeApplied}` : ""
-  return new KvError({ reason, message: `${callText(command)}: ${what}${advice}` })
+  return new KvError({ reason, code, message: `${callText(command)}: ${what}${advice}` })
 }
 
 /** Withdraws the last attempt of a call whose time is over, and returns a text that says what the call was waiting for. */
@@ -67,4 +73,4 @@ export const isRefusal = (error: GrpcError): boolean =>
  */
 export const neverSent = (error: GrpcError | undefined): boolean =>
   error?.notStarted === true ||
-  (error?.code === GrpcCode.unavailable && (error.message.startsWith(notConnected) || isUnknownHost(error)))
+  (error?.code === GrpcCode.unavailable && (isNotConnected(error) || isUnknownHost(error)))

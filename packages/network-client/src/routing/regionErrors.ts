@@ -2,7 +2,8 @@
  * The client's reaction to each region error. Every error except `undetermined` means that the request was not applied,
  * so even a compare-and-swap can be sent again.
  */
-import { type errorpb, type metapb, REPLY_TOO_LARGE } from "@reefkv/wire"
+import type { errorpb, metapb } from "@reefkv/wire"
+import { codeOfText, isDeadlineExceeded } from "@reefkv/wire/internal"
 import { type BackoffSchedule, backoffs } from "../time/backoff.ts"
 
 export type RegionErrorAction =
@@ -41,7 +42,7 @@ export const actionFor = (error: errorpb.Error): RegionErrorAction => {
   }
   if (error.storeNotMatch !== undefined) return { kind: "drop-store" }
   if (error.undeterminedResult !== undefined) return { kind: "undetermined" }
-  if (error.raftEntryTooLarge !== undefined || error.message.startsWith(REPLY_TOO_LARGE)) return { kind: "refuse" }
+  if (error.raftEntryTooLarge !== undefined || codeOfText(error.message) === "too-large") return { kind: "refuse" }
   if (error.flashbackInProgress !== undefined || error.flashbackNotPrepared !== undefined) return { kind: "refuse" }
   if (error.diskFull !== undefined) return wait(backoffs.diskFull)
   if (error.staleCommand !== undefined) return wait(backoffs.noLeader)
@@ -57,7 +58,7 @@ export const actionFor = (error: errorpb.Error): RegionErrorAction => {
     error.regionNotInitialized !== undefined ||
     error.dataIsNotReady !== undefined ||
     error.isWitness !== undefined ||
-    (error.message.includes("Deadline is exceeded") && error.regionNotFound === undefined)
+    (isDeadlineExceeded(error.message) && error.regionNotFound === undefined)
   ) {
     return { kind: "next-peer", backoff: backoffs.notReady }
   }

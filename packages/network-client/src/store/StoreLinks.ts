@@ -1,8 +1,9 @@
 /** The gRPC channels to one store, with the lanes on them: those for its own requests, and those that it forwards to other stores. */
-import { type GrpcChannel, GrpcCode, type GrpcError, notConnected } from "@reefkv/grpc"
+import { type GrpcChannel, GrpcCode, type GrpcError } from "@reefkv/grpc"
 import { kvrpcpb, type StoreId, services } from "@reefkv/wire"
 import { FORWARDED_HOST_HEADER } from "@reefkv/wire/internal"
 import { Effect, type Scope } from "effect"
+import { isNotConnected } from "../contract/grpcTexts.ts"
 import type { Defer } from "../time/Defer.ts"
 import { BatchLane, type Lane } from "./BatchLane.ts"
 import { grpcCall, grpcFeed, type OpenFeed, type StoreCall } from "./StoreCall.ts"
@@ -104,9 +105,7 @@ export class StoreLinks {
    */
   private askDirectly(): ReturnType<typeof ask> {
     const askAnew = Effect.scoped(Effect.flatMap(this.options.openChannel, (channel) => ask(grpcCall(channel))))
-    return Effect.catch(ask(this.direct.call), (error) =>
-      error.message.startsWith(notConnected) ? askAnew : Effect.fail(error)
-    )
+    return Effect.catch(ask(this.direct.call), (error) => (isNotConnected(error) ? askAnew : Effect.fail(error)))
   }
 
   private addRoute({ address, storeId }: Target, channels: ReadonlyArray<Channel>): StoreConnection {

@@ -29,7 +29,7 @@ export class HistoryStart {
     if (this.routing.runner.nowMs() >= this.freshUntilMs) yield* this.refresh(deadlineMs)
     if (ts >= (this.startTs ?? 0n)) return
     const message = `${where}: ${ts} is from before the database was restored, and its history begins at ${this.startTs}. Read the data again with a new snapshot`
-    return yield* new KvError({ reason: "too-old", message })
+    return yield* new KvError({ reason: "too-old", code: "history-restored", message })
   })
 
   private refresh(deadlineMs: number): Effect.Effect<void, KvError> {

@@ -2,7 +2,7 @@
  * Keeps the versions that open transactions, scans and waiting watches of this client still need. A read holds the safe point for one
  * life time, so while such a holder waits, the client reads one key at its timestamp at intervals.
  */
-import { ChurnSet } from "@reefkv/wire/internal"
+import { ChurnSet, codeOfText } from "@reefkv/wire/internal"
 import { Effect, Latch } from "effect"
 import type { Routing } from "../routing/makeRouting.ts"
 import { getCommand, plainRead } from "./commands.ts"
@@ -87,7 +87,7 @@ export class Holds {
     return Effect.matchEffect(runner.run(getCommand(codec, key, plainRead(ts)), answerMsMax), {
       onFailure: atAllPeers,
       onSuccess: ({ reply }) => {
-        const isCollected = reply.value.error?.abort.includes("was garbage collected") === true
+        const isCollected = codeOfText(reply.value.error?.abort ?? "") === "history-collected"
         if (isCollected && ts > this.collectedTs) this.collectedTs = ts
         return Effect.void
       }

@@ -1,7 +1,7 @@
 /** What all parts of the transactional client use: requests to the stores, timestamps, and waits. */
 import { hex, isBytes, isOverLimit, type kvrpcpb, printable } from "@reefkv/wire"
+import { codeOfText } from "@reefkv/wire/internal"
 import { type Deferred, Duration, Effect, type Random } from "effect"
-
 import { explained, invalidArgument, KvError, reasonOfText } from "../contract/KvError.ts"
 import type { KeyItem } from "../contract/keys.ts"
 import type { BatchCommand, RegionReply } from "../routing/Command.ts"
@@ -92,6 +92,7 @@ export const isAboutRequest = ({ abort }: kvrpcpb.KeyError): boolean =>
 export const refusalOf = (error: kvrpcpb.KeyError): KvError =>
   new KvError({
     reason: reasonOfText(error.abort),
+    code: codeOfText(error.abort),
     message: `transaction: ${explained(error.abort) || error.retryable || shownError(error)}`
   })
 

@@ -302,7 +302,7 @@ const existsAlready = (key: Uint8Array): KvError => {
 
 /** For the failed prewrite of a transaction that cannot commit any more. The error of a request does not know that. */
 const notCommitted = (error: KvError): KvError => {
-  const { cause, keyHex, message, reason } = error
+  const { cause, code, keyHex, message, reason } = error
   if (keyHex !== undefined || message.includes(nothingWritten)) return error
-  return new KvError({ reason, message: `${message}${nothingWritten}`, cause })
+  return new KvError({ reason, code, message: `${message}${nothingWritten}`, cause })
 }

@@ -8,10 +8,14 @@ import { mayBeApplied } from "../routing/callErrors.ts"
 import { checkSecondaryLocksCommand, getCommand, type Prewriting, plainRead } from "./commands.ts"
 import { refusalOf, type TxnParts } from "./TxnParts.ts"
 
-export const undetermined = ({ message }: KvError): KvError => {
+export const undetermined = ({ code, message }: KvError): KvError => {
   // The failed request has written nothing, but an earlier one may have.
   const why = message.replace(nothingWritten, "").replace(`; ${mayBeApplied}`, "")
-  return new KvError({ reason: "undetermined", message: `transaction: its end is not known (${why}); ${mayBeApplied}` })
+  return new KvError({
+    reason: "undetermined",
+    code,
+    message: `transaction: its end is not known (${why}); ${mayBeApplied}`
+  })
 }
 
 /** Fails unless the region of `key` still has all records since `startTs`. Only then does a missing one prove something. */

@@ -13,6 +13,7 @@ import { TokenRetries } from "@reefkv/grpc/internal"
 import { cdcpb, compareEnds, errorpb, type kvrpcpb, type metapb, type StoreId } from "@reefkv/wire"
 import { Effect, type Fiber, Result } from "effect"
 import { own } from "../contract/Bytes.ts"
+import { codeOfStatus } from "../contract/grpcTexts.ts"
 import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"
 import { isReefKv } from "../contract/Servers.ts"
@@ -400,7 +401,7 @@ export class Watcher {
     const isDenied = error !== undefined && isDenial(error)
     if (isDenied && !this.mayRenewToken(error)) {
       const message = `watch: store ${stream.storeId}: ${error.message}`
-      this.fail(new KvError({ reason: "denied", message, cause: error }))
+      this.fail(new KvError({ reason: "denied", code: codeOfStatus(error), message, cause: error }))
       return
     }
     // A store that refuses an old token is well, and still leads its regions.
@@ -463,7 +464,7 @@ export class Watcher {
       if (this.registered.get(span) !== registration) continue
       if (span.resolvedTs < safePoint) {
         const message = `watch: the stores have deleted changes after revision ${span.resolvedTs}; they have those after ${safePoint}. Read the data again, and watch from the timestamp of that snapshot`
-        this.fail(new KvError({ reason: "too-old", message }))
+        this.fail(new KvError({ reason: "too-old", code: "history-collected", message }))
         return
       }
       registration.isChecked = true

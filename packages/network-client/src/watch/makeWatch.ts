@@ -106,7 +106,7 @@ export const makeWatch = Effect.fnUntraced(function* (
 
   const readValue = ({ commitTs, key }: OrderedRow): Effect.Effect<Uint8Array, KvError> => {
     const message = `watch: the stores have deleted the value of ${printable(key)} at revision ${commitTs} before it was read`
-    const tooOld = Effect.fail(new KvError({ reason: "too-old", message }))
+    const tooOld = Effect.fail(new KvError({ reason: "too-old", code: "history-collected", message }))
     return new SnapshotReads(parts, clearLocks, new ReadTimestamp(parts, deadlineMs, commitTs), deadlineMs)
       .get(key)
       .pipe(
@@ -116,7 +116,7 @@ export const makeWatch = Effect.fnUntraced(function* (
           schedule: againLater
         }),
         Effect.flatMap((value) => (value === undefined ? tooOld : Effect.succeed(value))),
-        Effect.catch((error) => (error.reason === "refused" ? tooOld : Effect.fail(error)))
+        Effect.catch((error) => (error.reason === "refused" && error.code !== "damaged" ? tooOld : Effect.fail(error)))
       )
   }
   const changesOf = (rows: ReadonlyArray<OrderedRow>): Effect.Effect<ReadonlyArray<Change>, KvError> => {

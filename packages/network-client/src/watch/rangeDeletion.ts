@@ -1,13 +1,9 @@
 /** The end of a watch whose keys were deleted without a transaction. Its reason is `too-old`, because the remedy is the same. */
 import { KvError } from "../contract/KvError.ts"
 
-const cause = "range deletion"
-
 export const rangeDeletionError = (sinceTs: bigint): KvError =>
   new KvError({
     reason: "too-old",
-    message: `watch: a range deletion (KvDeleteRange or UnsafeDestroyRange) has removed watched keys after revision ${sinceTs}, and has left no changes to report. Read the data again, and watch from the timestamp of that snapshot`,
-    cause
+    code: "range-deleted",
+    message: `watch: a range deletion (KvDeleteRange or UnsafeDestroyRange) has removed watched keys after revision ${sinceTs}, and has left no changes to report. Read the data again, and watch from the timestamp of that snapshot`
   })
-
-export const isRangeDeletion = (error: unknown): boolean => error instanceof KvError && error.cause === cause

@@ -3,6 +3,7 @@ import { request as plainRequest } from "node:http"
 import { request as secureRequest } from "node:https"
 import { KvError } from "@reefkv/client"
 import { headerOfToken, Security, tokenHeader } from "@reefkv/grpc"
+import { codeOfText, isUnknownPath } from "@reefkv/wire/internal"
 import { type BackupReport, parseBackupReport } from "@reefkv/wire/internal/backupReport"
 import { Effect, Result, Schedule } from "effect"
 
@@ -62,10 +63,12 @@ const exchange = Effect.fnUntraced(function* (
   )
   if (status === 200) return answer
   const said = typeof answer === "string" && answer !== "" ? answer : `${address} answers with status ${status}`
-  const message = said.startsWith("unknown path")
-    ? "the leader of the schedulers runs a release without continuous backups"
-    : said
-  return yield* new KvError({ reason: status === 403 ? "denied" : status === 503 ? "unavailable" : "refused", message })
+  const message = isUnknownPath(said) ? "the leader of the schedulers runs a release without continuous backups" : said
+  return yield* new KvError({
+    reason: status === 403 ? "denied" : status === 503 ? "unavailable" : "refused",
+    code: codeOfText(said),
+    message
+  })
 })
 
 /** Tries the addresses in turn, so the request must be safe to repeat. */

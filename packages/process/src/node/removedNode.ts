@@ -1,5 +1,8 @@
 /** The end of a node whose stores are all removed. It leaves its directory as it is, so a later start ends in the same way. */
-import { Effect, Predicate } from "effect"
+
+import { SchedulerError } from "@reefkv/scheduler"
+import { pdpb } from "@reefkv/wire"
+import { Effect } from "effect"
 import { StartError } from "../settings/command.ts"
 
 /** Service managers can tell by it that a restart is of no use. */
@@ -23,6 +26,6 @@ export const explainTombstone = <E>(
   error: E,
   removed: Effect.Effect<never, StartError>
 ): Effect.Effect<never, E | StartError> =>
-  Predicate.hasProperty(error, "message") && String(error.message).includes("is a tombstone")
+  error instanceof SchedulerError && error.type === pdpb.ErrorType.STORE_TOMBSTONE
     ? Effect.timeoutOrElse(removed, { duration: answerWaitMs, orElse: () => Effect.fail(error) })
     : Effect.fail(error)

@@ -17,6 +17,7 @@ import { gateOf } from "@reefkv/client/internal/embedded"
 import { runCall } from "@reefkv/client/parts"
 import { terminalLine } from "@reefkv/wire"
 import { Effect } from "effect"
+import { codeOf } from "../common/codeOf.ts"
 import { errorIn, KvError } from "../common/errors.ts"
 import { guarded, type OnEvent } from "../common/events.ts"
 import { BackupAlarm, statusOf } from "./BackupAlarm.ts"
@@ -35,7 +36,8 @@ const run = <A>(work: Effect.Effect<A, { readonly message: string; readonly reas
       return errorIn(
         where,
         error.message,
-        isAway ? "unavailable" : error.reason === "invalid" ? "invalid-argument" : "refused"
+        isAway ? "unavailable" : error.reason === "invalid" ? "invalid-argument" : "refused",
+        codeOf(error)
       )
     })
   )

@@ -75,7 +75,8 @@ export class NodeThread {
         )
       } else {
         hasReported = true
-        failure = message.failure && errorIn(where, message.failure.message, message.failure.reason)
+        failure =
+          message.failure && errorIn(where, message.failure.message, message.failure.reason, message.failure.code)
         end()
       }
     })

@@ -1,7 +1,7 @@
 /** What the application's thread and the node's thread send to each other. */
 import type { S3Credentials } from "../BackupCalls.ts"
 import type { CheckedBackup } from "../backup/checkBackup.ts"
-import type { KvErrorReason } from "../common/errors.ts"
+import type { KvErrorCode, KvErrorReason } from "../common/errors.ts"
 
 /** Keys of `reefkv node`, as flags. */
 export type NodeFlags = Readonly<Record<string, string>>
@@ -32,4 +32,11 @@ export type FromNode =
   | { readonly type: "backup-incomplete"; readonly message: string }
   | { readonly type: "credentials"; readonly call: number }
   /** The last message: files and ports are closed. */
-  | { readonly type: "ended"; readonly failure?: { readonly reason: KvErrorReason; readonly message: string } }
+  | {
+      readonly type: "ended"
+      readonly failure?: {
+        readonly reason: KvErrorReason
+        readonly code: KvErrorCode | undefined
+        readonly message: string
+      }
+    }

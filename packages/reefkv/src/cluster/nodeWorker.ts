@@ -4,6 +4,7 @@ import { decodeNodeFlags, layerLogTo, makeNodeStatus, startNodeWith } from "@ree
 import { BackupSecrets, OnBackupIncomplete } from "@reefkv/process/internal"
 import { Cause, Effect, Exit, Predicate } from "effect"
 import { dashboardFiles } from "../cli/dashboardFiles.ts"
+import { codeOf } from "../common/codeOf.ts"
 import type { KvErrorReason } from "../common/errors.ts"
 import { withFunction } from "./credentialCalls.ts"
 import type { FromNode, NodeStart, ToNode } from "./messages.ts"
@@ -91,5 +92,5 @@ fiber.addObserver((exit) => {
   if (Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)) return send({ type: "ended" })
   const error = Cause.squash(exit.cause)
   const message = Cause.hasFails(exit.cause) ? messageOf(error) : Cause.pretty(exit.cause)
-  send({ type: "ended", failure: { reason: reasonOf(error), message } })
+  send({ type: "ended", failure: { reason: reasonOf(error), code: codeOf(error), message } })
 })

@@ -1,5 +1,5 @@
 /** What each reason of an error means for the caller. The reference of errors is made from these tables. */
-import type { CollectionErrorReason, KvErrorReason } from "./errors.ts"
+import type { CollectionErrorReason, KvErrorCode, KvErrorReason } from "./errors.ts"
 
 export interface ReasonFacts {
   readonly meaning: string
@@ -57,8 +57,7 @@ export const kvErrorReasons: Readonly<Record<KvErrorReason, ReasonFacts>> = {
     retry: "No. Use another key, or `put`."
   },
   "too-old": {
-    meaning:
-      "A watch needs changes that garbage collection has deleted: `since` is too old, or the watch has fallen behind. Or a range deletion of another TiKV client has removed watched keys. Or the `since` of a watch or the `timestamp` of a snapshot is from before a restore.",
+    meaning: "A watch or a snapshot needs history that the database does not have. The `code` says why.",
     mayBeWritten: false,
     retry: "Not from the same revision. Read a new snapshot, and watch from its timestamp."
   }
@@ -91,4 +90,17 @@ export const collectionErrorReasons: Readonly<Record<CollectionErrorReason, Reas
     retry:
       "No. Run the newer program, or call `downgrade` in it. To change key types, copy the rows to a new collection."
   }
+}
+
+export const kvErrorCodes: Readonly<Record<KvErrorCode, string>> = {
+  "history-collected":
+    "Garbage collection has deleted the versions that a watch (`too-old`), or a snapshot or transaction (`refused`) needs.",
+  "history-restored": "The `since` of a watch or the `timestamp` of a snapshot is from before a restore.",
+  "range-deleted": "A range deletion of another TiKV client has removed watched keys.",
+  "too-large": "A key, a value, a request or its reply exceeds a size limit of the stores.",
+  "too-many-calls": "This client has too many open calls. Wait for some of them.",
+  "missing-right": "The cluster has authenticated this client, but the client lacks the right for the request.",
+  "in-use": "Another store or process holds the directory or the port.",
+  damaged: "Data of an embedded store, or a file of a backup, is corrupt or missing.",
+  "wrong-key": "The backup's encryption does not fit the given keys."
 }

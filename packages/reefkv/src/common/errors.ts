@@ -5,20 +5,24 @@
 import { KvError as ClientError } from "@reefkv/client"
 import { partlyWritten } from "@reefkv/client/internal"
 import { describeKey, type KeyPart } from "@reefkv/format"
-import { PERMISSION_DENIED, terminalLine } from "@reefkv/wire"
-import type { KvErrorReason } from "@reefkv/wire/internal"
+import { terminalLine } from "@reefkv/wire"
+import type { KvErrorCode, KvErrorReason } from "@reefkv/wire/internal"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 
-export type { KvErrorReason }
+export type { KvErrorCode, KvErrorReason }
 
 export interface KvError extends Error {
   readonly reason: KvErrorReason
+  /** The cause, if the reason has several. */
+  readonly code?: KvErrorCode | undefined
   /** The key that caused the reason `conflict` or `exists`, as bytes. */
   readonly key: Uint8Array | undefined
 }
 
 /** Use this class with `instanceof`. Its declared type does not mention Effect, so programs compile without Effect. */
-export const KvError: { new (fields: { reason: KvErrorReason; message: string }): KvError } = ClientError
+export const KvError: {
+  new (fields: { reason: KvErrorReason; code?: KvErrorCode | undefined; message: string }): KvError
+} = ClientError
 
 /**
  * - `invalid-key`: a part of the key has the wrong type, or cannot be sorted (NaN).
@@ -78,8 +82,12 @@ export class CollectionError extends Error {
 }
 
 /** `where` names the collection or the call. Both can have text of the program. */
-export const errorIn = (where: string, problem: string, reason: KvErrorReason = "invalid-argument"): KvError =>
-  new KvError({ reason, message: terminalLine(`${where}: ${problem}`) })
+export const errorIn = (
+  where: string,
+  problem: string,
+  reason: KvErrorReason = "invalid-argument",
+  code?: KvErrorCode
+): KvError => new KvError({ reason, code, message: terminalLine(`${where}: ${problem}`) })
 
 /** The error of a `clear` whose earlier steps have deleted rows. */
 export const afterDeletes = (error: unknown, count: number): unknown =>
@@ -97,4 +105,4 @@ export const tooLong = (what: string, bytes: number, most: number): string =>
 
 /** The cluster knows this client, but has not given it the right for a key. An expired token is `denied` too, but is not this case. */
 export const isOutsideRights = (error: unknown): boolean =>
-  error instanceof KvError && error.reason === "denied" && error.message.includes(PERMISSION_DENIED)
+  error instanceof KvError && error.reason === "denied" && error.code === "missing-right"

@@ -20,5 +20,5 @@ const named = (error: unknown): unknown => {
   const name = describeStored(error.key)
   if (name === undefined) return error
   const message = error.message.replace(printable(error.key), () => terminalLine(name))
-  return new KvError({ reason: error.reason, message, keyHex: error.keyHex, cause: error })
+  return new KvError({ reason: error.reason, code: error.code, message, keyHex: error.keyHex, cause: error })
 }

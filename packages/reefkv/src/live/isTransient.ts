@@ -10,4 +10,4 @@ export const isTransient = (error: unknown): boolean =>
   (error.reason === "unavailable" ||
     error.reason === "deadline" ||
     error.reason === "too-old" ||
-    (error.reason === "refused" && error.message.includes("was garbage collected")))
+    (error.reason === "refused" && error.code === "history-collected"))

@@ -4,7 +4,7 @@
  *   start the cluster ─▶ setup ─▶ processes and workers, under faults, until the work is done ─▶ stop the workers ─▶ check
  */
 import { types } from "node:util"
-import { type Cluster, Violation } from "@reefkv/sim-world/internal"
+import { type Cluster, Livelock } from "@reefkv/sim-world/internal"
 import { loadIndexCheck } from "../collections/loadIndexCheck.ts"
 import { loadCronLibrary } from "../queues/cron.ts"
 import { AppProcess, type Main, type Role } from "./AppProcess.ts"
@@ -44,7 +44,7 @@ export const runSeed = async <State>(plan: Plan<State>, seed: number): Promise<S
       await run.all()
     } catch (error) {
       if (error instanceof Failure) return
-      const isEndless = error instanceof Violation && error.message.includes("livelock")
+      const isEndless = error instanceof Livelock
       const what = isEndless
         ? "virtual time stands still"
         : "the simulated cluster has failed, which is a bug in ReefKV"

@@ -89,5 +89,8 @@ test("an incremental manual backup is loaded with its TTLs, and without its hist
   await using copy = await open(directory)
   expect(await copy.raw.snapshot().scan().toArray()).toEqual(await db.raw.snapshot().scan().toArray())
   expect(await copy.raw.getTtl("raw")).toBeWithin(3_000, 3_602)
-  await expect(copy.raw.snapshot({ timestamp }).get("key1")).rejects.toMatchObject({ reason: "too-old" })
+  await expect(copy.raw.snapshot({ timestamp }).get("key1")).rejects.toMatchObject({
+    reason: "too-old",
+    code: "history-restored"
+  })
 })

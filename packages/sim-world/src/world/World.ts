@@ -35,6 +35,9 @@ export class Violation extends Error {
   override readonly name = "Violation"
 }
 
+/** The run has used up its events. */
+export class Livelock extends Violation {}
+
 export class World {
   readonly seed: number
   readonly trace: Trace
@@ -210,10 +213,10 @@ export class World {
       this.atMoment = 0
     }
     if (++this.atMoment > momentMax) {
-      throw new Violation(`more than ${momentMax} events and tasks at ${this.nowMs.toFixed(3)} ms: a livelock`)
+      throw new Livelock(`more than ${momentMax} events and tasks at ${this.nowMs.toFixed(3)} ms: a livelock`)
     }
     if (++this.events > this.budget) {
-      throw new Violation(`the event budget of ${this.budget} is used up at ${this.nowMs.toFixed(0)} ms: a livelock?`)
+      throw new Livelock(`the event budget of ${this.budget} is used up at ${this.nowMs.toFixed(0)} ms: a livelock?`)
     }
   }
 }

@@ -204,10 +204,10 @@ class ListClient implements Acting {
   }
 
   /** Fails the run for errors that no fault explains. */
-  private isUnknown({ message, reason }: KvError): boolean {
+  private isUnknown({ code, message, reason }: KvError): boolean {
     const { world } = this.run
     world.log(`${this.process.host.name}: ${message}`)
-    const isTooOld = message.includes("garbage collected")
+    const isTooOld = code === "history-collected"
     if ((reason === "refused" && !isTooOld) || reason === "invalid-argument") {
       world.fail(`${this.process.host.name}: a transaction failed: ${message}`)
     }

@@ -189,9 +189,9 @@ class Clerk implements Acting {
     clients.fork(Effect.result(operation)).addObserver((exit) => {
       if (Exit.isFailure(exit)) throw world.fail(`${this.name}: ${what}: ${exit.cause}`)
       if (Result.isSuccess(exit.value)) return succeeded(exit.value.success)
-      const { message, reason } = exit.value.failure
+      const { code, message, reason } = exit.value.failure
       world.log(`${this.name}: ${what}: ${message}`)
-      const isTooOld = message.includes("garbage collected")
+      const isTooOld = code === "history-collected"
       if ((reason === "refused" && !isTooOld) || reason === "invalid-argument")
         world.fail(`${this.name}: ${what} failed: ${message}`)
       failed()

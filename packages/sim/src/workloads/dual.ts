@@ -207,9 +207,9 @@ class Owner implements Acting {
       if (Exit.isFailure(exit)) throw world.fail(`${this.name}: ${what}: ${exit.cause}`)
       this.isBusy = false
       if (Result.isSuccess(exit.value)) return done(true)
-      const { message, reason } = exit.value.failure
+      const { code, message, reason } = exit.value.failure
       world.log(`${this.name}: ${what}: ${message}`)
-      if ((reason === "refused" && !message.includes("garbage collected")) || reason === "invalid-argument")
+      if ((reason === "refused" && code !== "history-collected") || reason === "invalid-argument")
         world.fail(`${this.name}: ${what} failed: ${message}`)
       done(false)
     })

@@ -2,6 +2,7 @@
 
 import { Data, Equal, Hash } from "effect"
 import { fromHex } from "../keys/bytes.ts"
+import type { KvErrorCode } from "./KvErrorCode.ts"
 import type { KvErrorReason } from "./KvErrorReason.ts"
 
 const brand = Symbol.for("reefkv/KvError")
@@ -9,6 +10,8 @@ const brand = Symbol.for("reefkv/KvError")
 /** A failed call. `message` contains the call, the problem and, if possible, what to do. */
 export class KvError extends Data.TaggedError("KvError")<{
   readonly reason: KvErrorReason
+  /** The cause, if the reason has several. An error that wraps another one keeps its code. */
+  readonly code?: KvErrorCode | undefined
   readonly message: string
   /** See `key`. */
   readonly keyHex?: string | undefined

@@ -11,6 +11,3 @@ export const valueTooLarge = (bytes: number, bytesMax: number): string =>
 
 export const requestTooLarge = (bytes: number, bytesMax: number): string =>
   `a request of ${bytes} bytes exceeds the limit of ${bytesMax}`
-
-export const isOverLimit = (text: string): boolean =>
-  /^(max (key|value) size exceeded|a request of \d+ bytes exceeds the limit)/.test(text)

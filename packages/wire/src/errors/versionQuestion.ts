@@ -5,6 +5,7 @@
 import * as kvrpcpb from "../generated/kvrpcpb.ts"
 import type { ClusterId } from "../ids.ts"
 import type { ApiVersion } from "../keys/codec.ts"
+import { servedVersionIn } from "./storeTexts.ts"
 
 const noVersion = 127 as kvrpcpb.APIVersion
 
@@ -13,7 +14,7 @@ export const versionQuestion = (clusterId: ClusterId): kvrpcpb.RawBatchGetReques
 
 /** Undefined for a store of TiKV. */
 export const versionInRefusal = ({ pairs }: kvrpcpb.RawBatchGetResponse): ApiVersion | undefined => {
-  const named = /this store serves (\w+(?: \(dual\))?)/.exec(pairs[0]?.error?.abort ?? "")?.[1]
+  const named = servedVersionIn(pairs[0]?.error?.abort ?? "")
   if (named === "V1 (dual)") return "DUAL"
   return named === "V1" || named === "V1TTL" || named === "V2" ? named : undefined
 }

@@ -1,7 +1,7 @@
 /** The guest's end of the connection to the owner. It matches replies to the requests that wait for them. */
 import type { Duplex } from "node:stream"
 import { GrpcCode, GrpcError } from "@reefkv/grpc"
-import { toBytes } from "@reefkv/network-client/internal"
+import { KvError, toBytes } from "@reefkv/network-client/internal"
 import { requestTooLarge } from "@reefkv/wire"
 import { bodyBytesMax, type Frame, idMax, Kind, Link, protocol } from "../protocol/Link.ts"
 import {
@@ -23,9 +23,12 @@ export interface Waiter {
 
 export const ownerLost = "the process that owned the directory has closed it or has ended"
 
+/** The `cause` of a scheduler request that the next owner can answer. */
+export const lostWithOwner = Symbol("lostWithOwner")
+
 /** The dispatcher's form of a failure, after which it does not send the request again. */
-export const refusalOf = ({ message }: Failure): GrpcError =>
-  new GrpcError({ code: GrpcCode.failedPrecondition, message })
+export const refusalOf = (failure: Failure): GrpcError =>
+  new GrpcError({ code: GrpcCode.failedPrecondition, message: failure.message, cause: new KvError(failure) })
 
 export class OwnerConnection {
   /** Grows with each frame from the owner, and whenever the socket drains. */
@@ -60,7 +63,7 @@ export class OwnerConnection {
   /** Returns the id of the request. The waiter may be called before that. */
   ask(kind: number, part: number, body: Uint8Array, waiter: Waiter, writeHeader?: WriteHeader): number {
     if (body.length > bodyBytesMax) {
-      waiter.onFailure({ reason: "refused", message: requestTooLarge(body.length, bodyBytesMax) })
+      waiter.onFailure({ reason: "refused", code: "too-large", message: requestTooLarge(body.length, bodyBytesMax) })
       return 0
     }
     const id = this.open(waiter)

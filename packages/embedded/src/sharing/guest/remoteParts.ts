@@ -18,7 +18,7 @@ import { type AskPd, forwardedPd } from "../protocol/forwardedPd.ts"
 import { Kind } from "../protocol/Link.ts"
 import { decodeJson, encodeJson, type Welcome } from "../protocol/messages.ts"
 import type { InFlight } from "./InFlight.ts"
-import { type OwnerConnection, ownerLost, refusalOf, type Waiter } from "./OwnerConnection.ts"
+import { lostWithOwner, type OwnerConnection, ownerLost, refusalOf, type Waiter } from "./OwnerConnection.ts"
 
 const lostError = (mayHaveRun: boolean): GrpcError =>
   new GrpcError({ code: GrpcCode.unavailable, message: mayHaveRun ? ownerLost : `${notConnected}: ${ownerLost}` })
@@ -152,7 +152,8 @@ const pdOf = (owner: OwnerConnection, part: number, clusterId: bigint, welcome: 
       const id = owner.ask(Kind.scheduler, part, encodeJson([method, args]), {
         onReply: (reply) => resume(Effect.succeed(decodeJson(reply))),
         onFailure: (failure) => resume(Effect.fail(new KvError(failure))),
-        onLost: () => resume(Effect.fail(new KvError({ reason: "unavailable", message: ownerLost })))
+        onLost: () =>
+          resume(Effect.fail(new KvError({ reason: "unavailable", message: ownerLost, cause: lostWithOwner })))
       })
       return Effect.sync(() => owner.forget(id))
     })

@@ -11,7 +11,7 @@ import { KvError, monotonicMs, type Stores } from "@reefkv/network-client/intern
 import { Clock, Deferred, Effect, Exit, FiberSet, Result, Scope } from "effect"
 import type { StorePart } from "../../inProcess/StorePart.ts"
 import type { InFlight } from "../guest/InFlight.ts"
-import { ownerLost } from "../guest/OwnerConnection.ts"
+import { lostWithOwner, ownerLost } from "../guest/OwnerConnection.ts"
 import { type AskPd, askPd, forwardedPd } from "../protocol/forwardedPd.ts"
 import type { DirectoryOptions, SharedDirectory } from "../protocol/SharedDirectory.ts"
 import { type Access, openOrConnect } from "./openOrConnect.ts"
@@ -98,7 +98,7 @@ export const followOwner = Effect.fnUntraced(function* (
     const askOnce: AskPd = (method, args) =>
       Effect.flatMap(settled, ({ parts }) => askPd(parts[index]!.pd, method, args)).pipe(
         Effect.catchIf(
-          ({ message }) => message === ownerLost,
+          ({ cause }) => cause === lostWithOwner,
           () => askOnce(method, args)
         )
       )

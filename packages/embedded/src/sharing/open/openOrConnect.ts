@@ -44,6 +44,7 @@ const openAsOwner = Effect.fnUntraced(
 const noAnswer = (directory: string, waitedMs: number): KvError =>
   new KvError({
     reason: "unavailable",
+    code: "in-use",
     message: `cannot open the store in ${directory}: another process has this directory open, and has not answered within ${waitedMs} ms. It is blocked or stopped, on another machine, or of an earlier version that does not share a directory; stop it first`
   })
 

@@ -259,7 +259,7 @@ export class GuestConnection {
     return feed
   }
 
-  private fail({ id, part }: Frame, { message, reason }: Failure): void {
-    this.link.send(Kind.failure, part, id, encodeJson({ reason, message }))
+  private fail({ id, part }: Frame, { code, message, reason }: Failure): void {
+    this.link.send(Kind.failure, part, id, encodeJson({ reason, code, message }))
   }
 }

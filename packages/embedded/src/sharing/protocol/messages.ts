@@ -1,6 +1,6 @@
 /** The bodies of frames that are JSON. */
 
-import { type KvErrorReason, toBytes, toText } from "@reefkv/network-client/internal"
+import { type KvErrorCode, type KvErrorReason, toBytes, toText } from "@reefkv/network-client/internal"
 import type { pdpb, StoreId } from "@reefkv/wire"
 import type { EmbeddedVersion } from "../../directory/admit.ts"
 
@@ -53,6 +53,8 @@ export interface GivenHistory {
 
 export interface Failure {
   readonly reason: KvErrorReason
+  /** An owner of release 0.4 or older sends none. */
+  readonly code?: KvErrorCode | undefined
   readonly message: string
 }
 

@@ -1,0 +1,20 @@
+/** Finds the `code` for a `KvError` that replaces the error of a lower package. */
+import { Predicate } from "effect"
+import { KvError, type KvErrorCode } from "./errors.ts"
+
+/** By tag, because these packages are loaded on first use. */
+const codes: Readonly<Record<string, KvErrorCode>> = {
+  "ArchiveError damaged": "damaged",
+  "ArchiveError wrong-key": "wrong-key",
+  "BackupError damaged": "damaged",
+  "BackupError wrong-key": "wrong-key",
+  "EngineError corrupt": "damaged",
+  "EngineError locked": "in-use",
+  "ListenError in-use": "in-use"
+}
+
+export const codeOf = (error: unknown): KvErrorCode | undefined => {
+  if (error instanceof KvError) return error.code
+  const field = (name: string) => (Predicate.hasProperty(error, name) ? error[name] : undefined)
+  return codes[`${field("_tag")} ${field("code") ?? field("reason")}`]
+}

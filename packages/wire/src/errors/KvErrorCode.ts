@@ -1,0 +1,13 @@
+// To add a code, list it here and pass it to `new KvError`. The compiler then asks for its row in reefkv's `errorReasons.ts`.
+
+/** The cause of a `KvError`, if its `reason` has several. Later releases add codes. */
+export type KvErrorCode =
+  | "history-collected"
+  | "history-restored"
+  | "range-deleted"
+  | "too-large"
+  | "too-many-calls"
+  | "missing-right"
+  | "in-use"
+  | "damaged"
+  | "wrong-key"

@@ -1,0 +1,8 @@
+/** The clients' border to PD's protocol: the only module that reads a scheduler's error texts. PD has no codes for these cases. */
+
+export const saysNotLeader = (text: string): boolean => /not leader|no leader|is not served|not primary/.test(text)
+
+export const saysWrongCluster = (text: string): boolean => text.includes("mismatch cluster id")
+
+/** For the error in the header of an answer to GetStore. */
+export const isUnknownStore = (text: string): boolean => text.includes("not found")

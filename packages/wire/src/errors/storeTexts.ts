@@ -1,0 +1,27 @@
+/**
+ * The border to the stores' protocol: the only module that reads the error texts of a store. kvproto has no field for these causes.
+ * Released stores send these words and released clients search for them, so they must not change.
+ */
+import type { KvErrorCode } from "./KvErrorCode.ts"
+import { PERMISSION_DENIED } from "./permissionDenied.ts"
+import { REPLY_TOO_LARGE } from "./replyTooLarge.ts"
+
+export const isOverLimit = (text: string): boolean =>
+  /^(max (key|value) size exceeded|a request of \d+ bytes exceeds the limit)/.test(text)
+
+/** Only the start of a text counts, because the rest can quote a user's key. */
+export const codeOfText = (text: string): KvErrorCode | undefined => {
+  if (text.startsWith(PERMISSION_DENIED)) return "missing-right"
+  if (isOverLimit(text) || text.startsWith(REPLY_TOO_LARGE)) return "too-large"
+  return /^the data at timestamp \d+ was garbage collected/.test(text) ? "history-collected" : undefined
+}
+
+/** TiKV has dropped a request that waited too long. */
+export const isDeadlineExceeded = (text: string): boolean => text.includes("Deadline is exceeded")
+
+/** TiKV names its API version when it refuses a request for it. */
+export const namesV1Ttl = (text: string): boolean => /\bV1ttl\b/i.test(text)
+
+/** The API version that a store of ReefKV names in such a refusal. */
+export const servedVersionIn = (text: string): string | undefined =>
+  /this store serves (\w+(?: \(dual\))?)/.exec(text)?.[1]
