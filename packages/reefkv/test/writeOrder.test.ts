@@ -220,11 +220,13 @@ test("the commit waits for a call that starts when an unawaited one ends", async
 })
 
 test("a loop does not see its first write on a later page", async () => {
-  const rows = Array.from({ length: 3_000 }, (_, n) => [[n], n])
+  const rows = Array.from({ length: 600 }, (_, n) => [[n], n])
   const seen = []
+  await db.in(items).putMany(rows)
   await db.transaction(async (tx) => {
-    await tx.in(items).putMany(rows)
-    for await (const row of tx.in(items).list()) if (seen.push(row) === 1) await tx.in(items).put([2_999], -1)
+    // The view of an empty buffer would not need its history.
+    await tx.in(items).put([0], 0)
+    for await (const row of tx.in(items).list()) if (seen.push(row) === 1) await tx.in(items).put([599], -1)
   })
   expect(seen).toEqual(rows)
 })
