@@ -1,9 +1,11 @@
 /** The codes of errors, as a program receives them. Those that need a cluster or a node are tested with these. */
 import { Database as SqliteFile } from "bun:sqlite"
 import { afterAll, describe, expect, test } from "bun:test"
+import { once } from "node:events"
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { Worker } from "node:worker_threads"
 import { open as openBytes } from "@reefkv/client"
 import { collection, KvError, open, unchecked } from "../src/index.ts"
 
@@ -33,8 +35,20 @@ const collectedTimestamp = async (directory: string) => {
   throw new Error("the store has not deleted the old version")
 }
 
+const ownInThread = async (directory: string) => {
+  const worker = new Worker(new URL("./ownerThread.ts", import.meta.url), { workerData: directory })
+  await once(worker, "message")
+  return {
+    async [Symbol.asyncDispose]() {
+      worker.postMessage("close")
+      await once(worker, "message")
+      await worker.terminate()
+    }
+  }
+}
+
 describe.each(["owner", "guest"])("the %s of a directory", (role) => {
-  const ownerOf = (directory: string) => (role === "guest" ? openBytes(directory) : undefined)
+  const ownerOf = (directory: string) => (role === "guest" ? ownInThread(directory) : undefined)
 
   test("gets one code for collected history, with the reason of each call", async () => {
     const directory = newPath()
