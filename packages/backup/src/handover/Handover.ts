@@ -69,6 +69,11 @@ export class Handover implements WritePolicy {
     return this.isUnguarded || !(this.role instanceof Tenure) || this.role.mayAcknowledge()
   }
 
+  /** Waits until the database has read its own records, which does not need the archive. */
+  readonly awaitRole: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
+    while (this.role === undefined && this.problem === undefined) yield* Effect.sleep(checkEveryMs)
+  })
+
   /** Lets the next database write without a wait. A later write of this one takes the archive again. */
   readonly release: Effect.Effect<void> = Effect.gen({ self: this }, function* () {
     const { role } = this

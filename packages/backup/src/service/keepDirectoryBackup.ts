@@ -58,8 +58,9 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
   const saver = new ReportSaver(directory)
   let kept: KeptBackup | undefined
   const { gate } = gateOf(embedded)
-  const handover =
-    options.handsOver && new Handover({ ...options.handsOver, gate, wasGuest: embedded.isOwner?.() !== true })
+  // The writer can also belong to an earlier `open` of this thread.
+  const wasGuest = embedded.isOwner?.() !== true || embedded.backupSlot?.()?.answer !== undefined
+  const handover = options.handsOver && new Handover({ ...options.handsOver, gate, wasGuest })
   let isOwnerStandby = true
   const isStandby = (): boolean => (kept === undefined ? isOwnerStandby : handover?.isStandby === true)
   /** What `finish` has found. */
@@ -177,6 +178,8 @@ export const keepDirectoryBackup = Effect.fnUntraced(function* (
   })
   yield* check
   yield* Effect.forkScoped(Effect.forever(Effect.delay(check, checkEveryMs)))
+  // Writes wait for fibers that start in immediates. Bun's `expect().rejects` blocks those that are due, so they must run first.
+  if (kept !== undefined && handover !== undefined) yield* Effect.timeoutOption(handover.awaitRole, ownerStartMs)
 
   /** Returns early if this process becomes the owner. */
   const askOwner = Effect.fnUntraced(function* (shared: string) {

@@ -143,3 +143,20 @@ test.concurrent(
   },
   timeoutMs
 )
+
+test.concurrent(
+  "a second open in the old process does not outrank the new container when the first one closes",
+  async () => {
+    await using programs = makePrograms()
+    await using first = await openIn(programs, "old")
+    await using second = await openIn(programs, "old")
+    await second.in(orders).put(["old"], row)
+    await using next = await openIn(programs, "next")
+    await next.in(orders).put(["next"], row)
+    await first.close()
+    const late = second.in(orders).put(["late"], row)
+    expect(await late.catch(({ reason }) => reason)).toBe("refused")
+    await next.in(orders).put(["last"], row)
+  },
+  timeoutMs
+)
