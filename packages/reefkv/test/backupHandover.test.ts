@@ -185,3 +185,20 @@ for (const isKilled of [false, true]) {
     })
   )
 }
+
+test(
+  "a new container with a slow clock has precedence, and its answered request is deleted",
+  inWorld(function* ({ archive }) {
+    const old = yield* start(archive)
+    yield* Effect.andThen(old.write({ a: "1" }), old.flush)
+    const clock = yield* Clock.Clock
+    const slow = Object.create(clock, {
+      currentTimeMillisUnsafe: { value: () => clock.currentTimeMillisUnsafe() - 60_000 },
+      sleep: { value: (duration) => clock.sleep(duration) }
+    })
+    const next = yield* Effect.provideService(start(archive, yield* openStore()), Clock.Clock, slow)
+    yield* Effect.andThen(next.write({ b: "1" }), next.stop)
+    expect(yield* keysAt(archive)).toEqual({ a: "1", b: "1" })
+    expect(namesIn(archive, "handover/")).toEqual([])
+  })
+)
