@@ -230,3 +230,14 @@ test("only a repair stores a generated value, and the row keeps its TTL", async 
   world.block(3_601_000)
   expect(await older.get(1)).toBeUndefined()
 })
+
+test.each([
+  ["low", () => Math.random() < 1e-9],
+  ["high", () => Math.random() > 1 - 1e-9]
+])("a default that changes only for a very %s random number counts as generated", async (_, isChosen) => {
+  const { random } = Math
+  await olderTable().put([1], { item: "tea" })
+  const newer = define(item.extend({ state: z.boolean().default(isChosen) }))
+  await expect(db.in(newer).get(1)).rejects.toMatchObject({ reason: "invalid-value", field: "state" })
+  expect(Math.random).toBe(random)
+})

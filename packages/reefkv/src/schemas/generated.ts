@@ -32,6 +32,25 @@ const atAnotherTime = (run: () => unknown): unknown => {
   }
 }
 
+/** Finds a rare choice, such as a trial for one user in a hundred. Only the first draw is fixed, so a loop that draws again ends. */
+const withFirstDraw =
+  (draw: number) =>
+  (run: () => unknown): unknown => {
+    const { random } = Math
+    const draws = [draw]
+    Reflect.set(Math, "random", () => draws.pop() ?? random())
+    try {
+      return run()
+    } finally {
+      draws.length = 0
+      Reflect.set(Math, "random", random)
+    }
+  }
+
+/** The conditions of the last runs, from the last one backwards. */
+const lastRuns = [atAnotherTime, withFirstDraw(0), withFirstDraw(1 - Number.EPSILON)]
+const asUsual = (run: () => unknown): unknown => run()
+
 /** An absent part is no difference: a check of the schema can fail at another time, and then no default is added. */
 const differenceOf = (a: unknown, b: unknown): Path | undefined => {
   if (b === undefined || isEqual(a, b)) return undefined
@@ -57,7 +76,7 @@ export const changeIn = (
   done === runs
     ? undefined
     : andThen(
-        done > 0 && done === runs - 1 ? atAnotherTime(run) : run(),
+        done === 0 ? run() : (lastRuns[runs - 1 - done] ?? asUsual)(run),
         (next) => differenceOf(first, next) ?? changeIn(first, run, runs, done + 1)
       )
 
