@@ -228,6 +228,18 @@ export class Unknowns {
       // A value that was never stored is input like any other, so no write gets past the schema.
       const isCarried = !isLoose && this.fields.get(name)?.has(contentOf(part)) === true
       if (isRemoved || isCarried || isLoose) inherited.delete(name)
+      else if (
+        !walk.inherits &&
+        isSameVariant &&
+        doubt === undefined &&
+        isUnknown(name) &&
+        before[name] !== undefined
+      ) {
+        walk.onDoubt(
+          [...path, name],
+          "is unknown to the schema, and differs from the value that was read. Pass it on unchanged, or set it to undefined to remove it"
+        )
+      }
       if (!isRemoved && !isCarried) parts.set(name, asItIs(part))
       else if (!isRemoved && !isOtherVariant) kept.set(name, copyOf(part))
     }
