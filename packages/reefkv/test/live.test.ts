@@ -409,9 +409,9 @@ describe("on virtual time", () => {
       const destroy = () => world.run(stores.connected(known[0].id).call(services.Tikv.methods.UnsafeDestroyRange, row))
       await put(1, "a")()
       const seen = follow((q) => q.in(plain).get(1))
-      const watched = Array.fromAsync(db.raw.watch({})).catch(({ code }) => code)
+      const watched = Array.fromAsync(db.raw.watch({})).catch(({ cause, code }) => [code, cause])
       await steps(destroy, () => settle(2_000), put(1, "b"))
-      expect(await watched).toBe("range-deleted")
+      expect(await watched).toEqual(["range-deleted", "range deletion"])
       expect([seen.results, seen.error]).toEqual([["a", undefined, "b"], undefined])
     })
 
