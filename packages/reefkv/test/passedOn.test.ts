@@ -234,19 +234,19 @@ test.each([
 })
 
 test.each([
-  ["with", item],
-  ["without", item.extend({ price: z.number() })]
-])("a put that changes an unknown field of its read is refused, %s a transform", async (_, schema) => {
+  ["a transformed value", item, tea],
+  ["another unknown field", item.extend({ price: z.number() }), { ...tea, admin: true }]
+])("a put that passes on %s cannot change an unknown field", async (_, schema, stored) => {
   const table = db.in(itemsOf(schema))
-  await db.in(raw).put([1], tea)
+  await db.in(raw).put([1], stored)
   const change = async (one, options?) => one.put([1], { ...(await one.get(1)), plan: "free" }, options)
   const refusal = { reason: "invalid-value", field: "plan" }
   await expect(change(table)).rejects.toMatchObject(refusal)
   await expect(db.transaction((tx) => change(tx.in(itemsOf(schema))))).rejects.toMatchObject(refusal)
-  expect(await db.in(raw).get(1)).toEqual(tea)
+  expect(await db.in(raw).get(1)).toEqual(stored)
   await table.put([1], { ...(await table.get(1)), plan: undefined })
-  expect(await db.in(raw).get(1)).toEqual({ name: "tea", price: 500, stock: 0 })
-  await db.in(raw).put([1], tea)
+  expect(await db.in(raw).get(1)).toEqual({ ...stored, plan: undefined })
+  await db.in(raw).put([1], stored)
   await change(table, { fresh: true })
   expect(await db.in(raw).get(1)).not.toHaveProperty("plan")
 })

@@ -14,10 +14,9 @@ import { decodeRow, join, rowsOf } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
 import { isEqual, orElse, ownCopyOf } from "../schemas/compare.ts"
-import { copyWithStamps, hasStamps, outlineOf } from "../schemas/origins.ts"
-import { closestOf, marksIn, mayBePassedOn, mayBeSpreadOf, provenBaseOf, replacing } from "../schemas/passedOn.ts"
+import { copyWithStamps, hasStamps } from "../schemas/origins.ts"
+import { closestOf, marksIn, mayBePassedOn, provenBaseOf, replacing } from "../schemas/passedOn.ts"
 import { awaited, run, type Steps } from "../schemas/steps.ts"
-import { Unknowns } from "../schemas/Unknowns.ts"
 import { inDoubt, validatedNow, type Wait } from "../schemas/validated.ts"
 import { isFields, tried } from "../schemas/withDefaults.ts"
 import { memoryOf, RememberedRow } from "./handedOut.ts"
@@ -93,17 +92,11 @@ function* outputOf(
     schema,
     value
   )
-  if (base === undefined) {
-    // A spread that has changed the only unknown field has nothing in common with its read, but must not erase that field.
-    const last = yield* awaited((certain[0] ?? reads.earlier[0])?.value())
-    const isSpread = mayBeSpreadOf(last, value) && !new Unknowns(outlineOf(schema), last).isEmpty
-    return (yield* replacing(schema, isSpread ? last : undefined, value, details)).value
-  }
-  const isMoved = base.origin === reads.ownAlike && isEqual(base.stored, value)
-  const isCertain = isMoved || certain.includes(base.origin)
+  const isMoved = base !== undefined && base.origin === reads.ownAlike && isEqual(base.stored, value)
+  const isCertain = base === undefined || isMoved || certain.includes(base.origin)
   // A transform may change its input in place.
   const input = isCertain ? undefined : copyWithStamps(value)
-  const { kept, value: output } = yield* replacing(schema, base.stored, value, details)
+  const { kept, value: output } = yield* replacing(schema, base?.stored, value, details)
   if (kept === undefined || isCertain) return output
   const own = ownCopyOf(output)
   const isOfKey = reads.earlier.includes(base.origin)

@@ -59,14 +59,10 @@ export function* provenBaseOf(schema: Schema, value: unknown): Steps<unknown> {
     schema,
     value
   )
-  return mayBeSpreadOf(base?.stored, value) ? base?.stored : undefined
-}
-
-/** A spread begins with all fields of its source, in their order. */
-export const mayBeSpreadOf = (stored: unknown, value: unknown): boolean => {
-  if (!isFields(stored) || !isFields(value)) return false
   const names = Object.keys(value)
-  return Object.keys(stored).every((name, i) => names[i] === name)
+  return isFields(base?.stored) && Object.keys(base.stored).every((name, i) => names[i] === name)
+    ? base.stored
+    : undefined
 }
 
 /** Unlike an update, it replaces the whole value, so it inherits no field that it leaves out. */
