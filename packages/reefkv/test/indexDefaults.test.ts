@@ -233,11 +233,14 @@ test("only a repair stores a generated value, and the row keeps its TTL", async 
 
 test.each([
   ["low", () => Math.random() < 1e-9],
-  ["high", () => Math.random() > 1 - 1e-9]
-])("a default that changes only for a very %s random number counts as generated", async (_, isChosen) => {
-  const { random } = Math
+  ["high", () => Math.random() > 1 - 1e-9],
+  ["second", () => Math.random() >= 0 && Math.random() < 1e-9],
+  ["secure", () => crypto.getRandomValues(new Uint32Array(1))[0] === 7],
+  ["unique", () => crypto.randomUUID().startsWith("00000000")]
+])("a default that seldom changes with a %s random number counts as generated", async (_, isChosen) => {
+  const real = [Math.random, crypto.getRandomValues, crypto.randomUUID]
   await olderTable().put([1], { item: "tea" })
   const newer = define(item.extend({ state: z.boolean().default(isChosen) }))
   await expect(db.in(newer).get(1)).rejects.toMatchObject({ reason: "invalid-value", field: "state" })
-  expect(Math.random).toBe(random)
+  expect([Math.random, crypto.getRandomValues, crypto.randomUUID]).toEqual(real)
 })

@@ -10,7 +10,7 @@ import {
   valuesAt
 } from "@reefkv/format/internal"
 import { isEqual, orElse } from "../schemas/compare.ts"
-import { changeIn, returnsNow, thoroughRuns } from "../schemas/generated.ts"
+import { changeIn, thoroughRuns, usesClockOrChance } from "../schemas/generated.ts"
 import type { Schema } from "../schemas/parts.ts"
 import { eachValue, isOnPath, type ValueSource, valueSourcesOf } from "../schemas/valueSources.ts"
 import { fieldsOf } from "./indexEntries.ts"
@@ -45,7 +45,7 @@ export const fieldDefaultsOf = async (
     if (make === undefined) all.push(source)
     const value = await make?.()
     if (make === undefined || value === undefined || value === null) continue
-    const isGenerated = (await changeIn(value, make, thoroughRuns)) !== undefined || returnsNow(make)
+    const isGenerated = (await changeIn(value, make, thoroughRuns)) !== undefined || usesClockOrChance(make)
     all.push({ ...source, value: orElse(() => copyOf(value), undefined), isGenerated })
     const field = pathOf(steps, steps.length)
     if (isGenerated && !steps.includes(eachValue) && isEqual(stepsOf(field), steps)) fields.add(field)

@@ -2,7 +2,7 @@
 import { copyOf, decodeValue, pathOf, type Row, unpackKey } from "@reefkv/format/internal"
 import { CollectionError } from "../common/errors.ts"
 import { isEqual } from "../schemas/compare.ts"
-import { andThen, changeIn, type Path, returnsNow, thoroughRuns } from "../schemas/generated.ts"
+import { andThen, changeIn, type Path, thoroughRuns, usesClockOrChance } from "../schemas/generated.ts"
 import { isUnchecked } from "../schemas/parts.ts"
 import { upgraded } from "../schemas/upgraded.ts"
 import { isOnPath, valueSourcesOf } from "../schemas/valueSources.ts"
@@ -71,12 +71,14 @@ export const generatedIn = (
     row.version !== definition.migrations.length && (triedRows < triedRowsMax || known.hasGenerated)
   if (changed.length === 0 && !triesMigrations) return undefined
   const unseen = steady.size < pathsMax ? changed.map(([path]) => path).filter((path) => !steady.has(path.join())) : []
-  const clock = unseen.find((path) =>
-    valueSourcesOf(definition.schema).some((source) => source.make && isOnPath(source, path) && returnsNow(source.make))
+  const changing = unseen.find((path) =>
+    valueSourcesOf(definition.schema).some(
+      (source) => source.make && isOnPath(source, path) && usesClockOrChance(source.make)
+    )
   )
   const isFirst = unseen.length > 0 || (triesMigrations && triedRows === 0)
   const runs = isFirst ? thoroughRuns : triesMigrations ? 2 : 1
-  return andThen(clock ?? changeIn(value, () => valueToStore(definition, row, key), runs), (found) => {
+  return andThen(changing ?? changeIn(value, () => valueToStore(definition, row, key), runs), (found) => {
     if (found !== undefined) {
       known.hasGenerated = true
       return found

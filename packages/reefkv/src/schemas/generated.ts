@@ -80,11 +80,36 @@ export const changeIn = (
         (next) => differenceOf(first, next) ?? changeIn(first, run, runs, done + 1)
       )
 
-/** `default(Date.now)` holds the real function, which `atAnotherTime` cannot replace. */
-export const returnsNow = (make: () => unknown): boolean => {
-  const { now } = Date
-  const [before, made, after] = [now(), make(), now()]
-  return typeof made === "number" && before <= made && made <= after
+/** A module's named imports keep the real functions, so `randomInt` of `node:crypto` cannot be watched. */
+const sourcesOfChance = (): ReadonlyArray<readonly [owner: object, name: string]> => [
+  [Math, "random"],
+  [crypto, "getRandomValues"],
+  [crypto, "randomUUID"]
+]
+
+/**
+ * Finds the defaults that further runs can miss: one that draws a random number but seldom changes its result, and
+ * `default(Date.now)`, which holds the real function that `atAnotherTime` cannot replace.
+ */
+export const usesClockOrChance = (make: () => unknown): boolean => {
+  let hasDrawn = false
+  const restores = sourcesOfChance().map(([owner, name]) => {
+    const own = Object.getOwnPropertyDescriptor(owner, name)
+    const draw: (...args: ReadonlyArray<unknown>) => unknown = Reflect.get(owner, name)
+    const value = (...args: ReadonlyArray<unknown>) => {
+      hasDrawn = true
+      return draw.apply(owner, [...args])
+    }
+    Reflect.defineProperty(owner, name, { value, configurable: true, writable: true })
+    return () => (own === undefined ? Reflect.deleteProperty(owner, name) : Reflect.defineProperty(owner, name, own))
+  })
+  try {
+    const { now } = Date
+    const [before, made, after] = [now(), make(), now()]
+    return hasDrawn || (typeof made === "number" && before <= made && made <= after)
+  } finally {
+    for (const restore of restores) restore()
+  }
 }
 
 /**
