@@ -204,7 +204,11 @@ export const makeDatabase = (
   const transactionOf = (txn: KvTransaction, access: TransactionAccess): DatabaseTransaction => {
     const { calls, write } = access
     const tx: DatabaseTransaction = {
-      in: <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>) => {
+      in: <K extends Key, I, O, F extends IndexFields>(
+        definition: Collection<K, I, O, F> | Queue<I, O>,
+        ...surplus: ReadonlyArray<unknown>
+      ) => {
+        checkSurplus("tx.in", 1, surplus)
         expiry()
         return (
           isQueue(definition)
@@ -217,8 +221,14 @@ export const makeDatabase = (
         if (options !== undefined) expiry()
         return calls.run(() => write(() => add(txn, key, amount, options)))
       },
-      expiresIn: (key) => readInView(access, (view) => expiresIn(view, key)),
-      total: (key) => readInView(access, (view) => total(() => view, view.getNow, key)),
+      expiresIn: (key, ...surplus: ReadonlyArray<unknown>) => {
+        checkSurplus("tx.expiresIn", 1, surplus)
+        return readInView(access, (view) => expiresIn(view, key))
+      },
+      total: (key, ...surplus: ReadonlyArray<unknown>) => {
+        checkSurplus("tx.total", 1, surplus)
+        return readInView(access, (view) => total(() => view, view.getNow, key))
+      },
       timestamp: txn.timestamp,
       get signal() {
         return txn.signal
@@ -249,12 +259,13 @@ export const makeDatabase = (
 
   const snapshotOf: Database["snapshot"] = (options) => {
     const snapshot = store.snapshot(options)
-    return {
+    const view: DatabaseSnapshot = {
       in: (collection) => makeTableReader({ shapes, reader: () => snapshot, getNow: snapshot.getNow }, collection),
       total: (key) => total(() => snapshot, snapshot.getNow, key),
       expiresIn: (key) => expiresIn(snapshot, key),
       timestamp: snapshot.timestamp
     }
+    return checkingSurplus(view, argumentCounts.snapshot)
   }
   const write = transactionIn({ ...store, transaction: isStandby === undefined ? store.transaction : writeAsStandby })
   const queues: Queues = new Queues(

@@ -31,5 +31,6 @@ export const argumentCounts = {
     send: 2,
     stopRepeating: 1
   },
-  queueWriter: { cancel: 1, send: 2 }
+  queueWriter: { cancel: 1, send: 2 },
+  snapshot: { expiresIn: 1, in: 1, total: 1 }
 }

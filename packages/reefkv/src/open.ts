@@ -3,7 +3,14 @@ import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
 import type { NetworkClientOptions } from "@reefkv/client"
 import type { Isolation } from "@reefkv/client/facade"
-import { checkOptions, checkSurplus, connectStore, localProcess, openStore } from "@reefkv/client/internal"
+import {
+  checkOptions,
+  checkSurplus,
+  connectStore,
+  localProcess,
+  openStore,
+  warnOfArgument
+} from "@reefkv/client/internal"
 import type { BackupOptions } from "./backup/BackupOptions.ts"
 import { clusterReader, withoutBackup } from "./backup/statusReaders.ts"
 import { checkHalfRestored } from "./checkHalfRestored.ts"
@@ -101,9 +108,12 @@ type OpenArguments = [directoryOrOptions?: string | OpenOptions, options?: Omit<
 
 const openOptionNames = ["backup", "cluster", "historyMs", "isolation", "onEvent", "timeoutMs"]
 
-const optionsOf = ([first, second]: OpenArguments): OpenOptions => {
-  // `directories.map(open)` passes an index.
+const optionsOf = (args: OpenArguments): OpenOptions => {
+  const [first, second] = args
   if (second === undefined || typeof second === "number") {
+    // `directories.map(open)` passes an index and the array.
+    if (second !== undefined && args.length === 2)
+      warnOfArgument("open", "a number in place of the options is not used")
     const options = typeof first === "string" ? { directory: first } : (first ?? {})
     checkOptions("open", options, ["directory", ...openOptionNames])
     return options

@@ -110,6 +110,7 @@ test("methods work as callbacks, without a warning", async () => {
   await Promise.all([users].map(db.indexed))
   await raw.transaction((txn) => new Map([["v", "m"]]).forEach(txn.put))
   await table.update([1], () => ada, { ttl: undefined })
+  await Promise.all([":memory:"].map(open).map(closed))
   await (await open()).close("SIGTERM", 15)
   expect(warnings.mock.calls).toEqual([])
 })
@@ -131,6 +132,10 @@ test.each([
     "argument 2 is not used",
     () => db.in(users, odd),
     () => db.total(["c"], odd),
+    () => db.transaction((tx) => void tx.in(users, odd)),
+    () => db.transaction((tx) => tx.total(["c"], odd)),
+    () => db.transaction((tx) => tx.expiresIn(["c"], odd)),
+    () => db.snapshot().expiresIn(["c"], odd),
     () => db.indexed(users, odd),
     () => table.getMany([], odd),
     () => table.deleteMany([], odd),
@@ -171,6 +176,7 @@ test.each([
     () => keyvStore(db, odd),
     () => connectWith({ tracing: odd })
   ),
+  ...rows("a number in place of the options", () => closed(open(":memory:", 60))),
   ...rows("apiVersion is not used", () => connectWith({ apiVersion: "v2" })),
   ...rows(
     "must be a boolean",
