@@ -109,6 +109,23 @@ test("a value that the row has lost since the read is refused", async () => {
   expect(await db.in(raw).get(1)).toEqual({ ...tea, plan: "free" })
 })
 
+test("a definition that is built anew for each call keeps what is passed on", async () => {
+  const tableIn = (scope) => scope.in(itemsOf(ofZod(z, z.object)))
+  const addOne = async (scope) => tableIn(scope).put([1], more(await tableIn(scope).get(1)))
+  await db.in(raw).put([1], tea)
+  await addOne(db)
+  await db.transaction(addOne)
+  expect(await db.in(raw).get(1)).toEqual({ ...tea, stock: 2 })
+})
+
+test("schemas beyond the bound of layouts keep what is passed on", async () => {
+  await db.in(raw).put([1], tea)
+  const others = Array.from({ length: 256 }, (_, n) => itemsOf(v.object({ [`f${n}`]: v.optional(v.null()) })))
+  await Promise.all(others.map((other) => db.in(other).get(1)))
+  await db.in(items).put([1], more(await db.in(items).get(1)))
+  expect(await db.in(raw).get(1)).toEqual(more(tea))
+})
+
 test("a row moves to another key, and a value that only resembles it is refused", async () => {
   await db.in(raw).put([1], tea)
   const row = await db.in(items).get(1)

@@ -5,12 +5,16 @@
 import type { Origin } from "../schemas/origins.ts"
 import type { Fields } from "../schemas/withDefaults.ts"
 
-export interface ReadRow extends Origin {
+/** It has no schema: a program can build one for each call, and the memory must not keep all of them alive. */
+export interface StoredRead {
   /** The stored key, as `mapKey` gives it. */
   readonly id: string
   /** The stored value in the same form. Its bytes would keep the whole page that they were read with alive. */
   readonly content: string
+  readonly version: number
 }
+
+export interface ReadRow extends StoredRead, Origin {}
 
 /** Each of the two generations ends at this size. */
 const generationBytesMax = 4 * 2 ** 20
@@ -28,15 +32,15 @@ const bitOf = (id: string): number => {
   return (hash ^ (hash >>> 15)) & (filterBits - 1)
 }
 
-const none: ReadonlyArray<ReadRow> = []
+const none: ReadonlyArray<StoredRead> = []
 
 export class ReadRows {
-  private young = new Map<string, ReadonlyArray<ReadRow>>()
-  private old = new Map<string, ReadonlyArray<ReadRow>>()
+  private young = new Map<string, ReadonlyArray<StoredRead>>()
+  private old = new Map<string, ReadonlyArray<StoredRead>>()
   private bytes = 0
   private forgotten: Uint8Array | undefined
 
-  add(row: ReadRow): void {
+  add(row: StoredRead): void {
     const before = this.versionsOf(row.id)
     const others = before.length === 0 ? none : before.filter(({ content }) => content !== row.content)
     const versions = others.length === 0 ? [row] : [row, ...others.slice(0, versionsMax - 1)]
@@ -55,7 +59,7 @@ export class ReadRows {
   }
 
   /** The last one that was read comes first. */
-  versionsOf(id: string): ReadonlyArray<ReadRow> {
+  versionsOf(id: string): ReadonlyArray<StoredRead> {
     return this.young.get(id) ?? this.old.get(id) ?? none
   }
 

@@ -19,8 +19,9 @@ import { closestOf, marksIn, mayBePassedOn, provenBaseOf, replacing } from "../s
 import { awaited, run, type Steps } from "../schemas/steps.ts"
 import { inDoubt, validatedNow, type Wait } from "../schemas/validated.ts"
 import { isFields, tried } from "../schemas/withDefaults.ts"
-import { memoryOf, RememberedRow } from "./handedOut.ts"
+import { lookalikesOf, RememberedRow, readRowsOf, storedReadOf } from "./handedOut.ts"
 import type { ReadAccess } from "./ReadAccess.ts"
+import type { ReadRow, ReadRows } from "./ReadRows.ts"
 import type { AnyCollection } from "./shapes.ts"
 
 /** Works like `validatedNow`, but also returns a promise if it must wait for the stored row. Without `access` the value is fresh. */
@@ -45,17 +46,22 @@ export const putValue = <A>(
 }
 
 /** Undefined if no read can have led to the value. */
-const readsFor = (access: ReadAccess, { name, schema }: AnyCollection, packed: Uint8Array, value: unknown) => {
-  const [ofDatabase, ofTransaction] = [memoryOf(access.shapes, schema), memoryOf(access, schema)]
+const readsFor = (access: ReadAccess, definition: AnyCollection, packed: Uint8Array, value: unknown) => {
+  const { migrations, name, schema } = definition
+  const [ofDatabase, ofTransaction] = [readRowsOf(access.shapes, definition), readRowsOf(access, definition)]
   const isStamped = hasStamps(value)
   if (ofDatabase === undefined && !isStamped) return undefined
   const key = join(rowsOf(name), packed)
   const id = mapKey(key)
-  const own = ofTransaction?.rows.versionsOf(id) ?? []
-  const earlier = ofDatabase?.rows.versionsOf(id) ?? []
-  const isForgotten = earlier.length === 0 && ofDatabase?.rows.mayHaveForgotten(id) === true
-  const ownAlike = isFields(value) ? ofTransaction?.lookalikes.find(value) : undefined
-  const alike = ownAlike ?? (isFields(value) ? ofDatabase?.lookalikes.find(value) : undefined)
+  // Only the layouts above the bound share their reads with definitions that have more migrations.
+  const readsIn = (rows: ReadRows | undefined): ReadonlyArray<ReadRow> =>
+    (rows?.versionsOf(id) ?? [])
+      .filter(({ version }) => version <= migrations.length)
+      .map((read) => new RememberedRow(definition, read))
+  const [own, earlier] = [readsIn(ofTransaction), readsIn(ofDatabase)]
+  const isForgotten = earlier.length === 0 && ofDatabase?.mayHaveForgotten(id) === true
+  const ownAlike = isFields(value) ? lookalikesOf(access, schema)?.find(value) : undefined
+  const alike = ownAlike ?? (isFields(value) ? lookalikesOf(access.shapes, schema)?.find(value) : undefined)
   if (!isStamped && !isForgotten && own.length + earlier.length === 0 && alike === undefined) return undefined
   return { access, alike, earlier, isForgotten, isStamped, key, own, ownAlike }
 }
@@ -161,5 +167,5 @@ const readInBatch = (access: ReadAccess, key: Uint8Array): Promise<Uint8Array | 
 function* storedRow({ access, key }: Reads, definition: AnyCollection): Steps<Array<RememberedRow>> {
   const now = access.getNow(key)
   const bytes = now === undefined ? yield* awaited(readInBatch(access, key)) : now.value
-  return bytes === undefined ? [] : [new RememberedRow(definition, decodeRow(bytes), key)]
+  return bytes === undefined ? [] : [new RememberedRow(definition, storedReadOf(decodeRow(bytes), key))]
 }
