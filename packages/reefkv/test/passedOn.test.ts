@@ -126,6 +126,20 @@ test("schemas beyond the bound of layouts keep what is passed on", async () => {
   expect(await db.in(raw).get(1)).toEqual(more(tea))
 })
 
+test("a schema that refuses its own output says so", async () => {
+  const password = z
+    .string()
+    .max(8)
+    .transform((text) => `hash of ${text}`)
+  const table = db.in(itemsOf(z.object({ password, stock: z.number() })))
+  await table.put([1], { password: "secret", stock: 0 })
+  const refusal = { reason: "invalid-value", field: "password", message: expect.stringContaining("its own output") }
+  await expect(table.update([1], more)).rejects.toMatchObject(refusal)
+  await expect(table.put([1], more(await table.get(1)))).rejects.toMatchObject(refusal)
+  const error = await table.update([1], (row) => ({ ...row, password: "far too long" })).catch((reason) => reason)
+  expect([error.reason, error.message.includes("its own output")]).toEqual(["invalid-value", false])
+})
+
 test("a row moves to another key, and a value that only resembles it is refused", async () => {
   await db.in(raw).put([1], tea)
   const row = await db.in(items).get(1)

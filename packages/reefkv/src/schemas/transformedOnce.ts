@@ -9,7 +9,7 @@
 
 import { copyOf, shownPath } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
-import { orElse } from "./compare.ts"
+import { isEqual, orElse } from "./compare.ts"
 import { watchClock } from "./generated.ts"
 import { Merge, partOf, unknown } from "./Merge.ts"
 import { mayTransform, type Schema } from "./parts.ts"
@@ -40,7 +40,12 @@ export function* transformedOnce(
   // A transform may change its input in place.
   const given = mayTransform(schema) ? orElse(() => copyOf(returned), returned) : returned
   const stopWatch = watchClock()
-  const output = yield* awaited(validatedNow(schema, returned, details, (value) => value))
+  let output: unknown
+  try {
+    output = yield* awaited(validatedNow(schema, returned, details, (value) => value))
+  } catch (error) {
+    throw mayTransform(schema) ? withUnchangedPart(error, stored, given, details) : error
+  }
   const plain = { value: output, kept: undefined }
   if (!mayTransform(schema)) return plain
   const isRenewed = renewsTimes ? stopWatch() : () => false
@@ -67,6 +72,26 @@ export function* transformedOnce(
   if (unclear === undefined) return { value, kept }
   const problem = `the schema would compute ${shownPath(unclear) || "the value"} from parts that it has transformed before. Return its input for these parts too`
   throw new CollectionError("invalid-value", problem, details)
+}
+
+/** The schema may refuse its own output, such as a hash that is longer than any password. Other errors are returned as they are. */
+const withUnchangedPart = (
+  error: unknown,
+  stored: unknown,
+  given: unknown,
+  details: CollectionErrorDetails
+): unknown => {
+  if (!(error instanceof CollectionError)) return error
+  const { issues, message, reason } = error
+  const unchanged = issues.map(pathOf).find((path) => {
+    const part = path.reduce(partOf, stored)
+    return path.length > 0 && part !== undefined && orElse(() => isEqual(part, path.reduce(partOf, given)), false)
+  })
+  if (unchanged === undefined) return error
+  const { length: start } = new CollectionError(reason, "", details).message
+  const field = shownPath(unchanged)
+  const way = `${field} is as it was stored, but the schema checks it as input. If a transform has made it, give its input again, or let the schema accept its own output`
+  return new CollectionError(reason, `${message.slice(start).trimStart()}. ${way}`, { ...details, field, issues })
 }
 
 /** Where a transform has changed the type, the stored value is no input. These parts are taken from `given`. */
