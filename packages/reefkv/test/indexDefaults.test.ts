@@ -1,6 +1,6 @@
 /** A search agrees with a list, and a row reads the same each time, whichever version of a schema has written the row. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { gapsOf, rowsOf, tuplesWith } from "@reefkv/format/internal"
+import { allIndexesOf, gapsOf, join, packKey, rowsOf, tuplesWith } from "@reefkv/format/internal"
 import { type } from "arktype"
 import { Effect, Schema } from "effect"
 import * as v from "valibot"
@@ -147,6 +147,30 @@ test.each(libraries)("a default in a unique index binds the older version: %s", 
   await older.put([1], { item: "tea" })
   for (const table of [older, db.in(newer)])
     await expect(table.put([2], { item: "tea" })).rejects.toMatchObject({ reason: "taken" })
+})
+
+test("an older version that indexes a unique field cannot leave it to the newer default", async () => {
+  const unique = ["state"]
+  const older = world.process().in(define(item.extend({ state: z.string().optional() }), { unique }))
+  await db.indexed(define(item.extend({ state }), { unique }))
+  await expect(older.put([1], { item: "tea" })).rejects.toMatchObject({ reason: "invalid-value", field: "state" })
+  expect(await older.count()).toBe(0)
+})
+
+test("a check reports a row whose default is not in a unique index, also if the row is listed as a gap", async () => {
+  const newer = define(item.extend({ state }), { unique: ["state"] })
+  const packed = packKey([1])
+  const key = join(rowsOf("orders"), packed)
+  await olderTable().put([1], { item: "tea" })
+  const withoutState = await world.store.snapshot().get(key)
+  await db.indexed(newer)
+  await world.store.transaction(async (txn) => {
+    for (const [entry] of await txn.scan(tuplesWith(allIndexesOf("orders"))).toArray()) txn.delete(entry)
+    txn.put(key, withoutState)
+    txn.put(join(gapsOf("orders", "state"), packed), packed)
+  })
+  expect((await db.checkIndexes(newer, { repair: true })).examples).toMatchObject([{ type: "missing", key: [1] }])
+  await expect(db.in(newer).put([2], { item: "pot" })).rejects.toMatchObject({ reason: "taken" })
 })
 
 test.each([true, false])(

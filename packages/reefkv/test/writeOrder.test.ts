@@ -68,6 +68,13 @@ test("writes of one key may take longer than the timeout together, but wait only
   expect(await thrice(0)).toEqual(["unavailable", "deadline", "deadline"])
 })
 
+test("a clear waits for earlier writes of its range, and later ones wait for it", async () => {
+  const table = db.in(checkedBy((ms) => world.clock.pause(ms)))
+  await table.put([3], 0)
+  await Promise.all([table.put([1], 50), table.put([9], 50), table.clear({ from: [0], to: [5] }), table.put([3], 1)])
+  expect(await table.getMany([[1], [3], [9]])).toEqual([undefined, 1, 50])
+})
+
 test("the adapters keep the order of their calls", async () => {
   const keyv = keyvStore(db)
   keyv.namespace = "n"
