@@ -81,6 +81,24 @@ test("newer rows get the form that the target stores, or are refused", async () 
   expect(await db.in(other).get(1)).toEqual({ email: "a" })
 })
 
+test("rows of another collection keep the defaults that a read of the source adds", async () => {
+  const withPlan = (plan, name) => itemsOf({ value: value.extend({ plan }), index: ["plan"] }, name)
+  const [source, archive] = [withPlan(z.string().default("free"), "items"), withPlan(z.string(), "archive")]
+  await db.in(raw).put([1], { sku: "a", price: 500, note: "unknown" })
+  await db.in(archive).copyFrom(db.in(source))
+  expect(await db.in(archive).by("plan", "free").toArray()).toEqual([
+    [[1], { sku: "a", price: 500, note: "unknown", plan: "free" }]
+  ])
+})
+
+test("a copy is refused if a value that is unique only in the newer form is taken", async () => {
+  const newer = itemsOf({ migrations: [{ up, down }], unique: ["email"] })
+  await db.in(raw).put([1], { mail: "a" })
+  await before.in(raw).put([2], { mail: "a" })
+  await expect(db.in(newer).copyFrom(before.in(raw))).rejects.toMatchObject({ reason: "taken" })
+  expect(await db.in(raw).count()).toBe(1)
+})
+
 test("an error says how many rows were copied", async () => {
   await before.in(raw).putMany(rows)
   await db.in(items).put([99], { sku: "s49", price: 1 })

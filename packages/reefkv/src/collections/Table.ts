@@ -219,8 +219,9 @@ export interface Table<
   clear(range?: KeyRange<Key>): Promise<number>
   /**
    * Copies the rows of a table of any database or snapshot as they are stored, with their expiry times, and returns the
-   * number of copied rows. Migrations and indexes apply, but the schema does not check or transform the rows. Outside a
-   * transaction it copies page by page, so an error can leave a part of the rows copied.
+   * number of copied rows. Migrations and indexes apply, but the schema does not check or transform the rows. Rows of
+   * another collection keep the defaults that a read of the source gives them. Outside a transaction it copies page by
+   * page, so an error can leave a part of the rows copied.
    */
   copyFrom(source: Pick<TableReader<Key, unknown, never>, "getMany">, options?: CopyOptions<Key>): Promise<number>
 }

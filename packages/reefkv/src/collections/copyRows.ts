@@ -8,10 +8,12 @@ import { onOwnExpiry } from "../common/expiries.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { hasExpired, readPage, rowIn } from "../common/storedRows.ts"
 import { olderForm } from "../schemas/olderForm.ts"
+import { isUnchecked } from "../schemas/parts.ts"
 import { migrated, newerVersion, oldestVersionOf } from "../schemas/upgraded.ts"
 import { encoded } from "../schemas/validated.ts"
 import { PackedRows } from "./PackedRows.ts"
 import { type CopySource, copySource } from "./ReadAccess.ts"
+import { readValue } from "./readValue.ts"
 import { packedKey, rangeOf } from "./rowKeys.ts"
 import type { AnyCollection, Shape } from "./shapes.ts"
 import type { CopyOptions } from "./Table.ts"
@@ -148,7 +150,8 @@ const chosenOf = async (
       const stored = join(prefix, one.packed)
       if ((await rowIn(stored, found[i], txn)) !== undefined) continue
       if (one.row.expiresMs <= msOf(await txn.timestamp())) continue
-      copies.set(mapKey(one.packed), { ...one, row: await inVersion(shape.version, from, definition, one) })
+      const read = from.name === definition.name ? one : await asRead(from, one)
+      copies.set(mapKey(one.packed), { ...one, row: await inVersion(shape.version, from, definition, read) })
     }
     if (copies.size > heldRowsMax)
       throw errorIn(
@@ -186,6 +189,15 @@ const writeCopies = async (
     if (Number.isFinite(row.expiresMs)) onOwnExpiry(store, join(prefix, packed), row.expiresMs)
     await writeRow(store, shape.target, packed, previous, row)
   })
+}
+
+/** Another collection need not have the defaults of the source, so its copy gets those that a read of the source adds. */
+const asRead = async (from: AnyCollection, one: Copied): Promise<Copied> => {
+  if (isUnchecked(from.schema)) return one
+  const { key, packed, row } = one
+  const value = await readValue(from, row, join(rowsOf(from.name), packed))
+  const bytes = encoded(value, { collection: from.name, key }, from.limits)
+  return { ...one, row: { ...row, version: from.migrations.length, encoded: bytes } }
 }
 
 /** The row in the form that `to` has after `version` migrations. */
