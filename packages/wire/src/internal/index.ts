@@ -7,6 +7,7 @@ export { isUnknownStore, saysNotLeader, saysWrongCluster } from "../errors/pdTex
 export { codeOfText, isDeadlineExceeded, namesV1Ttl } from "../errors/storeTexts.ts"
 export { FORWARDED_HOST_HEADER } from "../forwarding.ts"
 export { firstNotBelow } from "../keys/firstNotBelow.ts"
+export { newBytes, slabCopy, slabJoin, slabMemcomparable, slabVersioned } from "../keys/slab.ts"
 export { RESOLVER_SOURCE } from "../resolverSource.ts"
 export { parseDuration, unitMs } from "../text/duration.ts"
 export { looksSecret, passwordInUrl, shownPath } from "../text/secrets.ts"

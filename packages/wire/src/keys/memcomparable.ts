@@ -25,8 +25,12 @@ export function memcomparableLength(length: number): number {
 
 /** The memcomparable form of `key`, followed by `suffixBytes` zero bytes for a suffix. */
 export function encodeMemcomparable(key: Uint8Array, suffixBytes = 0): Uint8Array {
+  return putMemcomparable(new Uint8Array(memcomparableLength(key.length) + suffixBytes), key)
+}
+
+/** Writes that form to the start of `out`, which must have zeros there. Returns `out`. */
+export function putMemcomparable(out: Uint8Array, key: Uint8Array): Uint8Array {
   const length = key.length
-  const out = new Uint8Array(memcomparableLength(length) + suffixBytes)
   let at = 0
   let from = 0
   for (; from + GROUP_BYTES <= length; from += GROUP_BYTES) {

@@ -59,7 +59,7 @@ export function timestampOf(versioned: Uint8Array): bigint {
   return TIMESTAMP_MAX - getUint64(versioned, timestampAt(versioned))
 }
 
-function putTimestamp(out: Uint8Array, at: number, ts: bigint): void {
+export function putTimestamp(out: Uint8Array, at: number, ts: bigint): void {
   if (ts < 0n || ts > TIMESTAMP_MAX) throw new WireError("out-of-range", `${ts} is no timestamp`, -1, "versioned key")
   putUint64(out, at, TIMESTAMP_MAX - ts)
 }
