@@ -1,10 +1,12 @@
 /** Work that must not grow with the size of a transaction, counted in requests and entries. */
 import { describe, expect, spyOn, test } from "bun:test"
+import { errorpb } from "@reefkv/wire"
 import { Effect, Exit, Scope, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { clientsOfPart, type StorePart } from "../../embedded/src/inProcess/StorePart.ts"
 import { toText } from "../../network-client/src/contract/Bytes.ts"
 import type { BatchedRequest, Lane } from "../../network-client/src/store/BatchLane.ts"
+import { onePhaseBytesMax, onePhaseKeysMax } from "../../network-client/src/txn/largeOnePhase.ts"
 import { WriteBuffer } from "../../network-client/src/txn/WriteBuffer.ts"
 import { advancing } from "../../network-client/test/clock.ts"
 import { ResolvedTimestamps } from "../../storage/src/command/ResolvedTimestamps.ts"
@@ -301,6 +303,96 @@ describe("an error agrees with the data", () => {
         expect(yield* raw.get(keyOf(0))).toBeDefined()
         expect(reason).toBe("undetermined")
         expect(message).toEndWith("other entries of the call may have been written")
+      })
+    ))
+})
+
+describe("a large transaction within one region", () => {
+  /** The client must know the region. */
+  const warm = (client: Client) => Effect.as(client.txn.snapshot().get("a"), client)
+  const values = ({ txn }: Client) =>
+    Effect.map(Stream.runCollect(txn.snapshot().scan()), (entries) => entries.map(([, value]) => toText(value)))
+  const limitedPuts = (client: Client, renew: (old: bigint) => Effect.Effect<bigint, unknown>) =>
+    client.txn.transaction(
+      Effect.fnUntraced(function* (txn) {
+        const timestamp = yield* txn.timestamp
+        txn.limitCommit({ timestamp, renew: renew(timestamp) })
+        for (const key of keys(600)) txn.put(key, "v")
+      }),
+      { attempts: 1 }
+    )
+
+  test.each([
+    [600, 10, true],
+    [onePhaseKeysMax, 10, true],
+    [onePhaseKeysMax + 1, 10, false],
+    [600, Math.ceil(onePhaseBytesMax / 600), false]
+  ])("%d keys of %d bytes commit with one request: %p", (count, bytes, isOnePhase) =>
+    run(
+      Effect.fnUntraced(function* (newClient) {
+        const client = yield* warm(yield* newClient())
+        yield* putAll(client, count, "v".repeat(bytes))
+        expect([client.count("prewrite") === 1, client.count("commit") === 0]).toEqual([isOnePhase, isOnePhase])
+        expect(yield* values(client)).toEqual(Array(count).fill("v".repeat(bytes)))
+      })
+    )
+  )
+
+  test("renews a limit that has passed, and needs no second phase then", () =>
+    run(
+      Effect.fnUntraced(function* (newClient) {
+        const client = yield* warm(yield* newClient())
+        yield* limitedPuts(client, (old) => Effect.succeed(old + 2n ** 40n))
+        expect([client.count("prewrite"), client.count("commit"), (yield* values(client)).length]).toEqual([1, 0, 600])
+      })
+    ))
+
+  test("does not commit after a limit that cannot be renewed", () =>
+    run(
+      Effect.fnUntraced(function* (newClient) {
+        const client = yield* warm(yield* newClient())
+        expect((yield* Effect.flip(limitedPuts(client, Effect.succeed))).reason).toBe("conflict")
+        expect(yield* values(client)).toEqual([])
+      })
+    ))
+
+  test("is hidden from a snapshot that began before its commit", () =>
+    run(
+      Effect.fnUntraced(function* (newClient) {
+        const [client, other] = [yield* warm(yield* newClient()), yield* newClient()]
+        const before = other.txn.snapshot()
+        yield* client.txn.transaction(
+          Effect.fnUntraced(function* (txn) {
+            yield* txn.timestamp
+            yield* Effect.repeat(other.txn.snapshot().timestamp, { times: 3 })
+            yield* before.timestamp
+            for (const key of keys(600)) txn.put(key, "v")
+          })
+        )
+        expect(yield* before.get(keyOf(0))).toBeUndefined()
+      })
+    ))
+
+  test("is undetermined without an answer, because it may commit later", () =>
+    run(
+      Effect.fnUntraced(function* (newClient) {
+        const client = yield* warm(yield* newClient(({ case: name }) => name !== "prewrite"))
+        expect((yield* Effect.flip(putAll(client, 600, "v"))).reason).toBe("undetermined")
+      })
+    ))
+
+  test("takes two phases if the store refuses an entry of its size", () =>
+    run(
+      Effect.fnUntraced(function* (newClient) {
+        const client = yield* warm(yield* newClient())
+        const { run: runCommand } = Runner.prototype
+        using _ = spyOn(Runner.prototype, "run").mockImplementation(function (this: Runner, ...args) {
+          const [command, request, , answer] = args
+          if (request.mutations?.length !== 600) return runCommand.apply(this, args)
+          answer(command.regionError(errorpb.Error.create({ raftEntryTooLarge: { regionId: 1, entrySize: 1n } })))
+        })
+        yield* putAll(client, 600, "v")
+        expect([client.count("prewrite"), (yield* values(client)).length]).toEqual([3, 600])
       })
     ))
 })

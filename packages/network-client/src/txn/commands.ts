@@ -172,7 +172,7 @@ export interface Prewriting extends Writing {
   readonly minCommitTs: bigint
   /** If the stores would have to commit it later, they leave the commit to the client. 0n: no limit. */
   readonly maxCommitTs: bigint
-  /** The keys fit into the lock of the primary key, so that the transaction can commit without a second phase. */
+  /** It can commit without a second phase: its keys fit into the lock of the primary key, or see largeOnePhase.ts. */
   readonly isSmall: boolean
   /** False unless the stores are known to be ReefKV's: TiKV lets a client that does not know async commit roll one back. */
   readonly allowsAsyncCommit: boolean

@@ -10,6 +10,7 @@
  * A small transaction can end with the prewrite. If all its keys are in one request, the store commits them at once ("one
  * phase"). If not, it has committed as soon as every key has its lock ("async commit"). In both cases the stores calculate the
  * commit timestamp, and any of them may decline by an answer without one. Then the transaction goes on in two phases.
+ * A larger transaction within one region also tries one phase (largeOnePhase.ts).
  *
  * A serializable transaction repeats its reads at the commit timestamp, before it commits the primary key (checkReads.ts).
  */
@@ -25,6 +26,7 @@ import type { ClearLocks } from "./clearLocks.ts"
 import { commitCommand, heartBeatCommand, type Prewriting, prewriteCommand, rollbackCommand } from "./commands.ts"
 import { type Begun, isSmall, makeCheckedPrewriting, makePrewriting, PrewriteRound } from "./commitAtOnce.ts"
 import { checkLimits, staleView, timeIsOver } from "./commitConditions.ts"
+import { fitsOnePhase, prewriteInOnePhase } from "./largeOnePhase.ts"
 import type { Mutation } from "./Mutation.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
 import { checkRecordsKept, settleSmall, undetermined } from "./settleCommit.ts"
@@ -199,8 +201,8 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
     return answer instanceof KvError ? Effect.fail(answer) : prewrite(open, txn, progress, answer)
   }
 
-  const commit: Commit = Effect.fnUntraced(function* (open, begun) {
-    const mutations = begun?.txn.mutations ?? open.writes.mutations()
+  const commit: Commit = Effect.fnUntraced(function* (open, sent) {
+    const mutations = sent?.txn.mutations ?? open.writes.mutations()
     const [first] = mutations
     if (first === undefined) return undefined
     if (mutations.every(({ op }) => op === "lock")) {
@@ -214,7 +216,7 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
         Effect.sync(() => open.unlock())
       )
     }
-    if (begun === undefined && runner.nowMs() >= open.deadlineMs) {
+    if (sent === undefined && runner.nowMs() >= open.deadlineMs) {
       // A prewrite would get no time for its answer, and the caller could not tell whether it has committed.
       open.unlock()
       return yield* timeIsOver()
@@ -232,7 +234,12 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
         mutations.length,
         mutations.reduce((sum, one) => sum + sizeOf(one), 0)
       )
-    const txn = begun?.txn ?? (yield* Effect.onError(prepared(open, mutations), () => Effect.sync(() => open.unlock())))
+    const unlock = () => Effect.sync(() => open.unlock())
+    const planned = sent?.txn ?? (yield* Effect.onError(prepared(open, mutations), unlock))
+    const begun =
+      sent ??
+      (fitsOnePhase(open, planned) ? yield* Effect.onError(prewriteInOnePhase(open, planned), unlock) : undefined)
+    const txn = begun?.txn ?? planned
     const { isSmall: small, startTs } = txn
     // The prewrite of many keys can take longer than their locks last.
     if (!small) open.startHeartBeats(startTs, txn.primary)

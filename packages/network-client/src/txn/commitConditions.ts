@@ -13,19 +13,24 @@ export const timeIsOver = (): KvError =>
   })
 
 /** Renews the limits that lie before `ts`. Nothing was written yet, so a failed renewal is no more than a reason to run again. */
-export const checkLimits = Effect.fnUntraced(function* (
+export const checkLimits = (open: OpenTransaction, ts: bigint): Effect.Effect<KvError | undefined> =>
+  Effect.map(renewedLimit(open, ts), (limit) => (typeof limit === "bigint" ? undefined : limit))
+
+/** The same, but without a conflict it returns the lowest limit, or 0n if there is none. */
+export const renewedLimit = Effect.fnUntraced(function* (
   { commitLimits, deadlineMs, parts }: OpenTransaction,
   ts: bigint
-): Effect.fn.Return<KvError | undefined> {
+): Effect.fn.Return<KvError | bigint> {
+  let least = 0n
   for (const { renew, timestamp } of commitLimits) {
-    if (timestamp >= ts) continue
     // The renewal can be a function of the program, which may never end.
-    const inTime = parts.until(deadlineMs, renew, () => Effect.fail(timeIsOver()))
-    const limit = yield* Effect.catch(inTime, Effect.succeed)
+    const inTime = () => parts.until(deadlineMs, renew, () => Effect.fail(timeIsOver()))
+    const limit = timestamp >= ts ? timestamp : yield* Effect.catch(inTime(), Effect.succeed)
     if (typeof limit !== "bigint") return limit
     if (limit < ts) return conflictAt(undefined, "relies on something that has changed before the commit")
+    if (least === 0n || limit < least) least = limit
   }
-  return undefined
+  return least
 })
 
 /**
