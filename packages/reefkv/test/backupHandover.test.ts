@@ -202,3 +202,17 @@ test(
     expect(namesIn(archive, "handover/")).toEqual([])
   })
 )
+
+test(
+  "a container starts and writes after a writer that cannot hand over was killed before its first base",
+  inWorld(function* ({ archive, store }) {
+    const slow = gated(viewOf(archive), (name) => name.startsWith("base/"))
+    const killed = yield* startWriter(store, slow)
+    yield* until("the base", () => slow.waiting.length > 0)
+    yield* killed.close
+    const next = yield* start(archive)
+    yield* Effect.andThen(next.write({ a: "1" }), next.stop)
+    expect(next.warnings).toEqual([expect.stringContaining("has not completed its first base")])
+    expect(yield* (yield* start(archive)).all).toEqual({ a: "1" })
+  })
+)

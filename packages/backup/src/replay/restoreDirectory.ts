@@ -63,7 +63,7 @@ export const restoreDirectoryIfEmpty = Effect.fnUntraced(
     if (yield* hasDatabase(directory)) return undefined
     if (!hasStage(directory)) {
       const source = yield* Effect.result(
-        Effect.flatMap(findLogUnlessEmpty(archive), (log) =>
+        Effect.flatMap(findLogUnlessEmpty(archive, options), (log) =>
           log ? newSource(archive, log, undefined) : Effect.undefined
         )
       )

@@ -1,10 +1,12 @@
 /** Fills a new cluster, or a store in memory, from the archive that it is going to write to. */
 import { type Archive, tellingSilence } from "@reefkv/archive/internal"
 import type { KvError } from "@reefkv/client"
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
 import { firstKeyOf } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { beforePlanMs, findAbandonedAtMs } from "../log/firstBase.ts"
+import { timeText } from "../log/Timeline.ts"
 import { hasMarks } from "../writer/marks.ts"
 import { findLog, isManualBackup, newSource, type ReplayOptions, requireLog, resumedSource } from "./chooseSource.ts"
 import type { Restored } from "./Restored.ts"
@@ -15,21 +17,36 @@ import { toBackupError } from "./Source.ts"
 
 export type IfEmptyOptions = Pick<ReplayOptions, "jobs" | "onProgress">
 
-/** Returns undefined only if the archive has answered that it is empty. Every doubt is an error, never an empty database. */
-export const findLogUnlessEmpty = Effect.fnUntraced(function* (archive: Archive) {
-  const log = yield* findLog(archive)
-  if (log === undefined && (yield* isManualBackup(archive))) {
-    return yield* new BackupError({
-      message: `${archive.name} holds a manual backup. Restore it with \`reefkv ctl restore\`, and choose another place for the continuous backup`
-    })
-  }
-  if (log !== undefined && log.damage === undefined && log.timeline.bases.length === 0) {
+const firstBasePollMs = 1_000
+
+/**
+ * Returns undefined only if the archive has answered that it is empty, or if it was abandoned before its first base (log/firstBase.ts).
+ * Every doubt is an error, never an empty database.
+ */
+export const findLogUnlessEmpty = Effect.fnUntraced(function* (archive: Archive, { onProgress }: IfEmptyOptions) {
+  for (let waitedMs = 0; ; waitedMs += firstBasePollMs) {
+    const log = yield* findLog(archive)
+    if (log === undefined && (yield* isManualBackup(archive))) {
+      return yield* new BackupError({
+        message: `${archive.name} holds a manual backup. Restore it with \`reefkv ctl restore\`, and choose another place for the continuous backup`
+      })
+    }
+    if (log === undefined || log.damage !== undefined || log.timeline.bases.length > 0) return log
     if (log.timeline.last.holder?.isEmpty === true) return undefined
-    return yield* new BackupError({
-      message: `${archive.name} cannot be restored, because the database that wrote to it has not completed its first base. To start with an empty database, delete the archive or choose another one`
-    })
+    const abandonedAtMs = yield* findAbandonedAtMs(archive, log.timeline)
+    const cause = "the database that wrote to it has not completed its first base"
+    if ((yield* Clock.currentTimeMillis) >= abandonedAtMs) {
+      onProgress?.(waiting(`nothing can be restored, because ${cause}. This database starts empty`))
+      return undefined
+    }
+    if (waitedMs > beforePlanMs) {
+      return yield* new BackupError({
+        message: `${archive.name} cannot be restored, because ${cause}. Let that database complete it. If it writes nothing more, a start after ${timeText(abandonedAtMs)} begins with an empty database`
+      })
+    }
+    onProgress?.(waiting(cause))
+    yield* Effect.sleep(firstBasePollMs)
   }
-  return log
 })
 
 /** A target that has ever written to an archive is not new, because its user may have deleted all keys on purpose. */
@@ -59,7 +76,7 @@ export const restoreIfEmpty = Effect.fnUntraced(
       })
     }
     if (!(yield* isNew(endpoint))) return undefined
-    const reading = yield* Effect.result(findLogUnlessEmpty(archive))
+    const reading = yield* Effect.result(findLogUnlessEmpty(archive, given))
     // Another process of a shared directory may have found the archive empty, and begun to write it.
     if (!(yield* isNew(endpoint))) return undefined
     const log = yield* Effect.fromResult(reading)

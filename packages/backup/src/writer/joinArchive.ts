@@ -1,10 +1,11 @@
 /** The start of a run: it decides whether this database may continue the archive, and from where. marks.ts explains the rule. */
 import { checkConditions } from "@reefkv/archive/internal"
-import { Effect, Random, Result } from "effect"
+import { Clock, Effect, Random, Result } from "effect"
 import { manifestName } from "../base/Manifest.ts"
 import { BackupError } from "../common/BackupError.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"
 import { findTimeline, isDamage } from "../log/findTimeline.ts"
+import { findAbandonedAtMs } from "../log/firstBase.ts"
 import type { LogHead } from "../log/LogObject.ts"
 import { findLastNumber, readLogObject } from "../log/readLog.ts"
 import { basesPrefix, readTimeline, type Timeline } from "../log/Timeline.ts"
@@ -98,6 +99,20 @@ const readEnd = Effect.fnUntraced(function* ({
   return { number, head: object, timeline: found?.timeline, damage: read.failure.message }
 })
 
+/** The log has no complete base, and is another database's. The result is undefined if that database may still complete it. */
+const replaceAbandoned = Effect.fnUntraced(function* (
+  parts: WriterParts,
+  timeline: Timeline
+): Effect.fn.Return<Joined | undefined, WriterError> {
+  const { archive } = parts
+  if ((yield* Clock.currentTimeMillis) < (yield* findAbandonedAtMs(archive, timeline))) return undefined
+  const log = new LogAppender(parts, yield* randomId, timeline, timeline.last.to)
+  // The remains may be the only copy of the other database's rows, so retention spares them.
+  log.onDamage([])
+  const loss = `the database that wrote to ${archive.name} before has not completed its first base, so its data cannot be restored. A new backup begins`
+  return { log, gap: "a base was interrupted", loss, isRestored: false }
+})
+
 const continueLog = Effect.fnUntraced(function* (
   parts: WriterParts,
   marks: Marks,
@@ -119,6 +134,11 @@ const continueLog = Effect.fnUntraced(function* (
       claimed > number &&
       positions.some(({ log, untilTs }) => log === last.log && untilTs >= last.to)
   if (takeover?.type === "refuse") return yield* refuse(takeover.message)
+  const isForeignStart = timeline?.bases.length === 0 && damage === undefined && !hasClaim && !isCut
+  if (isForeignStart && (takeover === undefined || last.holder?.isEmpty !== true)) {
+    const replaced = yield* replaceAbandoned(parts, timeline)
+    if (replaced !== undefined) return replaced
+  }
   if (!hasClaim && !isCut && takeover === undefined) {
     if (claimed > number) yield* failIfOvertaken(parts, last)
     if (damage !== undefined) return yield* refuse(`${damage}. Put that object back, or name another archive`)
