@@ -1,5 +1,6 @@
 /** What a continuous backup does to need few requests and few bytes. */
 import { expect, test } from "bun:test"
+import { ArchiveError } from "@reefkv/archive/internal"
 import { logName, readTimeline, restoreAt, runWriter, verifyArchive } from "@reefkv/backup/internal"
 import { findBackupProblem, parseBackupReport } from "@reefkv/wire/internal/backupReport"
 import { Effect } from "effect"
@@ -67,6 +68,30 @@ test.each([true, false])("a frozen writer stops although its next number was mer
     expect(other.status().state).toBe("following")
     expect((yield* verifyArchive(archive)).problems).toEqual([])
     expect(yield* (yield* restoredAt(archive)).all).toEqual({ a: "1", i: "11" })
+  })()
+)
+
+test.each(["create", "delete"])("credentials that expire at a merge's %s only delay the merge", (step) =>
+  inWorld(function* ({ archive, store }) {
+    let isExpired: boolean | undefined
+    const signed = (request, expiresNow = false) =>
+      Effect.suspend(() => {
+        if (expiresNow) isExpired ??= true
+        return isExpired ? Effect.fail(new ArchiveError({ reason: "denied", message: "ExpiredToken" })) : request
+      })
+    const expiring = {
+      ...archive,
+      read: (name) => signed(archive.read(name)),
+      create: (name, content) => signed(archive.create(name, content), step === "create" && name.startsWith("merged/")),
+      delete: (name) => signed(archive.delete(name), step === "delete" && name === logName(4))
+    }
+    const writer = yield* runWriter(store.endpoint, expiring, merging)
+    yield* Effect.andThen(writer.flush, writeEach(store, 12, 1_000))
+    expect(writer.status().problem).toContain("ExpiredToken")
+    isExpired = false
+    yield* Effect.andThen(Effect.sleep(60_000), writeEach(store, 12, 1_000))
+    expect(namesIn(archive, "merged/")[0]).toStartWith("merged/000000000005")
+    expect([4, 5, 6, 7].filter((number) => archive.objects.has(logName(number)))).toEqual([])
   })()
 )
 

@@ -5,7 +5,7 @@
 import { Effect, Option, Stream } from "effect"
 import { listMerged, mergedObjectsMax } from "../log/mergedObjects.ts"
 import type { LogAppender, WriterParts } from "./LogAppender.ts"
-import { type MergeMemory, mergeBlock } from "./mergeBlock.ts"
+import { checkCredentials, type MergeMemory, mergeBlock } from "./mergeBlock.ts"
 import { isFinal } from "./WriterError.ts"
 
 /** The newest objects stay single, because followers and the search for the last object look there. */
@@ -41,7 +41,11 @@ export const keepMerging = Effect.fnUntraced(function* ({ archive, state }: Writ
     const attempt = Effect.catchIf(
       mergeBlock(archive, log, block, memory),
       (error) => error._tag === "ArchiveError" && error.reason === "denied",
-      ({ message }) => Effect.as(Effect.logWarning(`the backup cannot merge its log: ${message}`), 0)
+      ({ message }) =>
+        Effect.andThen(
+          checkCredentials(archive),
+          Effect.as(Effect.logWarning(`the backup cannot merge its log: ${message}`), 0)
+        )
     )
     created += yield* state.retrying("merge", attempt, isFinal)
     next = block.last + 1

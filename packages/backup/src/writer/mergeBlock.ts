@@ -39,6 +39,9 @@ const unlessUnreadable = <A>(read: Effect.Effect<A, ArchiveError | BackupError>)
     ({ message }) => Effect.as(Effect.logWarning(`the backup cannot merge a part of its log: ${message}`), undefined)
   )
 
+/** After a denied request, it fails unless only a right is missing. Expired or wrong credentials are denied a read too. */
+export const checkCredentials = (archive: Archive) => Effect.scoped(archive.read(logName(0)))
+
 /** Returns the number of merged objects that it has created. */
 export const mergeBlock = Effect.fnUntraced(function* (
   archive: Archive,
@@ -55,11 +58,12 @@ export const mergeBlock = Effect.fnUntraced(function* (
     Effect.catchIf(
       Effect.suspend(() => (memory.isDeleteDenied ? Effect.void : withArchiveRetries(archive.delete(logName(number))))),
       ({ reason }) => reason === "denied",
-      ({ message }) => {
-        if (memory.isDeleteDenied) return Effect.void
+      Effect.fnUntraced(function* ({ message }) {
+        yield* checkCredentials(archive)
+        if (memory.isDeleteDenied) return
         memory.isDeleteDenied = true
-        return Effect.logWarning(`the backup cannot delete the objects that it has merged: ${message}`)
-      }
+        yield* Effect.logWarning(`the backup cannot delete the objects that it has merged: ${message}`)
+      })
     )
   const deleteSingles = Effect.fnUntraced(function* (range: NumberRange) {
     const numbers: Array<number> = []
