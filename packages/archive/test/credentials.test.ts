@@ -5,7 +5,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect, Fiber, Logger } from "effect"
 import { TestClock } from "effect/testing"
-import { openArchive } from "../src/internal/index.ts"
+import { openArchive, tellingSilence } from "../src/internal/index.ts"
 import { credentialSourceOf } from "../src/s3/credentials.ts"
 import { Renewal } from "../src/s3/Renewal.ts"
 import { startStandIn } from "../src/testing/index.ts"
@@ -127,6 +127,17 @@ describe("a function", () => {
       expect(message).not.toContain("hunter2")
     })
   )
+
+  test("that does not answer is reported long before the request fails", () =>
+    onVirtualTime(
+      () => new Promise(() => {}),
+      function* (renewal) {
+        const told: Array<string> = []
+        yield* Effect.forkChild(tellingSilence(renewal.current(), (message) => told.push(message)))
+        yield* TestClock.adjust("6 seconds")
+        expect(told).toEqual(["the source of the credentials has not answered for 5 s"])
+      }
+    ))
 
   test("whose new credentials are refused too ends the request", async () => {
     await using aws = startStandIn()

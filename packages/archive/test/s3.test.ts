@@ -5,6 +5,7 @@ import { join } from "node:path"
 import { Stream } from "effect"
 import { checkConditions, openArchive, readWhole } from "../src/internal/index.ts"
 import { attemptsMax } from "../src/s3/Bucket.ts"
+import { hidden } from "../src/s3/secrets.ts"
 import { bucketUrl } from "../src/s3/settings.ts"
 import { partBytes } from "../src/s3/upload.ts"
 import { bytes, failureOf } from "./contract.ts"
@@ -209,6 +210,10 @@ describe("a message", () => {
     expect(error.message).toContain("InvalidToken: [hidden] and [hidden] and [hidden]")
     expect(error.message).not.toMatch(/\p{Cc}/u)
     for (const secret of Object.values(credentials)) expect(Bun.inspect(error)).not.toContain(secret)
+  })
+
+  test("has no secret that a proxy repeats in the form of a URL", () => {
+    expect(hidden("token=a%2Fb%2Bc%3D", ["a/b+c="])).toBe("token=[hidden]")
   })
 
   const s3 = { endpoint: "http://127.0.0.1:1", ...credentials }

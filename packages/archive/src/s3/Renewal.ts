@@ -2,8 +2,9 @@
 import { Clock, Effect, Result, Semaphore } from "effect"
 import { ArchiveError } from "../Archive.ts"
 import type { Credentials } from "../options.ts"
+import { OnSilence } from "../silence.ts"
 import type { CredentialSource } from "./credentials.ts"
-import { silenceMsMax } from "./exchange.ts"
+import { silenceMsMax, silenceMsTold } from "./exchange.ts"
 import { hidden } from "./secrets.ts"
 
 /** Credentials are renewed this long before they expire, or after half of their time if that is later. */
@@ -62,15 +63,19 @@ export class Renewal {
 
   private load(): Effect.Effect<Credentials, ArchiveError> {
     return Effect.gen({ self: this }, function* () {
-      const silence = `the source of the credentials has not answered for ${silenceMsMax / 1000} s`
+      const silenceOf = (ms: number) => `the source of the credentials has not answered for ${ms / 1000} s`
+      const tell = yield* OnSilence
+      const watch = Effect.gen(function* () {
+        yield* Effect.sleep(silenceMsTold)
+        tell(silenceOf(silenceMsTold))
+        yield* Effect.sleep(silenceMsMax - silenceMsTold)
+        return yield* new ArchiveError({ reason: "unreachable", message: silenceOf(silenceMsMax) })
+      })
       const credentials = yield* this.source.load.pipe(
         Effect.mapError(
           ({ message, reason }) => new ArchiveError({ reason, message: hidden(message, secretsOf(this.held)) })
         ),
-        Effect.timeoutOrElse({
-          duration: silenceMsMax,
-          orElse: () => Effect.fail(new ArchiveError({ reason: "unreachable", message: silence }))
-        })
+        Effect.raceFirst(watch)
       )
       const nowMs = yield* Clock.currentTimeMillis
       const leftMs = expiryOf(credentials) - nowMs

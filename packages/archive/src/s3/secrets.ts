@@ -6,7 +6,8 @@ const quotedLengthMax = 300
 
 export const hidden = (text: string, secrets: ReadonlyArray<string | undefined>): string =>
   secrets
-    .flatMap((secret) => secret || [])
+    // A proxy can quote a request in the form of a URL.
+    .flatMap((secret) => (secret ? [secret, encodeURIComponent(secret.toWellFormed())] : []))
     .sort((a, b) => b.length - a.length)
     .reduce((rest, secret) => rest.replaceAll(secret, "[hidden]"), text)
 
