@@ -10,6 +10,7 @@ import { credentialSourceOf } from "../src/s3/credentials.ts"
 import { Renewal } from "../src/s3/Renewal.ts"
 import { startStandIn } from "../src/testing/index.ts"
 import { bytes, failureOf } from "./contract.ts"
+import { refusal, scriptedS3 } from "./scriptedS3.ts"
 
 // A run from another folder than the repository's has no preload.
 if (process.env.AWS_EC2_METADATA_DISABLED !== "true") throw new Error("run the tests from the root of the repository")
@@ -138,6 +139,14 @@ describe("a function", () => {
         expect(told).toEqual(["the source of the credentials has not answered for 5 s"])
       }
     ))
+
+  test("is not called again for each deletion that the policy denies", async () => {
+    using s3 = await scriptedS3(refusal(403, "AccessDenied"))
+    let calls = 0
+    const credentials = () => ({ accessKeyId: `id-${++calls}`, secretAccessKey: "secret" })
+    const archive = await run(openArchive({ location, s3: { endpoint: s3.endpoint, credentials } }, {}))
+    expect([(await failureOf(archive.delete("a"))).reason, calls]).toEqual(["denied", 1])
+  })
 
   test("whose new credentials are refused too ends the request", async () => {
     await using aws = startStandIn()

@@ -77,6 +77,16 @@ test("a merge and a stale writer's object at each step mislead neither a reader 
   }
 })
 
+test("a base begins a merged object, so that retention can delete all of the log before it", async () => {
+  const archive = newArchive()
+  const base = { timestamp: 6n, sha256: "", content: "", firstLog: 7, bytes: 0, items: 0 }
+  await run(mergeBlock(archive, { last, bases: [base] }, block, {}))
+  expect([...archive.objects.keys()].filter((name) => name.startsWith("merged/"))).toEqual([
+    mergedName({ first: 1, last: 6 }),
+    mergedName({ first: 7, last: 12 })
+  ])
+})
+
 test("single objects replace a damaged merged one, but a stale writer's object does not", async () => {
   const archive = newArchive()
   archive.objects.set(mergedName(block), Uint8Array.of(1))

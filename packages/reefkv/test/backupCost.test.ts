@@ -96,6 +96,21 @@ test.each(["create", "delete"])("credentials that expire at a merge's %s only de
 )
 
 test(
+  "the next run deletes the single objects that a killed merge has left",
+  inWorld(function* ({ archive, store }) {
+    const stuck = { ...archive, delete: (name) => (name === logName(4) ? Effect.never : archive.delete(name)) }
+    const writeWith = (own) =>
+      Effect.flatMap(runWriter(store.endpoint, own, merging), ({ flush }) =>
+        Effect.andThen(flush, writeEach(store, 10, 1_000))
+      ).pipe(Effect.scoped)
+    yield* writeWith(stuck)
+    expect([namesIn(archive, "merged/").length, archive.objects.has(logName(4))]).toEqual([1, true])
+    yield* writeWith(archive)
+    expect(archive.objects.has(logName(4))).toBe(false)
+  })
+)
+
+test(
   "containers with short lives merge the log, and write no further base",
   inWorld(function* ({ archive, store }) {
     archive.faults.delayMsMax = 30
