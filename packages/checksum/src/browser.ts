@@ -1,15 +1,30 @@
 /** The same sum for browsers, which have no CRC-32. The package's `browser` export leads here. */
 
-/** The sum of each single byte. */
-const table = Int32Array.from({ length: 256 }, (_, byte) => {
+/** The sum of each single byte, and in seven further parts that of the byte followed by one to seven zeros ("slicing by 8"). */
+const table = new Int32Array(8 * 256)
+for (let byte = 0; byte < 256; byte++) {
   let sum = byte
   for (let bit = 0; bit < 8; bit++) sum = sum & 1 ? (sum >>> 1) ^ 0xedb88320 : sum >>> 1
-  return sum
-})
+  table[byte] = sum
+}
+for (let at = 256; at < table.length; at++) table[at] = table[table[at - 256]! & 0xff]! ^ (table[at - 256]! >>> 8)
 
 /** CRC-32 (zlib's) of `bytes`, continuing from `previous` when the data comes in pieces. */
 export const crc32 = (bytes: Uint8Array, previous = 0): number => {
+  const { length } = bytes
   let sum = ~previous
-  for (let at = 0; at < bytes.length; at++) sum = table[(sum ^ (bytes[at] as number)) & 0xff]! ^ (sum >>> 8)
+  let at = 0
+  for (; at + 8 <= length; at += 8) {
+    sum =
+      table[0x700 + ((sum ^ bytes[at]!) & 0xff)]! ^
+      table[0x600 + (((sum >>> 8) ^ bytes[at + 1]!) & 0xff)]! ^
+      table[0x500 + (((sum >>> 16) ^ bytes[at + 2]!) & 0xff)]! ^
+      table[0x400 + ((sum >>> 24) ^ bytes[at + 3]!)]! ^
+      table[0x300 + bytes[at + 4]!]! ^
+      table[0x200 + bytes[at + 5]!]! ^
+      table[0x100 + bytes[at + 6]!]! ^
+      table[bytes[at + 7]!]!
+  }
+  for (; at < length; at++) sum = table[(sum ^ bytes[at]!) & 0xff]! ^ (sum >>> 8)
   return ~sum >>> 0
 }

@@ -5,6 +5,8 @@ type Crc32 = typeof import("node:zlib").crc32
 /** With zlib the runtime loads its streams, which takes up to 9 ms. So the first bytes of a process are summed without it. */
 let bytesUntilZlib = 16 * 1024
 let runtimeCrc32: Crc32 | undefined
+/** Up to this length the table is faster than a call of the runtime. */
+const shortBytesMax = 96
 
 /**
  * CRC-32 (zlib's) of `bytes`, continuing from `previous` when the data comes in pieces. No bytes leave `previous` as it is.
@@ -13,7 +15,7 @@ let runtimeCrc32: Crc32 | undefined
  * has no memory, and zlib takes a null pointer for the request to begin anew.
  */
 export const crc32 = (bytes: Uint8Array, previous = 0): number => {
-  if (bytes.length === 0) return previous
+  if (bytes.length <= shortBytesMax) return crc32ByTable(bytes, previous)
   if (runtimeCrc32 === undefined) {
     bytesUntilZlib -= bytes.length
     if (bytesUntilZlib > 0) return crc32ByTable(bytes, previous)

@@ -23,6 +23,13 @@ test("no bytes leave the sum as it is, in whatever buffer they are not", () => {
     expect(crc32(empty, 0x12345678)).toBe(0x12345678)
 })
 
+test("short bytes have the sums of zlib, which gets them behind a long head", () => {
+  const bytes = Uint8Array.from({ length: 400 }, (_, i) => (i * i * 7 + 131) % 256)
+  const head = crc32(bytes.subarray(0, 200))
+  for (let end = 200; end <= bytes.length; end++)
+    expect(crc32(bytes.subarray(200, end), head)).toBe(crc32(bytes.subarray(0, end)))
+})
+
 test("browsers get the same sums", () => {
   const bytes = Uint8Array.from({ length: 1_000 }, (_, i) => (i * i) % 251)
   for (const end of [0, 1, 2, 255, 1_000]) {
