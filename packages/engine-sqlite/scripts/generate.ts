@@ -9,7 +9,7 @@ import { join } from "node:path"
 import * as data from "../src/queries/data.ts"
 import * as info from "../src/queries/info.ts"
 import * as raft from "../src/queries/raft.ts"
-import type { Query } from "../src/queries/text.ts"
+import { family, type Query } from "../src/queries/text.ts"
 import { migrationsOf } from "../src/schema/migrations.ts"
 import { dataVersions, raftVersions } from "../src/schema/versions.ts"
 
@@ -19,9 +19,28 @@ const headOf = (folder: string): string => `/** Generated from src/${folder} by 
 const functionOf = ([name, { choices, texts }]: readonly [string, Query]): string => {
   if (choices.length === 0) return `export const ${name} = (): string => ${json(texts.get(""))}`
   const parameters = choices.map((choice) => `${choice.name}: ${choice.type}`).join(", ")
-  const key = choices.map((choice) => `\${${choice.name}}`).join()
-  return `const ${name}Texts = ${json(Object.fromEntries(texts))}
-export const ${name} = (${parameters}): string => ${name}Texts[\`${key}\`]`
+  const shared = choices[0] === family ? forAnyFamily(texts) : undefined
+  const key = choices
+    .slice(shared === undefined ? 0 : 1)
+    .map((choice) => `\${${choice.name}}`)
+    .join()
+  const named = shared === undefined ? "" : `.replaceAll(${json(anyTable)}, \`cf_\${cf}\`)`
+  return `const ${name}Texts = ${json(Object.fromEntries(shared ?? texts))}
+export const ${name} = (${parameters}): string => ${name}Texts[\`${key}\`]${named}`
+}
+
+const anyTable = "cf_*"
+
+/** The texts by their other arguments, if those of the families differ only in the name of the table. */
+const forAnyFamily = (texts: Query["texts"]): Query["texts"] | undefined => {
+  const shared = new Map<string, string>()
+  for (const [args, text] of texts) {
+    const [cf, ...others] = args.split(",")
+    const general = text.replaceAll(`"cf_${cf}"`, `"${anyTable}"`)
+    if ((shared.get(others.join()) ?? general) !== general) return undefined
+    shared.set(others.join(), general)
+  }
+  return shared
 }
 
 const modules = {

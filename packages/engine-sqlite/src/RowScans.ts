@@ -8,13 +8,18 @@ import { restOfScan } from "@reefkv/engine/internal"
 import { successor } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
 import { joinedRows } from "./generated/statements.ts"
+import { PackedRows, type UncheckedRow } from "./PackedRows.ts"
 import { prepareRows, type RowStatement } from "./prepareRows.ts"
 
-/** The value is undefined with `keyOnly`, if it is long, or if it is corrupt and no blob. So is a key that is no blob. */
-export type UncheckedRow = readonly [key: Uint8Array | undefined, sum: number, value: Uint8Array | undefined]
+/** The first rows of a range, and the two rows beyond its ends; see `joinedRows` in queries/data.ts. */
+export interface Piece {
+  readonly rows: Array<UncheckedRow>
+  readonly neighbours: PackedRows
+}
 
-/** The numbers are lists with commas. Everything is null if there is no row. */
+/** The numbers are lists with commas. All but the neighbours is null if there is no row. */
 type Joined = readonly [
+  neighbours: Uint8Array,
   sums: string | null,
   keyLengths: string,
   keys: Uint8Array | null,
@@ -25,16 +30,16 @@ type Joined = readonly [
 const nothing = new Uint8Array(0)
 const numbersOf = (list: string): ReadonlyArray<number> => JSON.parse(`[${list}]`)
 
-/** A negative length stands for undefined. */
-const divide = (joined: Uint8Array | null | undefined, lengths: string): Array<Uint8Array | undefined> => {
+/** Returns a function that cuts the next part out of the joined bytes. A negative length stands for undefined. */
+const divider = (joined: Uint8Array | null | undefined): ((length: number) => Uint8Array | undefined) => {
   const { buffer, byteOffset } = joined ?? nothing
   let at = byteOffset
-  return numbersOf(lengths).map((length) => {
+  return (length) => {
     if (length < 0) return undefined
     at += length
     // `subarray` of a Buffer takes several times as long.
     return new Uint8Array(buffer, at - length, length)
-  })
+  }
 }
 
 /** Rows that are read from the file at once. */
@@ -69,15 +74,20 @@ export class RowScans {
   }
 
   /** Throws the binding's errors. */
-  read(cf: ColumnFamily, options: ScanOptions): Array<UncheckedRow> {
-    const { end, limit, start } = options
-    const statement = this.statement(cf, options)
-    const [sums, keyLengths, keys, valueLengths = "", values] =
-      end.length > 0 ? statement.get(start, end, limit)! : statement.get(start, limit)!
-    if (sums === null) return []
-    const rowKeys = divide(keys, keyLengths)
-    const rowValues = divide(values, valueLengths)
-    return numbersOf(sums).map((sum, i) => [rowKeys[i], sum, rowValues[i]])
+  read(cf: ColumnFamily, options: ScanOptions): Piece {
+    const { end, limit, reverse, start } = options
+    const ends = end.length > 0 ? [end] : []
+    const bounds = reverse === true ? [...ends, limit, start] : [start, limit, ...ends]
+    const joined = this.statement(cf, options).get(...bounds, start, ...ends, limit)!
+    const [neighbours, sumList, keyList, keys, valueList = "", values] = joined
+    const rows: Array<UncheckedRow> = []
+    if (sumList !== null) {
+      const [sums, keyLengths, valueLengths] = [numbersOf(sumList), numbersOf(keyList), numbersOf(valueList)]
+      const [nextKey, nextValue] = [divider(keys), divider(values)]
+      for (let i = 0; i < sums.length; i++)
+        rows.push([nextKey(keyLengths[i]!), sums[i]!, nextValue(valueLengths[i] ?? -1)])
+    }
+    return { rows, neighbours: new PackedRows(neighbours) }
   }
 
   private statement(cf: ColumnFamily, options: ScanOptions) {

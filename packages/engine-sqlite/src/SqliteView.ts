@@ -18,18 +18,18 @@ import {
   rowSum,
   type ScanOptions
 } from "@reefkv/engine"
-import type { FileView, VisitRow } from "@reefkv/engine/internal"
+import type { FileRow, FileValue, FileView, VisitRow } from "@reefkv/engine/internal"
+import { compareBytes } from "@reefkv/engine/tree"
 import type { Database } from "better-sqlite3"
-import { getRow, neighbour } from "./generated/statements.ts"
+import { getRow } from "./generated/statements.ts"
+import type { PackedRows, UncheckedRow } from "./PackedRows.ts"
 import { prepareRows, type RowStatement } from "./prepareRows.ts"
-import { RowScans, scanInPieces, type UncheckedRow } from "./RowScans.ts"
+import { RowScans, scanInPieces } from "./RowScans.ts"
+import { RowSeeks, seeksMax } from "./RowSeeks.ts"
 import { toEngineError } from "./sqliteError.ts"
 
 type Row = readonly [key: Uint8Array, sum: number, value: Uint8Array | undefined]
 type ValueRow = readonly [value: Uint8Array, sum: number]
-type KeyRow = readonly [key: Uint8Array, sum: number, ...rest: ReadonlyArray<unknown>]
-/** Each is prepared at its first use: most connections need few of them. */
-type PerFamily<R> = Record<ColumnFamily, RowStatement<R> | undefined>
 
 const noValue = new Uint8Array(0)
 
@@ -40,16 +40,18 @@ export class SqliteView implements FileView {
   private readonly path: string
   private readonly check: () => void
   private readonly db: Database
-  private readonly gets: PerFamily<ValueRow> = perFamily(() => undefined)
-  /** The last row below a key, and the first row at or after it. */
-  private readonly below: PerFamily<KeyRow> = perFamily(() => undefined)
-  private readonly above: PerFamily<KeyRow> = perFamily(() => undefined)
+  /** For long values. Each is prepared at its first use. */
+  private readonly gets = perFamily<RowStatement<ValueRow> | undefined>(() => undefined)
+  private readonly exact: RowSeeks
+  private readonly from: RowSeeks
   private readonly scans: RowScans
   /** Families that have no row in this transaction; mostly the locks, which reads of transactional keys look for. */
   private readonly empty = new Set<ColumnFamily>()
 
   /** `check` runs before each read. It throws if the view is closed, and begins a transaction if needed. */
   constructor(db: Database, path: string, check: () => void) {
+    this.exact = new RowSeeks(db, "exact")
+    this.from = new RowSeeks(db, "from")
     this.scans = new RowScans(db)
     this.path = path
     this.check = check
@@ -63,30 +65,70 @@ export class SqliteView implements FileView {
 
   get(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
     this.check()
+    if (this.empty.has(cf)) return undefined
     try {
-      return this.read(cf, key)
+      return this.exactValue(cf, key, this.exact.one(cf, key))
     } catch (cause) {
       throw toEngineError(cause, `reading ${cf}`, this.path)
     }
   }
 
-  scan(cf: ColumnFamily, options: ScanOptions, visit: VisitRow<Uint8Array | (() => Uint8Array)>): void {
+  getMany(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined> {
+    return this.seekEach(this.exact, cf, keys, (key, found) => this.exactValue(cf, key, found))
+  }
+
+  firstRows(cf: ColumnFamily, starts: ReadonlyArray<Uint8Array>): Array<FileRow | undefined> {
+    return this.seekEach(this.from, cf, starts, (_, found) => {
+      const row = this.firstRow(cf, found)
+      return row && { key: row[0], value: this.checkedValue(cf, row, false) }
+    })
+  }
+
+  scan(cf: ColumnFamily, options: ScanOptions, visit: VisitRow<FileValue>): void {
+    const keyOnly = options.keyOnly === true
     scanInPieces(
       options,
       (piece) => this.rows(cf, piece),
-      (row, hasReadAhead) => visit(row[0], this.checkedValue(cf, row, options.keyOnly === true), hasReadAhead)
+      (row, hasReadAhead) => visit(row[0], this.checkedValue(cf, row, keyOnly), hasReadAhead)
     )
+  }
+
+  private seekEach<A>(
+    seeks: RowSeeks,
+    cf: ColumnFamily,
+    keys: ReadonlyArray<Uint8Array>,
+    take: (key: Uint8Array, found: PackedRows) => A | undefined
+  ): Array<A | undefined> {
+    this.check()
+    if (this.empty.has(cf)) return keys.map(() => undefined)
+    try {
+      const results: Array<A | undefined> = []
+      for (let at = 0; at < keys.length; at += seeksMax) {
+        const some = keys.slice(at, at + seeksMax)
+        const found = seeks.many(cf, some)
+        for (const key of some) results.push(take(key, found))
+      }
+      return results
+    } catch (cause) {
+      throw toEngineError(cause, `reading ${cf}`, this.path)
+    }
   }
 
   /** The first rows of a range. Its ends are checked, but not the rows. */
   private rows(cf: ColumnFamily, options: ScanOptions): Array<Row> {
-    const { end, limit, reverse = false, start } = options
+    const { end, keyOnly, limit, reverse, start } = options
     this.check()
+    if (this.empty.has(cf)) return []
     try {
-      const rows = this.scans.read(cf, options)
-      const isAll = rows.length < limit
-      if (isAll || !reverse) this.checkBelow(cf, start)
-      if (isAll || reverse) this.checkAbove(cf, end)
+      if (limit === 1 && reverse !== true && keyOnly !== true) {
+        const row = this.firstRow(cf, this.from.one(cf, start))
+        if (row === undefined || end.length === 0 || compareBytes(row[0], end) < 0) return row ? [row] : []
+        this.checkKey(cf, row)
+        return []
+      }
+      const { neighbours, rows } = this.scans.read(cf, options)
+      this.checkKey(cf, neighbours.next())
+      this.checkKey(cf, neighbours.next())
       if (!rows.every(hasKey)) throw damagedFile(`a key of ${cf}`, this.path)
       return rows
     } catch (cause) {
@@ -94,11 +136,34 @@ export class SqliteView implements FileView {
     }
   }
 
+  /** Takes the next result of a seek from a key. The row below is checked, but not the row that is returned. */
+  private firstRow(cf: ColumnFamily, found: PackedRows): Row | undefined {
+    const hasBelow = this.checkKey(cf, found.next())
+    const row = found.next()
+    if (row !== undefined && !hasKey(row)) throw damagedFile(`a key of ${cf}`, this.path)
+    if (row === undefined && !hasBelow) this.empty.add(cf)
+    return row
+  }
+
+  /** Takes the next result of an exact seek. */
+  private exactValue(cf: ColumnFamily, key: Uint8Array, found: PackedRows): Uint8Array | undefined {
+    if (found.takeMiss()) {
+      const hasBelow = this.checkKey(cf, found.next())
+      const hasAbove = this.checkKey(cf, found.next())
+      if (!hasBelow && !hasAbove) this.empty.add(cf)
+      return undefined
+    }
+    const [, sum, value] = found.next()!
+    if (value === undefined) return this.longValue(cf, key, sum)
+    if (rowSum(key, value) !== sum) throw this.damage(cf, key, sum)
+    return value
+  }
+
   /**
    * Throws if the key is corrupt, because the key decides which entries of a memtable come before the row. A value that is long or
    * corrupt is returned as a function: it does not matter if a memtable hides the row.
    */
-  private checkedValue(cf: ColumnFamily, row: Row, keyOnly: boolean): Uint8Array | (() => Uint8Array) {
+  private checkedValue(cf: ColumnFamily, row: Row, keyOnly: boolean): FileValue {
     const value = row[2]
     if (value !== undefined && rowSum(row[0], value) === row[1]) return value
     this.checkKey(cf, row)
@@ -106,43 +171,28 @@ export class SqliteView implements FileView {
   }
   private laterValue(cf: ColumnFamily, [key, sum, corruptValue]: Row): () => Uint8Array {
     return () => {
-      const value = corruptValue === undefined ? this.get(cf, key) : undefined
-      if (value === undefined) throw this.damage(cf, key, sum)
-      return value
+      if (corruptValue !== undefined) throw this.damage(cf, key, sum)
+      this.check()
+      try {
+        return this.longValue(cf, key, sum)
+      } catch (cause) {
+        throw toEngineError(cause, `reading ${cf}`, this.path)
+      }
     }
   }
 
-  private read(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
-    if (this.empty.has(cf)) return undefined
+  /** The value of a row that was found without it. */
+  private longValue(cf: ColumnFamily, key: Uint8Array, sum: number): Uint8Array {
     this.gets[cf] ??= prepareRows(this.db, getRow(cf))
     const row = this.gets[cf].get(key)
-    if (row === undefined) {
-      const isFirst = !this.checkBelow(cf, key)
-      const isLast = !this.checkAbove(cf, key)
-      if (isFirst && isLast && key.length > 0) this.empty.add(cf)
-      return undefined
-    }
-    const value = row[0]
-    if (!isBytes(value) || rowSum(key, value) !== row[1]) throw this.damage(cf, key, row[1])
-    return value
+    if (row === undefined || !isBytes(row[0]) || rowSum(key, row[0]) !== row[1]) throw this.damage(cf, key, sum)
+    return row[0]
   }
 
-  /** Returns false if there is no row. */
-  private checkBelow(cf: ColumnFamily, start: Uint8Array): boolean {
-    if (start.length === 0) return false
-    this.below[cf] ??= prepareRows(this.db, neighbour(cf, "below"))
-    return this.checkKey(cf, this.below[cf].get(start))
-  }
-  /** Returns false if there is no row. An empty `end` is +∞, with no row above it. */
-  private checkAbove(cf: ColumnFamily, end: Uint8Array): boolean {
-    if (end.length === 0) return false
-    this.above[cf] ??= prepareRows(this.db, neighbour(cf, "above"))
-    return this.checkKey(cf, this.above[cf].get(end))
-  }
   /** Throws if the key is corrupt. Returns false if there is no row. */
-  private checkKey(cf: ColumnFamily, row: KeyRow | undefined): boolean {
+  private checkKey(cf: ColumnFamily, row: UncheckedRow | undefined): boolean {
     if (row === undefined) return false
-    if (!(isBytes(row[0]) && isSumOfKey(row[1], row[0]))) throw this.damage(cf, row[0], row[1])
+    if (row[0] === undefined || !isSumOfKey(row[1], row[0])) throw this.damage(cf, row[0], row[1])
     return true
   }
   private damage(cf: ColumnFamily, key: unknown, sum: number): EngineError {

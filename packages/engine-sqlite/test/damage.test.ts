@@ -128,6 +128,13 @@ test("a corrupt key is never reported as absent or as another key, and a range d
           Effect.gen(function* () {
             const found = [
               damageOf(() => engine.latest.get("default", keyOf(n))),
+              damageOf(() => engine.latest.getMany("default", [keyOf(300), keyOf(n)])),
+              ...[1, 2].flatMap((limit) =>
+                [false, true].map((reverse) => {
+                  const range = { start: keyOf(n), end: keyOf(n + 1), limit, reverse }
+                  return damageOf(() => engine.latest.scan("default", range, () => true))
+                })
+              ),
               damageOf(() => scanned(engine)),
               damageOf(() => scanned(engine, true)),
               damageOf(() => {

@@ -110,6 +110,7 @@ test("each read of rows searches an index and sorts nothing", () => {
     ...allFamilies.flatMap((cf) => [
       statements.getRow(cf),
       statements.keyAfter(cf),
+      ...both.flatMap((isMany) => [statements.seekRows(cf, "exact", isMany), statements.seekRows(cf, "from", isMany)]),
       statements.neighbour(cf, "below"),
       statements.neighbour(cf, "above"),
       ...both.flatMap((hasEnd) => [

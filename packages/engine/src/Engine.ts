@@ -54,6 +54,16 @@ export interface ReadView {
    * `derive` is then; if it is undefined, nothing is kept. Throws what `derive` throws.
    */
   readonly firstVersion?: (key: Uint8Array, derive: Derive) => Derived | undefined
+  /**
+   * The first row of each key's versions in the write family, or undefined for a key without versions. `keys` are their common parts.
+   * Only an engine has it for which that is faster than a scan for each key. Throws EngineError.
+   */
+  readonly firstVersions?: (keys: ReadonlyArray<Uint8Array>) => Array<VersionRow | undefined>
+}
+
+export interface VersionRow {
+  readonly key: Uint8Array
+  readonly value: Uint8Array
 }
 
 /** Made from the first version of a key, and from values that do not change as long as this row exists. */

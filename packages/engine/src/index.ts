@@ -23,6 +23,7 @@ export {
   type ScanOptions,
   type Skip,
   type Skipped,
+  type VersionRow,
   type Visit,
   versionBytes
 } from "./Engine.ts"

@@ -43,26 +43,71 @@ export const neighbour = statement(
   oneOf("side", "below", "above")
 )
 
+const blobKey = ({ key }: FamilyTable) => sql`iif(typeof(${key}) = 'blob', ${key}, NULL)`
+const shortValue = ({ value }: FamilyTable) =>
+  sql`iif(typeof(${value}) = 'blob' AND length(${value}) <= ${joinedBytesMax}, ${value}, NULL)`
+
+/** The row at, below, or at or after a key, as PackedRows.ts reads it. NULL if there is none. */
+const packedRow = (cf: ColumnFamily, side: "at" | "below" | "above", bound: SQL, hasValue: boolean) => {
+  const table = tableOf[cf]
+  const { key, sum } = table
+  const k = side === "at" ? sql`NULL` : blobKey(table)
+  const v = hasValue ? shortValue(table) : sql`NULL`
+  const row = sql`concat(CAST(${sum} AS INTEGER), ',', length(${k}), ',', length(${v}), ',', ${k}, ${v})`
+  const where = { at: eq, below: lt, above: gte }[side](key, bound)
+  const order = side === "below" ? desc(key) : key
+  return sql`${build.select({ row }).from(table).where(where).orderBy(order).limit(1)}`
+}
+const orNoRow = (row: SQL) => sql`coalesce(${row}, '.')`
+
 /**
- * The first rows of a range in one row, see RowScans.ts. Parameters: the range, the number of rows. Aggregates receive the rows of a
- * subquery with a LIMIT in its order.
+ * Seeks of one key or of many in one blob, see RowSeeks.ts. `exact`: the row with the key, or "!" and its two neighbours. `from`: the
+ * row below the key and the first one at or after it. Parameters of many: the joined keys, and a JSON array of their places.
+ */
+export const seekRows = statement(
+  (cf: ColumnFamily, kind: "exact" | "from", isMany: boolean) => {
+    const sought = sql`sought`
+    const below = orNoRow(packedRow(cf, "below", sought, false))
+    const above = orNoRow(packedRow(cf, "above", sought, kind === "from"))
+    const result =
+      kind === "from"
+        ? sql`concat(${below}, ${above})`
+        : sql`coalesce(${packedRow(cf, "at", sought, true)}, concat('!', ${below}, ${above}))`
+    if (!isMany) return sql`SELECT CAST(${result} AS BLOB) FROM (SELECT ${param} AS sought)`
+    const keys = sql`SELECT substr(${param}, place.value >> 24, place.value & 16777215) AS sought FROM json_each(${param}) AS place`
+    // The LIMIT keeps SQLite from merging the subquery into the statement, which would cut each key out several times.
+    return sql`SELECT CAST(group_concat(${result}, '') AS BLOB) FROM (${keys} LIMIT -1)`
+  },
+  family,
+  oneOf("kind", "exact", "from"),
+  flag("isMany")
+)
+
+/**
+ * The first rows of a range in one row, see RowScans.ts. It begins with the neighbour at which the scan starts, and the one at the
+ * other end if there are fewer rows than asked for. Parameters: the near bound, the number of rows, the far bound, the range, the
+ * number of rows. An empty end is left out. Aggregates receive the rows of a subquery with a LIMIT in its order.
  */
 export const joinedRows = statement(
   (cf: ColumnFamily, hasEnd: boolean, reverse: boolean, keyOnly: boolean) => {
     const table = tableOf[cf]
-    const { key, sum, value } = table
-    const k = sql`iif(typeof(${key}) = 'blob', ${key}, NULL)`.as("k")
-    const v = sql`iif(typeof(${value}) = 'blob' AND length(${value}) <= ${joinedBytesMax}, ${value}, NULL)`.as("v")
+    const { key, sum } = table
+    const k = blobKey(table).as("k")
+    const v = shortValue(table).as("v")
     const rows = build
       .select(keyOnly ? { sum, k } : { sum, k, v })
       .from(table)
       .where(inRange(table, hasEnd))
       .orderBy(reverse ? desc(key) : key)
       .limit(countParam)
+    const below = packedRow(cf, "below", param, false)
+    const above = hasEnd ? packedRow(cf, "above", param, false) : sql`NULL`
+    const [near, far] = reverse ? [above, below] : [below, above]
+    const neighbours = sql`CAST(concat(${orNoRow(near)}, ${orNoRow(sql`iif(count(*) < ${param}, ${far}, NULL)`)}) AS BLOB)`
     const joined = (column: SQL.Aliased) =>
       sql`, group_concat(coalesce(length(${column}), -1)), CAST(group_concat(${column}, '') AS BLOB)`
     const sums = sql`group_concat(coalesce(CAST(${sql.identifier(sum.name)} AS INTEGER), -1))`
-    return sql`SELECT ${sums}${joined(k)}${keyOnly ? undefined : joined(v)} FROM ${rows}`
+    return sql`SELECT ${neighbours}, ${sums}${joined(k)}${keyOnly ? undefined : joined(v)} FROM ${rows}`
   },
   family,
   flag("hasEnd"),

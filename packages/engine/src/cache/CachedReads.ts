@@ -6,8 +6,17 @@
  * Snapshots of an engine do not use it.
  */
 import type { ColumnFamily } from "../ColumnFamily.ts"
-import { type Derive, type Derived, type ReadView, type ScanOptions, type Visit, versionBytes } from "../Engine.ts"
+import {
+  type Derive,
+  type Derived,
+  type ReadView,
+  type ScanOptions,
+  type VersionRow,
+  type Visit,
+  versionBytes
+} from "../Engine.ts"
 import { EngineError } from "../EngineError.ts"
+import { newBytes } from "../slab.ts"
 import { compareBytes, successor, type TreeEntry } from "../tree/index.ts"
 import type { WriteOp } from "../WriteBatch.ts"
 import { FewRows } from "./FewRows.ts"
@@ -80,7 +89,29 @@ export class CachedReads implements ReadView {
 
   getMany(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined> {
     this.check()
-    return keys.map((key) => this.get(cf, key))
+    const { rows } = this
+    if (cf === "lock") return keys.map((key) => this.get(cf, key))
+    if (cf === "raft" || rows === undefined) return this.view.getMany(cf, keys)
+    const known = keys.map((key) => rows.get(cf, key))
+    const unknown = keys.filter((_, i) => known[i] === undefined)
+    const read = this.view.getMany(cf, unknown)
+    for (let i = 0; i < unknown.length; i++) rows.add(cf, unknown[i]!, read[i] ?? absent)
+    let next = 0
+    return known.map((value) => (value === undefined ? read[next++] : value === absent ? undefined : value))
+  }
+
+  firstVersions(keys: ReadonlyArray<Uint8Array>): Array<VersionRow | undefined> {
+    this.check()
+    const known = keys.map((key) => {
+      const versions = this.versions.at(key)
+      return versions !== undefined && (versions.isAll || versions.rows.length > 0) ? versions : undefined
+    })
+    const unknown = keys.filter((_, i) => known[i] === undefined)
+    const read = this.view.firstVersions?.(unknown) ?? unknown.map((key) => this.scanFirst(key))
+    let next = 0
+    const rows = known.map((versions) => (versions === undefined ? read[next++] : versions.rows[0]))
+    for (let i = 0; i < unknown.length; i++) this.versions.offer(unknown[i]!, read[i])
+    return rows
   }
 
   scan(cf: ColumnFamily, options: ScanOptions, visit: Visit): void {
@@ -163,11 +194,17 @@ export class CachedReads implements ReadView {
 
   /** Mostly the newest version is the one that a read needs. */
   private readonly readFirst = (versioned: Uint8Array): TreeEntry | undefined => {
+    const key = newBytes(versioned.length - versionBytes)
+    for (let at = 0; at < key.length; at++) key[at] = versioned[at]!
+    return this.view.firstVersions === undefined ? this.scanFirst(key) : this.view.firstVersions([key])[0]
+  }
+
+  private scanFirst(start: Uint8Array): TreeEntry | undefined {
+    const versioned = new Uint8Array(start.length + versionBytes).fill(255)
+    versioned.set(start)
     let first: TreeEntry | undefined
-    const range = { start: keyWith(versioned, 0), end: successor(keyWith(versioned, 255)), limit: 1 }
-    this.view.scan("write", range, (key, value) => {
-      first = { key: owned(key), value: owned(value) }
-      return false
+    this.view.scan("write", { start, end: successor(versioned), limit: 1 }, (key, value) => {
+      first = { key, value }
     })
     return first
   }

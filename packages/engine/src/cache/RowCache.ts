@@ -67,10 +67,11 @@ export class RowCache {
     return length === absentLength ? absent : ring.slice(from, from + length)
   }
 
-  /** For a key that `get` has not found. */
   add(cf: ColumnFamily, key: Uint8Array, value: Uint8Array): void {
     const bytes = headBytes + key.length + value.length
     if (bytes > rowBytesMax || bytes > this.ring.length) return
+    // A read of many keys can name one twice, and a write forgets only one copy.
+    if (this.find(cf, key) >= 0) return
     if (this.end + bytes > this.roundStart + this.ring.length) this.startRound()
     const { end, places, ring } = this
     const at = this.offsetOf(end)

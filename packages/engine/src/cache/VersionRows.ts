@@ -27,6 +27,9 @@ const keyBytes = 150
 export const newKeysMax = 4_096
 const refusalsPerNewKey = 64
 
+/** The hashes of so many keys are remembered that were offered once. A power of two. */
+const offeredMax = 16_384
+
 const lengthOf = (versioned: Uint8Array): number => versioned.length - versionBytes
 const sizeOf = ({ key, value }: TreeEntry): number => rowBytes + key.length + value.length
 
@@ -83,6 +86,7 @@ export class VersionRows {
   private oldest = this.older.values()
   private bytes = 0
   private newKeysLeft = newKeysMax
+  private offered: Int32Array | undefined
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax
@@ -99,9 +103,31 @@ export class VersionRows {
     if (known !== undefined) return this.onHit(known)
     const first = readFirst(versioned)
     if (first === undefined && !this.admitsNewKey()) return noVersions
-    const fresh = new KnownVersions(new Uint8Array(versioned.subarray(0, length)), hash)
+    return this.keepFirst(versioned, length, hash, first)
+  }
+
+  /**
+   * A read of many keys has found this first row. Keeping a row costs about as much as reading it, and most rows of such reads are
+   * not read again soon. So it is kept when it is offered the second time. A key without versions is probably about to be written.
+   */
+  offer(key: Uint8Array, first: TreeEntry | undefined): void {
+    const hash = hashOf(key, key.length)
+    if (first !== undefined) {
+      this.offered ??= new Int32Array(offeredMax)
+      const slot = (hash >>> 16) & (offeredMax - 1)
+      const isRepeated = this.offered[slot] === hash
+      this.offered[slot] = hash
+      if (!isRepeated) return
+    } else if (!this.admitsNewKey()) return
+    if (this.find(key, key.length, hash) === undefined) this.keepFirst(key, key.length, hash, first)
+  }
+
+  private keepFirst(bytes: Uint8Array, length: number, hash: number, first: TreeEntry | undefined): KnownVersions {
+    const key = new Uint8Array(length)
+    for (let at = 0; at < length; at++) key[at] = bytes[at]!
+    const fresh = new KnownVersions(key, hash)
     if (first === undefined) fresh.isAll = true
-    else fresh.rows.push(first)
+    else fresh.rows.push({ key: owned(first.key), value: owned(first.value) })
     this.keep(fresh)
     return fresh
   }

@@ -2,6 +2,14 @@ export { hasJournalMark, setJournalMark } from "../directoryMarker.ts"
 export { closedError } from "../EngineError.ts"
 export { Idleness, type IdlenessService } from "../Idleness.ts"
 export { newBytes } from "../slab.ts"
-export { type FileView, LayeredView, mergeScan, restOfScan, type VisitRow } from "../table/LayeredView.ts"
+export {
+  type FileRow,
+  type FileValue,
+  type FileView,
+  LayeredView,
+  mergeScan,
+  restOfScan,
+  type VisitRow
+} from "../table/LayeredView.ts"
 export { type FlushFailure, MemTableStack } from "../table/MemTableStack.ts"
 export { WriteGate } from "../WriteGate.ts"

@@ -1,6 +1,7 @@
 /** Reads of an engine's whole state: the memtables from the newest to the oldest, and then the files. */
 import type { ColumnFamily } from "../ColumnFamily.ts"
-import type { ReadView, ScanOptions, Visit } from "../Engine.ts"
+import { type ReadView, type ScanOptions, type VersionRow, type Visit, versionBytes } from "../Engine.ts"
+import { newBytes } from "../slab.ts"
 import { compareBytes } from "../tree/index.ts"
 import type { TableState } from "./MemTable.ts"
 import { Overlay } from "./Overlay.ts"
@@ -9,17 +10,37 @@ import { deleted } from "./Writes.ts"
 /** Returns false to stop the scan. `hasReadAhead` is true if the next row costs no further read, so that a seek would gain nothing. */
 export type VisitRow<V> = (key: Uint8Array, value: V, hasReadAhead: boolean) => boolean
 
-/** One state of an engine's files. */
+/** A value that is expensive or corrupt can be passed as a function, which is called only if the value is needed. */
+export type FileValue = Uint8Array | (() => Uint8Array)
+export interface FileRow {
+  readonly key: Uint8Array
+  readonly value: FileValue
+}
+
+/** One state of an engine's files. It has the optional methods if they are faster than a call for each key. */
 export interface FileView {
   get(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined
-  /**
-   * Visits rows until `visit` returns false. `limit` is only the expected number of rows, because a memtable may hide some. A value
-   * that is expensive or corrupt can be passed as a function, which is called only if no memtable hides the row.
-   */
-  scan(cf: ColumnFamily, options: ScanOptions, visit: VisitRow<Uint8Array | (() => Uint8Array)>): void
+  getMany?(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined>
+  /** The first row at or after each start. */
+  firstRows?(cf: ColumnFamily, starts: ReadonlyArray<Uint8Array>): Array<FileRow | undefined>
+  /** Visits rows until `visit` returns false. `limit` is only the expected number of rows, because a memtable may hide some. */
+  scan(cf: ColumnFamily, options: ScanOptions, visit: VisitRow<FileValue>): void
 }
 
 const noBytes = new Uint8Array(0)
+
+/** The end of the range with all versions of a key. */
+const afterVersions = (key: Uint8Array): Uint8Array => {
+  const end = newBytes(key.length + versionBytes + 1)
+  end.set(key)
+  return end.fill(0xff, key.length, -1)
+}
+
+const isVersionOf = (key: Uint8Array, versioned: Uint8Array): boolean => {
+  if (versioned.length !== key.length + versionBytes) return false
+  for (let at = key.length - 1; at >= 0; at--) if (key[at] !== versioned[at]) return false
+  return true
+}
 
 /** The part of a scan that begins at `bound`: its new start, or its new end in reverse. Undefined if that part is empty. */
 export const restOfScan = (options: ScanOptions, bound: Uint8Array): ScanOptions | undefined => {
@@ -80,12 +101,36 @@ export class LayeredView implements ReadView {
   }
 
   get(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
-    return this.read(this.memtables(), cf, key)
+    const written = writtenIn(this.memtables(), cf, key)
+    if (written === undefined) return this.file.get(cf, key)
+    return written === deleted ? undefined : written
   }
 
   getMany(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined> {
+    const { file } = this
     const memtables = this.memtables()
-    return keys.map((key) => this.read(memtables, cf, key))
+    const written = keys.map((key) => writtenIn(memtables, cf, key))
+    const others = keys.filter((_, i) => written[i] === undefined)
+    const inFile = file.getMany?.(cf, others) ?? others.map((key) => file.get(cf, key))
+    let next = 0
+    return written.map((value) => (value === undefined ? inFile[next++] : value === deleted ? undefined : value))
+  }
+
+  firstVersions(keys: ReadonlyArray<Uint8Array>): Array<VersionRow | undefined> {
+    const { file } = this
+    const families = this.memtables().map(({ write }) => write)
+    const isOnlyInFile = keys.map(
+      (key) => file.firstRows !== undefined && Overlay.of(families, key, afterVersions(key), false) === undefined
+    )
+    const starts = keys.filter((_, i) => isOnlyInFile[i])
+    const inFile = file.firstRows?.("write", starts)
+    let next = 0
+    return keys.map((key, i) => {
+      if (!isOnlyInFile[i]) return this.scanFirstVersion(key)
+      const row = inFile?.[next++]
+      if (row === undefined || !isVersionOf(key, row.key)) return undefined
+      return { key: row.key, value: typeof row.value === "function" ? row.value() : row.value }
+    })
   }
 
   scan(cf: ColumnFamily, options: ScanOptions, visit: Visit): void {
@@ -94,7 +139,7 @@ export class LayeredView implements ReadView {
     const families = this.memtables().map((memtable) => memtable[cf])
     if (limit === 0) return
     let left = limit
-    const emit = (key: Uint8Array, value: Uint8Array | (() => Uint8Array)): boolean =>
+    const emit = (key: Uint8Array, value: FileValue): boolean =>
       visit(key, keyOnly ? noBytes : typeof value === "function" ? value() : value) !== false && --left > 0
     const overlay = Overlay.of(families, start, end.length === 0 ? undefined : end, reverse)
     this.scanning++
@@ -106,11 +151,20 @@ export class LayeredView implements ReadView {
     }
   }
 
-  private read(memtables: ReadonlyArray<TableState>, cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
-    for (const memtable of memtables) {
-      const value = memtable[cf].get(key)
-      if (value !== undefined) return value === deleted ? undefined : value
-    }
-    return this.file.get(cf, key)
+  private scanFirstVersion(start: Uint8Array): VersionRow | undefined {
+    let first: VersionRow | undefined
+    this.scan("write", { start, end: afterVersions(start), limit: 1 }, (key, value) => {
+      first = { key, value }
+    })
+    return first
   }
+}
+
+/** `deleted` if the key was deleted, undefined if no memtable knows it. */
+const writtenIn = (memtables: ReadonlyArray<TableState>, cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined => {
+  for (const memtable of memtables) {
+    const value = memtable[cf].get(key)
+    if (value !== undefined) return value
+  }
+  return undefined
 }

@@ -84,6 +84,15 @@ export const cachedReads = (
             for (const { ops, reads } of steps) {
               yield* engine.write(batchOf(ops), { sync: false })
               twin.apply(ops)
+              // Twice each, because the second read keeps the row.
+              const several = reads.slice(0, 3).flatMap(({ name }) => [name, name])
+              const firsts = engine.latest.firstVersions?.(
+                several.map((one) => versioned(one, 0).slice(0, -versionBytes))
+              )
+              for (const [i, row] of firsts?.entries() ?? []) {
+                const all = { start: versioned(several[i]!, 0), end: successor(versioned(several[i]!, 255)) }
+                expect(show(row ? [[row.key, row.value]] : [])).toEqual(show(twin.range("write", all).slice(0, 1)))
+              }
               for (const { from, limit, name, to } of reads) {
                 const start = versioned(name, from)
                 const end = successor(versioned(name, to))

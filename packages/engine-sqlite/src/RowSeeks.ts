@@ -1,0 +1,55 @@
+/** Seeks one key or many with one statement, which also reads the neighbours that a result depends on. The rows are not checked here. */
+
+import { type ColumnFamily, perFamily } from "@reefkv/engine"
+import type { Database, Statement } from "better-sqlite3"
+import { seekRows } from "./generated/statements.ts"
+import { PackedRows } from "./PackedRows.ts"
+
+/** Keys of one statement. It bounds the memory of the result. */
+export const seeksMax = 128
+/** A place among the joined keys is the position, counted from 1, times this number, plus the length. */
+const positionFactor = 2 ** 24
+
+type Seek = Statement<Array<Uint8Array | string>, Uint8Array>
+
+export class RowSeeks {
+  private readonly db: Database
+  private readonly kind: "exact" | "from"
+  /** Each is prepared at its first use: most connections need few of them. */
+  private readonly ofOne = perFamily<Seek | undefined>(() => undefined)
+  private readonly ofMany = perFamily<Seek | undefined>(() => undefined)
+
+  /** `seekRows` in queries/data.ts describes the kinds. */
+  constructor(db: Database, kind: "exact" | "from") {
+    this.db = db
+    this.kind = kind
+  }
+
+  /** Throws the binding's errors. */
+  one(cf: ColumnFamily, key: Uint8Array): PackedRows {
+    this.ofOne[cf] ??= this.prepare(cf, false)
+    return new PackedRows(this.ofOne[cf].get(key)!)
+  }
+
+  /** From one to `seeksMax` keys. The results have their order. */
+  many(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): PackedRows {
+    if (keys.length === 1) return this.one(cf, keys[0]!)
+    // One byte more, because `substr` of an empty blob is NULL.
+    let length = 1
+    for (const key of keys) length += key.length
+    const joined = Buffer.allocUnsafe(length)
+    const places: Array<number> = []
+    let at = 0
+    for (const key of keys) {
+      joined.set(key, at)
+      places.push((at + 1) * positionFactor + key.length)
+      at += key.length
+    }
+    this.ofMany[cf] ??= this.prepare(cf, true)
+    return new PackedRows(this.ofMany[cf].get(joined, JSON.stringify(places))!)
+  }
+
+  private prepare(cf: ColumnFamily, isMany: boolean): Seek {
+    return this.db.prepare<Array<Uint8Array | string>, Uint8Array>(seekRows(cf, this.kind, isMany)).pluck()
+  }
+}
