@@ -128,7 +128,7 @@ test(
 )
 
 test(
-  "a restore takes the raw copy of its time, and verify leaves out the times of a damaged one",
+  "a restore takes the raw copy of its time, or the one before a damaged one, so verify keeps its times",
   inWorld(function* ({ archive, store }) {
     const writer = yield* startWriter(store, archive)
     const times = []
@@ -145,7 +145,8 @@ test(
     const { problems, restorable } = yield* verifyArchive(archive)
     expect(problems).toEqual([expect.stringContaining(name)])
     const isRestorable = (ms) => restorable.some(({ from, until }) => from <= ms && ms <= until)
-    expect(times.slice(0, 3).map(isRestorable)).toEqual([true, false, true])
+    expect(times.slice(0, 3).map(isRestorable)).toEqual([true, true, true])
+    expect(`${Buffer.from(yield* (yield* restoredAt(archive, times[1])).raw.get("r"))}`).toBe("0")
   })
 )
 

@@ -35,7 +35,7 @@ export const filesIn = ({ manifest: { files } }: Layer, { end, kind, start }: Sp
 
 const layerPages = Effect.fnUntraced(function* (layer: Layer, span: Span) {
   const range = rangeOf(span)
-  const files = [...filesIn(layer, span)]
+  const files = filesIn(layer, span).filter(({ items }) => items > 0)
   const scope = yield* Effect.scope
   let current: Pages<ArchiveError | BackupError> | undefined
   let isInside = false

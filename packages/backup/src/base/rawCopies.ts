@@ -20,6 +20,9 @@ export const rawCopyPrefix = (timestamp: bigint): string => `raw/${timestamp}/`
 export const rawTimestampOf = ({ raw, timestamp }: BaseTimes, target?: bigint): bigint =>
   raw?.findLast((copy) => target === undefined || copy <= target) ?? timestamp
 
+/** The timestamps of all raw keys that the base has, oldest first. */
+export const rawTimestampsOf = ({ raw = [], timestamp }: BaseTimes): ReadonlyArray<bigint> => [timestamp, ...raw]
+
 export const readRawCopy = Effect.fnUntraced(function* (baseFolder: Archive, timestamp: bigint) {
   const copy = yield* readBase(within(baseFolder, rawCopyPrefix(timestamp)))
   if (copy[0].manifest.timestamp === String(timestamp)) return copy

@@ -6,7 +6,7 @@ import { plural } from "../common/units.ts"
 import type { ShownProgress } from "../endpoint/BackupEndpoint.ts"
 import { withArchiveRetries } from "./BaseError.ts"
 import { checkDataFile, missingText, pathOf } from "./dataFile.ts"
-import { type Layer, manifestName, readManifest } from "./Manifest.ts"
+import { type FileEntry, type Layer, manifestName, readManifest } from "./Manifest.ts"
 
 /** A backup and those that it builds on, the newest first. */
 export type Base = readonly [Layer, ...Array<Layer>]
@@ -53,6 +53,15 @@ export const readBase = Effect.fnUntraced(function* (
   }
   return layers
 })
+
+/** The same backup with only some of its files. */
+export const withFiles = ([layer, ...earlier]: Base, isWanted: (file: FileEntry) => boolean): Base => [
+  { ...layer, manifest: { ...layer.manifest, files: layer.manifest.files.filter(isWanted) } },
+  ...earlier
+]
+
+/** The manifest tells all that a file without keys has, so a restore does not read that file. */
+export const neededFiles = (base: Base): Base => withFiles(base, ({ items }) => items > 0)
 
 /** Reads all files, and returns a message for each one that is damaged or absent. */
 export const findDamagedFiles = Effect.fnUntraced(function* (base: Base, progress?: ShownProgress) {

@@ -44,7 +44,7 @@ const Journal = Schema.Struct({
   isAutomatic: Schema.Boolean,
   /** The commit timestamp of all keys, if a loader has written all of them. */
   loadedAt: Schema.optional(Schema.BigIntFromString),
-  /** The damage because of which the restore uses this base. */
+  /** The damage that the restore has gone around. */
   avoided: Schema.optionalKey(Schema.Array(Schema.String)),
   /** The restored files of the base, as ranges `[first, end)` of their positions in the manifest. */
   files: Schema.Array(Schema.Tuple([Schema.Int, Schema.Int])),

@@ -2,8 +2,16 @@
 import { type Archive, type ArchiveError, within } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
-import { rawTimestampOf, withRawKeysOf } from "../base/rawCopies.ts"
-import { type Base, checkBase, damageError, findDamagedFiles, readBase } from "../base/readBase.ts"
+import { rawCopyPrefix, rawTimestampOf, rawTimestampsOf, readRawCopy } from "../base/rawCopies.ts"
+import {
+  type Base,
+  checkBase,
+  damageError,
+  findDamagedFiles,
+  neededFiles,
+  readBase,
+  withFiles
+} from "../base/readBase.ts"
 import { BackupError, codeOf } from "../common/BackupError.ts"
 import { plural } from "../common/units.ts"
 import { findTimeline, isDamage } from "../log/findTimeline.ts"
@@ -21,7 +29,7 @@ export interface Source extends RestorePlan {
   readonly avoided?: ReadonlyArray<string>
   /** Called for each damaged object of the log that the restore can do without. */
   readonly onAvoided?: (problem: string) => void
-  /** The timestamp of the raw keys. The default is the base's last copy before the target. */
+  /** The timestamp of the raw keys, which another base may have. The default is this base's last copy before the target. */
   readonly rawAt?: bigint | undefined
 }
 
@@ -87,14 +95,37 @@ export const readAnnouncedBase = Effect.fnUntraced(function* (archive: Archive, 
 
 export const rawAtOf = ({ base, rawAt, target }: Source): bigint => rawAt ?? rawTimestampOf(base, target)
 
-export const baseOf = (source: Source) =>
-  inBase(
-    source,
-    Effect.flatMap(readAnnouncedBase(source.archive, source.base), (base) => withRawKeysOf(base, rawAtOf(source)))
-  )
+/** The files of all kinds that the log does not have. `own` is the source's base, if the caller has read it. */
+export const readRawKeys = Effect.fnUntraced(function* (source: Source, own?: Base) {
+  const { archive, base, timeline } = source
+  const rawAt = rawAtOf(source)
+  const owner = timeline.bases.find((entry) => rawTimestampsOf(entry).includes(rawAt)) ?? base
+  const folder = basePrefix(owner.timestamp)
+  if (rawAt !== owner.timestamp) {
+    return { folder: folder + rawCopyPrefix(rawAt), keys: yield* readRawCopy(within(archive, folder), rawAt) }
+  }
+  const whole = own !== undefined && rawAt === base.timestamp ? own : yield* readAnnouncedBase(archive, owner)
+  return { folder, keys: withFiles(whole, ({ kind }) => kind !== "txn") }
+})
+
+const filesAt = (folder: string, [{ manifest }]: Base) =>
+  manifest.files.map((file) => ({ ...file, name: folder + file.name }))
+
+/** The base with the source's raw keys. Its files of transactions come first, so they have the same positions with any raw keys. */
+export const baseOf = Effect.fnUntraced(
+  function* (source: Source) {
+    const own = yield* readAnnouncedBase(source.archive, source.base)
+    const { folder, keys } = yield* readRawKeys(source, own)
+    const txn = withFiles(own, ({ kind }) => kind === "txn")
+    const files = [...filesAt(basePrefix(source.base.timestamp), txn), ...filesAt(folder, keys)]
+    const base: Base = [{ ...own[0], archive: source.archive, manifest: { ...own[0].manifest, files } }]
+    return base
+  },
+  (read, source) => inBase(source, read)
+)
 
 export const checkBaseOf = (source: Source, base: Base, onProgress: OnProgress) =>
-  inBase(source, checkBase(base, progressOfStep("check-base", onProgress)))
+  inBase(source, checkBase(neededFiles(base), progressOfStep("check-base", onProgress)))
 
 export interface Visited {
   /** The changes of one object that the restore applies, in the order of their commits. */
@@ -143,6 +174,6 @@ const failIfAny = (problems: ReadonlyArray<string>) =>
 export const explainInBase = (source: Source, base: Base) =>
   Effect.fnUntraced(function* (error: ReadError) {
     if (isDamage(error) || error.reason === "wrong-key")
-      yield* inBase(source, Effect.flatMap(findDamagedFiles(base), failIfAny))
+      yield* inBase(source, Effect.flatMap(findDamagedFiles(neededFiles(base)), failIfAny))
     return yield* error
   })

@@ -4,6 +4,7 @@ import { physicalMsOf } from "@reefkv/wire"
 import { Clock, Effect, Option, Result, Stream } from "effect"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { manifestName } from "../base/Manifest.ts"
+import { rawTimestampOf } from "../base/rawCopies.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { type FoundTimeline, findTimeline } from "../log/findTimeline.ts"
@@ -106,8 +107,9 @@ export const resumedSource = Effect.fnUntraced(function* (
   const wantsNewest = at === undefined && journal.asked === undefined && (journal.isAutomatic || isAutomatic)
   if (!wantsNewest) return { archive, timeline, base, target: journal.target }
   if (damage !== undefined) return yield* refuse(damage)
-  if (base.end !== undefined && base.end.timestamp < endOf(timeline, timeline.bases.at(-1) ?? base)) {
+  const newest = timeline.bases.at(-1) ?? base
+  if (base.end !== undefined && base.end.timestamp < endOf(timeline, newest)) {
     return yield* refuse(`${has}, and that archive has a newer state after a gap`, `To get it, ${orNew}`)
   }
-  return { archive, timeline, base, target: endOf(timeline, base) }
+  return { archive, timeline, base, target: endOf(timeline, base), rawAt: rawTimestampOf(newest) }
 })

@@ -4,16 +4,16 @@
  * - an older base, whose log reaches the time without a gap;
  * - a newer base, if the log shows that nothing changed between the time and that base.
  *
- * If only a copy of the raw keys is damaged, the copy before it is taken.
+ * The raw keys are chosen apart from the transactions: they are the newest intact ones before the time, in whichever base.
  */
 import { Effect, Result } from "effect"
-import { rawTimestampOf, readRawCopy } from "../base/rawCopies.ts"
-import { checkBase } from "../base/readBase.ts"
+import { rawTimestampsOf } from "../base/rawCopies.ts"
+import { findDamagedFiles, neededFiles } from "../base/readBase.ts"
 import { isDamage } from "../log/findTimeline.ts"
 import type { BaseEntry } from "../log/LogObject.ts"
 import { endOf } from "../log/Timeline.ts"
 import { openLogReader } from "./LogReader.ts"
-import { DamagedSource, rawAtOf, readAnnouncedBase, type Source } from "./Source.ts"
+import { DamagedSource, rawAtOf, readRawKeys, type Source } from "./Source.ts"
 
 /** True if intact objects cover the time from the target up to `newer`, and have no change in it. */
 const isQuietUntil = Effect.fnUntraced(function* ({ archive, base, target, timeline }: Source, newer: BaseEntry) {
@@ -32,40 +32,51 @@ const isQuietUntil = Effect.fnUntraced(function* ({ archive, base, target, timel
   return false
 }, Effect.scoped)
 
-/** Returns undefined unless the source has a copy of the raw keys that cannot be read. */
-const withEarlierRawKeys = Effect.fnUntraced(function* (source: Source) {
-  const rawAt = rawAtOf(source)
-  if (rawAt === source.base.timestamp) return undefined
-  const own = yield* Effect.catchIf(readAnnouncedBase(source.archive, source.base), isDamage, () => Effect.undefined)
-  if (own === undefined) return undefined
-  const earlier: Source = { ...source, rawAt: rawTimestampOf(source.base, rawAt - 1n) }
-  return yield* Effect.flatMap(readRawCopy(own[0].archive, rawAt), (copy) => checkBase(copy)).pipe(
-    Effect.as(undefined),
-    Effect.catchIf(isDamage, () => Effect.succeed(earlier))
+/** Returns undefined if the source's raw keys are intact. */
+const problemOfRawKeys = (source: Source) =>
+  readRawKeys(source).pipe(
+    Effect.flatMap(({ keys }) => findDamagedFiles(neededFiles(keys))),
+    Effect.map(([problem]) => problem),
+    Effect.catchIf(
+      (error) => isDamage(error) || error.reason === "wrong-key",
+      ({ message }) => Effect.succeed(message)
+    )
   )
-})
 
-/** Runs `attempt` with one source after another, until one is not damaged. If all are, it fails like the first. */
+/**
+ * Runs `attempt` with one source after another, until one is not damaged. If all are, it fails like the first. With `keepsBase`,
+ * only the raw keys are exchanged.
+ */
 export const aroundDamage = Effect.fnUntraced(function* <A, E>(
   first: Source,
-  attempt: (source: Source) => Effect.Effect<A, E>
+  attempt: (source: Source) => Effect.Effect<A, E>,
+  { keepsBase = false } = {}
 ) {
   const { target, timeline } = first
-  const others = timeline.bases.filter(({ timestamp }) => timestamp !== first.base.timestamp)
-  const older = others.filter((base) => base.timestamp <= target && target <= endOf(timeline, base)).reverse()
+  const reaching = timeline.bases.filter((base) => base.timestamp <= target && target <= endOf(timeline, base))
+  const others = keepsBase ? [] : timeline.bases.filter(({ timestamp }) => timestamp !== first.base.timestamp)
+  const older = others.filter((base) => reaching.includes(base)).reverse()
   const newer = others.filter(({ timestamp }) => timestamp > target)
+  const earlierRaw = reaching.flatMap(rawTimestampsOf).filter((timestamp) => timestamp < rawAtOf(first))
+  const rawTimes = [rawAtOf(first), ...earlierRaw.sort((a, b) => (a > b ? -1 : 1))]
+  const lostRaw = new Set<bigint>()
+  const avoided = new Set(first.avoided)
   const met: Array<DamagedSource> = []
   for (const base of [first.base, ...older, ...newer]) {
     if (older.includes(base) && met.some(({ object }) => object !== undefined && object >= base.firstLog)) continue
     if (newer.includes(base) && !(yield* isQuietUntil(first, base))) break
-    let source: Source | undefined = base === first.base ? first : { ...first, base, rawAt: undefined }
-    while (source !== undefined) {
-      const avoided = [...(first.avoided ?? []), ...met.map(({ problem }) => problem)]
-      const result: Result.Result<A, E> = yield* Effect.result(attempt({ ...source, avoided }))
+    for (const rawAt of newer.includes(base) ? [...rawTimes, base.timestamp] : rawTimes) {
+      if (lostRaw.has(rawAt)) continue
+      const source: Source = { ...first, base, rawAt, avoided: [...avoided] }
+      const result: Result.Result<A, E> = yield* Effect.result(attempt(source))
       if (Result.isSuccess(result)) return result.success
       if (!(result.failure instanceof DamagedSource)) return yield* Effect.fail(result.failure)
       met.push(result.failure)
-      source = result.failure.object === undefined ? yield* withEarlierRawKeys(source) : undefined
+      avoided.add(result.failure.problem)
+      const problem = result.failure.object === undefined ? yield* problemOfRawKeys(source) : undefined
+      if (problem === undefined) break
+      avoided.add(problem)
+      lostRaw.add(rawAt)
     }
   }
   return yield* met[0]!

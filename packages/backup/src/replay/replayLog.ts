@@ -29,12 +29,19 @@ const batchesOf = (changes: Iterable<LogChange>): ReadonlyArray<ReadonlyArray<It
   return [...batches, batch.take()].filter(({ length }) => length > 0)
 }
 
+interface ReplayLogOptions {
+  /** The damage that the restore has gone around so far. The journal keeps it, because a later attempt begins after it. */
+  readonly damaged: ReadonlySet<string>
+  readonly jobs: number
+  readonly onProgress?: OnProgress
+}
+
 /** Returns the number of changes since the base, including those of earlier attempts. */
 export const replayLog = Effect.fnUntraced(function* (
   source: Source,
   data: KindData,
   journal: OpenJournal,
-  { jobs, onProgress }: { readonly jobs: number; readonly onProgress?: OnProgress }
+  { damaged, jobs, onProgress }: ReplayLogOptions
 ) {
   const start = journal.current().replay!
   const lastChanges = new Map<string, LogChange>()
@@ -58,7 +65,7 @@ export const replayLog = Effect.fnUntraced(function* (
     if (++objects < collectedObjectsMax && bytes < collectedBytesMax) return Effect.void
     return Effect.andThen(
       flush,
-      journal.change((so) => ({ ...so, replay: { ...start, next, changes: count } }))
+      journal.change((so) => ({ ...so, avoided: [...damaged], replay: { ...start, next, changes: count } }))
     )
   })
   yield* flush

@@ -13,9 +13,9 @@ import type { Base } from "../base/readBase.ts"
 import { readRange } from "../base/readRange.ts"
 import { checkTarget, refuseUnlessEmpty } from "../base/restoreBase.ts"
 import type { BackupError } from "../common/BackupError.ts"
-import { everything } from "../common/pages.ts"
+import { changes, everything } from "../common/pages.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
-import type { KindData } from "../endpoint/clusterData.ts"
+import { type KindData, writeAll } from "../endpoint/clusterData.ts"
 import { markHistoryStart } from "../endpoint/historyStart.ts"
 import { endOf } from "../log/Timeline.ts"
 import { markRestored } from "../writer/takeover.ts"
@@ -24,7 +24,7 @@ import { downloadedOnce, downloadsOf } from "./Downloads.ts"
 import { aroundDamage } from "./detours.ts"
 import { fenced, restoreRestOfBase, stillValid } from "./journaledBase.ts"
 import { type Restored, restoredOf } from "./Restored.ts"
-import { type FoundJournal, findJournal, type Journal, openJournal } from "./RestoreJournal.ts"
+import { type FoundJournal, findJournal, type Journal, type OpenJournal, openJournal } from "./RestoreJournal.ts"
 import { progressOfStep } from "./RestoreProgress.ts"
 import { replayLog } from "./replayLog.ts"
 import { baseOf, checkBaseOf, explainInBase, rawAtOf, type Source, toBackupError, walkLog } from "./Source.ts"
@@ -47,6 +47,23 @@ export interface SourceOptions extends ReplayOptions {
   readonly isAutomatic?: boolean
 }
 
+const rawAtIn = ({ base, rawAt }: Journal): bigint => rawAt ?? base
+
+/** An interrupted restore goes on with other raw keys than those that it has begun to write. It applies the log again. */
+const dropRawKeys = Effect.fnUntraced(function* ({ data }: BackupEndpoint, journal: OpenJournal, txnFiles: number) {
+  // The journal keeps its `rawAt` until the keys are gone, so an interrupted deletion is repeated.
+  yield* journal.change(({ replay: _, ...so }) => ({
+    ...so,
+    files: so.files.flatMap(([first, end]) => (first < txnFiles ? [[first, Math.min(end, txnFiles)] as const] : [])),
+    otherKeys: 0
+  }))
+  // With API version V1, a raw scan would return the rows of the transactions, and such a target has no raw keys beside them.
+  if (data.form.apiVersion === "V1" && txnFiles > 0) return
+  for (const raw of [...data.kindsFor(["raw"]), ...data.families]) {
+    yield* writeAll(raw, changes(raw.pages(everything, 0n), Effect.undefined), () => {})
+  }
+})
+
 /** Reads all objects that the restore still needs. */
 const check = Effect.fnUntraced(function* (
   source: Source,
@@ -56,12 +73,14 @@ const check = Effect.fnUntraced(function* (
 ) {
   const base = yield* baseOf(source)
   yield* checkTarget(base, target)
-  if (progress?.replay === undefined) yield* checkBaseOf(source, base, onProgress)
+  if (progress?.replay === undefined || rawAtIn(progress) !== rawAtOf(source)) {
+    yield* checkBaseOf(source, base, onProgress)
+  }
   if (progress !== undefined) return { source, base }
   let hasChanges = false
-  yield* walkLog(source, source.base.firstLog, { name: "check-log", onProgress }, ({ changes }) =>
+  yield* walkLog(source, source.base.firstLog, { name: "check-log", onProgress }, (visited) =>
     Effect.sync(() => {
-      hasChanges ||= changes.length > 0
+      hasChanges ||= visited.changes.length > 0
     })
   )
   if (hasChanges) yield* checkTarget(base, target, ["txn"])
@@ -97,13 +116,17 @@ const write = Effect.fnUntraced(function* (
     otherKeys: 0,
     ...progress,
     avoided,
-    rawAt: rawAtOf(source),
+    rawAt: progress === undefined ? rawAtOf(source) : rawAtIn(progress),
     completeUntil,
     from: archive.name,
     target: source.target
   })
   const endpoint = fenced(target, journal)
-  if (progress?.replay === undefined) {
+  if (journal.current().rawAt !== rawAtOf(source)) {
+    yield* dropRawKeys(endpoint, journal, txnFiles.length)
+    yield* journal.change((so) => ({ ...so, rawAt: rawAtOf(source) }))
+  }
+  if (journal.current().replay === undefined) {
     const leftOut = yield* restoreRestOfBase(base, endpoint, journal, {
       jobs,
       progress: progressOfStep("base", onProgress)
@@ -113,8 +136,8 @@ const write = Effect.fnUntraced(function* (
   const txn = endpoint.data.kindsFor(["txn"])[0]!
   const damaged = new Set(avoided)
   const onAvoided = (problem: string) => void (damaged.size < problemsMax && damaged.add(problem))
-  const changes = yield* replayLog({ ...source, onAvoided }, txn, journal, { jobs, onProgress })
-  const txnKeys = changes === 0 ? txnFiles.reduce((sum, { items }) => sum + items, 0) : yield* countKeys(endpoint, txn)
+  const applied = yield* replayLog({ ...source, onAvoided }, txn, journal, { damaged, jobs, onProgress })
+  const txnKeys = applied === 0 ? txnFiles.reduce((sum, { items }) => sum + items, 0) : yield* countKeys(endpoint, txn)
   const { asked: time, isAutomatic: isOnItsOwn } = journal.current()
   yield* Effect.andThen(journal.checkFence, markHistoryStart(endpoint))
   if (damaged.size > 0) {
@@ -130,7 +153,7 @@ const write = Effect.fnUntraced(function* (
   const { otherKeys, replay } = journal.current()
   return restoredOf({ ...source, avoided: [...damaged] }, base, {
     keys: txnKeys + otherKeys,
-    changes,
+    changes: applied,
     completeUntil,
     leftOut: replay!.leftOut
   })
@@ -149,20 +172,23 @@ export const restoreSource = Effect.fnUntraced(function* (
     ...given,
     archive: downloads.of(given.archive),
     avoided: found.journal?.avoided ?? [],
-    rawAt: progress && (progress.rawAt ?? progress.base)
+    rawAt: given.rawAt ?? (progress && rawAtIn(progress))
   }
   if (target.loader !== undefined) {
     downloads.stopKeeping()
     const load = Effect.fnUntraced(function* (source: Source) {
       const base = yield* baseOf(source)
-      const own = source.base === first.base && rawAtOf(source) === rawAtOf(first) ? progress : undefined
-      return yield* write({ source, base }, target, yield* findJournal(target), own, options)
+      // An attempt with another source may have replaced the journal and the keys. A loader cannot delete only the raw keys.
+      const now = yield* findJournal(target)
+      const { journal } = now
+      const isOwn = journal?.base === source.base.timestamp && rawAtIn(journal) === rawAtOf(source)
+      return yield* write({ source, base }, target, now, isOwn ? journal : undefined, options)
     })
     return yield* aroundDamage(first, load)
   }
   const checking = (source: Source) => check(source, target, progress, options)
   // A target that has keys of one base cannot continue with another.
-  const checked = yield* progress === undefined ? aroundDamage(first, checking) : checking(first)
+  const checked = yield* aroundDamage(first, checking, { keepsBase: progress !== undefined })
   downloads.stopKeeping()
   return yield* write(checked, target, found, progress, options)
 }, Effect.scoped)

@@ -8,7 +8,7 @@ import { readLogObject } from "../log/readLog.ts"
 import type { Timeline } from "../log/Timeline.ts"
 import type { NextObject, ReadError } from "./LogReader.ts"
 
-const skippedMax = 100
+export const skippedMax = 100
 
 interface Reading {
   readonly archive: Archive
@@ -25,6 +25,16 @@ interface Failure {
 }
 
 const ifIntact = (read: NextObject) => Effect.catchIf(read, isDamage, () => Effect.undefined)
+const readIfIntact = (archive: Archive, number: number) => ifIntact(withArchiveRetries(readLogObject(archive, number)))
+
+/** True if the objects between these two had no changes. */
+export const isEmptyBetween = (before: LogHead, after: LogObject): boolean =>
+  before.log === after.log &&
+  before.logBytes === after.changes.reduce((bytes, change) => bytes - encodedBytesOf(change), after.logBytes)
+
+/** An intact object that does not continue the one before puts that one in doubt too. */
+export const isIntactByItself = (archive: Archive, last: LogHead, number: number) =>
+  Effect.map(readIfIntact(archive, number), (object) => object?.log === last.log)
 
 /** Returns the next intact object, or fails with the error if a change may be lost. */
 export const skipDamage = Effect.fnUntraced(function* (
@@ -32,17 +42,14 @@ export const skipDamage = Effect.fnUntraced(function* (
   next: NextObject,
   { before, error, number }: Failure
 ): Effect.fn.Return<LogObject, ReadError> {
-  const read = (wanted: number) => ifIntact(withArchiveRetries(readLogObject(archive, wanted)))
-  // An intact object that does not continue the one before puts that one in doubt too.
-  if ((yield* read(number))?.log === last.log) return yield* error
+  if (yield* isIntactByItself(archive, last, number)) return yield* error
   let after: LogObject | undefined
   for (let at = number; after === undefined && at < Math.min(last.number, number + skippedMax); at++) {
     after = yield* ifIntact(next)
   }
   if (after === undefined) return yield* error
-  const previous = before ?? (number > 1 ? yield* read(number - 1) : undefined)
-  const bytesBefore = after.changes.reduce((bytes, change) => bytes - encodedBytesOf(change), after.logBytes)
-  const wereEmpty = previous?.log === last.log && previous.logBytes === bytesBefore
+  const previous = before ?? (number > 1 ? yield* readIfIntact(archive, number - 1) : undefined)
+  const wereEmpty = previous !== undefined && isEmptyBetween(previous, after)
   // An object can end with changes of the timestamp after its `to`, so an equal one proves nothing.
   if (!wereEmpty && after.from >= base.timestamp) return yield* error
   onAvoided?.(error.message)

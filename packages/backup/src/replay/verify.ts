@@ -1,18 +1,19 @@
 /** Reads all that a restore could need from a continuous archive, and tells which times can be restored. It changes nothing. */
 import { type Archive, within } from "@reefkv/archive/internal"
-import { physicalMsOf } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import { readRawCopy } from "../base/rawCopies.ts"
-import { findDamagedFiles } from "../base/readBase.ts"
+import { findDamagedFiles, neededFiles, withFiles } from "../base/readBase.ts"
 import type { BackupError } from "../common/BackupError.ts"
 import { plural } from "../common/units.ts"
 import { isDamage } from "../log/findTimeline.ts"
+import type { LogHead } from "../log/LogObject.ts"
 import { basePrefix, type Interval, restorableOf, type Timeline } from "../log/Timeline.ts"
 import { requireLog } from "./chooseSource.ts"
 import { restorableDespite } from "./damage.ts"
 import { openLogReader, type ReadError } from "./LogReader.ts"
 import type { OnProgress } from "./RestoreProgress.ts"
 import { readAnnouncedBase, toBackupError } from "./Source.ts"
+import { isEmptyBetween, isIntactByItself, skippedMax } from "./skipDamage.ts"
 
 /** A lost folder of the log has thousands of objects. */
 const problemsMax = 100
@@ -21,7 +22,7 @@ export interface Verified {
   readonly bases: number
   readonly objects: number
   readonly changes: number
-  /** With damage, these are the times that need no damaged object. */
+  /** With damage, these are the times whose transactions need no damaged object. */
   readonly restorable: ReadonlyArray<Interval>
   /** The timestamps at which the log was interrupted. A gap is no damage. */
   readonly gaps: ReadonlyArray<{ readonly timestamp: bigint; readonly reason: string }>
@@ -34,65 +35,62 @@ const problemOf = (error: ReadError) =>
   isDamage(error) || error.reason === "wrong-key" ? Effect.succeed(error.message) : Effect.fail(error)
 
 const checkBases = Effect.fnUntraced(function* (archive: Archive, { bases }: Timeline, onProgress: OnProgress) {
-  const damaged: Array<{ readonly timestamp: bigint; readonly problem: string }> = []
+  const damaged: Array<{ readonly timestamp: bigint; readonly problem: string; readonly isNeeded: boolean }> = []
   for (const [index, entry] of bases.entries()) {
     const note = `${index + 1} of ${plural(bases.length, "base")}`
     const show = (done: number, total: number) =>
       onProgress?.({ step: "check-base", done: index + done / total, total: bases.length, note })
-    const check = Effect.flatMap(readAnnouncedBase(archive, entry), (base) =>
-      findDamagedFiles(base, { show, end: () => {} })
-    )
-    const problems = yield* Effect.catch(check, (error) => Effect.map(problemOf(error), (problem) => [problem]))
-    for (const problem of problems) damaged.push({ timestamp: entry.timestamp, problem })
+    const add = (problems: ReadonlyArray<string>, isNeeded: boolean): void => {
+      for (const problem of problems) damaged.push({ timestamp: entry.timestamp, problem, isNeeded })
+    }
+    yield* Effect.gen(function* () {
+      const base = yield* readAnnouncedBase(archive, entry)
+      add(yield* findDamagedFiles(neededFiles(base), { show, end: () => {} }), true)
+      add(yield* findDamagedFiles(withFiles(base, ({ items }) => items === 0)), false)
+    }).pipe(Effect.catch((error) => Effect.map(problemOf(error), (problem) => add([problem], true))))
   }
   return damaged
 })
 
-/** Each result has the times whose restore needs the damaged copy. */
+/** A damaged copy costs no time, because a restore takes earlier raw keys. */
 const checkRawCopies = Effect.fnUntraced(function* (archive: Archive, { bases }: Timeline) {
-  const damaged: Array<Interval & { readonly timestamp: bigint; readonly problem: string }> = []
-  for (const [index, { raw = [], timestamp }] of bases.entries()) {
-    for (const [at, copy] of raw.entries()) {
+  const damaged: Array<{ readonly timestamp: bigint; readonly problem: string }> = []
+  for (const { raw = [], timestamp } of bases) {
+    for (const copy of raw) {
       const check = Effect.flatMap(readRawCopy(within(archive, basePrefix(timestamp)), copy), findDamagedFiles)
       const problems = yield* Effect.catch(check, (error) => Effect.map(problemOf(error), (problem) => [problem]))
-      const next = raw[at + 1] ?? bases[index + 1]?.timestamp
-      const until = next === undefined ? Number.POSITIVE_INFINITY : physicalMsOf(next) - 1
-      for (const problem of problems) damaged.push({ timestamp, problem, from: physicalMsOf(copy), until })
+      for (const problem of problems) damaged.push({ timestamp, problem })
     }
   }
   return damaged
 })
-
-const without = (intervals: ReadonlyArray<Interval>, lost: Interval): ReadonlyArray<Interval> =>
-  intervals
-    .flatMap(({ from, until }) => [
-      { from, until: Math.min(until, lost.from - 1) },
-      { from: Math.max(from, lost.until + 1), until }
-    ])
-    .filter(({ from, until }) => from <= until)
 
 const checkLog = Effect.fnUntraced(function* (archive: Archive, { bases, last }: Timeline, onProgress: OnProgress) {
   const first = bases[0]?.firstLog ?? last.number
   const total = Math.max(0, last.number - first + 1)
-  /** These cost no time if their single objects still exist. */
-  const merged: Array<{ readonly number: number; readonly problem: string }> = []
+  /** These cost no time: objects without changes, and merged objects if their single objects still exist. */
+  const harmless: Array<{ readonly number: number; readonly problem: string }> = []
   const next = yield* openLogReader(archive, first, last, {
-    onDamage: (problem, range) => merged.push({ number: range.last, problem })
+    onDamage: (problem, range) => harmless.push({ number: range.last, problem })
   })
   const damaged: Array<{ readonly number: number; readonly after: bigint; readonly problem: string }> = []
-  let after = 0n
+  let before: LogHead | undefined
   let changes = 0
   for (let done = 1; done <= total; done++) {
     const object = yield* Effect.result(next)
     if (Result.isFailure(object)) {
-      damaged.push({ number: first + done - 1, after, problem: yield* problemOf(object.failure) })
+      damaged.push({ number: first + done - 1, after: before?.to ?? 0n, problem: yield* problemOf(object.failure) })
     } else {
-      after = object.success.to
+      const lost = before === undefined ? 0 : object.success.number - before.number - 1
+      if (before !== undefined && lost > 0 && lost <= skippedMax && isEmptyBetween(before, object.success)) {
+        if (!(yield* isIntactByItself(archive, last, before.number + 1))) harmless.push(...damaged.splice(-lost))
+      }
+      before = object.success
       changes += object.success.changes.length
     }
     onProgress?.({ step: "check-log", done, total, note: `${done} of ${plural(total, "object")}` })
   }
-  return { damaged, merged, objects: total, changes }
+  return { damaged, harmless, objects: total, changes }
 }, Effect.scoped)
 
 export const verifyArchive = Effect.fnUntraced(
@@ -107,23 +105,19 @@ export const verifyArchive = Effect.fnUntraced(
     const bases = damagedBases.filter(({ timestamp }) => timestamp >= (oldest?.timestamp ?? 0n))
     const objects = log.damaged.filter(({ number }) => number >= (oldest?.firstLog ?? 0))
     const copies = damagedCopies.filter(({ timestamp }) => timestamp >= (oldest?.timestamp ?? 0n))
-    const merged = log.merged.filter(({ number }) => number >= (oldest?.firstLog ?? 0))
+    const harmless = log.harmless.filter(({ number }) => number >= (oldest?.firstLog ?? 0))
     const problems = [
-      ...new Set([...bases, ...copies, ...merged, ...objects].map(({ problem }) => problem)),
+      ...new Set([...bases, ...copies, ...harmless, ...objects].map(({ problem }) => problem)),
       ...(damage ? [damage] : [])
     ]
+    const lostBases = bases.flatMap(({ isNeeded, timestamp }) => (isNeeded ? timestamp : []))
     const ends = timeline.bases.flatMap(({ end }) => end ?? [])
     const verified: Verified = {
       bases: atStart.bases.length,
       objects: log.objects,
       changes: log.changes,
       restorable:
-        problems.length === 0
-          ? restorableOf(timeline)
-          : copies.reduce(
-              without,
-              restorableDespite(timeline, { bases: bases.map(({ timestamp }) => timestamp), objects })
-            ),
+        problems.length === 0 ? restorableOf(timeline) : restorableDespite(timeline, { bases: lostBases, objects }),
       gaps: ends.filter(({ timestamp }, index) => timestamp !== ends[index - 1]?.timestamp),
       problems:
         problems.length <= problemsMax

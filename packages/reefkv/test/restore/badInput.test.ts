@@ -52,6 +52,7 @@ test(
 test(
   "a missing, cut, changed or foreign object is named by a restore and by a verification",
   inWorld(function* ({ archive, store }) {
+    yield* store.raw.put("raw", "bytes")
     yield* fill(store, archive)
     const foreign = makeMemoryArchive()
     yield* fill(yield* openStore(), foreign)

@@ -57,6 +57,8 @@ test(
       const named = expect.stringContaining(logName(number))
       if (isEmpty) expect(yield* restore).toMatchObject({ all: { a: "1", b: "1", c: "1" }, damaged: [named] })
       else expect((yield* Effect.flip(restore)).message).toEqual(named)
+      const { problems, restorable } = yield* verifyArchive(without(archive, (name) => name === logName(number)))
+      expect([problems, restorable.at(-1).until === physicalMsOf(last.to)]).toEqual([[named], isEmpty])
       outcomes.add(isEmpty)
     }
     expect(outcomes.size).toBe(2)
@@ -139,5 +141,48 @@ test(
       rawTimestamp: timestamp,
       damaged: [expect.stringContaining("/raw/")]
     })
+    expect((yield* verifyArchive(damaged)).restorable).toEqual((yield* verifyArchive(archive)).restorable)
+  })
+)
+
+test(
+  "a restore does not need the files of a base that have no keys, and a verification names them",
+  inWorld(function* ({ archive, store }) {
+    const writer = yield* startWriter(store, archive)
+    yield* writer.flush
+    yield* store.write({ a: "1" })
+    yield* writer.flush
+    const damaged = without(archive, (name) => /\.(txn|raw)$/.test(name))
+    expect((yield* restored(damaged)).all).toEqual({ a: "1" })
+    expect(yield* verifyArchive(damaged)).toMatchObject({
+      problems: [expect.stringContaining(".txn"), expect.stringContaining(".raw")],
+      restorable: (yield* verifyArchive(archive)).restorable
+    })
+  })
+)
+
+test(
+  "a continued restore names the damage that its first attempt went around",
+  inWorld(function* ({ archive, store }) {
+    yield* store.write({ a: "1" })
+    const large = "1".repeat(5_000_000)
+    for (const changes of [{ b: large }, { b: `${large}2` }, { a: "2" }, { c: "1" }]) {
+      const writer = yield* startWriter(store, archive)
+      yield* writer.flush
+      yield* store.write(changes)
+      yield* writer.flush
+      yield* writer.close
+    }
+    let number = (yield* readTimeline(archive)).last.catalogAt + 1
+    while ((yield* readLogObject(archive, number)).changes.length > 0) number++
+    const lost = logName(number)
+    const damaged = without(archive, (name) => name === lost)
+    const { endpoint } = yield* openStore()
+    const write = (kind) => (items) =>
+      items.some(({ key }) => key[0] === 0x63) ? Effect.fail("crash") : kind.write(items)
+    const kindsFor = (kinds) =>
+      endpoint.data.kindsFor(kinds).map((kind) => ({ ...kind, writeIf: undefined, write: write(kind) }))
+    expect(yield* Effect.flip(restoreAt(damaged, { ...endpoint, data: { ...endpoint.data, kindsFor } }))).toBe("crash")
+    expect((yield* restoreAt(damaged, endpoint)).damaged).toEqual([expect.stringContaining(lost)])
   })
 )
