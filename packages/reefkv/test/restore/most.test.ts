@@ -40,6 +40,33 @@ test(
 )
 
 test(
+  "a newer base does not replace a lost object that had changes after the time",
+  inWorld(function* (world) {
+    const { archive, bases, early } = yield* twoBases(world)
+    let number = bases[0].firstLog
+    while ((yield* readLogObject(archive, number)).changes.length === 0) number++
+    const damaged = without(archive, (name) => name === logName(number) || name.includes(bases[0].timestamp))
+    expect((yield* Effect.flip(restored(damaged, early))).message).toContain("manifest.json")
+  })
+)
+
+test(
+  "a database that was restored around damage continues the archive with a new base",
+  inWorld(function* (world) {
+    const { archive, bases } = yield* twoBases(world)
+    const damaged = without(archive, (name) => name.includes(bases[1].timestamp) && name.endsWith(".txn"))
+    const next = yield* openStore()
+    yield* restoreAt(damaged, next.endpoint)
+    const writer = yield* startWriter(next, damaged)
+    yield* next.write({ later: "1" })
+    yield* writer.flush
+    yield* world.skip(60_000)
+    yield* writer.flush
+    expect(yield* restored(damaged)).toMatchObject({ all: yield* next.all, damaged: [] })
+  })
+)
+
+test(
   "a lost object of the log is skipped exactly if it had no changes",
   inWorld(function* ({ archive, store }) {
     for (const key of ["a", "b", "c"]) {

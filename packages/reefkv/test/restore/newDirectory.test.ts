@@ -7,7 +7,7 @@ import { ArchiveError } from "@reefkv/archive/internal"
 import { restoreAt, restoreDirectory, restoreManualDirectory } from "@reefkv/backup/internal"
 import { Effect } from "effect"
 import { open } from "../../src/index.ts"
-import { inWorld, openStore } from "../writerWorld.ts"
+import { inWorld, openStore, startWriter } from "../writerWorld.ts"
 import { counting, twoBases, without } from "./twoBases.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-load-"))
@@ -53,6 +53,39 @@ test(
     expect(yield* (yield* openStore({ directory, onClockWarning() {} })).all).toEqual(quiet.all)
   })
 )
+
+test("the keys of a download that breaks off before its checksum do not stay", async () => {
+  const large = "l".repeat(700_000)
+  const archives = []
+  for (const changes of [
+    { a: large, b: large },
+    { x: large, y: large }
+  ]) {
+    await inWorld(function* ({ archive, store }) {
+      yield* store.write(changes)
+      yield* (yield* startWriter(store, archive)).flush
+      archives.push(without(archive, () => false))
+    })()
+  }
+  const [archive, other] = archives
+  const wrongNames = [...other.objects.keys()].filter((name) => name.endsWith(".txn"))
+  const cut = new ArchiveError({ reason: "unreachable", message: "the connection was closed" })
+  const read = (name) =>
+    name.endsWith(".txn") && wrongNames.length > 0
+      ? Effect.map(other.read(wrongNames.pop()), (pieces) =>
+          Effect.filterOrFail(
+            pieces,
+            (piece) => piece !== undefined,
+            () => cut
+          )
+        )
+      : archive.read(name)
+  const directory = join(root, "broken off")
+  await story(function* () {
+    yield* restoreDirectory({ ...archive, read }, directory)
+    expect(Object.keys(yield* (yield* openStore({ directory, onClockWarning() {} })).all)).toEqual(["a", "b"])
+  })()
+})
 
 test(
   "a stage that was begun with transactions, as by 0.4, is continued",
