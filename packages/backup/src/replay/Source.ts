@@ -39,11 +39,14 @@ export class DamagedSource extends BackupError {
   readonly problem: string
   /** Its number, if it belongs to the log. */
   readonly object: number | undefined
+  readonly damage: Damage
 
-  constructor(message: string, problem: string, object: number | undefined, code: BackupError["code"]) {
-    super({ code, message })
-    this.problem = problem
-    this.object = object
+  constructor(text: string, timeline: Timeline, damage: Damage, code: BackupError["code"]) {
+    const left = `${restorableText(restorableDespite(timeline, damage))}, unless \`ctl backup verify\` finds further damage`
+    super({ code, message: sentences(text, left) })
+    this.problem = text.split("\n")[0] ?? ""
+    this.object = damage.objects[0]?.number
+    this.damage = damage
   }
 }
 
@@ -74,10 +77,8 @@ const explained = ({ archive, base }: Source, damage: Damage) =>
     if (found === undefined) return yield* error
     const { timeline } = found
     const isDeleted = found.damage === undefined && !timeline.bases.some(({ sha256 }) => sha256 === base.sha256)
-    const left = `${restorableText(restorableDespite(timeline, damage))}, unless \`ctl backup verify\` finds further damage`
     if (isDeleted) return yield* new BackupError({ code: "unusable", message: deletedText(timeline) })
-    const [problem = ""] = error.message.split("\n")
-    return yield* new DamagedSource(sentences(error.message, left), problem, damage.objects[0]?.number, codeOf(error))
+    return yield* new DamagedSource(error.message, timeline, damage, codeOf(error))
   })
 
 const inBase = <A>(source: Source, read: Effect.Effect<A, ReadError>) =>

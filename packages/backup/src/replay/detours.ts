@@ -13,7 +13,7 @@ import { isDamage } from "../log/findTimeline.ts"
 import type { BaseEntry } from "../log/LogObject.ts"
 import { endOf } from "../log/Timeline.ts"
 import { openLogReader } from "./LogReader.ts"
-import { DamagedSource, rawAtOf, readRawKeys, type Source } from "./Source.ts"
+import { DamagedSource, rawAtOf, readRawKeys, type Source, sentences } from "./Source.ts"
 
 /** True if intact objects cover the time from the target up to `newer`, and have no change in it. */
 const isQuietUntil = Effect.fnUntraced(function* ({ archive, base, target, timeline }: Source, newer: BaseEntry) {
@@ -44,8 +44,8 @@ const problemOfRawKeys = (source: Source) =>
   )
 
 /**
- * Runs `attempt` with one source after another, until one is not damaged. If all are, it fails like the first. With `keepsBase`,
- * only the raw keys are exchanged.
+ * Runs `attempt` with one source after another, until one is not damaged. If all are, the error names all their damage.
+ * With `keepsBase`, only the raw keys are exchanged.
  */
 export const aroundDamage = Effect.fnUntraced(function* <A, E>(
   first: Source,
@@ -62,6 +62,7 @@ export const aroundDamage = Effect.fnUntraced(function* <A, E>(
   const lostRaw = new Set<bigint>()
   const avoided = new Set(first.avoided)
   const met: Array<DamagedSource> = []
+  const lostBases = new Set<bigint>()
   for (const base of [first.base, ...older, ...newer]) {
     if (older.includes(base) && met.some(({ object }) => object !== undefined && object >= base.firstLog)) continue
     if (newer.includes(base) && !(yield* isQuietUntil(first, base))) break
@@ -74,10 +75,17 @@ export const aroundDamage = Effect.fnUntraced(function* <A, E>(
       met.push(result.failure)
       avoided.add(result.failure.problem)
       const problem = result.failure.object === undefined ? yield* problemOfRawKeys(source) : undefined
-      if (problem === undefined) break
+      if (problem === undefined) {
+        for (const timestamp of result.failure.damage.bases) lostBases.add(timestamp)
+        break
+      }
       avoided.add(problem)
       lostRaw.add(rawAt)
     }
   }
-  return yield* met[0]!
+  if (met.length === 1) return yield* met[0]!
+  const hasRawKeys = rawTimes.some((rawAt) => !lostRaw.has(rawAt))
+  const bases = hasRawKeys ? [...lostBases] : [...lostBases, ...reaching.map(({ timestamp }) => timestamp)]
+  const objects = met.flatMap(({ damage }) => damage.objects).sort((a, b) => a.number - b.number)
+  return yield* new DamagedSource(sentences(...avoided), timeline, { bases, objects }, met[0]!.code)
 })

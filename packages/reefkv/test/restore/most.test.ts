@@ -40,6 +40,16 @@ test(
 )
 
 test(
+  "if each base is damaged, the error names all of them and offers none of their times",
+  inWorld(function* (world) {
+    const { archive, bases } = yield* twoBases(world)
+    const { message } = yield* Effect.flip(restored(without(archive, (name) => name.endsWith(".txn"))))
+    for (const { timestamp } of bases) expect(message).toContain(`${timestamp}/`)
+    expect(message).toContain("can restore no time")
+  })
+)
+
+test(
   "a newer base does not replace a lost object that had changes after the time",
   inWorld(function* (world) {
     const { archive, bases, early } = yield* twoBases(world)
