@@ -117,6 +117,7 @@ class RocksdbEngineState {
         // As large as RocksDB's own memtable, which is replayed after a crash. So the store's first read does not wait for RocksDB.
         firstBytes: this.rows.isEmpty() ? tableBytes : (tableBytes * (1 - memtableShare)) / memtableShare,
         commitOf: (memtable, sweeps, onEnd) => this.commitOf(memtable, sweeps, onEnd),
+        latest: () => this.latest,
         onWritten: (ops) => this.onWritten(ops),
         isDelayed: () => this.rows.stalled
       })

@@ -4,7 +4,7 @@
  *
  * After a failed commit, no write is accepted until the commit has been repeated with success.
  */
-import { allFamilies, type EngineError, type WriteOp } from "@reefkv/engine"
+import { allFamilies, type EngineError, type ReadView, type WriteOp } from "@reefkv/engine"
 import { type FlushFailure, MemTableStack } from "@reefkv/engine/internal"
 import { type BlockPool, MemTable, type Writes } from "@reefkv/engine/table"
 import type { Effect } from "effect"
@@ -21,6 +21,8 @@ export interface RocksdbMemTablesOptions {
   readonly firstBytes: number
   /** Returns a commit that is not started. It calls `onEnd` once. */
   readonly commitOf: (memtable: MemTable, sweeps: boolean, onEnd: OnEnd) => MemTableCommit
+  /** The memtables together with the files. */
+  readonly latest: () => ReadView
   readonly onWritten: (ops: ReadonlyArray<WriteOp>) => void
   /** True while RocksDB delays writes. */
   readonly isDelayed: () => boolean
@@ -63,6 +65,10 @@ export class RocksdbMemTables extends MemTableStack<MemTable> {
     if (ops.some(isRangeDelete)) this.markDue()
     this.options.onWritten(ops)
     this.commit?.advance(rowsPerOp * ops.length)
+  }
+
+  protected latest(): ReadView {
+    return this.options.latest()
   }
 
   protected successorOf(frozen: MemTable, writes: Writes) {

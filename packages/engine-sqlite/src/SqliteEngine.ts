@@ -114,6 +114,7 @@ class SqliteEngineState {
         firstShare: options.isStaggered ? shareOf(found.pairId) : 1,
         lastBatch: found.lastBatch,
         toError: (cause) => this.onFlushFailed(cause),
+        latest: () => this.view,
         onWritten: (ops) => {
           this.cached.onWrite(ops)
           this.sizes.note(ops)

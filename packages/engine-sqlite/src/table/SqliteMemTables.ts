@@ -6,7 +6,7 @@
  *   a write waits for a few pieces, not for a whole memtable.
  * - After a failed flush, writes continue until the active memtable is full, because the journal keeps them.
  */
-import type { EngineError, WriteOp } from "@reefkv/engine"
+import type { EngineError, ReadView, WriteOp } from "@reefkv/engine"
 import { type FlushFailure, MemTableStack } from "@reefkv/engine/internal"
 import { BlockPool, Writes } from "@reefkv/engine/table"
 import { Effect } from "effect"
@@ -40,6 +40,8 @@ export interface SqliteMemTablesOptions {
   readonly lastBatch: number
   /** Called for each failure of the worker. */
   readonly toError: (cause: Error) => EngineError
+  /** The memtables together with the files. */
+  readonly latest: () => ReadView
   readonly onWritten: (ops: ReadonlyArray<WriteOp>) => void
   /** Called when the frozen memtable is in the file, before it is dropped. */
   readonly onFlushed: () => void
@@ -101,6 +103,10 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
   protected onWritten(ops: ReadonlyArray<WriteOp>): void {
     if (this.active.bytes >= this.fullBytes / 2) this.options.worker.prepare()
     this.options.onWritten(ops)
+  }
+
+  protected latest(): ReadView {
+    return this.options.latest()
   }
 
   protected successorOf({ isOdd, lastBatch }: NumberedMemTable, writes: Writes) {

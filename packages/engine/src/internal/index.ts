@@ -1,3 +1,4 @@
+export { hashOf } from "../cache/hashOf.ts"
 export { hasJournalMark, setJournalMark } from "../directoryMarker.ts"
 export { closedError } from "../EngineError.ts"
 export { Idleness, type IdlenessService } from "../Idleness.ts"

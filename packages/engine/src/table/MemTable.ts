@@ -3,48 +3,34 @@
  * the deleted ranges. Everything else is read from older memtables and from the files.
  *
  * A memtable is written to until it is full. Then it is frozen, written to the files, and dropped.
+ *
+ * Nearly every lock is deleted soon after its write. If the older locks are known (`FamilyTable.olderKeys`), such a lock leaves
+ * no deletion behind, so it never reaches the files. Locks have memory of their own, which is freed while the memtable fills.
  */
 import { type ColumnFamily, perFamily } from "../ColumnFamily.ts"
 import { owned } from "../cache/index.ts"
 import { compareBytes } from "../tree/index.ts"
 import type { WriteOp } from "../WriteBatch.ts"
-import { DeletedRanges } from "./DeletedRanges.ts"
-import { type CursorRange, SortedWrites, WriteCursor } from "./SortedWrites.ts"
-import { deleted, type Write, Writes, writeBytes } from "./Writes.ts"
+import { FamilyTable } from "./FamilyTable.ts"
+import { SortedWrites } from "./SortedWrites.ts"
+import { deleted, Writes, writeBytes } from "./Writes.ts"
 
 /** A deleted range counts as much: each write and read passes through them, so a memtable must not have many. */
 const rangeBytes = 128 * 1024
-/** A deleted key counts as much more than it takes. Scans have to pass these keys, and each commit leaves one for its lock. */
+/** A deleted key counts as much more than it takes, because scans have to pass these keys. */
 const deletionBytes = 512
+/** The remaining locks are copied to new memory when so many have ended, and these are this share of all. */
+const endedLocksMin = 1_024
+const endedShareMin = 3 / 4
+/** This share of freed memory still counts. The journal keeps all writes, and its replay needs their memory again. */
+const freedShare = 1 / 4
 
-/** One column family of a memtable: its latest state, or that of one moment. */
-export class FamilyTable {
-  readonly sorted: SortedWrites
-  /** Ranges that were deleted from older memtables and from the file. The keys of this memtable were written after them. */
-  ranges: DeletedRanges
-  /** Undefined for the latest state. */
-  private readonly end: Write | undefined
-
-  constructor(sorted: SortedWrites, ranges = DeletedRanges.none, end?: Write) {
-    this.sorted = sorted
-    this.ranges = ranges
-    this.end = end
-  }
-
-  /** `deleted` if the key was deleted, undefined if the memtable does not know it. */
-  get(key: Uint8Array): Uint8Array | undefined {
-    const { ranges, sorted } = this
-    return sorted.get(key, this.end ?? sorted.writes.end) ?? (ranges.count > 0 && ranges.has(key) ? deleted : undefined)
-  }
-
-  cursor(range: CursorRange): WriteCursor {
-    return new WriteCursor(this.sorted, this.end ?? this.sorted.writes.end, range)
-  }
-}
+const everything = { start: new Uint8Array(0), end: undefined, reverse: false }
 
 export type TableState = Record<ColumnFamily, FamilyTable>
 
 export class MemTable {
+  /** The memory of all families but the locks. */
   readonly writes: Writes
   readonly families: TableState
   batches = 0
@@ -53,15 +39,20 @@ export class MemTable {
   bytes = 0
   /** While a snapshot is open, no other memtable may use the memory of this one. */
   openSnapshots = 0
+  /** Since the locks were last copied: their memory, and how many have ended. */
+  private lockBytes = 0
+  private endedLocks = 0
+  private freedKeys = 0
 
   /** `writes`: the cleared memory of an earlier memtable. */
   constructor(writes = new Writes()) {
     this.writes = writes
-    this.families = perFamily(() => new FamilyTable(new SortedWrites(writes)))
+    this.families = perFamily((cf) => new FamilyTable(new SortedWrites(cf === "lock" ? new Writes() : writes)))
   }
 
+  /** The different keys that were written. A lock counts again if its key was freed in between. */
   get keys(): number {
-    return Object.values(this.families).reduce((sum, { sorted }) => sum + sorted.count, 0)
+    return Object.values(this.families).reduce((sum, { sorted }) => sum + sorted.count, this.freedKeys)
   }
   get isEmpty(): boolean {
     return this.batches === 0
@@ -71,11 +62,12 @@ export class MemTable {
     for (let i = 0; i < batch.length; i++) this.apply(batch[i]!)
     this.batches++
     this.operations += batch.length
+    if (this.endedLocks >= Math.max(endedLocksMin, endedShareMin * this.families.lock.sorted.count)) this.freeLocks()
   }
 
   /** The current state, which later writes do not change. */
   state(): TableState {
-    return perFamily((cf) => new FamilyTable(this.families[cf].sorted, this.families[cf].ranges, this.writes.end))
+    return perFamily((cf) => this.families[cf].state())
   }
 
   private apply(op: WriteOp): void {
@@ -85,6 +77,11 @@ export class MemTable {
         this.put(family, op.key, op.value)
         return
       case "delete":
+        if (family.isNew(op.key)) {
+          this.put(family, op.key, undefined)
+          this.endedLocks++
+          return
+        }
         this.put(family, op.key, deleted)
         this.bytes += deletionBytes
         return
@@ -100,7 +97,9 @@ export class MemTable {
 
   private put(family: FamilyTable, key: Uint8Array, value: Uint8Array | undefined): void {
     family.sorted.put(key, value)
-    this.bytes += writeBytes + key.length + (value?.length ?? 0)
+    const bytes = writeBytes + key.length + (value?.length ?? 0)
+    this.bytes += bytes
+    if (family === this.families.lock) this.lockBytes += bytes
   }
 
   private deleteRange(family: FamilyTable, start: Uint8Array, end: Uint8Array | undefined): void {
@@ -109,5 +108,20 @@ export class MemTable {
     }
     family.ranges = family.ranges.with(start, end)
     this.bytes += rangeBytes
+  }
+
+  /** Snapshots keep the old memory for as long as they need it. */
+  private freeLocks(): void {
+    const { bytes, lockBytes } = this
+    const old = this.families.lock
+    const kept = new FamilyTable(new SortedWrites(new Writes()), old.ranges, undefined, old.olderKeys)
+    this.families.lock = kept
+    this.lockBytes = 0
+    for (const cursor = old.cursor(everything); cursor.key !== undefined; cursor.next()) {
+      this.put(kept, cursor.key, cursor.valueView())
+    }
+    this.bytes = bytes - Math.floor((1 - freedShare) * (lockBytes - this.lockBytes))
+    this.freedKeys += old.sorted.count - kept.sorted.count
+    this.endedLocks = 0
   }
 }

@@ -12,15 +12,19 @@
  * change of the state before it starts a flush or resumes a caller.
  */
 import { Deferred, Effect } from "effect"
+import type { ReadView } from "../Engine.ts"
 import type { EngineError } from "../EngineError.ts"
 import type { WriteOp } from "../WriteBatch.ts"
 import { WriteGate } from "../WriteGate.ts"
+import { lockKeysIn } from "./lockKeys.ts"
 import type { MemTable, TableState } from "./MemTable.ts"
 import type { BlockPool } from "./ValueBlocks.ts"
 import { Writes } from "./Writes.ts"
 
 export type FlushFailure = Effect.Effect<never, EngineError>
 type Result = Effect.Effect<void, EngineError>
+
+const isOfLock = ({ cf }: WriteOp): boolean => cf === "lock"
 
 export abstract class MemTableStack<T extends MemTable> {
   /** The active memtable, and then the frozen one if there is one. */
@@ -61,6 +65,8 @@ export abstract class MemTableStack<T extends MemTable> {
   protected abstract hasRoom(): boolean
   /** Called when reads see the operations, before any later batch is written. */
   protected abstract onWritten(ops: ReadonlyArray<WriteOp>): void
+  /** The memtables together with the files. */
+  protected abstract latest(): Pick<ReadView, "scan">
 
   get active(): T {
     return this.all[0]!
@@ -94,6 +100,10 @@ export abstract class MemTableStack<T extends MemTable> {
   }
 
   write(ops: ReadonlyArray<WriteOp>): void {
+    const { lock } = this.active.families
+    if (lock.olderKeys === undefined && lock.sorted.count === 0 && lock.ranges.count === 0 && ops.some(isOfLock)) {
+      lock.olderKeys = lockKeysIn(this.latest())
+    }
     this.active.write(ops)
     this.snapshotStates = undefined
     this.onWritten(ops)

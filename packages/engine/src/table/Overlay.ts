@@ -4,7 +4,7 @@
  */
 import { compareBytes } from "../tree/index.ts"
 import type { DeletedRange } from "./DeletedRanges.ts"
-import type { FamilyTable } from "./MemTable.ts"
+import type { FamilyTable } from "./FamilyTable.ts"
 import type { WriteCursor } from "./SortedWrites.ts"
 
 export class Overlay {

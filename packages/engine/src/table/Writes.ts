@@ -7,6 +7,7 @@
  * The key is stored in words of four bytes, padded with zeros, which compare as the bytes do. A write never changes. So the state
  * of the memtable at one moment is just the `end` of the array at that moment.
  */
+import { newBytes } from "../slab.ts"
 import { BlockPool, ValueBlocks } from "./ValueBlocks.ts"
 
 /** The value of a deleted key, recognised by identity: an empty array of a caller is another one. */
@@ -95,7 +96,7 @@ export class Writes {
 
   key(write: Write): Uint8Array {
     const { words } = this
-    const key = new Uint8Array(words[write]!)
+    const key = newBytes(words[write]!)
     for (let i = 0; i < key.length; i++) key[i] = (words[write + keyAt + (i >> 2)]! ^ signBit) >> (24 - 8 * (i & 3))
     return key
   }

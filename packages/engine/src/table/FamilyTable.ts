@@ -1,0 +1,44 @@
+import { textOf } from "../cache/textOf.ts"
+import { DeletedRanges } from "./DeletedRanges.ts"
+import { type CursorRange, type SortedWrites, WriteCursor } from "./SortedWrites.ts"
+import { deleted, type Write } from "./Writes.ts"
+
+/** One column family of a memtable: its latest state, or that of one moment. */
+export class FamilyTable {
+  readonly sorted: SortedWrites
+  /** Ranges that were deleted from older memtables and from the file. The keys of this memtable were written after them. */
+  ranges: DeletedRanges
+  /** All keys of older memtables and of the file, as text. Undefined if they are not known. */
+  olderKeys: ReadonlySet<string> | undefined
+  /** Undefined for the latest state. */
+  private readonly end: Write | undefined
+
+  constructor(sorted: SortedWrites, ranges = DeletedRanges.none, end?: Write, olderKeys?: ReadonlySet<string>) {
+    this.sorted = sorted
+    this.ranges = ranges
+    this.end = end
+    this.olderKeys = olderKeys
+  }
+
+  /** `deleted` if the key has no value, undefined if the memtable does not know that. */
+  get(key: Uint8Array): Uint8Array | undefined {
+    const { ranges, sorted } = this
+    const value = sorted.get(key, this.end ?? sorted.writes.end)
+    return value ?? ((ranges.count > 0 && ranges.has(key)) || this.isNew(key) ? deleted : undefined)
+  }
+
+  /** True if neither an older memtable nor the file has the key. False if that is not known. */
+  isNew(key: Uint8Array): boolean {
+    const { olderKeys } = this
+    return olderKeys !== undefined && (olderKeys.size === 0 || !olderKeys.has(textOf(key)))
+  }
+
+  cursor(range: CursorRange): WriteCursor {
+    return new WriteCursor(this.sorted, this.end ?? this.sorted.writes.end, range)
+  }
+
+  /** The current state, which later writes do not change. */
+  state(): FamilyTable {
+    return new FamilyTable(this.sorted, this.ranges, this.sorted.writes.end, this.olderKeys)
+  }
+}
