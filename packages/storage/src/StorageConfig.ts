@@ -38,6 +38,11 @@ export interface StorageConfig {
   readonly ttlCheckPollIntervalMs: number
   /** Values are deleted so long after their expiry. The clocks of stores must differ by less. */
   readonly expiryMarginSeconds: number
+  /**
+   * True if no client reads at a timestamp of the future, as in an embedded store. A new leader can then use its cheap check for
+   * conflicts at once, and not only after two minutes. Default false.
+   */
+  readonly trustsTimestamps?: boolean
 }
 
 const mib = 1024 * 1024

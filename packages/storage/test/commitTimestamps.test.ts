@@ -100,7 +100,7 @@ describe("calculated timestamps after a change of leaders", () => {
   test("a read by another replica waits for the commits under way, and later commits are above it", () => {
     const { commits, memory } = makeLeaders()
     const ends: Array<string> = []
-    const commit = commits.begin(7, [bytes("k")], 100n)
+    const commit = commits.begin(7, ["k"], 100n)
     expect(commits.onReplicaRead(7, 500n, () => ends.push("asked again"))).toBe(false)
     expect(memory.maxTs).toBe(500n)
     expect(commits.onReplicaRead(8, 500n, () => {})).toBe(true)
@@ -109,4 +109,18 @@ describe("calculated timestamps after a change of leaders", () => {
     expect(ends).toEqual(["asked again"])
     expect(commits.onReplicaRead(7, 500n, () => {})).toBe(true)
   })
+})
+
+test("a read waits for a commit under way only if it reads one of its keys", () => {
+  const commits = new CommitTimestamps(new TxnMemory(), Effect.never, () => 0, Effect.runFork)
+  commits.begin(7, ["m", "c", "x"], 100n)
+  const waits = (keys, ...ranges) =>
+    commits.blocking(7, {
+      ts: 500n,
+      keys: keys.map(bytes),
+      ranges: ranges.map(([start, end]) => ({ start: bytes(start), end: bytes(end) }))
+    }) !== undefined
+  expect(["a", "c", "cc", "m", "x", "y"].filter((key) => waits(["b", key]))).toEqual(["c", "m", "x"])
+  expect([waits([], ["", "c"]), waits([], ["d", "m"]), waits([], ["y", ""])]).toEqual([false, false, false])
+  expect([waits([], ["", "d"]), waits([], ["a", "b"], ["m", "n"]), waits([], ["x", ""])]).toEqual([true, true, true])
 })

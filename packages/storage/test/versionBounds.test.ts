@@ -1,8 +1,8 @@
 import { describe, expect, spyOn, test } from "bun:test"
 import { headerOf } from "@reefkv/core"
-import { appendTimestamp } from "@reefkv/wire"
+import { appendTimestamp, composeTimestamp } from "@reefkv/wire"
 import { mvccKey } from "../src/mvcc/MvccKey.ts"
-import { RegionBounds } from "../src/mvcc/VersionBounds.ts"
+import { MvccReader } from "../src/mvcc/MvccReader.ts"
 import { encodeWrite } from "../src/mvcc/WriteRecord.ts"
 import { makeTxnWorld, type TxnWorld } from "./support/txns.ts"
 import { bytes } from "./support/world.ts"
@@ -23,17 +23,37 @@ const writeElsewhere = (world: TxnWorld, commitTs: bigint): Promise<unknown> => 
 }
 
 /** The store knows all versions of `k`, of which the newest was committed at 101. */
-const makeKnown = async (): Promise<TxnWorld> => {
-  const world = await makeTxnWorld()
-  using set = spyOn(RegionBounds.prototype, "set")
-  // A new key gets no bound, so that a load does not replace the bounds of the busy keys.
+const makeKnown = async (trustsTimestamps = true): Promise<TxnWorld> => {
+  const world = await makeTxnWorld({ trustsTimestamps })
   await world.prewrite(10, { k: "new" }, { tryOnePc: true })
-  expect(set).toHaveBeenCalledTimes(0)
   const { onePcCommitTs } = await world.prewrite(100, { k: "first" }, { tryOnePc: true })
   expect(onePcCommitTs).toBe(101n)
-  expect(set).toHaveBeenCalledTimes(1)
   return world
 }
+
+/** The scheduler has given out `timestamp` when this store leads again. */
+const leadAgain = async (world: TxnWorld, timestamp: bigint, meanwhile: () => unknown): Promise<void> => {
+  await meanwhile()
+  world.clock.timestamp = timestamp
+  world.router.loseLeadership(1)
+  while (world.storage.stats().leadersWithoutTimestamp > 0) await new Promise((resolve) => setImmediate(resolve))
+}
+
+test.each([true, false])("puts and deletes search no versions after the floor; trusted: %p", async (isTrusted) => {
+  const world = await makeKnown(isTrusted)
+  using searches = spyOn(MvccReader.prototype, "newest")
+  await world.prewrite(isTrusted ? 200 : Number(composeTimestamp(121_000, 0)), { k: undefined, other: "new" })
+  expect(searches).toHaveBeenCalledTimes(0)
+  await world.close()
+})
+
+test("a server finds a version that an earlier leader has calculated from a read in the future", async () => {
+  const world = await makeKnown(false)
+  const future = composeTimestamp(60_000, 0)
+  await leadAgain(world, 500n, () => writeElsewhere(world, future))
+  expect(await conflictOf(world, Number(composeTimestamp(59_000, 0)))).toBe(future)
+  await world.close()
+})
 
 describe("a prewrite of a key that was written lately", () => {
   test("finds versions that were committed in one phase and in two", async () => {
@@ -59,16 +79,19 @@ describe("a prewrite of a key that was written lately", () => {
 
   test("finds a version that another leader has written since", async () => {
     const world = await makeKnown()
-    world.router.loseLeadership(1)
-    await writeElsewhere(world, 400n)
+    await leadAgain(world, 401n, () => writeElsewhere(world, 400n))
     expect(await conflictOf(world, 300)).toBe(400n)
     await world.close()
   })
 
   test("finds a version that was written while the key was in another region", async () => {
     const world = await makeKnown()
-    world.router.split(1, [mvccKey(bytes("a")).stored])
     await writeElsewhere(world, 400n)
+    const [left] = world.router.split(1, [mvccKey(bytes("m")).stored])
+    world.clock.timestamp = 401n
+    world.router.merge(left.id, 1)
+    expect(await conflictOf(world, 300)).toBe(400n)
+    while (world.storage.stats().leadersWithoutTimestamp > 0) await new Promise((resolve) => setImmediate(resolve))
     expect(await conflictOf(world, 300)).toBe(400n)
     await world.close()
   })

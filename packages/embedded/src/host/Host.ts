@@ -153,7 +153,8 @@ const start = Effect.fnUntraced(function* (
     apiVersion,
     time: makeEmbeddedTime(engine, scheduler.time.nowMs),
     storage: {
-      cleanAtCloseMs: options.directory === undefined ? 0 : cleanAtCloseMs
+      cleanAtCloseMs: options.directory === undefined ? 0 : cleanAtCloseMs,
+      trustsTimestamps: true
     },
     transport: Effect.succeed(noTransport)
   }).pipe(

@@ -210,7 +210,9 @@ export class SimStore {
         storage: {
           scanSliceEntries: env.config.scanSliceEntries,
           ...(env.hasProductionTimes ? {} : { gcAskMs, resolveEveryMs, ttlCheckPollIntervalMs }),
-          expiryMarginSeconds: env.expiryMarginSeconds
+          expiryMarginSeconds: env.expiryMarginSeconds,
+          // Most runs end before a server would use its cheap check for conflicts.
+          trustsTimestamps: true
         },
         wrapRouter: (plain, handle) => self.observe(plain, handle, open),
         transport: Effect.sync(() => makeTransport(host, env.net)),

@@ -34,14 +34,14 @@ export const inTransactions: MutantsByName = {
     what: "a leader forgets its own writes when it decides that a key has no newer version",
     workload: "bank",
     in: "AtomicWrites.run",
-    from: "bounds.onWrites(names, writes)"
+    from: "this.versionBounds.onWrites(writes)"
   },
   "bounds-of-an-older-term": {
     what: "a leader that was away believes that the keys have had no other writer",
     workload: "scenario/txn/leader-that-was-away",
-    in: "VersionBounds.region",
-    from: "known?.term === term",
-    to: "known !== undefined"
+    in: "VersionBounds.above",
+    from: "floor !== undefined && floor < ts",
+    to: "true"
   },
   "cached-versions-unchanged-by-writes": {
     what: "an engine keeps the newest version of a key in memory, and does not notice newer ones",

@@ -22,7 +22,6 @@ import {
 import { compareBytes, type errorpb, type KeyRange, mapKey, regionError } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
 import { VersionBounds } from "../mvcc/VersionBounds.ts"
-import { onEveryChange } from "../region/onEveryChange.ts"
 import { type Fork, storeStopping } from "../region/SlicedReads.ts"
 import type { AtomicPlan, SweepPlan } from "./Command.ts"
 import type { CommitTimestamps } from "./CommitTimestamps.ts"
@@ -53,7 +52,6 @@ export class AtomicWrites {
   constructor(parts: AtomicWritesParts) {
     this.parts = parts
     this.latches = new KeyLatches(parts.latchWaitersMax, parts.monotonicMs)
-    parts.router.observe({ onChange: onEveryChange((regionId) => this.versionBounds.forget(regionId)) })
   }
 
   get latchedKeys(): number {
@@ -91,7 +89,7 @@ export class AtomicWrites {
       }
       const latest: ReadRequest = { header, keys, replicaRead: false, isAfterWrites: isExclusive }
       this.parts.reads.read(latest, releaseAndRefuse, ({ term, view }) => {
-        const bounds = this.versionBounds.region(header.regionId, term)
+        const bounds = this.versionBounds.above(this.parts.commits.floorOf(header.regionId))
         const { commitsAfterTs, reply, wait, writes } = run(view, bounds)
         if (writes.length === 0) {
           release()
@@ -111,9 +109,9 @@ export class AtomicWrites {
           }
           return
         }
-        bounds.onWrites(names, writes)
+        this.versionBounds.onWrites(writes)
         const commit =
-          commitsAfterTs === undefined ? undefined : this.parts.commits.begin(header.regionId, keys, commitsAfterTs)
+          commitsAfterTs === undefined ? undefined : this.parts.commits.begin(header.regionId, names, commitsAfterTs)
         this.parts.router.write(
           { header: { ...header, term, deadlineMs: NO_DEADLINE_MS }, commands: writes, isAllowedOnFullDisk },
           (result) => {

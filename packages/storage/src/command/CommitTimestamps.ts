@@ -12,19 +12,12 @@
  * Source: tikv `components/concurrency_manager`, and `update_max_timestamp` in `src/storage/txn`.
  */
 import type { RegionChange, RegionObserver } from "@reefkv/core"
-import {
-  composeTimestamp,
-  EMPTY,
-  equalBytes,
-  type KeyRange,
-  keyInRange,
-  type RegionId,
-  TIMESTAMP_MAX
-} from "@reefkv/wire"
-import { ChurnSet } from "@reefkv/wire/internal"
+import { composeTimestamp, EMPTY, type KeyRange, mapKey, type RegionId, TIMESTAMP_MAX } from "@reefkv/wire"
+import { ChurnSet, firstNotBelow } from "@reefkv/wire/internal"
 import { Effect, Exit, Schedule } from "effect"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
 import type { Fork } from "../region/SlicedReads.ts"
+import type { StorageConfig } from "../StorageConfig.ts"
 
 /** A new timestamp of the scheduler, above all that it gave before. */
 export type TakeTimestamp = Effect.Effect<bigint, unknown>
@@ -34,6 +27,8 @@ export type TakeTimestamp = Effect.Effect<bigint, unknown>
  * next year, commits above it would stay invisible until then, so transactions commit in two phases instead.
  */
 const aheadMsMax = 60_000
+/** How far the clock of an earlier leader may have been ahead of the scheduler's, as for `expiryMarginSeconds`. */
+const clockSkewMsMax = 60_000
 
 /** While the scheduler does not answer, it is asked again after 50 ms, doubled up to 1 s. */
 const retries = Schedule.min([Schedule.exponential("50 millis", 2), Schedule.spaced("1 second")])
@@ -41,8 +36,8 @@ const retries = Schedule.min([Schedule.exponential("50 millis", 2), Schedule.spa
 /** A write with a calculated commit timestamp that is proposed and not applied yet. */
 export interface CommitUnderWay {
   readonly regionId: RegionId
-  /** In stored form. */
-  readonly keys: ReadonlyArray<Uint8Array>
+  /** The `mapKey` of its keys in stored form, in ascending order. */
+  readonly names: ReadonlyArray<string>
   /** Reads after this timestamp may have to see the write. */
   readonly startTs: bigint
   readonly waiting: Array<() => void>
@@ -56,19 +51,31 @@ export interface ReadAt {
 }
 const wholeRegion: ReadonlyArray<KeyRange> = [{ start: EMPTY, end: EMPTY }]
 
+const firstFrom = (ascending: ReadonlyArray<string>, start: string): string | undefined =>
+  ascending[firstNotBelow(ascending.length, (at) => (ascending[at] as string) < start)]
+
 export class CommitTimestamps implements RegionObserver {
   private readonly memory: TxnMemory
   private readonly takeTimestamp: TakeTimestamp
   private readonly fork: Fork
   private readonly nowSeconds: () => number
-  /** Led regions for which rule 3 is fulfilled. */
-  private readonly ready = new Set<RegionId>()
+  /** What separates the timestamp of rule 3 from the floor. */
+  private readonly floorMargin: bigint
+  /** Led regions for which rule 3 is fulfilled, with their floors. */
+  private readonly ready = new Map<RegionId, bigint>()
   /** Led regions that need a timestamp, and those for which it was requested. */
   private unasked = new Set<RegionId>()
   private asked: Set<RegionId> | undefined
   private readonly underWay = new Map<RegionId, ChurnSet<CommitUnderWay>>()
 
-  constructor(memory: TxnMemory, takeTimestamp: TakeTimestamp, nowSeconds: () => number, fork: Fork) {
+  constructor(
+    memory: TxnMemory,
+    takeTimestamp: TakeTimestamp,
+    nowSeconds: () => number,
+    fork: Fork,
+    { trustsTimestamps }: Pick<StorageConfig, "trustsTimestamps"> = {}
+  ) {
+    this.floorMargin = trustsTimestamps ? 0n : composeTimestamp(aheadMsMax + clockSkewMsMax, 0)
     this.memory = memory
     this.takeTimestamp = takeTimestamp
     this.fork = fork
@@ -84,9 +91,22 @@ export class CommitTimestamps implements RegionObserver {
     return this.ready.has(regionId) ? composeTimestamp(this.nowSeconds() * 1_000 + aheadMsMax, 0) : 0n
   }
 
-  /** The keys are latched until `end` is called. */
-  begin(regionId: RegionId, keys: ReadonlyArray<Uint8Array>, startTs: bigint): CommitUnderWay {
-    const commit: CommitUnderWay = { regionId, keys, startTs, waiting: [] }
+  /**
+   * No version that was written before this store's leadership of the region lies above the floor. Their timestamps came from the
+   * scheduler before that of rule 3, or were calculated from a read, which can have been in the future. Undefined: not known yet.
+   */
+  floorOf(regionId: RegionId): bigint | undefined {
+    return this.ready.get(regionId)
+  }
+
+  /** The keys, as `mapKey` gives them, are latched until `end` is called. */
+  begin(regionId: RegionId, names: ReadonlyArray<string>, startTs: bigint): CommitUnderWay {
+    const commit: CommitUnderWay = {
+      regionId,
+      names: names.length > 1 ? names.toSorted() : names,
+      startTs,
+      waiting: []
+    }
     const all = this.underWay.get(regionId) ?? new ChurnSet()
     if (all.size === 0) this.underWay.set(regionId, all)
     all.add(commit)
@@ -105,9 +125,16 @@ export class CommitTimestamps implements RegionObserver {
   blocking(regionId: RegionId, { keys, ranges, ts }: ReadAt): CommitUnderWay | undefined {
     const all = this.underWay.get(regionId)
     if (all === undefined) return undefined
-    const isRead = (written: Uint8Array): boolean =>
-      keys.some((key) => equalBytes(key, written)) || ranges.some(({ end, start }) => keyInRange(written, start, end))
-    return all.find((commit) => commit.startTs < ts && commit.keys.some(isRead))
+    const read = keys.map(mapKey)
+    const scanned = ranges.map(({ end, start }) => [mapKey(start), mapKey(end)] as const)
+    // A commit in one phase can have thousands of keys, and so can a read.
+    const isRead = (names: ReadonlyArray<string>): boolean =>
+      read.some((name) => firstFrom(names, name) === name) ||
+      scanned.some(([start, end]) => {
+        const first = firstFrom(names, start)
+        return first !== undefined && (end === "" || first < end)
+      })
+    return all.find(({ names, startTs }) => startTs < ts && isRead(names))
   }
 
   /** True if a write of this key is under way. */
@@ -173,7 +200,7 @@ export class CommitTimestamps implements RegionObserver {
         this.asked = undefined
         if (!Exit.isSuccess(exit)) return
         this.memory.onRead(exit.value)
-        for (const regionId of regions) this.ready.add(regionId)
+        for (const regionId of regions) this.ready.set(regionId, exit.value + this.floorMargin)
         if (this.unasked.size > 0) this.ask()
       })
     const request = Effect.andThen(Effect.yieldNow, Effect.retry(this.takeTimestamp, retries))

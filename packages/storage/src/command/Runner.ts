@@ -141,7 +141,7 @@ export class Runner {
     const { monotonicMs } = clocks
     const txnMemory = new TxnMemory(config.apiVersion === "V2")
     this.txnMemory = txnMemory
-    this.commits = new CommitTimestamps(txnMemory, scheduler.timestamp, clocks.nowSeconds, fork)
+    this.commits = new CommitTimestamps(txnMemory, scheduler.timestamp, clocks.nowSeconds, fork, config)
     const commitTsMax: Environment["commitTsMax"] = (regionId) => this.commits.max(regionId)
     const region: Environment["region"] = (regionId) => router.region(regionId)
     const deletedSpans = new DeletedSpans()

@@ -1,6 +1,6 @@
 /** A transactional key in its two forms. */
 import { versionBytes } from "@reefkv/engine"
-import { encodeMemcomparable } from "@reefkv/wire"
+import { slabMemcomparable } from "@reefkv/wire/internal"
 
 export interface MvccKey {
   /** The key in requests, in locks and in errors. */
@@ -9,7 +9,8 @@ export interface MvccKey {
   readonly stored: Uint8Array
 }
 
-export const mvccKey = (user: Uint8Array): MvccKey => ({ user, stored: encodeMemcomparable(user) })
+/** For the time of a request: the stored form is a view into a slab. */
+export const mvccKey = (user: Uint8Array): MvccKey => ({ user, stored: slabMemcomparable(user) })
 
 /** From the end, where neighbouring keys differ. A call of the runtime would need a view of each row. */
 export const isVersionOf = (stored: Uint8Array, versioned: Uint8Array): boolean => {

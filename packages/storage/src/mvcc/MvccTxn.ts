@@ -1,6 +1,7 @@
 /** What one request does for one transaction: what it reads, and the writes that it collects for one proposal. */
 import type { WriteCommand } from "@reefkv/core"
-import { appendTimestamp, equalBytes } from "@reefkv/wire"
+import { equalBytes } from "@reefkv/wire"
+import { slabVersioned } from "@reefkv/wire/internal"
 import { encodeLock, type LockRecord } from "./LockRecord.ts"
 import type { MvccKey } from "./MvccKey.ts"
 import type { MvccReader } from "./MvccReader.ts"
@@ -87,17 +88,17 @@ export class MvccTxn {
     this.writes.push({
       type: "put",
       cf: "write",
-      key: appendTimestamp(key.stored, commitTs),
+      key: slabVersioned(key.stored, commitTs),
       value: encodeWrite(write)
     })
   }
   deleteWrite(key: MvccKey, commitTs: bigint): void {
-    this.writes.push({ type: "delete", cf: "write", key: appendTimestamp(key.stored, commitTs) })
+    this.writes.push({ type: "delete", cf: "write", key: slabVersioned(key.stored, commitTs) })
   }
   putValue(key: MvccKey, value: Uint8Array): void {
-    this.writes.push({ type: "put", cf: "default", key: appendTimestamp(key.stored, this.startTs), value })
+    this.writes.push({ type: "put", cf: "default", key: slabVersioned(key.stored, this.startTs), value })
   }
   deleteValue(key: MvccKey): void {
-    this.writes.push({ type: "delete", cf: "default", key: appendTimestamp(key.stored, this.startTs) })
+    this.writes.push({ type: "delete", cf: "default", key: slabVersioned(key.stored, this.startTs) })
   }
 }

@@ -188,9 +188,6 @@ const prewriteKey = (r: Request, key: MvccKey, mutation: kvrpcpb.Mutation, index
     : request.skipConstraintCheck
   const isKnown = !skipsVersions && isUnchanged(r, key, mutation)
   const newest = skipsVersions || isKnown ? undefined : checkVersions(r, key, mutation, action)
-  // The check has found no version after the start of an optimistic transaction. A new key gets no bound: most
-  // keys of a load are not written again, and their bounds would replace those of the busy keys.
-  if (newest !== undefined && !isPessimistic) txn.bounds?.set(key.stored, startTs)
   if (!isAmended) checkAssertion(r, key, mutation, action, newest, !skipsVersions)
 
   if (type === undefined) return { minCommitTs: r.commitTsMax === 0n ? 0n : max(request.minCommitTs, startTs + 1n) }

@@ -3,15 +3,23 @@
  * integers, and byte strings whose length is a signed variable-length integer.
  */
 import { getUint64, partOfBytes, putUint64, type Reader, WireError } from "@reefkv/wire"
+import { newBytes } from "@reefkv/wire/internal"
 
-const INITIAL_BYTES = 128
+const INITIAL_BYTES = 512
 /** A variable-length integer of 64 bits takes at most this many bytes. */
 const VARINT_BYTES_MAX = 10
 
+/** The memory of the last finished writer, for the next one. A larger array than at first is not kept. */
+let spare: Uint8Array | undefined
+
 /** Writes one record from its first byte to its last. */
 export class RecordWriter {
-  private bytes = new Uint8Array(INITIAL_BYTES)
+  private bytes: Uint8Array = spare ?? new Uint8Array(INITIAL_BYTES)
   private length = 0
+
+  constructor() {
+    spare = undefined
+  }
 
   byte(value: number): void {
     this.room(1)
@@ -49,8 +57,14 @@ export class RecordWriter {
     this.varint(BigInt(value.length * 2))
     this.raw(value)
   }
+  /** Call it once, as the last method. The result can be a view into a slab. */
   finish(): Uint8Array {
-    return this.bytes.slice(0, this.length)
+    const { bytes, length } = this
+    if (bytes.length > INITIAL_BYTES) return bytes.slice(0, length)
+    const record = newBytes(length)
+    for (let i = 0; i < length; i++) record[i] = bytes[i] as number
+    spare = bytes
+    return record
   }
 
   private room(bytes: number): void {
