@@ -3,6 +3,7 @@
  * a unique index, whose entries end before the key. A row has one entry for each different element if the index names an array.
  */
 import { isBytes, mapKey } from "@reefkv/wire"
+import { newBytes } from "@reefkv/wire/internal"
 import { kindOf } from "./Copier.ts"
 import { eachElement, fieldsOfIndex, stepsOf, Unindexable, valuesAt } from "./indexPaths.ts"
 import { type KeyPart, packKey, problemOf } from "./key.ts"
@@ -23,6 +24,8 @@ interface Field {
   readonly name: string
   /** Only a path has them. */
   readonly steps: ReadonlyArray<string> | undefined
+  /** The place of an earlier field with the same name. */
+  readonly twinAt: number | undefined
 }
 
 /** Each write needs the fields of each index, so the names are parsed once. The cache is emptied when it has this many. */
@@ -32,14 +35,43 @@ const parsed = new Map<string, ReadonlyArray<Field>>()
 const fieldsIn = (index: string): ReadonlyArray<Field> => {
   let fields = parsed.get(index)
   if (fields === undefined) {
-    fields = fieldsOfIndex(index).map((name) => {
-      const steps = stepsOf(name)
-      return { name, steps: steps?.length === 1 ? undefined : steps }
+    fields = fieldsOfIndex(index).map((name, i, names) => {
+      const [steps, first] = [stepsOf(name), names.indexOf(name)]
+      return { name, steps: steps?.length === 1 ? undefined : steps, twinAt: first < i ? first : undefined }
     })
     if (parsed.size >= parsedMax) parsed.clear()
     parsed.set(index, fields)
   }
   return fields
+}
+
+/** `indexOf` by collection and index, with the same bound. No entry is such an array itself. */
+const heads = new Map<string, Map<string, Uint8Array>>()
+let headCount = 0
+
+const headOf = (collection: string, index: string): Uint8Array => {
+  let head = heads.get(collection)?.get(index)
+  if (head === undefined) {
+    if (headCount++ % parsedMax === 0) heads.clear()
+    head = indexOf(collection, index)
+    heads.set(collection, (heads.get(collection) ?? new Map()).set(index, head))
+  }
+  return head
+}
+
+/** A view into a slab. */
+const entryOf = (head: Uint8Array, parts: ReadonlyArray<Uint8Array>, packed: Uint8Array | undefined): Uint8Array => {
+  let length = head.length + (packed?.length ?? 0)
+  for (const part of parts) length += part.length
+  const entry = newBytes(length)
+  entry.set(head)
+  let at = head.length
+  for (const part of parts) {
+    entry.set(part, at)
+    at += part.length
+  }
+  if (packed !== undefined) entry.set(packed, at)
+  return entry
 }
 
 /** The null of the tuple layer, which sorts before all other parts. */
@@ -82,29 +114,26 @@ const distinctParts = (field: string, values: ReadonlyArray<unknown>): ReadonlyA
   return [...parts.values()].sort(Buffer.compare)
 }
 
-/** The values of each entry of the row, packed and in ascending order. `isComplete`: the row has all fields. */
-const startsOf = (collection: string, { field: name, isLiteral = false }: Omit<Index, "isUnique">, row: unknown) => {
+/** The packed values of each entry of the row, in ascending order. `isComplete`: the row has all fields. */
+const tuplesOf = ({ field: name, isLiteral = false }: Omit<Index, "isUnique">, row: unknown) => {
   const fields = fieldsIn(name)
-  let tuples: ReadonlyArray<ReadonlyArray<Uint8Array>> = [[]]
+  let tuples: ReadonlyArray<Array<Uint8Array>> = [[]]
   let isComplete = true
-  for (const [i, field] of fields.entries()) {
+  for (const field of fields) {
     // A field that is named twice has the same element at both places.
-    const first = fields.findIndex((one) => one.name === field.name)
-    if (first < i) {
-      tuples = tuples.map((tuple) => [...tuple, tuple[first] ?? absent])
+    if (field.twinAt !== undefined) {
+      for (const tuple of tuples) tuple.push(tuple[field.twinAt] ?? absent)
       continue
     }
     const values = valuesAt(row, field.name, isLiteral ? undefined : field.steps)
-    if (values.length === 0 && i === 0) return { starts: [], isComplete: false }
+    if (values.length === 0 && field === fields[0]) return { tuples: [], isComplete: false }
     isComplete &&= values.length > 0
     const parts = distinctParts(field.name, values)
-    if (tuples.length > 1 && parts.length > 1) throw new Unindexable(name, "it can have one array at most")
-    const longer: Array<ReadonlyArray<Uint8Array>> = []
-    for (const tuple of tuples) for (const part of parts) longer.push([...tuple, part])
-    tuples = longer
+    if (parts.length === 1) for (const tuple of tuples) tuple.push(parts[0] as Uint8Array)
+    else if (tuples.length > 1) throw new Unindexable(name, "it can have one array at most")
+    else tuples = tuples.flatMap((tuple) => parts.map((part) => [...tuple, part]))
   }
-  const head = indexOf(collection, name)
-  return { starts: tuples.map((tuple) => tuple.reduce(join, head)), isComplete }
+  return { tuples, isComplete }
 }
 
 /**
@@ -118,8 +147,9 @@ export const newEntriesOf = (
   row: unknown,
   packed: Uint8Array
 ): ReadonlyArray<Uint8Array> => {
-  const { isComplete, starts } = startsOf(collection, index, row)
-  const entries = index.isUnique && isComplete ? starts : starts.map((start) => join(start, packed))
+  const { isComplete, tuples } = tuplesOf(index, row)
+  const head = headOf(collection, index.field)
+  const entries = tuples.map((tuple) => entryOf(head, tuple, index.isUnique && isComplete ? undefined : packed))
   for (const { length } of entries) {
     if (length <= keyBytesMax) continue
     throw new Unindexable(index.field, `its entry takes ${length} bytes, and the limit is ${keyBytesMax}`)
@@ -138,7 +168,9 @@ export const placesOf = (
   row: unknown,
   packed: Uint8Array
 ): ReadonlyArray<Uint8Array> =>
-  unlessUnindexable(() => startsOf(collection, index, row).starts.map((start) => join(start, packed)))
+  unlessUnindexable(() =>
+    tuplesOf(index, row).tuples.map((tuple) => entryOf(headOf(collection, index.field), tuple, packed))
+  )
 
 const unlessUnindexable = (make: () => ReadonlyArray<Uint8Array>): ReadonlyArray<Uint8Array> => {
   try {

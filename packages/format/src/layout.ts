@@ -16,6 +16,7 @@
  *    ("", 5, time, ...key)             → null                   the same, in the order of the times
  */
 
+import { slabJoin } from "@reefkv/wire/internal"
 import { type KeyPart, packKey, unpackKey } from "./key.ts"
 import { describeKey } from "./shown.ts"
 
@@ -65,6 +66,15 @@ const allExpiries = packKey([common, expiries])
 
 /** What the keys of all rows begin with. */
 export const rowsOf = (collection: string): Uint8Array => join(packKey([collection]), rowsPart)
+
+/** The last result of `rowsOf` in `rowKeyOf`. A call mostly has many rows of one collection. */
+let lastRows = { collection: "", prefix: rowsOf("") }
+
+/** The stored key of a row, as a view into a slab. */
+export const rowKeyOf = (collection: string, packed: Uint8Array): Uint8Array => {
+  if (lastRows.collection !== collection) lastRows = { collection, prefix: rowsOf(collection) }
+  return slabJoin(lastRows.prefix, packed)
+}
 
 /** What all entries of an index begin with. */
 export const indexOf = (collection: string, name: string): Uint8Array =>

@@ -11,6 +11,16 @@ const utf8BytesMax = 3
 const bytes = Buffer.alloc(512)
 const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
 
+/** Returns the number of bytes. For a short ASCII text, a loop is faster than a call of the runtime. */
+const writeText = (text: string, at: number): number => {
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i)
+    if (code > 0x7f) return bytes.write(text, at)
+    bytes[at + i] = code
+  }
+  return text.length
+}
+
 /** Undefined if the library has to pack the key. */
 export const packShort = (parts: ReadonlyArray<unknown>): Uint8Array | undefined => {
   let length = 0
@@ -27,7 +37,7 @@ export const packShort = (parts: ReadonlyArray<unknown>): Uint8Array | undefined
     } else if (typeof part === "string" && !part.includes("\0")) {
       if (length + 2 + utf8BytesMax * part.length > bytes.length) return undefined
       bytes[length] = stringCode
-      length += 1 + bytes.write(part, length + 1)
+      length += 1 + writeText(part, length + 1)
       bytes[length++] = 0
     } else return undefined
   }

@@ -42,9 +42,13 @@ export const checkedKey = (key: Bytes): Uint8Array => {
 /** As `checkedKey`, but a copy: a request is encoded later, and the caller may have filled its buffer again by then. */
 export const toKey = (key: Bytes): Uint8Array => (typeof key === "string" ? checkedKey(key) : own(checkedKey(key)))
 
-/** A copy of the bytes of a value, which may be empty. Throws KvError if it is neither a string nor bytes. */
-export const toValue = (value: Bytes): Uint8Array => {
+/** The bytes of a value, which may be empty. Throws KvError if it is neither a string nor bytes. */
+export const checkedValue = (value: Bytes): Uint8Array => {
   const bytes = toBytes(value)
   if (!isBytes(bytes)) throw invalidArgument(`a value must be a string or bytes, this is ${typeof value}`)
-  return typeof value === "string" ? bytes : own(bytes)
+  return bytes
 }
+
+/** As `checkedValue`, but a copy. */
+export const toValue = (value: Bytes): Uint8Array =>
+  typeof value === "string" ? checkedValue(value) : own(checkedValue(value))

@@ -10,7 +10,7 @@
 import { type kvrpcpb, mapKey } from "@reefkv/wire"
 import { Effect, type Fiber, Stream } from "effect"
 import { countOf, keyItems, rangeOf } from "../contract/arguments.ts"
-import { type Bytes, checkedKey, own, toKey, toValue } from "../contract/Bytes.ts"
+import { type Bytes, checkedKey, checkedValue, own, toKey } from "../contract/Bytes.ts"
 import { KvError, nothingWritten } from "../contract/KvError.ts"
 import type { KeyItem } from "../contract/keys.ts"
 import type { Isolation, TxnScanOptions } from "../contract/options.ts"
@@ -161,19 +161,19 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   get put(): Transaction["put"] {
     return (key, value) => {
       this.checkOpen()
-      this.writes.set("put", toKey(key), toValue(value))
+      this.writes.set("put", checkedKey(key), checkedValue(value))
     }
   }
   get insert(): Transaction["insert"] {
     return (key, value) => {
       this.checkOpen()
-      this.writes.set("insert", toKey(key), toValue(value))
+      this.writes.set("insert", checkedKey(key), checkedValue(value))
     }
   }
   get delete(): Transaction["delete"] {
     return (key) => {
       this.checkOpen()
-      this.writes.set("delete", toKey(key))
+      this.writes.set("delete", checkedKey(key))
     }
   }
   get getForUpdate(): Transaction["getForUpdate"] {

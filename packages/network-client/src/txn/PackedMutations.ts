@@ -6,7 +6,7 @@ import type { Mutation } from "./Mutation.ts"
 
 const blockBytes = 64 * 1024
 /** A longer key and value keep their own arrays, whose overhead matters less. */
-const packedBytesMax = 256
+const packedBytesMax = 1_024
 
 /** `key` and `value` are getters that return new views, so a copy by spreading would lack them. */
 class PackedMutation implements Mutation {
@@ -40,10 +40,10 @@ export class PackedMutations {
   private block = new Uint8Array(blockBytes)
   private used = 0
 
-  /** Returns an equal mutation. Its place in the block is never used again. */
-  pack(mutation: Mutation): Mutation {
+  /** Returns a copy, or undefined if the mutation is too long. Its place in the block is never used again. */
+  pack(mutation: Mutation): Mutation | undefined {
     const bytes = mutation.key.length + (mutation.value?.length ?? 0)
-    if (bytes > packedBytesMax) return mutation
+    if (bytes > packedBytesMax) return undefined
     if (this.used + bytes > blockBytes) {
       this.block = new Uint8Array(blockBytes)
       this.used = 0

@@ -1,6 +1,7 @@
 /** What a transaction will write, by key, until it commits. */
 
 import { mapKey } from "@reefkv/wire"
+import { slabCopy } from "@reefkv/wire/internal"
 import { own } from "../contract/Bytes.ts"
 import type { KeyItem, Range } from "../contract/keys.ts"
 import type { Entry } from "../contract/options.ts"
@@ -34,6 +35,10 @@ export interface BufferView {
 /** A buffer packs its mutations once it has this many, so a small transaction allocates no block. */
 export const unpackedMax = 1_024
 
+/** A slab would stay in memory for as long as one of its keys, so only the first mutations use one. */
+const copyOf = ({ isLocked, key, op, value }: Mutation, copy: (bytes: Uint8Array) => Uint8Array): Mutation =>
+  value === undefined ? { key: copy(key), op, isLocked } : { key: copy(key), op, isLocked, value: copy(value) }
+
 type Places = ReadonlyMap<string, number>
 const placesOf = (ids: Iterable<string>): Places => new Map(Array.from(ids, (id, place) => [id, place]))
 
@@ -60,6 +65,7 @@ export class WriteBuffer {
   private ordered: ReadonlyArray<Mutation> | undefined
   private packed: PackedMutations | undefined
 
+  /** Copies the key and the value. */
   set(op: "put" | "insert" | "delete", key: Uint8Array, value?: Uint8Array): void {
     const id = mapKey(key)
     this.history?.keep(id, this.known(id), this.version)
@@ -69,7 +75,8 @@ export class WriteBuffer {
     const mutation = value === undefined ? { key, op: kept, isLocked } : { key, op: kept, isLocked, value }
     if (this.items.size === unpackedMax) this.packed ??= new PackedMutations()
     // Only the first write of a key is packed. Otherwise a loop that changes a few keys could fill block after block.
-    this.items.set(id, before === undefined && this.packed !== undefined ? this.packed.pack(mutation) : mutation)
+    const packed = before === undefined ? this.packed?.pack(mutation) : undefined
+    this.items.set(id, packed ?? copyOf(mutation, this.packed === undefined ? slabCopy : own))
     this.onChange(id)
   }
 
