@@ -273,7 +273,14 @@ export const makeDatabase = (
     writes
   )
 
-  const liveTableOf = <K extends Key, I, O, F extends IndexFields>(
+  const liveTables = new WeakMap<object, object>()
+  /** Each call gets a copy, so that a program which replaces a method changes only its own table. */
+  const liveTableOf = <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F>): object => {
+    const table = liveTables.get(definition) ?? newLiveTable(definition)
+    liveTables.set(definition, table)
+    return { ...table }
+  }
+  const newLiveTable = <K extends Key, I, O, F extends IndexFields>(
     definition: Collection<K, I, O, F>
   ): LiveTable<K, I, O, F> => ({
     ...makeTable(tables, definition),

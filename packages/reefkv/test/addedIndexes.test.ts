@@ -178,3 +178,12 @@ test.each([
   await newer.indexed(after)
   expect(await entries("email")).toEqual(["ada@x.org → 1", "eve@x.org → 3"])
 })
+
+test.each([701, 1_999])(
+  "the filling finds that row %d has the email of row 700, in its page or a later one",
+  async (id) => {
+    const rows = Array.from({ length: 2_000 }, (_, n) => [[n], { email: `${n === id ? 700 : n}@x` }] as const)
+    await older.in(before).putMany(rows)
+    expect(await newer.indexed(after).catch(String)).toContain(`users[${id}]: the row [700] has the same email`)
+  }
+)

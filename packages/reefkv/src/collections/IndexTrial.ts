@@ -25,7 +25,7 @@ export class IndexTrial {
   async check(txn: KvTransaction, index: Index, packed: Uint8Array, value: unknown): Promise<void> {
     const { holders } = this
     const { keyTypes, name: collection } = this.definition
-    const entries = entriesOf(collection, index, value, packed, unpackKey(packed, keyTypes))
+    const entries = entriesOf(collection, index, value, packed, () => unpackKey(packed, keyTypes))
     for (const id of index.isUnique ? entries.map(mapKey) : []) {
       const holder = holders.get(id)
       if (holder === undefined && holders.size < triedValuesMax) holders.set(id, packed)

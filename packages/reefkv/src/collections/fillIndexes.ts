@@ -7,8 +7,9 @@
  */
 import type { ByteStore } from "@reefkv/client/facade"
 import { decodeValue, isLiteralInShape, unpackKey } from "@reefkv/format/internal"
+import { mapKey } from "@reefkv/wire"
 import { CollectionError } from "../common/errors.ts"
-import { forEachRow, type Visit } from "./forEachRow.ts"
+import { forEachRow, type Others, pageKeysMax, type Visit } from "./forEachRow.ts"
 import { entriesOf } from "./indexEntries.ts"
 import { removeIndexes } from "./removeIndexes.ts"
 import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
@@ -63,14 +64,25 @@ const fill = async (
 ): Promise<void> => {
   const target = targetOf(collection, shape)
   const index = { field, isUnique, isLiteral: isLiteralInShape(shape, field) }
+  /** Entries of the page that no row has yet. */
+  let free = new Set<string>()
+  const prepare: Others["prepare"] = async (txn, rows) => {
+    if (!isUnique) return
+    const entries: Array<Uint8Array> = []
+    for (const [packed, { encoded }] of rows) {
+      if (entries.push(...entriesOf(collection, index, decodeValue(encoded), packed)) >= pageKeysMax) break
+    }
+    const holders = await txn.getMany(entries)
+    free = new Set(entries.filter((_, i) => holders[i] === undefined).map(mapKey))
+  }
   const addEntries: Visit = async (txn, packed, row) => {
-    const parts = unpackKey(packed, shape.key)
-    const entries = entriesOf(collection, index, decodeValue(row.encoded), packed, parts)
-    if (isUnique) await claimEntries(txn, target, index, entries, packed)
+    const entries = entriesOf(collection, index, decodeValue(row.encoded), packed, () => unpackKey(packed, shape.key))
+    const mayBeTaken = isUnique && entries.filter((entry) => !free.delete(mapKey(entry))).length > 0
+    if (mayBeTaken) await claimEntries(txn, target, index, entries, packed)
     for (const entry of entries) txn.put(entry, packed)
     return entries.length
   }
   // An expired row must not stay without entries: a write that replaces it adds only the entries that differ.
   const deleteRow: Visit = (txn, packed, row) => writeRow(txn, target, packed, row, undefined)
-  await forEachRow(store, collection, signal, addEntries, deleteRow)
+  await forEachRow(store, collection, signal, addEntries, { prepare, visitExpired: deleteRow })
 }

@@ -10,10 +10,14 @@ export const indexing = <A>(details: CollectionErrorDetails, make: () => A): A =
   try {
     return make()
   } catch (error) {
-    if (!(error instanceof Unindexable)) throw error
-    throw new CollectionError("invalid-value", error.message, { ...details, field: error.field })
+    throw withDetails(error, details)
   }
 }
+
+const withDetails = (error: unknown, details: CollectionErrorDetails): unknown =>
+  error instanceof Unindexable
+    ? new CollectionError("invalid-value", error.message, { ...details, field: error.field })
+    : error
 
 /**
  * The keys of the row's entries in the index, in ascending order. `packed` is the row's key.
@@ -26,17 +30,22 @@ export const entriesOf = (
   index: Index,
   row: unknown,
   packed: Uint8Array,
-  key?: ReadonlyArray<KeyPart>
-): ReadonlyArray<Uint8Array> =>
-  key === undefined
-    ? storedEntriesOf(collection, index, row, packed)
-    : indexing({ collection, key }, () => newEntriesOf(collection, index, row, packed))
+  key?: () => ReadonlyArray<KeyPart>
+): ReadonlyArray<Uint8Array> => {
+  if (key === undefined) return storedEntriesOf(collection, index, row, packed)
+  try {
+    return newEntriesOf(collection, index, row, packed)
+  } catch (error) {
+    throw withDetails(error, { collection, key: key() })
+  }
+}
 
 /** The entries that `others` lacks. Both lists are in ascending order. */
 export const entriesNotIn = (
   entries: ReadonlyArray<Uint8Array>,
   others: ReadonlyArray<Uint8Array>
 ): ReadonlyArray<Uint8Array> => {
+  if (others.length === 0) return entries
   let at = 0
   return entries.filter((entry) => {
     for (let other = others[at]; other !== undefined; other = others[++at]) {

@@ -2,6 +2,7 @@
 import type { KvTransaction } from "@reefkv/client/facade"
 import { type Claim, checkOptions, checkSurplus, type Space, type Start, type Turn } from "@reefkv/client/internal"
 import { join, type KeyPart, msOf, type Range, rowsOf, unpackKey } from "@reefkv/format"
+import { partOfBytes } from "@reefkv/wire"
 import { millisOf } from "../common/duration.ts"
 import { afterDeletes, CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
 import { onOwnExpiry } from "../common/expiries.ts"
@@ -290,7 +291,7 @@ const clearPage = async (txn: KvTransaction, target: Target, range: Range, size:
   let count = 0
   for (const [key, row] of rows) {
     if (!(await hasExpired(key, row, txn))) count += 1
-    await writeRow(txn, target, key.subarray(keyStart), row, undefined)
+    await writeRow(txn, target, partOfBytes(key, keyStart), row, undefined)
   }
   return { count, rest }
 }

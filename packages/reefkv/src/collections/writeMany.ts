@@ -1,6 +1,6 @@
 /** Writes many rows in one transaction, with few requests. */
 import type { KvTransaction } from "@reefkv/client/facade"
-import { decodeValue, join, rowsOf } from "@reefkv/format"
+import { decodeValue, rowKeyOf } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
 import { PageSize } from "../common/PageSize.ts"
 import { Turns } from "../common/Turns.ts"
@@ -29,12 +29,11 @@ export const writeMany = async (
   { isOwn, readsRows }: ManyOptions,
   write: (store: RowStore, one: PackedRow) => Promise<void>
 ): Promise<void> => {
-  const rows = rowsOf(collection)
   const unique = indexes.filter(({ isUnique }) => isUnique)
   const keysOf = ({ encoded, packed }: PackedRow): Array<Uint8Array> => {
     const value = unique.length > 0 && encoded.length > 0 ? decodeValue(encoded) : undefined
     const entries = unique.flatMap((index) => entriesOf(collection, index, value, packed))
-    return readsRows ? [join(rows, packed), ...entries] : entries
+    return readsRows ? [rowKeyOf(collection, packed), ...entries] : entries
   }
   type Known = Map<string, readonly [key: Uint8Array, value: Uint8Array | undefined]>
   let written: Known = new Map()
@@ -75,7 +74,7 @@ export const writeMany = async (
     txn.allowTimeFor(0, bytesRead)
     read = new Map()
     for (const [i, key] of keys.entries()) read.set(mapKey(key), [key, values[i]])
-    size.cut(page, ({ packed }) => packed.length + (read.get(mapKey(join(rows, packed)))?.[1]?.length ?? 0))
+    size.cut(page, ({ packed }) => packed.length + (read.get(mapKey(rowKeyOf(collection, packed)))?.[1]?.length ?? 0))
     for (const one of page) await write(store, one)
     if (isOwn) handOver()
   }

@@ -6,11 +6,10 @@ import {
   describeKey,
   encodeRow,
   expiryKey,
-  join,
   keyBytesMax,
   lacksField,
   type Row,
-  rowsOf,
+  rowKeyOf,
   unpackKey
 } from "@reefkv/format/internal"
 import { CollectionError, tooLong } from "../common/errors.ts"
@@ -36,7 +35,7 @@ export interface Found extends Row {
 }
 
 export const findRow = async (txn: RowStore, collection: string, packed: Uint8Array): Promise<Found | undefined> => {
-  const key = join(rowsOf(collection), packed)
+  const key = rowKeyOf(collection, packed)
   const bytes = await txn.get(key)
   if (bytes === undefined) return undefined
   const row = decodeRow(bytes)
@@ -81,11 +80,11 @@ export const writeRow = async (
     indexes.length > 0 &&
     previous !== undefined &&
     Number.isFinite(previous.expiresMs) &&
-    (await hasExpired(join(rowsOf(collection), packed), previous, txn))
+    (await hasExpired(rowKeyOf(collection, packed), previous, txn))
   for (const index of indexes) {
     const before = previous === undefined ? [] : entriesOf(collection, index, previousValue, packed)
     const after =
-      next === undefined ? [] : entriesOf(collection, index, nextValue, packed, index.isAddedTo ? key() : undefined)
+      next === undefined ? [] : entriesOf(collection, index, nextValue, packed, index.isAddedTo ? key : undefined)
     const gone = entriesNotIn(before, after)
     // Until a unique index is whole, rows from before it can have the same value, and the entry may be that of another one.
     const mayBeOfOthers = index.isUnique && (!index.isWhole || mayLackEntries)
@@ -100,7 +99,7 @@ export const writeRow = async (
     removed.push(...expiryOf(target, packed, previous))
   for (const entry of removed) txn.delete(entry)
   for (const entry of [...added, ...expiries]) txn.put(entry, packed)
-  const row = join(rowsOf(collection), packed)
+  const row = rowKeyOf(collection, packed)
   if (value === undefined) txn.delete(row)
   else txn.put(row, value)
 }
@@ -155,7 +154,11 @@ const withoutThoseOfOthers = async (txn: RowStore, entries: ReadonlyArray<Uint8A
 
 /** For each entry the key of the row that has it, unless that is `packed`. */
 const otherHolders = async (txn: RowStore, entries: ReadonlyArray<Uint8Array>, packed: Uint8Array) => {
-  const holders = await Promise.all(entries.map((entry) => txn.get(entry)))
+  const [only] = entries
+  const holders =
+    only !== undefined && entries.length === 1
+      ? [await txn.get(only)]
+      : await Promise.all(entries.map((entry) => txn.get(entry)))
   return holders.map((holder) => (holder === undefined || Buffer.compare(holder, packed) === 0 ? undefined : holder))
 }
 

@@ -73,14 +73,14 @@ export const inRows: MutantsByName = {
     what: "a unique index is filled although two rows have the same value",
     workload: "indexes",
     in: "fill",
-    from: "if (isUnique) await claimEntries(txn, target, index, entries, packed)"
+    from: "if (mayBeTaken) await claimEntries(txn, target, index, entries, packed)"
   },
   "filling-leaves-expired-rows": {
     what: "an expired row gets no entries, and a write that replaces it relies on them",
     workload: "indexes",
     in: "fill",
-    from: "addEntries, deleteRow)",
-    to: "addEntries)",
+    from: "prepare, visitExpired: deleteRow",
+    to: "prepare",
     also: [{ in: "writeRow", from: "const mayLackEntries =", to: "const mayLackEntries = false &&" }]
   },
   "update-erases-unknown-fields": {
