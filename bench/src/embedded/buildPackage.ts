@@ -21,13 +21,15 @@ export const buildPackage = async (target: string, root = ownRoot): Promise<stri
 }
 
 /**
- * Makes JavaScript of a measured program in this folder, and returns its path. For TypeScript, Node would load its compiler and
+ * Makes JavaScript of a measured program in `folder`, and returns its path. For TypeScript, Node would load its compiler and
  * many of its own modules before the measurement begins.
  */
-export const buildProgram = async (name: string, directory: string): Promise<string> => {
+export const buildProgram = async (name: string, directory: string, folder = import.meta.dir): Promise<string> => {
   const outdir = join(directory, name)
-  const entrypoints = [join(import.meta.dir, `${name}.ts`)]
-  await Bun.build({ entrypoints, outdir, naming: "[name].mjs", target: "node", packages: "external" })
+  const entrypoints = [join(folder, `${name}.ts`)]
+  const naming = { entry: "[name].mjs", chunk: "[name]-[hash].mjs" }
+  // Without splitting, the libraries of a module that is imported on demand would be loaded at the start.
+  await Bun.build({ entrypoints, outdir, naming, splitting: true, target: "node", packages: "external" })
   await symlink(join(ownRoot, "bench/node_modules"), join(outdir, "node_modules"))
   return join(outdir, `${name}.mjs`)
 }

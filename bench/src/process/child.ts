@@ -19,16 +19,20 @@ export interface Child {
   line(pattern: RegExp): Promise<RegExpExecArray>
   /** Like `line`, but ignores earlier lines. */
   next(pattern: RegExp): Promise<RegExpExecArray>
+  /** Waits without a timeout until the process ends. Fails with its last output, unless the exit code is 0. */
+  finished(): Promise<void>
   stop(signal?: "SIGTERM" | "SIGKILL"): Promise<void>
 }
 
 export const spawnChild = (
   name: string,
   command: ReadonlyArray<string>,
-  env: Readonly<Record<string, string>> = {}
+  env: Readonly<Record<string, string>> = {},
+  place: { readonly cwd?: string; readonly uid?: number; readonly gid?: number } = {}
 ): Child => {
   const startedMs = performance.now()
   const child = Bun.spawn([...command], {
+    ...place,
     stdin: "ignore",
     stdout: "pipe",
     stderr: "pipe",
@@ -49,8 +53,7 @@ export const spawnChild = (
       look()
     }
   }
-  void follow(child.stdout)
-  void follow(child.stderr)
+  const outputEnded = Promise.all([follow(child.stdout), follow(child.stderr)])
   const wait = (pattern: RegExp): Promise<RegExpExecArray> =>
     new Promise((resolve, reject) => {
       const fail = (why: string) => {
@@ -74,6 +77,10 @@ export const spawnChild = (
     next: (pattern) => {
       said.length = 0
       return wait(pattern)
+    },
+    finished: async () => {
+      const [code] = await Promise.all([child.exited, outputEnded])
+      if (code !== 0) throw new Error(`${name} ended with ${child.signalCode ?? code}:\n${said.join("\n")}`)
     },
     stop: async (signal = "SIGTERM") => {
       child.kill(signal)

@@ -61,3 +61,30 @@ export const threadWaits = (pid: number): number => {
 
 /** Bytes that the process has passed to the system, for files and sockets, since its start. */
 export const writtenBytes = (pid: number): number => numberIn(`/proc/${pid}/io`, "wchar")
+
+/** Reads something of a process or a thread that may have ended meanwhile. */
+const unlessEnded = (read: () => number): number => {
+  try {
+    return read()
+  } catch (error) {
+    const code = error instanceof Error && "code" in error ? error.code : undefined
+    if (code === "ENOENT" || code === "ESRCH") return 0
+    throw error
+  }
+}
+
+/** The CPU time of a process and all its descendants. It is exact for running threads, while `cpuSeconds` has steps of 10 ms. */
+export const treeCpuMs = (pid: number): number =>
+  unlessEnded(() => {
+    const fields = statFields(pid)
+    if (fields === undefined) return 0
+    let sumMs = ((Number(fields[13]) + Number(fields[14])) * 1000) / ticksPerSecond // children that have ended
+    for (const thread of readdirSync(`/proc/${pid}/task`)) {
+      const read = (name: string) => readFileSync(`/proc/${pid}/task/${thread}/${name}`, "latin1").split(" ")
+      sumMs += unlessEnded(() => Number(read("schedstat")[0]) / 1e6)
+      sumMs += unlessEnded(() =>
+        read("children").reduce((ms, child) => (child === "" ? ms : ms + treeCpuMs(Number(child))), 0)
+      )
+    }
+    return sumMs
+  })
