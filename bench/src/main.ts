@@ -1,7 +1,9 @@
 /** `bun run bench [NAME] [--json FILE] …` runs the given benchmark, or all without a name. `usage` lists them. */
-import { parseArgs } from "node:util"
+import { type ParseArgsConfig, parseArgs } from "node:util"
 import { engineKinds } from "@reefkv/config"
 import { agingDefaults, agingEngines, agingLoads, agingSystems, benchAging } from "./aging/aging.ts"
+import { appDefaults, benchApp } from "./app/app.ts"
+import { appRows, appSystems, suiteNames } from "./app/suites.ts"
 import { backupDefaults, benchBackup } from "./backup/backup.ts"
 import { benchContinuous, continuousParts } from "./backup/continuous.ts"
 import { benchBurst, burstDefaults, burstNames } from "./burst/burst.ts"
@@ -36,7 +38,7 @@ import { usage } from "./usage.ts"
 import { benchWatch, watchDefaults } from "./watch/watch.ts"
 import { benchYcsb, ycsbDefaults } from "./ycsb/ycsb.ts"
 
-const { positionals, values } = parseArgs({
+const flags = {
   args: process.argv.slice(2),
   allowPositionals: true,
   options: {
@@ -71,9 +73,30 @@ const { positionals, values } = parseArgs({
     freezes: { type: "string" },
     faults: { type: "string" },
     leads: { type: "string" },
-    megabytes: { type: "string" }
+    megabytes: { type: "string" },
+    suites: { type: "string" },
+    rows: { type: "string" },
+    sizes: { type: "string" },
+    "clear-size": { type: "string" },
+    scale: { type: "string" },
+    port: { type: "string" },
+    profile: { type: "string" }
   }
-})
+} satisfies ParseArgsConfig
+
+const printError = (error: unknown): void =>
+  console.error(`error: ${error instanceof Error ? error.message : String(error)}`)
+
+const parseOrExit = () => {
+  try {
+    return parseArgs(flags)
+  } catch (error) {
+    printError(error)
+    return process.exit(1)
+  }
+}
+
+const { positionals, values } = parseOrExit()
 
 const number = (name: string, text: string | undefined, otherwise: number): number => {
   if (text === undefined) return otherwise
@@ -81,6 +104,21 @@ const number = (name: string, text: string | undefined, otherwise: number): numb
   if (!Number.isFinite(value) || value < 0) throw new Error(`--${name}: expected a number, found ${text}`)
   return value
 }
+
+const positive = (name: string, text: string): number => {
+  const value = Number(text)
+  if (!Number.isFinite(value) || value <= 0) throw new Error(`--${name}: expected a number above 0, found ${text}`)
+  return value
+}
+
+const whole = (name: string, text: string, max: number): number => {
+  const value = Number(text)
+  if (Number.isInteger(value) && value >= 1 && value <= max) return value
+  throw new Error(`--${name}: expected a whole number from 1 to ${max}, found ${text}`)
+}
+
+const ifGiven = <A>(text: string | undefined, read: (text: string) => A): A | undefined =>
+  text === undefined ? undefined : read(text)
 
 const oneOf = <T extends string>(name: string, text: string, allowed: ReadonlyArray<T>): T => {
   const found = allowed.find((one) => one === text)
@@ -96,7 +134,29 @@ const listOf = <T extends string>(
 
 const operations: ReadonlyArray<OperationKind> = ["put", "get", "batchPut", "batchGet"]
 
+/** Orders are drawn from 32-bit numbers, and the rows that write need further ones. */
+const appSizeMax = 1_000_000_000
+
+/** The servers of `app` also use the next two ports. */
+const firstPortMax = 65_533
+
 const benches = {
+  app: (json: string | undefined) =>
+    benchApp({
+      suites: listOf("suites", values.suites, suiteNames),
+      systems: ifGiven(values.systems, (text) => listOf("systems", text, appSystems)),
+      rows: ifGiven(values.rows, (text) => listOf("rows", text, appRows)),
+      sizes: values.sizes?.split(",").map((text) => whole("sizes", text, appSizeMax)),
+      clearSize: ifGiven(values["clear-size"], (text) => whole("clear-size", text, appSizeMax)),
+      scale: ifGiven(values.scale, (text) => positive("scale", text)) ?? appDefaults.scale,
+      seconds: ifGiven(values.seconds, (text) => positive("seconds", text)) ?? appDefaults.seconds,
+      firstPort: ifGiven(values.port, (text) => whole("port", text, firstPortMax)),
+      node: values.node,
+      against: values.against,
+      profile: values.profile,
+      directory: values.directory,
+      json
+    }),
   micro: (json: string | undefined) =>
     benchMicro({ only: values.only, timeMs: number("time", values.time, 400), directory: values.directory, json }),
   growth: (json: string | undefined) =>
@@ -362,7 +422,8 @@ const names = [
   "watch",
   "aging",
   "failover",
-  "backup"
+  "backup",
+  "app"
 ] as const
 
 if (values.help) console.log(usage)
@@ -375,7 +436,7 @@ else {
       await benches[name](json === undefined || chosen.length === 1 ? json : withPrefix(name, json))
     }
   } catch (error) {
-    console.error(`error: ${error instanceof Error ? error.message : String(error)}`)
+    printError(error)
     process.exitCode = 1
   }
 }

@@ -1,5 +1,7 @@
 import { engineKinds } from "@reefkv/config"
 import { agingDefaults, agingEngines, agingLoads, agingSystems } from "./aging/aging.ts"
+import { appDefaults } from "./app/app.ts"
+import { appRows, appSystems, clearSizeMax, defaultSizeOf, suiteNames } from "./app/suites.ts"
 import { backupDefaults } from "./backup/backup.ts"
 import { burstDefaults, burstNames } from "./burst/burst.ts"
 import { clusterDefaults } from "./cluster/cluster.ts"
@@ -28,12 +30,29 @@ import { txnDefaults } from "./txn/txn.ts"
 import { watchDefaults } from "./watch/watch.ts"
 import { ycsbDefaults } from "./ycsb/ycsb.ts"
 
-export const usage = `bun run bench [micro|growth|cluster|path|fill|mixed|ycsb|embedded|burst|owners|newest|idle|memory|restart|scaling|scheduler|split|spread|stores|pressure|txn|watch|backup|aging|failover] [options]
+const appRowLines = Array.from({ length: Math.ceil(appRows.length / 8) }, (_, line) =>
+  appRows.slice(line * 8, line * 8 + 8).join(", ")
+).join(`,\n${" ".repeat(25)}`)
+
+export const usage = `bun run bench [app|micro|growth|cluster|path|fill|mixed|ycsb|embedded|burst|owners|newest|idle|memory|restart|scaling|scheduler|split|spread|stores|pressure|txn|watch|backup|aging|failover] [options]
 
   --json FILE            also write the results to FILE; if several benchmarks run, to NAME-FILE for each
   --directory DIR        parent of the data directories (default: the system's temporary directory)
-  --against DIR          another checkout of the project, to compare two versions in one run; for cluster, path, fill, mixed,
-                         embedded, burst, idle, memory, pressure, spread, txn
+  --against DIR          another checkout of the project, to compare two versions in one run; for app, cluster, path, fill,
+                         mixed, embedded, burst, idle, memory, pressure, spread, txn
+
+app
+  --suites LIST          of ${suiteNames.join(", ")} (default all)
+  --systems LIST         of ${appSystems.join(", ")}
+                         (default: all but sqlite-unprepared)
+  --rows LIST            of ${appRowLines} (default all)
+  --sizes LIST           orders or waiting jobs (default: embedded ${defaultSizeOf("embedded")}, server ${defaultSizeOf("server")}, jobs ${defaultSizeOf("jobs")})
+  --clear-size N         orders for clear and count-cleared (default: the size, but at most ${clearSizeMax})
+  --scale N              multiplies the operations of a row (default ${appDefaults.scale})
+  --seconds N            duration of the suite hot-row (default ${appDefaults.seconds})
+  --profile DIR          writes a CPU profile of ReefKV's calling process for each row
+  --port N               the first of three loopback ports for servers (default: free ones)
+  --node FILE            the Node to measure (default: the one on PATH)
 
 micro
   --only TEXT            only benchmarks whose name contains TEXT

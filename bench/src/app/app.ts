@@ -1,0 +1,118 @@
+/** `bench app`: an application's calls on the package `reefkv`, beside SQLite, Postgres, BullMQ and pg-boss. */
+import { existsSync, rmSync } from "node:fs"
+import { chmod, mkdir, mkdtemp } from "node:fs/promises"
+import { tmpdir } from "node:os"
+import { join, resolve } from "node:path"
+import { buildPackage, buildProgram } from "../embedded/buildPackage.ts"
+import { nodeOnPath, runtimeName } from "../embedded/firstWrites.ts"
+import { environment, environmentLine, writeJson } from "../report.ts"
+import { installLibrariesFor, missingFor, serverVersionsFor } from "./peers.ts"
+import { failuresOfOther, problemsOf } from "./problems.ts"
+import { type PlanRun, runPlan, type Setup } from "./runPlan.ts"
+import { isRoot } from "./servers.ts"
+import { type Choice, isReefkv, type Plan, plansOf } from "./suites.ts"
+import { tablesOf } from "./tables.ts"
+
+export const appDefaults = { scale: 1, seconds: 5 } as const
+
+export interface AppOptions extends Choice {
+  readonly scale: number
+  readonly seconds: number
+  readonly firstPort: number | undefined
+  /** Default: the Node on PATH. */
+  readonly node: string | undefined
+  /** The directory of another checkout, whose package is measured as a further system. */
+  readonly against: string | undefined
+  /** The directory for CPU profiles. */
+  readonly profile: string | undefined
+  readonly directory: string | undefined
+  readonly json: string | undefined
+}
+
+export const buildAppProgram = (directory: string): Promise<string> =>
+  buildProgram("runPhase", directory, join(import.meta.dir, "program"))
+
+const withoutMissing = (plans: ReadonlyArray<Plan>): ReadonlyArray<Plan> => {
+  for (const system of new Set(plans.flatMap(({ systems }) => systems))) {
+    const missing = missingFor(system)
+    if (missing !== undefined) console.log(`${system} is left out: ${missing} is not on the PATH`)
+  }
+  return plans
+    .map((plan) => ({ ...plan, systems: plan.systems.filter((system) => missingFor(system) === undefined) }))
+    .filter(({ systems }) => systems.length > 0)
+}
+
+const findNode = (given: string | undefined): string => {
+  const node = given === undefined ? nodeOnPath()[0] : Bun.which(given)
+  if (typeof node === "string") return node
+  throw new Error(given === undefined ? "app needs Node 22.18 or later on the PATH" : `--node: ${given} is no program`)
+}
+
+const prepare = async (
+  options: AppOptions,
+  plans: ReadonlyArray<Plan>,
+  node: string,
+  directory: string
+): Promise<Setup> => {
+  const systems = plans.flatMap((plan) => plan.systems)
+  installLibrariesFor(systems)
+  // Postgres then runs as another user, who must reach its data.
+  if (isRoot()) await chmod(directory, 0o711)
+  const profileDirectory = options.profile === undefined ? undefined : resolve(options.profile)
+  if (profileDirectory !== undefined) await mkdir(profileDirectory, { recursive: true })
+  const { against, firstPort, scale, seconds } = options
+  const hasReefkv = systems.some(isReefkv)
+  const [reefkvModule, otherModule, program] = await Promise.all([
+    // A run of the other systems alone never imports the package.
+    hasReefkv ? buildPackage(join(directory, "package")) : "",
+    hasReefkv && against !== undefined ? buildPackage(join(directory, "other"), resolve(against)) : undefined,
+    buildAppProgram(directory)
+  ])
+  const onProgress = (line: string) => console.error(line)
+  return {
+    node,
+    program,
+    firstPort,
+    reefkvModule,
+    otherModule,
+    directory,
+    profileDirectory,
+    scale,
+    seconds,
+    onProgress
+  }
+}
+
+export const benchApp = async (options: AppOptions): Promise<void> => {
+  if (process.platform !== "linux") throw new Error("app needs Linux, because it reads its figures from /proc")
+  if (options.against !== undefined && !existsSync(join(options.against, "packages/reefkv/node_modules"))) {
+    throw new Error(`--against: ${options.against} is no checkout in which \`bun install\` has run`)
+  }
+  const node = findNode(options.node)
+  const plans = withoutMissing(plansOf(options))
+  if (plans.length === 0) throw new Error("no system is left to measure")
+  const env = environment(undefined)
+  const runtime = runtimeName(node)
+  const servers = serverVersionsFor(plans.flatMap(({ systems }) => systems))
+  console.log(`${environmentLine(env)}\nmeasured on ${[runtime, ...servers].join(", ")}`)
+
+  const directory = await mkdtemp(join(resolve(options.directory ?? tmpdir()), "reefkv-bench-app-"))
+  const remove = () => rmSync(directory, { recursive: true, force: true, maxRetries: 10 })
+  // An interrupted run would leave hundreds of megabytes.
+  process.once("exit", remove)
+  try {
+    const setup = await prepare(options, plans, node, directory)
+    const runs: Array<PlanRun> = []
+    for (const plan of plans) {
+      const run = await runPlan(plan, setup)
+      runs.push(run)
+      console.log(`\n${[tablesOf(run), ...failuresOfOther(run)].join("\n")}\n`)
+      await writeJson(options.json, { bench: "app", environment: env, runtime, servers, options, results: runs })
+    }
+    const problems = runs.flatMap((run) => problemsOf(run).map((problem) => `${run.plan.suite}, ${problem}`))
+    if (problems.length > 0) throw new Error(problems.join("\n"))
+  } finally {
+    process.off("exit", remove)
+    remove()
+  }
+}

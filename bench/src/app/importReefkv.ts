@@ -1,0 +1,12 @@
+import type * as Reefkv from "reefkv"
+import { portOf, type Task } from "./Task.ts"
+
+/** The package of the task's checkout, and a function that opens the task's database with it. */
+export const importReefkv = async (task: Task) => {
+  const reefkv = (await import(task.reefkvModule)) as typeof Reefkv
+  const openDatabase = (options: { readonly isolation?: Reefkv.Isolation } = {}): Promise<Reefkv.Database> =>
+    task.system === "reefkv-node"
+      ? reefkv.connect(`127.0.0.1:${portOf(task)}`, options)
+      : reefkv.open(task.dataDirectory, options)
+  return { collection: reefkv.collection, queue: reefkv.queue, openDatabase }
+}

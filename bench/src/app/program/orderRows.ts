@@ -1,0 +1,137 @@
+/** The rows of the suites `embedded` and `server`. Each phase is a new process, so reads begin with empty caches. */
+import { readdirSync, statSync } from "node:fs"
+import { join } from "node:path"
+import { setImmediate as nextTurn } from "node:timers/promises"
+import { memoryOf } from "../../process/procfs.ts"
+import { importShop } from "../shops/importShop.ts"
+import { cityOf, customerOf, draw, idOf, numberOf, orderOf, range, smallTableRowsOf } from "../shops/orders.ts"
+import { present, type Shop } from "../shops/Shop.ts"
+import type { RowName } from "../suites.ts"
+import type { Task } from "../Task.ts"
+import { Meter } from "./Meter.ts"
+
+const ordersPerCommit = 2000
+
+/** One order of a hundred has this total or more. */
+const highTotal = 99_000
+
+const bytesOnDisk = (directory: string): number =>
+  readdirSync(directory, { recursive: true, encoding: "utf8" }).reduce(
+    (sum, name) => sum + statSync(join(directory, name)).blocks * 512,
+    0
+  )
+
+const reportPeak = (meter: Meter, row: RowName): void =>
+  meter.report(row, { kind: "size", bytes: memoryOf(process.pid).peakBytes })
+
+export const loadOrders = async (task: Task): Promise<void> => {
+  const { size } = task
+  const meter = new Meter(task)
+  const shop = await (await importShop(task))()
+  await shop.create()
+  const timing = await meter.time("load", size, async () => {
+    for (let from = 0; from < size; from += ordersPerCommit) {
+      await shop.load(range(from, Math.min(size, from + ordersPerCommit)).map((i) => [idOf(i), orderOf(i, size)]))
+      await nextTurn()
+    }
+    await shop.afterLoad?.()
+    // Work that a store puts off until its close belongs to the load.
+    await shop.close()
+  })
+  meter.report("load", timing)
+  reportPeak(meter, "memory-load")
+  if (meter.wants("disk")) meter.report("disk", { kind: "size", bytes: bytesOnDisk(task.dataDirectory) })
+}
+
+const measureReads = async (meter: Meter, shop: Shop, { size, suite }: Task): Promise<void> => {
+  const isEmbedded = suite === "embedded"
+  const gets = isEmbedded ? 6000 : 1200
+  const alone = (row: RowName, calls: number, call: (index: number) => unknown) =>
+    meter.repeat(row, { calls, callers: 1, call })
+  // Each row draws other orders, so that it does not find those of an earlier row in a cache.
+  const get = (stream: number) => async (i: number) => present(await shop.get(idOf(draw(i, stream) % size))).total
+  await alone("get", gets, get(20))
+  await meter.repeat("get-32", { calls: 4500, callers: 32, call: get(21) })
+  await alone("get-unique", gets / 2, async (i) => present(await shop.getByNumber(numberOf(draw(i, 22) % size))).total)
+  await alone(
+    "newest-20",
+    300,
+    async (i) => present((await shop.newest(customerOf(draw(i, 23) % size, size))).at(-1)).total
+  )
+
+  const scans = Math.ceil((isEmbedded ? 90_000 : 30_000) / size)
+  await alone("count", scans, () => shop.count())
+  await alone("count-index", scans, () => shop.countByStatus("paid"))
+  await alone("scan-filter", scans, async () => (await shop.filter(highTotal)).length)
+  await alone("scan-all", scans, async () => (await shop.filterInProgram(highTotal)).length)
+}
+
+const measureWrites = async (meter: Meter, shop: Shop, { scale, size, suite }: Task): Promise<void> => {
+  const calls = suite === "embedded" ? 600 : 300
+  // Each row gets indexes of its own, so its answer does not depend on how far an earlier row came.
+  const indexesPerRow = 3 * Math.ceil(calls * scale)
+  let nextIndex = size
+  const aloneAndTogether = async (
+    row: "insert" | "update" | "checkout",
+    write: (index: number) => unknown,
+    readBack: (index: number) => Promise<number>
+  ) => {
+    for (const callers of [1, 32]) {
+      const first = nextIndex
+      nextIndex += indexesPerRow
+      await meter.repeat(callers === 1 ? row : `${row}-32`, {
+        calls: callers === 1 ? calls : 2 * calls,
+        callers,
+        call: (i) => write(first + i),
+        readBack: (i) => readBack(first + i)
+      })
+    }
+  }
+  const totalOf = async (i: number) => present(await shop.get(idOf(i))).total
+  // The step is a prime, so an order is not changed twice before all others are.
+  const changedId = (i: number) => idOf((i * 7919) % size)
+  const smallTableRows = smallTableRowsOf(size)
+  const productOf = (i: number) => draw(i, 25) % smallTableRows
+
+  await aloneAndTogether("insert", (i) => shop.insert(idOf(i), orderOf(i, size)), totalOf)
+  await aloneAndTogether(
+    "update",
+    (i) => shop.setStatus(changedId(i), "done"),
+    async (i) => Number(present(await shop.get(changedId(i))).status === "done")
+  )
+  await aloneAndTogether(
+    "checkout",
+    (i) => shop.checkout(idOf(i), orderOf(i, size), draw(i, 24) % smallTableRows, productOf(i)),
+    async (i) => (await totalOf(i)) + (await shop.stock(productOf(i)))
+  )
+  await meter.repeat("hot-row-32", { calls, callers: 32, call: () => shop.restock(0), readBack: () => shop.stock(0) })
+  await meter.row("add-index", async () => {
+    const timing = await meter.time("add-index", 1, () => shop.addCityIndex())
+    return { ...timing, answer: await shop.countByCity(cityOf(0)) }
+  })
+}
+
+export const useOrders = async (task: Task): Promise<void> => {
+  const meter = new Meter(task)
+  const open = await importShop(task)
+  let opened: Shop | undefined
+  const timing = await meter.time("reopen", 1, async () => {
+    opened = await open()
+    return present(await opened.get(idOf(0))).total
+  })
+  meter.report("reopen", timing)
+  const shop = present(opened)
+  await measureReads(meter, shop, task)
+  reportPeak(meter, "memory-read")
+  await measureWrites(meter, shop, task)
+  reportPeak(meter, "memory-write")
+  await shop.close()
+}
+
+export const clearOrders = async (task: Task): Promise<void> => {
+  const meter = new Meter(task)
+  const shop = await (await importShop(task))()
+  meter.report("clear", await meter.time("clear", 1, () => shop.clear()))
+  await meter.row("count-cleared", () => meter.time("count-cleared", 1, () => shop.count()))
+  await shop.close()
+}

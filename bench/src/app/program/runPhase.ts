@@ -1,0 +1,23 @@
+/** The measured program: `node runPhase.mjs TASK` runs one phase of one system. */
+import type { Phase, Task } from "../Task.ts"
+import { serveConsumers } from "./consumers.ts"
+import { measureHotRow, serveRestocks } from "./hotRow.ts"
+import { measureJobs } from "./jobRows.ts"
+import { clearOrders, loadOrders, useOrders } from "./orderRows.ts"
+import { ownDirectory } from "./ownDirectory.ts"
+
+const phases: Readonly<Record<Phase, (task: Task) => Promise<void>>> = {
+  load: loadOrders,
+  use: useOrders,
+  clear: clearOrders,
+  jobs: measureJobs,
+  "hot-row": measureHotRow,
+  own: ownDirectory,
+  consume: serveConsumers,
+  restock: serveRestocks
+}
+
+const task = JSON.parse(process.argv[2]!) as Task
+await phases[task.phase](task)
+// The connections of the job systems are still open.
+process.exit(0)

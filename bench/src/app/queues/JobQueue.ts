@@ -1,0 +1,26 @@
+/** One queue of mails on each job system. */
+import { z } from "zod"
+import { idOf } from "../shops/orders.ts"
+
+export const mailSchema = z.object({ order: z.string(), to: z.string(), sentMs: z.number() })
+export type Mail = z.infer<typeof mailSchema>
+
+/** Unlike `performance.now`, this clock is the same in all processes. */
+export const machineMs = (): number => Number(process.hrtime.bigint()) / 1e6
+
+export const mailOf = (index: number): Mail => ({
+  order: idOf(index),
+  to: `customer-${index}@example.org`,
+  sentMs: machineMs()
+})
+
+export type StopConsuming = () => Promise<unknown>
+
+export interface JobQueue {
+  send(mail: Mail): Promise<unknown>
+  sendMany(mails: ReadonlyArray<Mail>): Promise<unknown>
+  waiting(): Promise<number>
+  consume(concurrency: number, handle: (mail: Mail) => void): Promise<StopConsuming>
+}
+
+export type OpenQueue = (name: string) => Promise<JobQueue>

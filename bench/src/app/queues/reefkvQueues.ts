@@ -1,0 +1,20 @@
+import { importReefkv } from "../importReefkv.ts"
+import type { Task } from "../Task.ts"
+import { mailSchema, type OpenQueue } from "./JobQueue.ts"
+
+export const reefkvQueues = async (task: Task): Promise<OpenQueue> => {
+  const { openDatabase, queue } = await importReefkv(task)
+  const db = await openDatabase()
+  return async (name) => {
+    const jobs = queue(name, { value: mailSchema })
+    return {
+      send: (mail) => db.in(jobs).send(mail),
+      sendMany: (mails) => db.transaction((tx) => Promise.all(mails.map((mail) => tx.in(jobs).send(mail)))),
+      waiting: async () => (await db.in(jobs).counts()).waiting,
+      consume: async (concurrency, handle) => {
+        const consumer = db.in(jobs).consume(({ value }) => handle(value), { concurrency })
+        return () => consumer.stop()
+      }
+    }
+  }
+}

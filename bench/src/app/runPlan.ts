@@ -1,0 +1,115 @@
+/** Measures the systems of one plan, one after the other, each in new processes and a new directory. */
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises"
+import { loadavg } from "node:os"
+import { join } from "node:path"
+import { otherName } from "../cluster/systems.ts"
+import { spawnChild } from "../process/child.ts"
+import { peersFolder } from "./peers.ts"
+import { choosePorts, type Launcher, withServer } from "./servers.ts"
+import { isAboutClear, isReefkv, type Plan, type RowName, type SystemName } from "./suites.ts"
+import type { Phase, Result, Task } from "./Task.ts"
+
+export interface Setup extends Launcher, Pick<Task, "profileDirectory" | "reefkvModule" | "scale" | "seconds"> {
+  /** The package of the other checkout. */
+  readonly otherModule: string | undefined
+  readonly directory: string
+  readonly onProgress: (line: string) => void
+}
+
+interface Subject {
+  readonly system: SystemName
+  readonly name: string
+  /** Whether it is ReefKV of the other checkout. */
+  readonly isOther: boolean
+}
+
+export interface SystemRun extends Subject {
+  readonly results: ReadonlyArray<Result>
+  /** Why a process or a server ended early. */
+  readonly crashes: ReadonlyArray<string>
+}
+
+export interface PlanRun {
+  readonly plan: Plan
+  readonly systems: ReadonlyArray<SystemRun>
+  readonly loadAverageAfter: number
+}
+
+export const resultOf = (run: SystemRun, row: RowName): Result | undefined =>
+  run.results.find((result) => result.row === row)
+
+/** The life of one database. */
+interface Pass {
+  readonly phases: ReadonlyArray<Phase>
+  readonly rows: ReadonlyArray<RowName>
+  readonly size: number
+}
+
+const loadRows: ReadonlyArray<RowName> = ["load", "disk", "memory-load"]
+
+const passesOf = ({ clearSize, rows, size, suite }: Plan): ReadonlyArray<Pass> => {
+  if (suite === "jobs" || suite === "hot-row") return [{ phases: [suite], rows, size }]
+  const others = rows.filter((row) => !isAboutClear(row))
+  const passes: ReadonlyArray<Pass> = [
+    { phases: others.every((row) => loadRows.includes(row)) ? ["load"] : ["load", "use"], rows: others, size },
+    { phases: ["load", "clear"], rows: rows.filter(isAboutClear), size: clearSize }
+  ]
+  return passes.filter((pass) => pass.rows.length > 0)
+}
+
+const runSystem = async (plan: Plan, subject: Subject, reefkvModule: string, setup: Setup): Promise<SystemRun> => {
+  const { name, system } = subject
+  const dataDirectory = join(setup.directory, "data")
+  const resultsFile = join(setup.directory, "results.jsonl")
+  await writeFile(resultsFile, "")
+  const ports = await choosePorts(setup)
+  const crashes: Array<string> = []
+  for (const { phases, rows, size } of passesOf(plan)) {
+    await mkdir(dataDirectory)
+    try {
+      for (const phase of phases) {
+        const task: Task = {
+          phase,
+          suite: plan.suite,
+          system,
+          name,
+          rows,
+          size,
+          scale: setup.scale,
+          seconds: setup.seconds,
+          reefkvModule,
+          peersFolder,
+          dataDirectory,
+          resultsFile,
+          profileDirectory: isReefkv(system) ? setup.profileDirectory : undefined,
+          server: undefined
+        }
+        await withServer(task, setup, ports, (server) =>
+          spawnChild(`the phase ${phase}`, [setup.node, setup.program, JSON.stringify({ ...task, server })]).finished()
+        )
+      }
+    } catch (error) {
+      // The results so far may have taken minutes, so they are still printed. The run fails afterwards.
+      crashes.push(error instanceof Error ? error.message : String(error))
+    }
+    await rm(dataDirectory, { recursive: true, maxRetries: 10 })
+  }
+  const lines = (await readFile(resultsFile, "utf8")).split("\n").filter((line) => line !== "")
+  return { ...subject, results: lines.map((line) => JSON.parse(line) as Result), crashes }
+}
+
+export const runPlan = async (plan: Plan, setup: Setup): Promise<PlanRun> => {
+  const systems: Array<SystemRun> = []
+  const run = async (subject: Subject, reefkvModule: string) => {
+    const startMs = performance.now()
+    systems.push(await runSystem(plan, subject, reefkvModule, setup))
+    setup.onProgress(`${plan.suite}, ${subject.name}: ${Math.round((performance.now() - startMs) / 1000)} s`)
+  }
+  for (const system of plan.systems) {
+    await run({ system, name: system, isOther: false }, setup.reefkvModule)
+    if (setup.otherModule !== undefined && isReefkv(system)) {
+      await run({ system, name: otherName(system), isOther: true }, setup.otherModule)
+    }
+  }
+  return { plan, systems, loadAverageAfter: loadavg()[0] ?? 0 }
+}

@@ -1,0 +1,45 @@
+/** One application on each store, written as the store's users would write it. */
+import type { Order, Status } from "./orders.ts"
+
+/** SQLite answers at once. A promise around each of its calls would add to its cost. */
+type Answer<A> = A | Promise<A>
+
+export interface Shop {
+  /** Makes the tables, and fills those of accounts, prices and stocks. */
+  create(): Answer<unknown>
+  /** Inserts the orders in one commit. */
+  load(orders: ReadonlyArray<readonly [id: string, order: Order]>): Answer<unknown>
+  /** What the store's manual recommends after a load. */
+  afterLoad?(): Answer<unknown>
+  get(id: string): Answer<Order | undefined>
+  getByNumber(number: string): Answer<Order | undefined>
+  /** The customer's newest 20 orders, the newest first. */
+  newest(customer: string): Answer<ReadonlyArray<Order>>
+  count(): Answer<number>
+  countByStatus(status: Status): Answer<number>
+  /** Needs `addCityIndex`. */
+  countByCity(city: string): Answer<number>
+  /** The orders with at least this total, for which there is no index. The store filters if it can. */
+  filter(totalMin: number): Answer<ReadonlyArray<Order>>
+  /** The same, but the program reads all orders. */
+  filterInProgram(totalMin: number): Answer<ReadonlyArray<Order>>
+  insert(id: string, order: Order): Answer<unknown>
+  setStatus(id: string, status: Status): Answer<unknown>
+  /** A serializable transaction: reads an account, a price and a stock, changes two of them, inserts the order and sends a job. */
+  checkout(id: string, order: Order, user: number, product: number): Answer<unknown>
+  stock(product: number): Answer<number>
+  /** Adds 1 to the stock. */
+  restock(product: number): Answer<unknown>
+  addCityIndex(): Answer<unknown>
+  /** Deletes all orders, and returns their number. */
+  clear(): Answer<number>
+  close(): Answer<unknown>
+}
+
+export type OpenShop = () => Answer<Shop>
+
+/** For a row that the shop has written before. */
+export const present = <A>(row: A | undefined): A => {
+  if (row === undefined) throw new Error("a row is missing")
+  return row
+}

@@ -1,0 +1,66 @@
+/** The shop on ReefKV's collections. */
+import { z } from "zod"
+import { importReefkv } from "../importReefkv.ts"
+import type { Task } from "../Task.ts"
+import { firstAmount, type Order, orderSchema, range, smallTableRowsOf } from "./orders.ts"
+import { type OpenShop, present } from "./Shop.ts"
+
+export const reefkvShop = async (task: Task): Promise<OpenShop> => {
+  const { collection, openDatabase, queue } = await importReefkv(task)
+  const byCustomer = ["customer", "createdAt"] as const
+  const shape = { key: [String], value: orderSchema, unique: ["number"] } as const
+  const orders = collection("orders", { ...shape, index: [byCustomer, "status"] })
+  const ordersWithCity = collection("orders", { ...shape, index: [byCustomer, "status", "city"] })
+  const amounts = (name: string) => collection(name, { key: [Number], value: z.object({ amount: z.number() }) })
+  const accounts = amounts("accounts")
+  const prices = amounts("prices")
+  const stocks = amounts("stocks")
+  const mails = queue("mails", { value: z.object({ order: z.string() }) })
+
+  return async () => {
+    const db = await openDatabase({ isolation: "serializable" })
+    const filter = async (totalMin: number) => {
+      const found: Array<Order> = []
+      for await (const [, order] of db.in(orders).list()) if (order.total >= totalMin) found.push(order)
+      return found
+    }
+    return {
+      create: async () => {
+        for (const table of [accounts, prices, stocks]) {
+          await db
+            .in(table)
+            .putMany(range(0, smallTableRowsOf(task.size)).map((id) => [[id], { amount: firstAmount }] as const))
+        }
+      },
+      load: (rows) => db.in(orders).insertMany(rows.map(([id, order]) => [[id], order] as const)),
+      get: (id) => db.in(orders).get(id),
+      getByNumber: async (number) => (await db.in(orders).getBy("number", number))?.[1],
+      newest: async (customer) => {
+        const rows = await db.in(orders).by(byCustomer, [customer], { reverse: true, limit: 20 }).toArray()
+        return rows.map(([, order]) => order)
+      },
+      count: () => db.in(orders).count(),
+      countByStatus: (status) => db.in(orders).by("status", status).count(),
+      countByCity: (city) => db.in(ordersWithCity).by("city", city).count(),
+      filter,
+      filterInProgram: filter,
+      insert: (id, order) => db.in(orders).insert([id], order),
+      setStatus: (id, status) => db.in(orders).update([id], (order) => ({ ...present(order), status })),
+      checkout: (id, order, user, product) =>
+        db.transaction(async (tx) => {
+          const account = present(await tx.in(accounts).get(user))
+          const price = present(await tx.in(prices).get(product))
+          const stock = present(await tx.in(stocks).get(product))
+          await tx.in(accounts).put([user], { amount: account.amount - price.amount })
+          await tx.in(stocks).put([product], { amount: stock.amount - 1 })
+          await tx.in(orders).insert([id], order)
+          await tx.in(mails).send({ order: id })
+        }),
+      stock: async (product) => present(await db.in(stocks).get(product)).amount,
+      restock: (product) => db.in(stocks).update([product], (stock) => ({ amount: present(stock).amount + 1 })),
+      addCityIndex: () => db.indexed(ordersWithCity),
+      clear: () => db.in(orders).clear(),
+      close: () => db.close()
+    }
+  }
+}

@@ -1,0 +1,57 @@
+import { expect, test } from "bun:test"
+import { failuresOfOther, problemsOf } from "../src/app/problems.ts"
+import type { PlanRun, SystemRun } from "../src/app/runPlan.ts"
+import { type Choice, plansOf, suiteNames } from "../src/app/suites.ts"
+import type { Result } from "../src/app/Task.ts"
+import { tablesOf } from "../src/app/tables.ts"
+
+const all: Choice = { suites: suiteNames, systems: undefined, rows: undefined, sizes: undefined, clearSize: undefined }
+
+const counted = (answer: number, cpuMs = 1): Result => ({
+  row: "count",
+  kind: "timing",
+  wallMs: 1,
+  cpuMs,
+  writtenBytes: 1000 * cpuMs,
+  answer
+})
+const failed: Result = { row: "count", kind: "failure", message: "conflict" }
+
+const runOf = (own: Result, other: Result): PlanRun => {
+  const system = (name: string, result: Result): SystemRun => ({
+    system: "reefkv",
+    name,
+    isOther: name === "old",
+    results: [result],
+    crashes: []
+  })
+  const plan = plansOf({ ...all, suites: ["embedded"] })[0]!
+  return { plan, systems: [system("new", own), system("old", other)], loadAverageAfter: 0 }
+}
+
+test("clear keeps its smaller size in a large run", () => {
+  const plans = plansOf({ ...all, suites: ["embedded"], sizes: [2000, 300_000] })
+  expect(plans.map(({ clearSize }) => clearSize)).toEqual([2000, 30_000])
+})
+
+test("a row or a system that would not be measured is refused", () => {
+  expect(() => plansOf({ ...all, suites: ["jobs"], rows: ["send", "count"] })).toThrow("has the row count")
+  expect(() => plansOf({ ...all, suites: ["embedded"], systems: ["postgres"] })).toThrow("has the system postgres")
+})
+
+test("differing answers fail the run", () => {
+  expect(problemsOf(runOf(counted(7), counted(7)))).toEqual([])
+  expect(problemsOf(runOf(counted(7), counted(8)))).toEqual(["count: the answers differ: 7 from new, 8 from old"])
+})
+
+test("a failed call fails the run, unless it is the other checkout's", () => {
+  expect(problemsOf(runOf(failed, counted(7)))).toEqual(["new, count: conflict"])
+  expect(problemsOf(runOf(counted(7), failed))).toEqual([])
+  expect(failuresOfOther(runOf(counted(7), failed))).toEqual(["old, count: conflict"])
+})
+
+test("a quarter of the other checkout's cost is 4 times faster, and 0.25 of its bytes", () => {
+  const tables = tablesOf(runOf(counted(7, 2), counted(7, 8)))
+  expect(tables).toMatch(/times faster\n.*\ncount .* 4\n/)
+  expect(tables).toMatch(/new ÷ the other\n.*\ncount .* 0\.25\n/)
+})
