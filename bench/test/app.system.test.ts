@@ -27,7 +27,8 @@ test.skipIf(process.platform !== "linux")(
         otherModule: undefined,
         program: await buildAppProgram(directory),
         directory,
-        scale: 0.002,
+        // So small that each count runs once. A row's answer is the sum of its calls.
+        scale: 0.001,
         seconds: 1,
         firstPort: undefined,
         profileDirectory: undefined,
