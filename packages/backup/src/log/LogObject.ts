@@ -61,7 +61,12 @@ const Head = Schema.Struct({
   /** The number of the newest object that has a catalog. */
   catalogAt: Schema.Int,
   /** All bases that can be restored, oldest first. An object has it only if it has changed. */
-  catalog: Schema.optionalKey(Schema.Array(BaseEntry))
+  catalog: Schema.optionalKey(Schema.Array(BaseEntry)),
+  /**
+   * The catalog of the object before, if this one has no newer one. An older catalog cannot replace a lost one, because the lost
+   * one may have recorded a gap.
+   */
+  catalogCopy: Schema.optionalKey(Schema.Array(BaseEntry))
 })
 export type HeadFields = typeof Head.Type
 

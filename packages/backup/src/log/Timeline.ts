@@ -3,10 +3,10 @@
  *
  *   base ──── log ──── base ──── log ────┤ gap ├ base ──── log ────▶ `to` of the last object
  */
-import type { Archive } from "@reefkv/archive/internal"
+import type { Archive, ArchiveError } from "@reefkv/archive/internal"
 import { composeTimestamp, physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
-import { BackupError } from "../common/BackupError.ts"
+import { BackupError, isDamage } from "../common/BackupError.ts"
 import type { BaseEntry, LogHead, LogObject } from "./LogObject.ts"
 import { findLastNumber, logName, readLogObject } from "./readLog.ts"
 
@@ -19,6 +19,8 @@ export interface Timeline {
   readonly bases: ReadonlyArray<BaseEntry>
   /** The objects from which the timeline was read. A reader of the log need not download them again. */
   readonly known?: ReadonlyArray<LogObject>
+  /** What is wrong with the object that has the newest catalog, if `bases` comes from the copy in the next object. */
+  readonly catalogDamage?: string
 }
 
 /** Unix milliseconds. Both ends can be restored. */
@@ -33,18 +35,42 @@ export const readTimeline = Effect.fnUntraced(function* (archive: Archive) {
   return number === undefined ? undefined : yield* readTimelineAt(archive, number)
 })
 
+const withCatalog = Effect.fnUntraced(function* (archive: Archive, object: LogObject) {
+  const { changes: _, ...last } = object
+  const named = last.catalogAt === last.number ? object : yield* readLogObject(archive, last.catalogAt)
+  const { catalog, log } = named
+  if (catalog === undefined || log !== last.log) {
+    const message = `${logName(last.catalogAt)} and ${logName(last.number)} in ${archive.name} are not of the same backup: one of them was replaced`
+    return yield* new BackupError({ code: "damaged", message })
+  }
+  const timeline: Timeline = { last, bases: catalog, known: [named, object] }
+  return timeline
+})
+
+/** Fails with `damage`, the error of the object with the catalog, unless the next object has a copy. */
+const withCatalogCopy = Effect.fnUntraced(function* (
+  archive: Archive,
+  object: LogObject,
+  damage: ArchiveError | BackupError
+) {
+  const { changes: _, ...last } = object
+  const number = last.catalogAt + 1
+  if (number > last.number) return yield* damage
+  const next =
+    number === last.number
+      ? object
+      : yield* Effect.catchIf(readLogObject(archive, number), isDamage, () => Effect.fail(damage))
+  if (next.catalogCopy === undefined || next.log !== last.log) return yield* damage
+  const timeline: Timeline = { last, bases: next.catalogCopy, known: [next, object], catalogDamage: damage.message }
+  return timeline
+})
+
 /** The timeline as it was when the object with this number was the last one. */
 export const readTimelineAt = Effect.fnUntraced(function* (archive: Archive, number: number) {
   const object = yield* readLogObject(archive, number)
-  const { changes: _, ...last } = object
-  const withCatalog = last.catalogAt === number ? object : yield* readLogObject(archive, last.catalogAt)
-  const { catalog, log } = withCatalog
-  if (catalog === undefined || log !== last.log) {
-    const message = `${logName(last.catalogAt)} and ${logName(number)} in ${archive.name} are not of the same backup: one of them was replaced`
-    return yield* new BackupError({ code: "damaged", message })
-  }
-  const timeline: Timeline = { last, bases: catalog, known: [withCatalog, object] }
-  return timeline
+  return yield* Effect.catchIf(withCatalog(archive, object), isDamage, (damage) =>
+    withCatalogCopy(archive, object, damage)
+  )
 })
 
 export const endOf = ({ last }: Timeline, base: BaseEntry): bigint => base.end?.timestamp ?? last.to

@@ -168,10 +168,11 @@ export const restoreSource = Effect.fnUntraced(function* (
 ) {
   const downloads = yield* downloadsOf(given.archive)
   const progress = yield* stillValid(target, found.journal)
+  const { catalogDamage } = given.timeline
   const first: Source = {
     ...given,
     archive: downloads.of(given.archive),
-    avoided: found.journal?.avoided ?? [],
+    avoided: [...(found.journal?.avoided ?? []), ...(catalogDamage === undefined ? [] : [catalogDamage])],
     rawAt: given.rawAt ?? (progress && rawAtIn(progress))
   }
   if (target.loader !== undefined) {

@@ -13,7 +13,7 @@ import { restorableDespite } from "./damage.ts"
 import { openLogReader, type ReadError } from "./LogReader.ts"
 import type { OnProgress } from "./RestoreProgress.ts"
 import { readAnnouncedBase, toBackupError } from "./Source.ts"
-import { isEmptyBetween, isIntactByItself, skippedMax } from "./skipDamage.ts"
+import { headBefore, isEmptyBetween, isIntactByItself, skippedMax } from "./skipDamage.ts"
 
 /** A lost folder of the log has thousands of objects. */
 const problemsMax = 100
@@ -65,7 +65,8 @@ const checkRawCopies = Effect.fnUntraced(function* (archive: Archive, { bases }:
   return damaged
 })
 
-const checkLog = Effect.fnUntraced(function* (archive: Archive, { bases, last }: Timeline, onProgress: OnProgress) {
+const checkLog = Effect.fnUntraced(function* (archive: Archive, timeline: Timeline, onProgress: OnProgress) {
+  const { bases, last } = timeline
   const first = bases[0]?.firstLog ?? last.number
   const total = Math.max(0, last.number - first + 1)
   /** These cost no time: objects without changes, and merged objects if their single objects still exist. */
@@ -81,9 +82,11 @@ const checkLog = Effect.fnUntraced(function* (archive: Archive, { bases, last }:
     if (Result.isFailure(object)) {
       damaged.push({ number: first + done - 1, after: before?.to ?? 0n, problem: yield* problemOf(object.failure) })
     } else {
-      const lost = before === undefined ? 0 : object.success.number - before.number - 1
-      if (before !== undefined && lost > 0 && lost <= skippedMax && isEmptyBetween(before, object.success)) {
-        if (!(yield* isIntactByItself(archive, last, before.number + 1))) harmless.push(...damaged.splice(-lost))
+      const firstLost = before === undefined ? first : before.number + 1
+      const lost = object.success.number - firstLost
+      const previous = before ?? headBefore(timeline, first)
+      if (previous !== undefined && lost > 0 && lost <= skippedMax && isEmptyBetween(previous, object.success)) {
+        if (!(yield* isIntactByItself(archive, last, firstLost))) harmless.push(...damaged.splice(-lost))
       }
       before = object.success
       changes += object.success.changes.length

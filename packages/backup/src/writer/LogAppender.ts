@@ -156,7 +156,8 @@ export class LogAppender implements Timeline {
           baseLogBytes: this.baseLogBytes,
           ...(this.damagedAt !== undefined && { damagedAt: this.damagedAt }),
           catalogAt: catalog === undefined ? last.catalogAt : number,
-          ...(catalog && { catalog })
+          ...(catalog && { catalog }),
+          ...(catalog === undefined && last.catalogAt === last.number && { catalogCopy: this.bases })
         },
         changes
       )

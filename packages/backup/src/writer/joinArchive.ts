@@ -74,8 +74,13 @@ interface LogEnd {
   readonly head: LogHead | undefined
   /** The newest one that can be read. */
   readonly timeline: Timeline | undefined
-  /** Why that is not the timeline of the last object. */
-  readonly damage?: string
+  /** Why the last object, or the one with its catalog, cannot be read. */
+  readonly damage?: string | undefined
+}
+
+const endAt = (timeline: Timeline): LogEnd => {
+  const { catalogDamage, last } = timeline
+  return { number: last.number, head: last, timeline, damage: catalogDamage }
 }
 
 /** Undefined if the archive has no log. */
@@ -85,7 +90,7 @@ const readEnd = Effect.fnUntraced(function* ({
   const read = yield* Effect.result(readTimeline(archive))
   if (Result.isSuccess(read)) {
     const timeline = read.success
-    return timeline && { number: timeline.last.number, head: timeline.last, timeline }
+    return timeline && endAt(timeline)
   }
   if (!isDamage(read.failure)) return yield* read.failure
   const number = yield* findLastNumber(archive)
@@ -93,9 +98,7 @@ const readEnd = Effect.fnUntraced(function* ({
   const object = yield* Effect.catchIf(readLogObject(archive, number), isDamage, () => Effect.undefined)
   const found = yield* Effect.catchIf(findTimeline(archive), isDamage, () => Effect.undefined)
   // The first read has raced with the retention of another writer.
-  if (found !== undefined && found.damage === undefined) {
-    return { number: found.timeline.last.number, head: found.timeline.last, timeline: found.timeline }
-  }
+  if (found !== undefined && found.damage === undefined) return endAt(found.timeline)
   return { number, head: object, timeline: found?.timeline, damage: read.failure.message }
 })
 

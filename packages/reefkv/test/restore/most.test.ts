@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { logName, readLogObject, readTimeline, restoreAt, verifyArchive } from "@reefkv/backup/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
-import { inWorld, moment, openStore, startWriter } from "../writerWorld.ts"
+import { dayMs, inWorld, moment, openStore, startWriter } from "../writerWorld.ts"
 import { counting, twoBases, without } from "./twoBases.ts"
 
 const restored = Effect.fnUntraced(function* (archive, at?) {
@@ -221,5 +221,51 @@ test(
       endpoint.data.kindsFor(kinds).map((kind) => ({ ...kind, writeIf: undefined, write: write(kind) }))
     expect(yield* Effect.flip(restoreAt(damaged, { ...endpoint, data: { ...endpoint.data, kindsFor } }))).toBe("crash")
     expect((yield* restoreAt(damaged, endpoint)).damaged).toEqual([expect.stringContaining(lost)])
+  })
+)
+
+test(
+  "the next object replaces a lost catalog, whether that announced the first base, a raw copy or a later base",
+  inWorld(function* ({ archive, skip, store }) {
+    yield* store.write({ a: "1".repeat(100_000) })
+    const writer = yield* startWriter(store, archive)
+    const steps = [Effect.void, Effect.andThen(store.raw.put("raw", "new"), skip(7_200_000)), skip(2 * dayMs)]
+    const catalogs = new Set()
+    for (const step of steps) {
+      yield* step
+      yield* writer.flush
+      for (const key of ["b", "c"]) {
+        yield* store.write({ [key]: String(catalogs.size) })
+        yield* writer.flush
+        const { catalogAt } = (yield* readTimeline(archive)).last
+        catalogs.add(catalogAt)
+        const damaged = without(archive, (name) => name === logName(catalogAt))
+        const named = [expect.stringContaining(logName(catalogAt))]
+        const { all, baseTimestamp, rawTimestamp } = yield* restored(archive)
+        expect(yield* restored(damaged)).toMatchObject({ all, baseTimestamp, rawTimestamp, damaged: named })
+        const { restorable } = yield* verifyArchive(archive)
+        expect(yield* verifyArchive(damaged)).toMatchObject({ problems: named, restorable })
+      }
+    }
+    expect(catalogs.size).toBe(steps.length)
+  })
+)
+
+test(
+  "a database that was restored around a lost catalog continues the archive, and the loss of its copy too is refused",
+  inWorld(function* (world) {
+    const { archive } = yield* twoBases(world)
+    const writer = yield* startWriter(world.store, archive)
+    yield* writer.flush
+    yield* writer.close
+    const { catalogAt } = (yield* readTimeline(archive)).last
+    const bothLost = without(archive, (name) => name === logName(catalogAt) || name === logName(catalogAt + 1))
+    expect((yield* Effect.flip(restored(bothLost))).message).toContain(logName(catalogAt))
+    const damaged = without(archive, (name) => name === logName(catalogAt))
+    const next = yield* openStore()
+    yield* restoreAt(damaged, next.endpoint)
+    yield* next.write({ later: "1" })
+    yield* (yield* startWriter(next, damaged)).flush
+    expect((yield* restored(damaged)).all).toEqual({ ...(yield* world.store.all), later: "1" })
   })
 )
