@@ -28,10 +28,15 @@ export interface Restored {
   readonly notes: ReadonlyArray<string>
 }
 
+interface Outcome extends Pick<Restored, "completeUntil" | "keys" | "changes" | "leftOut"> {
+  /** An object of the log after `completeUntil` is missing. */
+  readonly lacksLaterObject: boolean
+}
+
 export const restoredOf = (
   source: Source,
   [{ manifest }]: Base,
-  { changes, completeUntil, keys, leftOut }: Pick<Restored, "completeUntil" | "keys" | "changes" | "leftOut">
+  { changes, completeUntil, keys, lacksLaterObject, leftOut }: Outcome
 ): Restored => {
   const { archive, avoided: damaged = [], base, target, timeline } = source
   const rawTimestamp = rawAtOf(source)
@@ -43,8 +48,11 @@ export const restoredOf = (
   const asOfBase = `${what} are as of ${timeText(physicalMsOf(rawTimestamp))}, because the log has only transactions. That copy has ${plural(rawKeys, "raw key")}.`
   const isBeforeGap = end?.timestamp === target && timeline.bases.every(({ timestamp }) => timestamp <= target)
   const gap = `Later changes are missing: the archive ends in a gap, because ${end?.reason}, and no base was completed afterwards.`
-  const afterwards =
-    end === undefined ? "After that, the database was idle or its backup had stopped." : "A gap follows."
+  const afterwards = lacksLaterObject
+    ? "A later object of the log is missing: `ctl backup verify` shows which times can be restored."
+    : end === undefined
+      ? "After that, the database was idle or its backup had stopped."
+      : "A gap follows."
   const complete = `The archive is known to be complete until ${timeText(physicalMsOf(completeUntil))}. ${afterwards}`
   const detours = damaged.map(
     (problem) => `The restore went around damage, and has all transactions of its time: ${problem}.`

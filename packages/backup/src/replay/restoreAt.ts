@@ -22,6 +22,7 @@ import { markRestored } from "../writer/takeover.ts"
 import { newSource, type ReplayOptions, requireLog, resumedSource } from "./chooseSource.ts"
 import { downloadedOnce, downloadsOf } from "./Downloads.ts"
 import { aroundDamage } from "./detours.ts"
+import { findCompleteUntil } from "./findCompleteUntil.ts"
 import { fenced, restoreRestOfBase, stillValid } from "./journaledBase.ts"
 import { type Restored, restoredOf } from "./Restored.ts"
 import { type FoundJournal, findJournal, type Journal, type OpenJournal, openJournal } from "./RestoreJournal.ts"
@@ -103,7 +104,8 @@ const write = Effect.fnUntraced(function* (
   } = options
   const { archive, avoided = [], timeline } = source
   const recordedEnd = found.journal?.target === source.target ? found.journal.completeUntil : undefined
-  const completeUntil = recordedEnd ?? endOf(timeline, source.base)
+  const presentEnd = yield* findCompleteUntil(source)
+  const completeUntil = recordedEnd !== undefined && recordedEnd < presentEnd ? recordedEnd : presentEnd
   const txnFiles = base[0].manifest.files.filter(({ kind }) => kind === "txn")
   // The source's later timestamps count too: users may have kept lease tokens and revisions of the time that is undone.
   yield* target.raiseTimestamps(timeline.last.to)
@@ -155,6 +157,7 @@ const write = Effect.fnUntraced(function* (
     keys: txnKeys + otherKeys,
     changes: applied,
     completeUntil,
+    lacksLaterObject: presentEnd < endOf(timeline, source.base),
     leftOut: replay!.leftOut
   })
 })

@@ -25,7 +25,8 @@ interface Failure {
 }
 
 const ifIntact = (read: NextObject) => Effect.catchIf(read, isDamage, () => Effect.undefined)
-const readIfIntact = (archive: Archive, number: number) => ifIntact(withArchiveRetries(readLogObject(archive, number)))
+export const readIfIntact = (archive: Archive, number: number) =>
+  ifIntact(withArchiveRetries(readLogObject(archive, number)))
 
 /** True if the objects between these two had no changes. */
 export const isEmptyBetween = (before: Pick<LogHead, "log" | "logBytes">, after: LogObject): boolean =>

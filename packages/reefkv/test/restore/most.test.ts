@@ -269,3 +269,27 @@ test(
     expect((yield* restored(damaged)).all).toEqual({ ...(yield* world.store.all), later: "1" })
   })
 )
+
+test(
+  "the archive counts as complete only up to the first missing object after the restored time",
+  inWorld(function* ({ archive, store }) {
+    const writer = yield* startWriter(store, archive)
+    yield* writer.flush
+    const heads = []
+    for (const key of ["a", "b", "c", "d"]) {
+      yield* store.write({ [key]: "1" })
+      yield* writer.flush
+      heads.push((yield* readTimeline(archive)).last)
+    }
+    const at = heads[0].to
+    expect((yield* restored(archive, at)).completeUntil).toBe(heads[3].to)
+    for (const { number, to } of heads.slice(0, 2)) {
+      const result = yield* restored(
+        without(archive, (name) => name === logName(number + 1)),
+        at
+      )
+      expect([result.all, result.completeUntil]).toEqual([{ a: "1" }, to])
+      expect(result.notes.join()).toContain("A later object of the log is missing")
+    }
+  })
+)
