@@ -50,6 +50,9 @@ export class DamagedSource extends BackupError {
   }
 }
 
+/** Retention has deleted the source's base during the restore. The archive has a newer one. */
+export class DeletedSource extends BackupError {}
+
 export const toBackupError = <E>(error: E | ArchiveError): Exclude<E, ArchiveError> | BackupError => {
   if ((error as { readonly _tag?: string })._tag !== "ArchiveError") return error as Exclude<E, ArchiveError>
   const { message, reason } = error as ArchiveError
@@ -77,7 +80,7 @@ const explained = ({ archive, base }: Source, damage: Damage) =>
     if (found === undefined) return yield* error
     const { timeline } = found
     const isDeleted = found.damage === undefined && !timeline.bases.some(({ sha256 }) => sha256 === base.sha256)
-    if (isDeleted) return yield* new BackupError({ code: "unusable", message: deletedText(timeline) })
+    if (isDeleted) return yield* new DeletedSource({ code: "unusable", message: deletedText(timeline) })
     return yield* new DamagedSource(error.message, timeline, damage, codeOf(error))
   })
 

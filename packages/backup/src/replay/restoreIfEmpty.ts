@@ -13,11 +13,13 @@ import type { Restored } from "./Restored.ts"
 import { findJournal } from "./RestoreJournal.ts"
 import { waiting } from "./RestoreProgress.ts"
 import { restoreSource } from "./restoreAt.ts"
-import { toBackupError } from "./Source.ts"
+import { DeletedSource, toBackupError } from "./Source.ts"
 
 export type IfEmptyOptions = Pick<ReplayOptions, "jobs" | "onProgress">
 
 const firstBasePollMs = 1_000
+/** A restore that always takes longer than a base is kept would never end. */
+const restartsMax = 5
 
 /**
  * Returns undefined only if the archive has answered that it is empty, or if it was abandoned before its first base (log/firstBase.ts).
@@ -54,10 +56,16 @@ export const isNew = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
   return !(yield* hasMarks(endpoint)) && (yield* firstKeyOf(endpoint)) === undefined
 })
 
-/** A program that is starting waits for the restore, so its progress also says when the archive is silent. */
+/**
+ * A program that is starting waits for the restore, so its progress also says when the archive is silent. If retention deletes the
+ * base, `restore` runs again. A new directory then discards its keys, and any other target refuses if it has got some.
+ */
 export const asAutomatic = <A, E>(restore: Effect.Effect<A, E>, { onProgress }: IfEmptyOptions = {}) =>
   Effect.mapError(
-    tellingSilence(restore, (note) => onProgress?.(waiting(note))),
+    tellingSilence(
+      Effect.retry(restore, { while: (error) => error instanceof DeletedSource, times: restartsMax }),
+      (note) => onProgress?.(waiting(note))
+    ),
     toBackupError
   )
 

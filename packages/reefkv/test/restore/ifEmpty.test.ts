@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { restoreDirectoryIfEmpty, restoreIfEmpty } from "@reefkv/backup/internal"
 import { Deferred, Effect, Stream } from "effect"
-import { inWorld, openStore, startWriter } from "../writerWorld.ts"
+import { dayMs, inWorld, openStore, startWriter, viewOf } from "../writerWorld.ts"
 
 const away = () => makeMemoryArchive({ isAway: true })
 
@@ -97,3 +97,53 @@ test(
     expect((yield* Effect.flip(ifEmpty(late.endpoint))).message).toContain("has a newer state")
   })
 )
+
+/** The states of an archive, in each of which retention has deleted the base that the state before restores. */
+const agingStates = async (count: number) => {
+  const states = []
+  await inWorld(function* ({ archive, skip, store }) {
+    const writer = yield* startWriter(store, archive, 3_600_000)
+    for (let state = 0; state < count; state++) {
+      for (const key of ["a", "b"]) {
+        yield* store.write({ [`only${state - 1}`]: undefined, [`only${state}`]: key })
+        yield* writer.flush
+        yield* skip(21 * dayMs)
+        yield* writer.flush
+      }
+      states.push(new Map(archive.objects))
+    }
+  })()
+  return states
+}
+
+/** The archive advances to its next state whenever a restore reads the rows of a base that it still has. */
+const advancing = ([first, ...later]) => {
+  const archive = makeMemoryArchive({ objects: new Map(first) })
+  const read = (name: string) =>
+    Effect.suspend(() => {
+      const next = name.endsWith(".txn") && archive.objects.has(name) ? later.shift() : undefined
+      if (next !== undefined) archive.objects.clear()
+      for (const [key, bytes] of next ?? []) archive.objects.set(key, bytes)
+      return archive.read(name)
+    })
+  return { ...viewOf(archive), read }
+}
+
+test("a restore begins again if retention deletes its base, at most five times", async () => {
+  const states = await agingStates(7)
+  await inWorld(function* ({ store }) {
+    expect((yield* Effect.flip(restoreIfEmpty(store.endpoint, advancing(states)))).message).toContain(
+      "deleted the base"
+    )
+    yield* restoreIfEmpty(store.endpoint, advancing(states.slice(1)))
+    expect(yield* store.all).toEqual({ only6: "b" })
+  })()
+  const parent = mkdtempSync(join(tmpdir(), "reefkv-restore-"))
+  const directory = join(parent, "app.db")
+  const story = Effect.gen(function* () {
+    const restored = yield* restoreDirectoryIfEmpty(directory, advancing(states.slice(0, 3)))
+    expect(restored).toMatchObject({ keys: 1, damaged: [] })
+    expect(yield* (yield* openStore({ directory })).all).toEqual({ only2: "b" })
+  })
+  await Effect.runPromise(Effect.scoped(story)).finally(() => rmSync(parent, { recursive: true }))
+})
