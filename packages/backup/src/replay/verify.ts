@@ -13,7 +13,7 @@ import { restorableDespite } from "./damage.ts"
 import { openLogReader, type ReadError } from "./LogReader.ts"
 import type { OnProgress } from "./RestoreProgress.ts"
 import { readAnnouncedBase, toBackupError } from "./Source.ts"
-import { headBefore, isEmptyBetween, isIntactByItself, skippedMax } from "./skipDamage.ts"
+import { isEmptyBetween, isIntactByItself, skippedMax, startOfLog } from "./skipDamage.ts"
 
 /** A lost folder of the log has thousands of objects. */
 const problemsMax = 100
@@ -65,8 +65,7 @@ const checkRawCopies = Effect.fnUntraced(function* (archive: Archive, { bases }:
   return damaged
 })
 
-const checkLog = Effect.fnUntraced(function* (archive: Archive, timeline: Timeline, onProgress: OnProgress) {
-  const { bases, last } = timeline
+const checkLog = Effect.fnUntraced(function* (archive: Archive, { bases, last }: Timeline, onProgress: OnProgress) {
   const first = bases[0]?.firstLog ?? last.number
   const total = Math.max(0, last.number - first + 1)
   /** These cost no time: objects without changes, and merged objects if their single objects still exist. */
@@ -84,8 +83,8 @@ const checkLog = Effect.fnUntraced(function* (archive: Archive, timeline: Timeli
     } else {
       const firstLost = before === undefined ? first : before.number + 1
       const lost = object.success.number - firstLost
-      const previous = before ?? headBefore(timeline, first)
-      if (previous !== undefined && lost > 0 && lost <= skippedMax && isEmptyBetween(previous, object.success)) {
+      const previous = before ?? startOfLog(last)
+      if (lost > 0 && lost <= skippedMax && isEmptyBetween(previous, object.success)) {
         if (!(yield* isIntactByItself(archive, last, firstLost))) harmless.push(...damaged.splice(-lost))
       }
       before = object.success
