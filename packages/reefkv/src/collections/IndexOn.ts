@@ -42,13 +42,16 @@ type Paths<Value, Names extends Count> = Value extends Closed | Elements<unknown
     ? { [Name in keyof Value & string]: `${Name}${Tails<Value[Name], [...Names, 0]>}` }[keyof Value & string]
     : never
 
-/** The fields of a value that can have an index. Rows without the field are not in the index. */
-export type IndexableField<Value> = {
-  [Field in keyof Value & string]: Value[Field] extends Ordered ? Field : never
-}[keyof Value & string]
+/** The fields of any member of a union. */
+type FieldOfAny<Value> = Value extends unknown ? keyof Value & string : never
+
+/** The fields of a value that can have an index. In a union, it is enough that one member has the field. */
+export type IndexableField<Value> =
+  | { [Field in keyof Value & string]: Value[Field] extends Ordered ? Field : never }[keyof Value & string]
+  | { [Field in FieldOfAny<Value>]: PropertyOf<Value, Field> extends Ordered ? Field : never }[FieldOfAny<Value>]
 
 /** A string that is a path, and not the name of a single field. */
-export type PathLike = `${string}.${string}` | `${string}[]`
+type PathLike = `${string}.${string}` | `${string}[]`
 
 /** A field, or a path to a nested field or to the elements of an array or a Set: `address.city`, `tags[]`, `items[].sku`. */
 export type IndexPath<Value> = IndexableField<Value> | Extract<Paths<Value, []>, PathLike> | LongPath
@@ -72,3 +75,11 @@ type Follow<Value, Path> = Path extends `${infer Head}.${infer Rest}`
 
 /** The type of the values in the index of a field or path. */
 export type ValueAt<Value, Path> = Path extends keyof Value ? Value[Path] : Extract<Follow<Value, Path>, Ordered>
+
+/** Among the indexes in the type of a collection, this marks one that has `nulls`. It does not exist at run time. */
+export interface FindsNull<On> {
+  readonly "~nulls": On
+}
+
+/** `null` if the index `F` has `nulls`. `Field` is all indexes of the collection. */
+export type NullIn<Field, F> = Field extends FindsNull<infer On> ? (F extends On ? null : never) : never

@@ -1,17 +1,18 @@
 /** What a program can do with the rows of a collection: in a transaction, in a snapshot, or directly. */
 import type { SignalOptions } from "@reefkv/client/facade"
-import type { KeyPart, PrefixOf } from "@reefkv/format"
+import type { KeyPart } from "@reefkv/format"
 import type { Duration } from "../common/duration.ts"
-import type { PathLike, ValueAt } from "./IndexOn.ts"
+import type { Given, GivenPrefix } from "./Given.ts"
+import type { NullIn, ValueAt } from "./IndexOn.ts"
 import type { IndexFields } from "./indexEntries.ts"
 
 export interface KeyRange<Key extends ReadonlyArray<KeyPart>> {
   /** Selects the rows whose keys begin with these parts. It cannot be combined with `from` or `to`. */
-  readonly prefix?: PrefixOf<Key>
+  readonly prefix?: GivenPrefix<Key>
   /** The start of the range, inclusive. You can leave out the last parts of the key. */
-  readonly from?: PrefixOf<Key>
+  readonly from?: GivenPrefix<Key>
   /** The end of the range, exclusive. You can leave out the last parts of the key. */
-  readonly to?: PrefixOf<Key>
+  readonly to?: GivenPrefix<Key>
 }
 
 export interface ListOptions<Key extends ReadonlyArray<KeyPart>> extends KeyRange<Key>, FindOptions {}
@@ -49,12 +50,38 @@ export interface IndexListOptions<Bound> extends FindOptions {
 }
 
 /** The values of all fields, or of the first fields: `[] | [string] | [string, Date]`. */
-export type ValuesOf<Value, Fields> = Fields extends readonly [infer First, ...infer Rest]
-  ? readonly [] | readonly [Exclude<ValueAt<Value, First>, undefined>, ...ValuesOf<Value, Rest>]
+export type ValuesOf<Value, Fields, Null = never> = Fields extends readonly [infer First, ...infer Rest]
+  ? readonly [] | readonly [Exclude<ValueAt<Value, First>, undefined> | Null, ...ValuesOf<Value, Rest, Null>]
   : readonly []
 
 /** A value for each of the fields. */
 type AllValuesOf<Value, Fields> = { readonly [I in keyof Fields]: NonNullable<ValueAt<Value, Fields[I]>> }
+
+/**
+ * Selects a type by the number of fields of an index. Unlike a conditional type, a lookup is also resolved in a
+ * function that is generic in the field.
+ */
+type Arity<F> = F extends string ? "one" : "several"
+
+/** A value in the index `F` on one field or path. The first member serves functions that are generic in the row. */
+type OneValue<Output, F> = NonNullable<Output[F & keyof Output]> | NonNullable<ValueAt<Output, F>>
+
+/** What `getBy` takes for the index `F`. */
+type UniqueValue<Output, F> = { one: OneValue<Output, F>; several: AllValuesOf<Output, F> }[Arity<F>]
+
+/** What a search takes for the index `F`, which is one of the indexes `Field`. */
+export type SearchValue<Output, Field, F> = {
+  one: OneValue<Output, F> | NullIn<Field, F>
+  several: ValuesOf<Output, F, NullIn<Field, F>>
+}[Arity<F>]
+
+/** The options of `listBy` for the index `F`. */
+type ListByOptions<Output, Field, F> = {
+  one: IndexListOptions<OneValue<Output, F> | NullIn<Field, F>>
+  several: IndexListOptions<ValuesOf<Output, F, NullIn<Field, F>>> & {
+    readonly prefix?: ValuesOf<Output, F, NullIn<Field, F>>
+  }
+}[Arity<F>]
 
 /**
  * Rows in the order of their keys or of an index. The rows are read while you iterate, and each iteration reads them
@@ -82,75 +109,41 @@ export interface TableReader<
    * same.
    */
   get(...key: Key): Promise<Output | undefined>
-  get(key: Key): Promise<Output | undefined>
+  get(key: Readonly<Key>): Promise<Output | undefined>
   /** Returns a value or undefined for each key, in the order of `keys`. */
-  getMany(keys: Iterable<Key>): Promise<Array<Output | undefined>>
+  getMany(keys: Iterable<Readonly<Key>>): Promise<Array<Output | undefined>>
   /** Lists the rows in the order of their keys. */
   list(options?: ListOptions<Key>): List<Key, Output>
   /** Counts the rows in the range, like `list(range).count()`. */
   count(range?: KeyRange<Key>): Promise<number>
-  /** Returns the key and value of the row that has this value in a unique field: `getBy("email", "ada@x.org")`. */
-  getBy<F extends Unique & string>(
+  /**
+   * Returns the key and value of the row that has this value in a unique index: `getBy("email", "ada@x.org")`. For an
+   * index on several fields, give a value for each field: `getBy(["team", "name"], [7, "Ada"])`.
+   */
+  getBy<const F extends Unique>(
     field: F,
-    value: NonNullable<ValueAt<Output, F>>
+    value: UniqueValue<Output, F>
   ): Promise<readonly [key: Key, value: Output] | undefined>
   /**
-   * Finds a row by a unique index on several fields. Give a value for each field:
-   * `getBy(["team", "name"], [7, "Ada"])`.
+   * Lists the rows that have this value in an indexed field or path, in the order of their keys:
+   * `by("address.city", "Oslo")`. `by("tags[]", "x")` lists each row that has this element once. For an index on
+   * several fields, give values for all fields or for the first ones: `by(["user", "createdAt"], ["ada"])`.
    */
-  getBy<const F extends Extract<Unique, ReadonlyArray<string>>>(
-    fields: F,
-    values: AllValuesOf<Output, F>
-  ): Promise<readonly [key: Key, value: Output] | undefined>
-  /** Lists the rows that have this value in an indexed field, in the order of their keys. */
-  by<F extends Field & keyof Output>(field: F, value: NonNullable<Output[F]>, options?: FindOptions): List<Key, Output>
+  by<const F extends Field>(field: F, value: SearchValue<Output, Field, F>, options?: FindOptions): List<Key, Output>
   /**
-   * Lists the rows that have this value at an indexed path: `by("address.city", "Oslo")`. `by("tags[]", "x")` lists
-   * each row that has this element once.
+   * Lists rows in the order of an index, and then of their keys. For example,
+   * `listBy("createdAt", { reverse: true, limit: 20 })` lists the 20 newest rows. An index on several fields also takes
+   * `prefix`: `listBy(["user", "createdAt"], { prefix: ["ada"], from: ["ada", monday] })`.
+   *
+   * With an index on an array, each row appears once, at the position of its lowest element between `from` and `to`.
+   * This also applies with `reverse`.
    */
-  by<F extends Field & PathLike>(
-    path: F,
-    value: NonNullable<ValueAt<Output, F>>,
-    options?: FindOptions
-  ): List<Key, Output>
-  /**
-   * Searches an index on several fields. Give values for all fields or for the first ones:
-   * `by(["user", "createdAt"], ["ada"])`.
-   */
-  by<const F extends Extract<Field, ReadonlyArray<string>>>(
-    fields: F,
-    values: ValuesOf<Output, F>,
-    options?: FindOptions
-  ): List<Key, Output>
-  /**
-   * Lists rows in the order of an indexed field, and then of their keys. For example,
-   * `listBy("createdAt", { reverse: true, limit: 20 })` lists the 20 newest rows.
-   */
-  listBy<F extends Field & keyof Output>(
-    field: F,
-    options?: IndexListOptions<NonNullable<Output[F]>>
-  ): List<Key, Output>
-  /**
-   * Lists rows in the order of an indexed path. With an index on an array, each row appears once, at the position of
-   * its lowest element between `from` and `to`. This also applies with `reverse`.
-   */
-  listBy<F extends Field & PathLike>(
-    path: F,
-    options?: IndexListOptions<NonNullable<ValueAt<Output, F>>>
-  ): List<Key, Output>
-  /**
-   * Lists rows in the order of an index on several fields:
-   * `listBy(["user", "createdAt"], { prefix: ["ada"], from: ["ada", monday] })`.
-   */
-  listBy<const F extends Extract<Field, ReadonlyArray<string>>>(
-    fields: F,
-    options?: IndexListOptions<ValuesOf<Output, F>> & { readonly prefix?: ValuesOf<Output, F> }
-  ): List<Key, Output>
+  listBy<const F extends Field>(field: F, options?: ListByOptions<Output, Field, F>): List<Key, Output>
 }
 
 export interface WatchOptions<Key extends ReadonlyArray<KeyPart>> extends SignalOptions {
   /** Watches only the rows whose keys begin with these parts. */
-  readonly prefix?: PrefixOf<Key>
+  readonly prefix?: GivenPrefix<Key>
   /**
    * Returns the changes after this revision. Pass the `revision` of a change or the timestamp of a snapshot. By default
    * the watch starts now.
@@ -188,9 +181,9 @@ export interface Table<
    * Creates the row, or replaces its value and its expiry time. The parts of the value that come unchanged from a read of
    * the row are neither stripped nor transformed again.
    */
-  put(key: Key, value: Input, options?: PutOptions): Promise<void>
+  put(key: Readonly<Key>, value: Given<Input>, options?: PutOptions): Promise<void>
   /** Works like `put`, but rejects with `exists` if a row with this key exists. */
-  insert(key: Key, value: Input, options?: PutOptions): Promise<void>
+  insert(key: Readonly<Key>, value: Given<Input>, options?: PutOptions): Promise<void>
   /**
    * Replaces the row's value with the result of `change`, and returns the new value. Returns undefined if there is no
    * such row. The row keeps its expiry time. `change` cannot wait for other calls of the transaction, because a
@@ -199,19 +192,19 @@ export interface Table<
    * The schema validates the whole value, but transforms only the parts that `change` has changed. A part that equals
    * the stored part is not transformed again. If you want it to be transformed, use `put` with `fresh`.
    */
-  update(key: Key, change: (value: Output) => Input): Promise<Output | undefined>
+  update(key: Readonly<Key>, change: (value: Output) => Given<Input>): Promise<Output | undefined>
   /** Deletes the row. Returns false if there was no such row. */
   delete(...key: Key): Promise<boolean>
-  delete(key: Key): Promise<boolean>
+  delete(key: Readonly<Key>): Promise<boolean>
   /**
    * Writes all rows or none, in one transaction that must end within `timeoutMs`. The limits are 100,000 rows and 64
    * MiB.
    */
-  putMany(rows: Iterable<readonly [key: Key, value: Input]>, options?: PutOptions): Promise<void>
+  putMany(rows: Iterable<readonly [key: Readonly<Key>, value: Given<Input>]>, options?: PutOptions): Promise<void>
   /** Works like `putMany`, but rejects with `exists` if a row with one of the keys exists. */
-  insertMany(rows: Iterable<readonly [key: Key, value: Input]>, options?: PutOptions): Promise<void>
+  insertMany(rows: Iterable<readonly [key: Readonly<Key>, value: Given<Input>]>, options?: PutOptions): Promise<void>
   /** Deletes all of these rows or none, up to 100,000. Returns the number of rows that existed. */
-  deleteMany(keys: Iterable<Key>): Promise<number>
+  deleteMany(keys: Iterable<Readonly<Key>>): Promise<number>
   /**
    * Deletes the rows in the range, or all rows, and returns their number. Outside a transaction it deletes page by
    * page, so an error can leave a part of the rows deleted.
