@@ -32,6 +32,7 @@ export type {
   List,
   ListOptions,
   LiveTable,
+  LoadOptions,
   PutOptions,
   RowChange,
   RowWatch,

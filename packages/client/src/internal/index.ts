@@ -9,6 +9,8 @@ export {
   isUnimplemented,
   makeClients,
   type OpenCommitFeed,
+  onePhaseBytesMax,
+  onePhaseKeysMax,
   openCommitFeedOf,
   outsideTransaction,
   ownTransaction,

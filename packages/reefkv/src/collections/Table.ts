@@ -26,6 +26,13 @@ export interface PutOptions {
   readonly fresh?: boolean
 }
 
+export interface LoadOptions extends PutOptions, SignalOptions {
+  /** Replaces the rows that exist. By default an existing key rejects with `exists`. */
+  readonly overwrite?: boolean
+  /** Called after each commit, with the number of rows that are written so far. A returned promise is awaited. */
+  readonly onProgress?: ((written: number) => unknown) | undefined
+}
+
 export interface CopyOptions<Key extends ReadonlyArray<KeyPart>> extends KeyRange<Key> {
   /** Also replaces the rows that this collection has. By default they are kept. */
   readonly overwrite?: boolean
@@ -227,6 +234,19 @@ export interface LiveTable<
   Field extends IndexFields,
   Unique extends IndexFields = Field
 > extends Table<Key, Input, Output, Field, Unique> {
+  /**
+   * Writes any number of rows in their order, in many transactions and with bounded memory. Returns their number.
+   *
+   * A bad row, or an error of the source, rejects with a CollectionError whose `position` is the index of that row.
+   * Exactly the rows before it are written. An abort rejects with the reason of `signal`, and keeps the rows that
+   * `onProgress` has reported.
+   */
+  load(
+    rows:
+      | Iterable<readonly [key: Readonly<Key>, value: Given<Input>]>
+      | AsyncIterable<readonly [key: Readonly<Key>, value: Given<Input>]>,
+    options?: LoadOptions
+  ): Promise<number>
   /**
    * Watches the changes of rows. The watch continues after a lost connection or the failure of a store. It rejects with
    * `too-old` if the changes after `since` are already deleted. An expired row appears as a delete, about a minute

@@ -18,14 +18,16 @@ import { encodeRows } from "./encodeRows.ts"
 import { updatedValue } from "./handedOut.ts"
 import type { IndexFields } from "./indexEntries.ts"
 import { inWrittenForm } from "./inWrittenForm.ts"
+import { loadRows } from "./loadRows.ts"
 import { makeTableReader } from "./makeTableReader.ts"
 import { PackedRows } from "./PackedRows.ts"
 import { putValue } from "./putValue.ts"
 import type { ReadAccess } from "./ReadAccess.ts"
+import type { Body, Mode, RowWriter } from "./RowWriter.ts"
 import { valueToStore } from "./readValue.ts"
 import { checkIterable, keyIn, packedKey, rangeOf } from "./rowKeys.ts"
 import type { Shape } from "./shapes.ts"
-import type { PutOptions, Table } from "./Table.ts"
+import type { LiveTable, PutOptions, Table } from "./Table.ts"
 import { hasSeveralForms } from "./uniqueAcrossVersions.ts"
 import { withWayOut } from "./withWayOut.ts"
 import { writeMany } from "./writeMany.ts"
@@ -45,12 +47,10 @@ const manyRowsMax = 100_000
 /** The most rows that one step of `clear` deletes. */
 const clearedRowsMax = 512
 
-type Mode = "put" | "insert"
-
 export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   access: WriteAccess,
   definition: Collection<K, I, O, F>
-): Table<K, I, O, F> => {
+): Table<K, I, O, F> & Pick<LiveTable<K, I, O, F>, "load"> => {
   const { limits, name: collection, schema } = definition
   const rows = rowsOf(collection)
   const { calls } = access
@@ -82,7 +82,6 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   }
 
   // These functions and `putOne` do not await. A suspended function takes over 500 bytes, and a burst has one for each waiting call.
-  type Body<A> = (txn: KvTransaction, shape: Shape) => Promise<A>
   const begin = <A>(turn: Turn, body: Body<A>, preparing = access.shapes.beforeWrite(definition)): Promise<A> =>
     Promise.resolve(preparing).then(() =>
       access.write(async (txn) => {
@@ -189,6 +188,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     }
     return count
   }
+  const writer: RowWriter = { access, definition, encode, putRow, wait, withSchema, write, writeChecked }
 
   return {
     ...makeTableReader(access, definition),
@@ -207,6 +207,10 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     insertMany: (given, options, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("insertMany", 2, surplus)
       return putMany("insert", given, options)
+    },
+    load: (given, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("load", 2, surplus)
+      return loadRows(writer, given, options)
     },
     update: async (key, change, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("update", 2, surplus, "To change a TTL, use get and put in a transaction")

@@ -31,7 +31,7 @@ export const KvError: {
  * - `taken`: another row has the same value in a unique field.
  * - `other-shape`: the stored collection has different key types, or more migrations than this definition.
  *
- * Nothing was written in any of these cases.
+ * Nothing was written in any of these cases, except the rows of a `load` before `position`.
  */
 export type CollectionErrorReason = "invalid-key" | "invalid-value" | "exists" | "taken" | "other-shape"
 
@@ -40,6 +40,8 @@ export interface CollectionErrorDetails {
   readonly key?: ReadonlyArray<KeyPart>
   readonly field?: string
   readonly issues?: ReadonlyArray<StandardSchemaV1.Issue>
+  readonly position?: number
+  readonly cause?: unknown
 }
 
 const brand = Symbol.for("reefkv/CollectionError")
@@ -64,10 +66,16 @@ export class CollectionError extends Error {
   readonly field: string | undefined
   /** The problems that the schema reported, if the reason is `invalid-value`. */
   readonly issues: ReadonlyArray<StandardSchemaV1.Issue>
+  /** The index of the row at which `load` has stopped, from 0. It is also the number of rows that were written. */
+  readonly position: number | undefined
 
   constructor(reason: CollectionErrorReason, problem: string, details: CollectionErrorDetails) {
     const { collection, field, issues, key } = details
-    super(terminalLine(`${collection}${key === undefined ? "" : describeKey(key)}: ${problem}`))
+    super(
+      terminalLine(`${collection}${key === undefined ? "" : describeKey(key)}: ${problem}`),
+      "cause" in details ? { cause: details.cause } : undefined
+    )
+    this.position = details.position
     this.reason = reason
     this.collection = collection
     this.key = key

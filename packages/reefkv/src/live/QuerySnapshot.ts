@@ -17,7 +17,18 @@ const refusalOf = (method: string) => (): never => {
   throw errorIn("live", `a query can only read, but this one calls ${method}. Write in the loop over its results`)
 }
 /** A program without types can call these. */
-const writingMethods = ["put", "putMany", "insert", "insertMany", "update", "delete", "deleteMany", "clear", "copyFrom"]
+const writingMethods = [
+  "put",
+  "putMany",
+  "insert",
+  "insertMany",
+  "update",
+  "delete",
+  "deleteMany",
+  "clear",
+  "copyFrom",
+  "load"
+]
 const refusals = Object.fromEntries(writingMethods.map((method) => [method, refusalOf(method)]))
 
 export class QuerySnapshot {

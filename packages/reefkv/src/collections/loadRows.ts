@@ -1,0 +1,102 @@
+/** Reads the rows of a `load` from their source and checks them. LoadBatch.ts writes them. */
+import { checkOptions } from "@reefkv/client/internal"
+import { type KeyPart, rowsOf, shown, textOf } from "@reefkv/format/internal"
+import { millisOf } from "../common/duration.ts"
+import { afterPart, CollectionError, errorIn } from "../common/errors.ts"
+import { isFresh } from "../schemas/passedOn.ts"
+import { BadRow, LoadBatch } from "./LoadBatch.ts"
+import type { PackedRow } from "./PackedRows.ts"
+import { putValue } from "./putValue.ts"
+import type { ReadAccess } from "./ReadAccess.ts"
+import { RowSource } from "./RowSource.ts"
+import type { RowWriter } from "./RowWriter.ts"
+import { packedKey } from "./rowKeys.ts"
+import type { LoadOptions } from "./Table.ts"
+
+export const loadRows = async (writer: RowWriter, given: unknown, options: LoadOptions = {}): Promise<number> => {
+  const { access, definition } = writer
+  const { name } = definition
+  if (access.calls !== undefined) {
+    throw errorIn(
+      name,
+      "load commits many transactions, so call it on db.in(collection). In a transaction, use putMany"
+    )
+  }
+  checkLoadOptions(name, options)
+  const { onProgress, overwrite, signal, ttl } = options
+  const ttlMs = ttl === undefined ? undefined : millisOf(`${name}: ttl`, ttl)
+  const encode = encoderOf(writer, isFresh(name, options) ? undefined : access)
+  const batch = new LoadBatch(writer, { mode: overwrite === true ? "put" : "insert", onProgress, signal, ttlMs })
+  const source = new RowSource(name, given, signal)
+
+  /** Returns false at the end of the source. */
+  const fill = async (): Promise<boolean> => {
+    while (!batch.isFull) {
+      const reading = source.next()
+      const next = reading instanceof Promise ? await reading : reading
+      if (next.done === true) return false
+      const encoding = encode(next.value)
+      batch.add(encoding instanceof Promise ? await encoding : encoding)
+    }
+    return true
+  }
+  try {
+    for (let hasMore = true; hasMore; ) {
+      hasMore = await fill().catch(async (error: unknown) => {
+        signal?.throwIfAborted()
+        // One of the rows before this one may be bad too. Its error is then the one to report.
+        await batch.write()
+        throw new BadRow(error)
+      })
+      await batch.write()
+    }
+    return batch.written
+  } catch (error) {
+    await source.close()
+    if (error instanceof BadRow) throw atPosition(name, error.cause, batch.written)
+    if (batch.written === 0 || (signal?.aborted === true && error === signal.reason)) throw error
+    throw afterPart(error, `load has written the first ${batch.written} rows before that`)
+  } finally {
+    source.release()
+  }
+}
+
+const checkLoadOptions = (name: string, options: LoadOptions): void => {
+  checkOptions(name, options, ["fresh", "onProgress", "overwrite", "signal", "ttl"])
+  const { onProgress, overwrite, signal } = options
+  const wrong = (rule: string, value: unknown) => errorIn(name, `load: ${rule}, this is ${shown(value)}`)
+  if (overwrite !== undefined && typeof overwrite !== "boolean")
+    throw wrong("overwrite must be true or false", overwrite)
+  if (onProgress !== undefined && typeof onProgress !== "function")
+    throw wrong("onProgress must be a function", onProgress)
+  if (signal !== undefined && !(signal instanceof AbortSignal)) throw wrong("signal must be an AbortSignal", signal)
+}
+
+/** A row is encoded before the next one is read, because a source may use one object for all rows. */
+const encoderOf = ({ definition, encode, wait }: RowWriter, reads: ReadAccess | undefined) => {
+  const { name: collection } = definition
+  const prefix = rowsOf(collection)
+  return (row: unknown): PackedRow | Promise<PackedRow> => {
+    if (!Array.isArray(row) || row.length !== 2) {
+      throw new CollectionError("invalid-value", "load: a row is [key, value]", { collection })
+    }
+    const key: ReadonlyArray<KeyPart> = row[0]
+    const packed = packedKey(prefix, definition, key)
+    const details = { collection, key }
+    const use = (output: unknown) => ({ packed, encoded: encode(output, details) })
+    return putValue(reads, definition, packed, row[1], details, use, wait)
+  }
+}
+
+/** The source and the schema can throw anything, also the error of another collection or of another `load`. */
+const atPosition = (collection: string, cause: unknown, position: number): CollectionError => {
+  const done = `load has stopped at row ${position + 1}, and has written the ${position} before it`
+  if (!(cause instanceof CollectionError) || cause.collection !== collection) {
+    const problem = cause instanceof Error ? cause.message : textOf(cause)
+    return new CollectionError("invalid-value", `${problem}; ${done}`, { collection, cause, position })
+  }
+  const { field, issues, key, message, reason } = cause
+  const details = { collection, cause, issues, position, ...(key && { key }), ...(field !== undefined && { field }) }
+  const { length: start } = new CollectionError(reason, "", details).message
+  return new CollectionError(reason, `${message.slice(start).trimStart()}; ${done}`, details)
+}
