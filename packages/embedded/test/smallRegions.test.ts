@@ -7,6 +7,7 @@ import { defaultSchedulerConfig } from "@reefkv/scheduler"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { RawClient } from "../../client/src/index.ts"
+import { regionScale } from "../src/host/regionSizes.ts"
 import { layerEmbedded } from "../src/internal/index.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-merge-"))
@@ -61,9 +62,9 @@ test("a client can split again at the key of a merge, and the new regions wait f
     })
   ))
 
-test("as in a cluster, a small region merges if the result is no larger than the regions that a split makes", async () => {
+test("regions merge if the result is no larger than the regions that a split makes", async () => {
   const { regionSplitKeys } = defaultStoreConfig
-  Object.assign(defaultStoreConfig, { regionSplitKeys: 10 })
+  Object.assign(defaultStoreConfig, { regionSplitKeys: 10 / regionScale.factor })
   try {
     const regions = await withStore({}, 500, (client) =>
       Effect.gen(function* () {
@@ -80,7 +81,7 @@ test("as in a cluster, a small region merges if the result is no larger than the
   }
 })
 
-test("a small region merges with a large neighbour, but two large regions stay apart", async () => {
+test("regions that a cluster would keep apart merge too, because commits within one are cheaper", async () => {
   const { maxMergeRegionKeys } = defaultSchedulerConfig
   Object.assign(defaultSchedulerConfig, { maxMergeRegionKeys: 3 })
   try {
@@ -92,7 +93,7 @@ test("a small region merges with a large neighbour, but two large regions stay a
       })
     )
     // The regions have one, six and six keys.
-    expect(regions).toBe(2)
+    expect(regions).toBe(1)
   } finally {
     Object.assign(defaultSchedulerConfig, { maxMergeRegionKeys })
   }

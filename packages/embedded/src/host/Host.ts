@@ -7,14 +7,7 @@
  */
 
 import { join } from "node:path"
-import {
-  defaultStoreConfig,
-  SchedulerClient,
-  StoreEvents,
-  type StoreStartError,
-  TransportError,
-  type TransportService
-} from "@reefkv/core"
+import { SchedulerClient, StoreEvents, type StoreStartError, TransportError, type TransportService } from "@reefkv/core"
 import { Engine, EngineError } from "@reefkv/engine"
 import { Idleness } from "@reefkv/engine/internal"
 import { KvError } from "@reefkv/network-client/internal"
@@ -36,6 +29,7 @@ import { makeIdleness } from "../time/idleness.ts"
 import { machineTime } from "../time/machineTime.ts"
 import { makeMovedClock } from "../time/movedClock.ts"
 import { withLongerLocks } from "./Outages.ts"
+import { embeddedStoreConfig } from "./regionSizes.ts"
 import { SmallRegions } from "./SmallRegions.ts"
 import type { WriteGate } from "./WriteGate.ts"
 
@@ -147,8 +141,9 @@ const start = Effect.fnUntraced(function* (
     return Effect.map(held, (orders) => orders && { ...orders, intervalMs: heldReportMs })
   }
   const damage = new Damage(options.onDamage)
+  const config = embeddedStoreConfig()
   const { router, storage, store } = yield* assembleStore({
-    config: defaultStoreConfig,
+    config,
     meta: metapb.Store.create({ address: "in-process:0", version: "8.5.0" }),
     apiVersion,
     time: makeEmbeddedTime(engine, scheduler.time.nowMs),
@@ -186,7 +181,7 @@ const start = Effect.fnUntraced(function* (
   const checkClock = Effect.ignore(scheduler.time.checkClock)
   const idleness = yield* Idleness
   yield* Effect.forkScoped(Effect.forever(Effect.andThen(idleness.pause(checkClockEveryMs), checkClock)))
-  yield* Effect.forkScoped(new SmallRegions(router, apiVersion, defaultStoreConfig).mergeAtIntervals)
+  yield* Effect.forkScoped(new SmallRegions(router, apiVersion, config).mergeAtIntervals)
   const pd = makeInProcessPd(storeId, router, scheduler, damage)
   const served = sharing ? withLongerLocks(storage, () => sharing.outageMs()) : storage
   const backupSlot: BackupSlot = { answer: undefined }

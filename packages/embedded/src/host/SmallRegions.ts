@@ -1,11 +1,11 @@
 /**
- * Merges the small regions of an embedded store, whose scheduler does not track regions. The sizes and the delay after a split
- * are those of a cluster with default settings. Empty regions also merge at the start, because some programs run only briefly.
+ * Merges regions of an embedded store that fit into one, because its scheduler does not track regions. The delay after a split
+ * is that of a cluster with default settings. Empty regions also merge at the start, because some programs run only briefly.
  */
 
 import type { RegionStatus, RouterService } from "@reefkv/core"
 import { defaultSchedulerConfig as config } from "@reefkv/scheduler"
-import { fitIntoOneRegion, isSmall, type SplitLimits } from "@reefkv/scheduler/internal"
+import { fitIntoOneRegion, type SplitLimits } from "@reefkv/scheduler/internal"
 import { type ApiVersion, epochOf, mapKey, whyNotMergeable } from "@reefkv/wire"
 import { Effect } from "effect"
 
@@ -78,7 +78,6 @@ export class SmallRegions {
     return (
       a.damage === undefined &&
       b.damage === undefined &&
-      (isSmall(a, config) || isSmall(b, config)) &&
       fitIntoOneRegion(a, b, this.limits) &&
       whyNotMergeable(a.region, b.region, this.apiVersion) === undefined
     )

@@ -1,6 +1,7 @@
 /** Lowers the thresholds of this process, so that a few megabytes and seconds do what takes gigabytes and hours. */
 
 import { defaultStoreConfig } from "../../../../core/src/index.ts"
+import { regionScale } from "../../../../embedded/src/host/regionSizes.ts"
 import { mergeTiming } from "../../../../embedded/src/host/SmallRegions.ts"
 import { defaults } from "../../../../engine-sqlite/src/options.ts"
 import { shrinkLimits } from "../../../../engine-sqlite/src/space/DataReclaimer.ts"
@@ -22,6 +23,7 @@ export const lowerThresholds = () => {
     logGcIntervalMs: 200,
     logGcBytesLimit: 512 * kib
   })
+  change(regionScale, { factor: 1 })
   change(defaultStorageConfig, { resolveEveryMs: 200 })
   change(defaults, { tableBytes: 256 * kib, logJournalBytes: 1024 * kib })
   change(mergeTiming, { lookEveryMs: 200 })
