@@ -38,6 +38,9 @@ let characters: string | undefined
 const namesMax = 1_024
 /** A cache of property names, by a hash of their bytes. A new name replaces the one with the same hash. */
 const names: Array<string> = Array.from({ length: namesMax }, () => "")
+/** For each hash, that of the name which came next the last time. Rows mostly have the same names in the same order. */
+const followers = new Uint16Array(namesMax)
+let lastHash = 0
 
 export const decodePlain = (encoded: Uint8Array): unknown => {
   if (encoded.length > plainBytesMax) return notPlain
@@ -121,6 +124,12 @@ const text = (length: number): string | typeof notPlain => {
   return characters.slice(start, at)
 }
 
+const isAt = (known: string, start: number, length: number): boolean => {
+  if (known.length !== length) return false
+  for (let i = 0; i < length; i++) if (known.charCodeAt(i) !== bytes[start + i]) return false
+  return true
+}
+
 const name = (): string | typeof notPlain => {
   if (at >= end) return notPlain
   const initial = bytes[at++] as number
@@ -128,12 +137,17 @@ const name = (): string | typeof notPlain => {
   if (length < 0 || length > end - at) return notPlain
   const start = at
   at += length
+  const expected = followers[lastHash] as number
+  if (isAt(names[expected] as string, start, length)) {
+    lastHash = expected
+    return names[expected] as string
+  }
   let hash = 0
   for (let i = start; i < at; i++) hash = (hash * 31 + (bytes[i] as number)) & (namesMax - 1)
+  followers[lastHash] = hash
+  lastHash = hash
   const known = names[hash] as string
-  let same = 0
-  while (same < length && known.charCodeAt(same) === bytes[start + same]) same++
-  if (same === length && known.length === length) return known
+  if (isAt(known, start, length)) return known
   const found = utf8From(start)
   if (found === notPlain || found === "__proto__") return notPlain
   // The comparison above works only for ASCII.
