@@ -27,6 +27,9 @@ import { type KnownVersions, VersionRows, versionsMax } from "./VersionRows.ts"
 /** Memory for the newest versions of keys. */
 const versionsBytesMax = 48 * 1024 * 1024
 
+/** A read of more keys is part of a long scan. Its rows would only replace those that are read often. */
+const cachedKeysMax = 64
+
 const noValue = new Uint8Array(0)
 
 export interface CacheSizes {
@@ -91,7 +94,7 @@ export class CachedReads implements ReadView {
     this.check()
     const { rows } = this
     if (cf === "lock") return keys.map((key) => this.get(cf, key))
-    if (cf === "raft" || rows === undefined) return this.view.getMany(cf, keys)
+    if (cf === "raft" || rows === undefined || keys.length > cachedKeysMax) return this.view.getMany(cf, keys)
     const known = keys.map((key) => rows.get(cf, key))
     const unknown = keys.filter((_, i) => known[i] === undefined)
     const read = this.view.getMany(cf, unknown)
