@@ -1,6 +1,7 @@
 /** Scans seek past versions and jump over deleted keys, and return the same as if they had read them. */
 import { expect, spyOn, test } from "bun:test"
 import { DeletedSpans } from "../src/mvcc/DeletedSpans.ts"
+import { ReplyPairs } from "../src/mvcc/ReplyPairs.ts"
 import { readOf } from "../src/mvcc/read.ts"
 import { ScanWalk } from "../src/mvcc/ScanWalk.ts"
 import { ReplyBudget } from "../src/region/ReplyBudget.ts"
@@ -37,13 +38,13 @@ const walkAll = (world: TxnWorld, reverse: boolean) => {
       latest.scan(cf, options, visit)
     }
   }
-  const pairs = []
+  const reply = new ReplyPairs(new ReplyBudget(1e6))
   const all = { start: bytes(""), end: bytes("") }
   const options = { reverse, keyOnly: false, limit: 1_000 }
   const spans = new DeletedSpans().forScan(1, all.start, all.end, 600n)
-  const walk = new ScanWalk(readOf(undefined, 600n), all, options, new ReplyBudget(1e6), pairs, spans)
+  const walk = new ScanWalk(readOf(undefined, 600n), all, options, reply, spans)
   while (!walk.over) walk.step(view, 512)
-  return { ...asked, pairs: pairs.length }
+  return { ...asked, pairs: reply.pairs.length }
 }
 
 for (const reverse of [false, true]) {

@@ -55,8 +55,12 @@ export class Client {
   }
 
   /** As `KeyRights.ownExpiries`. */
-  ownExpiries(api: ApiVersion, ranges: ReadonlyArray<KeyRange>): ((key: Uint8Array) => boolean) | undefined {
-    return this.keys.ownExpiries(api, ranges)
+  ownExpiries(
+    api: ApiVersion,
+    right: KeyRight,
+    ranges: ReadonlyArray<KeyRange>
+  ): ((key: Uint8Array) => boolean) | undefined {
+    return this.keys.ownExpiries(api, right, ranges)
   }
 }
 

@@ -75,10 +75,16 @@ export class KeyRights {
     this.description = texts.length === 0 ? "it has no rights for keys" : `it may ${texts.join(" and ")}${where}`
   }
 
-  /** If the ranges lie within the lists of expiries: which of their entries the client may delete, and therefore sees. */
-  ownExpiries(api: ApiVersion, ranges: ReadonlyArray<KeyRange>): ((key: Uint8Array) => boolean) | undefined {
+  /** If the ranges lie within the lists of expiries: for which of their entries the client has the right, and which it therefore sees. */
+  ownExpiries(
+    api: ApiVersion,
+    right: KeyRight,
+    ranges: ReadonlyArray<KeyRange>
+  ): ((key: Uint8Array) => boolean) | undefined {
     const form = this.forms[api === "V2" ? "V2" : "V1"]
-    return ranges.every((range) => form.expiryLists.hasRange(range)) ? (key) => covers(form.write, api, key) : undefined
+    return ranges.every((range) => form.expiryLists.hasRange(range))
+      ? (key) => covers(form[right], api, key)
+      : undefined
   }
 
   /** Why the client may not read or write all of these keys, in the form of requests; undefined: it may. */

@@ -19,10 +19,10 @@ export const inTransactions: MutantsByName = {
   "newest-version-read": {
     what: "a read returns the newest version instead of that of its timestamp",
     workload: "bank",
-    in: "readKey",
+    in: "findKey",
     from: "newestChange(key, latestTs(read))",
     to: "newestChange(key)",
-    also: [{ in: "readKey", from: "checkNotNewer(read, key, change)" }]
+    also: [{ in: "findKey", from: "checkNotNewer(read, key, change)" }]
   },
   "write-conflict-unseen": {
     what: "a prewrite succeeds although the key was written since the transaction began",

@@ -24,6 +24,8 @@ export interface Needs {
   readonly rollbackTs?: bigint
   /** For a scan that can leave out keys: after this call the request passes over all others, and over their locks. */
   readonly showOnly?: (isShown: (key: Uint8Array) => boolean) => void
+  /** With `showOnly`: the right that the client needs for a key to see it. Default: `write`. */
+  readonly shownRight?: "read" | "write"
 }
 
 /** In a reverse request `startKey` is the upper bound, exclusive, and `endKey` the lower one. */

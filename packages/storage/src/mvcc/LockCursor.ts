@@ -55,6 +55,14 @@ export class LockCursor {
   next(): void {
     this.at++
   }
+  /** No lock follows. */
+  get isOver(): boolean {
+    return this.isExhausted && this.at === this.loaded.length
+  }
+  /** The next locks, as far as they were read already. */
+  get ahead(): ReadonlyArray<Locked> {
+    return this.loaded.slice(this.at)
+  }
 
   private needsLoad(): boolean {
     return this.at === this.loaded.length && !this.isExhausted

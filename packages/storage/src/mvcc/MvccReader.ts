@@ -26,13 +26,16 @@ export const valueAt = (
 ): Uint8Array => {
   const value = shortValue ?? view.get("default", appendTimestamp(stored, startTs))
   if (value !== undefined) return value
-  throw new EngineError({
+  throw missingValue(stored, startTs)
+}
+
+export const missingValue = (stored: Uint8Array, startTs: bigint): EngineError =>
+  new EngineError({
     reason: "corrupt",
     message: `the value that ${printable(decodeMemcomparable(stored))} got from transaction ${startTs} is missing`,
     cf: "default",
     key: appendTimestamp(stored, startTs)
   })
-}
 
 export class MvccReader {
   readonly view: ReadView

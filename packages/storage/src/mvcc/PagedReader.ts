@@ -1,8 +1,9 @@
 /**
- * A reader for many keys in ascending order. A seek costs as much as several rows of a scan, so keys that lie close together are
- * read from pages of the write family. After a page with few of the keys it seeks each key, and doubles the wait for the next page.
+ * A reader for many keys, which are read in their order. An engine seeks several keys with one call. A seek still costs as much as
+ * several rows of a scan, so ascending keys that lie close together are read from pages of the write family. After a page with few of
+ * the keys it seeks, and doubles the wait for the next page.
  */
-import type { ReadView } from "@reefkv/engine"
+import type { ReadView, VersionRow } from "@reefkv/engine"
 import { compareBytes, EMPTY, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
 import { afterVersions } from "./DeletedSpans.ts"
 import { isVersionOf, type MvccKey } from "./MvccKey.ts"
@@ -15,16 +16,20 @@ const pageRowsMin = 16
 const pageRowsMax = 512
 /** A page with more rows for each key that it has answered cost more than seeks. */
 const rowsPerKeyMax = 8
+/** Keys that are sought at once. */
+const seeksMax = 128
 
 /** The reader that suits these keys. */
-export const readerOfKeys = (view: ReadView, keys: ReadonlyArray<MvccKey>): MvccReader => {
-  if (keys.length < keysMin) return new MvccReader(view)
-  const highest = keys.reduce<Uint8Array>((max, { stored }) => (compareBytes(stored, max) > 0 ? stored : max), EMPTY)
-  return new PagedReader(view, afterVersions(highest))
-}
+export const readerOfKeys = (view: ReadView, keys: ReadonlyArray<MvccKey>): MvccReader => new PagedReader(view, keys)
 
 class PagedReader extends MvccReader {
-  private readonly end: Uint8Array
+  private readonly keys: ReadonlyArray<MvccKey>
+  /** The first rows of the keys from the place `soughtAt` on. */
+  private sought: ReadonlyArray<VersionRow | undefined> = []
+  private soughtAt = 0
+  /** The place of the key that was sought last. */
+  private place = 0
+  private end: Uint8Array | undefined
   private page: Array<readonly [versioned: Uint8Array, record: Uint8Array]> = []
   /** The page has all rows from `from` to `end`. */
   private isLast = false
@@ -34,12 +39,29 @@ class PagedReader extends MvccReader {
   private answered = 0
   private pageRows = pageRowsMin
   /** Keys to seek before the next page, and their number after the next useless page. */
-  private seeksLeft = 0
+  private seeksLeft: number
   private seeksNext = pageRowsMin
 
-  constructor(view: ReadView, end: Uint8Array) {
+  constructor(view: ReadView, keys: ReadonlyArray<MvccKey>) {
     super(view)
-    this.end = end
+    this.keys = keys
+    this.seeksLeft = keys.length < keysMin ? Number.POSITIVE_INFINITY : 0
+  }
+
+  override newest(key: MvccKey, ts = TIMESTAMP_MAX): Version | undefined {
+    const { keys, view } = this
+    const place = keys.indexOf(key, this.place)
+    if (place < 0 || view.firstVersions === undefined) return super.newest(key, ts)
+    this.place = place
+    if (place >= this.soughtAt + this.sought.length) {
+      const count = Math.min(seeksMax, Math.max(pageRowsMin, this.seeksLeft + 1))
+      this.sought = view.firstVersions(keys.slice(place, place + count).map(({ stored }) => stored))
+      this.soughtAt = place
+    }
+    const row = this.sought[place - this.soughtAt]
+    if (row === undefined) return undefined
+    const commitTs = timestampOf(row.key)
+    return commitTs > ts ? super.newest(key, ts) : { commitTs, write: decodeWrite(row.value) }
   }
 
   override newestChange(key: MvccKey, ts = TIMESTAMP_MAX): Version | undefined {
@@ -56,7 +78,7 @@ class PagedReader extends MvccReader {
 
   /** False if the key needs a seek. */
   private moveTo(stored: Uint8Array): boolean {
-    if (compareBytes(stored, this.from) < 0) return false
+    if (this.seeksLeft === Number.POSITIVE_INFINITY || compareBytes(stored, this.from) < 0) return false
     const { page } = this
     while (this.at < page.length && compareBytes(page[this.at]![0], stored) < 0) this.at++
     this.from = stored
@@ -80,6 +102,9 @@ class PagedReader extends MvccReader {
   }
 
   private readPage(start: Uint8Array): void {
+    this.end ??= afterVersions(
+      this.keys.reduce<Uint8Array>((max, { stored }) => (compareBytes(stored, max) > 0 ? stored : max), EMPTY)
+    )
     this.view.scan("write", { start, end: this.end, limit: this.pageRows }, (versioned, record) => {
       this.page.push([versioned, record])
       return true

@@ -5,33 +5,25 @@
  *   locks          .           b      c           c has a lock, but no version yet
  *   result at 27   a@20        (lock) (lock) d@10
  *
- * A locked key gives a pair with an error in its place, as in TiKV, and the scan continues behind it.
+ * A locked key gives a pair with an error in its place, as in TiKV, and the scan continues behind it. A count ends there.
  *
  * Engines read many rows with one call, which is wasted on keys with many versions. The walk seeks past such a key. While it meets
  * more of them, it reads two rows for each key, and counts the versions of one ever less often. It jumps over ranges of deleted keys
  * (DeletedSpans.ts).
  */
-import type { ReadView } from "@reefkv/engine"
-import {
-  compareBytes,
-  EMPTY,
-  type KeyRange,
-  keyOfVersioned,
-  kvrpcpb,
-  nextKey,
-  pairBytes,
-  timestampOf
-} from "@reefkv/wire"
-import type { ReplyBudget } from "../region/ReplyBudget.ts"
+import { type ReadView, versionBytes } from "@reefkv/engine"
+import { appendTimestamp, compareBytes, EMPTY, type KeyRange, kvrpcpb, nextKey } from "@reefkv/wire"
 import type { Refused, Walk } from "../region/Walk.ts"
 import { DeletedRun } from "./DeletedRun.ts"
 import { afterVersions, type ScanSpans, type Span } from "./DeletedSpans.ts"
+import { countRowsMax, type KeyCount } from "./KeyCount.ts"
 import { orKeyError } from "./KeyFailure.ts"
 import { keyOf, LockCursor, type Locked } from "./LockCursor.ts"
-import { isVersionOf, type MvccKey } from "./MvccKey.ts"
-import { MvccReader, type Version } from "./MvccReader.ts"
-import { checkNotNewer, type FoundValue, latestTs, type MvccRead, readLocked } from "./read.ts"
-import { decodeWrite, isChange } from "./WriteRecord.ts"
+import type { MvccKey } from "./MvccKey.ts"
+import { MvccReader } from "./MvccReader.ts"
+import type { ReplyPairs } from "./ReplyPairs.ts"
+import { checkCommitted, checkNotNewer, latestTs, type MvccRead } from "./read.ts"
+import { areOfOneKey, type Change, changeIn, isNewerThan, storedIn } from "./versionRows.ts"
 
 /** Reading more versions of a key takes longer than to seek past them. */
 const versionsMax = 16
@@ -46,6 +38,8 @@ export interface ScanOptions {
   readonly limit: number
   /** Undefined: all keys are. */
   readonly isShown?: ((key: Uint8Array) => boolean) | undefined
+  /** Keys are counted here, up to its own limit. The pairs are only the errors. */
+  readonly count?: KeyCount | undefined
 }
 
 interface RowsRead {
@@ -60,17 +54,18 @@ const nothingRead: Readonly<RowsRead> = { seen: 0, keys: 0, last: undefined, isC
 
 export class ScanWalk implements Walk {
   over: boolean
-  refusal: Refused | undefined
   private readonly read: MvccRead
   private readonly options: ScanOptions
-  private readonly budget: ReplyBudget
-  private readonly pairs: Array<kvrpcpb.KvPair>
+  private readonly reply: ReplyPairs
+  /** `latestTs` as a versioned key ends with it. */
+  private readonly latest: Uint8Array
+  private rowsRead = 0
   /** What is left of the range, for versions. */
   private start: Uint8Array
   private end: Uint8Array
-  /** The key of which versions are being read, in stored form, and the newest of them that the read may see. */
+  /** A row of the key whose versions are being read, and the newest of them that the read may see. */
   private current: Uint8Array | undefined
-  private visible: Version | undefined
+  private visible: Change | undefined
   /** The key has a version that is too new for the read. */
   private hasNewer = false
   private versions = 0
@@ -84,27 +79,30 @@ export class ScanWalk implements Walk {
   private readonly run: DeletedRun
   private readonly locks: LockCursor
 
-  constructor(
-    read: MvccRead,
-    range: KeyRange,
-    options: ScanOptions,
-    budget: ReplyBudget,
-    pairs: Array<kvrpcpb.KvPair>,
-    spans: ScanSpans
-  ) {
+  constructor(read: MvccRead, range: KeyRange, options: ScanOptions, reply: ReplyPairs, spans: ScanSpans) {
     this.read = read
     this.options = options
-    this.budget = budget
-    this.pairs = pairs
+    this.reply = reply
+    this.latest = appendTimestamp(EMPTY, latestTs(read))
     this.start = range.start
     this.end = range.end
-    this.over = options.limit === 0
+    this.over = options.limit === 0 && options.count === undefined
     this.locks = new LockCursor(range, read, options.reverse)
     this.spans = options.reverse ? [...spans.known] : spans.known.toReversed()
     this.run = new DeletedRun(spans, options.reverse)
   }
 
+  get refusal(): Refused | undefined {
+    return this.reply.refusal
+  }
+
   step(view: ReadView, entries: number): number {
+    const seen = this.advance(view, entries)
+    if (!this.reply.readValues(view)) this.over = true
+    return seen
+  }
+
+  private advance(view: ReadView, entries: number): number {
     const { reverse } = this.options
     const reader = new MvccReader(view)
     // The first step has the latest state, whose locks are in memory.
@@ -135,11 +133,12 @@ export class ScanWalk implements Walk {
     const read: RowsRead = { ...nothingRead }
     reader.view.scan("write", { start, end, limit, reverse: this.options.reverse }, (versioned, bytes) => {
       const isFirst = read.seen++ === 0
-      if (this.current === undefined || !isVersionOf(this.current, versioned)) {
+      if (this.current === undefined || !areOfOneKey(this.current, versioned)) {
         if (!this.finishKey(reader)) return false
-        this.current = keyOfVersioned(versioned)
+        this.current = versioned
         read.keys++
       } else if (isFirst) read.keys++
+      this.rowsRead++
       read.last = versioned
       read.isCut = ++this.versions > versionsMax
       this.look(versioned, bytes)
@@ -151,18 +150,13 @@ export class ScanWalk implements Walk {
   /** Versions of a key come newest first, in a reverse scan oldest first. */
   private look(versioned: Uint8Array, bytes: Uint8Array): void {
     if (this.visible !== undefined && !this.options.reverse) return
-    const commitTs = timestampOf(versioned)
-    if (commitTs > latestTs(this.read)) {
-      this.hasNewer = true
-      return
-    }
-    const write = decodeWrite(bytes)
-    if (isChange(write)) this.visible = { commitTs, write }
+    if (isNewerThan(versioned, this.latest)) this.hasNewer = true
+    else this.visible = changeIn(versioned, bytes) ?? this.visible
   }
 
   /** Finishes the current key without reading its other versions one by one. */
   private passKey(reader: MvccReader): void {
-    const current = this.current!
+    const current = storedIn(this.current!)
     const { reverse } = this.options
     if (reverse || this.visible === undefined) {
       const key = keyOf(current)
@@ -170,7 +164,8 @@ export class ScanWalk implements Walk {
       const newest = reader.newestChange(key, this.hasNewer ? ts : undefined)
       const isTooNew = newest !== undefined && newest.commitTs > ts
       this.hasNewer ||= isTooNew
-      this.visible = isTooNew ? reader.newestChange(key, ts) : newest
+      const change = isTooNew ? reader.newestChange(key, ts) : newest
+      this.visible = change && { ...change, isPut: change.write.type === "put" }
     }
     if (reverse) this.end = current
     else this.start = afterVersions(current)
@@ -203,24 +198,45 @@ export class ScanWalk implements Walk {
     this.visible = undefined
     this.hasNewer = false
     this.versions = 0
-    const isDeleted = visible === undefined || (visible.write.type === "delete" && visible.commitTs <= this.read.ts)
-    if (isDeleted && !hasNewer) this.run.onDeleted(current, visible?.commitTs ?? 0n)
+    const { count, isShown } = this.options
+    const isPlainCount = count !== undefined && isShown === undefined && !this.read.onlyNewest
+    // The common case of a count, which needs no form of the key.
+    if (isPlainCount && visible?.isPut === true && this.locks.isOver && this.rowsRead < countRowsMax) {
+      this.run.end()
+      return this.goesOnIf(count.add(current, current.length - versionBytes))
+    }
+    const stored = storedIn(current)
+    if (!this.addKey(reader, stored, visible, hasNewer)) return false
+    if (count === undefined || this.rowsRead < countRowsMax) return true
+    // The reply must not name a key that is hidden from the client.
+    if (isShown?.(keyOf(stored).user) === false) return true
+    this.run.end()
+    count.cut(stored)
+    return this.goesOnIf(false)
+  }
+
+  private addKey(reader: MvccReader, stored: Uint8Array, visible: Change | undefined, hasNewer: boolean): boolean {
+    const deletedTs = visible === undefined ? 0n : visible.isPut ? undefined : visible.commitTs
+    const isDeleted = deletedTs !== undefined && deletedTs <= this.read.ts
+    if (isDeleted && !hasNewer) this.run.onDeleted(stored, deletedTs)
     else this.run.end()
-    if (!this.addLocked(reader, current)) return false
-    const locked = this.locks.peek(reader, current)
-    if (locked !== undefined && compareBytes(locked.key.stored, current) === 0) {
+    if (!this.addLocked(reader, stored)) return false
+    const locked = this.locks.peek(reader, stored)
+    if (locked !== undefined && compareBytes(locked.key.stored, stored) === 0) {
       this.locks.next()
       return this.addLock(reader, locked)
     }
-    return isDeleted || this.addVersion(reader, keyOf(current), visible)
+    return visible === undefined || isDeleted || this.addVersion(reader, keyOf(stored), visible)
   }
 
-  private addVersion(reader: MvccReader, key: MvccKey, { commitTs, write }: Version): boolean {
-    if (this.options.isShown?.(key.user) === false) return true
-    return this.orPushError(() => {
-      checkNotNewer(this.read, key, { commitTs, write })
-      if (write.type !== "put") return true
-      return this.add(key, { value: this.options.keyOnly ? EMPTY : reader.valueOf(key, write), commitTs })
+  private addVersion(reader: MvccReader, key: MvccKey, change: Change): boolean {
+    const { count, isShown, keyOnly } = this.options
+    if (isShown?.(key.user) === false) return true
+    return this.orAddError(() => {
+      if (this.read.onlyNewest) checkNotNewer(this.read, key, change)
+      if (!change.isPut) return true
+      if (keyOnly || count !== undefined) return this.add(key, EMPTY)
+      return this.hasRoom(this.reply.addPut(reader.view, key, change.write, 0n))
     })
   }
 
@@ -239,29 +255,42 @@ export class ScanWalk implements Walk {
   }
 
   private addLock(reader: MvccReader, { key, lock }: Locked): boolean {
-    if (this.options.isShown?.(key.user) === false) return true
-    return this.orPushError(() => {
-      const found = readLocked(reader, key, lock, this.read)
-      return found === undefined || this.add(key, found)
+    const { count, isShown, keyOnly } = this.options
+    if (isShown?.(key.user) === false) return true
+    return this.orAddError(() => {
+      checkCommitted(key, lock, this.read)
+      return lock.type !== "put" || this.add(key, keyOnly || count !== undefined ? EMPTY : reader.valueOf(key, lock))
     })
   }
 
-  private orPushError(add: () => boolean): boolean {
-    return orKeyError(add, (error) => this.push(kvrpcpb.KvPair.create({ error })))
+  private orAddError(add: () => boolean): boolean {
+    return orKeyError(add, (error) => {
+      const { count, isShown } = this.options
+      const addError = (one: kvrpcpb.KeyError) => this.reply.add(kvrpcpb.KvPair.create({ error: one }))
+      if (count === undefined) return this.hasRoom(addError(error))
+      addError(error)
+      // The client can clear the next locks at the same time.
+      for (const { key, lock } of this.locks.ahead) {
+        if (isShown?.(key.user) !== false) orKeyError<unknown>(() => checkCommitted(key, lock, this.read), addError)
+      }
+      count.cut()
+      return this.goesOnIf(false)
+    })
   }
 
-  private add(key: MvccKey, { value }: FoundValue): boolean {
-    return this.push({ error: undefined, key: key.user, value: this.options.keyOnly ? EMPTY : value, commitTs: 0n })
+  private add({ stored, user }: MvccKey, value: Uint8Array): boolean {
+    const { count } = this.options
+    if (count !== undefined) return this.goesOnIf(count.add(stored, stored.length))
+    return this.hasRoom(this.reply.add({ error: undefined, key: user, value, commitTs: 0n }))
   }
 
-  private push(pair: kvrpcpb.KvPair): boolean {
-    if (!this.budget.takeBytes(pairBytes(pair))) {
-      this.refusal = this.budget.refusal
-      this.over = true
-      return false
-    }
-    this.pairs.push(pair)
-    this.over = this.pairs.length >= this.options.limit
-    return !this.over
+  /** After a pair. `fits`: the reply is not too large. */
+  private hasRoom(fits: boolean): boolean {
+    return this.goesOnIf(fits && this.reply.pairs.length < this.options.limit)
+  }
+
+  private goesOnIf(condition: boolean): boolean {
+    this.over = !condition
+    return condition
   }
 }

@@ -15,15 +15,15 @@ import type { ReadView } from "@reefkv/engine"
 import {
   appendTimestamp,
   decodeMemcomparable,
-  equalBytes,
   type KeyRange,
-  keyOfVersioned,
   nextKey,
   TIMESTAMP_BYTES,
   timestampOf,
   WireError
 } from "@reefkv/wire"
+import { isVersionOf } from "./MvccKey.ts"
 import type { SafePoints } from "./SafePoints.ts"
+import { storedIn } from "./versionRows.ts"
 import { decodeWrite, isChange, type WriteRecord } from "./WriteRecord.ts"
 
 /** After so many versions of a key above the safe point, a seek skips the others. */
@@ -117,9 +117,9 @@ export class GarbageWalk {
   /** Returns where to go on, if that is not the next record. */
   private visit(versioned: Uint8Array, bytes: Uint8Array, batch: GarbageBatch): Uint8Array | undefined {
     if (versioned.length <= TIMESTAMP_BYTES) return undefined
-    const stored = keyOfVersioned(versioned)
-    if (this.key === undefined || !equalBytes(stored, this.key.stored)) {
+    if (this.key === undefined || !isVersionOf(this.key.stored, versioned)) {
       this.endKey(batch)
+      const stored = storedIn(versioned)
       const scope = this.points.scopeOf(stored)
       const sieve = new VersionSieve(this.points.at(scope))
       this.key = { stored, scope, sieve, newer: 0, newerPutTs: undefined, last: undefined }
@@ -142,7 +142,7 @@ export class GarbageWalk {
       if (write.type === "put") key.newerPutTs = commitTs
       if (++key.newer < newerMax) return undefined
       this.noteDue(key, safePoint + 1n)
-      return appendTimestamp(stored, safePoint)
+      return appendTimestamp(key.stored, safePoint)
     }
     return undefined
   }

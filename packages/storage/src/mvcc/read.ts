@@ -91,16 +91,15 @@ const newestOf: Derive = (versioned, bytes, view) => {
   return new Newest(timestampOf(versioned), value)
 }
 
-/** The value under a lock that blocks the read, if its transaction is known as committed. Throws KeyFailure if not. */
-export const readLocked = (
-  reader: MvccReader,
-  key: MvccKey,
-  lock: LockRecord,
-  read: MvccRead
-): FoundValue | undefined => {
-  if (!read.committed.includes(lock.startTs)) {
-    throw read.onlyNewest ? notNewest(key, read.ts, lock) : keyIsLocked(key, lock)
-  }
+/** For a lock that blocks the read. Throws KeyFailure unless its transaction is known as committed. */
+export const checkCommitted = (key: MvccKey, lock: LockRecord, read: MvccRead): void => {
+  if (read.committed.includes(lock.startTs)) return
+  throw read.onlyNewest ? notNewest(key, read.ts, lock) : keyIsLocked(key, lock)
+}
+
+/** The value under such a lock. */
+const readLocked = (reader: MvccReader, key: MvccKey, lock: LockRecord, read: MvccRead): FoundValue | undefined => {
+  checkCommitted(key, lock, read)
   return lock.type === "put" ? { value: reader.valueOf(key, lock), commitTs: 0n } : undefined
 }
 
@@ -114,6 +113,13 @@ export const checkNotNewer = (read: MvccRead, key: MvccKey, change: Version): vo
 
 /** Undefined if the key does not exist at that timestamp. Throws KeyFailure if it is locked. */
 export const readKey = (reader: MvccReader, key: MvccKey, read: MvccRead): FoundValue | undefined => {
+  const found = findKey(reader, key, read)
+  if (found === undefined || "value" in found) return found
+  return { value: reader.valueOf(key, found.write), commitTs: found.commitTs }
+}
+
+/** The same, but it returns the put instead of its value unless that is at hand. */
+export const findKey = (reader: MvccReader, key: MvccKey, read: MvccRead): FoundValue | Version | undefined => {
   const lock = read.checksLocks ? reader.lock(key) : undefined
   if (lock !== undefined && blocksRead(read, key, lock)) return readLocked(reader, key, lock, read)
   const newest = reader.view.firstVersion?.(key.stored, newestOf)
@@ -121,6 +127,5 @@ export const readKey = (reader: MvccReader, key: MvccKey, read: MvccRead): Found
   const change = reader.newestChange(key, latestTs(read))
   if (change === undefined) return undefined
   checkNotNewer(read, key, change)
-  const { commitTs, write } = change
-  return write.type === "put" ? { value: reader.valueOf(key, write), commitTs } : undefined
+  return change.write.type === "put" ? change : undefined
 }

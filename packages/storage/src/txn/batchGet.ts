@@ -1,10 +1,11 @@
 /** KvBatchGet: a pair for each key that exists, in the order of the request. A locked key has a pair with an error. */
-import { kvrpcpb, pairBytes, regionError, services } from "@reefkv/wire"
+import { kvrpcpb, regionError, services } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
-import { mvccKey } from "../mvcc/MvccKey.ts"
+import { type MvccKey, mvccKey } from "../mvcc/MvccKey.ts"
 import { readerOfKeys } from "../mvcc/PagedReader.ts"
-import { readKey, readOf } from "../mvcc/read.ts"
+import { ReplyPairs } from "../mvcc/ReplyPairs.ts"
+import { findKey, type MvccRead, readOf } from "../mvcc/read.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
 import { failedPairs, refusalOfRead } from "./checks.ts"
 
@@ -25,29 +26,23 @@ export const kvBatchGet: Command<kvrpcpb.BatchGetRequest, kvrpcpb.BatchGetRespon
       keys: keys.map(({ stored }) => stored),
       reply: (view) => {
         const reader = readerOfKeys(view, keys)
-        const budget = new ReplyBudget(env.config.replyMaxBytes)
-        const pairs: Array<kvrpcpb.KvPair> = []
-        for (const key of keys) {
-          const pair = orKeyError(
-            () => {
-              const found = readKey(reader, key, readOf(context, version, needCommitTs))
-              if (found === undefined) return undefined
-              return {
-                error: undefined,
-                key: key.user,
-                value: found.value,
-                commitTs: needCommitTs ? found.commitTs : 0n
-              }
-            },
-            (error) => KvPair.create({ error })
-          )
-          if (pair === undefined) continue
-          if (!budget.takeBytes(pairBytes(pair))) {
-            return BatchGetResponse.create({ regionError: regionError.otherRegionError(budget.refusal.refused) })
-          }
-          pairs.push(pair)
+        const reply = new ReplyPairs(new ReplyBudget(env.config.replyMaxBytes))
+        let read: MvccRead | undefined
+        const add = (key: MvccKey): boolean => {
+          read ??= readOf(context, version, needCommitTs)
+          const found = findKey(reader, key, read)
+          if (found === undefined) return true
+          const commitTs = needCommitTs ? found.commitTs : 0n
+          return "value" in found
+            ? reply.add({ error: undefined, key: key.user, value: found.value, commitTs })
+            : reply.addPut(view, key, found.write, commitTs)
         }
-        return BatchGetResponse.create({ pairs })
+        const addError = (error: kvrpcpb.KeyError) => reply.add(KvPair.create({ error }))
+        if (keys.every((key) => orKeyError(() => add(key), addError))) reply.readValues(view)
+        const { pairs, refusal: tooLarge } = reply
+        return BatchGetResponse.create(
+          tooLarge === undefined ? { pairs } : { regionError: regionError.otherRegionError(tooLarge.refused) }
+        )
       }
     }
   }

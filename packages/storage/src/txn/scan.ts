@@ -1,12 +1,16 @@
 /**
  * KvScan: `[startKey, endKey)`; with `reverse`, startKey is the upper bound (exclusive), endKey the lower one (inclusive), and
  * pairs come in descending order. Fewer pairs than `limit` mean that the region has no more.
+ *
+ * With `countLimit`, which is ReefKV's own, the same walk counts the keys (KeyCount.ts).
  */
 
 import { kvrpcpb, services, toRegionBound } from "@reefkv/wire"
 import type { Command, Plan } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
+import { KeyCount } from "../mvcc/KeyCount.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
+import { ReplyPairs } from "../mvcc/ReplyPairs.ts"
 import { readOf } from "../mvcc/read.ts"
 import { type ScanOptions, ScanWalk } from "../mvcc/ScanWalk.ts"
 import { ReplyBudget } from "../region/ReplyBudget.ts"
@@ -22,13 +26,14 @@ export const kvScan: Command<kvrpcpb.ScanRequest, kvrpcpb.ScanResponse> = {
   needs: (request) => ({
     right: "read",
     ranges: [askedRange(request, request.reverse)],
-    showOnly: (isShown) => filters.set(request, isShown)
+    showOnly: (isShown) => filters.set(request, isShown),
+    shownRight: request.showsReadable ? "read" : "write"
   }),
   regionError: (regionError) => ScanResponse.create({ regionError }),
   refused: (abort) => ScanResponse.create(failedPairs(kvrpcpb.KeyError.create({ abort }))),
   plan: (request, env): Plan<kvrpcpb.ScanResponse> => {
     const { config } = env
-    const { context, endKey, keyOnly, limit, reverse, startKey, version } = request
+    const { context, countLimit, endKey, keyOnly, limit, reverse, showsReadable, startKey, version } = request
     const refuse = (error: kvrpcpb.KeyError) =>
       ({ type: "answer", reply: ScanResponse.create(failedPairs(error)) }) as const
     // A client continues a scan at the last key and a zero byte, so a bound can be one byte longer than a key.
@@ -40,8 +45,8 @@ export const kvScan: Command<kvrpcpb.ScanRequest, kvrpcpb.ScanResponse> = {
     return orKeyError<Plan<kvrpcpb.ScanResponse>>(() => {
       const read = readOf(context, version)
       const [start, end] = (reverse ? [endKey, startKey] : [startKey, endKey]) as [Uint8Array, Uint8Array]
-      const pairs: Array<kvrpcpb.KvPair> = []
-      const budget = new ReplyBudget(config.replyMaxBytes)
+      const reply = new ReplyPairs(new ReplyBudget(config.replyMaxBytes), reverse ? "reverse" : "forward")
+      const count = countLimit > 0 ? new KeyCount(countLimit) : undefined
       return {
         type: "walk",
         readTs: version,
@@ -54,16 +59,10 @@ export const kvScan: Command<kvrpcpb.ScanRequest, kvrpcpb.ScanResponse> = {
         reverse,
         walk: (range, { id }) => {
           const spans = env.deletedSpans.forScan(id, range.start, range.end, version)
-          return new ScanWalk(
-            read,
-            range,
-            { keyOnly, limit, reverse, isShown: filters.get(request) },
-            budget,
-            pairs,
-            spans
-          )
+          const options = { keyOnly, limit, reverse, isShown: filters.get(request), count }
+          return new ScanWalk(read, range, options, reply, spans)
         },
-        reply: () => ScanResponse.create({ pairs })
+        reply: () => ScanResponse.create({ pairs: reply.pairs, counted: count?.reply, showsReadable })
       }
     }, refuse)
   }

@@ -351,6 +351,10 @@ export interface ScanRequest {
   reverse: boolean
   endKey: Uint8Array
   sampleStep: number
+  /** ReefKV's own: count up to so many keys instead of returning them. A store that does not know it returns `limit` pairs. */
+  countLimit: number
+  /** ReefKV's own: a scan of the expiry entries shows those that the client may read, not only those that it may delete. */
+  showsReadable: boolean
 }
 
 function makeScanRequest(partial: Partial<ScanRequest> = {}): ScanRequest {
@@ -362,11 +366,21 @@ function makeScanRequest(partial: Partial<ScanRequest> = {}): ScanRequest {
     keyOnly: partial.keyOnly ?? false,
     reverse: partial.reverse ?? false,
     endKey: partial.endKey ?? EMPTY,
-    sampleStep: partial.sampleStep ?? 0
+    sampleStep: partial.sampleStep ?? 0,
+    countLimit: partial.countLimit ?? 0,
+    showsReadable: partial.showsReadable ?? false
   }
 }
 
 export function writeScanRequest(m: ScanRequest, w: Writer): void {
+  if (m.showsReadable) {
+    w.bool(m.showsReadable)
+    w.tag(8008)
+  }
+  if (m.countLimit !== 0) {
+    w.uint32(m.countLimit)
+    w.tag(8000)
+  }
   if (m.sampleStep !== 0) {
     w.uint32(m.sampleStep)
     w.tag(64)
@@ -412,7 +426,9 @@ export function readScanRequest(r: Reader, end: number): ScanRequest {
     keyOnly: false,
     reverse: false,
     endKey: EMPTY,
-    sampleStep: 0
+    sampleStep: 0,
+    countLimit: 0,
+    showsReadable: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -444,8 +460,14 @@ export function readScanRequest(r: Reader, end: number): ScanRequest {
       case 64:
         m.sampleStep = r.uint32()
         break
+      case 8000:
+        m.countLimit = r.uint32()
+        break
+      case 8008:
+        m.showsReadable = r.bool()
+        break
       default:
-        r.unknown(tag, "kvrpcpb.ScanRequest", [1, 2, 3, 4, 5, 6, 7, 8])
+        r.unknown(tag, "kvrpcpb.ScanRequest", [1, 2, 3, 4, 5, 6, 7, 8, 1000, 1001])
     }
   }
   return m
@@ -458,21 +480,103 @@ export const ScanRequest: Codec<ScanRequest> = {
   decode: readScanRequest
 }
 
+/** ReefKV's own. */
+export interface ScanCount {
+  count: number
+  /**
+   * The count has ended with `last_key`: at its limit, before a lock, or after the most work for one request. Otherwise it has
+   * covered the region's part of the range, or has met a lock before any key.
+   */
+  isCut: boolean
+  lastKey: Uint8Array
+}
+
+function makeScanCount(partial: Partial<ScanCount> = {}): ScanCount {
+  return {
+    count: partial.count ?? 0,
+    isCut: partial.isCut ?? false,
+    lastKey: partial.lastKey ?? EMPTY
+  }
+}
+
+export function writeScanCount(m: ScanCount, w: Writer): void {
+  if (m.lastKey.length > 0) {
+    w.bytes(m.lastKey)
+    w.tag(26)
+  }
+  if (m.isCut) {
+    w.bool(m.isCut)
+    w.tag(16)
+  }
+  if (m.count !== 0) {
+    w.uint32(m.count)
+    w.tag(8)
+  }
+}
+
+export function readScanCount(r: Reader, end: number): ScanCount {
+  const m: ScanCount = {
+    count: 0,
+    isCut: false,
+    lastKey: EMPTY
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.count = r.uint32()
+        break
+      case 16:
+        m.isCut = r.bool()
+        break
+      case 26:
+        m.lastKey = r.bytes()
+        break
+      default:
+        r.unknown(tag, "kvrpcpb.ScanCount", [1, 2, 3])
+    }
+  }
+  return m
+}
+
+export const ScanCount: Codec<ScanCount> = {
+  name: "kvrpcpb.ScanCount",
+  create: makeScanCount,
+  encode: writeScanCount,
+  decode: readScanCount
+}
+
 export interface ScanResponse {
   regionError: errorpb.Error | undefined
   pairs: KvPair[]
   error: KeyError | undefined
+  /** ReefKV's own, in the answer to `count_limit`. Then `pairs` has only the locks that are in the way. */
+  counted: ScanCount | undefined
+  /** ReefKV's own: the store has followed `shows_readable`. */
+  showsReadable: boolean
 }
 
 function makeScanResponse(partial: Partial<ScanResponse> = {}): ScanResponse {
   return {
     regionError: partial.regionError,
     pairs: partial.pairs ?? [],
-    error: partial.error
+    error: partial.error,
+    counted: partial.counted,
+    showsReadable: partial.showsReadable ?? false
   }
 }
 
 export function writeScanResponse(m: ScanResponse, w: Writer): void {
+  if (m.showsReadable) {
+    w.bool(m.showsReadable)
+    w.tag(8008)
+  }
+  if (m.counted !== undefined) {
+    const start = w.mark()
+    writeScanCount(m.counted, w)
+    w.lengthSince(start)
+    w.tag(8002)
+  }
   if (m.error !== undefined) {
     const start = w.mark()
     writeKeyError(m.error, w)
@@ -497,7 +601,9 @@ export function readScanResponse(r: Reader, end: number): ScanResponse {
   const m: ScanResponse = {
     regionError: undefined,
     pairs: [],
-    error: undefined
+    error: undefined,
+    counted: undefined,
+    showsReadable: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -520,8 +626,17 @@ export function readScanResponse(r: Reader, end: number): ScanResponse {
         r.leave(to)
         break
       }
+      case 8002: {
+        const to = r.enter()
+        m.counted = readScanCount(r, to)
+        r.leave(to)
+        break
+      }
+      case 8008:
+        m.showsReadable = r.bool()
+        break
       default:
-        r.unknown(tag, "kvrpcpb.ScanResponse", [1, 2, 3])
+        r.unknown(tag, "kvrpcpb.ScanResponse", [1, 2, 3, 1000, 1001])
     }
   }
   return m

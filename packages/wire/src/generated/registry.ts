@@ -178,6 +178,7 @@ export const codecs: readonly Codec<object>[] = [
   kvrpcpb.GetRequest,
   kvrpcpb.GetResponse,
   kvrpcpb.ScanRequest,
+  kvrpcpb.ScanCount,
   kvrpcpb.ScanResponse,
   kvrpcpb.PrewriteRequest,
   kvrpcpb.PrewriteRequest_ForUpdateTSConstraint,

@@ -33,7 +33,7 @@ export const denialOf = <Request extends CommandRequest, Response>(
 ): Denial<Response> | undefined => {
   if (client.level !== "any") return undefined
   const { apiVersion } = storage.config
-  const { isWholeRegion, keys, ranges, right, rollbackTs, showOnly } = needs(request)
+  const { isWholeRegion, keys, ranges, right, rollbackTs, shownRight = "write", showOnly } = needs(request)
   const denied = (why: string | undefined) => (why === undefined ? undefined : { why })
   if (rollbackTs !== undefined && physicalMsOf(rollbackTs) > clocks.nowSeconds() * 1_000 + ROLLBACK_AHEAD_MS_MAX) {
     return denied(client.refusalOfKeys(apiVersion, "write", keys))
@@ -43,7 +43,7 @@ export const denialOf = <Request extends CommandRequest, Response>(
     const why = client.refusalOfKeys(apiVersion, right, keys, ranges)
     // The other store would not leave out the entries of other clients: it sees only this store's certificate.
     if (why === undefined || showOnly === undefined || where === "forwarded") return denied(why)
-    const isOwn = client.ownExpiries(apiVersion, ranges ?? [])
+    const isOwn = client.ownExpiries(apiVersion, shownRight, ranges ?? [])
     if (isOwn === undefined) return { why }
     showOnly(isOwn)
     return undefined

@@ -1,0 +1,41 @@
+/** What a scan finds that counts keys instead of returning them. */
+import { decodeMemcomparable, EMPTY, type kvrpcpb } from "@reefkv/wire"
+
+/** Rows of the write family after which a count answers with the key at which to resume. */
+export const countRowsMax = 32_768
+
+export class KeyCount {
+  private readonly limit: number
+  private count = 0
+  private isCut = false
+  /** The count is complete up to the stored key in the first `lastLength` bytes. */
+  private last: Uint8Array | undefined
+  private lastLength = 0
+
+  constructor(limit: number) {
+    this.limit = limit
+  }
+
+  /** Counts the stored key in the first `length` bytes. False at the limit. */
+  add(bytes: Uint8Array, length: number): boolean {
+    this.last = bytes
+    this.lastLength = length
+    this.isCut = ++this.count >= this.limit
+    return !this.isCut
+  }
+
+  /** Ends the count with this key, or with the last one that it has counted. */
+  cut(stored?: Uint8Array): void {
+    if (stored !== undefined) {
+      this.last = stored
+      this.lastLength = stored.length
+    }
+    this.isCut = this.last !== undefined
+  }
+
+  get reply(): kvrpcpb.ScanCount {
+    const { count, isCut, last } = this
+    const lastKey = isCut && last !== undefined ? decodeMemcomparable(last.subarray(0, this.lastLength)) : EMPTY
+    return { count, isCut, lastKey }
+  }
+}
