@@ -3,6 +3,7 @@ import { expect, test } from "bun:test"
 import { type ApiVersion, composeTimestamp, EMPTY } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import { type ConnectOptions, connect, toText } from "../src/index.ts"
+import { directReadsOf } from "../src/internal/index.ts"
 import { likeTikv } from "./likeTikv.ts"
 import { makeRealCluster } from "./RealCluster.ts"
 
@@ -47,6 +48,22 @@ for (const apiVersion of [undefined, "V1", "V2"] as const) {
     })
   }
 }
+
+test("TiKV gets a scan of keys instead of a count", async () => {
+  for (const isOurs of [false, true]) {
+    await using t = await start("V1", {}, isOurs)
+    await t.direct.transaction((tx) => {
+      for (const key of ["a", "b", "c"]) tx.put(key, key)
+    })
+    const direct = directReadsOf(t.kv.snapshot())
+    expect((await direct.count({ start: EMPTY, end: EMPTY }, 10, false)).count).toBe(3)
+    expect((await direct.peekKeys({ start: EMPTY, end: EMPTY }, 10)).mayBeFiltered).toBe(false)
+    expect(t.sent(/^scan$/)).toMatchObject([
+      { keyOnly: true, countLimit: isOurs ? 10 : 0 },
+      { keyOnly: true, showsReadable: isOurs }
+    ])
+  }
+})
 
 test("a default TiKV gets no call with a TTL", async () => {
   await using t = await start("V1", { apiVersion: "V1" })

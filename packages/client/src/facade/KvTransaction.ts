@@ -2,6 +2,7 @@
 
 import {
   frozenReadsOf,
+  type HasDirectReads,
   invalidArgument,
   KvError,
   ownTransaction,
@@ -14,6 +15,7 @@ import type { Isolation, TransactionOptions } from "@reefkv/network-client/inter
 import { Effect } from "effect"
 import type { KvSnapshot, KvTransaction } from "./ByteStore.ts"
 import { checkOptions } from "./checkOptions.ts"
+import { withDirectReads } from "./directReadsOf.ts"
 import { hold, run } from "./idle.ts"
 import { localProcess } from "./localProcess.ts"
 import { optionNames } from "./optionNames.ts"
@@ -23,7 +25,10 @@ import { checkSurplus } from "./unusedArguments.ts"
 const noHold = { release: () => {} }
 const ttlAdvice = "Raw keys outside of a transaction and rows of collections can expire"
 
-export const snapshotOf = (snapshot: Snapshot): KvSnapshot => ({
+export const snapshotOf = (snapshot: Snapshot & HasDirectReads): KvSnapshot =>
+  withDirectReads(promisedReads(snapshot), snapshot)
+
+const promisedReads = (snapshot: Snapshot): KvSnapshot => ({
   get: async (key, ...surplus: ReadonlyArray<unknown>) => {
     checkSurplus("get", 1, surplus)
     const now = snapshot.getNow(key)

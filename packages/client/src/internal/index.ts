@@ -27,6 +27,7 @@ export {
 export { endpointsOf, keyspaceForm, makePdClient, withSecurity } from "@reefkv/network-client/internal/connect"
 export { checkOptions } from "../facade/checkOptions.ts"
 export { connectStore } from "../facade/connect.ts"
+export { directReadsOf, type KvDirectReads } from "../facade/directReadsOf.ts"
 export { nextTurn } from "../facade/idle.ts"
 export { openClients } from "../facade/Kv.ts"
 export { frozenView } from "../facade/KvTransaction.ts"

@@ -22,6 +22,7 @@ export const makeInProcessStores = (storeId: StoreId, storage: Storage, damage: 
   }
   const getNow = readNow(storage, commandOf(services.Tikv.methods.KvGet))
   const scanNow = readNow(storage, commandOf(services.Tikv.methods.KvScan))
+  const batchGetNow = readNow(storage, commandOf(services.Tikv.methods.KvBatchGet))
   const find = (id: StoreId): StoreConnection | undefined => (id === storeId ? connection : undefined)
   return {
     connected: (id) => (damage.ofStore() === undefined ? find(id) : undefined),
@@ -31,6 +32,7 @@ export const makeInProcessStores = (storeId: StoreId, storage: Storage, damage: 
     },
     getNow: (request) => (damage.ofStore() === undefined ? getNow(request) : undefined),
     scanNow: (request) => (damage.ofStore() === undefined ? scanNow(request) : undefined),
+    batchGetNow: (request) => (damage.ofStore() === undefined ? batchGetNow(request) : undefined),
     newestNow: (key) => (damage.ofStore() === undefined ? storage.newestNow(key) : undefined),
     suspect: () => {},
     answersAll: true,

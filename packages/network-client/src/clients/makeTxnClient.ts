@@ -20,6 +20,7 @@ import { collectGarbage } from "../txn/collectGarbage.ts"
 import { makeCommit } from "../txn/commit.ts"
 import { type Begun, commitAtOnce } from "../txn/commitAtOnce.ts"
 import { staleView } from "../txn/commitConditions.ts"
+import { DirectReads, directReads } from "../txn/DirectReads.ts"
 import { HistoryStart } from "../txn/HistoryStart.ts"
 import { KeyQueue } from "../txn/KeyQueue.ts"
 import { Nesting } from "../txn/Nesting.ts"
@@ -224,6 +225,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
           ? new SnapshotReads(parts, clearLocks, ts, deadlineMs, how)
           : new RecordedReads(readSet, parts, clearLocks, ts, deadlineMs, how)
       return {
+        [directReads]: new DirectReads(runner, () => reads),
         timestamp: timestamp === undefined ? ts.take : Effect.succeed(timestamp),
         get: (key) => runner.started(() => reads.get(toKey(key))),
         getAsync: async (key) => reads.getAsync(toKey(key)),

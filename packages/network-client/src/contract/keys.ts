@@ -27,6 +27,10 @@ const clip = (region: Range, { start, end }: Range): Range => ({
   end: region.end.length > 0 && (end.length === 0 || compareBytes(region.end, end) < 0) ? region.end : end
 })
 
+/** True if the region has the end of the range, given that it has its start. */
+export const endsWithin = ({ end }: Range, region: Range): boolean =>
+  region.end.length === 0 || (end.length > 0 && compareBytes(end, region.end) <= 0)
+
 /** The default limit of the stores. With API version V2 four more bytes of a key are its prefix. */
 export const usualKeyBytesMax = 4_092
 

@@ -68,6 +68,7 @@ export interface Stores {
   readonly getNow?: (request: kvrpcpb.GetRequest) => kvrpcpb.GetResponse | undefined
   /** The same for a scan. Absent while the store is in another process. */
   readonly scanNow?: ((request: kvrpcpb.ScanRequest) => kvrpcpb.ScanResponse | undefined) | undefined
+  readonly batchGetNow?: (request: kvrpcpb.BatchGetRequest) => kvrpcpb.BatchGetResponse | undefined
   /** The same for the newest value of a key, in the form of requests. The value must not be changed. */
   readonly newestNow?: (requestKey: Uint8Array) => FoundNow | undefined
 }

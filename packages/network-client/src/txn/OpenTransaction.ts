@@ -17,6 +17,7 @@ import type { Isolation, TxnScanOptions } from "../contract/options.ts"
 import { Backoff } from "../time/backoff.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import { heartBeatCommand, pessimisticLockCommand, unlockCommand, type Writing } from "./commands.ts"
+import { DirectReads, directReads, type HasDirectReads } from "./DirectReads.ts"
 import { type Held, type Holder, holdEveryMs, someKey } from "./Holds.ts"
 import type { Nesting, Run } from "./Nesting.ts"
 import { ReadSet } from "./ReadSet.ts"
@@ -205,9 +206,15 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
     }
   }
 
-  frozen(): Snapshot & { release(): void } {
+  frozen(): Snapshot & HasDirectReads & { release(): void } {
     const view = this.writes.view()
+    const reads = (readable = this.lastRead): SnapshotReads => {
+      this.checkOpen()
+      this.lastRead = readable
+      return this.reads
+    }
     return {
+      [directReads]: new DirectReads(this.parts.routing.runner, reads, view),
       timestamp: Effect.suspend(() => this.timestamp),
       get: (key) => this.getIn(view, key),
       getAsync: (key) => this.getAsyncIn(view, key),

@@ -49,14 +49,35 @@ export interface RangeRead {
   readonly entries: ReadonlyArray<Entry> | undefined
 }
 
+/** A part of a range whose keys a store has counted. */
+export interface CountRead {
+  readonly range: Range
+  /** The start of the whole range. */
+  readonly scanStart: Uint8Array
+  readonly count: number
+}
+
+/** The reader has found no key of some kind in a range that depends on the time, and relies on that. */
+export interface Absence {
+  readonly rangeAt: (ts: bigint) => Range
+  readonly isOfKind: (key: Uint8Array) => boolean
+  /** With more keys of any kind in the range, the absence counts as ended. */
+  readonly keysMax: number
+}
+
 export class ReadSet {
   /** By `mapKey`. */
   readonly keys = new Map<string, KeyRead>()
   readonly ranges: Array<RangeRead> = []
+  /** By their bounds. */
+  readonly counts = new Map<string, CountRead>()
+  /** By names that their readers choose. */
+  readonly absences = new Map<string, Absence>()
   /** More was read than the bounds allow, so `keys` and `ranges` are incomplete. */
   isOverflowed = false
   private readonly bounds: ReadSetBounds
   private scanned: { readonly all: RangeSet; readonly withValues: RangeSet } | undefined
+  private counted: RangeSet | undefined
   private keyBytes = 0
   private copiedBytes = 0
 
@@ -65,13 +86,16 @@ export class ReadSet {
   }
 
   get isEmpty(): boolean {
-    return this.keys.size === 0 && this.ranges.length === 0 && !this.isOverflowed
+    return this.keys.size === 0 && this.ranges.length === 0 && !this.hasCounts && !this.isOverflowed
+  }
+  get hasCounts(): boolean {
+    return this.counts.size > 0 || this.absences.size > 0
   }
 
   /** True if a write of this key can change what was read. After an overflow it knows only the earlier reads. */
   has(key: Uint8Array): boolean {
     const id = mapKey(key)
-    return this.keys.has(id) || this.scanned?.all.has(id) === true
+    return this.keys.has(id) || this.scanned?.all.has(id) === true || this.counted?.has(id) === true
   }
 
   /** The caller can change `key` and `value` afterwards. */
@@ -99,6 +123,19 @@ export class ReadSet {
     this.ranges.push({ ...read, range: { start: own(range.start), end: own(range.end) }, entries })
   }
 
+  addCount({ count, range, scanStart }: CountRead): void {
+    const [start, end] = [mapKey(range.start), endId(range)]
+    const id = `${start.length} ${start}${end}`
+    if (this.counts.has(id) || !this.admit(id.length)) return
+    this.counted ??= new RangeSet()
+    this.counted.add(start, end)
+    this.counts.set(id, { count, range: { start: own(range.start), end: own(range.end) }, scanStart })
+  }
+
+  addAbsence(name: string, absence: Absence): void {
+    if (!this.absences.has(name) && this.admit(name.length)) this.absences.set(name, absence)
+  }
+
   overflowError(): KvError {
     const { keyBytesMax, readsMax } = this.bounds
     return invalidArgument(
@@ -108,8 +145,8 @@ export class ReadSet {
 
   private admit(keyBytes: number): boolean {
     this.keyBytes += keyBytes
-    this.isOverflowed ||=
-      this.keyBytes > this.bounds.keyBytesMax || this.keys.size + this.ranges.length >= this.bounds.readsMax
+    const reads = this.keys.size + this.ranges.length + this.counts.size + this.absences.size
+    this.isOverflowed ||= this.keyBytes > this.bounds.keyBytesMax || reads >= this.bounds.readsMax
     return !this.isOverflowed
   }
 

@@ -2,9 +2,10 @@
 import { mapKey, nextKey } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
-import type { KeyItem } from "../contract/keys.ts"
+import type { KeyItem, Range } from "../contract/keys.ts"
 import type { FoundNow, SnapshotOptions } from "../contract/options.ts"
-import type { ReadSet } from "./ReadSet.ts"
+import type { ScanPage } from "../scan/ReadAhead.ts"
+import type { Absence, CountRead, ReadSet } from "./ReadSet.ts"
 import { type ScannedPage, SnapshotReads } from "./SnapshotReads.ts"
 import { hasEnded } from "./TxnParts.ts"
 
@@ -84,6 +85,25 @@ export class RecordedReads extends SnapshotReads {
         return found
       })
     )
+  }
+
+  override batchGetNow(keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined> | undefined {
+    const values = super.batchGetNow(keys)
+    if (values !== undefined) for (const [i, key] of keys.entries()) this.readSet.addKey(key, values[i])
+    return values
+  }
+
+  override scanNow(range: Range, limit: number, reverse: boolean): ScanPage | undefined {
+    return this.isClosed ? undefined : super.scanNow(range, limit, reverse)
+  }
+
+  override relyOn(name: string, absence: Absence): void {
+    if (this.isClosed) throw hasEnded()
+    this.readSet.addAbsence(name, absence)
+  }
+
+  protected override onCount(read: CountRead): void {
+    this.readSet.addCount(read)
   }
 
   protected override scanStep<A>(step: Effect.Effect<A, KvError>): Effect.Effect<A, KvError> {

@@ -1,25 +1,41 @@
 /** Reads at one timestamp, for snapshots and for transactions. */
 
-import { type kvrpcpb, mapKey, printable } from "@reefkv/wire"
+import { equalBytes, type kvrpcpb, mapKey, printable } from "@reefkv/wire"
 import { Effect, Option, Scope, Stream } from "effect"
 import { type Block, type BlockSince, blockCommand, blockOf } from "../backup/blocks.ts"
 import { limitOf, rangeOf } from "../contract/arguments.ts"
 import { own } from "../contract/Bytes.ts"
 import { KvError } from "../contract/KvError.ts"
-import type { KeyItem, Range } from "../contract/keys.ts"
+import { endsWithin, type KeyItem, type Range } from "../contract/keys.ts"
 import type { Entry, FoundNow, TxnScanOptions } from "../contract/options.ts"
+import { serversOf } from "../contract/Servers.ts"
+import { type CachedRegion, holds } from "../routing/RegionCache.ts"
 import { readSized, restOf } from "../scan/pages.ts"
 import { ReadAhead, type ScanPage } from "../scan/ReadAhead.ts"
 import { Backoff } from "../time/backoff.ts"
 import type { ClearLocks } from "./clearLocks.ts"
-import { batchGetCommand, getCommand, getRequest, type ReadPoint, reading, scanCommand } from "./commands.ts"
+import {
+  batchGetCommand,
+  batchGetRequest,
+  getCommand,
+  getRequest,
+  type ReadPoint,
+  reading,
+  scanCommand,
+  scanRequest,
+  type TxnPageOptions
+} from "./commands.ts"
 import { type Hold, someKey } from "./Holds.ts"
+import type { Absence, CountRead } from "./ReadSet.ts"
 import type { ReadTimestamp } from "./ReadTimestamp.ts"
 import { refusalOf, type TxnParts } from "./TxnParts.ts"
 import type { BufferView } from "./WriteBuffer.ts"
 
 /** Entries per request of a scan. */
 const pageEntries = 512
+/** Keys per request, without their values. */
+const pageKeys = 2_048
+const countLimitMax = 2 ** 32 - 1
 
 const noEntries: ScanPage = { entries: [], rest: undefined }
 const absent: FoundNow = { value: undefined }
@@ -45,6 +61,23 @@ export interface ScannedPage {
   readonly reverse: boolean
   readonly keysOnly: boolean
   readonly writes: BufferView | undefined
+}
+
+export interface Counted {
+  readonly count: number
+  /** What follows the last counted key if the count has reached its limit. Undefined: the range has no more keys. */
+  readonly rest: Range | undefined
+}
+
+export interface PeekedKeys {
+  readonly keys: ReadonlyArray<Uint8Array>
+  /** An older store has answered, which shows a client with limited rights only the expiry entries that it may delete. */
+  readonly mayBeFiltered: boolean
+}
+
+/** `count` is the number of entries, unless the store has counted the keys instead of returning them. */
+interface ReadPage extends ScanPage, Counted {
+  readonly showsReadable: boolean
 }
 
 export class SnapshotReads {
@@ -97,13 +130,82 @@ export class SnapshotReads {
     const { cache, codec, stores } = this.parts.routing
     const region = stores.getNow && cache.locate(key)
     if (region === undefined) return undefined
-    if (this.ts.known === undefined) this.ts.takeAtOnce(nothing, nothing)
-    const ts = this.ts.known
-    if (ts === undefined) return undefined
-    const at = { ts, ignored: this.ignored, committed: this.committed, isReplicaRead: false, isStale: false }
+    const at = this.pointNow()
+    if (at === undefined) return undefined
     const reply = stores.getNow?.(getRequest(codec, key, at, region))
     if (reply === undefined || reply.regionError !== undefined || reply.error !== undefined) return undefined
     return reply.notFound ? absent : { value: own(reply.value) }
+  }
+
+  /** As `batchGet`, like `getNow`. The values must not be changed, because the store may keep them. */
+  batchGetNow(keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined> | undefined {
+    const { cache, codec, stores } = this.parts.routing
+    const at = stores.scanNow && this.pointNow()
+    if (at === undefined) return undefined
+    const byRegion = new Map<CachedRegion, Array<KeyItem & { readonly place: number }>>()
+    let region: CachedRegion | undefined
+    for (const [place, key] of keys.entries()) {
+      if (region === undefined || !holds(region, key)) region = cache.locate(key)
+      if (region === undefined) return undefined
+      if (byRegion.get(region)?.push({ key, place }) === undefined) byRegion.set(region, [{ key, place }])
+    }
+    const values = keys.map((): Uint8Array | undefined => undefined)
+    for (const [one, items] of byRegion) {
+      const request = batchGetRequest(codec, items, at, one)
+      const reply = stores.batchGetNow?.(request)
+      if (!isPlain(reply)) return undefined
+      // Our stores answer in the order of the request, and leave out absent keys.
+      let next = 0
+      for (const [i, key] of request.keys.entries()) {
+        const pair = reply.pairs[next]
+        if (pair === undefined || (pair.key !== key && !equalBytes(pair.key, key))) continue
+        values[items[i]!.place] = pair.value
+        next++
+      }
+    }
+    return values
+  }
+
+  /** One page of a scan, like `batchGetNow`. The range must not be empty. In reverse it must lie in one region. */
+  scanNow(range: Range, limit: number, reverse: boolean): ScanPage | undefined {
+    const { cache, codec, stores } = this.parts.routing
+    const region = stores.scanNow && cache.locate(range.start)
+    const at = region !== undefined && (!reverse || endsWithin(range, region)) ? this.pointNow() : undefined
+    if (region === undefined || at === undefined) return undefined
+    const reply = stores.scanNow?.(scanRequest(codec, range, at, { keysOnly: false, limit, reverse }, region))
+    if (!isPlain(reply)) return undefined
+    this.scanned = range.start
+    const entries = reply.pairs.map(({ key, value }): Entry => [codec.decodeKey(key), value])
+    const lastKey = entries[limit - 1]?.[0]
+    const rest = restOf(range, region, lastKey, reverse)
+    const covered = readOf(range, rest, reverse)
+    this.onPage?.({
+      range: covered,
+      entries,
+      lastKey,
+      scanStart: range.start,
+      reverse,
+      keysOnly: false,
+      writes: undefined
+    })
+    return { entries, rest }
+  }
+
+  get isInProcess(): boolean {
+    return this.parts.routing.stores.scanNow !== undefined
+  }
+
+  /** The timestamp, if it is known or the scheduler is in this process. */
+  timestampNow(): bigint | undefined {
+    if (this.ts.known === undefined && this.isInProcess) this.ts.takeAtOnce(nothing, nothing)
+    return this.ts.known
+  }
+
+  private pointNow(): ReadPoint | undefined {
+    if (this.ts.known === undefined) this.ts.takeAtOnce(nothing, nothing)
+    const ts = this.ts.known
+    if (ts === undefined) return undefined
+    return { ts, ignored: this.ignored, committed: this.committed, isReplicaRead: false, isStale: false }
   }
 
   /** As `get`, without a fiber, unless a lock is in the way. */
@@ -177,7 +279,7 @@ export class SnapshotReads {
         const { keysOnly = false, reverse = false } = options
         const first = { range: rangeOf(options), left: wanted, size: pageEntries, hidden: 0 }
         const ahead = new ReadAhead(this.parts.routing.locator, reverse, (part, limit) =>
-          this.page(part, limit, reverse, keysOnly)
+          this.page(part, { limit, reverse, keysOnly })
         )
         if (first.range !== undefined && first.range.start.length > 0) this.scanned = first.range.start
         let hold: Hold | undefined
@@ -222,9 +324,72 @@ export class SnapshotReads {
     )
   }
 
+  /**
+   * Counts up to `limit` keys from the start of the range (reverse: from its end). ReefKV's stores count them in slices; others, and
+   * those of older releases, return the keys.
+   */
+  count(whole: Range, limit: number, reverse: boolean): Effect.Effect<Counted, KvError> {
+    let hold: Hold | undefined
+    const counting = Effect.gen({ self: this }, function* () {
+      const isOurs = yield* this.hasOwnStores()
+      if (whole.start.length > 0) this.scanned = whole.start
+      let count = 0
+      let rest: Range | undefined = whole
+      while (rest !== undefined && count < limit) {
+        if (rest !== whole) hold ??= this.hold()
+        const range: Range = rest
+        const left = limit - count
+        const countLimit = isOurs ? Math.min(left, countLimitMax) : 0
+        const step = Effect.map(
+          this.page(range, { limit: Math.min(left, pageKeys), reverse, keysOnly: true, countLimit }),
+          (page) => {
+            this.onCount?.({ range: readOf(range, page.rest, reverse), scanStart: whole.start, count: page.count })
+            return page
+          }
+        )
+        const page: ReadPage = yield* this.scanStep?.(step) ?? step
+        count += page.count
+        rest = page.rest
+      }
+      return { count, rest }
+    })
+    return Effect.ensuring(
+      counting,
+      Effect.sync(() => hold?.release())
+    )
+  }
+
+  /** The first keys of a range, with all expiry entries that the client may read. No read set records them. */
+  peekKeys(whole: Range, limit: number, writes?: BufferView): Effect.Effect<PeekedKeys, KvError> {
+    return Effect.gen({ self: this }, function* () {
+      const showsReadable = yield* this.hasOwnStores()
+      const hasRights = showsReadable && this.parts.routing.stores.isEmbedded !== true
+      const keys: Array<Uint8Array> = []
+      let mayBeFiltered = false
+      for (let rest: Range | undefined = whole; rest !== undefined && keys.length < limit; ) {
+        const options = { limit: Math.min(limit - keys.length, pageKeys), reverse: false, keysOnly: true }
+        const page: ReadPage = yield* this.page(rest, { ...options, showsReadable })
+        const merging = { ...options, limit: limit - keys.length }
+        const entries = writes?.merge(page.entries, readOf(rest, page.rest, false), merging) ?? page.entries
+        for (const [key] of entries) keys.push(key)
+        mayBeFiltered ||= hasRights && !page.showsReadable
+        rest = page.rest
+      }
+      return { keys, mayBeFiltered }
+    })
+  }
+
+  /** Only a read set has a use for it. */
+  relyOn(_name: string, _absence: Absence): void {}
+
+  private hasOwnStores(): Effect.Effect<boolean, KvError> {
+    return Effect.map(serversOf(this.parts.routing).learn(this.deadlineMs()), ({ name }) => name === "ReefKV")
+  }
+
   /** For RecordedReads: each step of a scan reads one page, and reports it before the caller gets its entries. */
   protected scanStep?<A>(step: Effect.Effect<A, KvError>): Effect.Effect<A, KvError>
   protected onPage?(page: ScannedPage): void
+  protected onCount?(read: CountRead): void
 
   block(range: Range, since: BlockSince | undefined): Effect.Effect<Block, KvError> {
     const { codec, runner } = this.parts.routing
@@ -238,27 +403,25 @@ export class SnapshotReads {
   }
 
   /** Entries from the start of the range (reverse: from its end), up to the first one that is locked. */
-  private page(range: Range, limit: number, reverse: boolean, keysOnly: boolean): Effect.Effect<ScanPage, KvError> {
+  private page(range: Range, options: TxnPageOptions): Effect.Effect<ReadPage, KvError> {
     const { codec, runner } = this.parts.routing
     return this.reading((at, deadlineMs) =>
-      Effect.map(
-        runner.runUntil(scanCommand(codec, range, at, { limit, reverse, keysOnly }), deadlineMs),
-        ({ region, reply }) => {
-          const { error, pairs } = reply.value
-          if (error !== undefined) return { errors: [error] }
-          const entries: Array<Entry> = []
-          for (const pair of pairs) {
-            if (pair.error !== undefined) break
-            entries.push([own(codec.decodeKey(pair.key)), own(pair.value)])
-          }
-          const errors = pairs.flatMap((pair) => pair.error ?? [])
-          const isCut = entries.length >= limit || errors.length > 0
-          const last = entries.at(-1)?.[0]
-          // The first pair is locked: the same page again, without that lock.
-          if (isCut && last === undefined) return { errors }
-          return { errors: [], result: { entries, rest: restOf(range, region, isCut ? last : undefined, reverse) } }
+      Effect.map(runner.runUntil(scanCommand(codec, range, at, options), deadlineMs), ({ region, reply }) => {
+        const { counted, error, pairs, showsReadable } = reply.value
+        if (error !== undefined) return { errors: [error] }
+        const entries: Array<Entry> = []
+        for (const pair of pairs) {
+          if (pair.error !== undefined) break
+          entries.push([own(codec.decodeKey(pair.key)), own(pair.value)])
         }
-      )
+        const errors = pairs.flatMap((pair) => pair.error ?? [])
+        const isCut = errors.length > 0 || (counted?.isCut ?? entries.length >= options.limit)
+        const last = counted?.isCut === true ? own(codec.decodeKey(counted.lastKey)) : entries.at(-1)?.[0]
+        // The first pair is locked: the same page again, without that lock.
+        if (isCut && last === undefined) return { errors }
+        const rest = restOf(range, region, isCut ? last : undefined, options.reverse)
+        return { errors: [], result: { entries, count: counted?.count ?? entries.length, rest, showsReadable } }
+      })
     )
   }
 
@@ -301,6 +464,15 @@ export class SnapshotReads {
     })
   }
 }
+
+/** The store has answered, and no key was locked. */
+const isPlain = <Reply extends kvrpcpb.ScanResponse | kvrpcpb.BatchGetResponse>(
+  reply: Reply | undefined
+): reply is Reply =>
+  reply !== undefined &&
+  reply.regionError === undefined &&
+  reply.error === undefined &&
+  reply.pairs.every(({ error }) => error === undefined)
 
 const stillLocked = ({ key, lockVersion }: kvrpcpb.LockInfo): KvError =>
   new KvError({

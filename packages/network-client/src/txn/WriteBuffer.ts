@@ -21,6 +21,8 @@ export interface BufferMark {
 export interface BufferView {
   readonly mark: BufferMark
   find(key: Uint8Array): Known | undefined
+  /** False only if the view has no key of the range. */
+  mayHave(range: Range): boolean
   /** The part of the range that a scan must read from the snapshot next; undefined if the view has all of it. */
   unread(range: Range, reverse: boolean): Range | undefined
   /**
@@ -38,6 +40,9 @@ export const unpackedMax = 1_024
 /** A slab would stay in memory for as long as one of its keys, so only the first mutations use one. */
 const copyOf = ({ isLocked, key, op, value }: Mutation, copy: (bytes: Uint8Array) => Uint8Array): Mutation =>
   value === undefined ? { key: copy(key), op, isLocked } : { key: copy(key), op, isLocked, value: copy(value) }
+
+/** `mayHave` looks at each key, unless there are more. */
+const searchedMax = 1_024
 
 type Places = ReadonlyMap<string, number>
 const placesOf = (ids: Iterable<string>): Places => new Map(Array.from(ids, (id, place) => [id, place]))
@@ -145,6 +150,7 @@ export class WriteBuffer {
     return {
       mark: this.mark(),
       find: (key) => this.knownAt(mapKey(key), version),
+      mayHave: (range) => this.mayHave(range),
       unread: (range, reverse) =>
         this.replaced === undefined || version < this.replacedSince ? range : this.replaced.skip(range, reverse),
       merge: (entries, range, options) => this.merge(entries, range, options, version),
@@ -152,6 +158,14 @@ export class WriteBuffer {
         if (--history.views === 0) this.history = undefined
       }
     }
+  }
+
+  private mayHave(range: Range): boolean {
+    if (this.items.size + this.locked.size > searchedMax) return true
+    const [start, end] = [mapKey(range.start), endId(range)]
+    for (const id of this.items.keys()) if (id >= start && id < end) return true
+    for (const id of this.locked.keys()) if (id >= start && id < end) return true
+    return false
   }
 
   private merge(

@@ -11,7 +11,7 @@ import { Effect, Stream } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import type { Entry } from "../contract/options.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
-import type { KeyRead, RangeRead, ReadSet } from "./ReadSet.ts"
+import type { Absence, CountRead, KeyRead, RangeRead, ReadSet } from "./ReadSet.ts"
 import type { SnapshotReads } from "./SnapshotReads.ts"
 import { conflictAt } from "./TxnParts.ts"
 
@@ -24,8 +24,8 @@ const stepsMax = 8
 /** False if the prewrite checks all that the transaction has read, because it writes each of those keys. */
 export const needsCheck = ({ recorded, writes }: OpenTransaction): boolean => {
   if (recorded === undefined) return false
-  const { isOverflowed, keys, ranges } = recorded.readSet
-  if (!recorded.isSettled || isOverflowed || ranges.length > 0) return true
+  const { hasCounts, isOverflowed, keys, ranges } = recorded.readSet
+  if (!recorded.isSettled || isOverflowed || hasCounts || ranges.length > 0) return true
   for (const id of keys.keys()) if (!writes.canConflictAt(id)) return true
   return false
 }
@@ -76,7 +76,9 @@ class ReadCheck {
     }
     return [
       ...batchesOf(keys).map((batch) => this.checkKeys(batch)),
-      ...(readSet?.ranges ?? []).map((read) => this.checkRange(read))
+      ...(readSet?.ranges ?? []).map((read) => this.checkRange(read)),
+      ...Array.from(readSet?.counts.values() ?? [], (read) => this.checkCount(read)),
+      ...Array.from(readSet?.absences.values() ?? [], (absence) => this.checkAbsence(absence))
     ]
   }
 
@@ -112,6 +114,26 @@ class ReadCheck {
       if (key === undefined) return
       this.open.contended = scanStart
       return yield* changedAt(key)
+    })
+  }
+
+  /** The transaction has seen only the number. So it does not matter which keys are in the range, or what their values are. */
+  private checkCount({ count, range, scanStart }: CountRead): Effect.Effect<void, KvError> {
+    return Effect.flatMap(this.readsNow(scanStart).count(range, count + 1, false), (now) => {
+      if (now.count === count) return Effect.void
+      this.open.contended = scanStart
+      return Effect.fail(
+        conflictAt(scanStart, "begins a range that was counted, and then changed by another transaction")
+      )
+    })
+  }
+
+  private checkAbsence({ isOfKind, keysMax, rangeAt }: Absence): Effect.Effect<void, KvError> {
+    return Effect.flatMap(this.readsNow(undefined).peekKeys(rangeAt(this.ts), keysMax + 1), ({ keys }) => {
+      const key = keys.find(isOfKind) ?? keys[keysMax]
+      return key === undefined
+        ? Effect.void
+        : Effect.fail(conflictAt(key, "has changed what the transaction has counted"))
     })
   }
 

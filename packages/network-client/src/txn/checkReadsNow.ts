@@ -9,8 +9,8 @@
  * If the store serves a later read before the prewrite, it needs a higher timestamp. Then it only locks the keys, and the ordinary
  * check follows (checkReads.ts). So safety does not depend on timing. In a cluster that would nearly always happen.
  */
-import { compareBytes, equalBytes, type kvrpcpb } from "@reefkv/wire"
-import type { Range } from "../contract/keys.ts"
+import { equalBytes, type kvrpcpb } from "@reefkv/wire"
+import { endsWithin } from "../contract/keys.ts"
 import { isSameValue } from "./checkReads.ts"
 import { getRequest, plainRead, scanRequest } from "./commands.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
@@ -22,7 +22,8 @@ const rangesMax = 8
 
 export const canCheckNow = ({ parts, recorded }: OpenTransaction): boolean => {
   if (recorded === undefined || parts.routing.stores.scanNow === undefined) return false
-  const { isOverflowed, keys, ranges } = recorded.readSet
+  const { hasCounts, isOverflowed, keys, ranges } = recorded.readSet
+  if (hasCounts) return false
   return recorded.isSettled && !isOverflowed && keys.size <= keysMax && ranges.length <= rangesMax
 }
 
@@ -80,6 +81,3 @@ const hasSameEntries = (
     })
   )
 }
-
-const endsWithin = ({ end }: Range, region: Range): boolean =>
-  region.end.length === 0 || (end.length > 0 && compareBytes(end, region.end) <= 0)

@@ -125,29 +125,43 @@ export const getRequest = (codec: KeyCodec, key: Uint8Array, at: ReadPoint, regi
 export const getCommand = (codec: KeyCodec, key: Uint8Array, at: ReadPoint) =>
   commandFor("get", key, (region) => getRequest(codec, key, at, region), kindOf(at))
 
+export const batchGetRequest = (
+  codec: KeyCodec,
+  items: ReadonlyArray<KeyItem>,
+  at: ReadPoint,
+  region: CachedRegion
+): kvrpcpb.BatchGetRequest =>
+  kvrpcpb.BatchGetRequest.create({ context: reading(region, at), keys: encodeKeys(codec, items), version: at.ts })
+
 export const batchGetCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, at: ReadPoint) =>
-  forItems(
-    "batchGet",
-    items,
-    (region, taken) =>
-      kvrpcpb.BatchGetRequest.create({ context: reading(region, at), keys: encodeKeys(codec, taken), version: at.ts }),
-    kindOf(at)
-  )
+  forItems("batchGet", items, (region, taken) => batchGetRequest(codec, taken, at, region), kindOf(at))
+
+/** With the fields that only ReefKV's stores may get. */
+export type TxnPageOptions = PageOptions & Partial<Pick<kvrpcpb.ScanRequest, "countLimit" | "showsReadable">>
 
 export const scanRequest = (
   codec: KeyCodec,
   range: Range,
   at: ReadPoint,
-  { keysOnly, limit, reverse }: PageOptions,
+  { countLimit = 0, keysOnly, limit, reverse, showsReadable = false }: TxnPageOptions,
   region: CachedRegion
 ): kvrpcpb.ScanRequest => {
   const bounds = requestBounds(codec, region, range, reverse)
   const context = reading(region, at)
-  return kvrpcpb.ScanRequest.create({ context, ...bounds, limit, version: at.ts, keyOnly: keysOnly, reverse })
+  return kvrpcpb.ScanRequest.create({
+    context,
+    ...bounds,
+    limit,
+    version: at.ts,
+    keyOnly: keysOnly,
+    reverse,
+    countLimit,
+    showsReadable
+  })
 }
 
 /** The first `limit` pairs of the range, from the region with its start. Reverse: the last ones, from the region with its end. */
-export const scanCommand = (codec: KeyCodec, range: Range, at: ReadPoint, page: PageOptions) =>
+export const scanCommand = (codec: KeyCodec, range: Range, at: ReadPoint, page: TxnPageOptions) =>
   commandFor("scan", page.reverse ? range.end : range.start, (region) => scanRequest(codec, range, at, page, region), {
     ...kindOf(at),
     before: page.reverse

@@ -125,6 +125,7 @@ export const followOwner = Effect.fnUntraced(function* (
       get scanNow() {
         return now()?.stores.scanNow
       },
+      batchGetNow: (request) => now()?.stores.batchGetNow?.(request),
       newestNow: (key) => now()?.stores.newestNow?.(key),
       suspect: () => {},
       answersAll: true,

@@ -1,0 +1,44 @@
+/** `DirectReads` with promises instead of Effects. */
+import { type DirectReads, directReads, type HasDirectReads } from "@reefkv/network-client/internal"
+import type { Effect } from "effect"
+import type { KvSnapshot } from "./ByteStore.ts"
+import { run } from "./idle.ts"
+
+type Promised<Read extends "count" | "peekKeys"> = (
+  ...args: Parameters<DirectReads[Read]>
+) => Promise<Effect.Success<ReturnType<DirectReads[Read]>>>
+
+export interface KvDirectReads
+  extends Pick<DirectReads, "getManyNow" | "hasLocks" | "mayScanNow" | "relyOn" | "scanNow" | "timestampNow"> {
+  readonly count: Promised<"count">
+  readonly peekKeys: Promised<"peekKeys">
+}
+
+const own = Symbol("own")
+interface Marked extends KvSnapshot {
+  [own]?: Pick<KvSnapshot, "getMany" | "scan"> & { readonly reads: KvDirectReads }
+}
+
+/** Returns `snapshot`, which must read the same as `source`. */
+export const withDirectReads = (snapshot: Marked, source: HasDirectReads): KvSnapshot => {
+  const direct = source[directReads]
+  if (direct !== undefined) snapshot[own] = { getMany: snapshot.getMany, scan: snapshot.scan, reads: promised(direct) }
+  return snapshot
+}
+
+/** A snapshot and a frozen view have them. A copy that replaces `getMany` or `scan` has none, because they would bypass it. */
+export const directReadsOf = (reader: Marked): KvDirectReads | undefined => {
+  const marked = reader[own]
+  return marked?.scan === reader.scan && marked.getMany === reader.getMany ? marked.reads : undefined
+}
+
+const promised = (direct: DirectReads): KvDirectReads => ({
+  hasLocks: direct.hasLocks,
+  mayScanNow: (range) => direct.mayScanNow(range),
+  timestampNow: () => direct.timestampNow(),
+  getManyNow: (keys) => direct.getManyNow(keys),
+  scanNow: (range, limit, reverse) => direct.scanNow(range, limit, reverse),
+  relyOn: (name, absence) => direct.relyOn(name, absence),
+  count: (range, limit, reverse) => run(direct.count(range, limit, reverse)),
+  peekKeys: (range, limit) => run(direct.peekKeys(range, limit))
+})
