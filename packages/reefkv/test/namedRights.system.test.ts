@@ -9,6 +9,8 @@ import { connect as connectStore } from "@reefkv/client"
 import { withSecurity } from "@reefkv/client/internal"
 import {
   countersDueBetween,
+  decodeRow,
+  encodeRow,
   expiriesBetween,
   expiryKey,
   fillerKey,
@@ -222,6 +224,28 @@ test(
     expect((await results.next()).value).toEqual([2, 6n])
     const forbidden = db.live((q) => q.in(named("secret")).count())[Symbol.asyncIterator]()
     expect(await outcome(forbidden.next())).toBe("denied")
+  },
+  testTimeoutMs
+)
+
+test(
+  "a client that may only read a collection does not count its expired rows",
+  async () => {
+    const visits = named("expiring")
+    await using admin = await storeWith("dual", { admin: true })
+    await using writer = await databaseWith("dual", { admin: true }, [])
+    await using db = await databaseWith("dual", { "read-collections": ["expiring"] }, [])
+    await writer.in(visits).put([1], {})
+    await writer.in(visits).put([2], {}, { ttl: "1h" })
+    // No sweep of `writer` may delete the row.
+    await writer.close()
+    const packed = packKey([2])
+    await admin.transaction(async (tx) => {
+      const key = packKey(["expiring", 0n, 2])
+      tx.put(key, encodeRow({ ...decodeRow(await tx.get(key)), expiresMs: 1_000 }))
+      tx.put(expiryKey(1_000, "expiring", packed), packed)
+    })
+    expect(await db.in(visits).count()).toBe(1)
   },
   testTimeoutMs
 )

@@ -57,7 +57,9 @@ describe.each(Object.keys(reads))("%s", (name) => {
     const rows = setup.db.in(users)
     expect(await runsWith(setup.db, read, () => rows.put([35], user(35)))).toBe(1)
     expect(await runsWith(setup.db, read, () => rows.put([15], user(15)))).toBe(2)
-    expect(await runsWith(setup.db, read, () => rows.put([20], { ...user(20), name: "Ada" }))).toBe(2)
+    // A count has not seen the value.
+    const runsAfterChange = name === "count" ? 1 : 2
+    expect(await runsWith(setup.db, read, () => rows.put([20], { ...user(20), name: "Ada" }))).toBe(runsAfterChange)
     expect(await runsWith(setup.db, read, () => rows.delete(20))).toBe(2)
   })
 

@@ -11,4 +11,6 @@ export interface Search {
   readonly range: Range
   readonly reverse: boolean
   readonly isByValue: boolean
+  /** It has a value for each field, so a unique index has at most one entry for it: `all.start`. */
+  readonly isOneValue: boolean
 }

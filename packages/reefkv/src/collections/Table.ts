@@ -96,7 +96,7 @@ type ListByOptions<Output, Field, F> = {
  */
 export interface List<Key, Value> extends AsyncIterable<readonly [key: Key, value: Value]> {
   toArray(): Promise<Array<readonly [key: Key, value: Value]>>
-  /** Counts the rows. It reads all of them, because some may have expired. */
+  /** Counts the rows. The store counts their keys, so the time grows with the number of rows, but not with their size. */
   count(): Promise<number>
   /**
    * The position after the last row that was read. Pass it as the option `cursor` to get the next page. It is undefined

@@ -2,15 +2,17 @@
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { checkOptions, checkSurplus, nextTurn } from "@reefkv/client/internal"
 import { decodeRow, type KeyPart, rowsOf, unpackKey } from "@reefkv/format"
-import { hasExpired, holding, rowIn, scanRows } from "../common/storedRows.ts"
+import { valuesOf } from "../common/quickReads.ts"
+import { hasExpired, held, holding, rowIn, scanRows } from "../common/storedRows.ts"
 import { rowsPerTurn } from "../common/Turns.ts"
 import type { Collection } from "./Collection.ts"
+import { countKeys } from "./countKeys.ts"
 import { handedOut } from "./handedOut.ts"
 import type { IndexFields } from "./indexEntries.ts"
-import { type Listed, listOf } from "./listOf.ts"
+import { countPages, type Listed, listOf } from "./listOf.ts"
 import { type CopySource, copySource, pagesInView, type ReadAccess, readInView } from "./ReadAccess.ts"
 import { checkIterable, keyIn, rangeOf, rowKey } from "./rowKeys.ts"
-import { type Search, searchIndex, searchOf, uniqueSearchOf } from "./searchIndex.ts"
+import { countInIndex, type Search, searchIndex, searchOf, uniqueSearchOf } from "./searchIndex.ts"
 import type { FindOptions, IndexListOptions, TableReader } from "./Table.ts"
 
 type Key = ReadonlyArray<KeyPart>
@@ -24,16 +26,23 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
   const { calls, getNow, reader, shapes } = access
   const read = <A>(use: (view: KvSnapshot) => Promise<A>): Promise<A> =>
     readInView(access, async (view) => {
-      await shapes.check(definition)
+      const checking = shapes.check(definition)
+      if (checking !== undefined) await checking
       return use(view)
     })
   type Pages = (view: KvSnapshot, limit: number | undefined) => AsyncIterable<ReadonlyArray<Listed>>
-  const listed = (options: FindOptions, pages: Pages) =>
-    listOf<K, O>(access, definition, options, (limit) =>
-      pagesInView(access, async (view) => {
-        await shapes.check(definition)
-        return pages(view, limit)
-      })
+  type Count = (view: KvSnapshot, limit: number | undefined) => Promise<number>
+  const listed = (options: FindOptions, pages: Pages, count: Count) =>
+    listOf<K, O>(
+      access,
+      definition,
+      options,
+      (limit) =>
+        pagesInView(access, async (view) => {
+          await shapes.check(definition)
+          return pages(view, limit)
+        }),
+      (limit) => read((view) => count(view, limit))
     )
   const getInView = (key: Uint8Array, checking?: Promise<void>) =>
     readInView(access, async (view) => {
@@ -45,10 +54,19 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
     checkSurplus("list", 1, surplus)
     checkOptions(name, options, ["cursor", "from", "limit", "prefix", "reverse", "to"])
     const range = rangeOf(definition, options)
-    return listed(options, (view, limit) => scanRows(view, range, limit, options.reverse))
+    const { reverse = false } = options
+    const pages: Pages = (view, limit) => scanRows(view, range, limit, reverse)
+    return listed(options, pages, async (view, limit) => {
+      const keys = { collection: name, range, limit: limit ?? Number.POSITIVE_INFINITY, reverse }
+      return (await held(view, () => countKeys(view, keys))) ?? countPages(pages(view, limit))
+    })
   }
   const found = (search: Search, options: FindOptions) =>
-    listed(options, (view, limit) => holding(view, searchIndex(shapes, view, search, limit)))
+    listed(
+      options,
+      (view, limit) => holding(view, searchIndex(shapes, view, search, limit)),
+      (view, limit) => held(view, () => countInIndex(shapes, view, search, limit))
+    )
 
   return {
     [copySource]: () => ({ access, definition }),
@@ -73,7 +91,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
       checkIterable(name, "getMany", keys, "keys")
       const packed = Array.from(keys, (key) => rowKey(rows, definition, key))
       return read(async (snapshot) => {
-        const found = await snapshot.getMany(packed)
+        const found = await valuesOf(snapshot, packed)
         const values: Array<O | undefined> = []
         for (let at = 0; at < packed.length; at += rowsPerTurn) {
           if (at > 0) await nextTurn()
@@ -100,7 +118,8 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
           if (first === undefined) continue
           const [key, row] = first
           const parts: Key = unpackKey(key, definition.keyTypes, rows.length)
-          return [parts as K, (await handedOut(access, definition, row, key)) as O] as const
+          const value = handedOut(access, definition, row, key)
+          return [parts as K, (value instanceof Promise ? await value : value) as O] as const
         }
         return undefined
       })

@@ -3,8 +3,9 @@
  * unique index, whose entries end before the key. Ranges and cursors are made of places.
  */
 
-import type { KvSnapshot } from "@reefkv/client/facade"
+import type { Entry, KvSnapshot } from "@reefkv/client/facade"
 import {
+  decodeRow,
   entryStart,
   indexOf,
   isLiteralInShape,
@@ -17,24 +18,30 @@ import {
   tupleLength,
   tuplesWith
 } from "@reefkv/format/internal"
-import { partOfBytes } from "@reefkv/wire"
+import { equalBytes, partOfBytes } from "@reefkv/wire"
 import { errorIn } from "../common/errors.ts"
 import { PageSize } from "../common/PageSize.ts"
-import { rowIn, scanRows } from "../common/storedRows.ts"
+import { firstEntries, valuesOf } from "../common/quickReads.ts"
+import { hasExpired, scanRows } from "../common/storedRows.ts"
+import { andThen } from "../schemas/generated.ts"
 import { literalFieldsIn } from "./checkIndexes.ts"
+import { countKeys } from "./countKeys.ts"
 import { fieldsOf, type IndexFields, indexing, nameOf } from "./indexEntries.ts"
 import { isIn, LowestPlaces, type Placed } from "./LowestPlaces.ts"
-import { bytesOfCursor, type Listed } from "./listOf.ts"
+import { bytesOfCursor, countPages, type Listed } from "./listOf.ts"
 import { valueToStore } from "./readValue.ts"
 import type { Search } from "./Search.ts"
-import { gapsFor, noGaps } from "./searchGaps.ts"
-import type { AnyCollection, Shapes } from "./shapes.ts"
+import { type Gaps, gapsFor, noGaps } from "./searchGaps.ts"
+import type { AnyCollection, ReadyIndex, Shapes } from "./shapes.ts"
 import type { FindOptions } from "./Table.ts"
 
 /** The most entries, and the most rows, that one request reads. */
 const pageMax = 128
 /** Without the index, each pass through all rows finds this many. */
 const sortedMax = 8_192
+
+/** A search begins with what earlier ones have learned about the size of the rows. */
+const pageSizes = new WeakMap<AnyCollection, PageSize>()
 
 export type { Search }
 
@@ -52,26 +59,32 @@ export const searchOf = (
   const name = nameAmong(definition, [...definition.unique, ...definition.index], fields, "index")
   const all = rangeOf(collection, name, wanted)
   const isByValue = "value" in wanted
-  if (cursor === undefined) return { definition, name, all, range: all, reverse, isByValue }
+  const isOneValue = isByValue && hasEachField(name, wanted.value)
+  if (cursor === undefined) return { definition, name, all, range: all, reverse, isByValue, isOneValue }
   const place = bytesOfCursor(collection, cursor)
   const last = join(indexOf(collection, name), place)
   if (tupleLength(place) !== fieldsOf(name).length + definition.keyTypes.length || !isIn(all, last)) {
     throw errorIn(collection, "the cursor belongs to another list")
   }
-  return { definition, name, all, range: restOf(all, last, reverse), reverse, isByValue }
+  return { definition, name, all, range: restOf(all, last, reverse), reverse, isByValue, isOneValue }
 }
 
 /** Checks the arguments of `getBy`. */
 export const uniqueSearchOf = (definition: AnyCollection, fields: IndexFields, value: unknown): Search => {
   const name = nameAmong(definition, definition.unique, fields, "unique index")
-  const { length } = fieldsOf(name)
-  const isComplete =
-    Array.isArray(value) && value.length === length && !value.includes(undefined) && !value.includes(null)
   // Several rows can lack a field, also in a unique index.
-  if (length > 1 && !isComplete) {
+  if (!hasEachField(name, value)) {
     throw errorIn(definition.name, `getBy needs an array with a value for each field of ${name}`)
   }
   return searchOf(definition, fields, { value }, {})
+}
+
+const hasEachField = (name: string, value: unknown): boolean => {
+  const { length } = fieldsOf(name)
+  return (
+    length === 1 ||
+    (Array.isArray(value) && value.length === length && !value.includes(undefined) && !value.includes(null))
+  )
 }
 
 const nameAmong = (
@@ -132,55 +145,97 @@ const inIndex = (search: Search, name: string): Search => {
   return { ...search, name, all: movedRange(search.all), range: movedRange(search.range) }
 }
 
-export const searchIndex = async function* (
-  shapes: Shapes,
-  reader: KvSnapshot,
-  asked: Search,
-  limit = Number.POSITIVE_INFINITY
-): AsyncGenerator<ReadonlyArray<Listed>> {
+/** How a search finds its rows. Without `ready` it reads them all. */
+interface Plan {
+  readonly search: Search
+  readonly ready: { readonly index: ReadyIndex; readonly gaps: Gaps } | undefined
+  readonly hasPaths: boolean
+  readonly isLiteral: boolean
+}
+
+const planOf = async (shapes: Shapes, reader: KvSnapshot, asked: Search): Promise<Plan> => {
   const index = await shapes.readyIndex(asked.definition, asked.name, reader)
   const stored = index === undefined || index.field === asked.name ? asked : inIndex(asked, index.field)
   const hasPaths = pathsOfIndex(stored.name).length > 0
   const { isLiteral, isUsable } = hasPaths ? await meaningOf(shapes, reader, stored) : asPaths
   const gaps = index?.defaults.length ? await gapsFor(shapes, reader, asked, index, isLiteral) : noGaps
-  const isReady = index !== undefined && isUsable && gaps !== undefined
-  const search = isReady ? stored : asked
+  const ready = index !== undefined && isUsable && gaps !== undefined ? { index, gaps } : undefined
+  return { search: ready === undefined ? asked : stored, ready, hasPaths, isLiteral }
+}
+
+/** The number of rows that `searchIndex` finds. */
+export const countInIndex = async (
+  shapes: Shapes,
+  reader: KvSnapshot,
+  asked: Search,
+  limit = Number.POSITIVE_INFINITY
+): Promise<number> => {
+  const plan = await planOf(shapes, reader, asked)
+  const { all, definition, range, reverse } = plan.search
+  // An index on paths can have several entries for a row, and entries without a row; see LowestPlaces.ts.
+  const index = plan.ready?.gaps === noGaps && !plan.hasPaths ? plan.ready.index : undefined
+  // A cursor is a place, and the entries of a unique index are not.
+  const hasCursor = !equalBytes(all.start, range.start) || !equalBytes(all.end, range.end)
+  if (index !== undefined && !(index.isUnique && hasCursor)) {
+    const [count] = await Promise.all([
+      countKeys(reader, { collection: definition.name, range, index, limit, reverse }),
+      shapes.checkVersion(definition, index, reader)
+    ])
+    if (count !== undefined) return count
+  }
+  return countPages(searchIndex(shapes, reader, asked, limit, plan))
+}
+
+export const searchIndex = async function* (
+  shapes: Shapes,
+  reader: KvSnapshot,
+  asked: Search,
+  limit = Number.POSITIVE_INFINITY,
+  plan?: Plan
+): AsyncGenerator<ReadonlyArray<Listed>> {
+  const { hasPaths, isLiteral, ready, search } = plan ?? (await planOf(shapes, reader, asked))
   const { definition, name, reverse } = search
   const rows = rowsOf(definition.name)
   const placeStart = indexOf(definition.name, name).length
   const lowest = new LowestPlaces(definition.name, { field: name, isLiteral }, search.all)
   // An index on plain fields has one entry for each row, and `hitsInRows` gives each row once.
-  const mayRepeat = isReady && hasPaths
-  const atOnce = new PageSize(pageMax)
+  const mayRepeat = ready !== undefined && hasPaths
+  const atOnce = pageSizes.get(definition) ?? new PageSize(pageMax)
+  pageSizes.set(definition, atOnce)
   let { range } = search
   let wanted = limit
   let skipped = 0
   while (wanted > 0) {
     // Expired rows take the places of others. The more there were, the more will probably follow.
-    const size = Math.min(wanted + skipped, isReady ? pageMax : sortedMax)
-    const checking = isReady && range === search.range ? shapes.checkVersion(definition, index, reader) : undefined
-    const reading = isReady
-      ? hitsInIndex(reader, { ...search, range }, size, index.isUnique)
+    const size = Math.min(wanted + skipped, ready ? pageMax : sortedMax)
+    const checking = ready && range === search.range ? shapes.checkVersion(definition, ready.index, reader) : undefined
+    const reading = ready
+      ? hitsInIndex(reader, search, range, size, ready.index.isUnique)
       : hitsInRows(reader, { ...search, range }, size, lowest)
-    const page = checking === undefined ? await reading : (await Promise.all([reading, checking]))[0]
-    const placed = isReady ? gaps.merged(page, page.length < size) : page
+    const page = checking
+      ? (await Promise.all([reading, checking]))[0]
+      : reading instanceof Promise
+        ? await reading
+        : reading
+    const placed = ready?.gaps.merged(page, page.length < size) ?? page
     // The entry of a unique index is before its place, so a reverse search meets the row of its cursor again.
     for (const left = placed.filter(({ place }) => isIn(search.range, place)); left.length > 0; ) {
       const next = left.splice(0, atOnce.rows)
-      const hits = next
-        .filter((hit) => !lowest.isKnownElsewhere(hit))
-        .map((hit) => ({ ...hit, key: join(rows, hit.packed) }))
+      const hits = mayRepeat ? next.filter((hit) => !lowest.isKnownElsewhere(hit)) : next
       skipped += next.length - hits.length
       if (hits.length === 0) continue
-      const values = await reader.getMany(hits.map(({ key }) => key))
+      const keys = hits.map(({ packed }) => join(rows, packed))
+      const getting = valuesOf(reader, keys)
+      const values = getting instanceof Promise ? await getting : getting
       atOnce.cut(values, (bytes) => bytes?.length ?? 0)
       const found: Array<Listed> = []
-      for (const [i, hit] of hits.entries()) {
-        const { key, place } = hit
+      for (let i = 0; i < hits.length; i++) {
+        const [hit, key, bytes] = [hits[i]!, keys[i]!, values[i]]
         // The row can be gone too: a transaction reads newer values of the keys that it has locked.
-        const row = await rowIn(key, values[i], reader)
-        if (row === undefined || (mayRepeat && !gaps.has(hit) && !lowest.isLowest(hit, row))) skipped += 1
-        else if (found.push([key, row, partOfBytes(place, placeStart)]) === wanted) break
+        const row = bytes && decodeRow(bytes)
+        const isAlive = row !== undefined && !(Number.isFinite(row.expiresMs) && (await hasExpired(key, row, reader)))
+        if (!isAlive || (mayRepeat && !ready.gaps.has(hit) && !lowest.isLowest(hit, row))) skipped += 1
+        else if (found.push([key, row, partOfBytes(hit.place, placeStart)]) === wanted) break
       }
       wanted -= found.length
       yield found
@@ -193,20 +248,29 @@ export const searchIndex = async function* (
 }
 
 /** `isUnique` is the kind of the stored index, which need not be the one that the definition declares. */
-const hitsInIndex = async (
+const hitsInIndex = (
   reader: KvSnapshot,
-  search: Search,
+  { all, definition, name, isOneValue, reverse }: Search,
+  range: Range,
   limit: number,
   isUnique: boolean
-): Promise<ReadonlyArray<Hit>> => {
-  const { definition, name, range, reverse } = search
-  const start = indexOf(definition.name, name).length
-  const { length } = fieldsOf(name)
-  const entries = await reader.scan({ ...range, reverse, limit }).toArray()
-  return entries.map(([entry, packed]) => {
-    const lacksKey = isUnique && (length === 1 || tupleLength(entry.subarray(start)) === length)
-    return { entry, place: lacksKey ? join(entry, packed) : entry, packed }
-  })
+): ReadonlyArray<Hit> | Promise<ReadonlyArray<Hit>> => {
+  if (isUnique && isOneValue) {
+    const entry = all.start
+    if (!isIn(range, entry)) return []
+    return andThen(valuesOf(reader, [entry]), ([packed]) =>
+      packed ? [{ entry, place: join(entry, packed), packed }] : []
+    )
+  }
+  const hitsOf = (entries: ReadonlyArray<Entry>): ReadonlyArray<Hit> => {
+    const start = isUnique ? indexOf(definition.name, name).length : 0
+    const { length } = fieldsOf(name)
+    return entries.map(([entry, packed]) => {
+      const lacksKey = isUnique && (length === 1 || tupleLength(entry.subarray(start)) === length)
+      return { entry, place: lacksKey ? join(entry, packed) : entry, packed }
+    })
+  }
+  return andThen(firstEntries(reader, range, limit, reverse), hitsOf)
 }
 
 /** The same from all rows, as long as the index is not ready. */

@@ -20,6 +20,7 @@ import { equalBytes } from "@reefkv/wire"
 import type { Clock } from "../common/Clock.ts"
 import { CollectionError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
+import { directOf } from "../common/quickReads.ts"
 import { checkSearchedIndexes, noteProperties } from "./checkIndexes.ts"
 import {
   type AnyCollection,
@@ -184,7 +185,7 @@ export class Shapes {
   async readyIndex(definition: AnyCollection, field: string, reader: ShapeReader): Promise<ReadyIndex | undefined> {
     const need = (await demandsOf(definition)).needs.find((one) => one.field === field)
     if (need === undefined) return undefined
-    const timestamp = await reader.timestamp()
+    const timestamp = directOf(reader)?.timestampNow() ?? (await reader.timestamp())
     const known = reader.readsShape === true || reader.isolation === "serializable" ? undefined : this.ready.get(need)
     if (known !== undefined && known.from <= timestamp && timestamp <= known.to) return known.index
     const shapeBytes = await reader.get(shapeKey(definition.name))

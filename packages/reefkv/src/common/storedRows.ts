@@ -3,6 +3,7 @@ import type { KvSnapshot } from "@reefkv/client/facade"
 import { decodeRow, msOf, type Range, type Row, restOf } from "@reefkv/format"
 import { type ExpiryReader, onAlive } from "./expiries.ts"
 import type { PageSize } from "./PageSize.ts"
+import { entryPages } from "./quickReads.ts"
 
 /** A row expires at the timestamp of its reader. So a snapshot does not change with the time, and no clock of a machine counts. */
 export const hasExpired = async (key: Uint8Array, { expiresMs }: Row, reader: ExpiryReader): Promise<boolean> => {
@@ -45,6 +46,16 @@ export const holding = async function* <Page>(
   }
 }
 
+/** The same while `work` runs. */
+export const held = async <A>(reader: KvSnapshot, work: () => Promise<A>): Promise<A> => {
+  const hold = reader.hold?.()
+  try {
+    return await work()
+  } finally {
+    hold?.release()
+  }
+}
+
 /** Pages of rows with their whole keys, in the order of the keys. */
 export const scanRows = async function* (
   reader: KvSnapshot,
@@ -60,9 +71,7 @@ export const scanRows = async function* (
     const asked = wanted + expired
     let last: Uint8Array | undefined
     let seen = 0
-    for await (const page of reader
-      .scan({ ...range, reverse, ...(limit === undefined ? {} : { limit: asked }) })
-      .pages()) {
+    for await (const page of entryPages(reader, range, asked, reverse)) {
       const rows: Array<readonly [Uint8Array, Row]> = []
       for (const [key, bytes] of page) {
         const row = decodeRow(bytes)

@@ -1,7 +1,7 @@
 /** What the result of one run depends on: the read set, divided among the feeds, and the earliest expiry in it. */
 import { ReadSet, readSetBounds } from "@reefkv/client/internal"
 import { decodeRow, msOf, type Range } from "@reefkv/format"
-import { mapKey } from "@reefkv/wire"
+import { equalBytes, mapKey } from "@reefkv/wire"
 import { type Interval, RangeIndex } from "./RangeIndex.ts"
 
 /** A run that reads more keys and pages of scans depends on the whole of each collection that it has used. */
@@ -22,6 +22,7 @@ export class Dependencies extends ReadSet {
   expiresMs = Number.POSITIVE_INFINITY
   /** By `mapKey` of their starts. */
   private readonly watched = new Map<string, Range>()
+  private readonly unread: Array<Range> = []
 
   constructor() {
     super({ ...readSetBounds, readsMax, copiedBytesMax: 0 })
@@ -30,6 +31,12 @@ export class Dependencies extends ReadSet {
   /** Call it with the range of a feed before reading in that range. */
   use(watched: Range): void {
     this.watched.set(mapKey(watched.start), watched)
+  }
+
+  /** A write in this range changes the result, although the run has not read it. */
+  dependOn(range: Range): void {
+    if (!this.unread.some(({ end, start }) => equalBytes(start, range.start) && equalBytes(end, range.end)))
+      this.unread.push(range)
   }
 
   /** A row that has already expired is absent, and stays absent until it is written. */
@@ -60,6 +67,8 @@ export class Dependencies extends ReadSet {
     }
     for (const key of this.keys.keys()) add({ start: key, end: `${key}\0` })
     for (const { range } of this.ranges) add(intervalOf(range))
+    for (const counted of this.counts.values()) add(intervalOf(counted.range))
+    for (const unread of this.unread) add(intervalOf(unread))
     return all.filter(({ ranges }) => ranges.length > 0)
   }
 }

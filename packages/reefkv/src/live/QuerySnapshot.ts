@@ -1,7 +1,8 @@
 /** The snapshot of one run of a live query. It records its reads, and refuses writes and reads that come too late. */
 import type { ByteStore, KvSnapshot, Scan } from "@reefkv/client/facade"
-import { recording } from "@reefkv/client/internal"
+import { directReadsOf, type KvDirectReads, recording } from "@reefkv/client/internal"
 import { type KeyPart, msOf } from "@reefkv/format"
+import type { CountReader } from "../collections/countKeys.ts"
 import { makeTableReader } from "../collections/makeTableReader.ts"
 import type { ShapeReader, Shapes } from "../collections/shapes.ts"
 import { errorIn } from "../common/errors.ts"
@@ -9,7 +10,7 @@ import { storedKey } from "../common/storedKey.ts"
 import type { DatabaseSnapshot } from "../DatabaseSnapshot.ts"
 import { isQueue } from "../queues/queue.ts"
 import { type Counter, readCounter } from "../storedCounter.ts"
-import { Dependencies } from "./Dependencies.ts"
+import { Dependencies, readsMax } from "./Dependencies.ts"
 import { collectionRange, type Feeds } from "./Feeds.ts"
 import { isTransient } from "./isTransient.ts"
 
@@ -84,10 +85,18 @@ export class QuerySnapshot {
   }
 
   /** It covers the calls that collections and counters make. */
-  private guarded(snapshot: KvSnapshot): ShapeReader {
+  private guarded(snapshot: KvSnapshot): CountReader {
+    const { dependencies } = this
+    const direct = directReadsOf(snapshot)
     return {
       ...snapshot,
       readsShape: true,
+      direct: direct && this.guardedDirect(direct),
+      live: {
+        readsMax,
+        dependOn: (range) => dependencies.dependOn(range),
+        addExpiry: (expiresMs) => dependencies.addExpiry(expiresMs)
+      },
       get: (key) => this.read(() => snapshot.get(key)),
       getNow: (key) => (this.hasEnded ? undefined : snapshot.getNow(key)),
       getMany: (keys) => this.read(() => snapshot.getMany(keys)),
@@ -95,6 +104,17 @@ export class QuerySnapshot {
         const scan = snapshot.scan(options)
         return { ...scan, toArray: () => this.read(scan.toArray), pages: () => this.pagesOf(scan) }
       }
+    }
+  }
+
+  private guardedDirect(direct: KvDirectReads): KvDirectReads {
+    return {
+      ...direct,
+      mayScanNow: (range) => !this.hasEnded && direct.mayScanNow(range),
+      getManyNow: (keys) => (this.hasEnded ? undefined : direct.getManyNow(keys)),
+      scanNow: (...args) => (this.hasEnded ? undefined : direct.scanNow(...args)),
+      count: (...args) => this.read(() => direct.count(...args)),
+      peekKeys: (...args) => this.read(() => direct.peekKeys(...args))
     }
   }
 

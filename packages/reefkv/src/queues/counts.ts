@@ -1,4 +1,7 @@
-/** Counts the messages of a queue. It reads them all, because a stored count would be one key that all senders write. */
+/**
+ * Counts the messages of a queue. It reads those that are due later, because only their values tell whether they run. A stored count
+ * would be one key that all senders write.
+ */
 import { msOf, stateOf } from "@reefkv/format/internal"
 import type { QueueSnapshot } from "./QueueHost.ts"
 import type { Messages } from "./queue.ts"

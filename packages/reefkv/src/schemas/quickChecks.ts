@@ -56,6 +56,8 @@ const checkOf = (outline: Outline): Check => {
   const objects = options.filter((one) => one.type === "object")
   const [array, otherArray] = options.filter((one) => one.type === "array")
   const elements = otherArray === undefined && array?.first.length === 0 ? array.rest : undefined
+  /** By the names that the only object has. They are prepared at their first use, because an outline can contain itself. */
+  const ofFields = new Map<string, Check>()
   return (value) => {
     if (types.includes(typeof value) || literals.has(value)) return false
     if (elements !== undefined && Array.isArray(value)) return value.some(unknownsCheckOf(elements))
@@ -63,8 +65,14 @@ const checkOf = (outline: Outline): Check => {
     const object = variants?.length === 1 ? variants[0] : undefined
     if (object === undefined) return marksOf(outline, value).length > 0
     for (const name in value as Fields) {
-      const field = object.fields.get(name) ?? object.rest
-      if (field === undefined || unknownsCheckOf(field)((value as Fields)[name])) return true
+      let check = ofFields.get(name)
+      if (check === undefined) {
+        const field = object.fields.get(name) ?? object.rest
+        if (field === undefined) return true
+        check = unknownsCheckOf(field)
+        if (objects.length === 1 && object.fields.has(name)) ofFields.set(name, check)
+      }
+      if (check((value as Fields)[name])) return true
     }
     return false
   }

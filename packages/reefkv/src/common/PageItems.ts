@@ -1,0 +1,74 @@
+/** Iterates over the items of pages. An async generator would take several promises for each item, as long as it takes to read a row. */
+
+const done: IteratorReturnResult<undefined> = { done: true, value: undefined }
+
+export class PageItems<Item, A> implements AsyncIterableIterator<A, undefined> {
+  private readonly pages: AsyncIterator<ReadonlyArray<Item>>
+  private readonly make: (item: Item) => A | Promise<A>
+  private page: ReadonlyArray<Item> = []
+  private at = 0
+  private isOver = false
+  /** The last call that has to wait. Calls that overlap are answered in their order. */
+  private waiting: Promise<unknown> | undefined
+
+  /** `make` is called when an item is asked for. If it fails, the iteration ends. */
+  constructor(pages: AsyncIterator<ReadonlyArray<Item>>, make: (item: Item) => A | Promise<A>) {
+    this.pages = pages
+    this.make = make
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  next(): Promise<IteratorResult<A, undefined>> {
+    if (this.waiting !== undefined || this.at === this.page.length) return this.inTurn(() => this.nextOfPages())
+    try {
+      const value = this.make(this.page[this.at++]!)
+      return value instanceof Promise
+        ? this.inTurn(() => this.resultOf(() => value))
+        : Promise.resolve({ done: false, value })
+    } catch (error) {
+      return this.inTurn(() => this.resultOf(() => Promise.reject(error)))
+    }
+  }
+
+  return(): Promise<IteratorReturnResult<undefined>> {
+    return this.inTurn(() => this.end())
+  }
+
+  private async nextOfPages(): Promise<IteratorResult<A, undefined>> {
+    while (this.at === this.page.length) {
+      const next = this.isOver ? done : await this.pages.next()
+      if (next.done === true) return done
+      this.page = next.value
+      this.at = 0
+    }
+    return this.resultOf(() => this.make(this.page[this.at++]!))
+  }
+
+  private async resultOf(value: () => A | Promise<A>): Promise<IteratorYieldResult<A>> {
+    try {
+      return { done: false, value: await value() }
+    } catch (error) {
+      await this.end()
+      throw error
+    }
+  }
+
+  private async end(): Promise<IteratorReturnResult<undefined>> {
+    this.isOver = true
+    this.page = []
+    this.at = 0
+    await this.pages.return?.()
+    return done
+  }
+
+  private inTurn<B>(call: () => Promise<B>): Promise<B> {
+    const result: Promise<B> = (this.waiting === undefined ? call() : this.waiting.then(call, call)).finally(() => {
+      if (this.waiting === result) this.waiting = undefined
+    })
+    this.waiting = result
+    return result
+  }
+}

@@ -1,0 +1,82 @@
+/** Reads that a store in this process mostly answers within the call, without a fiber or a copy. Other stores take the ordinary way. */
+import type { Entry, KvSnapshot } from "@reefkv/client/facade"
+import { directReadsOf, type KvDirectReads } from "@reefkv/client/internal"
+import { type Range, restOf } from "@reefkv/format"
+
+export interface DirectReader extends KvSnapshot {
+  /** Replaces those of the snapshot that this reader guards. */
+  readonly direct?: KvDirectReads | undefined
+}
+
+/** More keys take the ordinary way, which lets other work run. */
+export const smallReadMax = 128
+
+export const directOf = (reader: DirectReader): KvDirectReads | undefined => reader.direct ?? directReadsOf(reader)
+
+type Entries = ReadonlyArray<Entry>
+type Page = NonNullable<ReturnType<KvDirectReads["scanNow"]>>
+type Values = ReadonlyArray<Uint8Array | undefined>
+
+/** The values must not be changed. */
+export const valuesOf = (reader: DirectReader, keys: ReadonlyArray<Uint8Array>): Values | Promise<Values> =>
+  (keys.length <= smallReadMax ? directOf(reader)?.getManyNow(keys) : undefined) ?? reader.getMany(keys)
+
+/** The first entries of the range. They must not be changed. `limit` is at most `smallReadMax`. */
+export const firstEntries = (
+  reader: DirectReader,
+  range: Range,
+  limit: number,
+  reverse: boolean
+): Entries | Promise<Entries> => {
+  const scan = (rest: Range, left: number) => reader.scan({ ...rest, reverse, limit: left }).toArray()
+  const page = directOf(reader)?.scanNow(range, limit, reverse)
+  if (page === undefined) return scan(range, limit)
+  const { entries, rest } = page
+  if (rest === undefined || entries.length === limit) return entries
+  return scan(rest, limit - entries.length).then((others) => [...entries, ...others])
+}
+
+/** Entries of a page, and its bytes as far as the page before shows them. */
+const pageEntriesMax = 512
+const pageBytesMax = 2 ** 20
+
+/** As `reader.scan(…).pages()`, with entries that must not be changed. */
+export const entryPages = async function* (
+  reader: DirectReader,
+  whole: Range,
+  limit: number,
+  reverse: boolean
+): AsyncGenerator<Entries> {
+  const direct = directOf(reader)
+  if (direct?.mayScanNow(whole) !== true) return yield* reader.scan({ ...whole, reverse, limit }).pages()
+  let hold: { release(): void } | undefined
+  try {
+    let range: Range | undefined = whole
+    let isSparse = false
+    for (let left = limit, size = pageEntriesMax; range !== undefined && left > 0; ) {
+      const asked = Math.min(left, size)
+      // A scan reads several sparse regions at once, and lets other work run between them.
+      const now: Page | undefined = isSparse ? undefined : direct.scanNow(range, asked, reverse)
+      if (now === undefined) hold ??= reader.hold?.()
+      const { entries, rest }: Page = now ?? (await scannedPage(reader, range, asked, reverse))
+      range = rest
+      left -= entries.length
+      isSparse = entries.length < asked / 4
+      const bytes = entries.reduce((sum, [, value]) => sum + value.length, 1)
+      size = Math.min(pageEntriesMax, Math.ceil((pageBytesMax * (entries.length + 1)) / bytes))
+      if (range !== undefined && left > 0) hold ??= reader.hold?.()
+      if (entries.length > 0) yield entries
+    }
+  } finally {
+    hold?.release()
+  }
+}
+
+/** The first page of a scan that has entries. */
+const scannedPage = async (reader: DirectReader, range: Range, limit: number, reverse: boolean): Promise<Page> => {
+  for await (const entries of reader.scan({ ...range, reverse, limit }).pages()) {
+    const last = entries.at(-1)
+    if (last !== undefined) return { entries, rest: restOf(range, last[0], reverse) }
+  }
+  return { entries: [], rest: undefined }
+}
