@@ -8,6 +8,7 @@
  *    (name, 2)                         → the shape              shapes.ts
  *    (name, 2, 0)                      → nothing                deleted to cause a conflict; uniqueAcrossVersions.ts
  *    (name, 2, 1, field, ...key)       → (...key)               the row lacks a field that has a default; gaps.ts
+ *    (name, 2, 2)                      → a number               the highest id that `create` has stored; serialIds.ts
  *    ("", 0, ...key)                   → a bigint               a counter
  *    ("", 1, ...key)                   → { token, until }       a lock
  *    ("", 2, time, name, ...key)       → (...key)               the row may expire at this time
@@ -84,6 +85,8 @@ export const shapeKey = (collection: string): Uint8Array => packKey([collection,
 
 export const uniqueCheckKey = (collection: string): Uint8Array => packKey([collection, shape, 0n])
 
+export const serialKey = (collection: string): Uint8Array => packKey([collection, shape, 2n])
+
 /** What the entries of all indexes begin with. */
 export const allIndexesOf = (collection: string): Uint8Array => join(packKey([collection]), indexesPart)
 
@@ -147,6 +150,7 @@ export const describeStored = (stored: Uint8Array): string | undefined => {
   }
   if (kind === rows) return `${collection}${describeKey(rest)}`
   if (kind === indexes) return `the index of ${rest[0]} in ${collection}`
+  if (kind === shape && rest[0] === 2n) return `the serial id of ${collection}`
   return kind === shape ? `the shape of ${collection}` : undefined
 }
 

@@ -69,9 +69,9 @@ export interface DatabaseTransaction extends Counters {
    * calls.
    */
   readonly signal: AbortSignal
-  in<K extends Key, I, O, F extends IndexFields, U extends F = F>(
-    collection: Collection<K, I, O, F, U>
-  ): Table<K, I, O, F, U>
+  in<K extends Key, I, O, F extends IndexFields, U extends F = F, N = never>(
+    collection: Collection<K, I, O, F, U, N>
+  ): Table<K, I, O, F, U, N>
   in<I, O>(queue: Queue<I, O>): QueueWriter<I>
   /** Returns the start timestamp of the transaction. */
   timestamp(): Promise<bigint>
@@ -82,9 +82,9 @@ export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposa
    * Gives access to a collection. Each write is its own transaction, and each read sees the newest data. Writes of the
    * same row take effect in the order of their calls.
    */
-  in<K extends Key, I, O, F extends IndexFields, U extends F = F>(
-    collection: Collection<K, I, O, F, U>
-  ): LiveTable<K, I, O, F, U>
+  in<K extends Key, I, O, F extends IndexFields, U extends F = F, N = never>(
+    collection: Collection<K, I, O, F, U, N>
+  ): LiveTable<K, I, O, F, U, N>
   /** Gives access to a queue. */
   in<I, O>(queue: Queue<I, O>): QueueAccess<I, O>
   /**

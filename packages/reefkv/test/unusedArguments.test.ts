@@ -153,6 +153,9 @@ test.each([
     "argument 3 is not used",
     () => raw.putMany([["r", "v", 60]]),
     () => table.update([1], () => ada, odd),
+    () => table.patch([1], {}, odd),
+    () => table.expire([1], null, odd),
+    () => table.load([], {}, odd),
     () => table.getBy("name", "a", odd),
     () => collection("c", { key: [Number], value: unchecked() }, { unique: ["name"] }),
     () => queue("q", { value: unchecked() }, { attempts: 3 }),
@@ -169,6 +172,7 @@ test.each([
     "argument 4 is not used",
     () => raw.put("r", "v", {}, odd),
     () => table.insert([3], eve, {}, odd),
+    () => table.upsert([1], () => ada, {}, odd),
     () => db.transaction((tx) => tx.add(["t"], 1n, {}, odd))
   ),
   ...rows(

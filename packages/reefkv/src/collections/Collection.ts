@@ -8,18 +8,20 @@ import { isMigration, type Migrations } from "../schemas/upgraded.ts"
 import { checkIndexes } from "./checkIndexes.ts"
 import type { IndexOn } from "./IndexOn.ts"
 import type { IndexFields } from "./indexEntries.ts"
+import { type IdKind, type IdKindFor, type KeyFieldsOf, keyOptionsProblem, type NewValue } from "./keyFields.ts"
 
 /**
  * The definition of a collection. Create it with `collection`, and pass it to `in`. `Input` is the type that the schema
  * accepts, and `Output` is the type that it returns, which is stored. `Field` names the indexed fields, and `Unique`
- * the unique fields.
+ * the unique fields. `New` is the type that `create` takes, which is `never` without `keyFields`.
  */
 export interface Collection<
   Key extends ReadonlyArray<KeyPart>,
   Input,
   Output,
   Field extends IndexFields,
-  Unique extends IndexFields = Field
+  Unique extends IndexFields = Field,
+  New = never
 > {
   readonly name: string
   /** The names of the types of the key's parts. */
@@ -28,10 +30,14 @@ export interface Collection<
   readonly unique: ReadonlyArray<Unique>
   readonly index: ReadonlyArray<Field>
   readonly migrations: Migrations
+  readonly keyFields?: ReadonlyArray<string>
+  readonly generate?: IdKind
   /** The limits for values, if they differ from the default limits. */
   readonly limits?: Limits
   /** This property only carries the key's type. It does not exist at run time. */
   readonly "~key"?: Key
+  /** The same for `New`. As a method's parameter, it lets each collection count as one without `create`. */
+  "~new"?(value: New): void
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: only the stored shape matters here, not the types of the rows
@@ -41,7 +47,9 @@ export interface CollectionOptions<
   Types extends ReadonlyArray<KeyPartType>,
   Schema extends StandardSchemaV1,
   Unique extends IndexFields,
-  Index extends IndexFields
+  Index extends IndexFields,
+  KeyFields extends ReadonlyArray<string> = never,
+  Generate extends IdKind = never
 > {
   /** The types of the key's parts, such as `[Number]` or `[String, Number]`. Rows are sorted by their keys. */
   readonly key: Types
@@ -54,6 +62,19 @@ export interface CollectionOptions<
    * plain object with its own properties. Any other value that would change is refused, and the error names its path.
    */
   readonly value: Schema
+  /**
+   * The field of the value that holds each part of the key, such as `["id"]`. `create` then takes the key from the value,
+   * and a write is refused if the schema's output differs from its key.
+   */
+  readonly keyFields?: KeyFields
+  /**
+   * Lets `create` make the last part of the key. It needs `keyFields`.
+   *
+   * - `"uuidv7"` makes a String that sorts by time. The ids of one process always ascend.
+   * - `"serial"` counts from 1, for the key `[Number]`. An id is above all existing keys, and above all that `create` has
+   *   ever stored. Transactions that create rows wait for each other.
+   */
+  readonly generate?: Generate
   /**
    * The fields in which no two rows can have the same value. A nested array names fields whose combination is unique.
    */
@@ -91,17 +112,21 @@ export const collection = <
   const Types extends readonly [KeyPartType, ...ReadonlyArray<KeyPartType>],
   Schema extends StandardSchemaV1,
   const Unique extends IndexOn<StandardSchemaV1.InferOutput<Schema>> = never,
-  const Index extends IndexOn<StandardSchemaV1.InferOutput<Schema>> = never
+  const Index extends IndexOn<StandardSchemaV1.InferOutput<Schema>> = never,
+  const KeyFields extends KeyFieldsOf<KeyOf<Types>, StandardSchemaV1.InferOutput<Schema>> &
+    ReadonlyArray<string> = never,
+  const Generate extends IdKindFor<KeyOf<Types>> = never
 >(
   name: string,
-  options: CollectionOptions<Types, Schema, Unique, Index>,
+  options: CollectionOptions<Types, Schema, Unique, Index, KeyFields, Generate>,
   ...surplus: []
 ): Collection<
   KeyOf<Types>,
   StandardSchemaV1.InferInput<Schema>,
   StandardSchemaV1.InferOutput<Schema>,
   Unique | Index,
-  Unique
+  Unique,
+  NewValue<StandardSchemaV1.InferInput<Schema>, KeyFields, Generate>
 > => {
   checkSurplus("collection", 2, surplus)
   const wrong = (problem: string) => errorIn(`collection ${shown(name)}`, problem)
@@ -111,10 +136,12 @@ export const collection = <
   if (typeof options !== "object" || options === null) {
     throw wrong(`the options must be an object with key and value, this is ${shown(options)}`)
   }
-  const { index = [], key, migrations = [], unique = [], value, ...others } = options
+  const { generate, index = [], key, keyFields, migrations = [], unique = [], value, ...others } = options
   const unknown = Object.keys(others)
   if (unknown.length > 0)
-    throw wrong(`unknown option ${unknown.join(", ")}; there are key, value, unique, index and migrations`)
+    throw wrong(
+      `unknown option ${unknown.join(", ")}; there are key, value, keyFields, generate, unique, index and migrations`
+    )
   if (!Array.isArray(key) || key.length === 0) throw wrong("key must be an array of types, like [Number]")
   const keyTypes = key.map((type) => {
     const found = typeName(type)
@@ -124,6 +151,8 @@ export const collection = <
   if (typeof value?.["~standard"]?.validate !== "function") {
     throw wrong("value must be a Standard Schema, for example of zod; unchecked() takes any value")
   }
+  const problem = keyOptionsProblem(keyTypes, keyFields, generate)
+  if (problem !== undefined) throw wrong(problem)
   checkIndexes({ name, schema: value }, unique, index)
   if (!Array.isArray(migrations) || !Array.from(migrations).every(isMigration)) {
     throw wrong(
@@ -139,7 +168,9 @@ export const collection = <
     schema: value as StandardSchemaV1<Input, Output>,
     unique,
     index,
-    migrations: [...migrations]
+    migrations: [...migrations],
+    ...(keyFields !== undefined && { keyFields: [...keyFields] }),
+    ...(generate !== undefined && { generate })
   }
 }
 

@@ -66,9 +66,9 @@ export class LoadBatch {
     return this.rows.length >= this.fittingRows || this.bytes >= batchBytesMax
   }
 
-  add(row: PackedRow): void {
-    this.rows.push(row)
-    this.bytes += row.packed.length + row.encoded.length
+  add({ encoded, packed }: PackedRow): void {
+    this.rows.push({ encoded, packed })
+    this.bytes += packed.length + encoded.length
   }
 
   /** Writes all rows in their order, or throws BadRow. */

@@ -16,6 +16,8 @@ export type Mode = "put" | "insert"
 export interface RowWriter {
   readonly access: ReadAccess
   readonly definition: AnyCollection
+  /** What the stored keys of the rows begin with. */
+  readonly rows: Uint8Array
   /** Encodes an output of the schema. Throws CollectionError. */
   readonly encode: (value: unknown, details: CollectionErrorDetails) => Uint8Array
   /** Runs a schema outside of a `Body`. */

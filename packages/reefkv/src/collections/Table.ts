@@ -117,6 +117,12 @@ export interface TableReader<
    */
   get(...key: Key): Promise<Output | undefined>
   get(key: Readonly<Key>): Promise<Output | undefined>
+  /**
+   * Returns the milliseconds until the row expires, by the database's clock. Returns undefined if the row has no TTL or
+   * does not exist. A live query runs again when the row changes or expires, and not while the time counts down.
+   */
+  expiresIn(...key: Key): Promise<number | undefined>
+  expiresIn(key: Readonly<Key>): Promise<number | undefined>
   /** Returns a value or undefined for each key, in the order of `keys`. */
   getMany(keys: Iterable<Readonly<Key>>): Promise<Array<Output | undefined>>
   /** Lists the rows in the order of their keys. */
@@ -182,7 +188,8 @@ export interface Table<
   Input,
   Output,
   Field extends IndexFields,
-  Unique extends IndexFields = Field
+  Unique extends IndexFields = Field,
+  New = never
 > extends TableReader<Key, Output, Field, Unique> {
   /**
    * Creates the row, or replaces its value and its expiry time. The parts of the value that come unchanged from a read of
@@ -200,6 +207,28 @@ export interface Table<
    * the stored part is not transformed again. If you want it to be transformed, use `put` with `fresh`.
    */
   update(key: Readonly<Key>, change: (value: Output) => Given<Input>): Promise<Output | undefined>
+  /**
+   * Inserts a row whose key is in its `keyFields`, and returns the stored value. With `generate`, you can leave out the
+   * last of these fields. Rejects with `exists` if the key is taken. Without `keyFields`, use `insert`.
+   */
+  create(value: Given<New>, options?: PutOptions): Promise<Output>
+  /**
+   * Works like `update`, but creates a missing row, for which `change` gets undefined. The row keeps its expiry time,
+   * unless you pass `ttl`.
+   */
+  upsert(key: Readonly<Key>, change: (value: Output | undefined) => Given<Input>, options?: PutOptions): Promise<Output>
+  /**
+   * Replaces these fields, and returns the new value. Returns undefined if there is no such row. The fields are new
+   * input for the schema, and the rest of the row stays as in an `update`. A nested object is replaced as a whole.
+   *
+   * A field that is undefined, or that the schema does not know, is refused. To remove a field, use `update`.
+   */
+  patch(key: Readonly<Key>, fields: Given<Partial<Input>>): Promise<Output | undefined>
+  /**
+   * Lets the row expire after `ttl` from now, or never if `ttl` is null. The value stays as it is stored. Returns false
+   * if there is no such row.
+   */
+  expire(key: Readonly<Key>, ttl: Duration | null): Promise<boolean>
   /** Deletes the row. Returns false if there was no such row. */
   delete(...key: Key): Promise<boolean>
   delete(key: Readonly<Key>): Promise<boolean>
@@ -226,25 +255,28 @@ export interface Table<
   copyFrom(source: Pick<TableReader<Key, unknown, never>, "getMany">, options?: CopyOptions<Key>): Promise<number>
 }
 
+/** `New` is `never` without `keyFields`, and then only the pair is left. */
+type LoadedRow<Key, Input, New> = readonly [key: Readonly<Key>, value: Given<Input>] | Given<Input & New>
+
 /** Reads, writes and watches the rows of a collection outside a transaction. */
 export interface LiveTable<
   Key extends ReadonlyArray<KeyPart>,
   Input,
   Output,
   Field extends IndexFields,
-  Unique extends IndexFields = Field
-> extends Table<Key, Input, Output, Field, Unique> {
+  Unique extends IndexFields = Field,
+  New = never
+> extends Table<Key, Input, Output, Field, Unique, New> {
   /**
    * Writes any number of rows in their order, in many transactions and with bounded memory. Returns their number.
+   * A row is `[key, value]`, or a value alone if the collection has `keyFields`. It generates no ids.
    *
    * A bad row, or an error of the source, rejects with a CollectionError whose `position` is the index of that row.
    * Exactly the rows before it are written. An abort rejects with the reason of `signal`, and keeps the rows that
    * `onProgress` has reported.
    */
   load(
-    rows:
-      | Iterable<readonly [key: Readonly<Key>, value: Given<Input>]>
-      | AsyncIterable<readonly [key: Readonly<Key>, value: Given<Input>]>,
+    rows: Iterable<LoadedRow<Key, Input, New>> | AsyncIterable<LoadedRow<Key, Input, New>>,
     options?: LoadOptions
   ): Promise<number>
   /**

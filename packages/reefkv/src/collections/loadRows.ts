@@ -1,9 +1,10 @@
 /** Reads the rows of a `load` from their source and checks them. LoadBatch.ts writes them. */
 import { checkOptions } from "@reefkv/client/internal"
-import { type KeyPart, rowsOf, shown, textOf } from "@reefkv/format/internal"
+import { type KeyPart, shown, textOf } from "@reefkv/format/internal"
 import { millisOf } from "../common/duration.ts"
 import { afterPart, CollectionError, errorIn } from "../common/errors.ts"
 import { isFresh } from "../schemas/passedOn.ts"
+import { keyedRow } from "./keyedRow.ts"
 import { BadRow, LoadBatch } from "./LoadBatch.ts"
 import type { PackedRow } from "./PackedRows.ts"
 import { putValue } from "./putValue.ts"
@@ -73,15 +74,18 @@ const checkLoadOptions = (name: string, options: LoadOptions): void => {
 }
 
 /** A row is encoded before the next one is read, because a source may use one object for all rows. */
-const encoderOf = ({ definition, encode, wait }: RowWriter, reads: ReadAccess | undefined) => {
-  const { name: collection } = definition
-  const prefix = rowsOf(collection)
+const encoderOf = (writer: RowWriter, reads: ReadAccess | undefined) => {
+  const { definition, encode, rows, wait } = writer
+  const { keyFields, name: collection } = definition
+  const forms =
+    keyFields === undefined ? "[key, value], because the collection has no keyFields" : "a value or [key, value]"
   return (row: unknown): PackedRow | Promise<PackedRow> => {
+    if (keyFields !== undefined && !Array.isArray(row)) return keyedRow(writer, reads, row, wait)
     if (!Array.isArray(row) || row.length !== 2) {
-      throw new CollectionError("invalid-value", "load: a row is [key, value]", { collection })
+      throw new CollectionError("invalid-value", `a row is ${forms}`, { collection })
     }
     const key: ReadonlyArray<KeyPart> = row[0]
-    const packed = packedKey(prefix, definition, key)
+    const packed = packedKey(rows, definition, key)
     const details = { collection, key }
     const use = (output: unknown) => ({ packed, encoded: encode(output, details) })
     return putValue(reads, definition, packed, row[1], details, use, wait)

@@ -1,30 +1,30 @@
 /** Writes the rows of a collection. */
 import type { KvTransaction } from "@reefkv/client/facade"
 import { type Claim, checkOptions, checkSurplus, type Space, type Start, type Turn } from "@reefkv/client/internal"
-import { join, type KeyPart, msOf, type Range, rowsOf, unpackKey } from "@reefkv/format"
+import { type KeyPart, type Range, rowsOf, unpackKey } from "@reefkv/format"
 import { partOfBytes } from "@reefkv/wire"
-import { millisOf } from "../common/duration.ts"
 import { afterDeletes, CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
-import { onOwnExpiry } from "../common/expiries.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { hasExpired, readPage } from "../common/storedRows.ts"
 import { isUnchecked } from "../schemas/parts.ts"
 import { isFresh } from "../schemas/passedOn.ts"
-import { updatedKeepingUnknowns } from "../schemas/rewritten.ts"
 import { encoded, inTime } from "../schemas/validated.ts"
 import type { Collection } from "./Collection.ts"
+import { updateRow, upsertRow } from "./changeRow.ts"
 import { copyRows } from "./copyRows.ts"
+import { createRow } from "./createRow.ts"
 import { encodeRows } from "./encodeRows.ts"
-import { updatedValue } from "./handedOut.ts"
 import type { IndexFields } from "./indexEntries.ts"
 import { inWrittenForm } from "./inWrittenForm.ts"
+import { checkKeyFields } from "./keyFields.ts"
 import { loadRows } from "./loadRows.ts"
 import { makeTableReader } from "./makeTableReader.ts"
 import { PackedRows } from "./PackedRows.ts"
 import { putValue } from "./putValue.ts"
 import type { ReadAccess } from "./ReadAccess.ts"
 import type { Body, Mode, RowWriter } from "./RowWriter.ts"
-import { valueToStore } from "./readValue.ts"
+import { changing, patching } from "./rewriteRow.ts"
+import { expireRow, expiryIn, ttlOf } from "./rowExpiry.ts"
 import { checkIterable, keyIn, packedKey, rangeOf } from "./rowKeys.ts"
 import type { Shape } from "./shapes.ts"
 import type { LiveTable, PutOptions, Table } from "./Table.ts"
@@ -51,12 +51,13 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   access: WriteAccess,
   definition: Collection<K, I, O, F>
 ): Table<K, I, O, F> & Pick<LiveTable<K, I, O, F>, "load"> => {
-  const { limits, name: collection, schema } = definition
+  const { keyFields, limits, name: collection, schema } = definition
   const rows = rowsOf(collection)
   const { calls } = access
   const isOwn = calls === undefined
   const withSchema = <A>(work: () => A): A => (calls === undefined || isUnchecked(schema) ? work() : calls.asPart(work))
   const encode = (value: unknown, details: CollectionErrorDetails): Uint8Array => {
+    if (keyFields !== undefined) checkKeyFields(keyFields, value, details)
     access.shapes.onValue(definition, value)
     if (value !== undefined) return encoded(value, details, limits)
     throw new CollectionError("invalid-value", "undefined cannot be stored; use delete", details)
@@ -188,7 +189,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     }
     return count
   }
-  const writer: RowWriter = { access, definition, encode, putRow, wait, withSchema, write, writeChecked }
+  const writer: RowWriter = { access, definition, encode, putRow, rows, wait, withSchema, write, writeChecked }
 
   return {
     ...makeTableReader(access, definition),
@@ -213,30 +214,24 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
       return loadRows(writer, given, options)
     },
     update: async (key, change, ...surplus: ReadonlyArray<unknown>) => {
-      checkSurplus("update", 2, surplus, "To change a TTL, use get and put in a transaction")
-      if (typeof change !== "function") throw errorIn(collection, "update needs a function that returns the new value")
-      const packed = packedKey(rows, definition, key)
-      const details = { collection, key }
-      return write(packed, async (txn, shape) => {
-        const previous = await findRow(txn, collection, packed)
-        if (previous === undefined || previous.isExpired) return undefined
-        const hasForms = hasSeveralForms(definition, shape)
-        // `change` can change its argument.
-        const before = hasForms ? await valueToStore(definition, previous, join(rows, packed)) : undefined
-        const stored = (await valueToStore(definition, previous, join(rows, packed))) as O
-        const next = isUnchecked(schema)
-          ? change(stored)
-          : await updatedKeepingUnknowns(schema, stored, change, details)
-        const row = { packed, encoded: encode(next, details), before }
-        const [{ encoded } = row] = hasForms ? await inWrittenForm(txn, definition, shape, [row], previous) : []
-        await writeRow(txn, shape.target, packed, previous, {
-          encoded,
-          expiresMs: previous.expiresMs,
-          version: shape.version
-        })
-        const newest = { encoded: row.encoded, version: definition.migrations.length }
-        return updatedValue(access, definition, newest, packed, next) as O
-      })
+      checkSurplus("update", 2, surplus, "To change a TTL, use expire or upsert")
+      return updateRow(writer, key, changing(definition, "update", change)) as Promise<O | undefined>
+    },
+    patch: async (key, fields, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("patch", 2, surplus, "To change a TTL, use expire")
+      return updateRow(writer, key, patching(definition, fields)) as Promise<O | undefined>
+    },
+    upsert: (key, change, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("upsert", 3, surplus)
+      return upsertRow(writer, key, change, options) as Promise<O>
+    },
+    create: (value, options, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("create", 2, surplus)
+      return createRow(writer, value, options) as Promise<O>
+    },
+    expire: (key, ttl, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("expire", 2, surplus)
+      return expireRow(writer, key, ttl)
     },
     delete: async (...args: ReadonlyArray<unknown>) => {
       const packed = packedKey(rows, definition, keyIn(args))
@@ -309,22 +304,4 @@ const listed = <A>(collection: string, call: string, given: Iterable<A>, what: s
     throw errorIn(collection, `${call} takes ${manyRowsMax} rows at most; divide them into several calls`)
   }
   return all
-}
-
-const ttlOf = (collection: string, options: PutOptions | undefined): number | undefined => {
-  if (options === undefined) return undefined
-  checkOptions(collection, options, ["fresh", "ttl"])
-  return options.ttl === undefined ? undefined : millisOf(`${collection}: ttl`, options.ttl)
-}
-
-const expiryIn = async (
-  txn: RowStore,
-  rows: Uint8Array,
-  packed: Uint8Array,
-  ttlMs: number | undefined
-): Promise<number> => {
-  if (ttlMs === undefined) return Number.POSITIVE_INFINITY
-  const expiresMs = msOf(await txn.timestamp()) + ttlMs
-  onOwnExpiry(txn, join(rows, packed), expiresMs)
-  return expiresMs
 }

@@ -1,7 +1,7 @@
 /** Reads the rows of a collection. */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { checkOptions, checkSurplus, nextTurn } from "@reefkv/client/internal"
-import { decodeRow, type KeyPart, rowsOf, unpackKey } from "@reefkv/format"
+import { decodeRow, type KeyPart, msOf, rowsOf, unpackKey } from "@reefkv/format"
 import { valuesOf } from "../common/quickReads.ts"
 import { hasExpired, held, holding, rowIn, scanRows } from "../common/storedRows.ts"
 import { rowsPerTurn } from "../common/Turns.ts"
@@ -85,6 +85,13 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
       const row = decodeRow(bytes)
       if (row.expiresMs !== Number.POSITIVE_INFINITY && (await hasExpired(packed, row, reader()))) return undefined
       return handedOut(access, definition, row, packed) as O
+    },
+    expiresIn: async (...args: ReadonlyArray<unknown>) => {
+      const key = rowKey(rows, definition, keyIn(args))
+      return read(async (view) => {
+        const expiresMs = (await rowIn(key, await view.get(key), view))?.expiresMs ?? Number.POSITIVE_INFINITY
+        return Number.isFinite(expiresMs) ? expiresMs - msOf(await view.timestamp()) : undefined
+      })
     },
     getMany: async (keys, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("getMany", 1, surplus)

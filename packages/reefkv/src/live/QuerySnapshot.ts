@@ -28,7 +28,11 @@ const writingMethods = [
   "deleteMany",
   "clear",
   "copyFrom",
-  "load"
+  "load",
+  "create",
+  "upsert",
+  "patch",
+  "expire"
 ]
 const refusals = Object.fromEntries(writingMethods.map((method) => [method, refusalOf(method)]))
 

@@ -42,10 +42,17 @@ export class Merge {
   private readonly whole: Sides
   private readonly mayReorder: boolean
   private readonly isRenewed: (output: unknown) => boolean
+  private readonly fresh: ReadonlyArray<unknown>
   private objects: ReturnType<typeof indexObjects> | undefined
 
-  /** `isRenewed` is true of an output that replaces even a part that was passed on. */
-  constructor(whole: Sides, mayReorder: boolean, isRenewed: (output: unknown) => boolean) {
+  /** `isRenewed` is true of an output that replaces even a part that was passed on. So does that of the fields in `fresh`. */
+  constructor(
+    whole: Sides,
+    mayReorder: boolean,
+    isRenewed: (output: unknown) => boolean,
+    fresh: ReadonlyArray<string>
+  ) {
+    this.fresh = fresh
     this.isRenewed = isRenewed
     this.whole = whole
     this.mayReorder = mayReorder
@@ -54,7 +61,7 @@ export class Merge {
 
   private merge(atPlace: Sides): unknown {
     const { given, output, second } = atPlace
-    if (isEqual(output, given) || this.isRenewed(output)) return output
+    if (this.fresh.includes(this.path[0]) || isEqual(output, given) || this.isRenewed(output)) return output
     const sides = { ...atPlace, ...this.movedFrom(atPlace) }
     const { again, stored } = sides
     const isUnchanged = isEqual(given, stored)

@@ -28,12 +28,14 @@ export const updatedKeepingUnknowns = async (
   details: CollectionErrorDetails
 ): Promise<unknown> => (await run(rewritten(schema, stored, change, true, details))).value
 
+/** The fields in `fresh` are new input, also where they equal the stored value. */
 export function* rewritten(
   schema: Schema,
   stored: unknown,
   change: (value: never) => unknown,
   inherits: boolean,
-  details: CollectionErrorDetails
+  details: CollectionErrorDetails,
+  fresh: ReadonlyArray<string> = []
 ): Steps<Rewritten> {
   const outline = inputOutlineOf(schema) ?? outlineOfOutput(yield* outputOf(schema, stored))
   const unknowns = new Unknowns(outline, stored)
@@ -44,7 +46,8 @@ export function* rewritten(
     base === stored ? unknowns : new Unknowns(outline, base),
     given,
     inherits,
-    details
+    details,
+    fresh
   )
   if (!isBelowTransform || result.kept === undefined) return result
   throw inDoubt(
@@ -59,14 +62,15 @@ function* checked(
   unknowns: Unknowns,
   given: unknown,
   inherits: boolean,
-  details: CollectionErrorDetails
+  details: CollectionErrorDetails,
+  fresh: ReadonlyArray<string>
 ): Steps<Rewritten> {
   const { outline, stored } = unknowns
   const isOpaque = inputOutlineOf(schema) === undefined
   const mayReorder = isOpaque || transformsOf(outline) === "containers"
   // The stored value is no input if a transform changes a type, and the given one may not lead to the field any more.
   for (const value of mayReorder ? [stored, given] : []) yield* leaveOutComputed(schema, outline, unknowns, value)
-  const rules = { mayReorder, renewsTimes: !inherits }
+  const rules = { fresh, mayReorder, renewsTimes: !inherits }
   if (unknowns.isEmpty) return yield* transformedOnce(schema, stored, given, rules, details)
 
   let doubt: CollectionError | undefined

@@ -15,7 +15,7 @@ import { Merge, partOf, unknown } from "./Merge.ts"
 import { mayTransform, type Schema } from "./parts.ts"
 import { awaited, type Steps } from "./steps.ts"
 import { inDoubt, type Path, pathOf, validatedNow } from "./validated.ts"
-import { tried } from "./withDefaults.ts"
+import { isFields, tried } from "./withDefaults.ts"
 
 export interface Rewritten {
   readonly value: unknown
@@ -24,6 +24,8 @@ export interface Rewritten {
 }
 
 interface Rules {
+  /** The fields that get the schema's output in any case. */
+  readonly fresh: ReadonlyArray<string>
   /** A transform of the schema can move the elements of an array. */
   readonly mayReorder: boolean
   /** A transform that gives the current time, as for `updatedAt`, applies to a part that was passed on too. */
@@ -32,9 +34,9 @@ interface Rules {
 
 export function* transformedOnce(
   schema: Schema,
-  stored: unknown,
+  before: unknown,
   returned: unknown,
-  { mayReorder, renewsTimes }: Rules,
+  { fresh, mayReorder, renewsTimes }: Rules,
   details: CollectionErrorDetails
 ): Steps<Rewritten> {
   // A transform may change its input in place.
@@ -44,12 +46,16 @@ export function* transformedOnce(
   try {
     output = yield* awaited(validatedNow(schema, returned, details, (value) => value))
   } catch (error) {
-    throw mayTransform(schema) ? withUnchangedPart(error, stored, given, details) : error
+    throw mayTransform(schema) ? withUnchangedPart(error, before, given, fresh, details) : error
   }
   const plain = { value: output, kept: undefined }
   if (!mayTransform(schema)) return plain
+  const stored = withFreshChanged(before, given, output, fresh)
   const isRenewed = renewsTimes ? stopWatch() : () => false
-  if (new Merge({ stored, again: unknown, given, output, second: output }, mayReorder, isRenewed).kept === undefined)
+  if (
+    new Merge({ stored, again: unknown, given, output, second: output }, mayReorder, isRenewed, fresh).kept ===
+    undefined
+  )
     return plain
 
   const again = yield* outputForStored(schema, stored, given)
@@ -60,7 +66,7 @@ export function* transformedOnce(
     )
   )
   const sides = { stored, again, given, output, second: second?.issues === undefined ? second?.value : output }
-  const { copied, kept, unclear, value } = new Merge(sides, mayReorder, isRenewed)
+  const { copied, kept, unclear, value } = new Merge(sides, mayReorder, isRenewed, fresh)
   if (kept === undefined) return plain
   if (copied !== undefined) {
     throw inDoubt(
@@ -74,16 +80,36 @@ export function* transformedOnce(
   throw new CollectionError("invalid-value", problem, details)
 }
 
+/**
+ * A fresh part that equals the stored one still changes the row, if the schema transforms it. The result differs from `given`
+ * in each such part, so a field that is computed from it follows, as after any other change.
+ */
+const withFreshChanged = (stored: unknown, given: unknown, output: unknown, names: ReadonlyArray<string>): unknown => {
+  if (names.length === 0 || !(isFields(stored) || Array.isArray(stored))) return stored
+  const changed = Object.entries(stored).map(([name, part]) => {
+    if (!names.includes(name)) return [name, part] as const
+    const [input, made] = [partOf(given, name), partOf(output, name)]
+    if (isEqual(part, input)) return [name, made] as const
+    return [
+      name,
+      withFreshChanged(part, input, made, isFields(part) || Array.isArray(part) ? Object.keys(part) : [])
+    ] as const
+  })
+  return Array.isArray(stored) ? changed.map(([, part]) => part) : Object.fromEntries(changed)
+}
+
 /** The schema may refuse its own output, such as a hash that is longer than any password. Other errors are returned as they are. */
 const withUnchangedPart = (
   error: unknown,
   stored: unknown,
   given: unknown,
+  fresh: ReadonlyArray<unknown>,
   details: CollectionErrorDetails
 ): unknown => {
   if (!(error instanceof CollectionError)) return error
   const { issues, message, reason } = error
   const unchanged = issues.map(pathOf).find((path) => {
+    if (fresh.includes(path[0])) return false
     const part = path.reduce(partOf, stored)
     return path.length > 0 && part !== undefined && orElse(() => isEqual(part, path.reduce(partOf, given)), false)
   })

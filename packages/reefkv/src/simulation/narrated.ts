@@ -28,7 +28,7 @@ interface Place {
 
 /** Outside of a transaction, these methods end with a commit. */
 const writes =
-  /^(transaction|add|put|insert|update|load|delete|clear|send|cancel|resend|discard|repeat|stopRepeating|compareAndSwap)/
+  /^(transaction|add|put|insert|update|upsert|patch|create|expire$|load|delete|clear|send|cancel|resend|discard|repeat|stopRepeating|compareAndSwap)/
 
 export const narrated = (incarnation: Incarnation, db: Database): Database =>
   wrap(db, { incarnation, prefix: "db.", site: "db.", isInTransaction: false })
@@ -57,7 +57,7 @@ const call = (place: Place, name: string, method: Method, args: ReadonlyArray<un
     body: undefined
   }
   const isTransaction = name === "transaction"
-  const runsAgain = open.commits && (isTransaction || name === "update")
+  const runsAgain = open.commits && (isTransaction || name === "update" || name === "upsert")
   incarnation.wantsConflict ||= runsAgain && incarnation.surroundings.moments.drawsConflict(incarnation, open.site)
   let result: unknown
   try {
@@ -134,13 +134,13 @@ const withBodies = (place: Place, name: string, open: OpenCall, args: ReadonlyAr
     }
     return [body, second]
   }
-  if (name === "update" && isMethod(second)) {
+  if ((name === "update" || name === "upsert") && isMethod(second)) {
     let runs = 0
     const change = (value: unknown) => {
       if (++runs > 1) incarnation.tell(`${open.text} runs its function again`)
       return second(value)
     }
-    return [first, change]
+    return [first, change, ...args.slice(2)]
   }
   if (name === "lock" && isMethod(last)) {
     const body = (lease: { readonly token: bigint }) => {

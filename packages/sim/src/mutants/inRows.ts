@@ -31,9 +31,9 @@ export const inRows: MutantsByName = {
   "update-drops-the-ttl": {
     what: "a row does not expire after an update",
     workload: "rows",
-    in: "makeTable",
-    from: "expiresMs: previous.expiresMs,",
-    to: "expiresMs: Number.POSITIVE_INFINITY,"
+    in: "rewriteRow",
+    from: "alive?.expiresMs",
+    to: "undefined"
   },
   "stale-expiry-deletes-the-row": {
     what: "a row is deleted at its former expiry, although it was written again",

@@ -1,0 +1,44 @@
+/** The calls that change the row with a given key: `update`, `patch` and `upsert`. */
+import type { KeyPart } from "@reefkv/format"
+import { isFresh } from "../schemas/passedOn.ts"
+import { validatedNow } from "../schemas/validated.ts"
+import type { RowWriter } from "./RowWriter.ts"
+import { changing, type Rewrite, rewriteRow } from "./rewriteRow.ts"
+import { expiryIn, ttlOf } from "./rowExpiry.ts"
+import { packedKey } from "./rowKeys.ts"
+import type { PutOptions } from "./Table.ts"
+import { findRow } from "./writeRow.ts"
+
+type Key = ReadonlyArray<KeyPart>
+
+/** Resolves with undefined if there is no such row. */
+export const updateRow = (writer: RowWriter, key: Key, rewrite: Rewrite): Promise<unknown> => {
+  const { definition, rows, write } = writer
+  const packed = packedKey(rows, definition, key)
+  return write(packed, async (txn, shape) => {
+    const previous = await findRow(txn, definition.name, packed)
+    if (previous === undefined || previous.isExpired) return undefined
+    return rewriteRow(writer, txn, shape, { packed, previous }, rewrite)
+  })
+}
+
+export const upsertRow = async (
+  writer: RowWriter,
+  key: Key,
+  change: (value: never) => unknown,
+  options: PutOptions | undefined
+): Promise<unknown> => {
+  const { definition, rows, write } = writer
+  const { name, schema } = definition
+  const keeping = changing(definition, "upsert", change)
+  const ttlMs = ttlOf(name, options)
+  const rewrite: Rewrite = isFresh(name, options)
+    ? (stored, details) => validatedNow(schema, change(stored as never), details, (output) => output)
+    : keeping
+  const packed = packedKey(rows, definition, key)
+  return write(packed, async (txn, shape) => {
+    const previous = await findRow(txn, name, packed)
+    const expiresMs = ttlMs === undefined ? undefined : await expiryIn(txn, rows, packed, ttlMs)
+    return rewriteRow(writer, txn, shape, { packed, previous, expiresMs }, rewrite)
+  })
+}

@@ -1,0 +1,72 @@
+/** Writes the new value of one row that was found in the transaction, for `update`, `patch` and `upsert`. */
+import type { KvTransaction } from "@reefkv/client/facade"
+import { join, type Row, unpackKey } from "@reefkv/format"
+import { type CollectionErrorDetails, errorIn } from "../common/errors.ts"
+import { isUnchecked } from "../schemas/parts.ts"
+import { checkedPatch, patched } from "../schemas/patched.ts"
+import { updatedKeepingUnknowns } from "../schemas/rewritten.ts"
+import type { AnyCollection } from "./Collection.ts"
+import { updatedValue } from "./handedOut.ts"
+import { inWrittenForm } from "./inWrittenForm.ts"
+import type { RowWriter } from "./RowWriter.ts"
+import { valueToStore } from "./readValue.ts"
+import type { Shape } from "./shapes.ts"
+import { hasSeveralForms } from "./uniqueAcrossVersions.ts"
+import { type RowStore, writeRow } from "./writeRow.ts"
+
+/** Returns the value to store, or a promise of it. It may change `stored`, which is undefined for a missing row. */
+export type Rewrite = (stored: unknown, details: CollectionErrorDetails) => unknown
+
+/** Throws if `change` is no function. `call` is named in the error. */
+export const changing = ({ name, schema }: AnyCollection, call: string, change: (value: never) => unknown): Rewrite => {
+  if (typeof change !== "function") throw errorIn(name, `${call} needs a function that returns the new value`)
+  return isUnchecked(schema)
+    ? (stored) => change(stored as never)
+    : (stored, details) => updatedKeepingUnknowns(schema, stored, change, details)
+}
+
+/** Checks and copies the fields, so call it before the first `await`. One result serves any number of rows. */
+export const patching = ({ name: collection, schema }: AnyCollection, fields: unknown): Rewrite => {
+  const own = checkedPatch(schema, fields, { collection })
+  return (stored, details) => patched(schema, stored, own, details)
+}
+
+export interface Rewriting {
+  readonly packed: Uint8Array
+  /** The stored row. If it has expired, `rewrite` gets undefined. */
+  readonly previous: (Row & { readonly isExpired?: boolean }) | undefined
+  /** By default the row keeps its expiry time. */
+  readonly expiresMs?: number | undefined
+}
+
+/**
+ * Returns the new value. Call it in a `Body`. If it throws, the row is unchanged. `store` takes the writes; for several
+ * rows, pass the one of `writeMany`.
+ */
+export const rewriteRow = async (
+  { access, definition, encode, rows }: RowWriter,
+  txn: KvTransaction,
+  shape: Shape,
+  { expiresMs, packed, previous }: Rewriting,
+  rewrite: Rewrite,
+  store: RowStore = txn
+): Promise<unknown> => {
+  const { keyTypes, migrations, name: collection, schema } = definition
+  const details = { collection, key: unpackKey(packed, keyTypes) }
+  const alive = previous?.isExpired === true ? undefined : previous
+  const read = () => alive && valueToStore(definition, alive, join(rows, packed))
+  const hasForms = hasSeveralForms(definition, shape)
+  // `rewrite` can change its argument.
+  const before = hasForms ? await read() : undefined
+  const result = rewrite(await read(), details)
+  // Without a schema, a promise is the result of an `async` function, which `encode` refuses.
+  const next = isUnchecked(schema) ? result : await result
+  const row = { packed, encoded: encode(next, details), before }
+  const [{ encoded } = row] = hasForms ? await inWrittenForm(txn, definition, shape, [row], alive) : []
+  await writeRow(store, shape.target, packed, previous, {
+    encoded,
+    expiresMs: expiresMs ?? alive?.expiresMs ?? Number.POSITIVE_INFINITY,
+    version: shape.version
+  })
+  return updatedValue(access, definition, { encoded: row.encoded, version: migrations.length }, packed, next)
+}

@@ -1,0 +1,79 @@
+/** Applies the fields of a `patch`. They are new input, and the other fields are passed on as by an `update`. */
+import { shown } from "@reefkv/format"
+import { CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
+import { ownCopyOf } from "./compare.ts"
+import { inputOutlineOf } from "./inputOutlineOf.ts"
+import { fieldIn, isOpen, type Outline, variantsOf } from "./Outline.ts"
+import { isUnchecked, type Schema } from "./parts.ts"
+import { rewritten } from "./rewritten.ts"
+import { run, type Steps } from "./steps.ts"
+import { inDoubt } from "./validated.ts"
+import { type Fields, isFields } from "./withDefaults.ts"
+
+/** Returns a copy. It throws for the fields that fit no row. */
+export const checkedPatch = (schema: Schema, fields: unknown, details: CollectionErrorDetails): Fields => {
+  if (!isFields(fields)) {
+    throw errorIn(details.collection, `patch needs a plain object with the new fields, this is ${shown(fields)}`)
+  }
+  const own = copyOfFields(fields)
+  // A variable that was never set must neither erase a field nor be ignored.
+  const unset = Object.keys(own).find((name) => own[name] === undefined)
+  if (unset !== undefined) {
+    throw inDoubt(
+      [unset],
+      "is undefined in the patch. Leave it out to keep the field, or remove the field with update",
+      details
+    )
+  }
+  checkKnown(outlineOfFields(schema), {}, own, details)
+  return own
+}
+
+/** `fields` is a result of `checkedPatch`. Returns a promise only if the schema is asynchronous. */
+export const patched = (schema: Schema, stored: unknown, fields: Fields, details: CollectionErrorDetails): unknown => {
+  if (!isFields(stored))
+    throw new CollectionError("invalid-value", "patch needs a row that is an object; use update", details)
+  // A transform may change its input in place, and the fields are needed again after a conflict.
+  const own = copyOfFields(fields)
+  return isUnchecked(schema) ? { ...stored, ...own } : run(throughSchema(schema, stored, own, details))
+}
+
+function* throughSchema(
+  schema: Schema,
+  stored: Fields,
+  fields: Fields,
+  details: CollectionErrorDetails
+): Steps<unknown> {
+  const outline = outlineOfFields(schema)
+  checkKnown(outline, { ...stored, ...fields }, fields, details)
+  const names = Object.keys(fields)
+  const { value } = yield* rewritten(schema, stored, (row: Fields) => ({ ...row, ...fields }), true, details, names)
+  // Of other schemas only the output shows which fields they know.
+  const stripped =
+    outline === undefined && isFields(value) ? names.find((name) => !Object.hasOwn(value, name)) : undefined
+  if (stripped !== undefined) throw unknownField(stripped, details)
+  return value
+}
+
+const copyOfFields = (fields: Fields): Fields =>
+  Object.fromEntries(Object.entries(fields).map(([name, part]) => [name, ownCopyOf(part)]))
+
+const outlineOfFields = (schema: Schema): Outline | undefined => {
+  const outline = inputOutlineOf(schema)
+  return outline === undefined || isOpen(outline) ? undefined : outline
+}
+
+/** `row` selects the member of a discriminated union. The schema itself refuses a row that fits no member. */
+const checkKnown = (
+  outline: Outline | undefined,
+  row: Fields,
+  fields: Fields,
+  details: CollectionErrorDetails
+): void => {
+  const variants = outline === undefined ? [] : variantsOf(outline, row)
+  const name = Object.keys(fields).find((one) => variants.length > 0 && fieldIn(variants, one) === undefined)
+  if (name !== undefined) throw unknownField(name, details)
+}
+
+const unknownField = (name: string, details: CollectionErrorDetails): CollectionError =>
+  inDoubt([name], "is in the patch, but the schema has no such field", details)

@@ -1,0 +1,140 @@
+/** `upsert`, `patch`, `expire` and `expiresIn`. */
+import { afterEach, beforeEach, expect, test } from "bun:test"
+import type { StandardSchemaV1 } from "@standard-schema/spec"
+import * as v from "valibot"
+import { z } from "zod"
+import { collection, type Database, unchecked } from "../src/index.ts"
+import { type VirtualStore, virtualStore } from "./virtualStore.ts"
+
+let world: VirtualStore
+let db: Database
+beforeEach(async () => {
+  world = await virtualStore()
+  db = world.process()
+})
+afterEach(() => world.close())
+
+const itemsOf = (value: StandardSchemaV1, options = {}) => collection("items", { key: [Number], value, ...options })
+const raw = itemsOf(unchecked())
+const cents = z.number().transform((euros) => euros * 100)
+const item = z.strictObject({ price: cents, stock: z.number(), note: z.string().optional() })
+const items = collection("items", { key: [Number], value: item, unique: ["stock"] })
+const minutesLeft = async (id: number) => Math.round(((await db.in(raw).expiresIn(id)) ?? Number.NaN) / 60_000)
+
+test("upsert creates a row, and then keeps its unchanged parts, unknown fields and TTL", async () => {
+  const restock = (old?: z.output<typeof item>) => ({ price: old?.price ?? 5, stock: (old?.stock ?? 0) + 1 })
+  const table = db.in(items)
+  expect(await table.upsert([1], restock, { ttl: "5m" })).toEqual({ price: 500, stock: 1 })
+  await db.in(raw).patch([1], { plan: "paid" })
+  await Promise.all([table.upsert([1], restock), world.process().in(items).upsert([1], restock)])
+  expect([await db.in(raw).get(1), await minutesLeft(1)]).toEqual([{ price: 500, stock: 3, plan: "paid" }, 5])
+  expect(await table.upsert([1], restock, { ttl: "9m", fresh: true })).toEqual({ price: 50_000, stock: 4 })
+  expect(await minutesLeft(1)).toBe(9)
+
+  world.block(600_000)
+  expect(await table.upsert([1], restock)).toEqual({ price: 500, stock: 1 })
+  expect([await table.expiresIn(1), (await db.checkIndexes(items)).faults]).toEqual([undefined, 0])
+})
+
+const inValibot = v.object({
+  price: v.pipe(
+    v.number(),
+    v.transform((euros) => euros * 100)
+  ),
+  stock: v.number()
+})
+const opaque: StandardSchemaV1 = { "~standard": { ...inValibot["~standard"], vendor: "other" } }
+test.each([
+  ["zod", item],
+  ["valibot", inValibot],
+  ["another library", opaque]
+])("only the fields of a patch are new input: %s", async (_, schema) => {
+  await db.in(raw).put([1], { price: 500, stock: 1, plan: "paid" }, { ttl: "5m" })
+  const table = db.in(itemsOf(schema))
+  expect(await table.patch([1], { stock: 2 })).toEqual({ price: 500, stock: 2, plan: "paid" })
+  expect(await table.patch([1], { price: 500 })).toEqual({ price: 50_000, stock: 2, plan: "paid" })
+  await expect(table.patch([1], { stokc: 3 })).rejects.toMatchObject({ reason: "invalid-value", field: "stokc" })
+  await expect(table.patch([1], { stock: undefined })).rejects.toThrow("stock is undefined in the patch")
+  expect([await table.patch([2], { stock: 1 }), await minutesLeft(1)]).toEqual([undefined, 5])
+})
+
+test("a computed field follows a patch, and other transformed fields stay", async () => {
+  const line = z.object({ price: cents, count: z.number() })
+  const lines = db.in(itemsOf(line.transform((one) => ({ ...one, total: one.price * one.count }))))
+  await lines.put([1], { price: 5, count: 2 })
+  expect(await lines.patch([1], { price: 500 })).toEqual({ price: 50_000, count: 2, total: 100_000 })
+
+  const offers = db.in(itemsOf(z.object({ net: cents, parts: z.array(z.object({ price: cents })) })))
+  await offers.put([2], { net: 1, parts: [{ price: 2 }] })
+  expect(await offers.patch([2], { parts: [{ price: 200 }] })).toEqual({ net: 100, parts: [{ price: 20_000 }] })
+})
+
+test("a patch is taken at the call, and must fit the row", async () => {
+  await db.in(raw).putMany([
+    [[1], {}],
+    [[2], "text"]
+  ])
+  const fields = { tags: ["a"] }
+  const patching = db.in(raw).patch([1], fields)
+  fields.tags.push("later")
+  expect(await patching).toEqual({ tags: ["a"] })
+  await expect(db.in(raw).patch([2], fields)).rejects.toThrow("a row that is an object")
+  await expect(db.in(raw).patch([1], (() => fields) as never)).rejects.toThrow("needs a plain object")
+
+  const pet = z.discriminatedUnion("is", [
+    z.object({ is: z.literal("cat") }),
+    z.object({ is: z.literal("dog"), barks: z.boolean() })
+  ])
+  const pets = db.in(itemsOf(pet))
+  await pets.put([3], { is: "cat" })
+  await expect(pets.patch([3], { barks: true })).rejects.toMatchObject({ field: "barks" })
+  expect(await pets.patch([3], { is: "dog", barks: true })).toEqual({ is: "dog", barks: true })
+})
+
+test("expire changes only the expiry, also of a row that the schema would refuse", async () => {
+  const table = db.in(items)
+  await db.in(raw).putMany(
+    [1, 2].map((stock) => [[stock], { stock, price: "odd" }]),
+    { ttl: "1m" }
+  )
+  await db.indexed(items)
+  const watch = table.watch()
+  await watch.ready
+  const changes = watch[Symbol.asyncIterator]()
+  const found = [await table.expire([1], null), await table.expire([2], "10m"), await table.expire([3], "1m")]
+  expect(found).toEqual([true, true, false])
+  expect((await changes.next()).value).toMatchObject({ type: "put", key: [1], value: { price: "odd" } })
+  await changes.return?.()
+  await expect(table.expire([1], undefined as never)).rejects.toThrow("null for no expiry")
+
+  // The deletion of expired rows passes the old expiry time.
+  await world.clock.pause(180_000)
+  expect([await table.expiresIn(1), await minutesLeft(2), await table.listBy("stock").count()]).toEqual([
+    undefined,
+    7,
+    2
+  ])
+  expect((await db.checkIndexes(items)).faults).toBe(0)
+  world.block(600_000)
+  expect([await table.expire([2], null), await table.count()]).toEqual([false, 1])
+})
+
+test("expiresIn sees the earlier calls of its transaction, and stands still in a snapshot", async () => {
+  await db.in(raw).put([1], "a")
+  const inOrder = db.transaction((tx) => Promise.all([tx.in(raw).expire([1], "1m"), tx.in(raw).expiresIn([1])]))
+  expect(await inOrder).toEqual([true, 60_000])
+  const snapshot = db.snapshot()
+  const leftMs = await snapshot.in(raw).expiresIn(1)
+  world.block(5_000)
+  expect([await snapshot.in(raw).expiresIn(1), leftMs !== undefined]).toEqual([leftMs, true])
+})
+
+test("a live query of expiresIn runs when the expiry changes, and when the row expires", async () => {
+  await db.in(raw).put([1], "a", { ttl: "5s" })
+  const seen: Array<number | undefined> = []
+  for await (const leftMs of db.live((q) => q.in(raw).expiresIn(1))) {
+    if (seen.push(leftMs && Math.ceil(leftMs / 1_000)) === 1) await db.in(raw).expire([1], "20s")
+    if (leftMs === undefined) break
+  }
+  expect(seen).toEqual([5, 20, undefined])
+})

@@ -1,0 +1,26 @@
+/** Generated ids and `load` on a simulated cluster. */
+import { expect, test } from "bun:test"
+import { collection, type Database, unchecked } from "reefkv"
+import { simulate } from "reefkv/testing"
+
+const notes = collection("notes", { key: [String], keyFields: ["id"], generate: "uuidv7", value: unchecked() })
+const orders = collection("orders", { key: [Number], keyFields: ["id"], generate: "serial", value: unchecked() })
+
+test("the seed repeats the UUIDs, and processes share the serial ids without a gap", async () => {
+  const work = async (db: Database) => {
+    await db.in(notes).create({})
+    await Promise.all([1, 2, 3].map(() => db.transaction((tx) => tx.in(orders).create({}))))
+  }
+  const runs: Array<unknown> = []
+  const check = async (db: Database) => {
+    await db.in(orders).load([{ id: 7 }])
+    expect(await db.in(orders).create({})).toEqual({ id: 8 })
+    expect(await db.in(orders).count()).toBe(8)
+    runs.push(await db.in(notes).list().toArray())
+  }
+  const options = { isolation: "serializable" } as const
+  for (const seed of [1, 1])
+    await simulate({ processes: { ada: work, bob: work }, check, faults: false, options, seed })
+  expect(runs[0]).toHaveLength(2)
+  expect(runs[1]).toEqual(runs[0])
+}, 60_000)
