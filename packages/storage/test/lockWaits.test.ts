@@ -163,6 +163,26 @@ describe("waits for locks", () => {
     ))
 })
 
+test("the wait of a transaction without locks is not reported, also not for a new holder", () =>
+  Effect.gen(function* () {
+    const fork = yield* FiberSet.makeRuntime<never, void, never>()
+    const reported: Array<bigint | undefined> = []
+    const nothing = () => {}
+    const waits = new LockWaits(fork, 3, yield* clockMs, {
+      report: ([wait]) => {
+        reported.push(wait?.txn)
+        return nothing
+      }
+    })
+    const ends = { released: nothing, expired: nothing, deadlocked: nothing, refused: nothing }
+    const wait = { key: bytes("k"), userKey: bytes("k"), holders: [1n], resourceGroupTag: EMPTY }
+    waits.add(1, { ...wait, startTs: 2n, isFirstLock: true }, 1_000, ends)
+    waits.add(1, { ...wait, startTs: 3n, isFirstLock: false }, 1_000, ends)
+    yield* TestClock.adjust(100)
+    waits.onWritten(locked("k", 4))
+    expect(reported).toEqual([3n, 3n])
+  }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise))
+
 test("waits that last are reported, until their end, and end when the detector finds a deadlock", () =>
   Effect.gen(function* () {
     const scope = yield* Scope.make()

@@ -81,7 +81,7 @@ export class AtomicWrites {
   ): void {
     const { isAllowedOnFullDisk, isExclusive, keys, run } = plan
     const names = keys.map(mapKey)
-    const isAccepted = this.latches.acquire(names, (unlatch) => {
+    const latched = (unlatch: () => void): void => {
       const release = isExclusive ? this.close(names, unlatch) : unlatch
       const releaseAndRefuse = (error: errorpb.Error): void => {
         release()
@@ -116,11 +116,11 @@ export class AtomicWrites {
           { header: { ...header, term, deadlineMs: NO_DEADLINE_MS }, commands: writes, isAllowedOnFullDisk },
           (result) => {
             if (commit !== undefined) this.parts.commits.end(commit)
+            // Before the latches are free. Otherwise a request that has arrived during this write would overtake those that wait.
+            if (result._tag === "Written") this.parts.lockWaits.onWritten(writes)
             release()
-            if (result._tag === "Written") {
-              done(reply)
-              this.parts.lockWaits.onWritten(writes)
-            } else {
+            if (result._tag === "Written") done(reply)
+            else {
               refuse(toErrorpb(result))
               // The write may still be applied, and then no call says so.
               this.parts.lockWaits.releaseRegion(header.regionId)
@@ -128,7 +128,8 @@ export class AtomicWrites {
           }
         )
       })
-    })
+    }
+    const isAccepted = this.latches.acquire(names, latched, { hasWaited: waitEndsMs !== undefined })
     if (!isAccepted) {
       refuse(regionError.serverIsBusy(`${this.parts.latchWaitersMax} atomic commands wait for one key`))
     }

@@ -135,6 +135,8 @@ export interface LockWait<Response> {
   /** The transaction that waits, and those that hold the lock, by their start timestamps. */
   readonly startTs: bigint
   readonly holders: ReadonlyArray<bigint>
+  /** The transaction that waits holds no lock. */
+  readonly isFirstLock?: boolean
   /** What the client calls its statement. A deadlock error shows it for each wait. */
   readonly resourceGroupTag: Uint8Array
   readonly maxMs: number

@@ -40,8 +40,11 @@ export class KeyLatches {
   /**
    * Runs `run` once it holds all of `keys` (duplicates do no harm): at once, or from a later `release`. It holds them
    * until it calls `release`, once. False: one of the queues is full, and `run` will never be called.
+   *
+   * `hasWaited`: the command has been first before, and has then waited for a lock. With a single key it goes right behind the holder.
+   * With several keys that could close a circle of waits.
    */
-  acquire(keys: ReadonlyArray<string>, run: (release: () => void) => void): boolean {
+  acquire(keys: ReadonlyArray<string>, run: (release: () => void) => void, { hasWaited = false } = {}): boolean {
     const unique = keys.length === 1 ? keys : [...new Set(keys)]
     for (const key of unique) {
       if ((this.queues.get(key)?.length ?? 0) > this.waitersMax) return false
@@ -51,7 +54,8 @@ export class KeyLatches {
       const queue = this.queues.get(key)
       if (queue === undefined) this.queues.set(key, [waiter])
       else {
-        queue.push(waiter)
+        if (hasWaited && unique.length === 1) queue.splice(1, 0, waiter)
+        else queue.push(waiter)
         waiter.behind++
       }
     }

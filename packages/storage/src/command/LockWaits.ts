@@ -11,7 +11,8 @@
  * the key stays free (the released client may have given up), the next request is released after `freeMsMax`.
  *
  * Deadlocks among the waits of this store are found at once. Waits that last are reported to a detector, which finds those
- * between stores.
+ * between stores. A transaction without locks is not reported, as in TiKV. It cannot be part of a deadlock, and each new holder
+ * would cost two messages for each such wait.
  */
 import { Histogram, type WriteCommand } from "@reefkv/core"
 import { deadlock, type errorpb, fingerprint64, type kvrpcpb, mapKey, type RegionId } from "@reefkv/wire"
@@ -42,7 +43,7 @@ export interface WaitEnds {
   readonly refused: (error: errorpb.Error) => void
 }
 
-type Wait = Pick<LockWait<unknown>, "key" | "userKey" | "startTs" | "holders" | "resourceGroupTag">
+type Wait = Pick<LockWait<unknown>, "key" | "userKey" | "startTs" | "holders" | "resourceGroupTag" | "isFirstLock">
 
 interface Waiting {
   readonly regionId: RegionId
@@ -125,7 +126,7 @@ export class LockWaits {
   }
 
   private report(one: Waiting): void {
-    if (this.detector === undefined || !this.waiting.has(one)) return
+    if (this.detector === undefined || one.wait.isFirstLock === true || !this.waiting.has(one)) return
     one.endReport = this.detector.report(one.entries, (deadlock) => {
       if (this.remove(one)) one.ends.deadlocked(deadlock)
     })

@@ -6,6 +6,7 @@
  * Source: tikv `src/storage/txn/actions/acquire_pessimistic_lock.rs`.
  */
 import { kvrpcpb } from "@reefkv/wire"
+import { RERUN_SOURCE } from "@reefkv/wire/internal"
 import { aborted, alreadyExists, type KeyFailure, keyIsLocked, keyIsShared, writeConflict } from "./KeyFailure.ts"
 import type { LockRecord } from "./LockRecord.ts"
 import { type MvccKey, mvccKey } from "./MvccKey.ts"
@@ -73,7 +74,9 @@ const lockFree = (
 ): LockedKey => {
   const { reader, startTs } = txn
   const newest = reader.newest(key)
-  const conflicting = newest !== undefined && newest.commitTs > request.forUpdateTs ? newest : undefined
+  const newer = newest !== undefined && newest.commitTs > request.forUpdateTs ? newest : undefined
+  const conflicting =
+    request.context?.requestSource === RERUN_SOURCE ? firstCommit(txn, key, newer, request.forUpdateTs) : newer
   if (conflicting !== undefined && !isForceLock(request)) throw conflict(txn, request, key, conflicting)
   if (newest !== undefined && newest.commitTs >= startTs) checkNotRolledBack(txn, key)
 
@@ -97,6 +100,23 @@ const lockFree = (
     else txn.putLock(key, lock)
   } else if (conflicting !== undefined) throw conflict(txn, request, key, conflicting)
   return found(txn, request, key, put, conflicting?.commitTs ?? 0n)
+}
+
+/**
+ * The newest version after `ts`, from `version` on, that is not the rollback of another transaction. TiKV reports a conflict for those
+ * too. But they change nothing, and a rerun that locks its keys at its snapshot would lose to each writer that has given way to it.
+ */
+const firstCommit = (
+  { reader, startTs }: MvccTxn,
+  key: MvccKey,
+  version: Version | undefined,
+  ts: bigint
+): Version | undefined => {
+  let found = version
+  while (found !== undefined && found.commitTs > ts && found.write.type === "rollback" && found.commitTs !== startTs) {
+    found = reader.newest(key, found.commitTs - 1n)
+  }
+  return found !== undefined && found.commitTs > ts ? found : undefined
 }
 
 /** The request arrived again, or the transaction locks the key for another statement. */

@@ -130,6 +130,7 @@ const run = (
         ...awaited,
         key: key.stored,
         startTs: txn.startTs,
+        isFirstLock: request.isFirstLock,
         resourceGroupTag: request.context?.resourceGroupTag ?? EMPTY,
         // 0 stands for the longest wait of the store.
         maxMs: request.waitTimeout === 0n ? Number.POSITIVE_INFINITY : Number(request.waitTimeout),

@@ -8,6 +8,7 @@ export { codeOfText, isDeadlineExceeded, namesV1Ttl } from "../errors/storeTexts
 export { FORWARDED_HOST_HEADER } from "../forwarding.ts"
 export { firstNotBelow } from "../keys/firstNotBelow.ts"
 export { newBytes, slabCopy, slabJoin, slabMemcomparable, slabVersioned } from "../keys/slab.ts"
+export { RERUN_SOURCE } from "../rerunSource.ts"
 export { RESOLVER_SOURCE } from "../resolverSource.ts"
 export { parseDuration, unitMs } from "../text/duration.ts"
 export { looksSecret, passwordInUrl, shownPath } from "../text/secrets.ts"
