@@ -21,7 +21,7 @@ const counters = Symbol("counters")
 
 /** The transaction whose function has called `db.add`. */
 interface Caller {
-  readonly holdsLocks: boolean
+  readonly blocksOthers: boolean
 }
 
 /** Additions that are written together, in the asynchronous context of the first one. */
@@ -86,9 +86,9 @@ export class Adder {
     })
   }
 
-  /** A caller that holds locks does not wait for the calls of others, which may be waiting for those locks. */
+  /** A caller that holds locks or a turn does not wait for the calls of others, which may be waiting for it. */
   private spaceOf(caller: Caller | undefined): Space {
-    if (caller?.holdsLocks !== true) return counters
+    if (caller?.blocksOthers !== true) return counters
     const space = this.spaces.get(caller) ?? Symbol("counters of one caller")
     this.spaces.set(caller, space)
     return space
@@ -110,8 +110,7 @@ export class Adder {
       ttlMs: additions[0]?.change.ttlMs,
       mayExpire: additions.some(({ change }) => change.mayExpire)
     }
-    let attempts = 0
-    // Only if another process writes the counter at the same time, a lock is worth its request.
-    return this.store.transaction((txn) => changeCounter(txn, attempts++ === 0 ? txn.get : txn.getForUpdate, together))
+    // Only if another process writes the counter at the same time, a lock is worth its request. Then the rerun takes one.
+    return this.store.transaction((txn) => changeCounter(txn, txn.get, together))
   }
 }

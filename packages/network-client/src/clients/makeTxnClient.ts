@@ -2,10 +2,10 @@
  * Runs transactions: the body (runBody.ts), then the commit, and both again after a conflict.
  *
  *   body ─▶ commit ─▶ done
- *    ▲  └─────┴─▶ conflict ─▶ remove the locks, pause, wait for the turn (retryTurn.ts) ──┐
+ *    ▲  └─────┴─▶ conflict ─▶ remove the locks, wait for a turn at the key (Reruns.ts) ───┐
  *    └────────────────────────────────────────────────────────────────────────────────────┘
  */
-import { hex, makeAllKeyspacesCodec, mapKey } from "@reefkv/wire"
+import { makeAllKeyspacesCodec, mapKey } from "@reefkv/wire"
 import { Cause, Effect, Exit, Random, type Scope } from "effect"
 import { ifServed } from "../backup/blocks.ts"
 import { countOf, isolationOf, keyItems, signalOf, timeoutOf } from "../contract/arguments.ts"
@@ -13,7 +13,8 @@ import { checkedKey, toKey } from "../contract/Bytes.ts"
 import { KvError } from "../contract/KvError.ts"
 import type { TransactionOptions } from "../contract/options.ts"
 import type { Routing } from "../routing/makeRouting.ts"
-import { Backoff } from "../time/backoff.ts"
+import type { Call } from "../txn/Call.ts"
+import { Contention } from "../txn/Contention.ts"
 import { makeCheckGiven } from "../txn/checkGiven.ts"
 import { makeClearLocks } from "../txn/clearLocks.ts"
 import { collectGarbage } from "../txn/collectGarbage.ts"
@@ -22,12 +23,11 @@ import { type Begun, commitAtOnce } from "../txn/commitAtOnce.ts"
 import { staleView } from "../txn/commitConditions.ts"
 import { DirectReads, directReads } from "../txn/DirectReads.ts"
 import { HistoryStart } from "../txn/HistoryStart.ts"
-import { KeyQueue } from "../txn/KeyQueue.ts"
 import { Nesting } from "../txn/Nesting.ts"
-import { type Call, OpenTransaction } from "../txn/OpenTransaction.ts"
+import { OpenTransaction } from "../txn/OpenTransaction.ts"
 import { GivenTimestamp, ReadTimestamp } from "../txn/ReadTimestamp.ts"
 import { RecordedReads, readSetOf } from "../txn/RecordedReads.ts"
-import { retryTurn } from "../txn/retryTurn.ts"
+import { Reruns } from "../txn/Reruns.ts"
 import {
   CallingTransaction,
   callingTransaction,
@@ -71,7 +71,6 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   yield* Effect.forkScoped(parts.holds.run())
   const clearLocks = makeClearLocks(parts)
   const commit = makeCommit(parts, clearLocks)
-  const retries = new KeyQueue()
   const history = new HistoryStart(routing)
   const checkGiven = makeCheckGiven(routing, history)
   const watch = yield* makeWatch(parts, clearLocks, history)
@@ -99,24 +98,12 @@ export const makeTxnClient = Effect.fnUntraced(function* (
     /** An attempt whose body has ended. */
     ended?: Attempt<A, E>
   ): Effect.fn.Return<A, E | KvError, R> {
-    const { attemptsMax, nesting, time } = call
-    const backoff = new Backoff()
+    const { attemptsMax, contention, nesting, time } = call
     let known = ended
-    let endTurn: (() => void) | undefined
-    const turnAfter = (conflict: KvError, { contended }: OpenTransaction): Effect.Effect<void, KvError> => {
-      const keyHex = contended === undefined ? conflict.keyHex : hex(contended)
-      if (keyHex === undefined) return Effect.void
-      const turn = retryTurn(retries, routing.fork, keyHex, (end) => {
-        endTurn = end
-      })
-      return Effect.timeoutOrElse(turn, {
-        duration: time.deadlineMs - runner.nowMs(),
-        orElse: () => Effect.fail(conflict)
-      })
-    }
+    let reruns: Reruns | undefined
     const all = Effect.gen(function* () {
-      for (let attempt = 1; ; attempt++) {
-        const open = known?.open ?? new OpenTransaction(parts, clearLocks, call)
+      for (;;) {
+        const open = known?.open ?? new OpenTransaction(parts, clearLocks, call, reruns?.turn)
         const exit = known?.exit ?? (yield* Effect.exit(restore(runBody(open))))
         open.end()
         if (open.abandoned !== undefined) return yield* open.abandoned
@@ -136,24 +123,28 @@ export const makeTxnClient = Effect.fnUntraced(function* (
           }
           conflict = yield* known === undefined ? end(open) : commit(open, known.begun)
           if (conflict === undefined) {
+            open.turn?.onCommitted(open.writes)
             nesting.onCommitted(open.writes)
             return exit.value
           }
         } else open.unlock()
-        endTurn?.()
         known = undefined
-        const error = conflict
-        if (attempt === attemptsMax) return yield* error
-        yield* restore(parts.pause(backoff, time.deadlineMs, () => error))
-        const repeated = nesting.checkRerun(open)
-        if (repeated !== undefined) return yield* repeated
-        yield* restore(turnAfter(error, open))
+        reruns ??= new Reruns(parts, clearLocks, call)
+        reruns.onLost(open, conflict)
+        if (contention.attempts === attemptsMax) return yield* contention.named(conflict)
+        yield* restore(reruns.next(open, conflict))
       }
     })
+    const explain = <Other>(error: Other | KvError): Other | KvError => {
+      const cause = error instanceof Thrown ? error.error : error
+      const explained =
+        cause instanceof KvError ? contention.explained(cause, runner.nowMs() - time.startMs) : undefined
+      return explained === undefined || explained === cause ? error : explained
+    }
     return yield* Effect.ensuring(
-      all,
+      Effect.mapError(all, explain<E>),
       Effect.sync(() => {
-        endTurn?.()
+        reruns?.end()
         nesting.end()
       })
     )
@@ -167,6 +158,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
     ),
     // The same key in another client can belong to another store.
     nesting: new Nesting(outer?.isOpen === true && outer.parts === parts ? outer : undefined),
+    contention: new Contention(),
     attemptsMax: countOf("attempts", options?.attempts ?? Number.MAX_SAFE_INTEGER, 1),
     isolation:
       options === ownTransaction ? "snapshot" : (isolationOf(options?.isolation) ?? settings.isolation ?? "snapshot"),

@@ -13,7 +13,7 @@ import type { KeyItem } from "../contract/keys.ts"
 const waitingMax = 1_024
 
 interface Turn {
-  /** The turn ends before this time. */
+  /** The turn sends no request after this time. */
   readonly deadlineMs: number
   readonly waiting: Array<() => void>
 }
@@ -22,15 +22,17 @@ export class KeyTurns {
   private readonly turns = new ChurnMap<string, Turn>()
 
   /**
-   * Calls `run` when no other turn has one of the keys. `run` must call `end` once, by the deadline. A caller does not wait for a
-   * turn that may last longer than its own deadline.
+   * Calls `run` when no other turn has one of the keys. `run` gets the key for which it has waited, if any, and must call `end`
+   * once, when its request has ended. A caller does not wait for a turn with a later deadline than its own.
    */
-  take(items: ReadonlyArray<KeyItem>, deadlineMs: number, run: (end: () => void) => void): void {
+  take(items: ReadonlyArray<KeyItem>, deadlineMs: number, run: (end: () => void, awaited?: Uint8Array) => void): void {
     const names = items.map(({ key }) => mapKey(key))
+    let awaited: Uint8Array | undefined
     const start = (): void => {
       for (const name of names) {
         const other = this.turns.get(name)
         if (other !== undefined && other.deadlineMs <= deadlineMs && other.waiting.length < waitingMax) {
+          awaited = items[names.indexOf(name)]?.key
           other.waiting.push(start)
           return
         }
@@ -40,7 +42,7 @@ export class KeyTurns {
       run(() => {
         for (const name of names) if (this.turns.get(name) === turn) this.turns.delete(name)
         for (const next of turn.waiting) next()
-      })
+      }, awaited)
     }
     start()
   }

@@ -11,6 +11,7 @@
  */
 import { hex, mapKey, printable } from "@reefkv/wire"
 import { KvError } from "../contract/KvError.ts"
+import type { Turn } from "./Turn.ts"
 import type { WriteBuffer } from "./WriteBuffer.ts"
 
 /** A function need not await the inner transaction. If the function ends within this time, both succeed. */
@@ -32,6 +33,11 @@ export interface Run {
   readonly deadlineMs: number
   /** Undefined before the first read. Until then no write of another transaction causes a conflict. */
   readonly startTs: bigint | undefined
+  /** The timestamp in its locks. */
+  readonly lockTs: bigint | undefined
+  readonly turn: Turn | undefined
+  /** The function has started a transaction. */
+  hasInner: boolean
   /** What inner transactions have committed since `startTs`, by `mapKey`. */
   innerKeys: Map<string, Uint8Array> | undefined
   /** True if the run cannot commit after another transaction has written the key. */
@@ -46,6 +52,19 @@ export class Nesting {
 
   constructor(outer: Run | undefined) {
     this.outer = outer
+    if (outer !== undefined) outer.hasInner = true
+  }
+
+  /** True while the function that has started this transaction is running. */
+  get isInner(): boolean {
+    return this.outer?.isOpen === true
+  }
+
+  /** This transaction needs the key. An outer function may be waiting for it, so that one must not keep its turn there. */
+  endTurnsAt(key: Uint8Array): void {
+    for (let run = this.outer; run !== undefined; run = run.nesting.outer) {
+      if (run.isOpen && run.turn?.hasLockAt(key) === true) run.turn.release()
+    }
   }
 
   /** Otherwise transactions that each start the next one would keep all earlier ones in memory. */
@@ -94,7 +113,7 @@ export class Nesting {
     for (let run = this.outer; run !== undefined; run = run.nesting.outer) {
       if (
         run.isOpen &&
-        run.startTs === lockTs &&
+        run.lockTs === lockTs &&
         nowMs >= Math.min(sinceMs + lockWaitMsMax, run.deadlineMs - beforeDeadlineMs)
       ) {
         return mistake(key, "That separate write waited for the transaction's own lock, and was not applied")

@@ -4,21 +4,22 @@
  *   open ── reads, writes into the buffer, locks ──▶ ended ──▶ commit (commit.ts), or the locks are removed
  *     └── the time is over, an abort, or a close ──▶ abandoned: the locks are removed, and the call fails at once
  *
- * The first key that is locked is the primary key. While the transaction holds locks, it sends heartbeats to it, so that they
- * do not expire.
+ * The body can lock keys (BodyLocks.ts). While it holds locks, the transaction sends heartbeats to their primary key, so that they
+ * do not expire. A rerun can also have the locks of its turn, which Turn.ts keeps.
  */
-import { type kvrpcpb, mapKey } from "@reefkv/wire"
+import { mapKey } from "@reefkv/wire"
 import { Effect, type Fiber, Stream } from "effect"
 import { countOf, keyItems, rangeOf } from "../contract/arguments.ts"
 import { type Bytes, checkedKey, checkedValue, own, toKey } from "../contract/Bytes.ts"
 import { KvError, nothingWritten } from "../contract/KvError.ts"
-import type { KeyItem } from "../contract/keys.ts"
 import type { Isolation, TxnScanOptions } from "../contract/options.ts"
-import { Backoff } from "../time/backoff.ts"
+import { BodyLocks } from "./BodyLocks.ts"
+import { answerDeadlineMs, type Call } from "./Call.ts"
 import type { ClearLocks } from "./clearLocks.ts"
-import { heartBeatCommand, pessimisticLockCommand, unlockCommand, type Writing } from "./commands.ts"
+import type { Writing } from "./commands.ts"
 import { DirectReads, directReads, type HasDirectReads } from "./DirectReads.ts"
 import { type Held, type Holder, holdEveryMs, someKey } from "./Holds.ts"
+import { keepAlive, lockTtlMs } from "./lockLife.ts"
 import type { Nesting, Run } from "./Nesting.ts"
 import { ReadSet } from "./ReadSet.ts"
 import { ReadTimestamp } from "./ReadTimestamp.ts"
@@ -26,29 +27,17 @@ import { RecordedReads } from "./RecordedReads.ts"
 import type { RunningBody } from "./RunningBodies.ts"
 import { type ReadOptions, SnapshotReads } from "./SnapshotReads.ts"
 import type { TimeLimit } from "./TimeLimit.ts"
+import type { Turn } from "./Turn.ts"
 import type { CommitLimit, Snapshot, Transaction } from "./TxnClient.ts"
-import { conflictAt, hasEnded, isAboutRequest, refusalOf, type TxnParts } from "./TxnParts.ts"
+import { conflictAt, hasEnded, type TxnParts } from "./TxnParts.ts"
 import { type BufferView, WriteBuffer } from "./WriteBuffer.ts"
 
-/** How long other transactions wait for the locks of a client that has stopped. */
-const lockTtlMs = 3_000
 /** The heartbeats of a large transaction wait behind its own requests, so its locks last longer, up to this time. */
 const lockTtlMsMax = 10_000
-/** Often enough that a slow heartbeat still arrives in time. */
-const heartBeatMs = 1_000
 /** A request that the body waits for fails at the deadline too. Its error names the cause, so it gets this time to arrive first. */
 const graceMs = 10
 /** A body that awaits only calls that need no request lets no timer ring. So every so many calls read the clock. */
 const callsPerCheck = 256
-
-/** What the attempts of one transaction share. */
-export interface Call {
-  readonly time: TimeLimit
-  readonly nesting: Nesting
-  readonly attemptsMax: number
-  readonly isolation: Isolation
-  readonly signal: AbortSignal | undefined
-}
 
 type Buffered = Pick<BufferView, "find">
 
@@ -59,6 +48,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   readonly writes = new WriteBuffer()
   readonly nesting: Nesting
   innerKeys: Run["innerKeys"]
+  hasInner = false
   isOpen = true
   /** Why the client has given the transaction up while its body was running. */
   abandoned: KvError | undefined
@@ -67,6 +57,12 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   conflict: KvError | undefined
   /** After a conflict in a range: the start of the scan. Its readers take turns, whichever key each of them has met. */
   contended: Uint8Array | undefined
+  /** After a conflict: the start timestamp of the other transaction, if a store has named it. */
+  winnerTs: bigint | undefined
+  /** How long the body has run, from its end on. */
+  runMs = 0
+  readonly call: Call
+  readonly turn: Turn | undefined
   readonly isolation: Isolation
   /** The reads of a serializable transaction, from the first one on. */
   recorded: RecordedReads | undefined
@@ -78,17 +74,21 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   private aborter: AbortController | undefined
   private readonly givenSignal: AbortSignal | undefined
   private onAbort: (() => void) | undefined
+  private readonly begunMs: number
   private calls = 0
   private announcedKeys = 0
   private announcedBytes = 0
   private lockTtlMs = lockTtlMs
   private readonly start: ReadTimestamp
-  private primary: Uint8Array | undefined
-  private forUpdateTs = 0n
+  private bodyLocks: BodyLocks | undefined
   private lastRead: Uint8Array = someKey
   private heartBeats: Fiber.Fiber<void> | undefined
 
-  constructor(parts: TxnParts, clearLocks: ClearLocks, { isolation, nesting, signal, time }: Call) {
+  constructor(parts: TxnParts, clearLocks: ClearLocks, call: Call, turn?: Turn) {
+    const { isolation, nesting, signal, time } = call
+    this.begunMs = call.contention.attempts++ === 0 ? time.startMs : parts.routing.runner.nowMs()
+    this.call = call
+    this.turn = turn
     this.givenSignal = signal
     this.isolation = isolation
     this.parts = parts
@@ -101,13 +101,31 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   get deadlineMs(): number {
     return this.time.deadlineMs
   }
+  get answerDeadlineMs(): number {
+    return answerDeadlineMs(this.call, this.parts.routing.runner.nowMs())
+  }
+  /** The timestamp of the snapshot. */
   get startTs(): bigint | undefined {
     return this.start.known
   }
+  /** The timestamp that names the transaction in the stores. It is that of the snapshot, unless the turn has locked keys before. */
+  get lockTs(): bigint | undefined {
+    return this.turn?.lockTs ?? this.start.known
+  }
+  get hasTwoTimestamps(): boolean {
+    return this.turn?.lockTs !== undefined
+  }
+  /** The time since `lockTs`. */
+  get ageMs(): number {
+    return this.parts.routing.runner.nowMs() - this.lockTsMs
+  }
+  private get lockTsMs(): number {
+    return this.turn?.lockTs === undefined ? this.start.knownSinceMs : this.turn.lockTsMs
+  }
 
   held(nowMs: number): Held | undefined {
-    const { known: ts, knownSinceMs } = this.start
-    return ts === undefined || nowMs - knownSinceMs < holdEveryMs / 2 ? undefined : { ts, key: this.lastRead }
+    const ts = this.lockTs
+    return ts === undefined || nowMs - this.lockTsMs < holdEveryMs / 2 ? undefined : { ts, key: this.lastRead }
   }
 
   private get reads(): SnapshotReads {
@@ -117,6 +135,11 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
     }
     this.snapshotReads ??= new SnapshotReads(this.parts, this.clearLocks, this.start, () => this.deadlineMs)
     return this.snapshotReads
+  }
+
+  private get locks(): BodyLocks {
+    this.bodyLocks ??= new BodyLocks(this, this.clearLocks)
+    return this.bodyLocks
   }
 
   // ---- for the body of the transaction. Getters, so that a transaction creates only the functions that it uses
@@ -181,7 +204,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
     return (key) =>
       this.started(() => {
         const bytes = toKey(key)
-        const locked = this.writes.isLocked(bytes) ? Effect.void : this.lockAll([{ key: bytes }])
+        const locked = this.writes.isLocked(bytes) ? Effect.void : this.locks.take([{ key: bytes }])
         return Effect.map(locked, () => {
           const found = this.writes.find(bytes)?.value
           return found && own(found)
@@ -195,8 +218,8 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
         const [first, ...others] = items
         if (first === undefined) return Effect.void
         // The primary key must be locked before the others name it.
-        if (this.primary !== undefined) return this.lockAll(items)
-        return Effect.andThen(this.lockAll([first]), this.lockAll(others))
+        if (this.holdsLocks) return this.locks.take(items)
+        return Effect.andThen(this.locks.take([first]), this.locks.take(others))
       })
   }
   get limitCommit(): Transaction["limitCommit"] {
@@ -289,6 +312,9 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
 
   /** Later calls fail. */
   end(): void {
+    if (this.isOpen) this.runMs = this.parts.routing.runner.nowMs() - this.begunMs
+    this.turn?.keep()
+    this.bodyLocks?.stopWaiting()
     this.isOpen = false
     this.parts.holds.delete(this)
     this.parts.bodies.delete(this)
@@ -301,7 +327,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   onDue(): void {
     const limitMs = Math.round(this.deadlineMs - this.time.startMs)
     const message = `transaction: its function has not ended within ${limitMs} ms${nothingWritten}. It may have waited for a store; otherwise shorten it, or raise timeoutMs`
-    this.abandon(new KvError({ reason: "deadline", message }))
+    this.abandon(this.call.contention.explained(new KvError({ reason: "deadline", message }), limitMs))
   }
 
   /** Ends the transaction although its body is still running. */
@@ -328,7 +354,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   readsAt(ts: bigint, giveWay?: ReadOptions["giveWay"]): SnapshotReads {
     const deadlineMs = () => this.deadlineMs
     const at = new ReadTimestamp(this.parts, deadlineMs, ts)
-    return new SnapshotReads(this.parts, this.clearLocks, at, deadlineMs, { ownTs: this.start.known, giveWay })
+    return new SnapshotReads(this.parts, this.clearLocks, at, deadlineMs, { ownTs: this.lockTs, giveWay })
   }
 
   /** Keeps the versions of the snapshot during work that follows the body. */
@@ -354,32 +380,34 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
     return this.writes.canConflict(key) || this.recorded?.readSet.has(key) === true
   }
 
-  /** Waits before another attempt to get past the lock of a running transaction. Fails if waiting is of no use. */
-  waitFor({ key: stored, lockVersion }: kvrpcpb.LockInfo, backoff: Backoff): Effect.Effect<void, KvError> {
-    const { codec, runner } = this.parts.routing
-    const key = codec.decodeKey(stored)
-    const mistake = this.nesting.checkWait(key, lockVersion, this.time.startMs, runner.nowMs())
-    if (mistake !== undefined) return Effect.fail(mistake)
-    return this.parts.pause(backoff, this.deadlineMs, () => conflictAt(key, "stayed locked by another transaction"))
+  /** The conflict with the transaction `winnerTs`. */
+  lostTo(winnerTs: bigint, key: Uint8Array, why: string): KvError {
+    this.winnerTs = winnerTs
+    return conflictAt(key, why)
   }
 
   /** What the requests of this transaction have in common. `primary` is used if no key was locked before. */
-  writing(startTs: bigint, primary: Uint8Array): Writing {
-    const elapsedMs = Math.ceil(this.parts.routing.runner.nowMs() - this.start.knownSinceMs)
+  writing(snapshotTs: bigint, primary: Uint8Array): Writing {
+    const forUpdateTs = this.bodyLocks?.forUpdateTs ?? 0n
     return {
-      startTs,
-      primary: this.primary ?? primary,
+      startTs: this.turn?.lockTs ?? snapshotTs,
+      primary: this.bodyLocks?.primary ?? primary,
       // The store counts from the start of the transaction.
-      lockTtlMs: elapsedMs + this.lockTtlMs,
-      forUpdateTs: this.forUpdateTs
+      lockTtlMs: Math.ceil(this.ageMs) + this.lockTtlMs,
+      forUpdateTs: forUpdateTs === 0n && this.hasTwoTimestamps ? snapshotTs : forUpdateTs
     }
   }
   /** Returns the timestamp at which the transaction starts: `ts`, if it had none. */
   startAt(ts: bigint): bigint {
     return this.start.set(ts)
   }
+  /** The body has locked keys. */
   get holdsLocks(): boolean {
-    return this.primary !== undefined
+    return this.bodyLocks?.primary !== undefined
+  }
+  /** Other writers may be waiting for this transaction. */
+  get blocksOthers(): boolean {
+    return this.holdsLocks || this.turn?.isHeld === true
   }
   /** Nothing was read, so the transaction began with its commit. */
   get isUnstarted(): boolean {
@@ -388,12 +416,11 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
 
   /** Keeps the locks of the transaction from expiring until `stopHeartBeats`. */
   startHeartBeats(startTs: bigint, primary: Uint8Array): void {
-    const { codec, runner } = this.parts.routing
-    const beat = Effect.suspend(() =>
-      // If one is lost, the next one follows. If the lock is gone, the commit finds out.
-      Effect.ignore(runner.run(heartBeatCommand(codec, this.writing(startTs, primary)), this.lockTtlMs / 3))
+    this.heartBeats ??= keepAlive(
+      this.parts,
+      () => [this.writing(startTs, primary)],
+      () => this.lockTtlMs
     )
-    this.heartBeats ??= this.parts.routing.fork(Effect.forever(Effect.andThen(Effect.sleep(heartBeatMs), beat)))
   }
   stopHeartBeats(): void {
     this.heartBeats?.interruptUnsafe()
@@ -403,99 +430,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
   /** Removes the locks that were taken before the commit. No caller waits for it. */
   unlock(): void {
     this.stopHeartBeats()
-    this.unlockKeys(this.writes.lockedKeys)
-  }
-
-  private unlockKeys(items: ReadonlyArray<KeyItem>): void {
-    const startTs = this.start.known
-    if (startTs === undefined || items.length === 0) return
-    const { codec, runner, settings } = this.parts.routing
-    const deadlineMs = runner.nowMs() + settings.timeoutMs
-    const removed = this.parts.each(items, deadlineMs, (group) => unlockCommand(codec, group, startTs))
-    // Locks that stay expire.
-    this.parts.finish(Effect.ignore(removed))
-  }
-
-  private lockAll(items: ReadonlyArray<KeyItem>): Effect.Effect<void, KvError> {
-    return Effect.gen({ self: this }, function* () {
-      const { codec, settings } = this.parts.routing
-      // The answer must arrive before the attempt ends: it names the lock, which may have expired.
-      const waitMs = Math.max(1, Math.floor(settings.attemptTimeoutMs / 2))
-      const startTs = yield* this.timestamp
-      if (this.forUpdateTs === 0n) this.forUpdateTs = startTs
-      const backoff = new Backoff()
-      for (let left = items; left.length > 0; ) {
-        if (!this.isOpen) return yield* this.endedError()
-        const primary = (left[0] as KeyItem).key
-        const failed: Array<KeyItem> = []
-        const errors: Array<kvrpcpb.KeyError> = []
-        yield* this.parts.each(
-          left,
-          this.deadlineMs,
-          (group) => pessimisticLockCommand(codec, group, this.writing(startTs, primary), waitMs, this.isolation),
-          ({ value }, taken) => {
-            if (value.errors.length === 0) this.onLocked(taken, value)
-            else {
-              failed.push(...taken)
-              errors.push(...value.errors)
-            }
-            return undefined
-          },
-          // The values of all keys may not fit into one reply.
-          { shrink: true }
-        )
-        if (!this.isOpen) return yield* this.endedError()
-        if (this.primary !== undefined) this.startHeartBeats(startTs, this.primary)
-        left = failed
-        if (errors.length > 0) yield* this.afterLockErrors(errors, backoff)
-      }
-    })
-  }
-
-  private onLocked(keys: ReadonlyArray<KeyItem>, response: kvrpcpb.PessimisticLockResponse): void {
-    if (!this.isOpen) {
-      // The answer came after the end of the body, so neither the commit nor `unlock` covers these locks.
-      this.unlockKeys(keys.filter(({ key }) => !this.writes.isLocked(key)))
-      return
-    }
-    const { notFounds, results, values } = response
-    for (const [i, { key }] of keys.entries()) {
-      this.primary ??= key
-      // A single key has a result, unless the store is older than TiKV 6.5.
-      const result = results[i]
-      const value = result === undefined ? values[i] : result.value
-      const isFound = result === undefined ? !notFounds[i] : result.existence
-      this.writes.setLocked(key, isFound && value !== undefined ? own(value) : undefined)
-      // The value is that of a newer version, and the commit must follow it.
-      const conflictTs = result?.lockedWithConflictTs ?? 0n
-      if (conflictTs > this.forUpdateTs) this.forUpdateTs = conflictTs
-    }
-  }
-
-  /** Prepares the next attempt to lock the keys, or fails. */
-  private afterLockErrors(errors: ReadonlyArray<kvrpcpb.KeyError>, backoff: Backoff): Effect.Effect<void, KvError> {
-    return Effect.gen({ self: this }, function* () {
-      const { codec } = this.parts.routing
-      for (const error of errors) {
-        if (error.locked !== undefined || error.conflict !== undefined) continue
-        const holdsLocks = this.primary !== undefined && !isAboutRequest(error)
-        if (error.deadlock !== undefined) {
-          this.conflict = conflictAt(
-            codec.decodeKey(error.deadlock.lockKey),
-            "is in a deadlock with other transactions"
-          )
-        } else if (holdsLocks) this.conflict = conflictAt(undefined, `has lost its locks: ${error.abort}`)
-        return yield* this.conflict ?? refusalOf(error)
-      }
-      // The key was written after the timestamp of the lock request. A newer one sees that.
-      if (errors.some(({ conflict }) => conflict !== undefined)) {
-        this.forUpdateTs = yield* this.parts.timestamp(this.deadlineMs)
-      }
-      const locks = errors.flatMap(({ locked }) => locked ?? [])
-      if (locks.length === 0) return
-      const { held } = yield* this.clearLocks(locks, 0n, this.deadlineMs)
-      if (held !== undefined) yield* this.waitFor(held, backoff)
-    })
+    this.bodyLocks?.remove(this.writes.lockedKeys)
   }
 
   private started<A>(start: () => Effect.Effect<A, KvError>): Effect.Effect<A, KvError> {
@@ -508,7 +443,7 @@ export class OpenTransaction implements Transaction, Holder, Run, RunningBody {
     if (++this.calls % callsPerCheck === 0 && this.parts.routing.runner.nowMs() >= this.dueMs) this.onDue()
     if (!this.isOpen) throw this.endedError()
   }
-  private endedError(): KvError {
+  endedError(): KvError {
     return this.abandoned ?? hasEnded()
   }
 }

@@ -7,6 +7,9 @@ const extraMsMax = 300_000
 export const timeForWrites = (keys: number, bytes: number): number =>
   Math.min(extraMsMax, Math.floor(keys / 2 + bytes / 1_024))
 
+/** The least time for the answer to a request that commits or locks. */
+const answerMsMin = 2_000
+
 export class TimeLimit {
   readonly startMs: number
   deadlineMs: number
@@ -19,6 +22,14 @@ export class TimeLimit {
     this.timeoutMs = timeoutMs
     this.isDefault = isDefault
     this.deadlineMs = startMs + timeoutMs
+  }
+
+  /**
+   * A request that is sent shortly before the deadline is awaited beyond it. Otherwise a healthy store would leave a commit
+   * `undetermined`, or a lock without an owner. Without contention, a request gets no more time than the whole call had.
+   */
+  answerDeadlineMs(nowMs: number, { isContended }: { readonly isContended: boolean }): number {
+    return Math.max(this.deadlineMs, nowMs + (isContended ? answerMsMin : Math.min(answerMsMin, this.timeoutMs)))
   }
 
   /** One run of the function writes this much in all. The largest run counts, so conflicts do not add time. */

@@ -9,7 +9,9 @@ import type { Routing } from "../routing/makeRouting.ts"
 import { runBatch } from "../routing/runBatch.ts"
 import { type Backoff, backoffs } from "../time/backoff.ts"
 import { Holds } from "./Holds.ts"
+import { KeyQueue } from "./KeyQueue.ts"
 import { KeyTurns } from "./KeyTurns.ts"
+import { RerunQueue } from "./RerunQueue.ts"
 import { RunningBodies } from "./RunningBodies.ts"
 
 export class TxnParts {
@@ -17,6 +19,9 @@ export class TxnParts {
   readonly holds: Holds
   readonly bodies: RunningBodies
   readonly turns = new KeyTurns()
+  readonly reruns = new RerunQueue()
+  /** See FirstLock.ts. */
+  readonly firstLocks = new KeyQueue()
   /**
    * This client's transactions whose locks it is committing or rolling back in the background, by their start timestamps. Each
    * ends with true if its locks are gone.
@@ -100,6 +105,11 @@ const shownError = (error: kvrpcpb.KeyError): string =>
   JSON.stringify(error, (_, part) => (typeof part === "bigint" ? String(part) : isBytes(part) ? printable(part) : part))
 
 export const hasEnded = (): KvError => invalidArgument("the transaction has ended; is an `await` missing in its body?")
+
+export const existsAlready = (key: Uint8Array): KvError => {
+  const message = `transaction: ${printable(key)} exists already, so it cannot be inserted`
+  return new KvError({ reason: "exists", message, keyHex: hex(key) })
+}
 
 export const conflictAt = (key: Uint8Array | undefined, why: string): KvError => {
   const where = key === undefined ? "" : ` ${printable(key)}`

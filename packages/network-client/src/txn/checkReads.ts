@@ -142,7 +142,7 @@ class ReadCheck {
     const { open } = this
     // Two transactions must not wait for each other. As in the prewrite, the older one starts again.
     const giveWay = (locks: ReadonlyArray<kvrpcpb.LockInfo>): KvError | undefined => {
-      const newer = locks.find(({ lockVersion }) => lockVersion > this.startTs)
+      const newer = locks.find(({ lockVersion }) => lockVersion > (open.lockTs ?? this.startTs))
       if (newer === undefined) return undefined
       open.contended = scanStart
       return conflictAt(open.parts.routing.codec.decodeKey(newer.key), "was read, and is locked by a newer transaction")

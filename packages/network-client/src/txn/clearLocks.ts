@@ -143,11 +143,16 @@ export const makeClearLocks = (parts: TxnParts): ClearLocks => {
     const startTs = (locks[0] as kvrpcpb.LockInfo).lockVersion
     const pessimistic: Array<KeyItem> = []
     const prewritten: Array<KeyItem> = []
-    for (const { key, lockType } of locks) {
+    // The transaction may have locked a key again since, under another primary key.
+    let forUpdateTs = 0n
+    for (const { key, lockForUpdateTs, lockType } of locks) {
+      if (lockForUpdateTs > forUpdateTs) forUpdateTs = lockForUpdateTs
       const list = lockType === kvrpcpb.Op.PessimisticLock ? pessimistic : prewritten
       list.push({ key: codec.decodeKey(key) })
     }
-    yield* parts.each(pessimistic, deadlineMs, (group) => unlockCommand(codec, group, startTs))
+    yield* parts.each(pessimistic, deadlineMs, (group) =>
+      unlockCommand(codec, group, startTs, forUpdateTs === 0n ? TIMESTAMP_MAX : forUpdateTs)
+    )
     yield* parts.each(
       prewritten,
       deadlineMs,

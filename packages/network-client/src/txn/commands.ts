@@ -1,8 +1,7 @@
 /** The transactional commands for one region. All of them can be sent again: a store recognizes what it has done before. */
-import { EMPTY, equalBytes, type KeyCodec, kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
-import { RESOLVER_SOURCE } from "@reefkv/wire/internal"
+import { EMPTY, equalBytes, type KeyCodec, kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
+import { RERUN_SOURCE, RESOLVER_SOURCE } from "@reefkv/wire/internal"
 import { encodeKeys, type KeyItem, type Range, requestBounds } from "../contract/keys.ts"
-import type { Isolation } from "../contract/options.ts"
 import { type BatchCommand, batchCommand, type Command, type RegionReply } from "../routing/Command.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
 import type { PageOptions } from "../scan/pages.ts"
@@ -192,6 +191,11 @@ export interface Prewriting extends Writing {
   readonly allowsAsyncCommit: boolean
   /** The transaction is serializable, and its reads must be checked before its primary key is committed. */
   readonly checksReads: boolean
+  /**
+   * For a rerun with locks (Turn.ts): the keys, by `mapKey`, that have had no write since its snapshot as long as their lock has this
+   * `forUpdateTs`. 0n: any lock of the transaction proves it.
+   */
+  readonly guards: Map<string, bigint> | undefined
   /** Set when a request that can commit the transaction has got no answer. */
   hasLostAnswer: boolean
 }
@@ -217,6 +221,7 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
       const useAsyncCommit = txn.isSmall && !tryOnePc && txn.allowsAsyncCommit
       const isPessimistic = txn.forUpdateTs !== 0n
       const isPrimary = ({ key }: KeyItem): boolean => equalBytes(key, txn.primary)
+      const guards = txn.guards && taken.map(({ key }) => txn.guards?.get(mapKey(key)))
       return kvrpcpb.PrewriteRequest.create({
         context: isRetryRequest ? { ...context, isRetryRequest } : context,
         mutations: taken.map(({ key, op, value }) =>
@@ -230,8 +235,13 @@ export const prewriteCommand = (codec: KeyCodec, items: ReadonlyArray<Mutation>,
         maxCommitTs: txn.maxCommitTs,
         forUpdateTs: txn.forUpdateTs,
         pessimisticActions: isPessimistic
-          ? taken.map(({ isLocked }) => (isLocked ? Action.DO_PESSIMISTIC_CHECK : Action.DO_CONSTRAINT_CHECK))
+          ? taken.map(({ isLocked }, i) =>
+              isLocked || guards?.[i] !== undefined ? Action.DO_PESSIMISTIC_CHECK : Action.DO_CONSTRAINT_CHECK
+            )
           : [],
+        forUpdateTsConstraints:
+          guards?.flatMap((ts, index) => (ts === undefined || ts === 0n ? [] : { index, expectedForUpdateTs: ts })) ??
+          [],
         tryOnePc,
         useAsyncCommit,
         secondaries:
@@ -262,20 +272,28 @@ export const rollbackCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, 
     kvrpcpb.BatchRollbackRequest.create({ context: asResolver(context), keys: encodeKeys(codec, taken), startVersion })
   )
 
-/** Locks the keys and returns their values. The store waits for other transactions for `waitMs`, but no longer than a second. */
-export const pessimisticLockCommand = (
-  codec: KeyCodec,
-  items: ReadonlyArray<KeyItem>,
-  txn: Writing,
-  waitMs: number,
-  isolation: Isolation
-) =>
+export interface Locking extends Writing {
+  /** The prewrite keeps this minimum, and readers may raise one that is not 0n; see `makeCheckedPrewriting`. */
+  readonly minCommitTs: bigint
+  /** The store waits this long for other transactions, but no longer than a second. Negative: it does not wait. */
+  readonly waitMs: number
+  /**
+   * The lock is taken also if the key has a version after `forUpdateTs`, which saves a second request after each wait. Stores do that
+   * for single keys only. Otherwise such a version is a conflict; see RERUN_SOURCE.
+   */
+  readonly takesNewer: boolean
+  /** The transaction has no lock, so its wait cannot be part of a deadlock. */
+  readonly isFirstLock: boolean
+}
+
+/** Locks the keys and returns their values. */
+export const pessimisticLockCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, txn: Locking) =>
   forItems(
     "pessimisticLock",
     items,
     ({ context }, taken) =>
       kvrpcpb.PessimisticLockRequest.create({
-        context,
+        context: txn.takesNewer ? context : { ...context, requestSource: RERUN_SOURCE },
         mutations: taken.map(({ key }) =>
           kvrpcpb.Mutation.create({ op: Op.PessimisticLock, key: codec.encodeKey(key) })
         ),
@@ -283,19 +301,22 @@ export const pessimisticLockCommand = (
         startVersion: txn.startTs,
         lockTtl: txn.lockTtlMs,
         forUpdateTs: txn.forUpdateTs,
-        // The prewrite keeps this minimum, and readers may raise one that is not 0n; see `makeCheckedPrewriting`.
-        minCommitTs: isolation === "serializable" ? 0n : txn.forUpdateTs + 1n,
-        waitTimeout: BigInt(waitMs),
+        minCommitTs: txn.minCommitTs,
+        waitTimeout: BigInt(txn.waitMs),
+        isFirstLock: txn.isFirstLock,
         returnValues: true,
-        // The lock is taken also if the key has a newer version, which saves a second request after each wait. Stores do that for
-        // single keys only.
-        wakeUpMode: taken.length === 1 ? WakeUpMode.WakeUpModeForceLock : WakeUpMode.WakeUpModeNormal
+        wakeUpMode: txn.takesNewer && taken.length === 1 ? WakeUpMode.WakeUpModeForceLock : WakeUpMode.WakeUpModeNormal
       }),
     onLocks
   )
 
-/** Removes pessimistic locks of the transaction `startVersion`, whatever statement has taken them. */
-export const unlockCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, startVersion: bigint) =>
+/** Removes pessimistic locks of the transaction `startVersion` that were taken up to `forUpdateTs`. */
+export const unlockCommand = (
+  codec: KeyCodec,
+  items: ReadonlyArray<KeyItem>,
+  startVersion: bigint,
+  forUpdateTs: bigint
+) =>
   forItems(
     "pessimisticRollback",
     items,
@@ -303,7 +324,7 @@ export const unlockCommand = (codec: KeyCodec, items: ReadonlyArray<KeyItem>, st
       kvrpcpb.PessimisticRollbackRequest.create({
         context,
         startVersion,
-        forUpdateTs: TIMESTAMP_MAX,
+        forUpdateTs,
         keys: encodeKeys(codec, taken)
       }),
     onLocks

@@ -14,24 +14,26 @@
  *
  * A serializable transaction repeats its reads at the commit timestamp, before it commits the primary key (checkReads.ts).
  */
-import { equalBytes, hex, type kvrpcpb, printable } from "@reefkv/wire"
+import { equalBytes, type kvrpcpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Result } from "effect"
 
 import { KvError, nothingWritten } from "../contract/KvError.ts"
 import { type KeyItem, sizeOf } from "../contract/keys.ts"
 import { isReefKv, serversOf } from "../contract/Servers.ts"
-import { Backoff } from "../time/backoff.ts"
 import { checkReads, needsCheck } from "./checkReads.ts"
 import type { ClearLocks } from "./clearLocks.ts"
 import { commitCommand, heartBeatCommand, type Prewriting, prewriteCommand, rollbackCommand } from "./commands.ts"
 import { type Begun, isSmall, makeCheckedPrewriting, makePrewriting, PrewriteRound } from "./commitAtOnce.ts"
 import { checkLimits, staleView, timeIsOver } from "./commitConditions.ts"
+import { keyOfRerun, mustGiveWay } from "./givingWay.ts"
+import { LockWait } from "./LockWait.ts"
 import { fitsOnePhase, prewriteInOnePhase } from "./largeOnePhase.ts"
+import { lockLate } from "./lockLate.ts"
 import type { Mutation } from "./Mutation.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
 import { checkRecordsKept, settleSmall, undetermined } from "./settleCommit.ts"
 import { timeForWrites } from "./TimeLimit.ts"
-import { conflictAt, isAboutRequest, refusalOf, type TxnParts } from "./TxnParts.ts"
+import { conflictAt, existsAlready, isAboutRequest, refusalOf, type TxnParts } from "./TxnParts.ts"
 
 /**
  * Returns the conflict that prevented the commit, or undefined after success. Must not be interrupted. `begun` is what
@@ -63,16 +65,13 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
     finish(txn, items, (until) => parts.each(items, until, (group) => commitCommand(codec, group, txn, commitTs)))
 
   /** The reason why another attempt of the prewrite cannot succeed. */
-  const endOf = (error: kvrpcpb.KeyError, txn: Prewriting): KvError | undefined => {
+  const endOf = (error: kvrpcpb.KeyError, open: OpenTransaction, txn: Prewriting): KvError | undefined => {
     const { abort, alreadyExist, conflict, locked } = error
-    if (conflict !== undefined) return conflictAt(codec.decodeKey(conflict.key), "was changed by another transaction")
-    if (alreadyExist !== undefined) return existsAlready(codec.decodeKey(alreadyExist.key))
-    if (locked !== undefined) {
-      // Two transactions must not wait for each other: the older one starts again.
-      return locked.lockVersion > txn.startTs
-        ? conflictAt(codec.decodeKey(locked.key), "is locked by a newer transaction")
-        : undefined
+    if (conflict !== undefined) {
+      return open.lostTo(conflict.conflictTs, codec.decodeKey(conflict.key), "was changed by another transaction")
     }
+    if (alreadyExist !== undefined) return existsAlready(codec.decodeKey(alreadyExist.key))
+    if (locked !== undefined) return undefined
     // The store accepted the locks of this transaction before, so it does not refuse such requests in general.
     if (abort !== "" && txn.forUpdateTs !== 0n && !isAboutRequest(error))
       return conflictAt(undefined, `has lost its locks: ${abort}`)
@@ -101,17 +100,26 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
     /** The answer to a prewrite that was sent already. */
     first: PrewriteRound | undefined
   ): Effect.fn.Return<Prewritten, KvError> {
-    const { deadlineMs } = open
     const { locked } = progress
-    const backoff = new Backoff()
+    const wait = new LockWait(parts, clearLocks, open.call)
+    const gaveWay = (locks: ReadonlyArray<kvrpcpb.LockInfo>, isConfirmed: boolean): KvError | undefined => {
+      const blocksOthers = locked.size > 0 || txn.hasLostAnswer || txn.forUpdateTs !== 0n
+      const lock = locks.find((one) =>
+        mustGiveWay(open, txn, one, { blocksOthers, isConfirmed, pausedMs: wait.pausedMs })
+      )
+      if (lock === undefined) return undefined
+      const holder = lock.lockVersion > txn.startTs ? "a newer" : "another"
+      return open.lostTo(lock.lockVersion, codec.decodeKey(lock.key), `is locked by ${holder} transaction`)
+    }
     let known = first
     for (;;) {
       const round = known ?? new PrewriteRound()
       if (known === undefined) {
+        if (runner.nowMs() >= open.deadlineMs) return failed(timeIsOver())
         progress.mayHaveAllLocks = locked.size > 0
         yield* parts.each(
           txn.mutations,
-          deadlineMs,
+          txn.isSmall ? open.answerDeadlineMs : open.deadlineMs,
           (group) => prewriteCommand(codec, group, txn),
           ({ value }, taken) => {
             round.onReply(value, taken)
@@ -122,18 +130,24 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
       known = undefined
       for (const one of round.locked) locked.add(one)
       progress.mayHaveAllLocks = locked.size === txn.mutations.length
-      const { commitTs, errors, hasLocks } = round
-      if (errors.length === 0) {
+      const { commitTs, hasLocks, refused } = round
+      if (refused.length === 0) {
         if (round.answered < txn.mutations.length) continue
         return { commitTs, hasLocks, failure: undefined }
       }
-      const failure = errors.map((error) => endOf(error, txn)).find((end) => end !== undefined)
-      if (failure !== undefined) return failed(failure)
+      const errors: Array<kvrpcpb.KeyError> = []
+      for (const one of refused)
+        errors.push(...(txn.guards === undefined ? one.errors : yield* lockLate(open, txn, one)))
       const locks = errors.flatMap((error) => error.locked ?? [])
-      const { held } = yield* clearLocks(locks, 0n, deadlineMs)
+      const failure =
+        errors.map((error) => endOf(error, open, txn)).find((end) => end !== undefined) ?? gaveWay(locks, false)
+      if (failure !== undefined) return failed(failure)
+      const held = yield* wait.heldOf(locks)
       if (held === undefined) continue
+      const conflict = gaveWay([held], true)
+      if (conflict !== undefined) return failed(conflict)
       open.startHeartBeats(txn.startTs, txn.primary)
-      yield* open.waitFor(held, backoff)
+      yield* wait.pass(held)
     }
   })
 
@@ -154,7 +168,7 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
       }
       if (!txn.hasLostAnswer && runner.nowMs() >= deadlineMs) return yield* timeIsOver()
       const { command } = commitCommand(codec, [{ key: txn.primary }], txn, commitTs)
-      const { error } = (yield* runner.runUntil(command, deadlineMs)).reply.value
+      const { error } = (yield* runner.runUntil(command, open.answerDeadlineMs)).reply.value
       if (error === undefined) return commitTs
       // A reader has raised the minimum since the timestamp was taken.
       if (error.commitTsExpired !== undefined) continue
@@ -208,7 +222,10 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
     if (mutations.every(({ op }) => op === "lock")) {
       // The value of a single key is right, whatever has happened since.
       const lost = mutations.length === 1 ? Effect.undefined : lostLock(open, first.key)
-      const hasRead = open.recorded !== undefined || (open.isolation === "serializable" && open.commitLimits.length > 0)
+      const hasRead =
+        open.recorded !== undefined ||
+        (open.hasTwoTimestamps && mutations.length > 1) ||
+        (open.isolation === "serializable" && open.commitLimits.length > 0)
       return yield* Effect.ensuring(
         hasRead
           ? Effect.flatMap(staleView(open), (stale) => (stale === undefined ? lost : Effect.succeed(stale)))
@@ -221,6 +238,8 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
       open.unlock()
       return yield* timeIsOver()
     }
+    const claimed = sent === undefined ? keyOfRerun(open, mutations) : undefined
+    if (claimed !== undefined) return conflictAt(claimed, "is in use by transactions that came earlier")
     const existing = open.writes.insertOfExisting()
     if (existing !== undefined) {
       const stale = yield* Effect.ensuring(
@@ -259,7 +278,7 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
       const isInDoubt = small && (txn.hasLostAnswer || progress.mayHaveAllLocks)
       if (isInDoubt) {
         open.stopHeartBeats()
-        const settledTs = yield* settleSmall(parts, txn, open.deadlineMs)
+        const settledTs = yield* settleSmall(parts, txn, open.answerDeadlineMs)
         if (settledTs !== 0n) {
           commitInBackground(mutations, txn, settledTs)
           return undefined
@@ -275,7 +294,7 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
       return undefined
     }
     // A store of another version may decline the repetition of a prewrite whose first attempt has committed.
-    const settled = small && txn.hasLostAnswer ? settleSmall(parts, txn, open.deadlineMs) : Effect.succeed(0n)
+    const settled = small && txn.hasLostAnswer ? settleSmall(parts, txn, open.answerDeadlineMs) : Effect.succeed(0n)
     const committed = yield* Effect.ensuring(
       Effect.flatMap(settled, (ts) => (ts === 0n ? commitPrimary(txn, open) : Effect.succeed(ts))),
       Effect.sync(() => open.stopHeartBeats())
@@ -300,11 +319,6 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
   })
 
   return (open, begun) => (open.recorded === undefined ? commit(open, begun) : open.holding(commit(open, begun)))
-}
-
-const existsAlready = (key: Uint8Array): KvError => {
-  const message = `transaction: ${printable(key)} exists already, so it cannot be inserted`
-  return new KvError({ reason: "exists", message, keyHex: hex(key) })
 }
 
 /** For the failed prewrite of a transaction that cannot commit any more. The error of a request does not know that. */

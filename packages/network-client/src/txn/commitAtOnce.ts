@@ -9,6 +9,8 @@ import type { BatchedReply } from "../store/BatchLane.ts"
 import { needsCheck } from "./checkReads.ts"
 import { canCheckNow, isUnchangedNow } from "./checkReadsNow.ts"
 import { type Prewriting, prewriteCommand } from "./commands.ts"
+import { keyOfRerun } from "./givingWay.ts"
+import type { RefusedPrewrite } from "./lockLate.ts"
 import type { Mutation } from "./Mutation.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
 import type { CommitLimit } from "./TxnClient.ts"
@@ -29,7 +31,7 @@ type PrewriteReply = Extract<BatchedReply, { readonly case: "prewrite" }>["value
 
 /** What the stores answered when all mutations were prewritten once. */
 export class PrewriteRound {
-  readonly errors: Array<PrewriteReply["errors"][number]> = []
+  readonly refused: Array<RefusedPrewrite> = []
   readonly locked: Array<Mutation> = []
   /** Fewer than all mutations, if the region has split since the keys were grouped. */
   answered = 0
@@ -40,8 +42,8 @@ export class PrewriteRound {
   onReply(reply: PrewriteReply, taken: ReadonlyArray<Mutation>): void {
     const { errors, minCommitTs, onePcCommitTs } = reply
     this.answered += taken.length
-    this.errors.push(...errors)
     if (errors.length === 0) this.locked.push(...taken)
+    else this.refused.push({ mutations: taken, errors })
     const ts = onePcCommitTs === 0n ? minCommitTs : onePcCommitTs
     if (ts === 0n) this.isCommitted = false
     if (onePcCommitTs === 0n) this.hasLocks = true
@@ -64,16 +66,21 @@ export const makePrewriting = (
   mutations: ReadonlyArray<Mutation>,
   startTs: bigint,
   newestTs: bigint
-): Prewriting => ({
-  ...open.writing(startTs, (mutations[0] as Mutation).key),
-  mutations,
-  minCommitTs: newestTs + 1n,
-  maxCommitTs: leastLimit(open.commitLimits),
-  isSmall: isSmall(mutations),
-  allowsAsyncCommit: isReefKv(open.parts.routing),
-  checksReads: false,
-  hasLostAnswer: false
-})
+): Prewriting => {
+  const writing = open.writing(startTs, (mutations[0] as Mutation).key)
+  open.parts.reruns.onCommit(writing.startTs)
+  return {
+    ...writing,
+    mutations,
+    minCommitTs: newestTs + 1n,
+    maxCommitTs: leastLimit(open.commitLimits),
+    isSmall: isSmall(mutations),
+    allowsAsyncCommit: isReefKv(open.parts.routing),
+    checksReads: false,
+    guards: open.turn?.guardsOf(mutations, open.writes),
+    hasLostAnswer: false
+  }
+}
 
 /**
  * For a transaction whose reads are checked between its two phases. Readers cannot push it: after each push the check would have to
@@ -127,9 +134,12 @@ export const commitAtOnce = (
     return
   }
   const checksReads = needsCheck(open)
+  const sinceMs = runner.nowMs()
   if (
-    runner.nowMs() >= open.deadlineMs ||
+    sinceMs >= open.deadlineMs ||
     open.holdsLocks ||
+    open.hasTwoTimestamps ||
+    keyOfRerun(open, mutations) !== undefined ||
     !isSmall(mutations) ||
     !fitsOneRequest(cache, mutations) ||
     (checksReads && !canCheckNow(open))
@@ -137,10 +147,14 @@ export const commitAtOnce = (
     goOn(undefined)
     return
   }
-  turns.take(mutations, open.deadlineMs, (end) => {
+  turns.take(mutations, open.deadlineMs, (end, awaited) => {
     const leave = (begun: Begun | undefined): void => {
       end()
       goOn(begun)
+    }
+    if (awaited !== undefined) {
+      open.call.contention.onWaited(awaited, runner.nowMs() - sinceMs)
+      if (runner.nowMs() >= open.deadlineMs || keyOfRerun(open, mutations) !== undefined) return leave(undefined)
     }
     pd.timestampAtOnce(
       (ts) => {
@@ -150,7 +164,7 @@ export const commitAtOnce = (
           ? makeCheckedAt(open, mutations, startTs, ts)
           : makePrewriting(open, mutations, startTs, ts)
         const { command, taken } = prewriteCommand(codec, mutations, txn)
-        runner.send(command, open.deadlineMs, {
+        runner.send(command, open.answerDeadlineMs, {
           onReply: ({ value }) => {
             if (value.onePcCommitTs !== 0n && value.errors.length === 0) {
               end()

@@ -37,11 +37,13 @@ export const renewedLimit = Effect.fnUntraced(function* (
  * For a transaction that ends without a prewrite, because it has only locked keys or its body has failed. A lock returns the newest
  * value, so the body may have seen two moments. A serializable transaction must not report a result or an error that follows from
  * such a view. Without locks the body has seen one snapshot, which is always consistent.
+ *
+ * A rerun is checked with either isolation, because the end of its turn can have removed a lock of its body.
  */
 export const staleView = Effect.fnUntraced(function* (
   open: OpenTransaction
 ): Effect.fn.Return<KvError | undefined, KvError> {
-  if (open.isolation !== "serializable" || !open.holdsLocks) return undefined
+  if (!open.holdsLocks || (open.isolation !== "serializable" && !open.hasTwoTimestamps)) return undefined
   yield* open.settleReads()
   const ts = yield* open.parts.timestamp(open.deadlineMs)
   return (yield* checkLimits(open, ts)) ?? (yield* checkReads(open, ts, { isPrewritten: false }))

@@ -43,7 +43,7 @@ export const prewriteInOnePhase = Effect.fnUntraced(function* (
   if (typeof maxCommitTs !== "bigint") return undefined
   const txn = { ...inTwoPhases, minCommitTs, maxCommitTs, isSmall: true, allowsAsyncCommit: false }
   const { command, taken } = prewriteCommand(codec, txn.mutations, txn)
-  const sent = yield* Effect.result(runner.runUntil(command, deadlineMs))
+  const sent = yield* Effect.result(runner.runUntil(command, open.answerDeadlineMs))
   // After a lost answer the transaction may have committed, so it must be settled as a small one.
   const next = txn.hasLostAnswer ? txn : inTwoPhases
   if (Result.isFailure(sent)) {

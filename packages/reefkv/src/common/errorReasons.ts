@@ -99,6 +99,8 @@ export const kvErrorCodes: Readonly<Record<KvErrorCode, string>> = {
   "range-deleted": "A range deletion of another TiKV client has removed watched keys.",
   "too-large": "A key, a value, a request or its reply exceeds a size limit of the stores.",
   "too-many-calls": "This client has too many open calls. Wait for some of them.",
+  contention:
+    "Other transactions have written or locked the same key until this one had no time or attempt left (`conflict` or `deadline`).",
   "missing-right": "The cluster has authenticated this client, but the client lacks the right for the request.",
   "in-use": "Another store or process holds the directory or the port.",
   damaged: "Data of an embedded store, or a file of a backup, is corrupt or missing.",

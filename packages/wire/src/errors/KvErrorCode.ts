@@ -7,6 +7,7 @@ export type KvErrorCode =
   | "range-deleted"
   | "too-large"
   | "too-many-calls"
+  | "contention"
   | "missing-right"
   | "in-use"
   | "damaged"

@@ -1,0 +1,114 @@
+/** The pessimistic locks that the body of one attempt takes, with `getForUpdate` and `lock`. The first key is the primary key. */
+import { type kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
+import { Effect } from "effect"
+import { own } from "../contract/Bytes.ts"
+import type { KvError } from "../contract/KvError.ts"
+import type { KeyItem } from "../contract/keys.ts"
+import type { ClearLocks } from "./clearLocks.ts"
+import { FirstLock } from "./FirstLock.ts"
+import { type GrantedLock, LockWait } from "./LockWait.ts"
+import { unlockLater } from "./lockLife.ts"
+import type { OpenTransaction } from "./OpenTransaction.ts"
+import { conflictAt, isAboutRequest, refusalOf } from "./TxnParts.ts"
+
+export class BodyLocks {
+  /** Undefined until a key is locked. */
+  primary: Uint8Array | undefined
+  /** See `Writing`. */
+  forUpdateTs = 0n
+  private readonly open: OpenTransaction
+  private readonly clearLocks: ClearLocks
+  private first: FirstLock | undefined
+
+  constructor(open: OpenTransaction, clearLocks: ClearLocks) {
+    this.open = open
+    this.clearLocks = clearLocks
+  }
+
+  /** Locks the keys, and puts their values into the buffer. */
+  take(items: ReadonlyArray<KeyItem>): Effect.Effect<void, KvError> {
+    const { open } = this
+    return Effect.flatMap(open.timestamp, (startTs) => {
+      if (this.forUpdateTs === 0n) this.forUpdateTs = startTs
+      const asked = this.ask(items, startTs, new LockWait(open.parts, this.clearLocks, open.call))
+      const [item] = items
+      // An outer function may hold the lock for which the earlier transactions wait.
+      if (item === undefined || this.first !== undefined || open.blocksOthers || open.nesting.isInner) return asked
+      const first = new FirstLock(open.parts, item.key, open.deadlineMs)
+      this.first = first
+      return Effect.ensuring(
+        Effect.andThen(first.wait(), asked),
+        Effect.sync(() => first.leave())
+      )
+    })
+  }
+
+  /** A transaction that has a lock or has ended must not wait in this client. */
+  stopWaiting(): void {
+    this.first?.leave()
+  }
+
+  remove(items: ReadonlyArray<KeyItem>): void {
+    const { lockTs, parts } = this.open
+    if (lockTs !== undefined) unlockLater(parts, items, lockTs, TIMESTAMP_MAX)
+  }
+
+  private ask(items: ReadonlyArray<KeyItem>, startTs: bigint, wait: LockWait): Effect.Effect<void, KvError> {
+    return Effect.gen({ self: this }, function* () {
+      const { open } = this
+      for (let left = items; left.length > 0; ) {
+        if (!open.isOpen) return yield* open.endedError()
+        const txn = {
+          ...open.writing(startTs, (left[0] as KeyItem).key),
+          minCommitTs: open.isolation === "serializable" ? 0n : this.forUpdateTs + 1n,
+          takesNewer: true,
+          isFirstLock: !open.blocksOthers
+        }
+        const refused = yield* wait.ask(left, txn, (locks) => this.onLocked(locks, startTs))
+        if (!open.isOpen) return yield* open.endedError()
+        left = refused.items
+        if (refused.errors.length > 0) yield* this.afterErrors(refused.errors, wait)
+      }
+    })
+  }
+
+  private onLocked(locks: ReadonlyArray<GrantedLock>, startTs: bigint): void {
+    const { open } = this
+    if (!open.isOpen) {
+      // The answer came after the end of the body, so neither the commit nor `unlock` covers these locks.
+      this.remove(locks.flatMap(({ key }) => (open.writes.isLocked(key) ? [] : { key })))
+      return
+    }
+    for (const { conflictTs, key, value } of locks) {
+      this.primary ??= key
+      open.writes.setLocked(key, value && own(value))
+      // The value is that of a newer version, and the commit must follow it.
+      if (conflictTs > this.forUpdateTs) this.forUpdateTs = conflictTs
+    }
+    if (this.primary !== undefined) open.startHeartBeats(startTs, this.primary)
+    this.stopWaiting()
+  }
+
+  /** Prepares the next attempt to lock the keys, or fails. */
+  private afterErrors(errors: ReadonlyArray<kvrpcpb.KeyError>, wait: LockWait): Effect.Effect<void, KvError> {
+    return Effect.gen({ self: this }, function* () {
+      const { open } = this
+      for (const error of errors) {
+        if (error.locked !== undefined || error.conflict !== undefined) continue
+        if (error.deadlock !== undefined) {
+          const key = open.parts.routing.codec.decodeKey(error.deadlock.lockKey)
+          open.conflict = open.lostTo(error.deadlock.lockTs, key, "is in a deadlock with other transactions")
+        } else if (open.holdsLocks && !isAboutRequest(error)) {
+          open.conflict = conflictAt(undefined, `has lost its locks: ${error.abort}`)
+        }
+        return yield* open.conflict ?? refusalOf(error)
+      }
+      // The key was written after the timestamp of the lock request. A newer one sees that.
+      if (errors.some(({ conflict }) => conflict !== undefined)) {
+        this.forUpdateTs = yield* open.parts.timestamp(open.deadlineMs)
+      }
+      const held = yield* wait.heldOf(errors.flatMap(({ locked }) => locked ?? []))
+      if (held !== undefined) yield* wait.pass(held)
+    })
+  }
+}

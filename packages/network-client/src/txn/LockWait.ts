@@ -1,0 +1,148 @@
+/**
+ * One wait of a transaction for locks of others:
+ *
+ *   ask ── the request waits in the store's queue ──▶ locked
+ *    ▲                 └─▶ its wait has ended ─▶ pass: remove the locks if their transaction has ended or expired ──┐
+ *    └──────────────────────────────────────────────────────────────────────────────────────────────────────────────┘
+ *
+ * The store serves the oldest start timestamp first, so a request that is sent again has its old place.
+ */
+import type { kvrpcpb } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { KvError } from "../contract/KvError.ts"
+import type { KeyItem } from "../contract/keys.ts"
+import { Backoff } from "../time/backoff.ts"
+import { answerDeadlineMs, type Call } from "./Call.ts"
+import type { ClearLocks } from "./clearLocks.ts"
+import { type Locking, pessimisticLockCommand } from "./commands.ts"
+import { conflictAt, type TxnParts } from "./TxnParts.ts"
+
+/** With less time than this, a transaction could not use a lock any more. */
+const leftMsMin = 10
+/** A request that has taken this long needs no pause after it. */
+const queuedMsMin = 100
+
+/** The keys that were not locked, and why. */
+export interface Refused {
+  readonly items: Array<KeyItem>
+  readonly errors: Array<kvrpcpb.KeyError>
+}
+
+export interface GrantedLock {
+  readonly key: Uint8Array
+  /** The newest value; undefined if the key does not exist. It is a part of the reply. */
+  readonly value: Uint8Array | undefined
+  /** The commit timestamp of a version after the request's `forUpdateTs`; 0n if there is none. */
+  readonly conflictTs: bigint
+}
+
+export const grantedLocks = (
+  items: ReadonlyArray<KeyItem>,
+  { notFounds, results, values }: kvrpcpb.PessimisticLockResponse
+): ReadonlyArray<GrantedLock> =>
+  items.map(({ key }, i) => {
+    // A single key has a result, unless the store is older than TiKV 6.5.
+    const result = results[i]
+    if (result === undefined) return { key, value: notFounds[i] ? undefined : values[i], conflictTs: 0n }
+    return { key, value: result.existence ? result.value : undefined, conflictTs: result.lockedWithConflictTs }
+  })
+
+export class LockWait {
+  private readonly parts: TxnParts
+  private readonly clearLocks: ClearLocks
+  private readonly call: Call
+  private readonly backoff = new Backoff()
+  /** The time up to which the wait is counted in `call.contention`. */
+  private countedMs: number
+  /** False if the store has answered the last request at once, for example because its queue is full. */
+  private hasQueued = false
+
+  constructor(parts: TxnParts, clearLocks: ClearLocks, call: Call) {
+    this.parts = parts
+    this.clearLocks = clearLocks
+    this.call = call
+    this.countedMs = parts.routing.runner.nowMs()
+  }
+
+  get pausedMs(): number {
+    return this.backoff.totalMs
+  }
+
+  /**
+   * `onLocked` is also called after the caller was interrupted, or its time is over, and must then remove the locks. The store
+   * cannot know that a request was given up. It would grant the lock, and all other writers would wait until that has expired.
+   */
+  ask(
+    items: ReadonlyArray<KeyItem>,
+    txn: Omit<Locking, "waitMs">,
+    onLocked: (locks: ReadonlyArray<GrantedLock>) => void,
+    waitMsMax = Number.POSITIVE_INFINITY
+  ): Effect.Effect<Refused, KvError> {
+    const { call, parts } = this
+    const { codec, runner, settings } = parts.routing
+    const sentMs = runner.nowMs()
+    // The answer must arrive before the attempt and the call end: it names the lock, which may have expired.
+    const availableMs = Math.min(settings.attemptTimeoutMs, call.time.deadlineMs - sentMs)
+    const waitMs = Math.max(1, Math.floor(Math.min(waitMsMax, availableMs / 2)))
+    const make = (group: ReadonlyArray<KeyItem>) => pessimisticLockCommand(codec, group, { ...txn, waitMs })
+    const refused: Refused = { items: [], errors: [] }
+    const onReply = (reply: kvrpcpb.PessimisticLockResponse, taken: ReadonlyArray<KeyItem>): undefined => {
+      this.hasQueued = runner.nowMs() - sentMs >= Math.min(waitMs / 2, queuedMsMin)
+      if (reply.errors.length > 0) {
+        refused.items.push(...taken)
+        refused.errors.push(...reply.errors)
+        return
+      }
+      const locks = grantedLocks(taken, reply)
+      const changed = locks.find(({ conflictTs }) => conflictTs !== 0n)
+      if (changed !== undefined) this.count(changed.key)
+      onLocked(locks)
+    }
+    const deadlineMs = answerDeadlineMs(call, sentMs)
+    if (items.length > 1) {
+      // The values of all keys may not fit into one reply.
+      const all = parts.each(items, deadlineMs, make, ({ value }, taken) => onReply(value, taken), { shrink: true })
+      return Effect.as(all, refused)
+    }
+    return Effect.callback((resume) =>
+      runner.send(make(items).command, deadlineMs, {
+        onReply: ({ value }) => {
+          onReply(value, items)
+          resume(Effect.succeed(refused))
+        },
+        onFail: (error) => resume(Effect.fail(error))
+      })
+    )
+  }
+
+  /** Removes those of the locks whose transactions have ended, and returns one of the others. */
+  heldOf(locks: ReadonlyArray<kvrpcpb.LockInfo>): Effect.Effect<kvrpcpb.LockInfo | undefined, KvError> {
+    const [first] = locks
+    if (first === undefined) return Effect.undefined
+    this.count(this.parts.routing.codec.decodeKey(first.key))
+    return Effect.map(this.clearLocks(locks, 0n, this.call.time.deadlineMs), ({ held }) => held)
+  }
+
+  /** Prepares the next request for a key that a running transaction has locked. Fails if waiting is of no use. */
+  pass({ key: stored, lockVersion }: kvrpcpb.LockInfo): Effect.Effect<void, KvError> {
+    const { contention, nesting, time } = this.call
+    const { codec, runner } = this.parts.routing
+    const key = codec.decodeKey(stored)
+    nesting.endTurnsAt(key)
+    const mistake = nesting.checkWait(key, lockVersion, time.startMs, runner.nowMs())
+    if (mistake !== undefined) return Effect.fail(mistake)
+    const stayed = (): KvError => {
+      this.count(key)
+      return contention.named(conflictAt(key, "stayed locked by another transaction"))
+    }
+    if (runner.nowMs() + leftMsMin >= time.deadlineMs) return Effect.fail(stayed())
+    // During a pause the transaction would be absent from the queue.
+    return this.hasQueued ? Effect.void : this.parts.pause(this.backoff, time.deadlineMs, stayed)
+  }
+
+  private count(key: Uint8Array): void {
+    const nowMs = this.parts.routing.runner.nowMs()
+    this.call.contention.onWaited(key, nowMs - this.countedMs)
+    this.countedMs = nowMs
+  }
+}

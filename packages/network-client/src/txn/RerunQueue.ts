@@ -1,0 +1,68 @@
+/**
+ * The transactions of one client that wait for their turn to run again (Turn.ts), by the keys at which they have lost.
+ *
+ * This queue comes before the store's. It costs no request, so it is enough while all writers of a key are in this client. With
+ * other writers, it lets only one transaction of this client wait in the store.
+ */
+import { mapKey } from "@reefkv/wire"
+import { ChurnMap } from "@reefkv/wire/internal"
+import type { KeyItem } from "../contract/keys.ts"
+import { KeyQueue, type Place } from "./KeyQueue.ts"
+
+/** A conflict names the newest writer of its key, so only the last commits matter. */
+const ownCommitsMax = 64
+
+interface Claimed {
+  places: number
+  /** Another client writes the key too, as the last turn has found. */
+  isShared: boolean
+}
+
+export class RerunQueue {
+  private readonly queue = new KeyQueue()
+  private readonly claimed = new ChurnMap<string, Claimed>()
+  private readonly own = new BigUint64Array(ownCommitsMax)
+  private commits = 0
+
+  /** Call `leave` once for each place. */
+  enter(keys: ReadonlyArray<Uint8Array>): Place {
+    for (const key of keys) {
+      const id = mapKey(key)
+      const claimed = this.claimed.get(id)
+      if (claimed === undefined) this.claimed.set(id, { places: 1, isShared: false })
+      else claimed.places++
+    }
+    return this.queue.enter(() => keys)
+  }
+
+  leave(place: Place, keys: ReadonlyArray<Uint8Array>): void {
+    for (const key of keys) {
+      const id = mapKey(key)
+      const claimed = this.claimed.get(id)
+      if (claimed !== undefined && --claimed.places === 0) this.claimed.delete(id)
+    }
+    this.queue.leave(place)
+  }
+
+  /** One of the keys, if a rerun has its turn there or waits for it. */
+  claimedOf(items: ReadonlyArray<KeyItem>): Uint8Array | undefined {
+    return this.queue.size === 0 ? undefined : items.find(({ key }) => this.claimed.get(mapKey(key)) !== undefined)?.key
+  }
+
+  isShared(key: Uint8Array): boolean {
+    return this.claimed.get(mapKey(key))?.isShared === true
+  }
+  /** It is forgotten when the last place of the key has left. */
+  setShared(key: Uint8Array, isShared: boolean): void {
+    const claimed = this.claimed.get(mapKey(key))
+    if (claimed !== undefined) claimed.isShared = isShared
+  }
+
+  onCommit(startTs: bigint): void {
+    this.own[this.commits++ % ownCommitsMax] = startTs
+  }
+  /** A wrong answer costs a lock or an attempt, and no more. */
+  isOwn(startTs: bigint): boolean {
+    return this.own.includes(startTs)
+  }
+}
