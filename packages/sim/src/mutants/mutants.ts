@@ -18,6 +18,7 @@ import { inSerializable } from "./inSerializable.ts"
 import { inServices } from "./inServices.ts"
 import { inStores } from "./inStores.ts"
 import { inTransactions } from "./inTransactions.ts"
+import { inTurns } from "./inTurns.ts"
 import { inWatches } from "./inWatches.ts"
 import type { Mutant } from "./Mutant.ts"
 
@@ -34,6 +35,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   inDual,
   inTransactions,
   inSerializable,
+  inTurns,
   inCollection,
   inWatches,
   inBackups,

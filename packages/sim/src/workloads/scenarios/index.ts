@@ -47,9 +47,11 @@ import { cachedVersions } from "./transactions/cachedVersions.ts"
 import { churn } from "./transactions/churn.ts"
 import { collection } from "./transactions/collection.ts"
 import { commits } from "./transactions/commits.ts"
+import { hotRows } from "./transactions/hotRows.ts"
 import { transactions } from "./transactions/locks.ts"
 import { lostAnswers } from "./transactions/lostAnswers.ts"
 import { rangeDeletions } from "./transactions/rangeDeletions.ts"
+import { turns } from "./transactions/turns.ts"
 import { waitingReaders } from "./transactions/waitingReaders.ts"
 
 const files = [
@@ -94,7 +96,9 @@ const files = [
   commits,
   lostAnswers,
   rangeDeletions,
-  waitingReaders
+  waitingReaders,
+  hotRows,
+  turns
 ]
 /** Known mistakes of systems like this one. Their names begin with `weak/`, and they run with `weakOptions`. */
 const weakFiles = [lateHeartbeats, idsAndEpochs, proposals, removedPeers, transfers, quorums, crashes]

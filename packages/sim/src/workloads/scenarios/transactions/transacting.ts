@@ -109,6 +109,15 @@ export class Transacting {
 export const textOfValue = (value: Uint8Array | undefined): string =>
   value === undefined ? "" : new TextDecoder().decode(value)
 
+export const numberOf = (value: Uint8Array | undefined): number => Number(textOfValue(value))
+
+/** Adds one to the key without a lock, and returns the number before. */
+export const increment = (txn: Transaction, key: string): Effect.Effect<number, KvError> =>
+  Effect.map(txn.get(key), (value) => {
+    txn.put(key, String(numberOf(value) + 1))
+    return numberOf(value)
+  })
+
 /** The body of a transaction. */
 export const writeAll =
   (keys: ReadonlyArray<string>) =>

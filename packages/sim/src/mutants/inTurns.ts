@@ -1,0 +1,53 @@
+/** Bugs in the turns of reruns and in the queues for locks. */
+import type { MutantsByName } from "./Mutant.ts"
+
+export const inTurns: MutantsByName = {
+  "rerun-without-locks": {
+    what: "a rerun does not lock the key at which it has lost, so other processes overtake it",
+    workload: "scenario/txn/hot-row",
+    in: "Turn.lock",
+    from: "if (key.length > 0) yield* this.lockKey(key, lockTs)",
+    to: "void key"
+  },
+  "rerun-overtaken-in-its-process": {
+    what: "a first attempt commits although a rerun of its client has the turn",
+    workload: "scenario/txn/hot-row-of-one-process",
+    in: "keyOfRerun",
+    from: "key === undefined ||",
+    to: "key !== undefined ||"
+  },
+  "lock-queue-newest-first": {
+    what: "a removed lock releases the newest transaction that waits for it",
+    workload: "scenario/txn/hot-row",
+    in: "LockWaits.releaseOldest",
+    from: "one.wait.startTs < oldest.wait.startTs",
+    to: "one.wait.startTs > oldest.wait.startTs"
+  },
+  "lock-queue-overtaken-at-the-latch": {
+    what: "a request that arrives during a commit gets the lock before those that have waited",
+    workload: "scenario/txn/hot-row-of-single-callers",
+    in: "KeyLatches.acquire",
+    from: "hasWaited && unique.length === 1",
+    to: "hasWaited && unique.length === 0"
+  },
+  "turn-lock-taken-again-unseen": {
+    what: "a rerun relies on a lock that was lost, and that a late request has taken again",
+    workload: "scenario/txn/turn-lost-and-locked-again",
+    in: "Turn.guardsOf",
+    from: "guards.set(mapKey(key), lock.forUpdateTs)",
+    to: "guards.set(mapKey(key), 0n)"
+  },
+  "late-lock-ignores-newer-versions": {
+    what: "a rerun locks its other keys although they were written after its snapshot",
+    workload: "scenario/txn/rerun-loses-at-another-key",
+    in: "firstCommit",
+    from: 'found.write.type === "rollback" &&'
+  },
+  "turn-without-end": {
+    what: "a rerun keeps its turn while its function waits for a write behind it",
+    workload: "scenario/txn/rerun-waits-for-a-write",
+    in: "Turn.onDue",
+    from: "this.release()",
+    to: "this.keep()"
+  }
+}
