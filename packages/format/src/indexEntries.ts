@@ -5,7 +5,17 @@
 import { isBytes, mapKey } from "@reefkv/wire"
 import { newBytes } from "@reefkv/wire/internal"
 import { kindOf } from "./Copier.ts"
-import { eachElement, fieldsOfIndex, stepsOf, Unindexable, valuesAt } from "./indexPaths.ts"
+import { foldCase } from "./foldCase.ts"
+import {
+  eachElement,
+  fieldsOfIndex,
+  type IndexOptions,
+  optionsOfIndex,
+  plainNameOf,
+  stepsOf,
+  Unindexable,
+  valuesAt
+} from "./indexPaths.ts"
 import { type KeyPart, packKey, problemOf } from "./key.ts"
 import { indexOf, join, keyBytesMax } from "./layout.ts"
 
@@ -20,7 +30,7 @@ export interface Index {
 /** The most entries of one row in one index. Each of them is a key in the transaction that writes the row. */
 export const entriesPerRowMax = 1_000
 
-interface Field {
+interface Field extends IndexOptions {
   readonly name: string
   /** Only a path has them. */
   readonly steps: ReadonlyArray<string> | undefined
@@ -35,9 +45,10 @@ const parsed = new Map<string, ReadonlyArray<Field>>()
 const fieldsIn = (index: string): ReadonlyArray<Field> => {
   let fields = parsed.get(index)
   if (fields === undefined) {
+    const options = optionsOfIndex(index)
     fields = fieldsOfIndex(index).map((name, i, names) => {
       const [steps, first] = [stepsOf(name), names.indexOf(name)]
-      return { name, steps: steps?.length === 1 ? undefined : steps, twinAt: first < i ? first : undefined }
+      return { name, steps: steps?.length === 1 ? undefined : steps, twinAt: first < i ? first : undefined, ...options }
     })
     if (parsed.size >= parsedMax) parsed.clear()
     parsed.set(index, fields)
@@ -78,7 +89,7 @@ const entryOf = (head: Uint8Array, parts: ReadonlyArray<Uint8Array>, packed: Uin
 const absent = Uint8Array.of(0)
 
 /** A date is ordered as its milliseconds. */
-const partOf = (field: string, value: unknown): Uint8Array => {
+const partOf = ({ ignoreCase, name: field }: Field, value: unknown): Uint8Array => {
   if (value === undefined || value === null) return absent
   const kind = typeof value === "object" && !isBytes(value) ? kindOf(value) : undefined
   if (kind !== undefined && kind !== "Date") {
@@ -89,7 +100,7 @@ const partOf = (field: string, value: unknown): Uint8Array => {
   const part = kind === "Date" ? (value as Date).getTime() : value
   const problem = kind === "Date" && Number.isNaN(part) ? "an invalid date has no order" : problemOf(part)
   if (problem !== undefined) throw new Unindexable(field, problem)
-  return packKey([part as KeyPart])
+  return packKey([ignoreCase && typeof part === "string" ? foldCase(part) : (part as KeyPart)])
 }
 
 /**
@@ -97,18 +108,18 @@ const partOf = (field: string, value: unknown): Uint8Array => {
  * a value cannot be ordered.
  */
 export const entryStart = (collection: string, name: string, values: ReadonlyArray<unknown>): Uint8Array =>
-  values.reduce<Uint8Array>(
-    (entry, value, i) => join(entry, partOf(fieldsIn(name)[i]?.name ?? name, value)),
+  fieldsIn(name).reduce<Uint8Array>(
+    (entry, field, i) => (i < values.length ? join(entry, partOf(field, values[i])) : entry),
     indexOf(collection, name)
   )
 
-const distinctParts = (field: string, values: ReadonlyArray<unknown>): ReadonlyArray<Uint8Array> => {
+const distinctParts = (field: Field, values: ReadonlyArray<unknown>): ReadonlyArray<Uint8Array> => {
   if (values.length <= 1) return [partOf(field, values[0])]
   const parts = new Map<string, Uint8Array>()
   for (const value of values) {
     const part = partOf(field, value)
     if (parts.set(mapKey(part), part).size > entriesPerRowMax) {
-      throw new Unindexable(field, `a row can have ${entriesPerRowMax} different values in it at most`)
+      throw new Unindexable(field.name, `a row can have ${entriesPerRowMax} different values in it at most`)
     }
   }
   return [...parts.values()].sort(Buffer.compare)
@@ -126,11 +137,11 @@ const tuplesOf = ({ field: name, isLiteral = false }: Omit<Index, "isUnique">, r
       continue
     }
     const values = valuesAt(row, field.name, isLiteral ? undefined : field.steps)
-    if (values.length === 0 && field === fields[0]) return { tuples: [], isComplete: false }
+    if (values.length === 0 && field === fields[0] && !field.nulls) return { tuples: [], isComplete: false }
     isComplete &&= values.length > 0
-    const parts = distinctParts(field.name, values)
+    const parts = distinctParts(field, values)
     if (parts.length === 1) for (const tuple of tuples) tuple.push(parts[0] as Uint8Array)
-    else if (tuples.length > 1) throw new Unindexable(name, "it can have one array at most")
+    else if (tuples.length > 1) throw new Unindexable(plainNameOf(name), "it can have one array at most")
     else tuples = tuples.flatMap((tuple) => parts.map((part) => [...tuple, part]))
   }
   return { tuples, isComplete }
@@ -138,8 +149,8 @@ const tuplesOf = ({ field: name, isLiteral = false }: Omit<Index, "isUnique">, r
 
 /**
  * The keys of the entries of a row that is to be written, in ascending order. `packed` is the row's key. A row that lacks the first
- * field has none. As in SQL, rows that lack another field are not the same for a unique index; an empty array counts as lacking.
- * Throws Unindexable if the row does not fit the index.
+ * field has none, unless the index has `nulls`. As in SQL, rows that lack a field are not the same for a unique index; an empty array
+ * counts as lacking. Throws Unindexable if the row does not fit the index.
  */
 export const newEntriesOf = (
   collection: string,
@@ -152,7 +163,7 @@ export const newEntriesOf = (
   const entries = tuples.map((tuple) => entryOf(head, tuple, index.isUnique && isComplete ? undefined : packed))
   for (const { length } of entries) {
     if (length <= keyBytesMax) continue
-    throw new Unindexable(index.field, `its entry takes ${length} bytes, and the limit is ${keyBytesMax}`)
+    throw new Unindexable(plainNameOf(index.field), `its entry takes ${length} bytes, and the limit is ${keyBytesMax}`)
   }
   return entries
 }

@@ -2,14 +2,69 @@
 import { kindOf } from "./Copier.ts"
 
 /** A field, or several: rows are in the order of the first one, then of the second. Each field can be a path. */
-export type IndexFields = string | ReadonlyArray<string>
+export type FieldNames = string | ReadonlyArray<string>
 
-/** The stored name of an index: its field, or its fields as a JSON array. */
-export const indexNameOf = (fields: IndexFields): string =>
-  Array.isArray(fields) ? JSON.stringify(fields) : String(fields)
+/** An index with options. Searches name it by `on`. */
+export interface IndexWithOptions<On> {
+  /** A field, a path, or several. */
+  readonly on: On
+  /**
+   * Compares strings without regard to their case, or to whether their accents are composed. Rows keep their own
+   * spelling.
+   */
+  readonly ignoreCase?: boolean | undefined
+  /**
+   * Includes the rows whose field is null or absent. `by(field, null)` finds them, and they sort first. A unique index
+   * can have several of them.
+   */
+  readonly nulls?: boolean | undefined
+}
 
-export const fieldsOfIndex = (name: string): ReadonlyArray<string> =>
-  /^\[".*","/s.test(name) ? JSON.parse(name) : [name]
+/** The fields of an index as a definition declares them, with or without options. */
+export type IndexFields = FieldNames | IndexWithOptions<FieldNames>
+
+export interface IndexOptions {
+  readonly ignoreCase: boolean
+  readonly nulls: boolean
+}
+
+const noOptions: IndexOptions = { ignoreCase: false, nulls: false }
+
+export const isWithOptions = (index: IndexFields): index is IndexWithOptions<FieldNames> =>
+  typeof index === "object" && index !== null && !Array.isArray(index)
+
+/**
+ * The stored name of an index: its field, or its fields as a JSON array. With options it is always the array, and then a letter for
+ * each option: `["email"]/i`, `["team","leftAt"]/in`.
+ */
+export const indexNameOf = (index: IndexFields): string => {
+  if (!isWithOptions(index)) return Array.isArray(index) ? JSON.stringify(index) : String(index)
+  const letters = (index.ignoreCase === true ? "i" : "") + (index.nulls === true ? "n" : "")
+  return letters === "" ? indexNameOf(index.on) : `${JSON.stringify([index.on].flat())}/${letters}`
+}
+
+const nameWithOptions = /^(\[".*"\])\/(i|n|in)$/s
+
+export const hasOptions = (name: string): boolean => name.startsWith("[") && nameWithOptions.test(name)
+
+export const optionsOfIndex = (name: string): IndexOptions => {
+  if (!hasOptions(name)) return noOptions
+  const letters = name.slice(name.lastIndexOf("/"))
+  return { ignoreCase: letters.includes("i"), nulls: letters.includes("n") }
+}
+
+export const fieldsOfIndex = (name: string): ReadonlyArray<string> => {
+  if (hasOptions(name)) return JSON.parse(name.slice(0, name.lastIndexOf("/")))
+  return /^\[".*","/s.test(name) ? JSON.parse(name) : [name]
+}
+
+/** The stored name of the index on these fields that has these options. */
+export const indexNameWith = (fields: ReadonlyArray<string>, options: IndexOptions): string =>
+  indexNameOf({ on: fields.length === 1 ? fields.join() : fields, ...options })
+
+/** The name without the options. Searches, errors and events use it. */
+export const plainNameOf = (name: string): string =>
+  hasOptions(name) ? indexNameWith(fieldsOfIndex(name), noOptions) : name
 
 /** The step `[]` of a path. Every other step is the name of a property. */
 export const eachElement = "[]"

@@ -36,12 +36,13 @@ export interface SchemaChanges {
   ): Promise<IndexReport>
   /**
    * Deletes a stored index that the definition does not declare. If the definition lists the fields in `index`, only
-   * the unique constraint is removed. Returns false if there is nothing to remove. If another program still declares
-   * the index, its writes do not add the index again.
+   * the unique constraint is removed. Indexes on the same fields with other options than the declared ones are
+   * deleted. Returns false if there is nothing to remove. If another program still declares the index, its writes do
+   * not add the index again.
    */
   dropIndex<K extends Key, I, O, F extends IndexFields>(
     collection: Collection<K, I, O, F>,
-    fields: IndexFields
+    fields: string | ReadonlyArray<string>
   ): Promise<boolean>
   /**
    * Completes the migrations that have a `down`: later writes store the new form, and the indexes of the new form are

@@ -4,6 +4,7 @@ import {
   collection,
   type Database,
   type IndexListOptions,
+  type IndexOn,
   type KeyPart,
   type ListOptions,
   type PrefixOf,
@@ -136,4 +137,41 @@ export const fewerIndexes = (db: Database) => {
   const reader: TableReader<[string, number], Post, "slug"> = db.in(posts)
   const wider: Collection<[string, number], Post, Post, string | ReadonlyArray<string>> = posts
   return [table, reader, wider]
+}
+
+export const genericDefinition = <Row, F extends IndexOn<Row>>(field: F): Collection<[number], Row, Row, F, never> =>
+  collection("rows", { key: [Number], value: unchecked<Row>(), index: [field] })
+
+export const indexOptions = (db: Database) => {
+  const value = unchecked<Post>()
+  const table = db.in(
+    collection("posts", {
+      key: [Number],
+      value,
+      unique: [{ on: "slug", ignoreCase: true, nulls: true }, ["author", "slug"]],
+      index: [
+        "author",
+        { on: "tags[]", ignoreCase: true },
+        { on: "at", nulls: false },
+        { on: ["place.city", "at"], nulls: true }
+      ]
+    })
+  )
+  table.getBy("slug", "A")
+  table.getBy(["author", "slug"], [1, "A"])
+  table.by("slug", null)
+  table.by("tags[]", "x")
+  table.by(["place.city", "at"], [null, null])
+  table.listBy(["place.city", "at"], { prefix: [null] })
+  table.listBy("at", { from: new Date() })
+  // @ts-expect-error: several rows can be null
+  table.getBy("slug", null)
+  // @ts-expect-error: the index has no `nulls`
+  table.by("tags[]", null)
+  // @ts-expect-error: its `nulls` is false
+  table.by("at", null)
+  // @ts-expect-error: the index is not unique
+  table.getBy("tags[]", "x")
+  // @ts-expect-error: there is no such field
+  collection("posts", { key: [Number], value, index: [{ on: "title", nulls: true }] })
 }

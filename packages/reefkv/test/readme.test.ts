@@ -12,7 +12,7 @@ const guide = (name: string) => `../../../docs/guide/${name}.md`
 const exampleCounts = {
   "../README.md": 2,
   [guide("adapters")]: 3,
-  [guide("collections")]: 4,
+  [guide("collections")]: 5,
   [guide("deploys")]: 3,
   [guide("expiry")]: 1,
   [guide("jobs")]: 4,

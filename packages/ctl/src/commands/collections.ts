@@ -31,6 +31,16 @@ const messagesText = (queue: NonNullable<CollectionInfo["queue"]>): string =>
     .map(([state, { count, isPartial }]) => `${count.toLocaleString("en")}${isPartial ? "+" : ""} ${state}`)
     .join(", ")
 
+const indexesText = ({ indexes = [] }: Pick<CollectionInfo, "indexes">): string =>
+  indexes
+    .filter(({ isFilling }) => !isFilling)
+    .toSorted((a, b) => Number(b.isUnique) - Number(a.isUnique))
+    .map(({ fields, isUnique, options = [] }) => {
+      const notes = [...(isUnique ? ["unique"] : []), ...options].join(", ")
+      return `${fields.length === 1 ? fields.join() : JSON.stringify(fields)}${notes && ` (${notes})`}`
+    })
+    .join(", ")
+
 const collectionName = Argument.String("collection").pipe(Argument.withDescription("The name of the collection"))
 
 const rowJson = ({ expiresMs, key, value }: StoredRow) => ({
@@ -45,11 +55,11 @@ export const collections = Command.make(
   Effect.fnUntraced(function* () {
     const found = yield* listCollections((yield* txnClient).snapshot())
     const hasQueues = found.some(({ queue }) => queue !== undefined)
-    const lines = found.map(({ index, key, name, queue, rows, unique }) => [
+    const lines = found.map(({ key, name, queue, rows, ...shape }) => [
       name,
       `${rows.toLocaleString("en")}${rows === countMax ? "+" : ""}`,
       key.join(", "),
-      [...unique.map((field) => `${field} (unique)`), ...index].join(", "),
+      indexesText(shape),
       ...(hasQueues ? [queue === undefined ? "" : messagesText(queue)] : [])
     ])
     yield* print(found, () =>

@@ -3,11 +3,11 @@
 import { compareBytes, nextKey } from "@reefkv/wire"
 import { invalidArgument, type KvError } from "@reefkv/wire/internal/KvError"
 import { Effect } from "effect"
-import { fieldsOfIndex } from "../indexPaths.ts"
+import { fieldsOfIndex, optionsOfIndex } from "../indexPaths.ts"
 import { packKey, unpackKey } from "../key.ts"
 import { allCounters, type Range, rowsOf, shapeKey, tuplesWith } from "../layout.ts"
 import { isQueueKey, isQueueShape } from "../messages.ts"
-import { withoutPathGuards } from "../pathsInShape.ts"
+import { withoutGuards } from "../pathsInShape.ts"
 import { shown, textOf } from "../shown.ts"
 import { msOf } from "../timestamps.ts"
 import { decodeValue } from "../values.ts"
@@ -26,6 +26,8 @@ export interface StoredIndex {
   readonly isUnique: boolean
   /** Older rows are still being added, so a search can miss them. */
   readonly isFilling: boolean
+  /** The names of its options, if it has any. */
+  readonly options?: ReadonlyArray<string>
 }
 
 export interface Shape {
@@ -50,6 +52,11 @@ const textsIn = (value: unknown): ReadonlyArray<string> => listIn(value).filter(
 
 const fieldsIn = (name: string): ReadonlyArray<string> => unlessForeign(() => textsIn(fieldsOfIndex(name))) ?? [name]
 
+const storedIndex = (name: string, isUnique: boolean, isFilling: boolean): StoredIndex => {
+  const options = Object.entries(optionsOfIndex(name)).flatMap(([option, isSet]) => (isSet ? option : []))
+  return { name, fields: fieldsIn(name), isUnique, isFilling, ...(options.length > 0 ? { options } : {}) }
+}
+
 /** The entries of a list in a shape that name an index. */
 const namedIn = (value: unknown) =>
   listIn(value).flatMap((entry) => {
@@ -68,7 +75,7 @@ const withoutTwins = (stored: ReadonlyArray<StoredIndex>): ReadonlyArray<StoredI
   for (const index of stored) {
     const isTwin = index.fields.length > 1 && index.fields[0] === index.fields.at(-1)
     const fields = isTwin ? index.fields.slice(0, -1) : index.fields
-    const name = JSON.stringify(fields)
+    const name = JSON.stringify([fields, index.options])
     const known = byFields.get(name)
     if (known === undefined) byFields.set(name, { ...index, fields })
     else if (!index.isFilling) byFields.set(name, { ...known, name: index.name })
@@ -84,18 +91,19 @@ const shapeIn = (bytes: Uint8Array): Required<Shape> | undefined => {
     unique: textsIn(stored["unique"]),
     index: textsIn(stored["index"]),
     adding: namedIn(stored["adding"]),
-    paths: namedIn(stored["paths"])
+    paths: namedIn(stored["paths"]),
+    withOptions: namedIn(stored["withOptions"])
   }
-  const shape = unlessForeign(() => withoutPathGuards(guarded)) ?? guarded
+  const shape = unlessForeign(() => withoutGuards(guarded)) ?? guarded
   // An index that is being removed is in `adding` too.
   const dropped = namedIn(stored["dropped"])
   const adding = shape.adding.filter(
     ({ field, unique }) => !dropped.some((one) => one.field === field && one.unique === unique)
   )
   const indexes = withoutTwins([
-    ...shape.unique.map((name) => ({ name, fields: fieldsIn(name), isUnique: true, isFilling: false })),
-    ...shape.index.map((name) => ({ name, fields: fieldsIn(name), isUnique: false, isFilling: false })),
-    ...adding.map(({ field, unique }) => ({ name: field, fields: fieldsIn(field), isUnique: unique, isFilling: true }))
+    ...shape.unique.map((name) => storedIndex(name, true, false)),
+    ...shape.index.map((name) => storedIndex(name, false, false)),
+    ...adding.map(({ field, unique }) => storedIndex(field, unique, true))
   ])
   const wholeNames = (isUnique: boolean) =>
     indexes
@@ -156,7 +164,7 @@ export const collectionNamed = Effect.fnUntraced(function* (
   return yield* invalidArgument(`there is no collection ${shown(name)}; there are ${names.join(", ") || "none"}`)
 })
 
-/** `wanted` is the name of the index, or its fields with commas. */
+/** `wanted` is the name of the index, or its fields with commas. Of several indexes on the same fields, a whole one comes first. */
 export const indexNamed = Effect.fnUntraced(function* (
   reads: Reads,
   collection: string,
@@ -164,7 +172,8 @@ export const indexNamed = Effect.fnUntraced(function* (
 ): Effect.fn.Return<StoredIndex, KvError> {
   const { indexes } = yield* collectionNamed(reads, collection)
   const index =
-    indexes.find(({ fields, name }) => name === wanted || JSON.stringify(fields) === wanted) ??
+    indexes.find(({ name }) => name === wanted) ??
+    indexes.find(({ fields }) => JSON.stringify(fields) === wanted) ??
     indexes.find(({ fields }) => fields.join() === wanted.replace(/\s*,\s*/g, ","))
   if (index !== undefined) return index
   const names = indexes.map(({ fields }) => shown(fields.join()))

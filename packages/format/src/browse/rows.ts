@@ -3,8 +3,9 @@
 import { compareBytes } from "@reefkv/wire"
 import { invalidArgument, type KvError } from "@reefkv/wire/internal/KvError"
 import { Effect, Stream } from "effect"
+import { foldCase } from "../foldCase.ts"
 import { placesOf } from "../indexEntries.ts"
-import { hasElements, stepsOf, Unindexable, valuesAt } from "../indexPaths.ts"
+import { hasElements, optionsOfIndex, stepsOf, Unindexable, valuesAt } from "../indexPaths.ts"
 import { packKey, problemOf } from "../key.ts"
 import { allCounters, indexOf, join, type Range } from "../layout.ts"
 import { shown } from "../shown.ts"
@@ -88,10 +89,11 @@ const byIndex = Effect.fnUntraced(function* (reads: Reads, name: string, space: 
   }
   const head = indexOf(name, index.name)
   yield* checkPage(name, head, options)
+  const fold = optionsOfIndex(index.name).ignoreCase ? foldCase : undefined
   const ranges = yield* rangesOf(
     reads,
     head,
-    values.map((text) => meaningsOf(typedValue(text)))
+    values.map((text) => meaningsOf(typedValue(text), undefined, fold))
   )
   // An index on an array has an entry for each element. As for programs, the row is at the lowest of them that the search covers.
   const isRepeated = ({ position, storedKey, value }: StoredRow): boolean =>

@@ -88,12 +88,13 @@ const decimal = /^[+-]?((\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?|Infinity)$/i
 /** The null of the tuple layer. An index of several fields has it for a field that the row lacks. */
 const absent = exactly("null", Uint8Array.of(0))
 
-/** With `type`, only the meanings of that type. Their ranges do not overlap. */
-export const meaningsOf = (typed: Typed, type?: string): ReadonlyArray<Meaning> => {
-  if (type === "string" || (type === undefined && typed.isQuoted)) return ofText(typed)
-  const { text } = typed
+/** With `type`, only the meanings of that type. Their ranges do not overlap. `fold` gives the form in which an index has a text. */
+export const meaningsOf = (typed: Typed, type?: string, fold = (text: string) => text): ReadonlyArray<Meaning> => {
+  const { isQuoted, text } = typed
+  const asText = ofText({ isQuoted, text: fold(text) })
+  if (type === "string" || (type === undefined && isQuoted)) return asText
   return [
-    ...ofText(typed),
+    ...asText,
     ...ofTime(text),
     ...(decimal.test(text) ? ofPart("number", Number(text)) : []),
     ...["bigint", "boolean", "bytes"].flatMap((one) => ofPart(one, parsePart(text, one))),

@@ -6,10 +6,10 @@ import { equalBytes, startsWith } from "@reefkv/wire"
 import { unlessForeign } from "../browse/storedRow.ts"
 import { addConstant, type DefaultedField, lacksField } from "../gaps.ts"
 import { type Index, newEntriesOf, storedEntriesOf } from "../indexEntries.ts"
-import { fieldsOfIndex } from "../indexPaths.ts"
+import { fieldsOfIndex, plainNameOf } from "../indexPaths.ts"
 import { unpackKey } from "../key.ts"
 import { decodeRow, expiryKey, gapsOf, indexOf, join, keyBytesMax, type Range, type Row, rowsOf } from "../layout.ts"
-import { isLiteralInShape, withoutPathGuards } from "../pathsInShape.ts"
+import { isLiteralInShape, withoutGuards } from "../pathsInShape.ts"
 import { decodeValue } from "../values.ts"
 import type { IndexFault } from "./IndexReport.ts"
 
@@ -49,7 +49,7 @@ export class PageCheck {
   private readonly repairs: boolean
 
   constructor(txn: CheckTransaction, collection: string, shapeBytes: Uint8Array, nowMs: number, repairs: boolean) {
-    const shape = withoutPathGuards({ adding: [], fresh: [], defaulted: [], ...(decodeValue(shapeBytes) as Shape) })
+    const shape = withoutGuards({ adding: [], fresh: [], defaulted: [], ...(decodeValue(shapeBytes) as Shape) })
     this.txn = txn
     this.collection = collection
     this.shape = shape
@@ -138,6 +138,11 @@ export class PageCheck {
   private note(type: IndexFault["type"], packed: Uint8Array, field?: string, repair?: () => void): void {
     if (this.repairs) repair?.()
     const key = unlessForeign(() => unpackKey(packed, this.shape.key)) ?? [packed]
-    this.faults.push({ type, key, field, isRepaired: this.repairs && repair !== undefined })
+    this.faults.push({
+      type,
+      key,
+      field: field && plainNameOf(field),
+      isRepaired: this.repairs && repair !== undefined
+    })
   }
 }

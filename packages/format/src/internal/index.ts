@@ -2,6 +2,7 @@
 export { tooLarge } from "../Copier.ts"
 export type { IndexFault, IndexReport } from "../check/IndexReport.ts"
 export * from "../expansion.ts"
+export * from "../foldCase.ts"
 export * from "../gaps.ts"
 export * from "../index.ts"
 export * from "../indexEntries.ts"

@@ -6,7 +6,7 @@ import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { errorIn } from "../common/errors.ts"
 import { isMigration, type Migrations } from "../schemas/upgraded.ts"
 import { checkIndexes } from "./checkIndexes.ts"
-import type { IndexOn } from "./IndexOn.ts"
+import type { DeclaredIndex } from "./IndexOn.ts"
 import type { IndexFields } from "./indexEntries.ts"
 import { type IdKind, type IdKindFor, type KeyFieldsOf, keyOptionsProblem, type NewValue } from "./keyFields.ts"
 
@@ -77,6 +77,7 @@ export interface CollectionOptions<
   readonly generate?: Generate
   /**
    * The fields in which no two rows can have the same value. A nested array names fields whose combination is unique.
+   * `{ on: "username", ignoreCase: true }` also refuses a value that differs only in its case.
    */
   readonly unique?: ReadonlyArray<Unique>
   /**
@@ -85,6 +86,9 @@ export interface CollectionOptions<
    *
    * A field can be a path: `"address.city"` is a nested field, `"tags[]"` is each element of an array or a Set, and
    * `"items[].sku"` is a field of each element. A row can have up to 1,000 different values in one index.
+   *
+   * `{ on: "deletedAt", nulls: true }` declares an index with options: `ignoreCase` and `nulls`. Programs with `reefkv`
+   * 0.4 or older cannot write a collection that has one.
    *
    * Upgrade `reefkv` in all programs that write the collection first. An index on a path needs a package that has
    * `getBy`. On a cluster, an index on a date or on several fields needs a package that has `listBy`.
@@ -111,8 +115,8 @@ export interface CollectionOptions<
 export const collection = <
   const Types extends readonly [KeyPartType, ...ReadonlyArray<KeyPartType>],
   Schema extends StandardSchemaV1,
-  const Unique extends IndexOn<StandardSchemaV1.InferOutput<Schema>> = never,
-  const Index extends IndexOn<StandardSchemaV1.InferOutput<Schema>> = never,
+  const Unique extends DeclaredIndex<StandardSchemaV1.InferOutput<Schema>> = never,
+  const Index extends DeclaredIndex<StandardSchemaV1.InferOutput<Schema>> = never,
   const KeyFields extends KeyFieldsOf<KeyOf<Types>, StandardSchemaV1.InferOutput<Schema>> &
     ReadonlyArray<string> = never,
   const Generate extends IdKindFor<KeyOf<Types>> = never

@@ -1,5 +1,5 @@
 /** The types of the fields and paths that an index can name. */
-import type { KeyPart } from "@reefkv/format"
+import type { IndexWithOptions, KeyPart } from "@reefkv/format/internal"
 
 type Ordered = KeyPart | Date | null | undefined
 
@@ -64,6 +64,9 @@ export type IndexOn<Value> =
   | IndexPath<Value>
   | readonly [IndexPath<Value>, IndexPath<Value>, ...ReadonlyArray<IndexPath<Value>>]
 
+/** An element of `unique` or `index`. */
+export type DeclaredIndex<Value> = IndexOn<Value> | IndexWithOptions<IndexOn<Value>>
+
 type PropertyOf<Value, Name> = Value extends unknown ? (Name extends keyof Value ? Value[Name] : never) : never
 type ElementOf<Value> = Value extends Elements<infer Element> ? Element : never
 
@@ -76,10 +79,16 @@ type Follow<Value, Path> = Path extends `${infer Head}.${infer Rest}`
 /** The type of the values in the index of a field or path. */
 export type ValueAt<Value, Path> = Path extends keyof Value ? Value[Path] : Extract<Follow<Value, Path>, Ordered>
 
-/** Among the indexes in the type of a collection, this marks one that has `nulls`. It does not exist at run time. */
-export interface FindsNull<On> {
-  readonly "~nulls": On
-}
+/** The names by which searches know the indexes `Field`. */
+export type IndexName<Field> = Field | (Field extends { readonly on: infer On } ? On : never)
 
 /** `null` if the index `F` has `nulls`. `Field` is all indexes of the collection. */
-export type NullIn<Field, F> = Field extends FindsNull<infer On> ? (F extends On ? null : never) : never
+export type NullIn<Field, F> = Field extends { readonly on: infer On; readonly nulls?: infer Nulls }
+  ? "nulls" extends keyof Field
+    ? true extends Nulls
+      ? F extends On
+        ? null
+        : never
+      : never
+    : never
+  : never

@@ -1,6 +1,6 @@
 /** Fills added indexes and removes dropped ones: in one process of a cluster at a time, and once for each definition. */
 
-import { fillerKey, shown } from "@reefkv/format"
+import { type FieldNames, fillerKey, plainNameOf, shown } from "@reefkv/format/internal"
 import type { Background } from "../common/Background.ts"
 import { CollectionError, errorIn, isOutsideRights } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
@@ -9,12 +9,12 @@ import { withLock } from "../lock.ts"
 import { fenced } from "./fenced.ts"
 import { fillIndexes } from "./fillIndexes.ts"
 import { type AnyCollection, demandsOf, isComplete, needsOf } from "./fitShape.ts"
-import { type IndexFields, nameOf } from "./indexEntries.ts"
+import { nameOf } from "./indexEntries.ts"
 import { closeGaps, refreshIndexes } from "./refreshIndexes.ts"
 import { removeDropped } from "./removeIndexes.ts"
 import type { ShapeWork } from "./ShapeWork.ts"
 import { shared } from "./shapes.ts"
-import { type IndexKind, indexesIn, isDroppedIn, updateShape } from "./storedShape.ts"
+import { type IndexKind, indexesIn, isDroppedIn, readShape, type StoredShape, updateShape } from "./storedShape.ts"
 import { declaredNameOf } from "./twinIndex.ts"
 
 const retryMs = 10_000
@@ -56,25 +56,33 @@ export class Indexer {
   }
 
   /** Removes what is stored for the fields and the definition does not declare. Returns false if there is nothing. */
-  async drop(definition: AnyCollection, fields: IndexFields): Promise<boolean> {
+  async drop(definition: AnyCollection, fields: FieldNames): Promise<boolean> {
     const { shapes, store } = this.work
     const { name: collection } = definition
     if (![fields].flat().every((one) => typeof one === "string")) {
       throw errorIn(collection, `dropIndex needs a field or an array of fields, this is ${shown(fields)}`)
     }
-    const field = nameOf(fields.length === 1 ? (fields[0] as string) : fields)
-    const declared = (await needsOf(definition)).find((need) => need.field === field)
-    if (declared?.unique === true) {
+    const field = nameOf(Array.isArray(fields) && fields.length === 1 ? fields.join() : fields)
+    const declared = (await needsOf(definition)).find((need) => plainNameOf(need.field) === field)
+    const hasOtherOptions = (one: IndexKind) => plainNameOf(one.field) === field && one.field !== declared?.field
+    const before = await readShape(store.snapshot(), collection)
+    const isReplaced =
+      declared !== undefined &&
+      before !== undefined &&
+      [...kindsIn(before), ...(before.dropped ?? [])].some(hasOtherOptions)
+    if (declared?.unique === true && declared.field === field && !isReplaced) {
       throw errorIn(
         collection,
         `dropIndex: the definition declares ${field} unique; remove it there, or move it to index`
       )
     }
     await shapes.check(definition)
-    const kinds = (declared === undefined ? [true, false] : [true]).map((unique) => ({ field, unique }))
+    // The old index keeps the values unique until the declared one does. It stays if the rows do not fit that one.
+    if (isReplaced && declared.unique) await this.indexed(definition)
+    const isUnwanted = (one: IndexKind) =>
+      hasOtherOptions(one) || (one.field === declared?.field && one.unique && !declared.unique)
     const isFound = await updateShape(store, collection, (shape) => {
-      const stored = indexesIn(shape).map((one) => ({ ...one, field: declaredNameOf(one.field) }))
-      const found = kinds.filter((kind) => stored.some((one) => isSameKind(one, kind)))
+      const found = kindsIn(shape).filter(isUnwanted)
       if (found.length === 0) return undefined
       const others = (shape.dropped ?? []).filter((one) => declared === undefined || !isSameKind(one, declared))
       return { dropped: [...others, ...found.filter((kind) => !isDroppedIn(shape, kind))] }
@@ -137,3 +145,6 @@ export class Indexer {
 }
 
 const isSameKind = (a: IndexKind, b: IndexKind): boolean => a.field === b.field && a.unique === b.unique
+
+const kindsIn = (shape: StoredShape): ReadonlyArray<IndexKind> =>
+  indexesIn(shape).map(({ field, unique }) => ({ field: declaredNameOf(field), unique }))

@@ -3,7 +3,7 @@ import type { SignalOptions } from "@reefkv/client/facade"
 import type { KeyPart } from "@reefkv/format"
 import type { Duration } from "../common/duration.ts"
 import type { Given, GivenPrefix } from "./Given.ts"
-import type { NullIn, ValueAt } from "./IndexOn.ts"
+import type { IndexName, NullIn, ValueAt } from "./IndexOn.ts"
 import type { IndexFields } from "./indexEntries.ts"
 
 export interface KeyRange<Key extends ReadonlyArray<KeyPart>> {
@@ -133,7 +133,7 @@ export interface TableReader<
    * Returns the key and value of the row that has this value in a unique index: `getBy("email", "ada@x.org")`. For an
    * index on several fields, give a value for each field: `getBy(["team", "name"], [7, "Ada"])`.
    */
-  getBy<const F extends Unique>(
+  getBy<const F extends IndexName<Unique>>(
     field: F,
     value: UniqueValue<Output, F>
   ): Promise<readonly [key: Key, value: Output] | undefined>
@@ -142,7 +142,11 @@ export interface TableReader<
    * `by("address.city", "Oslo")`. `by("tags[]", "x")` lists each row that has this element once. For an index on
    * several fields, give values for all fields or for the first ones: `by(["user", "createdAt"], ["ada"])`.
    */
-  by<const F extends Field>(field: F, value: SearchValue<Output, Field, F>, options?: FindOptions): List<Key, Output>
+  by<const F extends IndexName<Field>>(
+    field: F,
+    value: SearchValue<Output, Field, F>,
+    options?: FindOptions
+  ): List<Key, Output>
   /**
    * Lists rows in the order of an index, and then of their keys. For example,
    * `listBy("createdAt", { reverse: true, limit: 20 })` lists the 20 newest rows. An index on several fields also takes
@@ -151,7 +155,7 @@ export interface TableReader<
    * With an index on an array, each row appears once, at the position of its lowest element between `from` and `to`.
    * This also applies with `reverse`.
    */
-  listBy<const F extends Field>(field: F, options?: ListByOptions<Output, Field, F>): List<Key, Output>
+  listBy<const F extends IndexName<Field>>(field: F, options?: ListByOptions<Output, Field, F>): List<Key, Output>
 }
 
 export interface WatchOptions<Key extends ReadonlyArray<KeyPart>> extends SignalOptions {

@@ -2,7 +2,16 @@
 
 import type { ByteStore } from "@reefkv/client/facade"
 import { checkOptions } from "@reefkv/client/internal"
-import { decodeValue, isLiteralInShape, join, type Row, rowsOf, shown, unpackKey } from "@reefkv/format/internal"
+import {
+  decodeValue,
+  isLiteralInShape,
+  join,
+  plainNameOf,
+  type Row,
+  rowsOf,
+  shown,
+  unpackKey
+} from "@reefkv/format/internal"
 import { CollectionError, errorIn } from "../common/errors.ts"
 import { olderForm } from "../schemas/olderForm.ts"
 import { type Migrations, migrated, oldestVersionOf } from "../schemas/upgraded.ts"
@@ -113,7 +122,7 @@ const tryNewForm = async (
     for (const index of foreign) {
       await trial.check(txn, index, packed, value).catch((error: unknown) => {
         if (!(error instanceof CollectionError)) throw error
-        const field = declaredNameOf(index.field)
+        const field = plainNameOf(declaredNameOf(index.field))
         const problem = `upgrade: the new form does not fit an index that only the older program declares (${error.message}). Call db.dropIndex for ${shown(field)} first`
         throw new CollectionError(error.reason, problem, { collection, field })
       })

@@ -1,8 +1,18 @@
 /** Checks the options `unique` and `index` of a collection. */
-import { eachElement, hasElements, pathOf, pathsOfIndex, shown, stepsOf } from "@reefkv/format/internal"
+import {
+  eachElement,
+  hasElements,
+  type IndexWithOptions,
+  isWithOptions,
+  pathOf,
+  pathsOfIndex,
+  plainNameOf,
+  shown,
+  stepsOf
+} from "@reefkv/format/internal"
 import { errorIn } from "../common/errors.ts"
 import type { Schema } from "../schemas/parts.ts"
-import { fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
+import { declaredFieldsOf, fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
 import { outlineOf } from "./schemaOutline.ts"
 
 interface Definition {
@@ -27,17 +37,37 @@ export const checkIndexes = (
     throw refusal(name, 'unique and index are arrays of fields, like ["email"]')
   }
   const indexes: ReadonlyArray<IndexFields> = [...unique, ...index]
-  for (const fields of indexes) {
+  for (const one of indexes) {
+    if (isWithOptions(one)) checkIndexOptions(name, one)
+    const fields = isWithOptions(one) ? one.on : one
     if (!Array.isArray(fields)) continue
     const isRight = new Set(fields).size === fields.length && fields.every((field) => typeof field === "string")
     if (!isRight || fields.length < 2) {
       throw refusal(name, 'an index on several fields names different ones, like ["user", "at"]')
     }
   }
-  if (new Set(indexes.map(nameOf)).size < indexes.length) throw refusal(name, "a field has one index at most")
+  if (new Set(indexes.map(nameOf).map(plainNameOf)).size < indexes.length)
+    throw refusal(name, "a field has one index at most")
   const withPaths = indexes.map(nameOf).filter((one) => fieldsOf(one).some((field) => stepsOf(field)?.length !== 1))
   // If the schema does not show its fields, each text can be the name of one, and the store can have an index on it.
   if (withPaths.length > 0 && outlineOf(schema).type === "object") checkAddedIndexes({ name, schema }, withPaths)
+}
+
+const checkIndexOptions = (
+  collection: string,
+  { ignoreCase, nulls, on, ...others }: IndexWithOptions<unknown>
+): void => {
+  const unknown = Object.keys(others)
+  if (unknown.length > 0) {
+    throw refusal(collection, `unknown option ${unknown.join(", ")} of an index; there are on, ignoreCase and nulls`)
+  }
+  if (typeof on !== "string" && !Array.isArray(on)) {
+    throw refusal(collection, `an index with options has its field or fields in on, this is ${shown(on)}`)
+  }
+  for (const [option, value] of Object.entries({ ignoreCase, nulls })) {
+    if (value === undefined || typeof value === "boolean") continue
+    throw refusal(collection, `${option} of the index on ${shown(on)} must be true or false, this is ${shown(value)}`)
+  }
 }
 
 /** Throws KvError if one of the indexes, which the store does not have yet, names what a row cannot have. */
@@ -64,7 +94,7 @@ const seenProperties = new WeakMap<Schema, Set<string>>()
 /** Call it before the first write of a definition, with a value of that write. */
 export const noteProperties = ({ index, schema, unique }: Indexed, value: unknown): void => {
   if (typeof value !== "object" || value === null) return
-  for (const field of [...unique, ...index].flat()) {
+  for (const field of declaredFieldsOf([...unique, ...index])) {
     if (stepsOf(field) !== undefined || !Object.hasOwn(value, field)) continue
     seenProperties.set(schema, (seenProperties.get(schema) ?? new Set<string>()).add(field))
   }

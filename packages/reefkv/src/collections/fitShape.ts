@@ -1,7 +1,7 @@
 /** Compares a definition with the stored shape: whether it may use the collection, and what a write by it adds. */
 
 import { type LocalProcess, localProcess } from "@reefkv/client/internal"
-import { isLiteralInShape, stepsOf } from "@reefkv/format/internal"
+import { indexNameWith, isLiteralInShape, optionsOfIndex, stepsOf } from "@reefkv/format/internal"
 import { CollectionError } from "../common/errors.ts"
 import { newerVersion, olderNameOf, oldestVersionOf } from "../schemas/upgraded.ts"
 import type { AnyCollection } from "./Collection.ts"
@@ -111,7 +111,7 @@ export const searchedIn = (shape: StoredShape, { migrations }: AnyCollection, ne
     return olderNameOf(migrations, first, shape.migrations)?.concat(field.slice(first.length))
   })
   if (!fields.every((field) => field !== undefined)) return undefined
-  const field = nameOf(fields.length === 1 ? fields.join() : fields)
+  const field = indexNameWith(fields, optionsOfIndex(need.field))
   if (isLiteralInShape(shape, field)) return undefined
   const defaults = need.defaults.map((own) => asStored(own, need, field))
   return isReadyIn(shape, { ...need, field, defaults, migrations: shape.migrations }) ? field : undefined

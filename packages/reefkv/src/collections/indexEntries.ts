@@ -1,9 +1,21 @@
 /** The index entries of rows, with the errors of this package. `@reefkv/format` has their bytes. */
 
-import { type Index, type KeyPart, newEntriesOf, storedEntriesOf, Unindexable } from "@reefkv/format/internal"
+import {
+  type Index,
+  type IndexFields,
+  isWithOptions,
+  type KeyPart,
+  newEntriesOf,
+  storedEntriesOf,
+  Unindexable
+} from "@reefkv/format/internal"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
 
 export { fieldsOfIndex as fieldsOf, type Index, type IndexFields, indexNameOf as nameOf } from "@reefkv/format/internal"
+
+/** All fields that the declared indexes name. */
+export const declaredFieldsOf = (indexes: ReadonlyArray<IndexFields>): ReadonlyArray<string> =>
+  indexes.flatMap((index) => (isWithOptions(index) ? index.on : index))
 
 /** Returns what `make` does. A value that has no place in an index becomes a CollectionError. */
 export const indexing = <A>(details: CollectionErrorDetails, make: () => A): A => {

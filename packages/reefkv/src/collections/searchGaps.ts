@@ -1,7 +1,16 @@
 /** Adds to a search the rows that get an indexed value only when they are read; see gaps.ts in `@reefkv/format`. */
 
 import type { KvSnapshot } from "@reefkv/client/facade"
-import { entryStart, gapsOf, indexOf, join, type Range, rowsOf, tuplesWith } from "@reefkv/format/internal"
+import {
+  entryStart,
+  gapsOf,
+  indexOf,
+  join,
+  optionsOfIndex,
+  type Range,
+  rowsOf,
+  tuplesWith
+} from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
 import { PageSize } from "../common/PageSize.ts"
 import { rowIn } from "../common/storedRows.ts"
@@ -47,9 +56,10 @@ export const noGaps = new Gaps(new Map(), [], false)
 const overlap = (a: Range, b: Range): boolean =>
   Buffer.compare(a.start, b.end) < 0 && Buffer.compare(b.start, a.end) < 0
 
-/** Whether the default can put a row into the range of the search. */
+/** Whether the default can put a row into the range of the search, or take one out of it. */
 const mayMatch = ({ all, definition, isByValue, name }: Search, { constants, field, kind }: FieldDefault): boolean => {
   if (fieldsOf(name)[0] !== field) return true
+  if (optionsOfIndex(name).nulls && overlap(all, tuplesWith(entryStart(definition.name, name, [null])))) return true
   // No program has seen a generated value that is not stored, so none can ask for it.
   if (kind !== "constant") return kind !== "generated" || !isByValue
   return constants

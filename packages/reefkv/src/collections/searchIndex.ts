@@ -10,7 +10,9 @@ import {
   indexOf,
   isLiteralInShape,
   join,
+  optionsOfIndex,
   pathsOfIndex,
+  plainNameOf,
   type Range,
   restOf,
   rowsOf,
@@ -74,17 +76,16 @@ export const uniqueSearchOf = (definition: AnyCollection, fields: IndexFields, v
   const name = nameAmong(definition, definition.unique, fields, "unique index")
   // Several rows can lack a field, also in a unique index.
   if (!hasEachField(name, value)) {
-    throw errorIn(definition.name, `getBy needs an array with a value for each field of ${name}`)
+    const needed = fieldsOf(name).length === 1 ? "a value for" : "an array with a value for each field of"
+    throw errorIn(definition.name, `getBy needs ${needed} ${plainNameOf(name)}`)
   }
   return searchOf(definition, fields, { value }, {})
 }
 
 const hasEachField = (name: string, value: unknown): boolean => {
   const { length } = fieldsOf(name)
-  return (
-    length === 1 ||
-    (Array.isArray(value) && value.length === length && !value.includes(undefined) && !value.includes(null))
-  )
+  if (length === 1) return value !== null || !optionsOfIndex(name).nulls
+  return Array.isArray(value) && value.length === length && !value.includes(undefined) && !value.includes(null)
 }
 
 const nameAmong = (
@@ -97,8 +98,9 @@ const nameAmong = (
   const isNamed =
     typeof fields === "string" || (Array.isArray(fields) && fields.every((one) => typeof one === "string"))
   const name = isNamed ? nameOf(fields) : shown(fields)
-  if (names.includes(name)) return name
-  throw errorIn(collection, `${name} has no ${kind}; there are ${names.join(", ") || "none"}`)
+  const stored = names.find((one) => plainNameOf(one) === name)
+  if (stored !== undefined) return stored
+  throw errorIn(collection, `${name} has no ${kind}; there are ${names.map(plainNameOf).join(", ") || "none"}`)
 }
 
 const rangeOf = (collection: string, name: string, wanted: { readonly value: unknown } | Bounds): Range => {
@@ -106,10 +108,13 @@ const rangeOf = (collection: string, name: string, wanted: { readonly value: unk
   const startOf = (given: unknown): Uint8Array => {
     const values = length === 1 ? [given] : given
     if (!Array.isArray(values) || values.length > length) {
-      throw errorIn(collection, `the index of ${name} takes an array of up to ${length} values`)
+      throw errorIn(collection, `the index of ${plainNameOf(name)} takes an array of up to ${length} values`)
     }
     if (values.length > 0 && (values[0] === undefined || values[0] === null)) {
-      throw errorIn(collection, `rows without ${fieldsOf(name)[0]} are not in its index`)
+      const rows = `rows without ${fieldsOf(name)[0]}`
+      if (!optionsOfIndex(name).nulls) throw errorIn(collection, `${rows} are not in its index`)
+      // A variable that was never set must not find these rows.
+      if (values[0] === undefined) throw errorIn(collection, `the value is undefined; search for null to find ${rows}`)
     }
     return indexing({ collection }, () => entryStart(collection, name, values))
   }
@@ -265,8 +270,9 @@ const hitsInIndex = (
   const hitsOf = (entries: ReadonlyArray<Entry>): ReadonlyArray<Hit> => {
     const start = isUnique ? indexOf(definition.name, name).length : 0
     const { length } = fieldsOf(name)
+    const isAlwaysComplete = length === 1 && !optionsOfIndex(name).nulls
     return entries.map(([entry, packed]) => {
-      const lacksKey = isUnique && (length === 1 || tupleLength(entry.subarray(start)) === length)
+      const lacksKey = isUnique && (isAlwaysComplete || tupleLength(entry.subarray(start)) === length)
       return { entry, place: lacksKey ? join(entry, packed) : entry, packed }
     })
   }

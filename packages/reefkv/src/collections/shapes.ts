@@ -15,7 +15,7 @@
 
 import type { ByteStore, CommitLimit, Isolation, KvSnapshot } from "@reefkv/client/facade"
 import { outsideTransaction } from "@reefkv/client/internal"
-import { later, shapeKey } from "@reefkv/format"
+import { later, plainNameOf, shapeKey } from "@reefkv/format/internal"
 import { equalBytes } from "@reefkv/wire"
 import type { Clock } from "../common/Clock.ts"
 import { CollectionError } from "../common/errors.ts"
@@ -281,10 +281,11 @@ export class Shapes {
   /** Reports an index that will not become ready by itself, once for each definition. */
   private reportUnused(definition: AnyCollection, shape: StoredShape, need: Need): void {
     const { name: collection } = definition
-    const { field } = need
+    const field = plainNameOf(need.field)
     const isDropped = isDroppedIn(shape, need)
     const waitsForUpgrade = need.migrations > writtenVersionOf(shape) && shape.upgradingFrom === undefined
-    const waitsForWrite = !this.prepared.has(definition) && !this.preparing.has(definition) && !indexIn(shape, field)
+    const waitsForWrite =
+      !this.prepared.has(definition) && !this.preparing.has(definition) && !indexIn(shape, need.field)
     if (this.reported.has(need) || !(isDropped || waitsForUpgrade || waitsForWrite)) return
     this.reported.add(need)
     const message = isDropped

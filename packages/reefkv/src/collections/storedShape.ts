@@ -7,8 +7,8 @@ import {
   isLiteralInShape,
   shapeKey,
   type WithLiterals,
-  withoutPathGuards,
-  withPathGuards
+  withGuards,
+  withoutGuards
 } from "@reefkv/format/internal"
 import type { Target } from "./Target.ts"
 import { declaredNameOf } from "./twinIndex.ts"
@@ -67,7 +67,7 @@ export type ShapeChange = { readonly [Name in keyof StoredShape]?: StoredShape[N
 const unchanged = { adding: [], migrations: 0, fresh: [], changes: 0 }
 
 export const decodeShape = (bytes: Uint8Array): StoredShape =>
-  withoutPathGuards({ ...unchanged, ...(decodeValue(bytes) as StoredShape) })
+  withoutGuards({ ...unchanged, ...(decodeValue(bytes) as StoredShape) })
 
 export const readShape = async (reader: KvSnapshot, collection: string): Promise<StoredShape | undefined> => {
   const bytes = await reader.get(shapeKey(collection))
@@ -77,7 +77,7 @@ export const readShape = async (reader: KvSnapshot, collection: string): Promise
 /** `shape` has all fields that are not optional. */
 export const writeShape = (txn: KvTransaction, collection: string, shape: ShapeChange): void => {
   const fields = Object.entries(shape).filter(([, value]) => value !== undefined)
-  txn.put(shapeKey(collection), encodeValue(withPathGuards(Object.fromEntries(fields) as unknown as StoredShape)))
+  txn.put(shapeKey(collection), encodeValue(withGuards(Object.fromEntries(fields) as unknown as StoredShape)))
 }
 
 /** Stores what `change` makes of the newest shape. Returns false if there is no shape, or `change` returns undefined. */

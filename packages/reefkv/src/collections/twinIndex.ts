@@ -3,16 +3,17 @@
  * program that declares it plain goes on working. The twin's name repeats the first field, which no definition can do. Released programs
  * take it for an ordinary index on several fields, and keep it as they write.
  */
-import { fieldsOf, nameOf } from "./indexEntries.ts"
+import { indexNameWith, optionsOfIndex } from "@reefkv/format/internal"
+import { fieldsOf } from "./indexEntries.ts"
 
 export const twinOf = (name: string): string => {
   const fields = fieldsOf(name)
-  return nameOf([...fields, ...fields.slice(0, 1)])
+  return indexNameWith([...fields, ...fields.slice(0, 1)], optionsOfIndex(name))
 }
 
 /** The name by which definitions know a stored index. */
 export const declaredNameOf = (name: string): string => {
   const [first = name, ...others] = fieldsOf(name)
   if (others.pop() !== first) return name
-  return nameOf(others.length === 0 ? first : [first, ...others])
+  return indexNameWith([first, ...others], optionsOfIndex(name))
 }

@@ -8,8 +8,10 @@ import type { KvTransaction } from "@reefkv/client/facade"
 import {
   copyOf,
   decodeValue,
+  indexNameWith,
   indexOf,
   isLiteralInShape,
+  optionsOfIndex,
   rowsOf,
   tuplesWith,
   uniqueCheckKey
@@ -19,7 +21,7 @@ import { scanRows } from "../common/storedRows.ts"
 import { orElse } from "../schemas/compare.ts"
 import { migrated, oldestVersionOf } from "../schemas/upgraded.ts"
 import { type AnyCollection, needsOf } from "./fitShape.ts"
-import { areSameEntries, entriesOf } from "./indexEntries.ts"
+import { areSameEntries, entriesOf, fieldsOf } from "./indexEntries.ts"
 import { valueToStore } from "./readValue.ts"
 import type { Shape } from "./shapes.ts"
 import { isDroppedIn } from "./storedShape.ts"
@@ -58,15 +60,21 @@ export const checkUniqueAcrossVersions = async (
   const written = new Set(rows.map(({ packed }) => mapKey(packed)))
   const entriesIn = (field: string, value: unknown, packed: Uint8Array) =>
     entriesOf(collection, { field, isUnique: true, isLiteral: isLiteralInShape(stored, field) }, value, packed)
-  const valuesIn = (field: string, value: unknown, packed: Uint8Array) =>
-    entriesIn(field, value, packed).map((entry) => entry.subarray(indexOf(collection, field).length))
+  const valuesIn = (name: string, value: unknown, packed: Uint8Array) => {
+    // Null is never taken, so no row is read because of it.
+    const field = indexNameWith(fieldsOf(name), { ...optionsOfIndex(name), nulls: false })
+    return entriesIn(field, value, packed).map((entry) => entry.subarray(indexOf(collection, field).length))
+  }
 
   for (const need of needs) {
     if (!need.unique || need.migrations <= oldest || isDroppedIn(stored, need)) continue
     const { field } = need
     const taken = (packed: Uint8Array, holder: Uint8Array) => takenError(shape.target, field, packed, holder)
     // An index of another field of the definition can have the same value by chance.
-    const isCandidate = (name: string) => needs.every((other) => other === need || other.field !== declaredNameOf(name))
+    // So can an index that compares strings in another way.
+    const isCandidate = (name: string) =>
+      optionsOfIndex(name).ignoreCase === optionsOfIndex(field).ignoreCase &&
+      needs.every((other) => other === need || other.field !== declaredNameOf(name))
     const whole = stored.unique.filter(isCandidate)
     // An upgrade fills its unique indexes before the first row of the newest form is written.
     const ofUpgrade = stored.adding.flatMap((one) => (one.unique && isCandidate(one.field) ? one.field : []))
@@ -92,7 +100,7 @@ export const checkUniqueAcrossVersions = async (
       return true
     }
     const isSameField = (name: string, form: unknown, packed: Uint8Array) =>
-      declaredNameOf(name) === field && entriesIn(name, form, packed).length > 0
+      declaredNameOf(name) === field && valuesIn(name, form, packed).length > 0
 
     /** The rows by the values that must be looked for. */
     const open = new Map<string, Uint8Array>()

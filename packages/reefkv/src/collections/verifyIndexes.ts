@@ -6,6 +6,7 @@ import {
   isLiteralInShape,
   join,
   pathOf,
+  plainNameOf,
   type Row,
   rowsOf,
   unpackKey
@@ -50,7 +51,7 @@ const findingsIn = async (
     const gaps = unique ? [] : await txn.getMany(defaults.map((own) => join(gapsOf(collection, own.field), packed)))
     if (gaps.some((gap) => gap !== undefined)) continue
     const isTaken = (await txn.getMany([...entries])).some((holder) => holder && !equalBytes(holder, packed))
-    findings.push({ type: isTaken ? "duplicate" : "missing", field })
+    findings.push({ type: isTaken ? "duplicate" : "missing", field: plainNameOf(field) })
   }
   return findings
 }

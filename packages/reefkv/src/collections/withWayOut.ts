@@ -1,5 +1,5 @@
 /** Explains an error that comes from a stored index which the caller's definition does not have. */
-import { shown } from "@reefkv/format"
+import { plainNameOf, shown } from "@reefkv/format/internal"
 import { CollectionError } from "../common/errors.ts"
 import { fieldsOf, nameOf } from "./indexEntries.ts"
 import type { AnyCollection } from "./shapes.ts"
@@ -8,7 +8,8 @@ import type { AnyCollection } from "./shapes.ts"
 export const withWayOut = (error: unknown, { name: collection, unique }: AnyCollection): unknown => {
   if (!(error instanceof CollectionError) || error.reason !== "taken" || error.collection !== collection) return error
   const { field, key, message } = error
-  if (field === undefined || key === undefined || unique.some((fields) => nameOf(fields) === field)) return error
+  if (field === undefined || key === undefined || unique.some((fields) => plainNameOf(nameOf(fields)) === field))
+    return error
   const { length: start } = new CollectionError("taken", "", { collection, key }).message
   const fields = fieldsOf(field).map((name) => shown(name))
   const argument = fields.length === 1 ? fields.join() : `[${fields.join(", ")}]`

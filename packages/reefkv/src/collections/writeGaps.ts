@@ -14,7 +14,7 @@ import { CollectionError } from "../common/errors.ts"
 import { isEqual } from "../schemas/compare.ts"
 import { encoded } from "../schemas/validated.ts"
 import { covers, valuesOf } from "./indexDefaults.ts"
-import { fieldsOf } from "./indexEntries.ts"
+import { declaredFieldsOf, fieldsOf } from "./indexEntries.ts"
 import { valueToStore } from "./readValue.ts"
 import type { Target } from "./Target.ts"
 
@@ -63,7 +63,8 @@ export const withUniqueDefaults = (
     const own = defaults.find((one) => one.field === field)
     const isAdded = (own?.constants ?? constants).map((constant) => addConstant(value, constant)).includes(true)
     isChanged ||= isAdded
-    const isDeclared = own === undefined && [...definition.unique, ...definition.index].flat().includes(field)
+    const isDeclared =
+      own === undefined && declaredFieldsOf([...definition.unique, ...definition.index]).includes(field)
     if (isComputed || (isAdded && isDeclared)) {
       const problem = `${field} is missing. It is in a unique index, and another version of the program can read a value for it. Write the field, or call db.upgrade if that version is gone`
       throw new CollectionError("invalid-value", problem, { ...details, field })

@@ -8,6 +8,8 @@ import {
   expiryKey,
   keyBytesMax,
   lacksField,
+  optionsOfIndex,
+  plainNameOf,
   type Row,
   rowKeyOf,
   unpackKey
@@ -135,8 +137,13 @@ export const takenError = (
   packed: Uint8Array,
   holder: Uint8Array
 ): CollectionError => {
-  const problem = `the row ${describeKey(unpackKey(holder, keyTypes))} has the same ${fieldsOf(field).join(" and ")}`
-  return new CollectionError("taken", problem, { collection, key: unpackKey(packed, keyTypes), field })
+  const same = fieldsOf(field).join(" and ") + (optionsOfIndex(field).ignoreCase ? ", ignoring case" : "")
+  const problem = `the row ${describeKey(unpackKey(holder, keyTypes))} has the same ${same}`
+  return new CollectionError("taken", problem, {
+    collection,
+    key: unpackKey(packed, keyTypes),
+    field: plainNameOf(field)
+  })
 }
 
 /**

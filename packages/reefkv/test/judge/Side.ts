@@ -23,7 +23,7 @@ export interface Items {
   getMany(keys: Array<Key>): Promise<Array<Item | undefined>>
   getBy(field: "email", value: string): Promise<Row | undefined>
   list(options?: Bounds<Key>): Rows
-  by(field: string, value: string | number, options?: Bounds<never>): Rows
+  by(field: string, value: string | number | null, options?: Bounds<never>): Rows
   listBy(field: string, options?: Bounds<string | number>): Rows
   put(key: Key, item: Item, options?: Ttl): Promise<void>
   insert(key: Key, item: Item, options?: Ttl): Promise<void>

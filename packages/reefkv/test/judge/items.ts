@@ -31,6 +31,11 @@ export const makeDefinitions = () => ({
   older: items(older),
   newer: items(newer, ["state"]),
   asynchronous: items(newer.refine(slowly), ["state"]),
+  caseless: collection("items", {
+    key: [Number],
+    value: newer,
+    unique: [{ on: "email", ignoreCase: true, nulls: true }]
+  }),
   // These two only read, so the index of `note` and the tokens are never stored.
   preview: items(newer, ["state", "note"]),
   generating: items(newer.extend({ token: z.number().default(() => ++tokens) }))

@@ -14,6 +14,9 @@ const tables = `
 /** Marks what was read. A spread copies the mark, so the older version passes on what it does not know. */
 const wasRead = Symbol("was read")
 
+/** The place of a row in the index of the version `caseless`. No address is empty. */
+const caseless = "(coalesce(email, '') collate nocase)"
+
 const reasons = { SQLITE_CONSTRAINT_PRIMARYKEY: "exists", SQLITE_CONSTRAINT_UNIQUE: "taken" }
 
 const rowOf = ({ email, id, members, note, price, state, tags }): Row => {
@@ -105,8 +108,9 @@ export const sqliteSide = (): Side & Disposable => {
       getMany: async (keys) => keys.map(([id]) => get(id)),
       getBy: async (_, email) => all("select * from items where email = ?", email).map(rowOf)[0],
       list: (options = {}) => select("id", options),
-      by: (field, value, options = {}) => select(field, options, value),
-      listBy: (field, options = {}) => select(field, options),
+      by: (field, value, options = {}) =>
+        version === "caseless" ? select(caseless, options, value ?? "") : select(field, options, value),
+      listBy: (field, options = {}) => select(version === "caseless" ? caseless : field, options),
       put: (key, item, options) => write([[key, item]], true, options),
       insert: (key, item, options) => write([[key, item]], false, options),
       putMany: (rows, options) => write(rows, true, options),

@@ -97,6 +97,21 @@ export const steps: Readonly<Record<string, (draw: Draw) => Step>> = {
     }
     return { text: `${JSON.stringify(options)} after ${ids.length} writes`, on }
   },
+  "an index that ignores case and finds null": (draw) => {
+    const [id, adds, reverse] = [draw.id(), draw.rng.chance(0.7), draw.rng.chance(0.5)]
+    const on: Step["on"] = async (side) => {
+      const items = side.items("caseless")
+      // The first write adds the index. From then on the other versions maintain it.
+      if (adds) await items.delete([-1]).then(() => side.rest())
+      const lists = [
+        items.by("email", null, { reverse }),
+        items.by("email", `OWN ${id}`),
+        items.listBy("email", { to: `Own ${id}`, reverse })
+      ]
+      return Array.fromAsync(lists, async (list) => [await shownRows("caseless", list), await list.count()])
+    }
+    return { text: JSON.stringify({ id, adds, reverse }), on }
+  },
   expiry: () => passDay,
   "background work": () => ({ text: "", on: (side) => side.rest() }),
   "a preview searches, and a row gets a value that no index could hold": (draw) => {

@@ -10,6 +10,8 @@ export interface IndexRow {
   readonly isUnique: boolean
   /** Older rows are still being added, so a search can miss them. */
   readonly isFilling: boolean
+  /** The names of its options, if it has any. */
+  readonly options?: ReadonlyArray<string>
 }
 
 export type MessageState = "waiting" | "delayed" | "running" | "dead"

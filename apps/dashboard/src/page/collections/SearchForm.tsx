@@ -12,8 +12,11 @@ interface Fields {
   readonly isReversed: boolean
 }
 
-const indexTitle = ({ fields, isFilling, isUnique }: IndexRow): string =>
-  `${fields.join(", ")}${isUnique ? " (unique)" : ""}${isFilling ? " (being filled)" : ""}`
+const indexTitle = ({ fields, isFilling, isUnique, options = [] }: IndexRow): string =>
+  [...(isUnique ? ["unique"] : []), ...options, ...(isFilling ? ["being filled"] : [])].reduce(
+    (title, note) => `${title} (${note})`,
+    fields.join(", ")
+  )
 
 export const SearchForm = ({ collection, query }: CollectionProps) => {
   const { indexes = [], key, name } = collection

@@ -14,14 +14,14 @@ import {
   storedEntriesOf,
   tuplesWith,
   unpackKey,
-  withoutPathGuards
+  withoutGuards
 } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
 import type { Database } from "reefkv"
 import type { ApplicationRun } from "../Application.ts"
 import { collectionName } from "./Program.ts"
 
-type Shape = Parameters<typeof withoutPathGuards>[0]
+type Shape = Parameters<typeof withoutGuards>[0]
 
 export interface Stored {
   /** The stored names of the indexes that are filled. */
@@ -50,7 +50,7 @@ export const checkStored = async (run: ApplicationRun, db: Database, timestamp: 
     scan(expiriesBetween(0, Number.MAX_SAFE_INTEGER))
   ])
   if (shapeBytes === undefined) return run.fail("the shape of the collection is missing")
-  const { adding, index, unique } = withoutPathGuards(decodeValue(shapeBytes) as Shape)
+  const { adding, index, unique } = withoutGuards(decodeValue(shapeBytes) as Shape)
   const whole = [...unique, ...index]
   const indexes = [
     ...whole.map((field) => ({ field, isUnique: unique.includes(field) })),
