@@ -20,9 +20,11 @@ import type { LiveTable, Table } from "./collections/Table.ts"
 import { type TransactionAccess, transactionAccess } from "./collections/transactionAccess.ts"
 import { watchRows } from "./collections/watchRows.ts"
 import { Background } from "./common/Background.ts"
+import { attachMeter, type CallMeter, startingMeter } from "./common/CallMeter.ts"
 import { type Clock, type PeekTime, realClock } from "./common/Clock.ts"
+import { withCaller } from "./common/callerStack.ts"
 import { KvError } from "./common/errors.ts"
-import type { OnEvent } from "./common/events.ts"
+import { guarded, type OnEvent } from "./common/events.ts"
 import { forceCommit, recheckingDuplicates, takeArchive } from "./common/forceCommit.ts"
 import { withNamedKeys } from "./common/namedKeys.ts"
 import { withSnapshotIsolation } from "./common/snapshotIsolation.ts"
@@ -35,6 +37,7 @@ import type { LiveOptions } from "./live/LiveOptions.ts"
 import { makeLive } from "./live/makeLive.ts"
 import { QueryContext } from "./live/QueryContext.ts"
 import { type Lease, type LockOptions, withLock } from "./lock.ts"
+import { ObservedCalls, withCallers } from "./ObservedCalls.ts"
 import { callingJobSignal } from "./queues/jobContext.ts"
 import type { QueueAccess } from "./queues/QueueAccess.ts"
 import { Queues } from "./queues/Queues.ts"
@@ -135,6 +138,7 @@ export interface DatabaseOptions {
   /** The timeout with which the store was opened. */
   readonly timeoutMs?: number | undefined
   readonly onEvent: OnEvent
+  readonly slowMs?: number | undefined
   /** `getNow` of new snapshots, if the store is in this process. */
   readonly newestNow?: GetNow
   /** Must run at the speed of the timestamps of the store. Default: the real one. */
@@ -158,6 +162,7 @@ export const makeDatabase = (
     leaseMs,
     newestNow = () => undefined,
     onEvent,
+    slowMs,
     timeoutMs
   }: DatabaseOptions
 ): Database => {
@@ -171,6 +176,7 @@ export const makeDatabase = (
     background.run(() => deleteAtIntervals(store, shapes, background, onEvent, isEmbedded, peekTime, isStandby))
   )
   const writes = new WriteQueue(clock, timeoutMs)
+  const observed = new ObservedCalls(slowMs, clock, guarded(onEvent))
   const adder = new Adder(store, writes)
   const queries = new QueryContext()
   const reader = queries.outside("a read of db", () => store.snapshot())
@@ -187,7 +193,13 @@ export const makeDatabase = (
     write: isStandby === undefined ? store.transaction : writeAsStandby,
     inOrder: (space, claim, start) => {
       queries.checkOutside("a write of db")
-      return writes.run(space, claim, start)
+      const meter = startingMeter()
+      if (meter === undefined) return writes.run(space, claim, start)
+      return writes.run(space, claim, (turn) => {
+        const own = { begin: () => turn.begin() }
+        attachMeter(own, meter)
+        return start(own)
+      })
     }
   }
   const closeNow = async (): Promise<void> => {
@@ -210,24 +222,32 @@ export const makeDatabase = (
       ) => {
         checkSurplus("tx.in", 1, surplus)
         expiry()
-        return (
-          isQueue(definition)
-            ? checkingSurplus(queues.writer(definition, tx, access), argumentCounts.queueWriter)
-            : makeTable(access, definition)
-        ) as Table<K, I, O, F> & QueueWriter<I>
+        const table = isQueue(definition)
+          ? checkingSurplus(queues.writer(definition, tx, access), argumentCounts.queueWriter)
+          : makeTable(access, definition)
+        return observed.tableIn(access.meter, definition.name, table) as Table<K, I, O, F> & QueueWriter<I>
       },
       add: (key, amount, options, ...surplus: ReadonlyArray<unknown>) => {
         checkSurplus("tx.add", 3, surplus)
         if (options !== undefined) expiry()
-        return calls.run(() => write(() => add(txn, key, amount, options)))
+        return withCaller(
+          calls.run(() => write(() => add(txn, key, amount, options))),
+          true
+        )
       },
       expiresIn: (key, ...surplus: ReadonlyArray<unknown>) => {
         checkSurplus("tx.expiresIn", 1, surplus)
-        return readInView(access, (view) => expiresIn(view, key))
+        return withCaller(
+          readInView(access, (view) => expiresIn(view, key)),
+          true
+        )
       },
       total: (key, ...surplus: ReadonlyArray<unknown>) => {
         checkSurplus("tx.total", 1, surplus)
-        return readInView(access, (view) => total(() => view, view.getNow, key))
+        return withCaller(
+          readInView(access, (view) => total(() => view, view.getNow, key)),
+          true
+        )
       },
       timestamp: txn.timestamp,
       get signal() {
@@ -237,15 +257,17 @@ export const makeDatabase = (
     return tx
   }
   const transactionIn =
-    (given: ByteStore): Database["transaction"] =>
-    async (body, options) => {
+    (given: ByteStore) =>
+    async <A>(body: (tx: DatabaseTransaction) => A | Promise<A>, options?: TransactionOptions, meter?: CallMeter) => {
       if (typeof body !== "function") {
         const message = `transaction needs a function, this is ${typeof body}`
         throw new KvError({ reason: "invalid-argument", message })
       }
       queries.checkOutside("a transaction of db")
+      let runs = 0
       return given.transaction(async (txn) => {
-        const access = transactionAccess(shapes, txn, isStandby?.() === true)
+        if (meter !== undefined) meter.attempts = ++runs
+        const access = transactionAccess(shapes, txn, isStandby?.() === true, meter)
         const result = await body(transactionOf(txn, access))
         // Otherwise the commit would have only some of the writes that the function has not awaited.
         const settling = access.calls.settled()
@@ -276,7 +298,7 @@ export const makeDatabase = (
   const liveTables = new WeakMap<object, object>()
   /** Each call gets a copy, so that a program which replaces a method changes only its own table. */
   const liveTableOf = <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F>): object => {
-    const table = liveTables.get(definition) ?? newLiveTable(definition)
+    const table = liveTables.get(definition) ?? observed.table(definition.name, newLiveTable(definition))
     liveTables.set(definition, table)
     return { ...table }
   }
@@ -297,7 +319,7 @@ export const makeDatabase = (
       if (isStandby?.() === true) return takeArchive(store).then(() => write(applicationTransaction))
       return write(applicationTransaction)
     })
-  const orderedRaw = { ...throughQueue(raw, writes), [compoundWrite]: { run } }
+  const orderedRaw = { ...withCallers(throughQueue(raw, writes)), [compoundWrite]: { run } }
   const embedded = embeddedOf.get(raw)
   if (embedded !== undefined) embeddedOf.set(orderedRaw, embedded)
 
@@ -306,7 +328,9 @@ export const makeDatabase = (
       queries.checkOutside("db.in")
       expiry()
       return (
-        isQueue(definition) ? checkingSurplus(queues.access(definition), argumentCounts.queue) : liveTableOf(definition)
+        isQueue(definition)
+          ? observed.table(definition.name, checkingSurplus(queues.access(definition), argumentCounts.queue))
+          : liveTableOf(definition)
       ) as LiveTable<K, I, O, F> & QueueAccess<I, O>
     },
     add: (key, amount, options) => {
@@ -320,11 +344,19 @@ export const makeDatabase = (
     // With options it does not count as one of the package's own transactions.
     transaction: (body, options = {}) => {
       const signal = options?.signal === undefined ? callingJobSignal() : undefined
-      return writes.track("transactions", () =>
-        applicationTransaction(body, signal === undefined ? options : { ...options, signal })
+      const all = signal === undefined ? options : { ...options, signal }
+      return observed.transaction((meter) =>
+        writes.track("transactions", () => applicationTransaction(body, all, meter))
       )
     },
-    snapshot: snapshotOf,
+    snapshot: (options) => {
+      const view = snapshotOf(options)
+      const within: DatabaseSnapshot["in"] = (collection, ...surplus) => {
+        const table = view.in(collection, ...surplus)
+        return observed.table(collection.name, table)
+      }
+      return withCallers({ ...view, in: within })
+    },
     live: makeLive({ store, shapes, clock, context: queries }, background.signal),
     ...makeSchemaChanges(work, indexer),
     lock: async (key, options, body) => {
@@ -344,7 +376,7 @@ export const makeDatabase = (
     close,
     [Symbol.asyncDispose]: close
   }
-  return checkingSurplus(database, argumentCounts.database)
+  return withCallers(checkingSurplus(database, argumentCounts.database))
 }
 
 const notInSimulation = (): Promise<Backups> => {

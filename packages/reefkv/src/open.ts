@@ -20,6 +20,7 @@ import { errorIn } from "./common/errors.ts"
 import { makeWarn, type OnEvent } from "./common/events.ts"
 import { type Database, makeDatabase } from "./Database.ts"
 import { embeddedOf } from "./embeddedOf.ts"
+import { checkSlowMs } from "./ObservedCalls.ts"
 
 export interface CommonOptions {
   /** The timeout of a call in milliseconds, including all of its retries. Default 15,000. */
@@ -31,6 +32,11 @@ export interface CommonOptions {
   readonly isolation?: Isolation | undefined
   /** Receives the events of background work. By default, failures are reported as process warnings. */
   readonly onEvent?: OnEvent
+  /**
+   * A call of a collection or queue, or a transaction, that takes so many milliseconds gives the event `slow-call`. By
+   * default no call is timed.
+   */
+  readonly slowMs?: number | undefined
 }
 
 export interface OpenOptions extends CommonOptions {
@@ -106,7 +112,7 @@ const backupsOfCluster = (client: NetworkClientOptions) => ({
 
 type OpenArguments = [directoryOrOptions?: string | OpenOptions, options?: Omit<OpenOptions, "directory">]
 
-const openOptionNames = ["backup", "cluster", "historyMs", "isolation", "onEvent", "timeoutMs"]
+const openOptionNames = ["backup", "cluster", "historyMs", "isolation", "onEvent", "slowMs", "timeoutMs"]
 
 const optionsOf = (args: OpenArguments): OpenOptions => {
   const [first, second] = args
@@ -136,7 +142,8 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   localProcess.refuseRealDatabase?.("open")
   checkSurplus("open", 2, args.slice(2))
   const [given] = args
-  const { backup, cluster, ...options } = optionsOf(args)
+  const { backup, cluster, slowMs, ...options } = optionsOf(args)
+  checkSlowMs("open", slowMs)
   const { directory, onEvent = makeWarn(), ...others } = options
   if (cluster !== undefined) {
     const { openNode } = await import("./cluster/openNode.ts")
@@ -144,6 +151,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
     return makeDatabase(store, {
       leaseMs: clusterLeaseMs,
       timeoutMs: options.timeoutMs,
+      slowMs,
       onEvent,
       ...backupsOfCluster(client)
     })
@@ -189,6 +197,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   return makeDatabase(store, {
     leaseMs: embeddedLeaseMs,
     timeoutMs: options.timeoutMs,
+    slowMs,
     isEmbedded: directory !== undefined,
     onEvent,
     newestNow,
@@ -216,18 +225,21 @@ export const connect = async (
     "isolation",
     "keyspace",
     "onEvent",
+    "slowMs",
     "timeoutMs",
     "tls",
     "token",
     "tracing"
   ])
-  const { onEvent = makeWarn(), ...storeOptions } = options
+  const { onEvent = makeWarn(), slowMs, ...storeOptions } = options
+  checkSlowMs("connect", slowMs)
   const onWatchWarning = (message: string) => onEvent({ type: "watch-waits", message })
   const onCertificateWarning = (message: string) => onEvent({ type: "certificate-ends", message })
   const store = await connectStore(endpoints, { ...storeOptions, onCertificateWarning, onWatchWarning })
   return makeDatabase(store, {
     leaseMs: clusterLeaseMs,
     timeoutMs: options.timeoutMs,
+    slowMs,
     onEvent,
     ...backupsOfCluster({ ...storeOptions, endpoints })
   })

@@ -1,5 +1,6 @@
 /** Where a table reads. A call that needs several requests makes them all on one unchanging view. */
 import type { FoundNow, KvSnapshot } from "@reefkv/client/facade"
+import { attachMeter, type CallMeter, startingMeter } from "../common/CallMeter.ts"
 import type { CallOrder } from "../common/CallOrder.ts"
 import type { AnyCollection, Shapes } from "./shapes.ts"
 
@@ -13,6 +14,8 @@ export interface ReadAccess {
   /** Only a transaction has these two. The view has the writes of all earlier calls, and none of later calls. */
   readonly view?: () => View | Promise<View>
   readonly calls?: CallOrder
+  /** That of the whole transaction. */
+  readonly meter?: CallMeter | undefined
 }
 
 /** Reads the same as `reader().get`, within the call. Undefined: not possible now. */
@@ -27,7 +30,9 @@ export interface CopySource {
 }
 
 export const readInView = async <A>(access: ReadAccess, read: (view: KvSnapshot) => Promise<A>): Promise<A> => {
+  const meter = access.meter ?? startingMeter()
   const view: View = access.view === undefined ? access.reader() : await access.view()
+  attachMeter(view, meter)
   try {
     return await read(view)
   } finally {
@@ -40,7 +45,9 @@ export const pagesInView = async function* <Page>(
   access: ReadAccess,
   read: (view: KvSnapshot) => Promise<AsyncIterable<Page>>
 ): AsyncGenerator<Page> {
+  const meter = access.meter ?? startingMeter()
   const view: View = access.view === undefined ? access.reader() : await access.view()
+  attachMeter(view, meter)
   try {
     yield* await read(view)
   } finally {

@@ -3,6 +3,7 @@ import type { KvTransaction } from "@reefkv/client/facade"
 import { type Claim, checkOptions, checkSurplus, type Space, type Start, type Turn } from "@reefkv/client/internal"
 import { type KeyPart, type Range, rowsOf, unpackKey } from "@reefkv/format"
 import { partOfBytes } from "@reefkv/wire"
+import { metered } from "../common/CallMeter.ts"
 import { afterDeletes, CollectionError, type CollectionErrorDetails, errorIn } from "../common/errors.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { hasExpired, readPage } from "../common/storedRows.ts"
@@ -85,16 +86,18 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
   // These functions and `putOne` do not await. A suspended function takes over 500 bytes, and a burst has one for each waiting call.
   const begin = <A>(turn: Turn, body: Body<A>, preparing = access.shapes.beforeWrite(definition)): Promise<A> =>
     Promise.resolve(preparing).then(() =>
-      access.write(async (txn) => {
-        turn.begin()
-        const shape = await access.shapes.forWrite(definition)
-        txn.limitCommit(shape.limit)
-        try {
-          return await withSchema(() => body(txn, shape))
-        } catch (error) {
-          throw withWayOut(error, definition)
-        }
-      })
+      access.write(
+        metered(turn, async (txn) => {
+          turn.begin()
+          const shape = await access.shapes.forWrite(definition)
+          txn.limitCommit(shape.limit)
+          try {
+            return await withSchema(() => body(txn, shape))
+          } catch (error) {
+            throw withWayOut(error, definition)
+          }
+        })
+      )
     )
   const write = <A>(claim: Claim, body: Body<A>): Promise<A> => {
     // The first writes share one attempt to store the shape, so they fail together if the cluster is down.

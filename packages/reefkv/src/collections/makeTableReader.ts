@@ -2,6 +2,7 @@
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { checkOptions, checkSurplus, nextTurn } from "@reefkv/client/internal"
 import { decodeRow, type KeyPart, msOf, rowsOf, unpackKey } from "@reefkv/format"
+import { startingMeter } from "../common/CallMeter.ts"
 import { valuesOf } from "../common/quickReads.ts"
 import { hasExpired, held, holding, rowIn, scanRows } from "../common/storedRows.ts"
 import { rowsPerTurn } from "../common/Turns.ts"
@@ -73,6 +74,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
     get: async (...args: ReadonlyArray<unknown>) => {
       const packed = rowKey(rows, definition, keyIn(args))
       if (calls?.hasEarlier === true) return getInView(packed)
+      const meter = access.meter ?? startingMeter()
       const checking = shapes.check(definition)
       if (checking !== undefined) {
         if (calls !== undefined) return getInView(packed, checking)
@@ -82,6 +84,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
       // Each `await` would cost a part of the time that the read takes.
       const bytes = now === undefined ? await reader().get(packed) : now.value
       if (bytes === undefined) return undefined
+      if (meter !== undefined) meter.rowsRead += 1
       const row = decodeRow(bytes)
       if (row.expiresMs !== Number.POSITIVE_INFINITY && (await hasExpired(packed, row, reader()))) return undefined
       return handedOut(access, definition, row, packed) as O

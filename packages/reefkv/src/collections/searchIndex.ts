@@ -21,6 +21,7 @@ import {
   tuplesWith
 } from "@reefkv/format/internal"
 import { equalBytes, partOfBytes } from "@reefkv/wire"
+import { onRowsRead } from "../common/CallMeter.ts"
 import { errorIn } from "../common/errors.ts"
 import { PageSize } from "../common/PageSize.ts"
 import { firstEntries, valuesOf } from "../common/quickReads.ts"
@@ -238,6 +239,7 @@ export const searchIndex = async function* (
         const [hit, key, bytes] = [hits[i]!, keys[i]!, values[i]]
         // The row can be gone too: a transaction reads newer values of the keys that it has locked.
         const row = bytes && decodeRow(bytes)
+        onRowsRead(reader, 1)
         const isAlive = row !== undefined && !(Number.isFinite(row.expiresMs) && (await hasExpired(key, row, reader)))
         if (!isAlive || (mayRepeat && !ready.gaps.has(hit) && !lowest.isLowest(hit, row))) skipped += 1
         else if (found.push([key, row, partOfBytes(hit.place, placeStart)]) === wanted) break

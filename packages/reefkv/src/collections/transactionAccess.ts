@@ -1,6 +1,7 @@
 /** How tables read and write within one run of a transaction's function. */
 import type { KvTransaction } from "@reefkv/client/facade"
 import { frozenView } from "@reefkv/client/internal"
+import { attachMeter, type CallMeter } from "../common/CallMeter.ts"
 import { CallOrder } from "../common/CallOrder.ts"
 import { forceCommit } from "../common/forceCommit.ts"
 import { makeSequence } from "../common/sequence.ts"
@@ -16,7 +17,13 @@ export interface TransactionAccess extends WriteAccess {
 
 const turn = { begin: () => {} }
 
-export const transactionAccess = (shapes: Shapes, txn: KvTransaction, isStandby: boolean): TransactionAccess => {
+export const transactionAccess = (
+  shapes: Shapes,
+  txn: KvTransaction,
+  isStandby: boolean,
+  meter?: CallMeter
+): TransactionAccess => {
+  attachMeter(txn, meter)
   const calls = new CallOrder()
   // The writes that a schema makes are outside the order of the calls. They too must not run during another write,
   // which reads the row and its index entries first.
@@ -29,6 +36,7 @@ export const transactionAccess = (shapes: Shapes, txn: KvTransaction, isStandby:
     intendWrite,
     shapes,
     calls,
+    meter,
     reader: () => txn,
     getNow: txn.getNow,
     view: () => (calls.hasEarlier ? calls.run(() => frozenView(txn)) : frozenView(txn)),

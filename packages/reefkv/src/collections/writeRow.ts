@@ -14,6 +14,7 @@ import {
   rowKeyOf,
   unpackKey
 } from "@reefkv/format/internal"
+import { onRowsRead } from "../common/CallMeter.ts"
 import { CollectionError, tooLong } from "../common/errors.ts"
 import type { ExpiryReader } from "../common/expiries.ts"
 import { hasExpired } from "../common/storedRows.ts"
@@ -40,6 +41,7 @@ export const findRow = async (txn: RowStore, collection: string, packed: Uint8Ar
   const key = rowKeyOf(collection, packed)
   const bytes = await txn.get(key)
   if (bytes === undefined) return undefined
+  onRowsRead(txn.inner ?? txn, 1)
   const row = decodeRow(bytes)
   const { encoded, expiresMs, version } = row
   const isExpired = expiresMs !== Number.POSITIVE_INFINITY && (await hasExpired(key, row, txn))

@@ -1,4 +1,5 @@
 /** Iterates over the items of pages. An async generator would take several promises for each item, as long as it takes to read a row. */
+import { withCaller } from "./callerStack.ts"
 
 const done: IteratorReturnResult<undefined> = { done: true, value: undefined }
 
@@ -69,6 +70,6 @@ export class PageItems<Item, A> implements AsyncIterableIterator<A, undefined> {
       if (this.waiting === result) this.waiting = undefined
     })
     this.waiting = result
-    return result
+    return withCaller(result)
   }
 }

@@ -71,6 +71,19 @@ export type DatabaseEvent =
    * queries, and the wake-ups of consumers and locks. The event is sent at most once a minute.
    */
   | { readonly type: "watch-waits"; readonly message: string }
+  /**
+   * A call of a collection or queue, or a transaction, has taken `slowMs` or longer. `call` is the method, such as `update`,
+   * `by.toArray` or `transaction`. For a transaction, `collection` has the names that it has used, separated by commas.
+   * `rowsRead` leaves out the rows that were only counted, and `attempts` is above 1 after a conflict.
+   */
+  | {
+      readonly type: "slow-call"
+      readonly collection: string
+      readonly call: string
+      readonly rowsRead: number
+      readonly attempts: number
+      readonly ms: number
+    }
   /** Background work has failed and will be retried. */
   | { readonly type: "failed"; readonly work: string; readonly error: unknown }
 
@@ -91,7 +104,7 @@ export const guarded =
 
 export const print = (text: string): void => process.emitWarning(terminalLine(`reefkv: ${text}`))
 
-/** Prints an event that is a failure, unless it is that of a job. */
+/** Prints an event that is a failure, unless it is that of a job or a slow call. */
 export const warn: OnEvent = (event) => {
   if (event.type === "index-refused") {
     print(`an index is not used, because the rows do not fit it: ${event.error.message}`)
@@ -113,12 +126,30 @@ const jobWarningsMax = 5
 const jobPeriodMs = 600_000
 const jobErrorLengthMax = 1_000
 
+/** For the events that can come often. */
+const repeatedWarningOf = (event: DatabaseEvent): { kind: string; text: () => string } | undefined => {
+  if (event.type === "slow-call") {
+    const { attempts, call, collection, ms, rowsRead } = event
+    const text = () => `${collection}: ${call} took ${ms} ms; rows read: ${rowsRead}, attempts: ${attempts}`
+    return { kind: `${collection}: slow calls`, text }
+  }
+  if (event.type !== "job-failed" && event.type !== "job-dead") return undefined
+  const { attempt, error, id, queue, type } = event
+  const what = type === "job-dead" ? "is a dead letter after" : "has failed in"
+  return {
+    kind: `${queue}: ${type === "job-dead" ? "dead letters" : "failed attempts"}`,
+    text: () =>
+      `${queue}: the job ${shown(id)} ${what} attempt ${attempt}: ${textOf(error).slice(0, jobErrorLengthMax)}`
+  }
+}
+
 /** For programs without `onEvent`: failures are printed by the runtime. */
 export const makeWarn = (nowMs = (): number => performance.now()): OnEvent => {
   const counts = new Map<string, number>()
   let periodEndMs = Number.NEGATIVE_INFINITY
   return (event) => {
-    if (event.type !== "job-failed" && event.type !== "job-dead") return warn(event)
+    const repeated = repeatedWarningOf(event)
+    if (repeated === undefined) return warn(event)
     if (nowMs() >= periodEndMs) {
       for (const [kind, count] of counts) {
         if (count > jobWarningsMax) print(`${kind}: ${count - jobWarningsMax} more were not printed`)
@@ -126,13 +157,11 @@ export const makeWarn = (nowMs = (): number => performance.now()): OnEvent => {
       counts.clear()
       periodEndMs = nowMs() + jobPeriodMs
     }
-    const { attempt, error, id, queue, type } = event
-    const kind = `${queue}: ${type === "job-dead" ? "dead letters" : "failed attempts"}`
+    const { kind, text } = repeated
     const count = (counts.get(kind) ?? 0) + 1
     counts.set(kind, count)
     if (count > jobWarningsMax) return
-    const what = type === "job-dead" ? "is a dead letter after" : "has failed in"
-    print(`${queue}: the job ${shown(id)} ${what} attempt ${attempt}: ${textOf(error).slice(0, jobErrorLengthMax)}`)
+    print(text())
     if (count === jobWarningsMax)
       print(`${kind}: no more are printed for up to ten minutes; the option onEvent gets all`)
   }

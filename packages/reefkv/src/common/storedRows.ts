@@ -1,6 +1,7 @@
 /** Reads rows, without those that have expired. */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { decodeRow, msOf, type Range, type Row, restOf } from "@reefkv/format"
+import { onRowsRead } from "./CallMeter.ts"
 import { type ExpiryReader, onAlive } from "./expiries.ts"
 import type { PageSize } from "./PageSize.ts"
 import { entryPages } from "./quickReads.ts"
@@ -20,6 +21,7 @@ export const rowIn = async (
   reader: KvSnapshot
 ): Promise<Row | undefined> => {
   if (bytes === undefined) return undefined
+  onRowsRead(reader, 1)
   const row = decodeRow(bytes)
   return (await hasExpired(key, row, reader)) ? undefined : row
 }
@@ -28,6 +30,7 @@ export const rowIn = async (
 export const readPage = async (reader: KvSnapshot, range: Range, size: PageSize) => {
   const limit = size.rows
   const found = await reader.scan({ ...range, limit }).toArray()
+  onRowsRead(reader, found.length)
   const page = size.cut(found, ([key, bytes]) => key.length + bytes.length)
   const last = page.length === found.length && found.length < limit ? undefined : page.at(-1)
   return { rows: page.map(([key, bytes]) => [key, decodeRow(bytes)] as const), rest: last && restOf(range, last[0]) }
@@ -80,6 +83,7 @@ export const scanRows = async function* (
       }
       last = page.at(-1)?.[0]
       seen += page.length
+      onRowsRead(reader, page.length)
       wanted -= rows.length
       // Another scan may follow, and nothing holds the versions between the two.
       if (expired > 0 && wanted > 0) yield* holding(reader, [rows])

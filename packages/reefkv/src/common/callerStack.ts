@@ -1,0 +1,42 @@
+/**
+ * Adds the program's lines to the stack of an error. Most errors arise in a later turn of the event loop, where the stack has only
+ * ReefKV's functions. A runtime knows which functions await a promise, so a call that succeeds captures nothing.
+ */
+import { CollectionError, KvError } from "./errors.ts"
+
+/** An error passes through nested transactions and locks, and each of them adds its caller. */
+const callersMax = 4
+
+/** How many callers the stack of an error has. */
+const callers = new WeakMap<Error, number>()
+
+/** `passesOn`: the error must stay the same object, because it is that of a transaction or of a function of the program. */
+export const withCaller = async <A>(call: Promise<A>, passesOn = false): Promise<A> => {
+  try {
+    return await call
+  } catch (thrown) {
+    if (!(thrown instanceof KvError || thrown instanceof CollectionError)) throw thrown
+    // Calls that have shared a request fail with one error.
+    const error = callers.has(thrown) && !passesOn ? copyOf(thrown) : thrown
+    const count = callers.get(error) ?? 0
+    if (count === 0) ownStacks.set(error, error.stack)
+    callers.set(error, count + 1)
+    const added = framesOf(new Error().stack).slice(1)
+    const known = framesOf(error.stack)
+    if (count < callersMax && !added.every((frame) => known.includes(frame))) {
+      Reflect.set(error, "stack", [error.stack, ...added].join("\n"))
+    }
+    throw error
+  }
+}
+
+/** The stacks without callers. */
+const ownStacks = new WeakMap<Error, string | undefined>()
+
+const copyOf = (error: Error): Error => {
+  const copy: Error = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(error))
+  const stack = { value: ownStacks.get(error), configurable: true, writable: true }
+  return Object.defineProperties(copy, { ...Object.getOwnPropertyDescriptors(error), stack })
+}
+
+const framesOf = (stack = ""): ReadonlyArray<string> => stack.split("\n").filter((line) => line.startsWith("    at "))
