@@ -28,22 +28,64 @@ type Joined = readonly [
 ]
 
 const nothing = new Uint8Array(0)
-const numbersOf = (list: string): ReadonlyArray<number> => JSON.parse(`[${list}]`)
+const comma = 0x2c
+const zero = 0x30
 
-/** Returns a function that cuts the next part out of the joined bytes. A negative length stands for undefined. */
-const divider = (joined: Uint8Array | null | undefined): ((length: number) => Uint8Array | undefined) => {
-  const { buffer, byteOffset } = joined ?? nothing
-  let at = byteOffset
-  return (length) => {
-    if (length < 0) return undefined
-    at += length
-    // `subarray` of a Buffer takes several times as long.
-    return new Uint8Array(buffer, at - length, length)
+/** Reads a list of whole numbers. `JSON.parse` would allocate a number for each sum. */
+class NumberList {
+  private readonly list: string
+  private at = 0
+
+  constructor(list: string) {
+    this.list = list
+  }
+
+  get isOver(): boolean {
+    return this.at >= this.list.length
+  }
+
+  /** -1 for each negative number, and after the end. */
+  next(): number {
+    const { list } = this
+    let { at } = this
+    if (at >= list.length) return -1
+    const isNegative = list.charCodeAt(at) < zero
+    let number = 0
+    for (; at < list.length; at++) {
+      const code = list.charCodeAt(at)
+      if (code === comma) break
+      number = number * 10 + (code - zero)
+    }
+    this.at = at + 1
+    return isNegative ? -1 : number
   }
 }
 
-/** Rows that are read from the file at once. */
-const pieceRowsMax = 128
+/** Cuts joined bytes into their parts. */
+class Parts {
+  private readonly lengths: NumberList
+  private readonly buffer: ArrayBufferLike
+  private at: number
+
+  constructor(joined: Uint8Array | null | undefined, lengths: string) {
+    this.lengths = new NumberList(lengths)
+    this.buffer = (joined ?? nothing).buffer
+    this.at = (joined ?? nothing).byteOffset
+  }
+
+  /** Undefined for a negative length. */
+  next(): Uint8Array | undefined {
+    const length = this.lengths.next()
+    if (length < 0) return undefined
+    this.at += length
+    // `subarray` of a Buffer takes several times as long.
+    return new Uint8Array(this.buffer, this.at - length, length)
+  }
+}
+
+/** Rows that are read from the file at once: at first, because many scans stop early, and later. */
+const firstRowsMax = 128
+const pieceRowsMax = 512
 
 /** Reads a range in growing pieces, until `visit` returns false. `read` returns fewer rows than `limit` only at the end of the range. */
 export const scanInPieces = <R extends readonly [key: Uint8Array, ...rest: ReadonlyArray<unknown>]>(
@@ -52,14 +94,17 @@ export const scanInPieces = <R extends readonly [key: Uint8Array, ...rest: Reado
   visit: (row: R, hasReadAhead: boolean) => boolean
 ): void => {
   let rest: ScanOptions | undefined = options
+  // Of the expected rows. A scan needs more if a memtable hides some.
+  let left = options.limit
   for (
-    let limit = Math.min(options.limit, pieceRowsMax);
+    let limit = Math.min(options.limit, firstRowsMax);
     rest !== undefined;
-    limit = Math.min(limit * 4, pieceRowsMax)
+    limit = Math.min(limit * 4, left > 0 ? left : firstRowsMax, pieceRowsMax)
   ) {
     const rows: ReadonlyArray<R> = read({ ...rest, limit })
     for (let i = 0; i < rows.length; i++) if (!visit(rows[i]!, i + 1 < limit)) return
     if (rows.length < limit) return
+    left -= limit
     const last = rows[rows.length - 1]![0]
     rest = restOfScan(rest, options.reverse === true ? last : successor(last))
   }
@@ -82,10 +127,12 @@ export class RowScans {
     const [neighbours, sumList, keyList, keys, valueList = "", values] = joined
     const rows: Array<UncheckedRow> = []
     if (sumList !== null) {
-      const [sums, keyLengths, valueLengths] = [numbersOf(sumList), numbersOf(keyList), numbersOf(valueList)]
-      const [nextKey, nextValue] = [divider(keys), divider(values)]
-      for (let i = 0; i < sums.length; i++)
-        rows.push([nextKey(keyLengths[i]!), sums[i]!, nextValue(valueLengths[i] ?? -1)])
+      const [sums, rowKeys, rowValues] = [
+        new NumberList(sumList),
+        new Parts(keys, keyList),
+        new Parts(values, valueList)
+      ]
+      while (!sums.isOver) rows.push([rowKeys.next(), sums.next(), rowValues.next()])
     }
     return { rows, neighbours: new PackedRows(neighbours) }
   }
