@@ -2,7 +2,7 @@
 import { expect, spyOn, test } from "bun:test"
 import { kvrpcpb } from "@reefkv/wire"
 import fc from "fast-check"
-import { countRowsMax } from "../src/mvcc/KeyCount.ts"
+import { countRowsMax, rowsPerLock } from "../src/mvcc/KeyCount.ts"
 import { kvScan } from "../src/txn/scan.ts"
 import { makeTxnWorld, type TxnWorld } from "./support/txns.ts"
 import { bytes, text } from "./support/world.ts"
@@ -96,6 +96,16 @@ test("a count ends before a lock and names the next ones, unless their transacti
   expect(await knowing({ committedLocks: [15n] })).toEqual({ count: 5, last: undefined, locked: [] })
   const isShown = (key: string) => !"bcde".includes(key)
   expect(await count(world, 20, {}, isShown)).toEqual({ count: 2, last: undefined, locked: [] })
+})
+
+test("the locks of a large committed transaction are counted in several requests", async () => {
+  const world = await makeTxnWorld()
+  const locksMax = countRowsMax / rowsPerLock
+  await world.prewrite(15, Object.fromEntries(keysOf(locksMax + 10).map((key) => [key, "v"])))
+  const context = { ...world.context(), committedLocks: [15n] }
+  const first = await count(world, 20, { context })
+  expect(first).toEqual({ count: locksMax, last: keyOf(locksMax - 1), locked: [] })
+  expect((await count(world, 20, { context, startKey: bytes(`${first.last}\0`) })).count).toBe(10)
 })
 
 test("the work of a request is bounded, also among deleted keys, and its last key is never a hidden one", async () => {

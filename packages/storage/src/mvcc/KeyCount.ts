@@ -3,6 +3,8 @@ import { decodeMemcomparable, EMPTY, type kvrpcpb } from "@reefkv/wire"
 
 /** Rows of the write family after which a count answers with the key at which to resume. */
 export const countRowsMax = 32_768
+/** A lock counts as so many rows, because the locks between two rows are all read in one slice. */
+export const rowsPerLock = 16
 
 export class KeyCount {
   private readonly limit: number

@@ -16,7 +16,7 @@ import { appendTimestamp, compareBytes, EMPTY, type KeyRange, kvrpcpb, nextKey }
 import type { Refused, Walk } from "../region/Walk.ts"
 import { DeletedRun } from "./DeletedRun.ts"
 import { afterVersions, type ScanSpans, type Span } from "./DeletedSpans.ts"
-import { countRowsMax, type KeyCount } from "./KeyCount.ts"
+import { countRowsMax, type KeyCount, rowsPerLock } from "./KeyCount.ts"
 import { orKeyError } from "./KeyFailure.ts"
 import { keyOf, LockCursor, type Locked } from "./LockCursor.ts"
 import type { MvccKey } from "./MvccKey.ts"
@@ -257,10 +257,14 @@ export class ScanWalk implements Walk {
   private addLock(reader: MvccReader, { key, lock }: Locked): boolean {
     const { count, isShown, keyOnly } = this.options
     if (isShown?.(key.user) === false) return true
-    return this.orAddError(() => {
+    const goesOn = this.orAddError(() => {
       checkCommitted(key, lock, this.read)
       return lock.type !== "put" || this.add(key, keyOnly || count !== undefined ? EMPTY : reader.valueOf(key, lock))
     })
+    this.rowsRead += rowsPerLock
+    if (!goesOn || count === undefined || this.rowsRead < countRowsMax) return goesOn
+    count.cut(key.stored)
+    return this.goesOnIf(false)
   }
 
   private orAddError(add: () => boolean): boolean {
