@@ -30,6 +30,12 @@ export interface Items {
   putMany(rows: Array<Row>, options?: Ttl): Promise<void>
   insertMany(rows: Array<Row>, options?: Ttl): Promise<void>
   update(key: Key, change: (item: Item) => Item): Promise<Item | undefined>
+  upsert(key: Key, change: (item: Item | undefined) => Item, options?: Ttl): Promise<Item>
+  patch(key: Key, fields: Partial<Item>): Promise<Item | undefined>
+  expire(key: Key, ttl: `${number}h` | null): Promise<boolean>
+  expiresIn(key: Key): Promise<number | undefined>
+  /** Only outside of a transaction. */
+  load(rows: Array<Row>, options: Ttl & { readonly overwrite: boolean }): Promise<number>
   delete(key: Key): Promise<boolean>
   deleteMany(keys: Array<Key>): Promise<number>
   clear(range: Bounds<Key>): Promise<number>
@@ -38,6 +44,9 @@ export interface Items {
 /** A database or a transaction. */
 export interface Scope {
   items(version: Version): Items
+  /** Creates a row in a second collection, whose ids are serial, and returns its id. */
+  createTicket(id: number | undefined): Promise<number>
+  clearTickets(): Promise<number>
   add(key: [string], amount: bigint): Promise<bigint>
   total(key: [string]): Promise<bigint>
 }

@@ -1,5 +1,5 @@
 /** Random single calls and loops. Each draws its arguments once, and is then played on both sides. */
-import { type Draw, type Item, shown, states, tags, type Version } from "./items.ts"
+import { type Draw, hourMs, type Item, shown, states, tags, type Version } from "./items.ts"
 import type { Bounds, Items, Key, Row, Rows, Scope } from "./Side.ts"
 
 export interface Play<Where> {
@@ -52,6 +52,24 @@ export const write = (draw: Draw, clashes: number, isSingle = draw.rng.chance(0.
         text: `${version}.update([${id}], ${text})`
       }
     },
+    () => {
+      const [[text, changed], item, ttl] = [change(draw), draw.item(version, id, clashes), draw.ttl()]
+      return {
+        ...method(version, "upsert", [[id], (old) => (old ? changed(old) : item), ttl], (one) => shown(version, one)),
+        text: `${version}.upsert([${id}], ${text}, ${JSON.stringify([item, ttl])})`
+      }
+    },
+    () => {
+      const { email, price } = draw.item(version, id, clashes)
+      return method(version, "patch", [[id], { price, ...(email && { email }) }], (item) => shown(version, item))
+    },
+    () => method(version, "expire", [[id], draw.ttl().ttl ?? null]),
+    () => {
+      const chosen = rng.chance(0.3) ? id + 1 : undefined
+      return rng.chance(0.2)
+        ? { text: "clearTickets()", on: (scope) => scope.clearTickets() }
+        : { text: `createTicket(${chosen})`, on: (scope) => scope.createTicket(chosen).catch(refusal) }
+    },
     () => ({ text: `add(${id})`, on: (scope) => scope.add(["sum"], BigInt(id)) })
   ]
   const many: Array<() => Call> = [
@@ -66,6 +84,19 @@ export const write = (draw: Draw, clashes: number, isSingle = draw.rng.chance(0.
 
 export const fill = (draw: Draw, ttl = draw.ttl(), version = draw.version()): Call =>
   method(version, "putMany", [Array.from({ length: draw.rows }, (_, id) => [[id], draw.item(version, id, 0)]), ttl])
+
+export const load = (draw: Draw): Call => {
+  const [version, options] = [draw.version(), { ...draw.ttl(), overwrite: draw.rng.chance(0.7) }]
+  const rows = draw.ids().map((id, _, { length }): Row => [[id], draw.item(version, id, 3 / length)])
+  return {
+    text: `${version}.${textOf("load", [rows, options])}`,
+    on: (scope) =>
+      scope
+        .items(version)
+        .load(rows, options)
+        .catch((error) => [refusal(error), error.position])
+  }
+}
 
 const search = (draw: Draw, version: Version) => {
   const { rng } = draw
@@ -99,6 +130,7 @@ export const read = (draw: Draw): Call => {
   return draw.rng.pick<Call>([
     method(version, "get", [[id]], (item) => shown(version, item)),
     method(version, "getMany", [draw.ids().map((one) => [one])], (all) => all.map((item) => shown(version, item))),
+    method(version, "expiresIn", [[id]], (ms) => ms && Math.round(ms / (12 * hourMs))),
     method(version, "getBy", ["email", draw.rng.pick([`own ${id}`, "shared 0"])], (row) => row?.[0]),
     { text, on: (scope) => shownRows(version, open(scope)) },
     { text: `${text}.count()`, on: (scope) => open(scope).count() },

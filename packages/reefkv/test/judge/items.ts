@@ -42,6 +42,13 @@ export const makeDefinitions = () => ({
 })
 export type Version = keyof ReturnType<typeof makeDefinitions>
 
+export const tickets = collection("tickets", {
+  key: [Number],
+  keyFields: ["id"],
+  generate: "serial",
+  value: z.object({ id: z.number() })
+})
+
 /** The form in which answers are compared. The older version is not asked about fields that it does not know. */
 export const shown = (version: Version, item: Item | undefined) => {
   if (item === undefined) return undefined

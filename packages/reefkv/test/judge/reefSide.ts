@@ -6,7 +6,7 @@ import { Effect, Random } from "effect"
 import type { Database, DatabaseTransaction } from "../../src/index.ts"
 import { virtualStore } from "../virtualStore.ts"
 import { openStore, type Store, startWriter, until } from "../writerWorld.ts"
-import { hourMs, makeDefinitions } from "./items.ts"
+import { hourMs, makeDefinitions, tickets } from "./items.ts"
 import type { Items, Scope, Side } from "./Side.ts"
 
 /** Long enough for each kind of background work to run once. */
@@ -31,6 +31,8 @@ export const reefSide = async (): Promise<Side & AsyncDisposable> => {
 
   const scopeOf = (current: () => Database | DatabaseTransaction): Scope => ({
     items: (version) => (current() as DatabaseTransaction).in(definitions[version]) as unknown as Items,
+    createTicket: async (id) => (await (current() as DatabaseTransaction).in(tickets).create({ id })).id,
+    clearTickets: () => (current() as DatabaseTransaction).in(tickets).clear(),
     add: (key, amount) => current().add(key, amount),
     total: (key) => current().total(key)
   })

@@ -8,6 +8,7 @@ import type { Bounds, ByteTransaction, Items, Row, Rows, Side, Ttl } from "./Sid
 
 const tables = `
   create table items (id integer primary key, price, email unique, note, tags, members, state, expires);
+  create table tickets (id integer primary key autoincrement);
   create table counters (name primary key, total);
   create table bytes (key primary key, value);`
 
@@ -103,6 +104,14 @@ export const sqliteSide = (): Side & Disposable => {
           insert(id, item, ttl === undefined ? null : hours + Number.parseInt(ttl, 10))
         }
       })
+    const upsert = (id: number, change: (item: Item | undefined) => Item | undefined, ttl?: string) =>
+      atomically(() => {
+        const item = change(get(id))
+        if (item === undefined) return undefined
+        const expires = first("delete from items where id = ? returning expires", id) ?? null
+        insert(id, item, ttl === undefined ? expires : hours + Number.parseInt(ttl, 10))
+        return get(id)
+      })
     return {
       get: async ([id]) => get(id),
       getMany: async (keys) => keys.map(([id]) => get(id)),
@@ -122,6 +131,20 @@ export const sqliteSide = (): Side & Disposable => {
             insert(id, change(item), first("delete from items where id = ? returning expires", id))
           return get(id)
         }),
+      upsert: ([id], change, options) => upsert(id, change, options?.ttl) as Promise<Item>,
+      patch: ([id], fields) => upsert(id, (item) => item && { ...item, ...fields }),
+      expire: async ([id], ttl) =>
+        changes("update items set expires = ? where id = ?", ttl && hours + Number.parseInt(ttl, 10), id) > 0,
+      expiresIn: async ([id]) =>
+        (first("select (expires - ?) * 3600000 from items where id = ?", hours, id) ?? undefined) as number | undefined,
+      load: async (rows, options) => {
+        for (const [position, row] of rows.entries()) {
+          await write([row], options.overwrite, options).catch((error) =>
+            Promise.reject(Object.assign(error, { position }))
+          )
+        }
+        return rows.length
+      },
       delete: async ([id]) => remove(id) > 0,
       deleteMany: async (keys) => keys.reduce((count, [id]) => count + remove(id), 0),
       clear: async ({ from, to }) =>
@@ -143,6 +166,8 @@ export const sqliteSide = (): Side & Disposable => {
   const addition = "insert into counters values (?1, ?2) on conflict do update set total = total + ?2 returning total"
   const side: Side & Disposable = {
     items,
+    createTicket: (id) => atomically(() => Number(first("insert into tickets values (?) returning id", id ?? null))),
+    clearTickets: async () => changes("delete from tickets"),
     add: async ([name], amount) => BigInt(Number(first(addition, name, amount))),
     total: async ([name]) => BigInt(Number(first("select total from counters where name = ?", name) ?? 0)),
     transaction: (body) => inTransaction(() => body(side)),

@@ -1,5 +1,5 @@
 /** The kinds of steps of which a program is made. A new feature adds its steps to `steps`. */
-import { type Call, fill, loop, type Play, paging, read, shownRows, write } from "./calls.ts"
+import { type Call, fill, load, loop, type Play, paging, read, shownRows, write } from "./calls.ts"
 import type { Draw } from "./items.ts"
 import type { Side } from "./Side.ts"
 
@@ -51,6 +51,7 @@ const keepForEver: Step = {
 export const steps: Readonly<Record<string, (draw: Draw) => Step>> = {
   fill: (draw) => fill(draw),
   calls: (draw) => inTurn(some(8, () => anyCall(draw))),
+  load,
   paging,
   loop,
   transaction: (draw) => transaction(draw, inTurn(some(8, () => anyCall(draw)))),
