@@ -6,7 +6,7 @@ import { otherName } from "../cluster/systems.ts"
 import { spawnChild } from "../process/child.ts"
 import { peersFolder } from "./peers.ts"
 import { choosePorts, type Launcher, withServer } from "./servers.ts"
-import { isAboutClear, isReefkv, type Plan, type RowName, type SystemName } from "./suites.ts"
+import { isAboutClear, isAboutStream, isReefkv, type Plan, type RowName, type SystemName } from "./suites.ts"
 import type { Phase, Result, Task } from "./Task.ts"
 
 export interface Setup extends Launcher, Pick<Task, "profileDirectory" | "reefkvModule" | "scale" | "seconds"> {
@@ -49,9 +49,10 @@ const loadRows: ReadonlyArray<RowName> = ["load", "disk", "memory-load"]
 
 const passesOf = ({ clearSize, rows, size, suite }: Plan): ReadonlyArray<Pass> => {
   if (suite === "jobs" || suite === "hot-row") return [{ phases: [suite], rows, size }]
-  const others = rows.filter((row) => !isAboutClear(row))
+  const others = rows.filter((row) => !isAboutClear(row) && !isAboutStream(row))
   const passes: ReadonlyArray<Pass> = [
     { phases: others.every((row) => loadRows.includes(row)) ? ["load"] : ["load", "use"], rows: others, size },
+    { phases: ["stream"], rows: rows.filter(isAboutStream), size },
     { phases: ["load", "clear"], rows: rows.filter(isAboutClear), size: clearSize }
   ]
   return passes.filter((pass) => pass.rows.length > 0)

@@ -27,6 +27,7 @@ const suites = {
     systems: ["reefkv", "sqlite", "sqlite-unprepared"],
     rows: [
       "load",
+      "stream",
       "reopen",
       ...reads,
       "scan-all",
@@ -36,6 +37,7 @@ const suites = {
       "count-cleared",
       "disk",
       "memory-load",
+      "memory-stream",
       "memory-read",
       "memory-write"
     ]
@@ -69,6 +71,9 @@ export const defaultSizeOf = (suite: SuiteName): number => suites[suite].size
 
 /** These rows get a database of their own, which may be smaller. */
 export const isAboutClear = (row: RowName): boolean => row === "clear" || row === "count-cleared"
+
+/** These rows get a database of their own too. */
+export const isAboutStream = (row: RowName): boolean => row === "stream" || row === "memory-stream"
 
 /** What the flags ask for. Undefined stands for the default. */
 export interface Choice {

@@ -24,16 +24,20 @@ const bytesOnDisk = (directory: string): number =>
 const reportPeak = (meter: Meter, row: RowName): void =>
   meter.report(row, { kind: "size", bytes: memoryOf(process.pid).peakBytes })
 
+const loadInBatches = async (shop: Shop, size: number): Promise<void> => {
+  for (let from = 0; from < size; from += ordersPerCommit) {
+    await shop.load(range(from, Math.min(size, from + ordersPerCommit)).map((i) => [idOf(i), orderOf(i, size)]))
+    await nextTurn()
+  }
+}
+
 export const loadOrders = async (task: Task): Promise<void> => {
   const { size } = task
   const meter = new Meter(task)
   const shop = await (await importShop(task))()
   await shop.create()
   const timing = await meter.time("load", size, async () => {
-    for (let from = 0; from < size; from += ordersPerCommit) {
-      await shop.load(range(from, Math.min(size, from + ordersPerCommit)).map((i) => [idOf(i), orderOf(i, size)]))
-      await nextTurn()
-    }
+    await loadInBatches(shop, size)
     await shop.afterLoad?.()
     // Work that a store puts off until its close belongs to the load.
     await shop.close()
@@ -41,6 +45,22 @@ export const loadOrders = async (task: Task): Promise<void> => {
   meter.report("load", timing)
   reportPeak(meter, "memory-load")
   if (meter.wants("disk")) meter.report("disk", { kind: "size", bytes: bytesOnDisk(task.dataDirectory) })
+}
+
+export const streamOrders = async (task: Task): Promise<void> => {
+  const { size } = task
+  const meter = new Meter(task)
+  const shop = await (await importShop(task))()
+  await shop.create()
+  function* orders() {
+    for (let i = 0; i < size; i++) yield [idOf(i), orderOf(i, size)] as const
+  }
+  const timing = await meter.time("stream", size, async () => {
+    await (shop.stream === undefined ? loadInBatches(shop, size) : shop.stream(orders()))
+    await shop.close()
+  })
+  meter.report("stream", timing)
+  reportPeak(meter, "memory-stream")
 }
 
 const measureReads = async (meter: Meter, shop: Shop, { size, suite }: Task): Promise<void> => {

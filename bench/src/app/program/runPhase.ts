@@ -3,11 +3,12 @@ import type { Phase, Task } from "../Task.ts"
 import { serveConsumers } from "./consumers.ts"
 import { measureHotRow, serveRestocks } from "./hotRow.ts"
 import { measureJobs } from "./jobRows.ts"
-import { clearOrders, loadOrders, useOrders } from "./orderRows.ts"
+import { clearOrders, loadOrders, streamOrders, useOrders } from "./orderRows.ts"
 import { ownDirectory } from "./ownDirectory.ts"
 
 const phases: Readonly<Record<Phase, (task: Task) => Promise<void>>> = {
   load: loadOrders,
+  stream: streamOrders,
   use: useOrders,
   clear: clearOrders,
   jobs: measureJobs,

@@ -9,6 +9,8 @@ export interface Shop {
   create(): Answer<unknown>
   /** Inserts the orders in one commit. */
   load(orders: ReadonlyArray<readonly [id: string, order: Order]>): Answer<unknown>
+  /** Inserts any number of orders, if the store has a call for that. */
+  stream?(orders: Iterable<readonly [id: string, order: Order]>): Answer<unknown>
   /** What the store's manual recommends after a load. */
   afterLoad?(): Answer<unknown>
   get(id: string): Answer<Order | undefined>

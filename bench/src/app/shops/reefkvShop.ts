@@ -33,6 +33,10 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
         }
       },
       load: (rows) => db.in(orders).insertMany(rows.map(([id, order]) => [[id], order] as const)),
+      // The package of an older checkout has no `load`.
+      ...("load" in db.in(orders) && {
+        stream: (rows) => db.in(orders).load(Iterator.from(rows).map(([id, order]) => [[id], order] as const))
+      }),
       get: (id) => db.in(orders).get(id),
       getByNumber: async (number) => (await db.in(orders).getBy("number", number))?.[1],
       newest: async (customer) => {
