@@ -56,6 +56,7 @@ export const plantedBugs: ReadonlyArray<Omit<Mutant, "what" | "workload"> & { re
     in: "writeRow",
     from: "added.push(...gaps.map((gap) => gapKeyOf(target, gap, packed)))"
   },
+  { name: "a serial id is used again", rows: 12, in: "createRow", from: "storeLastId(txn, collection, id)" },
   { name: "expiry runs during a restore", rows: 12, in: "deleteDue", from: "await isRestoring(store)", to: "false" },
   {
     name: "a generated default changes with each read",
