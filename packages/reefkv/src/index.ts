@@ -25,12 +25,16 @@ export {
 export type { DowngradeOptions } from "./collections/changeVersion.ts"
 export type { IndexableField, IndexOn } from "./collections/IndexOn.ts"
 export type {
-  CopyOptions,
   FindOptions,
   IndexListOptions,
   KeyRange,
   List,
   ListOptions,
+  Page,
+  WritableList
+} from "./collections/List.ts"
+export type {
+  CopyOptions,
   LiveTable,
   LoadOptions,
   PutOptions,

@@ -7,7 +7,7 @@ import type { PutOptions } from "./collections/Table.ts"
 import { msMax } from "./common/duration.ts"
 import { errorIn } from "./common/errors.ts"
 import type { Database } from "./Database.ts"
-import { deletePrefix, rowsWithPrefix } from "./stringKeys.ts"
+import { deletePrefix } from "./stringKeys.ts"
 
 export interface KeyvStoreOptions {
   /** The collection for the entries. Default `"keyv"`. */
@@ -68,7 +68,7 @@ export const keyvStore = (db: Database, options: KeyvStoreOptions = {}): KeyvSto
     return writing
   }
   const keysOf = async (own: string | undefined): Promise<(key: string) => boolean> => {
-    const inner = (await Array.fromAsync(rowsWithPrefix(namespaces, prefixOf(own)))).map(([[one]]) => prefixOf(one))
+    const inner = (await namespaces.list({ startsWith: prefixOf(own) }).keys()).map(([one]) => prefixOf(one))
     // Keyv 6 does not name its namespace when it writes.
     return (key) => !inner.some((prefix) => key.startsWith(prefix)) && (own !== undefined || key.indexOf("::") < 1)
   }
@@ -107,7 +107,8 @@ export const keyvStore = (db: Database, options: KeyvStoreOptions = {}): KeyvSto
       await deletePrefix(db, entries, prefixOf(own), () => keysOf(own))
     },
     iterator: async function* (own) {
-      for await (const [[key], value] of rowsWithPrefix(table, prefixOf(own), await keysOf(own))) yield [key, value]
+      const isOwn = await keysOf(own)
+      for await (const [[key], value] of table.list({ startsWith: prefixOf(own) })) if (isOwn(key)) yield [key, value]
     }
   }
   return store

@@ -1,8 +1,8 @@
 /** Collections whose keys are one string, by the beginning of that string. */
 
-import { encodeValue, join, packKey } from "@reefkv/format"
+import { encodeValue, packKey } from "@reefkv/format"
 import type { Collection } from "./collections/Collection.ts"
-import type { TableReader } from "./collections/Table.ts"
+import { textsWith } from "./collections/rowKeys.ts"
 import { afterDeletes } from "./common/errors.ts"
 import { pageBytesMax } from "./common/PageSize.ts"
 import { compoundWriteOf } from "./compoundWrite.ts"
@@ -13,18 +13,6 @@ const deletedAtOnce = 256
 
 type IsWanted = (key: string) => boolean
 
-export async function* rowsWithPrefix<Value>(
-  table: TableReader<[string], Value, never>,
-  prefix: string,
-  isWanted: IsWanted = () => true
-) {
-  for await (const row of table.list({ from: [prefix] })) {
-    const [[key]] = row
-    if (!key.startsWith(prefix)) return
-    if (isWanted(key)) yield row
-  }
-}
-
 /** Not atomic if there are many rows. `choose` runs after the earlier writes of these rows, and before the later ones. */
 export const deletePrefix = <Value>(
   db: Database,
@@ -32,12 +20,11 @@ export const deletePrefix = <Value>(
   prefix: string,
   choose: () => Promise<IsWanted | undefined>
 ): Promise<void> => {
-  // A packed string ends with a zero, and UTF-8 never has the byte 255.
-  const start = packKey([prefix]).subarray(0, -1)
-  const claim = { start, end: join(start, Uint8Array.of(255)) }
-  return compoundWriteOf(db)(definition.name, claim, async (transaction) =>
-    deleteRows(transaction, definition, rowsWithPrefix(db.in(definition), prefix, await choose()))
-  )
+  return compoundWriteOf(db)(definition.name, textsWith(packKey([prefix])), async (transaction) => {
+    const isWanted = await choose()
+    const where = isWanted && ((_: Value, [key]: [string]) => isWanted(key))
+    return deleteRows(transaction, definition, db.in(definition).list({ startsWith: prefix, where }))
+  })
 }
 
 const deleteRows = async <Value>(

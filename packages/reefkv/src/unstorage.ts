@@ -12,7 +12,7 @@ import { errorIn, KvError } from "./common/errors.ts"
 import { compoundWriteOf } from "./compoundWrite.ts"
 import type { Database, DatabaseTransaction } from "./Database.ts"
 import { type ConnectOptions, connect, open } from "./open.ts"
-import { deletePrefix, rowsWithPrefix } from "./stringKeys.ts"
+import { deletePrefix } from "./stringKeys.ts"
 import { mountAdvice, UnnamedMount } from "./unnamedMounts.ts"
 
 export interface DriverOptions {
@@ -130,11 +130,7 @@ const driver = (options: DriverOptions = {}): StorageDriver => {
       }),
     setItemRaw: write,
     removeItem: (key) => change((db) => db.in(items).delete(key)),
-    getKeys: async (base = "") => {
-      const keys: Array<string> = []
-      for await (const [[key]] of rowsWithPrefix(await table(), base)) keys.push(key)
-      return keys
-    },
+    getKeys: async (base = "") => (await (await table()).list({ startsWith: base }).keys()).map(([key]) => key),
     clear: (base = "") =>
       inOrder((db) =>
         deletePrefix(db, items, base, async () => {

@@ -43,13 +43,13 @@ export const readInView = async <A>(access: ReadAccess, read: (view: KvSnapshot)
 /** The view is taken when the first page is requested. */
 export const pagesInView = async function* <Page>(
   access: ReadAccess,
-  read: (view: KvSnapshot) => Promise<AsyncIterable<Page>>
+  read: (view: KvSnapshot) => AsyncIterable<Page>
 ): AsyncGenerator<Page> {
   const meter = access.meter ?? startingMeter()
   const view: View = access.view === undefined ? access.reader() : await access.view()
   attachMeter(view, meter)
   try {
-    yield* await read(view)
+    yield* read(view)
   } finally {
     view.release?.()
   }

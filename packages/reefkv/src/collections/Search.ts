@@ -5,6 +5,8 @@ import type { AnyCollection } from "./Collection.ts"
 export interface Search {
   readonly definition: AnyCollection
   readonly name: string
+  /** The range of the value or the prefix, without `from` and `to`. */
+  readonly prefixed: Range
   /** The range of all pages. */
   readonly all: Range
   /** What is left of it after the cursor. */

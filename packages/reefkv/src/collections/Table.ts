@@ -5,17 +5,7 @@ import type { Duration } from "../common/duration.ts"
 import type { Given, GivenPrefix } from "./Given.ts"
 import type { IndexName, NullIn, ValueAt } from "./IndexOn.ts"
 import type { IndexFields } from "./indexEntries.ts"
-
-export interface KeyRange<Key extends ReadonlyArray<KeyPart>> {
-  /** Selects the rows whose keys begin with these parts. It cannot be combined with `from` or `to`. */
-  readonly prefix?: GivenPrefix<Key>
-  /** The start of the range, inclusive. You can leave out the last parts of the key. */
-  readonly from?: GivenPrefix<Key>
-  /** The end of the range, exclusive. You can leave out the last parts of the key. */
-  readonly to?: GivenPrefix<Key>
-}
-
-export interface ListOptions<Key extends ReadonlyArray<KeyPart>> extends KeyRange<Key>, FindOptions {}
+import type { FindOptions, IndexListOptions, KeyRange, List, ListOptions, WritableList } from "./List.ts"
 
 export interface PutOptions {
   /**
@@ -36,24 +26,6 @@ export interface LoadOptions extends PutOptions, SignalOptions {
 export interface CopyOptions<Key extends ReadonlyArray<KeyPart>> extends KeyRange<Key> {
   /** Also replaces the rows that this collection has. By default they are kept. */
   readonly overwrite?: boolean
-}
-
-export interface FindOptions {
-  readonly reverse?: boolean
-  readonly limit?: number
-  /** The `cursor` of an earlier list with the same options. The new list continues after the last row of that list. */
-  readonly cursor?: string | undefined
-}
-
-/**
- * The options of `listBy`. For an index on several fields, each bound is an array with a value for each field. You can
- * leave out the last values.
- */
-export interface IndexListOptions<Bound> extends FindOptions {
-  /** The start of the range, inclusive. */
-  readonly from?: Bound | undefined
-  /** The end of the range, exclusive. */
-  readonly to?: Bound | undefined
 }
 
 /** The values of all fields, or of the first fields: `[] | [string] | [string, Date]`. */
@@ -82,28 +54,27 @@ export type SearchValue<Output, Field, F> = {
   several: ValuesOf<Output, F, NullIn<Field, F>>
 }[Arity<F>]
 
+/** A value or null for each of the fields. */
+type EachValueOf<Value, Fields, Null> = Fields extends readonly [infer First, ...infer Rest]
+  ? readonly [Exclude<ValueAt<Value, First>, undefined> | Null, ...EachValueOf<Value, Rest, Null>]
+  : readonly []
+
+/** One of the values that `byAny` takes for the index `F`. */
+type AnyValue<Output, Field, F> = {
+  one: OneValue<Output, F> | NullIn<Field, F>
+  several: EachValueOf<Output, F, NullIn<Field, F>>
+}[Arity<F>]
+
+/** A string is iterable too, but no list of values. */
+type AnyValues<Output, Field, F> = Iterable<AnyValue<Output, Field, F>> & object
+
 /** The options of `listBy` for the index `F`. */
-type ListByOptions<Output, Field, F> = {
-  one: IndexListOptions<OneValue<Output, F> | NullIn<Field, F>>
-  several: IndexListOptions<ValuesOf<Output, F, NullIn<Field, F>>> & {
+type ListByOptions<Key, Output, Field, F> = {
+  one: IndexListOptions<OneValue<Output, F> | NullIn<Field, F>, Key, Output>
+  several: IndexListOptions<ValuesOf<Output, F, NullIn<Field, F>>, Key, Output> & {
     readonly prefix?: ValuesOf<Output, F, NullIn<Field, F>>
   }
 }[Arity<F>]
-
-/**
- * Rows in the order of their keys or of an index. The rows are read while you iterate, and each iteration reads them
- * again.
- */
-export interface List<Key, Value> extends AsyncIterable<readonly [key: Key, value: Value]> {
-  toArray(): Promise<Array<readonly [key: Key, value: Value]>>
-  /** Counts the rows. The store counts their keys, so the time grows with the number of rows, but not with their size. */
-  count(): Promise<number>
-  /**
-   * The position after the last row that was read. Pass it as the option `cursor` to get the next page. It is undefined
-   * when no rows are left.
-   */
-  readonly cursor: string | undefined
-}
 
 export interface TableReader<
   Key extends ReadonlyArray<KeyPart>,
@@ -126,7 +97,7 @@ export interface TableReader<
   /** Returns a value or undefined for each key, in the order of `keys`. */
   getMany(keys: Iterable<Readonly<Key>>): Promise<Array<Output | undefined>>
   /** Lists the rows in the order of their keys. */
-  list(options?: ListOptions<Key>): List<Key, Output>
+  list(options?: ListOptions<Key, Output>): List<Key, Output>
   /** Counts the rows in the range, like `list(range).count()`. */
   count(range?: KeyRange<Key>): Promise<number>
   /**
@@ -145,7 +116,16 @@ export interface TableReader<
   by<const F extends IndexName<Field>>(
     field: F,
     value: SearchValue<Output, Field, F>,
-    options?: FindOptions
+    options?: FindOptions<Key, Output>
+  ): List<Key, Output>
+  /**
+   * Lists the rows that have any of these values, each once and in the order of their keys: `byAny("author", [3, 7])`. It
+   * takes up to 1,000 different values. For an index on several fields, each value is an array with a value for each field.
+   */
+  byAny<const F extends IndexName<Field>>(
+    field: F,
+    values: AnyValues<Output, Field, F>,
+    options?: FindOptions<Key, Output>
   ): List<Key, Output>
   /**
    * Lists rows in the order of an index, and then of their keys. For example,
@@ -155,7 +135,7 @@ export interface TableReader<
    * With an index on an array, each row appears once, at the position of its lowest element between `from` and `to`.
    * This also applies with `reverse`.
    */
-  listBy<const F extends IndexName<Field>>(field: F, options?: ListByOptions<Output, Field, F>): List<Key, Output>
+  listBy<const F extends IndexName<Field>>(field: F, options?: ListByOptions<Key, Output, Field, F>): List<Key, Output>
 }
 
 export interface WatchOptions<Key extends ReadonlyArray<KeyPart>> extends SignalOptions {
@@ -195,6 +175,21 @@ export interface Table<
   Unique extends IndexFields = Field,
   New = never
 > extends TableReader<Key, Output, Field, Unique> {
+  list(options?: ListOptions<Key, Output>): WritableList<Key, Input, Output>
+  by<const F extends IndexName<Field>>(
+    field: F,
+    value: SearchValue<Output, Field, F>,
+    options?: FindOptions<Key, Output>
+  ): WritableList<Key, Input, Output>
+  byAny<const F extends IndexName<Field>>(
+    field: F,
+    values: AnyValues<Output, Field, F>,
+    options?: FindOptions<Key, Output>
+  ): WritableList<Key, Input, Output>
+  listBy<const F extends IndexName<Field>>(
+    field: F,
+    options?: ListByOptions<Key, Output, Field, F>
+  ): WritableList<Key, Input, Output>
   /**
    * Creates the row, or replaces its value and its expiry time. The parts of the value that come unchanged from a read of
    * the row are neither stripped nor transformed again.

@@ -60,15 +60,38 @@ const expiriesMin = 64
 const expiriesMax = 65_536
 const pageExpiriesMax = 2_048
 
+type Keys = Omit<KeysToCount, "limit">
+
+/** Undefined if the keys alone cannot answer. A locked row can be newer than the snapshot's entries. */
+export const directFor = (reader: CountReader, { index }: Keys): KvDirectReads | undefined => {
+  const direct = directOf(reader)
+  return index !== undefined && direct?.hasLocks === true ? undefined : direct
+}
+
 /** Undefined if only the rows can tell the exact number. */
 export const countKeys = async (reader: CountReader, keys: KeysToCount): Promise<number | undefined> => {
-  const { collection, index, limit, range, reverse } = keys
-  const { live } = reader
-  const direct = directOf(reader)
-  // A locked row can be newer than the snapshot's entries.
-  if (direct === undefined || (index !== undefined && direct.hasLocks)) return undefined
+  const { limit, range, reverse } = keys
+  const direct = directFor(reader, keys)
+  if (direct === undefined) return undefined
   const { count } = await direct.count(range, limit, reverse)
   if (count === 0) return 0
+  const expired = (await expiredKeys(reader, keys, count))?.length
+  if (expired === undefined) return undefined
+  if (expired === 0 || count < limit) return count - expired
+  // The expired rows may have taken the places of others.
+  return Math.min(limit, (await direct.count(range, limit + expired, reverse)).count - expired)
+}
+
+/** The keys in the range whose rows have expired. The caller uses `count` keys of the range. Undefined if only the rows can tell. */
+export const expiredKeys = async (
+  reader: CountReader,
+  keys: Keys,
+  count: number
+): Promise<ReadonlyArray<Uint8Array> | undefined> => {
+  const { collection, index } = keys
+  const { live } = reader
+  const direct = directFor(reader, keys)
+  if (direct === undefined) return undefined
   if (live !== undefined && index !== undefined) {
     // A row gets a TTL without a write of its entries. A query that reads so many rows depends on the whole collection too.
     if (count < live.readsMax) return undefined
@@ -87,10 +110,7 @@ export const countKeys = async (reader: CountReader, keys: KeysToCount): Promise
       keysMax: 2 * expiriesMax
     })
   }
-  const expired = await countExpired(reader, keys, due, nowMs)
-  if (expired === 0 || count < limit) return count - expired
-  // The expired rows may have taken the places of others.
-  return Math.min(limit, (await direct.count(range, limit + expired, reverse)).count - expired)
+  return expiredAmong(reader, keys, due, nowMs)
 }
 
 /** An entry can have a fraction of a millisecond, which its row rounds. */
@@ -107,7 +127,7 @@ class Expiries {
   private readonly head: Uint8Array
   private readonly range: Range
 
-  constructor({ collection, index, range }: KeysToCount) {
+  constructor({ collection, index, range }: Keys) {
     this.rows = rowsOf(collection)
     this.head = expiryKey(0, collection, EMPTY)
     this.range = index === undefined ? range : tuplesWith(this.rows)
@@ -176,17 +196,17 @@ const visibleEntries = async (reader: CountReader, direct: KvDirectReads, range:
   }
 }
 
-/** How many of the counted keys belong to these rows and have expired. A row can have got another expiry since its entry. */
-const countExpired = async (
+/** The counted keys that belong to these rows and have expired. A row can have got another expiry since its entry. */
+const expiredAmong = async (
   reader: CountReader,
-  { collection, index, range }: KeysToCount,
+  { collection, index, range }: Keys,
   due: ReadonlyArray<Uint8Array>,
   nowMs: number
-): Promise<number> => {
+): Promise<ReadonlyArray<Uint8Array>> => {
   const keyStart = rowsOf(collection).length
   const size = new PageSize(smallReadMax)
   const turns = new Turns()
-  let count = 0
+  const found: Array<Uint8Array> = []
   for (let at = 0; at < due.length; ) {
     const keys = due.slice(at, at + size.rows)
     at += keys.length
@@ -195,10 +215,10 @@ const countExpired = async (
     size.cut(values, (bytes) => bytes?.length ?? 0)
     const expired = keys.flatMap((key, i) => {
       const row = values[i] && decodeRow(values[i])
-      return row !== undefined && row.expiresMs <= nowMs ? [{ packed: key.subarray(keyStart), row }] : []
+      return row !== undefined && row.expiresMs <= nowMs ? [{ key, packed: key.subarray(keyStart), row }] : []
     })
     if (index === undefined) {
-      count += expired.length
+      for (const { key } of expired) found.push(key)
       continue
     }
     const entries = expired.flatMap(({ packed, row }) =>
@@ -211,7 +231,9 @@ const countExpired = async (
       reader,
       entries.map(({ entry }) => entry)
     )
-    count += entries.filter(({ packed }, i) => holders[i] !== undefined && equalBytes(holders[i], packed)).length
+    for (const [i, { entry, packed }] of entries.entries()) {
+      if (holders[i] !== undefined && equalBytes(holders[i], packed)) found.push(entry)
+    }
   }
-  return count
+  return found
 }

@@ -1,95 +1,157 @@
-/** Lists with a limit and a cursor, made from a function that reads rows. */
+/** The reading methods of a list. Each call of one reads the query anew, in one view. */
 
-import { checkSurplus } from "@reefkv/client/internal"
-import { type Row, rowsOf, shown, unpackKey } from "@reefkv/format"
+import type { KvSnapshot } from "@reefkv/client/facade"
+import { checkOptions, checkSurplus } from "@reefkv/client/internal"
+import { rowsOf, shown, unpackKey } from "@reefkv/format"
 import { errorIn } from "../common/errors.ts"
 import { PageItems } from "../common/PageItems.ts"
-import { Turns } from "../common/Turns.ts"
-import { handedOut, type ReadScope } from "./handedOut.ts"
-import type { AnyCollection } from "./shapes.ts"
-import type { FindOptions, List } from "./Table.ts"
+import { held } from "../common/storedRows.ts"
+import type { AnyCollection } from "./Collection.ts"
+import { cursorOf } from "./cursors.ts"
+import { handedOut } from "./handedOut.ts"
+import type { List, Page } from "./List.ts"
+import type { Finder, Keyed, Listed, Pages, Query } from "./Query.ts"
+import { pagesInView, type ReadAccess, readInView } from "./ReadAccess.ts"
+import { countSelected, type Selection, selectKeys, selectRows, skipping, unlimited } from "./selectRows.ts"
 
-/** `key` is the stored one. `place` is what a cursor holds, if that is not the row's own key. */
-export type Listed = readonly [key: Uint8Array, row: Row, place?: Uint8Array]
+type Select<Item> = (finder: Finder, selection: Selection) => Pages<Item> | Promise<Pages<Item>>
 
-export const countPages = async (pages: AsyncIterable<ReadonlyArray<Listed>>): Promise<number> => {
-  let count = 0
-  const turns = new Turns()
-  for await (const page of pages) {
-    count += page.length
-    await turns.before(page.length)
-  }
-  return count
-}
-
-/** `read` gets the most rows that are needed, and returns them in pages. `count` returns their number. */
 export const listOf = <Key, Value>(
-  access: ReadScope,
+  access: ReadAccess,
   definition: AnyCollection,
-  { limit }: FindOptions,
-  read: (limit: number | undefined) => AsyncIterable<ReadonlyArray<Listed>>,
-  count: (limit: number | undefined) => Promise<number>
+  query: Query,
+  selection: Selection
 ): List<Key, Value> => {
   const { keyTypes, name } = definition
-  if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 0)) {
-    throw errorIn(name, `limit must be a whole number from 0 on, this is ${shown(limit)}`)
-  }
+  const { limit, offset } = selection
   const keyStart = rowsOf(name).length
-  let last: Listed | undefined
-  /** Ends with `last` unset, unless more rows follow. */
-  const pages = async function* () {
-    last = undefined
-    if (limit === 0) return
-    let left = limit ?? Number.POSITIVE_INFINITY
-    const turns = new Turns()
-    // One row more tells whether there is another page.
-    for await (const page of read(limit === undefined ? undefined : limit + 1)) {
-      // A row is read, decoded and handed out, which is about twice the work of other rows.
-      const turn = turns.before(2 * page.length)
-      if (turn !== undefined) await turn
-      if (page.length > left) {
-        yield page.slice(0, left)
-        return
-      }
-      left -= page.length
-      yield page
-    }
-    last = undefined
-  }
+  /** One row more tells whether there is another page. */
+  const withNext = { ...selection, limit: limit === 0 ? 0 : limit + 1 }
+  const cursorAt = (keyed: Keyed) => cursorOf(query.scope, keyed[2] ?? keyed[0].subarray(keyStart))
   // The collection's types hold for everything that was written through it.
-  const entryOf = (listed: Listed, value: unknown): [Key, Value] => {
-    last = listed
-    return [unpackKey(listed[0], keyTypes, keyStart) as Key, value as Value]
+  const keyOf = (keyed: Keyed) => unpackKey(keyed[0], keyTypes, keyStart) as Key
+  const valueOf = ([key, row]: Listed) => handedOut(access, definition, row, key) as Value | Promise<Value>
+  const entryOf = (listed: Listed, value: Value): readonly [Key, Value] => [keyOf(listed), value]
+
+  const open = async (view: KvSnapshot): Promise<Finder> => {
+    await access.shapes.check(definition)
+    return query.open(view, query.after)
   }
+  const read = <A>(use: (finder: Finder, view: KvSnapshot) => Promise<A>): Promise<A> =>
+    readInView(access, (view) => held(view, async () => use(await open(view), view)))
+  const gathered = async <A>(pages: Pages<Listed>, make: (listed: Listed, value: Value) => A): Promise<Array<A>> => {
+    const all: Array<A> = []
+    // Without the iterator, whose promises would take as long as the rows.
+    for await (const page of pages) {
+      for (const listed of page) {
+        const value = valueOf(listed)
+        all.push(make(listed, value instanceof Promise ? await value : value))
+      }
+    }
+    return all
+  }
+
+  /** What the property `cursor` stands for. */
+  let last: Keyed | undefined
+  /** Ends with `last` unset, unless more rows follow. */
+  const tracked = <Item extends Keyed>(select: Select<Item>): AsyncGenerator<ReadonlyArray<Item>> =>
+    pagesInView(access, async function* (view) {
+      last = undefined
+      const hold = view.hold?.()
+      try {
+        const finder = await open(view)
+        const pages = offset === 0 ? select(finder, withNext) : select(...(await skipping(finder, withNext)))
+        if (!(yield* upTo(limit, await pages))) last = undefined
+      } finally {
+        hold?.release()
+      }
+    })
+  const trackedEntryOf = (listed: Listed, value: Value): readonly [Key, Value] => {
+    last = listed
+    return entryOf(listed, value)
+  }
+
+  const page = (hasTotal: boolean): Promise<Page<Key, Value> & { readonly total?: number }> =>
+    read(async (finder, view) => {
+      const [rest, left] = await skipping(finder, withNext)
+      let end: Listed | undefined
+      let hasMore = false
+      const pages = (async function* () {
+        hasMore = yield* upTo(limit, selectRows(rest, left))
+      })()
+      const rows = await gathered(pages, (listed, value) => {
+        end = listed
+        return entryOf(listed, value)
+      })
+      const cursor = hasMore && end !== undefined ? cursorAt(end) : undefined
+      if (!hasTotal) return { rows, cursor }
+      const all = { ...selection, offset: 0, limit: unlimited }
+      if (query.after !== undefined)
+        return { rows, cursor, total: await countSelected(await query.open(view, undefined), all) }
+      if (end !== undefined && !hasMore) return { rows, cursor, total: offset + rows.length }
+      return { rows, cursor, total: offset - left.offset + (await countSelected(rest, all)) }
+    })
+
   return {
     [Symbol.asyncIterator]: () =>
-      new PageItems(pages(), (listed: Listed) => {
-        const value = handedOut(access, definition, listed[1], listed[0])
-        return value instanceof Promise ? value.then((ready) => entryOf(listed, ready)) : entryOf(listed, value)
+      new PageItems(tracked(selectRows), (listed: Listed) => {
+        const value = valueOf(listed)
+        return value instanceof Promise
+          ? value.then((ready) => trackedEntryOf(listed, ready))
+          : trackedEntryOf(listed, value)
       }),
-    // Without the iterator, whose promises would take as long as the rows.
     toArray: async (...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("toArray", 0, surplus)
-      const all: Array<[Key, Value]> = []
-      for await (const page of pages()) {
-        for (const listed of page) {
-          const value = handedOut(access, definition, listed[1], listed[0])
-          all.push(entryOf(listed, value instanceof Promise ? await value : value))
-        }
-      }
-      return all
+      return gathered(tracked(selectRows), trackedEntryOf)
     },
+    values: async (...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("values", 0, surplus)
+      return gathered(tracked(selectRows), (listed, value) => {
+        last = listed
+        return value
+      })
+    },
+    keys: async (...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("keys", 0, surplus)
+      const keys: Array<Key> = []
+      for await (const page of tracked(selectKeys)) {
+        for (const keyed of page) keys.push(keyOf(keyed))
+        last = page.at(-1) ?? last
+      }
+      return keys
+    },
+    first: async (...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("first", 0, surplus)
+      const one = { ...selection, limit: Math.min(limit, 1) }
+      return read(async (finder) => (await gathered(selectRows(...(await skipping(finder, one))), entryOf))[0])
+    },
+    page: (async (options: { readonly total?: unknown } = {}, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("page", 1, surplus)
+      checkOptions(name, options, ["total"])
+      const { total = false } = options
+      if (typeof total !== "boolean") throw errorIn(name, `total must be a boolean, this is ${shown(total)}`)
+      return page(total)
+    }) as List<Key, Value>["page"],
     count: async (...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("count", 0, surplus)
-      return count(limit)
+      return read((finder) => countSelected(finder, selection))
     },
     get cursor() {
-      return last === undefined ? undefined : Buffer.from(last[2] ?? last[0].subarray(keyStart)).toString("base64url")
+      return last && cursorAt(last)
     }
   }
 }
 
-export const bytesOfCursor = (collection: string, cursor: unknown): Uint8Array => {
-  if (typeof cursor === "string") return Buffer.from(cursor, "base64url")
-  throw errorIn(collection, `the cursor is the one of an earlier list, this is ${typeof cursor}`)
+/** Yields the first items, and returns whether there were more. */
+const upTo = async function* <Item>(limit: number, pages: Pages<Item>): AsyncGenerator<ReadonlyArray<Item>, boolean> {
+  let left = limit
+  for await (const page of pages) {
+    if (page.length > left) {
+      yield page.slice(0, left)
+      return true
+    }
+    left -= page.length
+    yield page
+  }
+  return false
 }

@@ -11,6 +11,7 @@ import { isUnchecked } from "../schemas/parts.ts"
 import { isFresh } from "../schemas/passedOn.ts"
 import { encoded, inTime } from "../schemas/validated.ts"
 import type { Collection } from "./Collection.ts"
+import { type InSteps, writesOfList } from "./changeList.ts"
 import { updateRow, upsertRow } from "./changeRow.ts"
 import { copyRows } from "./copyRows.ts"
 import { createRow } from "./createRow.ts"
@@ -31,7 +32,7 @@ import type { Shape } from "./shapes.ts"
 import type { LiveTable, PutOptions, Table } from "./Table.ts"
 import { hasSeveralForms } from "./uniqueAcrossVersions.ts"
 import { withWayOut } from "./withWayOut.ts"
-import { writeMany } from "./writeMany.ts"
+import { manyRowsMax, writeMany } from "./writeMany.ts"
 import { findRow, type RowStore, type Target, writeRow } from "./writeRow.ts"
 
 export interface WriteAccess extends ReadAccess {
@@ -43,8 +44,6 @@ export interface WriteAccess extends ReadAccess {
 
 type Key = ReadonlyArray<KeyPart>
 
-/** The most rows of one call. They are one transaction, which is in memory until it commits. */
-const manyRowsMax = 100_000
 /** The most rows that one step of `clear` deletes. */
 const clearedRowsMax = 512
 
@@ -193,9 +192,10 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     return count
   }
   const writer: RowWriter = { access, definition, encode, putRow, rows, wait, withSchema, write, writeChecked }
+  const inSteps: InSteps = (range, work) => inRange(range, (turn) => work((body) => begin(turn, body)))
 
   return {
-    ...makeTableReader(access, definition),
+    ...makeTableReader(access, definition, (query, selection) => writesOfList(writer, inSteps, query, selection)),
     put: (key, value, options, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("put", 3, surplus)
       return putOne("put", key, value, options)
@@ -266,11 +266,7 @@ export const makeTable = <K extends Key, I, O, F extends IndexFields>(
     },
     copyFrom: (source, options, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("copyFrom", 2, surplus)
-      return copyRows(
-        { definition, isOwn, inOrder: (range, copy) => inRange(range, (turn) => copy((body) => begin(turn, body))) },
-        source,
-        options
-      )
+      return copyRows({ definition, isOwn, inOrder: inSteps }, source, options)
     }
   }
 }

@@ -4,24 +4,46 @@ import { checkOptions, checkSurplus, nextTurn } from "@reefkv/client/internal"
 import { decodeRow, type KeyPart, msOf, rowsOf, unpackKey } from "@reefkv/format"
 import { startingMeter } from "../common/CallMeter.ts"
 import { valuesOf } from "../common/quickReads.ts"
-import { hasExpired, held, holding, rowIn, scanRows } from "../common/storedRows.ts"
+import { hasExpired, rowIn } from "../common/storedRows.ts"
 import { rowsPerTurn } from "../common/Turns.ts"
 import type { Collection } from "./Collection.ts"
-import { countKeys } from "./countKeys.ts"
 import { handedOut } from "./handedOut.ts"
 import type { IndexFields } from "./indexEntries.ts"
-import { countPages, type Listed, listOf } from "./listOf.ts"
-import { type CopySource, copySource, pagesInView, type ReadAccess, readInView } from "./ReadAccess.ts"
-import { checkIterable, keyIn, rangeOf, rowKey } from "./rowKeys.ts"
-import { countInIndex, type Search, searchIndex, searchOf, uniqueSearchOf } from "./searchIndex.ts"
-import type { FindOptions, IndexListOptions, TableReader } from "./Table.ts"
+import type { FindOptions, IndexListOptions, List, ListOptions } from "./List.ts"
+import { listOf } from "./listOf.ts"
+import type { Query } from "./Query.ts"
+import { queryByAny } from "./queryByAny.ts"
+import { queryByIndex } from "./queryByIndex.ts"
+import { queryByKeys } from "./queryByKeys.ts"
+import { type CopySource, copySource, type ReadAccess, readInView } from "./ReadAccess.ts"
+import { checkIterable, keyIn, rowKey } from "./rowKeys.ts"
+import { searchIndex } from "./searchIndex.ts"
+import { searchOf, uniqueSearchOf } from "./searchOf.ts"
+import { type Selection, selectionOf } from "./selectRows.ts"
+import type { TableReader } from "./Table.ts"
 
 type Key = ReadonlyArray<KeyPart>
 
-export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
+const findOptions = ["cursor", "limit", "offset", "reverse", "where"]
+const rangeOptions = [...findOptions, "from", "startsWith", "to"].sort()
+const prefixOptions = [...rangeOptions, "prefix"].sort()
+
+type Listing = keyof Lists<Key, unknown, unknown>
+
+interface Lists<K extends Key, O, Result> {
+  list(options?: ListOptions<K, O>): Result
+  by(fields: IndexFields, value: unknown, options?: FindOptions<K, O>): Result
+  byAny(fields: IndexFields, values: Iterable<unknown>, options?: FindOptions<K, O>): Result
+  listBy(fields: IndexFields, options?: IndexListOptions<unknown, K, O>): Result
+}
+
+/** `writesOf` returns further methods for each list. */
+export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writes extends object = object>(
   access: ReadAccess,
-  definition: Collection<K, I, O, F>
-): TableReader<K, O, F> & { readonly [copySource]: () => CopySource } => {
+  definition: Collection<K, I, O, F>,
+  writesOf?: (query: Query, selection: Selection) => Writes
+): Omit<TableReader<K, O, F>, Listing> &
+  Lists<K, O, List<K, O> & Writes> & { readonly [copySource]: () => CopySource } => {
   const { name } = definition
   const rows = rowsOf(name)
   const { calls, getNow, reader, shapes } = access
@@ -31,43 +53,21 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
       if (checking !== undefined) await checking
       return use(view)
     })
-  type Pages = (view: KvSnapshot, limit: number | undefined) => AsyncIterable<ReadonlyArray<Listed>>
-  type Count = (view: KvSnapshot, limit: number | undefined) => Promise<number>
-  const listed = (options: FindOptions, pages: Pages, count: Count) =>
-    listOf<K, O>(
-      access,
-      definition,
-      options,
-      (limit) =>
-        pagesInView(access, async (view) => {
-          await shapes.check(definition)
-          return pages(view, limit)
-        }),
-      (limit) => read((view) => count(view, limit))
-    )
+  const listed = (query: Query, options: FindOptions<K, O>): List<K, O> & Writes => {
+    const selection = selectionOf(definition, options)
+    return Object.assign(listOf<K, O>(access, definition, query, selection), writesOf?.(query, selection))
+  }
   const getInView = (key: Uint8Array, checking?: Promise<void>) =>
     readInView(access, async (view) => {
       await (checking ?? shapes.check(definition))
       const row = await rowIn(key, await view.get(key), view)
       return row && (handedOut(access, definition, row, key) as O)
     })
-  const list: TableReader<K, O, F>["list"] = (options = {}, ...surplus: ReadonlyArray<unknown>) => {
+  const list = (options: ListOptions<K, O> = {}, ...surplus: ReadonlyArray<unknown>) => {
     checkSurplus("list", 1, surplus)
-    checkOptions(name, options, ["cursor", "from", "limit", "prefix", "reverse", "to"])
-    const range = rangeOf(definition, options)
-    const { reverse = false } = options
-    const pages: Pages = (view, limit) => scanRows(view, range, limit, reverse)
-    return listed(options, pages, async (view, limit) => {
-      const keys = { collection: name, range, limit: limit ?? Number.POSITIVE_INFINITY, reverse }
-      return (await held(view, () => countKeys(view, keys))) ?? countPages(pages(view, limit))
-    })
+    checkOptions(name, options, prefixOptions)
+    return listed(queryByKeys(definition, options), options)
   }
-  const found = (search: Search, options: FindOptions) =>
-    listed(
-      options,
-      (view, limit) => holding(view, searchIndex(shapes, view, search, limit)),
-      (view, limit) => held(view, () => countInIndex(shapes, view, search, limit))
-    )
 
   return {
     [copySource]: () => ({ access, definition }),
@@ -134,22 +134,22 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields>(
         return undefined
       })
     },
-    by: (fields: IndexFields, value: unknown, options: FindOptions = {}, ...surplus: ReadonlyArray<unknown>) => {
+    by: (fields, value, options = {}, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("by", 3, surplus)
-      checkOptions(name, options, ["cursor", "limit", "reverse"])
-      return found(searchOf(definition, fields, { value }, options), options)
+      checkOptions(name, options, findOptions)
+      const search = searchOf(definition, fields, { value }, options.reverse)
+      return listed(queryByIndex(shapes, search, options.cursor), options)
     },
-    listBy: (fields: IndexFields, options: IndexListOptions<unknown> = {}, ...surplus: ReadonlyArray<unknown>) => {
+    byAny: (fields, values, options = {}, ...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("byAny", 3, surplus)
+      checkOptions(name, options, findOptions)
+      return listed(queryByAny(shapes, definition, fields, values, options), options)
+    },
+    listBy: (fields, options = {}, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("listBy", 2, surplus)
-      checkOptions(name, options, [
-        "cursor",
-        "from",
-        "limit",
-        ...(Array.isArray(fields) ? ["prefix"] : []),
-        "reverse",
-        "to"
-      ])
-      return found(searchOf(definition, fields, options, options), options)
+      checkOptions(name, options, Array.isArray(fields) ? prefixOptions : rangeOptions)
+      const search = searchOf(definition, fields, options, options.reverse)
+      return listed(queryByIndex(shapes, search, options.cursor), options)
     }
   }
 }

@@ -7,20 +7,19 @@ import {
   packKey,
   problemOf,
   type Range,
-  restOf,
   rowsOf,
+  shown,
   tuplesWith,
   unpackKey
 } from "@reefkv/format"
 import { CollectionError, errorIn, tooLong } from "../common/errors.ts"
 import type { Collection } from "./Collection.ts"
-import { bytesOfCursor } from "./listOf.ts"
-import type { FindOptions } from "./Table.ts"
+import { within } from "./cursors.ts"
 
 type Key = ReadonlyArray<KeyPart>
 type Definition = Pick<Collection<Key, never, unknown, string>, "keyTypes" | "name">
 
-const isKeyOf = (definition: Definition, packed: Uint8Array): boolean => {
+export const isKeyOf = (definition: Definition, packed: Uint8Array): boolean => {
   try {
     checkedKey(definition, unpackKey(packed, definition.keyTypes))
     return true
@@ -66,26 +65,48 @@ export const checkedKey = (
 export const keyIn = (args: ReadonlyArray<unknown>): Key =>
   (args.length === 1 && Array.isArray(args[0]) ? args[0] : args) as Key
 
+export interface KeyBounds extends Partial<Record<"from" | "prefix" | "to", Key>> {
+  readonly startsWith?: string | undefined
+}
+
+export const checkedText = (collection: string, startsWith: unknown): string => {
+  if (typeof startsWith !== "string")
+    throw errorIn(collection, `startsWith must be a string, this is ${shown(startsWith)}`)
+  if (startsWith.isWellFormed()) return startsWith
+  throw errorIn(collection, "startsWith has a lone surrogate; cut a text between its code points")
+}
+
+/**
+ * The tuples with the same parts as `packed`, except that its last part, a string, can go on. A packed string ends with a zero, and
+ * no character begins with the byte 255, which `tuplesWith` appends.
+ */
+export const textsWith = (packed: Uint8Array): Range => tuplesWith(packed.subarray(0, -1))
+
+/** The range of `prefix` and `startsWith`. */
+export const prefixRangeOf = (definition: Definition, { prefix = [], startsWith }: KeyBounds): Range => {
+  const { keyTypes, name } = definition
+  const parts = checkedKey(definition, prefix, "prefix")
+  if (startsWith === undefined)
+    return tuplesWith(parts.length === 0 ? rowsOf(name) : join(rowsOf(name), packKey(parts)))
+  const text = checkedText(name, startsWith)
+  if (keyTypes[parts.length] === "string") return textsWith(join(rowsOf(name), packKey([...parts, text])))
+  throw errorIn(
+    name,
+    `startsWith needs a string as part ${parts.length + 1} of the key, which is [${keyTypes.join(", ")}]`
+  )
+}
+
 export const rangeOf = (
   definition: Definition,
-  { cursor, from, prefix, reverse, to }: FindOptions & Partial<Record<"from" | "prefix" | "to", Key>>
+  bounds: KeyBounds,
+  prefixed = prefixRangeOf(definition, bounds)
 ): Range => {
-  const { name } = definition
-  const rows = rowsOf(name)
-  const boundOf = (parts: Key) => join(rows, packKey(checkedKey(definition, parts, "prefix")))
-  if (prefix !== undefined && (from !== undefined || to !== undefined)) {
-    throw errorIn(name, "a list has a prefix, or from and to")
-  }
-  const all = tuplesWith(prefix === undefined ? rows : boundOf(prefix))
-  const start = from === undefined ? all.start : boundOf(from)
-  const end = to === undefined ? all.end : boundOf(to)
-  if (cursor === undefined) return { start, end }
-  const packed = bytesOfCursor(name, cursor)
-  const last = join(rows, packed)
-  if (!isKeyOf(definition, packed) || Buffer.compare(last, start) < 0 || Buffer.compare(last, end) >= 0) {
-    throw errorIn(name, "the cursor belongs to another list")
-  }
-  return restOf({ start, end }, last, reverse)
+  const { from, prefix, to } = bounds
+  if (from === undefined && to === undefined) return prefixed
+  if (prefix !== undefined) throw errorIn(definition.name, "a list has a prefix, or from and to")
+  const boundOf = (parts: Key) => join(rowsOf(definition.name), packKey(checkedKey(definition, parts, "prefix")))
+  const start = from === undefined ? prefixed.start : boundOf(from)
+  return within(prefixed, { start, end: to === undefined ? prefixed.end : boundOf(to) })
 }
 
 export const checkIterable = (collection: string, call: string, given: unknown, what: string): void => {

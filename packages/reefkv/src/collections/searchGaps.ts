@@ -30,12 +30,19 @@ const pageRowsMax = 128
 export class Gaps {
   private readonly rows: ReadonlyMap<string, Uint8Array>
   private readonly hits: Array<Placed>
+  private readonly reverse: boolean
   private readonly order: (a: Placed, b: Placed) => number
 
   constructor(rows: ReadonlyMap<string, Uint8Array>, hits: Array<Placed>, reverse: boolean) {
     this.rows = rows
+    this.reverse = reverse
     this.order = (a, b) => (reverse ? -1 : 1) * Buffer.compare(a.place, b.place)
     this.hits = hits.sort(this.order)
+  }
+
+  /** `merged` uses the rows up, so each pass through the index takes a copy. */
+  unmerged(): Gaps {
+    return this.rows.size === 0 ? this : new Gaps(this.rows, [...this.hits], this.reverse)
   }
 
   has({ packed }: Placed): boolean {
@@ -67,6 +74,29 @@ const mayMatch = ({ all, definition, isByValue, name }: Search, { constants, fie
     .some((value) => orElse(() => overlap(all, tuplesWith(entryStart(definition.name, name, [value]))), false))
 }
 
+/** The keys of the rows whose defaults can matter to one of the searches. Undefined if the searches must read all rows. */
+export const gapRowsFor = async (
+  shapes: Shapes,
+  reader: KvSnapshot,
+  searches: ReadonlyArray<Search>,
+  index: ReadyIndex
+): Promise<ReadonlyMap<string, Uint8Array> | undefined> => {
+  const listed = new Map<string, Uint8Array>()
+  for (const { own, storedField, hasUnlisted } of index.defaults) {
+    const definition = searches.find((search) => mayMatch(search, own))?.definition
+    if (definition === undefined) continue
+    if (hasUnlisted) {
+      shapes.reportUnlisted(definition, own)
+      return undefined
+    }
+    const gaps = await reader.scan({ ...tuplesWith(gapsOf(definition.name, storedField)), limit: gapsMax }).toArray()
+    if (gaps.length > 0) shapes.onGaps(definition)
+    if (gaps.length === gapsMax) return undefined
+    for (const [, packed] of gaps) listed.set(mapKey(packed), packed)
+  }
+  return listed
+}
+
 /** `search` has the names of the definition. Returns undefined if the search must read all rows. */
 export const gapsFor = async (
   shapes: Shapes,
@@ -77,18 +107,8 @@ export const gapsFor = async (
 ): Promise<Gaps | undefined> => {
   const { definition, name, reverse } = search
   const { name: collection } = definition
-  const listed = new Map<string, Uint8Array>()
-  for (const { own, storedField, hasUnlisted } of index.defaults) {
-    if (!mayMatch(search, own)) continue
-    if (hasUnlisted) {
-      shapes.reportUnlisted(definition, own)
-      return undefined
-    }
-    const gaps = await reader.scan({ ...tuplesWith(gapsOf(collection, storedField)), limit: gapsMax }).toArray()
-    if (gaps.length > 0) shapes.onGaps(definition)
-    if (gaps.length === gapsMax) return undefined
-    for (const [, packed] of gaps) listed.set(mapKey(packed), packed)
-  }
+  const listed = await gapRowsFor(shapes, reader, [search], index)
+  if (listed === undefined) return undefined
   if (listed.size === 0) return noGaps
   const lowest = new LowestPlaces(collection, { field: name, isLiteral }, search.all)
   const [rows, head, storedHead] = [rowsOf(collection), indexOf(collection, name), indexOf(collection, index.field)]

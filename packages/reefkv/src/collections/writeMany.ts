@@ -8,6 +8,8 @@ import { entriesOf } from "./indexEntries.ts"
 import type { PackedRow, PackedRows } from "./PackedRows.ts"
 import type { RowStore, Target } from "./writeRow.ts"
 
+/** The most rows of one call. They are one transaction, which is in memory until it commits. */
+export const manyRowsMax = 100_000
 /** The most rows that one request reads. */
 const pageRowsMax = 512
 

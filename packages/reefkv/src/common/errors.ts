@@ -4,7 +4,7 @@
  */
 import { KvError as ClientError } from "@reefkv/client"
 import { partlyWritten } from "@reefkv/client/internal"
-import { describeKey, type KeyPart } from "@reefkv/format"
+import { describeKey, type KeyPart, shown } from "@reefkv/format"
 import { terminalLine } from "@reefkv/wire"
 import type { KvErrorCode, KvErrorReason } from "@reefkv/wire/internal"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
@@ -107,6 +107,9 @@ export const afterPart = (error: unknown, done: string): unknown => {
   if (error instanceof CollectionError) error.message += `; ${done}`
   return error
 }
+
+/** For the message of an error whose cause a function of the program has thrown. */
+export const messageOfThrown = (thrown: unknown): string => (thrown instanceof Error ? thrown.message : shown(thrown))
 
 export const tooLong = (what: string, bytes: number, most: number): string =>
   `${what} takes ${bytes} bytes, and the limit is ${most}`

@@ -35,6 +35,7 @@ const writingMethods = [
   "expire"
 ]
 const refusals = Object.fromEntries(writingMethods.map((method) => [method, refusalOf(method)]))
+const listRefusals = { update: refusalOf("update"), patch: refusalOf("patch"), delete: refusalOf("delete") }
 
 export class QuerySnapshot {
   readonly dependencies = new Dependencies()
@@ -63,7 +64,11 @@ export class QuerySnapshot {
       in: (collection) => {
         if (isQueue(collection)) throw errorIn("live", "a query reads collections and counters, and this is a queue")
         dependencies.use(collectionRange(collection.name))
-        const table = makeTableReader({ shapes, reader: () => reader, getNow: reader.getNow }, collection)
+        const table = makeTableReader(
+          { shapes, reader: () => reader, getNow: reader.getNow },
+          collection,
+          () => listRefusals
+        )
         return Object.assign(table, refusals)
       },
       total: async (key) => (await this.counter(key)).total,

@@ -134,6 +134,7 @@ const withBodies = (place: Place, name: string, open: OpenCall, args: ReadonlyAr
     }
     return [body, second]
   }
+  // The function of a list's `update` is its first argument, and runs for each row.
   if ((name === "update" || name === "upsert") && isMethod(second)) {
     let runs = 0
     const change = (value: unknown) => {
