@@ -1,5 +1,5 @@
 /** `bun run ctl …`: inspects and changes a cluster. */
-import { ctl } from "@reefkv/ctl"
+import { ctlWith } from "@reefkv/ctl/internal"
 import { runProcess } from "@reefkv/process"
 
-runProcess(ctl)
+runProcess(ctlWith(async () => (await import("reefkv/internal")).rowFiles))

@@ -35,11 +35,20 @@ export class Progress {
       this.printedStep = Math.max(step, this.printedStep)
       return
     }
+    this.draw(text, { isLast: share === 1 })
+  }
+
+  /** For work whose total is not known. Only a terminal shows it. */
+  count(note: string): void {
+    if (this.out.isTTY === true) this.draw(`${this.label}  ${note}`, { isLast: false })
+  }
+
+  private draw(text: string, { isLast }: { readonly isLast: boolean }): void {
     const nowMs = performance.now()
-    if (share < 1 && nowMs - this.drawnMs < frameMs) return
+    if (!isLast && nowMs - this.drawnMs < frameMs) return
     this.drawnMs = nowMs
     this.isDrawn = true
-    this.out.write(`\r\u001b[K${text.slice(0, (this.out.columns ?? 80) - 1)}`)
+    this.out.write(`\r\u001b[K${text.slice(0, (this.out.columns || 80) - 1)}`)
   }
 
   /** What follows starts on a line of its own. */

@@ -100,7 +100,7 @@ export interface TlsOptions {
  */
 export const clusterLeaseMs = 5_000
 /** Reading it costs less in process. */
-const embeddedLeaseMs = 200
+export const embeddedLeaseMs = 200
 
 /** As in SQLite and Deno KV. */
 export const inMemory = ":memory:"

@@ -1,14 +1,16 @@
-/** `export`: a range of keys as JSON lines, for other programs and for a look with an editor. */
+/** `export`: a range of keys as JSON lines, for other programs and for a look with an editor. Or the rows of a collection. */
 
 import { syncStandardOutput } from "@reefkv/disk"
 import { EMPTY, prefixEnd, textOf } from "@reefkv/wire"
 import { Effect, Option } from "effect"
-import { Command } from "effect/cli"
+import { Argument, Command } from "effect/cli"
 import { CtlError, onFile } from "../CtlError.ts"
 import { chosenKind, kindFlags } from "../chosenKind.ts"
 import { rangeFlags } from "../flags.ts"
 import { openData } from "../openEndpoint.ts"
 import { printJson } from "../root.ts"
+import { collectionFlags, refuseGiven } from "../rowFiles/common.ts"
+import { exportCollection } from "../rowFiles/exportCollection.ts"
 
 /** Text where it is text, otherwise hex. */
 const part = (name: "key" | "value", bytes: Uint8Array) => {
@@ -19,10 +21,25 @@ const part = (name: "key" | "value", bytes: Uint8Array) => {
 export const exportLines = Command.make(
   "export",
   {
+    file: Argument.String("file").pipe(
+      Argument.withDescription("With --collection, the file to write. The default is standard output"),
+      Argument.optional
+    ),
     ...rangeFlags,
-    ...kindFlags
+    ...kindFlags,
+    ...collectionFlags
   },
-  Effect.fnUntraced(function* ({ end, prefix, start, ...flags }) {
+  Effect.fnUntraced(function* ({ collection, end, file, prefix, start, ...flags }) {
+    if (Option.isSome(collection)) {
+      const ofKeys = { "--start": start, "--end": end, "--prefix": prefix, "--raw": flags.raw }
+      yield* refuseGiven("cannot be used with --collection", ofKeys)
+      return yield* exportCollection(collection.value, file, flags)
+    }
+    yield* refuseGiven("needs --collection", {
+      "a file": file,
+      "--format": flags.format,
+      "--definition": flags.definition
+    })
     if (Option.isSome(prefix) && (Option.isSome(start) || Option.isSome(end))) {
       return yield* new CtlError({ message: "a range is given by prefix or by start and end", exitCode: 2 })
     }
@@ -57,8 +74,14 @@ export const exportLines = Command.make(
     }
   }, Effect.scoped)
 ).pipe(
-  Command.withDescription("Print keys and values as JSON lines. All are read at one timestamp"),
+  Command.withDescription(
+    "Print keys and values as JSON lines, or the rows of a collection as JSON lines or CSV. All are read at one timestamp"
+  ),
   Command.withExamples([
-    { command: "ctl export --prefix city/ > cities.jsonl", description: "Export the keys that begin with city/" }
+    { command: "ctl export --prefix city/ > cities.jsonl", description: "Export the keys that begin with city/" },
+    {
+      command: "ctl --data app.db export --collection users users.csv",
+      description: "Export a collection for a spreadsheet"
+    }
   ])
 )

@@ -4,7 +4,7 @@ import { createReadStream } from "node:fs"
 import * as NodeStream from "@effect/platform-node/NodeStream"
 import { Batch, plural } from "@reefkv/backup/internal/data"
 import { hex, type Item, TextError, TextReader } from "@reefkv/wire"
-import { Effect, Stream } from "effect"
+import { Effect, Option, Stream } from "effect"
 import { Argument, Command } from "effect/cli"
 import { CtlError, messageOf } from "../CtlError.ts"
 import { chosenKind, kindFlags } from "../chosenKind.ts"
@@ -13,6 +13,8 @@ import { parseImportLine } from "../importLine.ts"
 import { noteWrite } from "../noteWrite.ts"
 import { openData } from "../openEndpoint.ts"
 import { print } from "../root.ts"
+import { collectionFlags, refuseGiven } from "../rowFiles/common.ts"
+import { importCollection, rowFlags } from "../rowFiles/importCollection.ts"
 
 /** Reads of a file, of 64 KiB each. */
 const chunksAtOnce = 16
@@ -32,10 +34,26 @@ export const importLines = Command.make(
     ...kindFlags,
     ignoreUnknown: switchFlag(
       "ignore-unknown",
-      "Ignore fields other than key, key_hex, value, value_hex and expires_at (seconds since 1970)"
-    )
+      "Ignore fields other than key, key_hex, value, value_hex and expires_at (seconds since 1970). With --collection, ignore unknown columns"
+    ),
+    ...collectionFlags,
+    ...rowFlags
   },
-  Effect.fnUntraced(function* ({ file, ignoreUnknown, ...flags }) {
+  Effect.fnUntraced(function* ({ collection, file, ignoreUnknown, ...flags }) {
+    if (Option.isSome(collection)) {
+      yield* refuseGiven("cannot be used with --collection", { "--raw": flags.raw })
+      return yield* importCollection(collection.value, file, { ...flags, ignoreUnknown })
+    }
+    yield* refuseGiven("needs --collection", {
+      "--format": flags.format,
+      "--definition": flags.definition,
+      "--overwrite": flags.overwrite,
+      "--from-line": flags.fromLine,
+      "--key-fields": flags.keyFields,
+      "--type": flags.type.length > 0,
+      "--decimal": flags.decimal,
+      "--time-zone": flags.timeZone
+    })
     const cluster = yield* openData({ mayCreate: true })
     const data = yield* chosenKind(cluster, flags)
     const canExpire = data.kind === "raw" && cluster.form.apiVersion !== "V1"
@@ -114,4 +132,14 @@ export const importLines = Command.make(
     const leftOut = expired === 0 ? "" : `, ${expired.toLocaleString("en")} left out: expires_at is in the past`
     yield* print({ stored, expired }, () => `${plural(stored, "key")} stored${leftOut}`)
   }, Effect.scoped)
-).pipe(Command.withDescription("Store the keys of a file that `export` or `scan --json` has written"))
+).pipe(
+  Command.withDescription(
+    "Store the keys of a file that `export` or `scan --json` has written, or the rows of a collection from JSON lines or CSV"
+  ),
+  Command.withExamples([
+    {
+      command: "ctl --data app.db import users.csv --collection users --definition schema.ts --key-fields id",
+      description: "Import a spreadsheet through the schema of your program"
+    }
+  ])
+)

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /** `npx reefkv …`: runs a cluster, one of its processes or a server for Deno's clients, and controls clusters. */
-import { ctl } from "@reefkv/ctl"
+import { ctlWith } from "@reefkv/ctl/internal"
 import {
   dashboardCommand,
   furtherStoreCommand,
@@ -26,7 +26,7 @@ else
         nodeCommand(process.env, dashboardFiles()),
         schedulerCommand(process.env, dashboardFiles()),
         storeCommand(process.env),
-        ctl,
+        ctlWith(async () => (await import("../transfer/index.ts")).rowFiles),
         dashboardCommand(dashboardFiles()),
         kvConnect
       ])

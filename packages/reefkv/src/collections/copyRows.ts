@@ -31,7 +31,7 @@ interface Destination {
   readonly inOrder: (range: Range, copy: (write: Write) => Promise<number>) => Promise<number>
 }
 
-interface Copied {
+export interface Copied {
   readonly key: ReadonlyArray<KeyPart>
   readonly packed: Uint8Array
   readonly row: Row
@@ -162,10 +162,10 @@ const chosenOf = async (
   return copies
 }
 
-const writeCopies = async (
+export const writeCopies = async (
   txn: KvTransaction,
   shape: Shape,
-  { definition, isOwn }: Destination,
+  { definition, isOwn }: Omit<Destination, "inOrder">,
   copies: ReadonlyMap<string, Copied>
 ): Promise<void> => {
   const prefix = rowsOf(definition.name)
@@ -201,7 +201,7 @@ const asRead = async (from: AnyCollection, one: Copied): Promise<Copied> => {
 }
 
 /** The row in the form that `to` has after `version` migrations. */
-const inVersion = async (
+export const inVersion = async (
   version: number,
   from: AnyCollection,
   to: AnyCollection,

@@ -1,4 +1,4 @@
-/** For the workloads of `@reefkv/sim`, which run each seed once and report the results themselves. */
+/** For the workloads of `@reefkv/sim`, which run each seed once and report the results themselves, and for `bun run ctl`. */
 
 export { splitAt } from "../simulation/clusterFaults.ts"
 export { Driver } from "../simulation/Driver.ts"
@@ -6,3 +6,4 @@ export { Incarnation } from "../simulation/Incarnation.ts"
 export { type Plan, planOf } from "../simulation/Plan.ts"
 export { runSeed, type SeedResult } from "../simulation/runSeed.ts"
 export type { SimulateOptions } from "../simulation/SimulateOptions.ts"
+export { rowFiles } from "../transfer/index.ts"

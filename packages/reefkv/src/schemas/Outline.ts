@@ -19,8 +19,8 @@ type Kind =
   | { readonly type: "literal"; readonly value: unknown }
   /** All values with the type of the samples, apart from checks. */
   | { readonly type: "primitive"; readonly samples: readonly [unknown, unknown] }
-  /** Nothing is known, so all of the value counts as known to the schema. */
-  | { readonly type: "any" }
+  /** Nothing is known, so all of the value counts as known to the schema. `isDate` is only for reading files. */
+  | { readonly type: "any"; readonly isDate?: boolean }
 
 export interface ObjectOption {
   readonly type: "object"

@@ -50,6 +50,7 @@ const samples = new Map<unknown, readonly [unknown, unknown]>([
 /** For the kinds that all libraries call by the same names. */
 const simple = (kind: unknown): ReadonlyArray<Option> => {
   if (kind === "null" || kind === "undefined") return literals([kind === "null" ? null : undefined])
+  if (kind === "date") return [{ type: "any", isDate: true }]
   const found = samples.get(kind)
   return found === undefined ? anything() : [{ type: "primitive", samples: found }]
 }
@@ -216,13 +217,15 @@ const readArktype: Reader = (node) => {
       return literals([inner["unit"]])
     case "domain":
       return simple(inner["domain"])
+    case "proto":
+      return simple(inner["proto"] === Date ? "date" : undefined)
     case "alias":
       return arktype.or(node["resolution"])
     case "morph":
       return arktype.or(inner["in"] ?? listOf(inner["morphs"])[0])
   }
   const structure = nodeAt(inner, "structure", "inner")
-  if (structure === undefined) return inner["domain"] === undefined ? anything() : arktype.or(inner["domain"])
+  if (structure === undefined) return arktype.or(inner["domain"] ?? inner["proto"])
   const sequence = nodeAt(structure, "sequence", "inner")
   if (sequence !== undefined) return arktype.array(sequence["prefix"], sequence["variadic"])
   const fields = [...listOf(structure["required"]), ...listOf(structure["optional"])]
@@ -259,6 +262,7 @@ const readEffect: Reader = (node) => {
       return effect.or(called(node["thunk"] ?? node["f"]))
     case "Declaration": {
       const expected = nodeAt(node, "annotations")?.["expected"]
+      if (nodeAt(node, "annotations", "representation")?.["id"] === "effect/schema/Date") return simple("date")
       const type = expected === "ReadonlyMap" ? "map" : expected === "ReadonlySet" ? "set" : undefined
       return type === undefined ? anything() : effect.many(type, listOf(node["typeParameters"]).at(-1))
     }

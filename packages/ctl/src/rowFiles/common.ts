@@ -1,0 +1,89 @@
+/** What `export --collection` and `import --collection` share. */
+import { extname } from "node:path"
+import { KvError } from "@reefkv/client"
+import { restoreChecks } from "@reefkv/client/internal"
+import { makeKv } from "@reefkv/client/parts"
+import { terminalLine } from "@reefkv/wire"
+import { Effect, Option } from "effect"
+import { Flag } from "effect/cli"
+import { CtlError, messageOf } from "../CtlError.ts"
+import { clients } from "../client.ts"
+import { openDirectory } from "../directory.ts"
+import type { RowStore } from "../RowFiles.ts"
+import { root } from "../root.ts"
+
+export const collectionFlags = {
+  collection: Flag.String("collection").pipe(
+    Flag.withDescription("Use the rows of this collection instead of keys and values as bytes"),
+    Flag.filter(
+      (name) => name !== "",
+      () => "a name; the value is empty"
+    ),
+    Flag.optional
+  ),
+  format: Flag.Literals("format", ["jsonl", "csv"]).pipe(
+    Flag.withDescription("The format of the rows. The default follows the file's extension, and is jsonl for a pipe"),
+    Flag.optional
+  ),
+  definition: Flag.String("definition").pipe(
+    Flag.withDescription(
+      "A module of your program that exports the collection, for its schema and migrations. It is run"
+    ),
+    Flag.optional
+  )
+}
+
+export interface CollectionFlags {
+  readonly format: Option.Option<"jsonl" | "csv">
+  readonly definition: Option.Option<string>
+}
+
+export const usageError = (message: string) => new CtlError({ message: terminalLine(message), exitCode: 2 })
+
+/** `given` has the values by the names that the user types. A switch is given if it is true. */
+export const refuseGiven = (
+  why: string,
+  given: Readonly<Record<string, boolean | Option.Option<unknown>>>
+): Effect.Effect<void, CtlError> => {
+  const found = Object.entries(given).find(([, value]) => (typeof value === "boolean" ? value : Option.isSome(value)))
+  return found === undefined ? Effect.void : Effect.fail(usageError(`${found[0]} ${why}`))
+}
+
+const formats = new Map<string, "jsonl" | "csv">([
+  [".jsonl", "jsonl"],
+  [".ndjson", "jsonl"],
+  [".json", "jsonl"],
+  [".csv", "csv"],
+  [".tsv", "csv"]
+])
+
+export const extensionOf = (file: string): string => extname(file).toLowerCase()
+
+/** `file` is undefined for standard input or output. */
+export const formatOf = (file: string | undefined, { format }: CollectionFlags) => {
+  const found = Option.getOrElse(format, () => (file === undefined ? "jsonl" : formats.get(extensionOf(file))))
+  return found === undefined
+    ? Effect.fail(usageError(`${file}: the name does not show the format. Add --format jsonl or --format csv`))
+    : Effect.succeed(found)
+}
+
+export const failureOf = (error: unknown, message = messageOf(error)): CtlError =>
+  new CtlError({
+    message: terminalLine(message),
+    ...(error instanceof KvError && (error.reason === "unavailable" || error.reason === "deadline")
+      ? { reason: "unavailable" }
+      : {})
+  })
+
+export const openRowStore = Effect.fnUntraced(function* (options: { readonly mayCreate: boolean }) {
+  const { data } = yield* root
+  const both = yield* Option.isSome(data) ? openDirectory(data.value, options) : clients
+  if (yield* Effect.tryPromise({ try: async () => restoreChecks.get(both.txn.watch)?.(), catch: failureOf })) {
+    return yield* new CtlError({
+      message: "the restore of this database is not finished. Wait for it, or run it again"
+    })
+  }
+  // The scope of the command closes the clients.
+  const rowStore: RowStore = { store: makeKv(both, async () => {}), isEmbedded: Option.isSome(data) }
+  return { reads: both.txn.snapshot(), rowStore }
+})

@@ -1,0 +1,149 @@
+/** `import --collection`: stores the rows of a file or of standard input. */
+import { open } from "node:fs/promises"
+import { addAbortSignal, type Readable } from "node:stream"
+import { plural } from "@reefkv/backup/internal/data"
+import { KvError } from "@reefkv/client"
+import { terminalLine } from "@reefkv/wire"
+import { Console, Effect, Option, Predicate } from "effect"
+import { Flag } from "effect/cli"
+import { messageOf, onFile } from "../CtlError.ts"
+import { countFlag, switchFlag } from "../flags.ts"
+import { noteWrite } from "../noteWrite.ts"
+import { type CellType, cellTypes, type ImportProgress, LoadRowFiles } from "../RowFiles.ts"
+import { print } from "../root.ts"
+import { type CollectionFlags, failureOf, formatOf, openRowStore, refuseGiven, usageError } from "./common.ts"
+import { progressInScope } from "./progressInScope.ts"
+
+export const rowFlags = {
+  overwrite: switchFlag("overwrite", "Replace rows that exist. By default such a row is an error"),
+  fromLine: countFlag("from-line", 1).pipe(
+    Flag.withDescription("Skip the rows that begin before this line, to continue an import that has stopped"),
+    Flag.optional
+  ),
+  keyFields: Flag.String("key-fields").pipe(
+    Flag.withDescription("The fields or columns that form the key of a row, with commas"),
+    Flag.optional
+  ),
+  type: Flag.String("type").pipe(
+    Flag.withDescription(
+      `The type of a CSV column, as in age=number: ${cellTypes.join(", ")}. The name * means all columns without a known type. Repeat the flag for more columns`
+    ),
+    Flag.atLeast(0)
+  ),
+  decimal: Flag.Literals("decimal", ["point", "comma"]).pipe(
+    Flag.withDescription("The decimal mark of numbers in CSV: point for 1,234.5 and comma for 1.234,5"),
+    Flag.optional
+  ),
+  timeZone: Flag.String("time-zone").pipe(
+    Flag.withDescription("The zone of dates and times that have none, such as UTC or Europe/Oslo"),
+    Flag.optional
+  )
+}
+
+interface ImportFlags extends CollectionFlags {
+  readonly overwrite: boolean
+  readonly ignoreUnknown: boolean
+  readonly fromLine: Option.Option<number>
+  readonly keyFields: Option.Option<string>
+  readonly type: ReadonlyArray<string>
+  readonly decimal: Option.Option<"point" | "comma">
+  readonly timeZone: Option.Option<string>
+}
+
+const typesOf = Effect.fnUntraced(function* (given: ReadonlyArray<string>) {
+  const types = new Map<string, CellType>()
+  for (const text of given) {
+    const [, column, name] = /^(.+)=(\w+)$/s.exec(text) ?? []
+    const type = cellTypes.find((one) => one === name)
+    if (column === undefined || type === undefined) {
+      return yield* usageError(`--type ${text}: expected a column, = and one of ${cellTypes.join(", ")}`)
+    }
+    if (types.has(column)) return yield* usageError(`--type names ${column} twice`)
+    types.set(column, type)
+  }
+  return types
+})
+
+/** The size is 0 if it is not known. */
+const openInput = Effect.fnUntraced(function* (file: string | undefined) {
+  if (file === undefined) return { stream: process.stdin as Readable, size: 0 }
+  const handle = yield* Effect.acquireRelease(
+    onFile(file, () => open(file)),
+    (opened) => Effect.promise(() => opened.close())
+  )
+  const { size } = yield* onFile(file, () => handle.stat())
+  return { stream: handle.createReadStream() as Readable, size }
+})
+
+const stateText = ({ nextLine, stored }: ImportProgress, how: string): string =>
+  stored === 0
+    ? "No row was stored"
+    : `${plural(stored, "row")} before line ${nextLine} ${stored === 1 ? "is" : "are"} stored. ${how} with --from-line ${nextLine}`
+
+export const importCollection = Effect.fnUntraced(function* (collection: string, given: string, flags: ImportFlags) {
+  const file = given === "-" || given === "/dev/stdin" ? undefined : given
+  const format = yield* formatOf(file, flags)
+  if (format !== "csv")
+    yield* refuseGiven("is only for CSV", { "--type": flags.type.length > 0, "--decimal": flags.decimal })
+  const types = yield* typesOf(flags.type)
+  const { size, stream } = yield* openInput(file)
+  const { importRows } = yield* Effect.tryPromise({ try: yield* LoadRowFiles, catch: failureOf })
+  const { rowStore } = yield* openRowStore({ mayCreate: true })
+  yield* noteWrite
+  const progress = yield* progressInScope("import")
+
+  const stopping = new AbortController()
+  let bytes = 0
+  const chunks = async function* (): AsyncGenerator<Uint8Array> {
+    for await (const chunk of addAbortSignal(stopping.signal, stream) as AsyncIterable<Uint8Array>) {
+      bytes += chunk.length
+      yield chunk
+    }
+  }
+  const fromLine = Option.getOrElse(flags.fromLine, () => 1)
+  let state: ImportProgress = { stored: 0, expired: 0, nextLine: fromLine }
+  const importing = importRows(rowStore, chunks(), {
+    collection,
+    format,
+    definition: Option.getOrUndefined(flags.definition),
+    keyFields: Option.getOrUndefined(flags.keyFields)
+      ?.split(",")
+      .map((name) => name.trim()),
+    types,
+    decimal: Option.getOrUndefined(flags.decimal),
+    timeZone: Option.getOrUndefined(flags.timeZone),
+    ignoreUnknown: flags.ignoreUnknown,
+    overwrite: flags.overwrite,
+    fromLine,
+    signal: stopping.signal,
+    onProgress: (now) => {
+      state = now
+      if (size === 0) progress?.count(plural(now.stored, "row"))
+      else progress?.show(bytes, size, plural(now.stored, "row"))
+    }
+  })
+  const failure = (error: unknown) => {
+    const line =
+      Predicate.hasProperty(error, "fileLine") && error.fileLine !== undefined ? `, line ${error.fileLine}` : ""
+    const done =
+      error instanceof KvError && error.reason === "undetermined"
+        ? `The rows before line ${state.nextLine} are stored, and later ones may be. Continue with --from-line ${state.nextLine} --overwrite`
+        : stateText(state, error instanceof KvError ? "Continue" : "Correct that, and continue")
+    return failureOf(error, `${file ?? "standard input"}${line}: ${messageOf(error)}. ${done}`)
+  }
+  yield* Effect.tryPromise({ try: () => importing, catch: failure }).pipe(
+    Effect.onInterrupt(
+      Effect.fnUntraced(function* () {
+        stopping.abort()
+        // The running write ends first, so that the line is exact.
+        yield* Effect.promise(() => Promise.allSettled([importing]))
+        progress?.end()
+        yield* Console.error(terminalLine(`note: ${stateText(state, "Continue")}`))
+      })
+    )
+  )
+  progress?.end()
+  const { expired, stored } = state
+  const leftOut = expired === 0 ? "" : `, ${expired.toLocaleString("en")} left out because they have expired`
+  yield* print({ stored, expired }, () => `${plural(stored, "row")} stored${leftOut}`)
+})

@@ -1,0 +1,184 @@
+/**
+ * Writes rows whose values no schema may change: exported ones, and all rows if there is no definition. Stored indexes are
+ * maintained as by any write. A row whose entries depend on a migration or a default needs the definition.
+ */
+import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
+import { join, lacksField, msOf, type Row, rowsOf, shown } from "@reefkv/format/internal"
+import { mapKey } from "@reefkv/wire"
+import { Schema } from "effect"
+import type { AnyCollection } from "../collections/Collection.ts"
+import { type Copied, inVersion, writeCopies } from "../collections/copyRows.ts"
+import { fieldsOf } from "../collections/indexEntries.ts"
+import { checkKeyFields, keyInOutput } from "../collections/keyFields.ts"
+import { PackedRows } from "../collections/PackedRows.ts"
+import { packedKey } from "../collections/rowKeys.ts"
+import type { Shape, Shapes } from "../collections/shapes.ts"
+import { readShape, type StoredShape, writeShape } from "../collections/storedShape.ts"
+import { writeMany } from "../collections/writeMany.ts"
+import { findRow, writeRow } from "../collections/writeRow.ts"
+import { CollectionError } from "../common/errors.ts"
+import { rowIn } from "../common/storedRows.ts"
+import { isEqual } from "../schemas/compare.ts"
+import { encoded } from "../schemas/validated.ts"
+import { checkExported } from "./checkExported.ts"
+import { BadInput, type FileRow, missingCollection } from "./FileRow.ts"
+
+const Names = Schema.Array(Schema.String)
+const isShape = Schema.is(
+  Schema.Struct({
+    version: Schema.Literal(1),
+    key: Schema.NonEmptyArray(Schema.Literals(["number", "string", "bigint", "boolean", "bytes"])),
+    unique: Names,
+    index: Names,
+    adding: Schema.Array(
+      Schema.Struct({ field: Schema.String, unique: Schema.Boolean, state: Schema.Literals(["deletes", "writes"]) })
+    ),
+    migrations: Schema.Int,
+    fresh: Schema.Array(Schema.Struct({ field: Schema.String, migrations: Schema.Int, hasDefault: Schema.Boolean })),
+    changes: Schema.Int
+  })
+)
+
+/** A version is stored in 16 bits. */
+const versionMax = 0xffff
+const withDefinition = "Add --definition with the module that exports the collection"
+
+export interface StoredTarget {
+  readonly store: ByteStore
+  readonly shapes: Shapes
+  readonly name: string
+  readonly definition: AnyCollection | undefined
+  readonly overwrite: boolean
+}
+
+export class StoredWriter {
+  private readonly to: StoredTarget
+  /** The shape of the collection from which the rows were exported. */
+  private exported: StoredShape | undefined
+  /** This import has created the collection with that shape, so the rows are as consistent as they were there. */
+  private isCopy = false
+
+  constructor(to: StoredTarget) {
+    this.to = to
+  }
+
+  noteShape(shape: unknown): void {
+    if (!isShape(shape)) throw new BadInput("shape is not as `export` has written it. Remove it, and add --definition")
+    this.exported = shape
+  }
+
+  /** Writes all rows or none. Returns how many of them have expired. */
+  async write(rows: ReadonlyArray<FileRow>): Promise<number> {
+    const { definition, name, shapes, store } = this.to
+    if (definition === undefined) await this.create()
+    else await this.check(definition, rows)
+    return store.transaction(async (txn) => {
+      const shape = await (definition === undefined ? shapes.current(name) : shapes.forWrite(definition))
+      txn.limitCommit(shape.limit)
+      const nowMs = msOf(await txn.timestamp())
+      const alive = rows.filter(({ expiresMs }) => expiresMs > nowMs)
+      const copies = new Map<string, Copied>()
+      for (const row of alive) {
+        const copy = await this.copyOf(row, shape)
+        if (!this.to.overwrite && copies.has(mapKey(copy.packed))) throw this.exists(copy.key)
+        copies.set(mapKey(copy.packed), copy)
+      }
+      if (!this.to.overwrite) await this.checkAbsent(txn, [...copies.values()])
+      if (definition !== undefined) await writeCopies(txn, shape, { definition, isOwn: true }, copies)
+      else {
+        const writes = PackedRows.from(
+          Array.from(copies.values(), ({ packed, row }) => ({ packed, encoded: row.encoded }))
+        )
+        await writeMany(txn, shape.target, writes, { isOwn: true, readsRows: true }, async (pending, { packed }) => {
+          const previous = await findRow(pending, name, packed)
+          await writeRow(pending, shape.target, packed, previous, copies.get(mapKey(packed))?.row)
+        })
+      }
+      return rows.length - alive.length
+    })
+  }
+
+  private async create(): Promise<void> {
+    const { exported, to } = this
+    if ((await to.shapes.find(to.name)) !== undefined) return
+    if (exported === undefined) throw missingCollection(to.name)
+    this.isCopy = await to.store.transaction(async (txn) => {
+      if ((await readShape(txn, to.name)) !== undefined) return false
+      writeShape(txn, to.name, exported)
+      return true
+    })
+    to.shapes.forget(to.name)
+  }
+
+  private async check(definition: AnyCollection, rows: ReadonlyArray<FileRow>): Promise<void> {
+    for (const { value, version } of rows) {
+      this.to.shapes.onValue(definition, value)
+      if (version === definition.migrations.length) await checkExported(definition, value)
+    }
+    await this.to.shapes.beforeWrite(definition)
+  }
+
+  private async copyOf(given: FileRow, shape: Shape): Promise<Copied> {
+    const { definition, name } = this.to
+    const { expiresMs, source = name, value, version = 0 } = given
+    const key = given.key ?? (definition === undefined ? [] : keyInOutput(definition, value))
+    const packed = packedKey(rowsOf(name), { name, keyTypes: shape.stored.key }, key)
+    if (value === undefined) throw new BadInput("the row has no value")
+    if (!Number.isInteger(version) || version < 0 || version > versionMax) {
+      throw new BadInput(`the version ${shown(version)} is not a number of migrations`)
+    }
+    if (source !== name && !this.isSameShape(shape) && version !== (definition?.migrations.length ?? shape.version)) {
+      throw new BadInput(
+        `the row has ${version} migrations of ${shown(source)}, which need not be those of ${shown(name)}. If they are, change $row in the file`
+      )
+    }
+    const row: Row = { encoded: encoded(value, { collection: name, key }, definition?.limits), expiresMs, version }
+    if (definition === undefined) this.checkKnowable(given, shape)
+    else if (version === definition.migrations.length)
+      checkKeyFields(definition.keyFields ?? [], value, { collection: name, key })
+    const copy = { key, packed, row }
+    return definition === undefined
+      ? copy
+      : { ...copy, row: await inVersion(shape.version, definition, definition, copy) }
+  }
+
+  private isSameShape({ stored }: Shape): boolean {
+    return this.exported !== undefined && isEqual({ ...this.exported, changes: 0 }, { ...stored, changes: 0 })
+  }
+
+  private checkKnowable({ value, version }: FileRow, shape: Shape): void {
+    const { stored, target } = shape
+    if (version === undefined && stored.migrations > 0) {
+      throw new BadInput(`the collection has migrations, and the row does not say which form it has. ${withDefinition}`)
+    }
+    if (version !== undefined && version !== shape.version) {
+      const isSettled = stored.adding.length === 0 && (stored.upgradingFrom ?? stored.downgradingTo) === undefined
+      // A read migrates an older row. Its entries are right if no later migration changes an indexed field.
+      const fits = version < shape.version && isSettled && stored.fresh.every(({ migrations }) => migrations <= version)
+      if (!fits && !(version <= stored.migrations && this.isSameShape(shape))) {
+        throw new BadInput(
+          `the row has version ${version}, and the collection is written in ${shape.version}. ${withDefinition}`
+        )
+      }
+    }
+    if (this.isCopy) return
+    const gap = target.defaulted.find(
+      ({ field }) =>
+        lacksField(value, field) && target.indexes.some((one) => one.isUnique && fieldsOf(one.field).includes(field))
+    )
+    if (gap !== undefined)
+      throw new BadInput(`${gap.field} is missing. It is unique and may have a default. ${withDefinition}`)
+  }
+
+  private async checkAbsent(txn: KvTransaction, copies: ReadonlyArray<Copied>): Promise<void> {
+    const stored = copies.map(({ packed }) => join(rowsOf(this.to.name), packed))
+    const found = await txn.getMany(stored)
+    for (const [i, { key }] of copies.entries()) {
+      if ((await rowIn(stored[i] as Uint8Array, found[i], txn)) !== undefined) throw this.exists(key)
+    }
+  }
+
+  private exists(key: Copied["key"]): CollectionError {
+    return new CollectionError("exists", "there is a row with this key", { collection: this.to.name, key })
+  }
+}

@@ -1,0 +1,144 @@
+/** Decides from the header, the schema and the flags what each column of a CSV file is. The cells have no say in that. */
+import type { CellType, ImportOptions } from "@reefkv/ctl/internal"
+import { shown } from "@reefkv/format"
+import { outlineOf as outputOutlineOf } from "../collections/schemaOutline.ts"
+import { anything, isMade, type Outline } from "../schemas/Outline.ts"
+import type { Schema } from "../schemas/parts.ts"
+import { pathOf } from "../schemas/validated.ts"
+import { fieldOfColumn, keyColumnsOf, own, unguarded } from "./csvText.ts"
+import { BadInput, checkKeyFields, type Destination, missingCollection, missingKey } from "./FileRow.ts"
+import { allows, fieldOf, outlineIn, typesOf } from "./fieldTypes.ts"
+
+export interface ValueColumn {
+  readonly at: number
+  /** Undefined if the column holds the whole value. */
+  readonly field: string | undefined
+  readonly outline: Outline
+  /** Undefined if it is not known. That is an error only if a cell has text. */
+  readonly type: CellType | undefined
+  /** The type was given with `--type`. */
+  readonly isStated: boolean
+  /** A transform may store another type than it takes. */
+  readonly isTransformed: boolean
+  /** What an empty cell means. Undefined leaves the field out. */
+  readonly empty: "" | null | undefined
+}
+
+export interface Columns {
+  /** Without the empty names at the end. */
+  readonly names: ReadonlyArray<string>
+  /** Undefined if the definition takes the key from the value. */
+  readonly key: ReadonlyArray<{ readonly at: number; readonly type: CellType }> | undefined
+  readonly values: ReadonlyArray<ValueColumn>
+}
+
+export const columnsOf = async (
+  header: ReadonlyArray<string>,
+  to: Destination,
+  { ignoreUnknown, keyFields, types: given }: ImportOptions
+): Promise<Columns> => {
+  const { definition } = to
+  if (to.keyTypes === undefined) throw missingCollection(to.name)
+  const outline = outlineIn(definition)
+  const all = header.map((cell) => inSchemasCase(unguarded(cell).trim(), outline))
+  const types = new Map(Array.from(given, ([name, type]) => [inSchemasCase(name, outline), type]))
+  const names = all.slice(0, all.findLastIndex((name) => name !== "") + 1)
+  const twice = names.find((name, at) => name !== "" && names.indexOf(name) < at)
+  if (twice !== undefined) throw new BadInput(`there are two columns ${shown(twice)}. Rename or remove one`)
+  const stray = [...types.keys()].find((name) => name !== "*" && !names.includes(name))
+  if (stray !== undefined) throw new BadInput(`--type names ${shown(stray)}, and there is no such column`)
+
+  const keyNames = keyFields ?? keyColumnsOf(to.keyTypes.length)
+  const keyTypes = checkKeyFields(to, keyNames) as ReadonlyArray<CellType>
+  const required = definition && (await requiredFieldsOf(definition.schema))
+  const values = names.flatMap((name, at): Array<ValueColumn> => {
+    const field = fieldOfColumn(name)
+    const keyType = keyTypes[keyNames.indexOf(name)]
+    if (name === "" || name === own.version || name === own.expires || name === own.empty) return []
+    const part = field !== undefined ? fieldOf(outline, field) : name === own.value ? outline : undefined
+    if (part === undefined && keyType !== undefined) return []
+    if (part === undefined && (field === undefined || !types.has(name))) {
+      if (ignoreUnknown) return []
+      throw unknownColumn(name, outline)
+    }
+    const known = part ?? anything
+    const keyFieldType = keyType ?? keyTypes[definition?.keyFields?.indexOf(name) ?? -1]
+    const type = types.get(name) ?? typeIn(known) ?? keyFieldType ?? types.get("*")
+    if (type === undefined && ignoreUnknown && field !== undefined && isUnlisted(outline, field)) return []
+    const isGenerated = definition?.generate !== undefined && definition.keyFields?.at(-1) === field
+    const isOptional =
+      isGenerated ||
+      allows(known, undefined) ||
+      (field !== undefined && (mayLack(outline, field) || required?.has(field) === false))
+    return [
+      {
+        at,
+        field,
+        outline: known,
+        type,
+        isStated: types.has(name) || typeIn(known) === undefined,
+        isTransformed: isMade(outline) || (isMade(known) && !keepsType(definition?.schema, field)),
+        empty: isOptional ? undefined : allows(known, null) ? null : type === "string" ? "" : undefined
+      }
+    ]
+  })
+  if (values.length > 1 && values.some(({ field }) => field === undefined)) {
+    throw new BadInput(`${own.value} is the whole value, so there can be no columns for fields beside it`)
+  }
+
+  const missing = keyNames.find((name) => !names.includes(name))
+  if (missing === undefined) {
+    return { names, values, key: keyTypes.map((type, i) => ({ at: names.indexOf(keyNames[i] as string), type })) }
+  }
+  if (keyFields !== undefined) throw new BadInput(`--key-fields names ${shown(missing)}, and there is no such column`)
+  if (definition?.keyFields === undefined) throw missingKey()
+  return { names, values, key: undefined }
+}
+
+/** JSON can tell numbers, booleans and containers apart. Text beside any other type is in doubt. */
+const typeIn = (outline: Outline): CellType | undefined => {
+  const [first, ...others] = typesOf(outline)
+  if (first === "unknown" || others.includes("unknown")) return undefined
+  return others.length === 0 ? first : first === "string" || others.includes("string") ? undefined : "json"
+}
+
+const fieldsIn = (outline: Outline): ReadonlyArray<string> => [
+  ...new Set(outline().flatMap((option) => (option.type === "object" ? [...option.fields.keys()] : [])))
+]
+
+/** `Email` is the field `email`, unless the schema could have both. */
+const inSchemasCase = (name: string, outline: Outline): string => {
+  if (fieldOf(outline, name) !== undefined) return name
+  const [field = name, other] = fieldsIn(outline).filter((one) => one.toLowerCase() === name.toLowerCase())
+  return other === undefined ? field : name
+}
+
+/** As in a record, or in one variant of a union. */
+const mayLack = (outline: Outline, field: string): boolean =>
+  outline().some((option) => option.type === "object" && !option.fields.has(field))
+
+const isUnlisted = (outline: Outline, field: string): boolean => !fieldsIn(outline).includes(field)
+
+const unknownColumn = (name: string, outline: Outline): BadInput => {
+  const fields = fieldsIn(outline)
+  const known = fields.length === 0 ? "" : `; the schema has ${fields.join(", ")}`
+  return new BadInput(
+    `the column ${shown(name)} is unknown${known}. The first row must name the columns. Rename the column, or add --ignore-unknown`
+  )
+}
+
+/** As for `z.string().trim()`. */
+const keepsType = (schema: Schema | undefined, field: string | undefined): boolean => {
+  const whole = schema && outputOutlineOf(schema)
+  const part = whole?.type === "object" && field !== undefined ? whole.fields.get(field) : undefined
+  return part !== undefined && outputOutlineOf(part).type === "ordered"
+}
+
+/** The outlines of arktype and Effect do not show optional fields, so the schema is asked what an empty object lacks. */
+const requiredFieldsOf = async (schema: Schema): Promise<ReadonlySet<unknown> | undefined> => {
+  const { vendor, validate } = schema["~standard"]
+  if (vendor !== "arktype" && vendor !== "effect") return undefined
+  const { issues = [] } = await validate({})
+  const fields = Array.from(issues, (issue) => pathOf(issue)[0])
+  return fields.includes(undefined) ? undefined : new Set(fields)
+}

@@ -1,0 +1,146 @@
+/** Splits a CSV file into records of text, whichever encoding, delimiter and line ends a spreadsheet has chosen. */
+import { TextError, TextReader } from "@reefkv/wire"
+import { CsvError, Parser } from "csv-parse"
+import { BadInput } from "./FileRow.ts"
+
+export interface CsvRecord {
+  /** The line on which it begins. */
+  readonly line: number
+  readonly lastLine: number
+  readonly cells: ReadonlyArray<string>
+  readonly delimiter: string
+}
+
+/** Holds the largest row as text. Without a bound, a quote that is never closed would take the rest of the file. */
+const recordBytesMax = 64 * 2 ** 20
+/** The delimiter is found in the header, which must end within so many characters. */
+const headerCharsMax = 2 ** 20
+
+const lineBreak = /\r\n|\r|\n/g
+
+interface Text {
+  readonly text: string
+  /** The text is right only before this line. */
+  readonly bad?: { readonly line: number; readonly error: TextError }
+}
+
+/** TextReader refuses what is not UTF-8 or UTF-16, with the line. It drops the line ends, which a quoted cell must keep. */
+const textOf = async function* (chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Text> {
+  const checker = new TextReader()
+  const checked = (lines: Iterable<string>): Pick<Text, "bad"> => {
+    try {
+      Array.from(lines)
+      return {}
+    } catch (error) {
+      if (!(error instanceof TextError) || checker.line <= 1) throw error
+      return { bad: { line: checker.line, error } }
+    }
+  }
+  let decoder: InstanceType<typeof TextDecoder> | undefined
+  let isBigEndian = false
+  let unread = Buffer.alloc(0)
+  for await (const chunk of chunks) {
+    const check = checked(checker.push(chunk))
+    const bytes = Buffer.concat([unread, chunk])
+    const ready = bytes.subarray(0, bytes.length - (bytes.length % 2))
+    unread = bytes.subarray(ready.length)
+    if (decoder === undefined && ready.length > 0) {
+      isBigEndian = ready.readUInt16BE() === 0xfeff
+      decoder = new TextDecoder(isBigEndian || ready.readUInt16LE() === 0xfeff ? "utf-16le" : "utf-8")
+    }
+    yield { text: decoder?.decode(isBigEndian ? ready.swap16() : ready, { stream: true }) ?? "", ...check }
+  }
+  yield { text: (decoder ?? new TextDecoder()).decode(unread), ...checked(checker.end()) }
+}
+
+interface Start {
+  readonly delimiter: string
+  /** Each delimiter of the header is followed by a space, so such spaces are no part of the cells. */
+  readonly isSpaced?: boolean
+  /** The text without the line `sep=`. */
+  readonly text: string
+  readonly line: number
+}
+
+/** Undefined if the header may go on in the next chunk. */
+const startOf = (head: string, isAll: boolean): Start | undefined => {
+  const text = head.replace(/^\ufeff+/, "")
+  const outsideQuotes = text.replace(/"[^"]*("|$)/g, "q")
+  const [, header = "", end] = /^(?:[,;\t ]*[\r\n])*([^\r\n]*)([\r\n][\s\S])?/.exec(outsideQuotes) ?? []
+  if (end === undefined && !isAll && head.length <= headerCharsMax) return undefined
+  const [stating, stated] = /^"?sep=([^\r\n"])"?[,;\t]*(?:\r\n|\r|\n)/i.exec(text) ?? []
+  if (stating !== undefined && stated !== undefined)
+    return { delimiter: stated, text: text.slice(stating.length), line: 2 }
+  const usual = [",", ";", "\t"].filter((one) => header.includes(one))
+  const [delimiter = header.includes("|") ? "|" : ",", other] = usual
+  const [, ...later] = header.split(delimiter)
+  const isSpaced = delimiter !== "\t" && later.length > 0 && later.every((name) => name.startsWith(" "))
+  if (other === undefined) return { delimiter, isSpaced, text, line: 1 }
+  const both = usual.map((one) => JSON.stringify(one)).join(" and ")
+  throw new BadInput(`the header has ${both}, so the delimiter is in doubt. State it in a first line such as sep=;`, 1)
+}
+
+const strayQuote = 'a cell with a quote must be in quotes as a whole, with its own quotes doubled: "a 5"" disk"'
+const problems = new Map([
+  ["CSV_QUOTE_NOT_CLOSED", "a quote is opened and never closed"],
+  ["CSV_MAX_RECORD_SIZE", `the row is longer than ${recordBytesMax / 2 ** 20} MiB, or a quote is never closed`],
+  ["INVALID_OPENING_QUOTE", strayQuote],
+  ["CSV_INVALID_CLOSING_QUOTE", strayQuote]
+])
+
+/** Returns a function that takes the next text, or undefined at the end. It throws after the last good record. */
+const makeSplitter = ({ delimiter, isSpaced = false, line: first }: Start) => {
+  let line = first
+  const records: Array<CsvRecord> = []
+  const parser = new Parser({
+    delimiter,
+    record_delimiter: ["\r\n", "\n", "\r"],
+    ltrim: isSpaced,
+    relax_column_count: true,
+    max_record_size: recordBytesMax,
+    // The stream drops the records in its buffer at an error, so they are taken here.
+    on_record: (cells: Array<string>) => {
+      const lastLine = cells.reduce((sum, cell) => sum + (cell.match(lineBreak)?.length ?? 0), line)
+      // Ctrl-Z ends the files of some programs for Windows.
+      if (cells.some((cell) => cell.trim() !== "" && cell !== "\x1a"))
+        records.push({ line, lastLine, cells, delimiter })
+      line = lastLine + 1
+      return null
+    }
+  })
+  const failing = new Promise<Error>((resolve) => parser.on("error", resolve))
+  return async function* (text: string | undefined): AsyncGenerator<CsvRecord> {
+    const failure = await new Promise<unknown>((resolve) =>
+      text === undefined ? parser.end(resolve) : parser.write(text, resolve)
+    )
+    yield* records.splice(0)
+    if (!failure) return
+    const error = await failing
+    throw error instanceof CsvError ? new BadInput(problems.get(error.code) ?? error.message, line) : error
+  }
+}
+
+/** Leaves out the records that have only empty cells. */
+export const csvRecords = async function* (chunks: AsyncIterable<Uint8Array>): AsyncGenerator<CsvRecord> {
+  let head = ""
+  let split: ReturnType<typeof makeSplitter> | undefined
+  const take = async function* (text: string, { isLast }: { readonly isLast: boolean }) {
+    if (split !== undefined) yield* split(text)
+    else {
+      head += text
+      const start = startOf(head, isLast)
+      if (start === undefined) return
+      split = makeSplitter(start)
+      yield* split(start.text)
+    }
+    if (isLast) yield* split(undefined)
+  }
+  for await (const { bad, text } of textOf(chunks)) {
+    for await (const record of take(text, { isLast: false })) {
+      if (bad !== undefined && record.lastLine >= bad.line) break
+      yield record
+    }
+    if (bad !== undefined) throw bad.error
+  }
+  yield* take("", { isLast: true })
+}

@@ -1,0 +1,95 @@
+/** The rows of a collection as text, from one snapshot: as they are stored, or as a definition reads them. */
+import type { KvSnapshot } from "@reefkv/client/facade"
+import type { ExportOptions, RowStore } from "@reefkv/ctl/internal"
+import { decodeValue, describeKey, type Range, rowsOf, shown, textOf, tuplesWith, unpackKey } from "@reefkv/format"
+import type { AnyCollection } from "../collections/Collection.ts"
+import { checkFit } from "../collections/fitShape.ts"
+import { readValue } from "../collections/readValue.ts"
+import { readShape } from "../collections/storedShape.ts"
+import { PageSize } from "../common/PageSize.ts"
+import { hasExpired, readPage } from "../common/storedRows.ts"
+import { BadInput } from "./FileRow.ts"
+import { loadDefinition } from "./loadDefinition.ts"
+import { refuseQueue } from "./refuseQueue.ts"
+import { toTagged } from "./taggedJson.ts"
+import type { ExportedRow } from "./writeCsv.ts"
+
+/** `PageSize` also bounds their bytes. */
+const pageRowsMax = 1_024
+
+const pagesOf = async function* (
+  snapshot: KvSnapshot,
+  name: string,
+  keyTypes: ReadonlyArray<string>,
+  definition: AnyCollection | undefined
+): AsyncGenerator<ReadonlyArray<ExportedRow>> {
+  const size = new PageSize(pageRowsMax)
+  const prefix = rowsOf(name)
+  for (let range: Range | undefined = tuplesWith(prefix); range !== undefined; ) {
+    const { rest, rows } = await readPage(snapshot, range, size)
+    const page: Array<ExportedRow> = []
+    for (const [stored, row] of rows) {
+      if (await hasExpired(stored, row, snapshot)) continue
+      const key = unpackKey(stored, keyTypes, prefix.length)
+      try {
+        const value = definition === undefined ? decodeValue(row.encoded) : await readValue(definition, row, stored)
+        page.push({ key, value, expiresMs: row.expiresMs, version: definition?.migrations.length ?? row.version })
+      } catch (error) {
+        throw new BadInput(`the row ${describeKey(key)} cannot be read, so the export is incomplete: ${textOf(error)}`)
+      }
+    }
+    if (page.length > 0) yield page
+    range = rest
+  }
+}
+
+/** Each text is whole lines, without the last line end. */
+export const exportRows = async function* ({ store }: RowStore, options: ExportOptions): AsyncGenerator<string> {
+  const { collection: name, onProgress } = options
+  const definition = options.definition === undefined ? undefined : await loadDefinition(options.definition, name)
+  const snapshot = store.snapshot()
+  const hold = snapshot.hold?.()
+  try {
+    const shape = await readShape(snapshot, name)
+    if (shape === undefined) throw new BadInput(`${shown(name)} is not a collection. \`ctl backup\` copies all data`)
+    await refuseQueue(snapshot, name, shape)
+    if (definition !== undefined) checkFit(shape, definition)
+    const pages = () => pagesOf(snapshot, name, shape.key, definition)
+    let count = 0
+    if (options.format === "jsonl") {
+      for await (const page of pages()) {
+        const lines = page.map(({ expiresMs, key, value, version }, i) =>
+          JSON.stringify({
+            $row: name,
+            key: toTagged(key),
+            value: toTagged(value),
+            version,
+            expires: Number.isFinite(expiresMs) ? new Date(expiresMs) : undefined,
+            // On a line of its own, every filter of jq would have to skip it.
+            shape: count + i === 0 ? toTagged({ ...shape, changes: 0 }) : undefined
+          })
+        )
+        yield lines.join("\n")
+        count += page.length
+        onProgress(count)
+      }
+      return
+    }
+    const { CsvWriter } = await import("./writeCsv.ts")
+    const writer = new CsvWriter(shape.key.length, definition, options.delimiter)
+    let total = 0
+    for await (const page of pages()) {
+      for (const row of page) writer.survey(row)
+      total += page.length
+      onProgress(0, total)
+    }
+    yield writer.header()
+    for await (const page of pages()) {
+      yield writer.lines(page)
+      count += page.length
+      onProgress(count, total)
+    }
+  } finally {
+    hold?.release()
+  }
+}

@@ -1,0 +1,79 @@
+/** What a schema says about the types in a file, which has only text or JSON. */
+import type { CellType } from "@reefkv/ctl/internal"
+import { shownPath } from "@reefkv/format"
+import type { AnyCollection } from "../collections/Collection.ts"
+import { inputOutlineOf } from "../schemas/inputOutlineOf.ts"
+import { anything, elementIn, fieldIn, type Option, type Outline, variantsOf } from "../schemas/Outline.ts"
+import { isFields } from "../schemas/withDefaults.ts"
+import { BadInput } from "./FileRow.ts"
+import { LongInteger, timeOf } from "./scalars.ts"
+import { fromTagged, isTag, mapFields } from "./taggedJson.ts"
+
+export const outlineIn = (definition: AnyCollection | undefined): Outline =>
+  (definition && inputOutlineOf(definition.schema)) ?? anything
+
+/** Undefined if the schema lists its fields, and this is none of them. */
+export const fieldOf = (outline: Outline, name: string): Outline | undefined => {
+  const objects = outline().filter((option) => option.type === "object")
+  const isOpen = objects.length === 0 || objects.some(({ isLoose }) => isLoose)
+  return fieldIn(objects, name) ?? (isOpen ? anything : undefined)
+}
+
+export const allows = (outline: Outline, value: null | undefined): boolean =>
+  outline().some((option) => option.type === "literal" && option.value === value)
+
+const typeOf = (option: Option): CellType | "unknown" => {
+  if (option.type === "any") return option.isDate ? "date" : "unknown"
+  if (option.type !== "literal" && option.type !== "primitive") return "json"
+  const type = typeof (option.type === "literal" ? option.value : option.samples[0])
+  return type === "string" || type === "number" || type === "boolean" || type === "bigint" ? type : "unknown"
+}
+
+/** Without null and undefined. */
+export const typesOf = (outline: Outline): ReadonlyArray<CellType | "unknown"> => [
+  ...new Set(
+    outline()
+      .filter((option) => option.type !== "literal" || (option.value ?? null) !== null)
+      .map(typeOf)
+  )
+]
+
+export interface JsonStyle {
+  /** Tags count everywhere. Otherwise they count only where the schema wants something that JSON lacks. */
+  readonly hasTags: boolean
+  readonly timeZone: string | undefined
+}
+
+/** Makes the dates, bigints, sets and maps that the schema wants from what other programs write for them. */
+export const typedJson = (
+  json: unknown,
+  outline: Outline,
+  style: JsonStyle,
+  path: ReadonlyArray<unknown> = []
+): unknown => {
+  const types = typesOf(outline)
+  const only = types.length === 1 ? types[0] : undefined
+  const has = (type: Option["type"]) => outline().some((option) => option.type === type)
+  try {
+    if (json instanceof LongInteger) return types.includes("bigint") ? BigInt(json.digits) : json.toNumber()
+    if (only === "date" && typeof json === "string") return timeOf(json, style.timeZone)
+    if (only === "bigint" && (Number.isSafeInteger(json) || (typeof json === "string" && /^-?\d+$/.test(json)))) {
+      return BigInt(String(json))
+    }
+    if (isTag(json) && (style.hasTags || !(has("object") || types.includes("unknown")))) return fromTagged(json)
+  } catch (error) {
+    throw error instanceof BadInput && path.length > 0 ? new BadInput(`${shownPath(path)}: ${error.message}`) : error
+  }
+  if (Array.isArray(json)) {
+    const type = has("set") && !has("array") ? "set" : "array"
+    const parts = json.map((part, i) => typedJson(part, elementIn(outline, type, i), style, [...path, i]))
+    return type === "set" ? new Set(parts) : parts
+  }
+  if (!isFields(json)) return json
+  const isMap = has("map") && !has("object")
+  const variants = variantsOf(outline, json)
+  const fields = mapFields(json, (part, name) =>
+    typedJson(part, (isMap ? elementIn(outline, "map") : fieldIn(variants, name)) ?? anything, style, [...path, name])
+  )
+  return isMap ? new Map(Object.entries(fields)) : fields
+}

@@ -1,0 +1,242 @@
+/** Stores the rows of a file in their order. After a bad row, exactly the rows before it are stored. */
+import type { ImportOptions, RowStore } from "@reefkv/ctl/internal"
+import { copyOf, msOf } from "@reefkv/format"
+import { TextError } from "@reefkv/wire"
+import type { AnyCollection } from "../collections/Collection.ts"
+import { checkFit, demandsOf, isComplete } from "../collections/fitShape.ts"
+import { fieldOf } from "../collections/keyFields.ts"
+import { Shapes } from "../collections/shapes.ts"
+import { realClock } from "../common/Clock.ts"
+import { CollectionError, KvError } from "../common/errors.ts"
+import { makeWarn } from "../common/events.ts"
+import { type Database, makeDatabase } from "../Database.ts"
+import { clusterLeaseMs, embeddedLeaseMs } from "../open.ts"
+import { BadInput, type Entry, type FileRow } from "./FileRow.ts"
+import { loadDefinition } from "./loadDefinition.ts"
+import { readJsonLines } from "./readJsonLines.ts"
+import { refuseQueue } from "./refuseQueue.ts"
+import { StoredWriter } from "./StoredWriter.ts"
+import { checkTimeZone } from "./scalars.ts"
+
+const batchRowsMax = 1_000
+const batchCharsMax = 2 ** 20
+
+interface Pending {
+  readonly line: number
+  readonly row: FileRow
+}
+
+/** Rejects with BadInput, or with KvError if the store fails. `onProgress` has then reported what is stored. */
+export const importRows = async (
+  { isEmbedded, store }: RowStore,
+  chunks: AsyncIterable<Uint8Array>,
+  options: ImportOptions
+): Promise<void> => {
+  const { collection: name, overwrite, timeZone } = options
+  if (timeZone !== undefined) checkTimeZone(timeZone)
+  const definition = options.definition === undefined ? undefined : await loadDefinition(options.definition, name)
+  const leaseMs = isEmbedded ? embeddedLeaseMs : clusterLeaseMs
+  const onEvent = makeWarn()
+  // `Import` completes the indexes before its first write.
+  const shapes = new Shapes(store, realClock, leaseMs, () => {}, onEvent)
+  const shape = (await shapes.find(name))?.stored
+  if (shape !== undefined) await refuseQueue(store.snapshot(), name, shape)
+  if (shape !== undefined && definition !== undefined) checkFit(shape, definition)
+  const read = options.format === "csv" ? (await import("./readCsv.ts")).readCsv : readJsonLines
+  const entries = read(chunks, { name, definition, keyTypes: definition?.keyTypes ?? shape?.key }, options)
+  // The caller closes the store.
+  const db = makeDatabase({ ...store, close: async () => {} }, { leaseMs, onEvent })
+  try {
+    const writer = new StoredWriter({ store, shapes, name, definition, overwrite })
+    const lacksIndexes =
+      shape !== undefined && definition !== undefined && !isComplete(shape, await demandsOf(definition))
+    await new Import(db, definition, writer, options, lacksIndexes).run(entries)
+  } finally {
+    await db.close()
+  }
+}
+
+class Import {
+  private readonly db: Database
+  private readonly definition: AnyCollection | undefined
+  private readonly writer: StoredWriter
+  private readonly options: ImportOptions
+  /** Uniqueness is checked only by a whole index. */
+  private lacksIndexes: boolean
+  private batch: Array<Pending> = []
+  private batchChars = 0
+  private stored = 0
+  private expired = 0
+
+  constructor(
+    db: Database,
+    definition: AnyCollection | undefined,
+    writer: StoredWriter,
+    options: ImportOptions,
+    lacksIndexes: boolean
+  ) {
+    this.db = db
+    this.definition = definition
+    this.writer = writer
+    this.options = options
+    this.lacksIndexes = lacksIndexes
+  }
+
+  async run(entries: AsyncIterable<Entry>): Promise<void> {
+    let isFirst = true
+    try {
+      for await (const entry of entries) {
+        if (entry.line >= this.options.fromLine) await this.add(entry)
+        else if (isFirst) this.noteShapeIn(entry)
+        isFirst = false
+      }
+    } catch (error) {
+      // One of the rows before this one may be bad too. Its error is then the one to report.
+      await this.flush()
+      throw error instanceof TextError ? new BadInput(error.message) : error
+    }
+    await this.flush()
+  }
+
+  private noteShapeIn(skipped: Entry): void {
+    try {
+      const { shape } = skipped.read()
+      if (shape !== undefined) this.writer.noteShape(shape)
+    } catch (error) {
+      // The line may be skipped because it is bad.
+      if (!(error instanceof BadInput)) throw error
+    }
+  }
+
+  private async add({ chars, line, read }: Entry): Promise<void> {
+    let row: FileRow
+    try {
+      row = read()
+      if (row.shape !== undefined) this.writer.noteShape(row.shape)
+    } catch (error) {
+      await this.flush()
+      this.report(line)
+      throw atLine(error, line)
+    }
+    const first = this.batch[0]?.row
+    const isFull = this.batch.length === batchRowsMax || this.batchChars >= batchCharsMax
+    if (first !== undefined && (isFull || this.wayOf(first) !== this.wayOf(row))) await this.flush(line)
+    this.batch.push({ line, row })
+    this.batchChars += chars
+  }
+
+  /** Rows with the same result can share a write. `load` has one TTL for all its rows. */
+  private wayOf({ expiresMs, key, value, version }: FileRow): Way {
+    const { definition } = this
+    if (definition === undefined || version !== undefined) return "as stored"
+    const generated = definition.generate && definition.keyFields?.at(-1)
+    const lacksId = key === undefined && generated !== undefined && fieldOf(value, generated) === undefined
+    return lacksId ? "created" : expiresMs
+  }
+
+  private report(nextLine: number): void {
+    this.options.onProgress({ stored: this.stored, expired: this.expired, nextLine })
+  }
+
+  /** `nextLine` is where the row after the batch begins, if that is known. */
+  private async flush(nextLine?: number): Promise<void> {
+    const { batch, definition } = this
+    const [first] = batch
+    if (first === undefined) return
+    this.batch = []
+    this.batchChars = 0
+    this.report(first.line)
+    this.options.signal.throwIfAborted()
+    if (definition !== undefined && this.lacksIndexes) await this.db.indexed(definition)
+    this.lacksIndexes = false
+    let done = 0
+    const lineAfter = nextLine ?? (batch.at(-1) ?? first).line + 1
+    const advance = (rows: number, expired = 0): void => {
+      done += rows
+      this.stored += rows - expired
+      this.expired += expired
+      this.report(batch[done]?.line ?? lineAfter)
+    }
+    const rows = batch.map(({ row }) => row)
+    try {
+      const way = this.wayOf(first.row)
+      if (definition === undefined || way === "as stored")
+        await inHalves(rows, (some) => this.writer.write(some), advance)
+      else if (way === "created") await inHalves(rows, (some) => this.create(definition, some), advance)
+      else await this.load(definition, rows, way, advance)
+    } catch (error) {
+      throw isOfStore(error) ? error : atLine(error, batch[done]?.line ?? first.line)
+    }
+  }
+
+  private create(definition: AnyCollection, rows: ReadonlyArray<FileRow>): Promise<number> {
+    return this.db.transaction(async (tx) => {
+      const nowMs = msOf(await tx.timestamp())
+      const alive = rows.filter(({ expiresMs }) => expiresMs > nowMs)
+      for (const { expiresMs, value } of alive) {
+        // A transform may change its input, and this can run again.
+        await tx.in(definition).create(copyOf(value) as never, { fresh: true, ...ttlOf(expiresMs - nowMs) })
+      }
+      return rows.length - alive.length
+    })
+  }
+
+  private async load(definition: AnyCollection, rows: ReadonlyArray<FileRow>, expiresMs: number, advance: Advance) {
+    const leftMs = expiresMs - msOf(await this.db.snapshot().timestamp())
+    if (leftMs <= 0) return advance(rows.length, rows.length)
+    let written = 0
+    const onProgress = (count: number): void => {
+      advance(count - written)
+      written = count
+    }
+    try {
+      const given = rows.map(({ key, value }) => (key === undefined ? value : [key, value]))
+      const options = {
+        overwrite: this.options.overwrite,
+        fresh: true,
+        onProgress,
+        ...ttlOf(leftMs)
+      }
+      onProgress(await this.db.in(definition).load(given as Array<never>, options))
+    } catch (error) {
+      if (!(error instanceof CollectionError) || error.position === undefined) throw error
+      onProgress(error.position)
+      // The position is one in the batch, which means nothing to the user.
+      throw error.cause
+    }
+  }
+}
+
+const ttlOf = (ms: number) => (Number.isFinite(ms) ? { ttl: `${ms}ms` as const } : {})
+
+/** A number is the expiry time of rows for `load`. */
+type Way = "as stored" | "created" | number
+
+/** Finds the first bad row by halving. `write` writes all rows or none, and returns how many have expired. */
+const inHalves = async (
+  rows: ReadonlyArray<FileRow>,
+  write: (rows: ReadonlyArray<FileRow>) => Promise<number>,
+  advance: Advance
+): Promise<void> => {
+  try {
+    advance(rows.length, await write(rows))
+  } catch (error) {
+    if (rows.length === 1 || isOfStore(error)) throw error
+    const half = Math.ceil(rows.length / 2)
+    await inHalves(rows.slice(0, half), write, advance)
+    await inHalves(rows.slice(half), write, advance)
+  }
+}
+
+/** Counts rows as done, of which `expired` were left out. */
+type Advance = (rows: number, expired?: number) => void
+
+/** No row is to blame, and smaller batches would fail too. */
+const isOfStore = (error: unknown): boolean =>
+  error instanceof KvError && error.reason !== "invalid-argument" && error.code !== "too-large"
+
+const atLine = (error: unknown, line: number): BadInput => {
+  const problem = error instanceof Error ? error.message : String(error)
+  const exists = error instanceof CollectionError && error.reason === "exists"
+  return new BadInput(exists ? `${problem}; --overwrite replaces such rows` : problem, line)
+}

@@ -1,0 +1,123 @@
+/** Reads the rows of a CSV file. A row with a `$version` is an exported one, and any other row is new input. */
+import type { CellType, ImportOptions } from "@reefkv/ctl/internal"
+import { type KeyPart, shown } from "@reefkv/format"
+import { anything, type Outline } from "../schemas/Outline.ts"
+import { isFields } from "../schemas/withDefaults.ts"
+import { type Columns, columnsOf, type ValueColumn } from "./csvColumns.ts"
+import { type CsvRecord, csvRecords } from "./csvRecords.ts"
+import { own, unguarded } from "./csvText.ts"
+import { BadInput, type Destination, type Entry, type FileRow } from "./FileRow.ts"
+import { typedJson } from "./fieldTypes.ts"
+import { bigintOf, booleanOf, bytesOf, numberOf, timeOf } from "./scalars.ts"
+import { fromTagged, parseJson } from "./taggedJson.ts"
+
+export const readCsv = async function* (
+  chunks: AsyncIterable<Uint8Array>,
+  to: Destination,
+  options: ImportOptions
+): AsyncGenerator<Entry> {
+  let header: Columns | undefined
+  for await (const record of csvRecords(chunks)) {
+    const { cells, line } = record
+    const columns = header
+    if (columns !== undefined) {
+      const chars = cells.reduce((sum, cell) => sum + cell.length + 1, 0)
+      yield { line, chars, read: () => rowOf(record, columns, to, options) }
+      continue
+    }
+    header = await columnsOf(cells, to, options).catch((error: unknown) => {
+      throw error instanceof BadInput ? new BadInput(error.message, line) : error
+    })
+  }
+}
+
+const checkLength = ({ cells }: CsvRecord, { names }: Columns, { ignoreUnknown }: ImportOptions): void => {
+  const isLonger = cells.slice(names.length).some((cell) => cell.trim() !== "")
+  if (cells.length < names.length || isLonger) {
+    const advice = isLonger ? "Put a cell that contains the delimiter in quotes" : "Add the missing cells"
+    throw new BadInput(`the header has ${names.length} columns, and this row has ${cells.length}. ${advice}`)
+  }
+  const unnamed = names.findIndex((name, at) => name === "" && cells[at]?.trim() !== "")
+  if (unnamed < 0 || ignoreUnknown) return
+  throw new BadInput(`column ${unnamed + 1} has a value and no name. Name it, or add --ignore-unknown`)
+}
+
+const rowOf = (record: CsvRecord, columns: Columns, to: Destination, options: ImportOptions): FileRow => {
+  checkLength(record, columns, options)
+  const { names } = columns
+  const { decimal, timeZone } = options
+  const style = { decimal, mayGroupByPoints: record.delimiter !== "," }
+  const converted = (given: string, type: CellType, outline: Outline): unknown => {
+    const text = type === "string" ? given : given.trim()
+    switch (type) {
+      case "string":
+        return text
+      case "number":
+        return numberOf(text, style)
+      case "bigint":
+        return bigintOf(text, style)
+      case "boolean":
+        return booleanOf(text)
+      case "date":
+        return timeOf(text, timeZone)
+      case "bytes":
+        return bytesOf(text)
+      case "json":
+        return typedJson(parseJson(text), outline, { hasTags: true, timeZone })
+    }
+  }
+  const inColumn = <A>(at: number, read: (text: string) => A): A => {
+    try {
+      return read(unguarded(record.cells[at] ?? ""))
+    } catch (error) {
+      throw error instanceof BadInput ? new BadInput(`column ${shown(names[at])}: ${error.message}`) : error
+    }
+  }
+  const ownCell = <A>(name: string, read: (text: string) => A): A | undefined =>
+    inColumn(names.indexOf(name), (text) => (text.trim() === "" ? undefined : read(text.trim())))
+
+  const version = ownCell(own.version, (text) => numberOf(text, style))
+  const empties = ownCell(own.empty, (text) => fromTagged(parseJson(text)))
+  const isOtherForm = version !== undefined && version !== (to.definition?.migrations.length ?? version)
+  const partOf = (column: ValueColumn): ReadonlyArray<unknown> =>
+    inColumn(column.at, (text) => {
+      const { at, empty, field, isStated, isTransformed, outline, type } = column
+      if (type === "string" ? text === "" : text.trim() === "") {
+        if (field !== undefined && isFields(empties) && Object.hasOwn(empties, field)) return [empties[field]]
+        // An export names its empty texts, so a column without a schema lacks this field.
+        return empty === undefined || (version !== undefined && outline === anything) ? [] : [empty]
+      }
+      const state = `State it with --type ${shown(`${names[at]}=TYPE`)}, where TYPE is string, number, boolean, bigint, date, bytes or json`
+      if (type === undefined) {
+        throw new BadInput(
+          `its type is not known${to.definition ? " from the schema" : " without --definition"}. ${state}`
+        )
+      }
+      if (version === undefined) return [converted(text, type, outline)]
+      if (isOtherForm && !isStated) {
+        throw new BadInput(
+          `the row has version ${version}, whose types the definition does not show. Export it with --definition`
+        )
+      }
+      if (isTransformed && !isStated)
+        throw new BadInput(`a transform has made this value, so its type is not known. ${state}`)
+      return [converted(text, type, anything)]
+    })
+
+  const [first] = columns.values
+  return {
+    key: columns.key?.map(({ at, type }) =>
+      inColumn(at, (text) => {
+        const mayBeEmpty = version !== undefined && (type === "string" || type === "bytes")
+        if (text === "" && !mayBeEmpty) throw new BadInput("a part of the key is empty")
+        return converted(text, type, anything) as KeyPart
+      })
+    ),
+    value:
+      first !== undefined && first.field === undefined
+        ? partOf(first)[0]
+        : Object.fromEntries(columns.values.flatMap((column) => partOf(column).map((part) => [column.field, part]))),
+    expiresMs: ownCell(own.expires, (text) => timeOf(text, timeZone).getTime()) ?? Number.POSITIVE_INFINITY,
+    version
+  }
+}

@@ -1,0 +1,79 @@
+/** Reads JSON Lines: the rows of an export, which have the property `$row`, or the plain values of another program. */
+import type { ImportOptions } from "@reefkv/ctl/internal"
+import { type KeyPart, shown } from "@reefkv/format"
+import { TextReader } from "@reefkv/wire"
+import { isFields } from "../schemas/withDefaults.ts"
+import { BadInput, checkKeyFields, type Destination, type Entry, type FileRow, missingKey } from "./FileRow.ts"
+import { fieldOf, outlineIn, typedJson } from "./fieldTypes.ts"
+import { bytesOf, LongInteger, timeOf } from "./scalars.ts"
+import { fromTagged, isTag, parseJson } from "./taggedJson.ts"
+
+export const readJsonLines = async function* (
+  chunks: AsyncIterable<Uint8Array>,
+  to: Destination,
+  options: ImportOptions
+): AsyncGenerator<Entry> {
+  const reader = new TextReader()
+  const entriesOf = function* (lines: Iterable<string>): Generator<Entry> {
+    for (const text of lines) {
+      if (text.trim() !== "") yield { line: reader.line, chars: text.length, read: () => rowOf(text, to, options) }
+    }
+  }
+  for await (const chunk of chunks) yield* entriesOf(reader.push(chunk))
+  yield* entriesOf(reader.end())
+}
+
+const rowOf = (text: string, to: Destination, options: ImportOptions): FileRow => {
+  const json = /^\s*(\[|\{\s*$)/.test(text) ? undefined : parseJson(text)
+  if (!isFields(json) || json instanceof LongInteger) {
+    throw new BadInput("each line must be one whole JSON object. `jq -c '.[]'` makes such lines from an array")
+  }
+  return Object.hasOwn(json, "$row") ? exportedRow(json, options) : plainRow(json, to, options)
+}
+
+const exportedRow = (json: Record<string, unknown>, { ignoreUnknown }: ImportOptions): FileRow => {
+  const { $row: source, key, value, version, expires, shape, ...others } = json
+  const [unknown] = Object.keys(others)
+  if (unknown !== undefined && !ignoreUnknown) {
+    throw new BadInput(`an exported row has no property ${shown(unknown)}. Move it into value, or add --ignore-unknown`)
+  }
+  if (typeof source !== "string" || !Array.isArray(key) || value === undefined || typeof version !== "number") {
+    throw new BadInput("an exported row needs a name in $row, an array in key, a value and a number in version")
+  }
+  if (typeof (expires ?? "") !== "string") throw new BadInput("expires must be a time such as 2024-12-31T23:59:00Z")
+  return {
+    // The write checks the types of the parts.
+    key: key.map(fromTagged) as Array<KeyPart>,
+    value: fromTagged(value),
+    version,
+    expiresMs: typeof expires === "string" ? timeOf(expires).getTime() : Number.POSITIVE_INFINITY,
+    source,
+    shape: fromTagged(shape)
+  }
+}
+
+const plainRow = (json: Record<string, unknown>, to: Destination, { keyFields, timeZone }: ImportOptions): FileRow => {
+  const outline = outlineIn(to.definition)
+  const row = { expiresMs: Number.POSITIVE_INFINITY, version: undefined }
+  const style = { hasTags: false, timeZone }
+  if (keyFields === undefined) {
+    if (to.definition?.keyFields === undefined) throw missingKey()
+    return { ...row, key: undefined, value: typedJson(json, outline, style) }
+  }
+  const types = checkKeyFields(to, keyFields)
+  const key = keyFields.map((name, i) => {
+    if (Object.hasOwn(json, name)) return keyPartOf(json[name], types[i])
+    throw new BadInput(`the key's field ${shown(name)} is missing`)
+  })
+  const fields = Object.entries(json).filter(([name]) => !keyFields.includes(name) || fieldOf(outline, name))
+  return { ...row, key, value: typedJson(Object.fromEntries(fields), outline, style) }
+}
+
+/** A part of another type is returned as it is. The write refuses it. */
+const keyPartOf = (json: unknown, type: string | undefined): KeyPart => {
+  if (json instanceof LongInteger) return type === "bigint" ? BigInt(json.digits) : json.toNumber()
+  if (isTag(json)) return fromTagged(json) as KeyPart
+  if (type === "bytes" && typeof json === "string") return bytesOf(json)
+  const isInteger = Number.isSafeInteger(json) || (typeof json === "string" && /^-?\d+$/.test(json))
+  return type === "bigint" && isInteger ? BigInt(String(json)) : (json as KeyPart)
+}

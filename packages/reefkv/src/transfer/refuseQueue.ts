@@ -1,0 +1,13 @@
+/** A queue is stored as a collection, but its rows refer to each other and to running consumers. */
+import type { KvSnapshot } from "@reefkv/client/facade"
+import { isQueueKey, isQueueShape, rowsOf, shown, tuplesWith, unpackKey } from "@reefkv/format/internal"
+import type { StoredShape } from "../collections/storedShape.ts"
+import { BadInput } from "./FileRow.ts"
+
+export const refuseQueue = async (reader: KvSnapshot, name: string, shape: StoredShape): Promise<void> => {
+  if (!isQueueShape(shape)) return
+  const prefix = rowsOf(name)
+  const [first] = await reader.scan({ ...tuplesWith(prefix), limit: 1 }).toArray()
+  if (first === undefined || !isQueueKey(unpackKey(first[0], shape.key, prefix.length))) return
+  throw new BadInput(`${shown(name)} is a queue. \`ctl backup\` and \`ctl restore\` copy queues`)
+}

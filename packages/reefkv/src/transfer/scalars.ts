@@ -1,0 +1,124 @@
+/** Reads numbers, times and bytes from text. A text that can have two meanings is refused, with the way to state one. */
+import { shown } from "@reefkv/format"
+import { DateTime, Option } from "effect"
+import { BadInput } from "./FileRow.ts"
+
+/** The digits of an integer above 2^53, until it is known whether a number or a bigint is wanted. */
+export class LongInteger {
+  readonly digits: string
+
+  constructor(digits: string) {
+    this.digits = digits
+  }
+
+  toNumber(): number {
+    const { digits } = this
+    const number = Number(digits)
+    if (String(number) === digits || (Number.isFinite(number) && BigInt(number) === BigInt(digits))) return number
+    throw new BadInput(`${shown(digits)} has more digits than a number can hold. Make the field a bigint or a string`)
+  }
+}
+
+export interface NumberStyle {
+  /** The decimal mark, if the user has stated it. */
+  readonly decimal: "point" | "comma" | undefined
+  /** Files with semicolons or tabs also come from countries that write a thousand as 1.000. */
+  readonly mayGroupByPoints: boolean
+}
+
+const plainNumber = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i
+const groupedBy = {
+  point: /^[+-]?[1-9]\d{0,2}(,\d{3})+(\.\d*)?$/,
+  comma: /^[+-]?[1-9]\d{0,2}([. \u00a0\u202f]\d{3})+(,\d*)?$/
+}
+
+/** Without group marks, and with a decimal point. */
+const plainDigits = (given: string, { decimal, mayGroupByPoints }: NumberStyle): string => {
+  const text = given.replace(/^\u2212/, "-")
+  if (decimal === undefined) {
+    const isInDoubt =
+      /^[+-]?[\d.,]*,[\d.,]*(e[+-]?\d+)?$/i.test(text) ||
+      (mayGroupByPoints && /^[+-]?[1-9]\d{0,2}(\.\d{3})+$/.test(text))
+    if (!isInDoubt) return text
+    throw new BadInput(
+      `the decimal mark of ${shown(given)} is in doubt. Add --decimal comma for 1.234,5 or --decimal point for 1,234.5`
+    )
+  }
+  if (groupedBy[decimal].test(text)) {
+    return decimal === "point" ? text.replaceAll(",", "") : text.replace(/[.\s]/g, "").replace(",", ".")
+  }
+  if (!text.includes(decimal === "point" ? "," : ".")) return text.replace(",", ".")
+  throw new BadInput(`${shown(given)} is not a number with a decimal ${decimal}`)
+}
+
+/** A spreadsheet saves an integer of 12 digits or more as it shows it: 1.23457E+11. */
+const isRounded = (text: string): boolean => {
+  const [, fraction = "", exponent = "0"] = /^[+-]?\d(?:\.(\d+))?E\+(\d+)$/.exec(text) ?? []
+  return Number(exponent) >= 11 && Number(exponent) > fraction.length
+}
+
+export const numberOf = (given: string, style: NumberStyle): number => {
+  if (/^(NaN|-?Infinity)$/.test(given)) return Number(given)
+  const text = plainDigits(given, style)
+  const number = Number(text)
+  if (!plainNumber.test(text) || !Number.isFinite(number)) throw new BadInput(`${shown(given)} is not a number`)
+  if (isRounded(text)) {
+    throw new BadInput(`a spreadsheet may have rounded ${shown(given)}. Format the column to show all digits`)
+  }
+  return Number.isSafeInteger(number) || !/^[+-]?\d+$/.test(text) ? number : new LongInteger(text).toNumber()
+}
+
+export const bigintOf = (given: string, style: NumberStyle): bigint => {
+  const [, digits] = /^([+-]?\d+)(\.0*)?$/.exec(plainDigits(given, style)) ?? []
+  if (digits === undefined) throw new BadInput(`${shown(given)} is not an integer with all its digits`)
+  return BigInt(digits)
+}
+
+export const booleanOf = (text: string): boolean => {
+  if (!/^(true|false|1|0)$/i.test(text)) throw new BadInput(`${shown(text)} is not true, false, 1 or 0`)
+  return /^(true|1)$/i.test(text)
+}
+
+export const bytesOf = (text: string): Uint8Array<ArrayBuffer> => {
+  const bytes = Buffer.from(text, "base64")
+  if (bytes.toString("base64") !== text) throw new BadInput(`${shown(text)} is not base64`)
+  return new Uint8Array(bytes)
+}
+
+const isoTime =
+  /^((?:[+-]\d\d)?\d{4}-\d\d-\d\d)(?:[T ](\d?\d):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?)?$/
+
+export const checkTimeZone = (zone: string): void => {
+  if (Option.isSome(DateTime.zoneFromString(zone))) return
+  throw new BadInput(`--time-zone: ${shown(zone)} is not a zone such as UTC, Europe/Oslo or +01:00`)
+}
+
+/** A day without a time begins in `zone`, or in UTC as for `new Date`. A time needs a zone of its own, or `zone`. */
+export const timeOf = (text: string, zone?: string): Date => {
+  const [, day, hour, minute = "00", second = "00", fraction = "", own] =
+    isoTime.exec(text.replace(/^(\d{4})\/(\d\d)\//, "$1-$2-")) ?? []
+  if (day === undefined) {
+    const problem = /^\d\d?[./-]\d\d?[./-]\d/.test(text)
+      ? "has day and month in an unknown order"
+      : "is not an ISO date"
+    throw new BadInput(`${shown(text)} ${problem}. Write dates as 2024-12-31 or 2024-12-31T23:59:00Z`)
+  }
+  const clock = `${day}T${(hour ?? "0").padStart(2, "0")}:${minute}:${second}.${fraction.padEnd(3, "0").slice(0, 3)}`
+  const inUtc = new Date(`${clock}Z`)
+  const offset = own === undefined || /^[ZU]/.test(own) ? "Z" : `${own.slice(0, 3)}:${own.slice(3).slice(-2) || "00"}`
+  const time = new Date(clock + offset)
+  // `Date` takes February 30 for a day in March.
+  if (inUtc.toJSON() !== `${clock}Z` || Number.isNaN(time.getTime())) {
+    throw new BadInput(`${shown(text)} is not in the calendar`)
+  }
+  if (own !== undefined || (zone === undefined && hour === undefined)) return time
+  if (zone === undefined)
+    throw new BadInput(`${shown(text)} has no time zone. Add --time-zone, such as UTC or Europe/Oslo`)
+  const zoned = DateTime.makeZoned(inUtc, {
+    timeZone: zone,
+    adjustForTimeZone: true,
+    disambiguation: hour === undefined ? "compatible" : "reject"
+  })
+  if (Option.isSome(zoned)) return DateTime.toDateUtc(zoned.value)
+  throw new BadInput(`${shown(text)} occurs twice or never in ${zone}, because the clocks change. Add its offset`)
+}

@@ -1,0 +1,124 @@
+/** Writes rows as CSV. A first pass over the rows finds the columns, because any row can have a field of its own. */
+import type { CellType } from "@reefkv/ctl/internal"
+import type { KeyPart } from "@reefkv/format"
+import { stringify } from "csv-stringify/sync"
+import type { AnyCollection } from "../collections/Collection.ts"
+import { fieldOf as keyFieldOf } from "../collections/keyFields.ts"
+import { isEqual } from "../schemas/compare.ts"
+import type { Outline } from "../schemas/Outline.ts"
+import { isFields } from "../schemas/withDefaults.ts"
+import { columnOfField, guarded, keyColumnsOf, own } from "./csvText.ts"
+import { fieldOf, outlineIn, typesOf } from "./fieldTypes.ts"
+import { base64Of, toTagged } from "./taggedJson.ts"
+
+export interface ExportedRow {
+  readonly key: ReadonlyArray<KeyPart>
+  readonly value: unknown
+  readonly version: number
+  readonly expiresMs: number
+}
+
+/** Excel has 16,384 columns. Rows with more names, such as records, are written as one column of JSON. */
+const fieldsMax = 16_000
+
+const typeOf = (value: unknown): CellType => {
+  const type = typeof value
+  if (type === "string" || type === "number" || type === "boolean" || type === "bigint") return type
+  if (value instanceof Date) return Number.isNaN(value.getTime()) ? "json" : "date"
+  return value instanceof Uint8Array ? "bytes" : "json"
+}
+
+const cellOf = (value: unknown, type: CellType = typeOf(value)): string => {
+  if (type === "json") {
+    const json = JSON.stringify(toTagged(value))
+    return typeof value === "number" ? json : guarded(json)
+  }
+  if (Object.is(value, -0)) return "-0"
+  if (typeof value === "bigint" || Number.isFinite(value)) return String(value)
+  return guarded(value instanceof Date ? value.toJSON() : value instanceof Uint8Array ? base64Of(value) : String(value))
+}
+
+/** These give an empty cell, as an absent field does. `$empty` tells them apart. */
+const isEmpty = (value: unknown): boolean => (value ?? "") === "" || (value instanceof Uint8Array && value.length === 0)
+
+const joined = (known: CellType | undefined, value: unknown): CellType =>
+  known === undefined || known === typeOf(value) ? typeOf(value) : "json"
+
+export class CsvWriter {
+  private readonly keyParts: number
+  /** Undefined if the key needs columns of its own. A row that is older than `keyFields` may lack those fields. */
+  private keyFields: ReadonlyArray<string> | undefined
+  private readonly outline: Outline
+  private readonly delimiter: string
+  /** A column with values of several types is JSON. Undefined while all its cells are empty. */
+  private readonly fields = new Map<string, CellType | undefined>()
+  private wholeType: CellType | undefined
+  private isWhole = false
+  private hasEmpties = false
+  private hasExpiries = false
+
+  constructor(keyParts: number, definition: AnyCollection | undefined, delimiter: string) {
+    this.keyParts = keyParts
+    this.keyFields = definition?.keyFields
+    this.outline = outlineIn(definition)
+    this.delimiter = delimiter
+  }
+
+  /** Call it with all rows before `header` and `lines`. */
+  survey({ expiresMs, key, value }: ExportedRow): void {
+    if (this.keyFields?.some((field, at) => !isEqual(keyFieldOf(value, field), key[at]))) this.keyFields = undefined
+    this.hasExpiries ||= Number.isFinite(expiresMs)
+    this.wholeType = isEmpty(value) ? "json" : joined(this.wholeType, value)
+    this.isWhole ||= !isFields(value)
+    if (this.isWhole) return
+    for (const [name, part] of Object.entries(value as object)) {
+      if (!this.fields.has(name)) this.fields.set(name, this.firstTypeOf(name))
+      if (isEmpty(part)) this.hasEmpties = true
+      else this.fields.set(name, joined(this.fields.get(name), part))
+      // A header cannot keep such a name.
+      this.isWhole ||= name === "" || name !== name.trim() || this.fields.size > fieldsMax
+    }
+  }
+
+  header(): string {
+    const values = this.isWhole ? [own.value] : Array.from(this.fields.keys(), columnOfField)
+    const names = [
+      ...(this.keyFields === undefined ? keyColumnsOf(this.keyParts) : []),
+      ...values,
+      own.version,
+      ...(this.hasExpiries ? [own.expires] : []),
+      ...(this.hasEmpties && !this.isWhole ? [own.empty] : [])
+    ]
+    return this.text([names.map(guarded)])
+  }
+
+  lines(rows: ReadonlyArray<ExportedRow>): string {
+    return this.text(rows.map((row) => this.cellsOf(row)))
+  }
+
+  /** An import reads a union as JSON, even if the rows have only one of its types. */
+  private firstTypeOf(name: string): CellType | undefined {
+    const field = fieldOf(this.outline, name)
+    return field !== undefined && typesOf(field).length > 1 ? "json" : undefined
+  }
+
+  private cellsOf({ expiresMs, key, value, version }: ExportedRow): Array<string> {
+    const parts = new Map(this.isWhole ? [] : Object.entries(value as object))
+    const values = this.isWhole
+      ? [cellOf(value, this.wholeType)]
+      : Array.from(this.fields, ([name, type]) => (isEmpty(parts.get(name)) ? "" : cellOf(parts.get(name), type)))
+    const empties = [...parts].filter(([, part]) => isEmpty(part))
+    return [
+      ...(this.keyFields === undefined ? key.map((part) => cellOf(part)) : []),
+      ...values,
+      String(version),
+      ...(this.hasExpiries ? [Number.isFinite(expiresMs) ? cellOf(new Date(expiresMs)) : ""] : []),
+      ...(this.hasEmpties && !this.isWhole ? [empties.length === 0 ? "" : cellOf(Object.fromEntries(empties))] : [])
+    ]
+  }
+
+  /** Without the last line end. Other delimiters are quoted too, so that an import finds the right one. */
+  private text(records: Array<ReadonlyArray<string>>): string {
+    return stringify(records, { delimiter: this.delimiter, eof: false, quoted_match: /[,;|\t\r\n]|^\s|\s$/ })
+  }
+}
