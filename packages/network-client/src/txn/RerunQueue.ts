@@ -6,6 +6,7 @@
  */
 import { mapKey } from "@reefkv/wire"
 import { ChurnMap } from "@reefkv/wire/internal"
+import type { KvError } from "../contract/KvError.ts"
 import type { KeyItem } from "../contract/keys.ts"
 import { KeyQueue, type Place } from "./KeyQueue.ts"
 
@@ -16,6 +17,8 @@ interface Claimed {
   places: number
   /** Another client writes the key too, as the last turn has found. */
   isShared: boolean
+  /** On a hot row each call gets it once, and a new error with its stack would be a large part of the call's cost. */
+  conflict?: KvError
 }
 
 export class RerunQueue {
@@ -47,6 +50,14 @@ export class RerunQueue {
   /** One of the keys, if a rerun has its turn there or waits for it. */
   claimedOf(items: ReadonlyArray<KeyItem>): Uint8Array | undefined {
     return this.queue.size === 0 ? undefined : items.find(({ key }) => this.claimed.get(mapKey(key)) !== undefined)?.key
+  }
+
+  /** The conflict of an attempt that gives way at a key which `claimedOf` has returned. */
+  conflictAt(key: Uint8Array, make: () => KvError): KvError {
+    const claimed = this.claimed.get(mapKey(key))
+    const conflict = claimed?.conflict ?? make()
+    if (claimed !== undefined) claimed.conflict = conflict
+    return conflict
   }
 
   isShared(key: Uint8Array): boolean {

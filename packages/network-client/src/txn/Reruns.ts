@@ -27,7 +27,7 @@ export class Reruns {
   private readonly lost = new Map<string, Uint8Array>()
   private readonly backoff = new Backoff()
   /** What the last run has written. */
-  private written: ReadonlyMap<string, Uint8Array> | undefined
+  private written: ReadonlyArray<Uint8Array> | undefined
   private needsLocks = false
   private longestRunMs = 0
 
@@ -65,15 +65,14 @@ export class Reruns {
         return call.contention.named(conflict)
       }
       const isHelpless = conflict.keyHex === undefined || this.turn?.lockTs !== undefined
-      if (isHelpless || open.hasInner || !this.hasTurnAt(this.lostKeys())) this.end()
+      if (isHelpless || open.hasInner || (this.turn !== undefined && !this.hasTurnAt(this.lostKeys()))) this.end()
       // A turn has not prevented this conflict, so it may not prevent the next one.
       // The pause also lets an inner transaction that the function has not awaited receive its answer.
       if (isHelpless || open.hasInner) yield* parts.pause(this.backoff, call.time.deadlineMs, givenUp)
       const repeated = call.nesting.checkRerun(open)
       if (repeated !== undefined) return yield* repeated
-      if (conflict.keyHex !== undefined) {
-        for (const key of yield* changedKeys(open, this.writtenAgain(open))) this.remember(`key ${mapKey(key)}`, key)
-      }
+      const again = conflict.keyHex === undefined ? [] : this.writtenAgain(open)
+      if (again.length > 0) for (const key of yield* changedKeys(open, again)) this.remember(`key ${mapKey(key)}`, key)
       const keys = this.lostKeys()
       if (keys.length === 0) return
       if (!this.hasTurnAt(keys)) this.end()
@@ -108,7 +107,8 @@ export class Reruns {
     const before = this.written
     this.written = writtenKeys(open)
     if (before === undefined) return []
-    return [...this.written].flatMap(([id, key]) => (before.has(id) && !this.lost.has(`key ${id}`) ? [key] : []))
+    const ids = new Set(before.map((key) => mapKey(key)))
+    return this.written.filter((key) => ids.has(mapKey(key)) && !this.lost.has(`key ${mapKey(key)}`))
   }
 
   private remember(name: string, key: Uint8Array): void {

@@ -11,14 +11,12 @@ import type { OpenTransaction } from "./OpenTransaction.ts"
 /** Each key is read twice. */
 const comparedKeysMax = 1_024
 
-/** The keys of a run that `changedKeys` can compare, by `mapKey`. */
-export const writtenKeys = ({ writes }: OpenTransaction): ReadonlyMap<string, Uint8Array> =>
-  new Map(
-    writes
-      .mutations()
-      .slice(0, comparedKeysMax)
-      .map(({ key }) => [mapKey(key), key])
-  )
+/** The keys of a run that `changedKeys` can compare. */
+export const writtenKeys = ({ writes }: OpenTransaction): ReadonlyArray<Uint8Array> =>
+  writes
+    .mutations()
+    .slice(0, comparedKeysMax)
+    .map(({ key }) => key)
 
 /** Those of the keys whose value now differs from that in the snapshot of the run. */
 export const changedKeys = Effect.fnUntraced(
@@ -26,7 +24,7 @@ export const changedKeys = Effect.fnUntraced(
     open: OpenTransaction,
     keys: ReadonlyArray<Uint8Array>
   ): Effect.fn.Return<ReadonlyArray<Uint8Array>, KvError> {
-    if (keys.length === 0 || open.startTs === undefined) return []
+    if (open.startTs === undefined) return []
     const items = keys.map((key) => ({ key }))
     const before = yield* open.readsAt(open.startTs).batchGet(items)
     const now = yield* open.readsAt(yield* open.parts.timestamp(open.deadlineMs)).batchGet(items)

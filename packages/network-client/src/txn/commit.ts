@@ -239,7 +239,9 @@ export const makeCommit = (parts: TxnParts, clearLocks: ClearLocks): Commit => {
       return yield* timeIsOver()
     }
     const claimed = sent === undefined ? keyOfRerun(open, mutations) : undefined
-    if (claimed !== undefined) return conflictAt(claimed, "is in use by transactions that came earlier")
+    if (claimed !== undefined) {
+      return parts.reruns.conflictAt(claimed, () => conflictAt(claimed, "is in use by transactions that came earlier"))
+    }
     const existing = open.writes.insertOfExisting()
     if (existing !== undefined) {
       const stale = yield* Effect.ensuring(

@@ -222,6 +222,26 @@ export const turns: Scenarios = {
       s.assert(t.read("k")[0] === "3", "an update was lost")
     }
   },
+  "txn/rerun-starts-a-write": {
+    what: "a transaction that the function of a rerun has started does not wait for the end of its turn",
+    plot: (s) => {
+      const t = new Transacting(s)
+      const process = t.process()
+      const client = t.do("connect", Effect.succeed, process)
+      let tookMs: number | undefined
+      const inner = Effect.gen(function* () {
+        const sinceMs = s.world.nowMs
+        yield* client.transaction((txn) => increment(txn, "k"))
+        tookMs ??= s.world.nowMs - sinceMs
+      })
+      t.end(
+        "the rerun",
+        beginRerun(s, t, process, (txn) => Effect.andThen(inner, increment(txn, "k")))
+      )
+      s.assert(tookMs !== undefined && tookMs < 190, `the inner write has taken ${tookMs} ms`)
+      s.assert(t.read("k")[0] === "3", "an update was lost or repeated")
+    }
+  },
   "txn/lock-and-plain-write": {
     what: "a prewrite that holds one key gives way to a transaction that has locked another one, and then asks for the first",
     plot: (s) => {
