@@ -124,3 +124,34 @@ test("wrong arguments are refused", async () => {
   await expect(table.load([], { batch: 1 } as never)).rejects.toThrow("unknown option batch")
   await expect(db.transaction((tx) => (tx.in(items) as typeof table).load([]))).rejects.toThrow("use putMany")
 })
+
+const named = z.object({ id: z.number(), name: z.string() })
+const serial = collection("serial", { key: [Number], keyFields: ["id"], generate: "serial", value: named })
+
+test("serial ids follow the given ones, in the order of the rows, and leave no gap", async () => {
+  const table = db.in(serial)
+  await table.create({ name: "first" })
+  const rows = Array.from({ length: 5_000 }, (_, n) => (n === 10 ? { id: 3_000, name: "given" } : { name: `${n}` }))
+  expect(await table.load(rows)).toBe(5_000)
+  const ids = (await table.list().values()).map(({ id }) => id)
+  expect(ids).toEqual([...Array(11).keys()].map((n) => n + 1).concat([...Array(4_990).keys()].map((n) => n + 3_000)))
+  expect([(await table.get(3_001))?.name, (await table.create({ name: "last" })).id]).toEqual(["11", 7_990])
+})
+
+test("a create during a load gets an id that the load does not use or give back", async () => {
+  const table = db.in(serial)
+  const rows = async function* () {
+    yield { name: "a" }
+    await table.delete((await table.create({ name: "between" })).id)
+    yield { name: "b" }
+  }
+  await table.load(rows())
+  expect([await table.list().keys(), (await table.create({ name: "c" })).id]).toEqual([[[1], [2]], 2_050])
+})
+
+test("generated uuids keep the order of the rows", async () => {
+  const value = z.object({ id: z.uuid(), n: z.number() })
+  const table = db.in(collection("uuids", { key: [String], keyFields: ["id"], generate: "uuidv7", value }))
+  await table.load(Array.from({ length: 300 }, (_, n) => ({ n })))
+  expect((await table.list().values()).map(({ n }) => n)).toEqual([...Array(300).keys()])
+})

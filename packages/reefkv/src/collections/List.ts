@@ -1,14 +1,15 @@
 /** The types of lists, and of their options. */
-import type { KeyPart } from "@reefkv/format"
-import type { Given, GivenPrefix } from "./Given.ts"
+import type { KeyPart, PrefixOf } from "@reefkv/format"
+import type { Given } from "./Given.ts"
 
-export interface KeyRange<Key extends ReadonlyArray<KeyPart>> {
+/** The methods of a table also take a read-only `Prefix`. */
+export interface KeyRange<Key extends ReadonlyArray<KeyPart>, Prefix = PrefixOf<Key>> {
   /** Selects the rows whose keys begin with these parts. It cannot be combined with `from` or `to`. */
-  readonly prefix?: GivenPrefix<Key>
+  readonly prefix?: Prefix
   /** The start of the range, inclusive. You can leave out the last parts of the key. */
-  readonly from?: GivenPrefix<Key>
+  readonly from?: Prefix
   /** The end of the range, exclusive. You can leave out the last parts of the key. */
-  readonly to?: GivenPrefix<Key>
+  readonly to?: Prefix
 }
 
 export interface FindOptions<Key = ReadonlyArray<KeyPart>, Value = unknown> {
@@ -28,8 +29,8 @@ export interface FindOptions<Key = ReadonlyArray<KeyPart>, Value = unknown> {
   readonly cursor?: string | null | undefined
 }
 
-export interface ListOptions<Key extends ReadonlyArray<KeyPart>, Value = unknown>
-  extends KeyRange<Key>,
+export interface ListOptions<Key extends ReadonlyArray<KeyPart>, Value = unknown, Prefix = PrefixOf<Key>>
+  extends KeyRange<Key, Prefix>,
     FindOptions<Key, Value> {
   /** Selects the rows whose first key part, or the one after `prefix`, begins with this text. */
   readonly startsWith?: string | undefined

@@ -1,6 +1,6 @@
 /** What a program can do with the rows of a collection: in a transaction, in a snapshot, or directly. */
 import type { SignalOptions } from "@reefkv/client/facade"
-import type { KeyPart } from "@reefkv/format"
+import type { KeyPart, PrefixOf } from "@reefkv/format"
 import type { Duration } from "../common/duration.ts"
 import type { Given, GivenPrefix } from "./Given.ts"
 import type { IndexName, NullIn, ValueAt } from "./IndexOn.ts"
@@ -23,7 +23,7 @@ export interface LoadOptions extends PutOptions, SignalOptions {
   readonly onProgress?: ((written: number) => unknown) | undefined
 }
 
-export interface CopyOptions<Key extends ReadonlyArray<KeyPart>> extends KeyRange<Key> {
+export interface CopyOptions<Key extends ReadonlyArray<KeyPart>, Prefix = PrefixOf<Key>> extends KeyRange<Key, Prefix> {
   /** Also replaces the rows that this collection has. By default they are kept. */
   readonly overwrite?: boolean
 }
@@ -97,9 +97,9 @@ export interface TableReader<
   /** Returns a value or undefined for each key, in the order of `keys`. */
   getMany(keys: Iterable<Readonly<Key>>): Promise<Array<Output | undefined>>
   /** Lists the rows in the order of their keys. */
-  list(options?: ListOptions<Key, Output>): List<Key, Output>
+  list(options?: ListOptions<Key, Output, GivenPrefix<Key>>): List<Key, Output>
   /** Counts the rows in the range, like `list(range).count()`. */
-  count(range?: KeyRange<Key>): Promise<number>
+  count(range?: KeyRange<Key, GivenPrefix<Key>>): Promise<number>
   /**
    * Returns the key and value of the row that has this value in a unique index: `getBy("email", "ada@x.org")`. For an
    * index on several fields, give a value for each field: `getBy(["team", "name"], [7, "Ada"])`.
@@ -138,9 +138,9 @@ export interface TableReader<
   listBy<const F extends IndexName<Field>>(field: F, options?: ListByOptions<Key, Output, Field, F>): List<Key, Output>
 }
 
-export interface WatchOptions<Key extends ReadonlyArray<KeyPart>> extends SignalOptions {
+export interface WatchOptions<Key extends ReadonlyArray<KeyPart>, Prefix = PrefixOf<Key>> extends SignalOptions {
   /** Watches only the rows whose keys begin with these parts. */
-  readonly prefix?: GivenPrefix<Key>
+  readonly prefix?: Prefix
   /**
    * Returns the changes after this revision. Pass the `revision` of a change or the timestamp of a snapshot. By default
    * the watch starts now.
@@ -175,7 +175,7 @@ export interface Table<
   Unique extends IndexFields = Field,
   New = never
 > extends TableReader<Key, Output, Field, Unique> {
-  list(options?: ListOptions<Key, Output>): WritableList<Key, Input, Output>
+  list(options?: ListOptions<Key, Output, GivenPrefix<Key>>): WritableList<Key, Input, Output>
   by<const F extends IndexName<Field>>(
     field: F,
     value: SearchValue<Output, Field, F>,
@@ -244,14 +244,17 @@ export interface Table<
    * Deletes the rows in the range, or all rows, and returns their number. Outside a transaction it deletes page by
    * page, so an error can leave a part of the rows deleted.
    */
-  clear(range?: KeyRange<Key>): Promise<number>
+  clear(range?: KeyRange<Key, GivenPrefix<Key>>): Promise<number>
   /**
    * Copies the rows of a table of any database or snapshot as they are stored, with their expiry times, and returns the
    * number of copied rows. Migrations and indexes apply, but the schema does not check or transform the rows. Rows of
    * another collection keep the defaults that a read of the source gives them. Outside a transaction it copies page by
    * page, so an error can leave a part of the rows copied.
    */
-  copyFrom(source: Pick<TableReader<Key, unknown, never>, "getMany">, options?: CopyOptions<Key>): Promise<number>
+  copyFrom(
+    source: Pick<TableReader<Key, unknown, never>, "getMany">,
+    options?: CopyOptions<Key, GivenPrefix<Key>>
+  ): Promise<number>
 }
 
 /** `New` is `never` without `keyFields`, and then only the pair is left. */
@@ -268,7 +271,8 @@ export interface LiveTable<
 > extends Table<Key, Input, Output, Field, Unique, New> {
   /**
    * Writes any number of rows in their order, in many transactions and with bounded memory. Returns their number.
-   * A row is `[key, value]`, or a value alone if the collection has `keyFields`. It generates no ids.
+   * A row is `[key, value]`, or a value alone if the collection has `keyFields`. With `generate`, a value without an id
+   * gets one.
    *
    * A bad row, or an error of the source, rejects with a CollectionError whose `position` is the index of that row.
    * Exactly the rows before it are written. An abort rejects with the reason of `signal`, and keeps the rows that
@@ -283,5 +287,5 @@ export interface LiveTable<
    * `too-old` if the changes after `since` are already deleted. An expired row appears as a delete, about a minute
    * after it expires.
    */
-  watch(options?: WatchOptions<Key>): RowWatch<Key, Output>
+  watch(options?: WatchOptions<Key, GivenPrefix<Key>>): RowWatch<Key, Output>
 }

@@ -3,9 +3,14 @@ import { type KeyPart, problemOf, shown } from "@reefkv/format"
 import { equalBytes } from "@reefkv/wire"
 import { CollectionError, type CollectionErrorDetails } from "../common/errors.ts"
 import { orElse } from "../schemas/compare.ts"
-import type { AnyCollection } from "./Collection.ts"
 
 type Key = ReadonlyArray<KeyPart>
+
+interface Definition {
+  readonly name: string
+  readonly keyTypes: ReadonlyArray<string>
+  readonly keyFields?: ReadonlyArray<string> | undefined
+}
 
 /** The fields of `Value` that can hold a key part of this type. */
 type FieldFor<Value, Part> = unknown extends Value
@@ -64,7 +69,7 @@ export const fieldOf = (value: unknown, field: string): unknown =>
   typeof value === "object" && value !== null && Object.hasOwn(value, field) ? Reflect.get(value, field) : undefined
 
 /** The key in an output of the schema. Throws CollectionError. */
-export const keyInOutput = ({ keyFields = [], keyTypes, name: collection }: AnyCollection, output: unknown): Key =>
+export const keyInOutput = ({ keyFields = [], keyTypes, name: collection }: Definition, output: unknown): Key =>
   keyFields.map((field, at) => {
     const part = fieldOf(output, field)
     const problem = problemOf(part, keyTypes[at])
@@ -73,7 +78,7 @@ export const keyInOutput = ({ keyFields = [], keyTypes, name: collection }: AnyC
   })
 
 /** Undefined if the input has no valid key. The schema may still give it one, or change the key. */
-export const keyInInput = (definition: AnyCollection, input: unknown): Key | undefined =>
+export const keyInInput = (definition: Definition, input: unknown): Key | undefined =>
   orElse(() => keyInOutput(definition, input), undefined)
 
 /** Throws CollectionError if a field of the schema's output differs from its part of the key. */

@@ -6,6 +6,7 @@ import { afterPart, CollectionError, errorIn } from "../common/errors.ts"
 import { isFresh } from "../schemas/passedOn.ts"
 import { keyedRow } from "./keyedRow.ts"
 import { BadRow, LoadBatch } from "./LoadBatch.ts"
+import { LoadedIds, NoIds } from "./LoadedIds.ts"
 import type { PackedRow } from "./PackedRows.ts"
 import { putValue } from "./putValue.ts"
 import type { ReadAccess } from "./ReadAccess.ts"
@@ -28,6 +29,7 @@ export const loadRows = async (writer: RowWriter, given: unknown, options: LoadO
   const ttlMs = ttl === undefined ? undefined : millisOf(`${name}: ttl`, ttl)
   const encode = encoderOf(writer, isFresh(name, options) ? undefined : access)
   const batch = new LoadBatch(writer, { mode: overwrite === true ? "put" : "insert", onProgress, signal, ttlMs })
+  const ids = new LoadedIds(writer)
   const source = new RowSource(name, given, signal)
 
   /** Returns false at the end of the source. */
@@ -36,7 +38,8 @@ export const loadRows = async (writer: RowWriter, given: unknown, options: LoadO
       const reading = source.next()
       const next = reading instanceof Promise ? await reading : reading
       if (next.done === true) return false
-      const encoding = encode(next.value)
+      const row = ids.withId(next.value)
+      const encoding = encode(row === next.value || !(row instanceof Promise) ? row : await row)
       batch.add(encoding instanceof Promise ? await encoding : encoding)
     }
     return true
@@ -47,10 +50,11 @@ export const loadRows = async (writer: RowWriter, given: unknown, options: LoadO
         signal?.throwIfAborted()
         // One of the rows before this one may be bad too. Its error is then the one to report.
         await batch.write()
-        throw new BadRow(error)
+        throw error instanceof NoIds ? error.cause : new BadRow(error)
       })
       await batch.write()
     }
+    await ids.giveBack()
     return batch.written
   } catch (error) {
     await source.close()

@@ -5,6 +5,7 @@ import { checkOptions } from "@reefkv/client/internal"
 import { decodeRow, join, type KeyPart, keyBytesMax, packKey, rowsOf, tuplesWith, unpackKey } from "@reefkv/format"
 import { CollectionError, tooLong } from "../common/errors.ts"
 import type { Collection } from "./Collection.ts"
+import type { GivenPrefix } from "./Given.ts"
 import { handedOut } from "./handedOut.ts"
 import type { IndexFields } from "./indexEntries.ts"
 import { checkedKey } from "./rowKeys.ts"
@@ -14,7 +15,7 @@ import type { RowChange, RowWatch, WatchOptions } from "./Table.ts"
 export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends IndexFields>(
   { shapes, store }: { readonly shapes: Shapes; readonly store: ByteStore },
   definition: Collection<K, I, O, F>,
-  options: WatchOptions<K> = {}
+  options: WatchOptions<K, GivenPrefix<K>> = {}
 ): RowWatch<K, O> => {
   const { keyTypes, name } = definition
   checkOptions(name, options, ["prefix", "signal", "since"])

@@ -1,0 +1,73 @@
+/**
+ * The generated ids of a `load`. The schema must see a row's id before the row is written, so serial ids are reserved in blocks,
+ * each by a transaction of its own. What is left of the last block is given back, unless a later id has been taken.
+ */
+import { isFields } from "../schemas/withDefaults.ts"
+import { fieldOf } from "./keyFields.ts"
+import type { RowWriter } from "./RowWriter.ts"
+import { lockLastId, nextId, storeLastId } from "./serialIds.ts"
+import { uuidv7 } from "./uuidv7.ts"
+
+const blockIds = 2_048
+
+const noRows = (): ReadonlyArray<Uint8Array> => []
+
+/** The database has failed, and not the row. */
+export class NoIds {
+  readonly cause: unknown
+
+  constructor(cause: unknown) {
+    this.cause = cause
+  }
+}
+
+export class LoadedIds {
+  private readonly writer: RowWriter
+  /** The last id that a row has had, and the last one that is reserved. */
+  private lastUsed = 0
+  private lastReserved = 0
+
+  constructor(writer: RowWriter) {
+    this.writer = writer
+  }
+
+  /** Returns the row, or a copy with an id if it lacks one. Can reject with NoIds. */
+  withId(row: unknown): unknown {
+    const { generate, keyFields } = this.writer.definition
+    const field = keyFields?.at(-1)
+    if (generate === undefined || field === undefined) return row
+    const value: unknown = Array.isArray(row) ? row[1] : row
+    const given = fieldOf(value, field)
+    // The row may not be written yet when the next block is reserved.
+    if (typeof given === "number" && given > this.lastUsed) this.lastUsed = Math.floor(given)
+    if (given !== undefined || !isFields(row)) return row
+    if (generate === "uuidv7") return { ...row, [field]: uuidv7() }
+    if (this.lastUsed < this.lastReserved) return { ...row, [field]: ++this.lastUsed }
+    return this.reserve().then(
+      () => ({ ...row, [field]: ++this.lastUsed }),
+      (error: unknown) => Promise.reject(new NoIds(error))
+    )
+  }
+
+  /** Call it after the last row. */
+  async giveBack(): Promise<void> {
+    const { lastReserved, lastUsed } = this
+    const { definition, write } = this.writer
+    if (lastUsed >= lastReserved) return
+    await write(noRows, async (txn) => {
+      if ((await lockLastId(txn, definition.name)) === lastReserved) storeLastId(txn, definition.name, lastUsed)
+    })
+  }
+
+  private async reserve(): Promise<void> {
+    const { definition, write } = this.writer
+    const { name } = definition
+    const first = await write(noRows, async (txn) => {
+      const id = await nextId(txn, name, Math.max(this.lastUsed, await lockLastId(txn, name)))
+      storeLastId(txn, name, id + blockIds - 1)
+      return id
+    })
+    this.lastUsed = first - 1
+    this.lastReserved = first + blockIds - 1
+  }
+}
