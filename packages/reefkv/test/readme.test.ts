@@ -15,6 +15,7 @@ const exampleCounts = {
   [guide("collections")]: 5,
   [guide("deploys")]: 3,
   [guide("expiry")]: 1,
+  [guide("from-sql")]: 5,
   [guide("jobs")]: 4,
   [guide("live")]: 2,
   [guide("simulate")]: 1,
