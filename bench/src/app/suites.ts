@@ -18,7 +18,16 @@ export type SystemName = (typeof appSystems)[number]
 
 export const isReefkv = (system: SystemName): boolean => system.startsWith("reefkv")
 
-const reads = ["get", "get-32", "get-unique", "newest-20", "count", "count-index", "scan-filter"] as const
+const reads = [
+  "get",
+  "get-32",
+  "get-unique",
+  "newest-20",
+  "count",
+  "count-index",
+  "page-offset",
+  "scan-filter"
+] as const
 const writes = ["insert", "insert-32", "update", "update-32", "checkout", "checkout-32", "hot-row-32"] as const
 
 const suites = {

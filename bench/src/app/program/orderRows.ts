@@ -82,6 +82,10 @@ const measureReads = async (meter: Meter, shop: Shop, { size, suite }: Task): Pr
   const scans = Math.ceil((isEmbedded ? 90_000 : 30_000) / size)
   await alone("count", scans, () => shop.count())
   await alone("count-index", scans, () => shop.countByStatus("paid"))
+  await alone("page-offset", 10 * scans, async () => {
+    const { orders, total } = await shop.page(Math.floor(size / 3))
+    return total + present(orders.at(-1)).total
+  })
   await alone("scan-filter", scans, async () => (await shop.filter(highTotal)).length)
   await alone("scan-all", scans, async () => (await shop.filterInProgram(highTotal)).length)
 }

@@ -19,6 +19,8 @@ export interface Shop {
   newest(customer: string): Answer<ReadonlyArray<Order>>
   count(): Answer<number>
   countByStatus(status: Status): Answer<number>
+  /** 20 orders in the order of their ids, and the number of all orders. */
+  page(offset: number): Answer<{ readonly orders: ReadonlyArray<Order>; readonly total: number }>
   /** Needs `addCityIndex`. */
   countByCity(city: string): Answer<number>
   /** The orders with at least this total, for which there is no index. The store filters if it can. */

@@ -51,6 +51,7 @@ const statementsOn = (db: NodePgDatabase) => {
     countByCity: counted().where(eq(orders.city, key)).prepare("countByCity"),
     filter: all().where(gte(orders.total, key)).prepare("filter"),
     page: all().where(gt(orders.id, key)).orderBy(orders.id).limit(pageRows).prepare("page"),
+    atOffset: all().orderBy(orders.id).limit(20).offset(key).prepare("atOffset"),
     insert: db.insert(orders).values(orderPlaceholders).prepare("insert"),
     setStatus: db.update(orders).set({ status: newValue }).where(eq(orders.id, key)).prepare("setStatus"),
     account: amount(accounts).prepare("account"),
@@ -119,6 +120,10 @@ export const postgresShop =
       newest: (customer) => statements.newest.execute({ key: customer }),
       count: async () => first(await statements.count.execute()).rows,
       countByStatus: async (status) => first(await statements.countByStatus.execute({ key: status })).rows,
+      page: async (offset) => ({
+        orders: await statements.atOffset.execute({ key: offset }),
+        total: first(await statements.count.execute()).rows
+      }),
       countByCity: async (city) => first(await statements.countByCity.execute({ key: city })).rows,
       filter: (totalMin) => statements.filter.execute({ key: totalMin }),
       filterInProgram: (totalMin) => filterPages((id) => statements.page.execute({ key: id }), totalMin),

@@ -3,7 +3,7 @@ import { z } from "zod"
 import { importReefkv } from "../importReefkv.ts"
 import type { Task } from "../Task.ts"
 import { firstAmount, type Order, orderSchema, range, smallTableRowsOf } from "./orders.ts"
-import { type OpenShop, present } from "./Shop.ts"
+import { type OpenShop, present, type Shop } from "./Shop.ts"
 
 export const reefkvShop = async (task: Task): Promise<OpenShop> => {
   const { collection, openDatabase, queue } = await importReefkv(task)
@@ -23,6 +23,17 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
       const found: Array<Order> = []
       for await (const [, order] of db.in(orders).list()) if (order.total >= totalMin) found.push(order)
       return found
+    }
+    const page: Shop["page"] = async (offset) => {
+      const { rows, total } = await db.in(orders).list({ offset, limit: 20 }).page({ total: true })
+      return { orders: rows.map(([, order]) => order), total }
+    }
+    const slicedPage: Shop["page"] = async (offset) => {
+      const rows = await db
+        .in(orders)
+        .list({ limit: offset + 20 })
+        .toArray()
+      return { orders: rows.slice(offset).map(([, order]) => order), total: await db.in(orders).count() }
     }
     return {
       create: async () => {
@@ -45,6 +56,8 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
       },
       count: () => db.in(orders).count(),
       countByStatus: (status) => db.in(orders).by("status", status).count(),
+      // The package of an older checkout has no `page`.
+      page: "page" in db.in(orders).list() ? page : slicedPage,
       countByCity: (city) => db.in(ordersWithCity).by("city", city).count(),
       filter,
       filterInProgram: filter,

@@ -60,6 +60,7 @@ const statementsOn = (db: BetterSQLite3Database, { isKept }: { readonly isKept: 
     countByCity: statement(() => counted().where(eq(orders.city, key))),
     filter: statement(() => all().where(gte(orders.total, key))),
     page: statement(() => all().where(gt(orders.id, key)).orderBy(orders.id).limit(pageRows)),
+    atOffset: statement(() => all().orderBy(orders.id).limit(20).offset(key)),
     insert: statement(() => db.insert(orders).values(orderPlaceholders)),
     setStatus: statement(() => db.update(orders).set({ status: newValue }).where(eq(orders.id, key))),
     account: amount(accounts),
@@ -100,6 +101,10 @@ export const sqliteShop =
       newest: (customer) => statements.newest().all({ key: customer }),
       count: () => present(statements.count().get()).rows,
       countByStatus: (status) => present(statements.countByStatus().get({ key: status })).rows,
+      page: (offset) => ({
+        orders: statements.atOffset().all({ key: offset }),
+        total: present(statements.count().get()).rows
+      }),
       countByCity: (city) => present(statements.countByCity().get({ key: city })).rows,
       filter: (totalMin) => statements.filter().all({ key: totalMin }),
       filterInProgram: (totalMin) => filterPages((id) => statements.page().all({ key: id }), totalMin),
