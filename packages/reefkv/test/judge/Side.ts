@@ -8,10 +8,19 @@ export interface Bounds<Bound> {
   readonly to?: Bound
   readonly reverse?: boolean
   readonly limit?: number
+  readonly offset?: number
+  readonly startsWith?: string
+  readonly where?: (item: Item, key: Key) => boolean
   readonly cursor?: string | undefined
 }
 export interface Rows extends AsyncIterable<Row> {
   count(): Promise<number>
+  first(): Promise<Row | undefined>
+  keys(): Promise<Array<Key>>
+  page(options: { total: true }): Promise<{ rows: Array<Row>; cursor: string | undefined; total: number }>
+  update(change: (item: Item) => Item): Promise<number>
+  patch(fields: Partial<Item>): Promise<number>
+  delete(): Promise<number>
   readonly cursor: string | undefined
 }
 export interface Ttl {
@@ -24,6 +33,7 @@ export interface Items {
   getBy(field: "email", value: string): Promise<Row | undefined>
   list(options?: Bounds<Key>): Rows
   by(field: string, value: string | number | null, options?: Bounds<never>): Rows
+  byAny(field: string, values: Array<string | number>, options?: Bounds<never>): Rows
   listBy(field: string, options?: Bounds<string | number>): Rows
   put(key: Key, item: Item, options?: Ttl): Promise<void>
   insert(key: Key, item: Item, options?: Ttl): Promise<void>

@@ -77,7 +77,15 @@ export const write = (draw: Draw, clashes: number, isSingle = draw.rng.chance(0.
     () => method(version, "putMany", [rows(), draw.ttl()]),
     () => method(version, "insertMany", [rows(), draw.ttl()]),
     () => method(version, "deleteMany", [draw.ids().map((one) => [one])]),
-    () => method(version, "clear", [rng.chance(0.1) ? {} : { from: [id], to: [id + draw.size()] }])
+    () => method(version, "clear", [rng.chance(0.1) ? {} : { from: [id], to: [id + draw.size()] }]),
+    () => {
+      const [{ open, text }, [changeText, changed], price] = [search(draw, version), change(draw), rng.below(1_000)]
+      return rng.pick<Call>([
+        { text: `${text}.update(${changeText})`, on: (scope) => open(scope).update(changed) },
+        { text: `${text}.patch({ price: ${price} })`, on: (scope) => open(scope).patch({ price }) },
+        { text: `${text}.delete()`, on: (scope) => open(scope).delete() }
+      ])
+    }
   ]
   return rng.pick(isSingle ? single : many)()
 }
@@ -100,8 +108,18 @@ export const load = (draw: Draw): Call => {
 
 const search = (draw: Draw, version: Version) => {
   const { rng } = draw
-  const options = { reverse: rng.chance(0.5), ...(rng.chance(0.3) && { limit: draw.size() }) }
-  const searches: Array<["by" | "list" | "listBy", Array<unknown>, Bounds<unknown>]> = [
+  const divisor = rng.chance(0.3) ? rng.pick([2, 7]) : undefined
+  const options = {
+    reverse: rng.chance(0.5),
+    ...(rng.chance(0.3) && { limit: draw.size() }),
+    ...(rng.chance(0.3) && { offset: draw.size() }),
+    ...(divisor && { where: ({ price }: Item, [id]: Key) => (price + id) % divisor === 0 })
+  }
+  const searches: Array<["by" | "byAny" | "list" | "listBy", Array<unknown>, Bounds<unknown>]> = [
+    ["byAny", ["tags[]", [rng.pick(tags), rng.pick(tags)]], {}],
+    ["byAny", ["price", Array.from({ length: 100 }, () => rng.below(1_000))], {}],
+    ["byAny", ["email", ["shared 0", ...Array.from({ length: 20 }, () => `own ${draw.id()}`)]], {}],
+    ["listBy", ["email"], { startsWith: rng.pick(["own 1", "s", ""]) }],
     ["list", [], rng.chance(0.5) ? {} : { from: [draw.id()] }],
     ["listBy", ["price"], { to: 1_000 }],
     ["listBy", ["price"], { from: rng.below(500) }],
@@ -109,10 +127,14 @@ const search = (draw: Draw, version: Version) => {
     ["listBy", ["tags[]"], { from: rng.pick(tags) }],
     ["by", ["tags[]", rng.pick(tags)], {}]
   ]
-  if (version !== "older") searches.push(["by", ["state", rng.pick(states)], {}])
+  if (version !== "older")
+    searches.push(
+      ["by", ["state", rng.pick(states)], {}],
+      ["byAny", ["state", [rng.pick(states), rng.pick(states)]], {}]
+    )
   const [name, args, bounds] = version === "preview" ? (["listBy", ["note"], {}] as const) : rng.pick(searches)
   return {
-    text: `${version}.${textOf(name, [...args, { ...options, ...bounds }])}`,
+    text: `${version}.${textOf(name, [...args, { ...options, ...bounds, divisor }])}`,
     open: (scope: Scope, cursor?: string): Rows =>
       Reflect.apply(scope.items(version)[name], undefined, [
         ...args,
@@ -134,6 +156,16 @@ export const read = (draw: Draw): Call => {
     method(version, "getBy", ["email", draw.rng.pick([`own ${id}`, "shared 0"])], (row) => row?.[0]),
     { text, on: (scope) => shownRows(version, open(scope)) },
     { text: `${text}.count()`, on: (scope) => open(scope).count() },
+    { text: `${text}.keys()`, on: (scope) => open(scope).keys() },
+    { text: `${text}.first()`, on: async (scope) => (await open(scope).first())?.[0] },
+    {
+      text: `two of ${text}.page()`,
+      on: async (scope) => {
+        const first = await open(scope).page({ total: true })
+        const second = await open(scope, first.cursor).page({ total: true })
+        return [first, second].map(({ cursor, rows, total }) => [rows.map(([key]) => key), total, cursor === undefined])
+      }
+    },
     { text: "total()", on: (scope) => scope.total(["sum"]) }
   ])
 }

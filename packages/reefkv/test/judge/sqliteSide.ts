@@ -60,26 +60,46 @@ export const sqliteSide = (): Side & Disposable => {
     }
   }
 
-  const select = (field: string, { cursor, from, limit, reverse, to }: Bounds<unknown>, equal?: unknown): Rows => {
-    const [source, place] = field === "tags[]" ? ["items, json_each(tags) tag", "tag.value"] : ["items", field]
-    const [order, after] = reverse ? ["desc", "<"] : ["asc", ">"]
-    const sql = `select items.*, min(${place}) place from ${source}
-      where ${place} >= coalesce(?1, ${place}) and (?2 is null or ${place} < ?2) and (?3 is null or ${place} = ?3)
-      group by items.id having ?4 is null or (place, items.id) ${after} (?4, ?5) order by place ${order}, items.id ${order}`
-    const bounds = [from, to, equal].flat().map((bound) => bound ?? null)
-    const read = () => all(sql, ...bounds, ...JSON.parse(cursor ?? "[null, null]"))
-    const rows = {
-      cursor: undefined as string | undefined,
-      count: async () => read().slice(0, limit).length,
-      async *[Symbol.asyncIterator]() {
-        const found = read()
-        const last = limit !== undefined && found.length > limit ? found[limit - 1] : undefined
-        rows.cursor = last && JSON.stringify([last["place"], last["id"]])
-        yield* found.slice(0, limit).map(rowOf)
+  /** `write` replaces or deletes one row. */
+  const selecting =
+    (write: (id: number, item: Item | undefined) => void) =>
+    (field: string, options: Bounds<unknown>, equal?: unknown): Rows => {
+      const { cursor, from, limit = Infinity, offset = 0, reverse, startsWith, to, where = () => true } = options
+      const [source, place] = field === "tags[]" ? ["items, json_each(tags) tag", "tag.value"] : ["items", field]
+      const [order, after] = reverse ? ["desc", "<"] : ["asc", ">"]
+      const isAny = Array.isArray(equal)
+      const sql = `select items.*, ${isAny ? "0" : `min(${place})`} place from ${source}
+      where ${place} >= coalesce(?1, ${place}) and (?2 is null or ${place} < ?2)
+      and (?3 is null or ${place} in (select value from json_each(?3))) and (?4 is null or substr(${place}, 1, length(?4)) = ?4)
+      group by items.id having ?5 is null or (place, items.id) ${after} (?5, ?6) order by place ${order}, items.id ${order}`
+      const values = equal === undefined ? null : JSON.stringify([equal].flat())
+      const bounds = [from, to, values, startsWith].flat().map((bound) => bound ?? null)
+      const matching = (place = "[null, null]") =>
+        all(sql, ...bounds, ...JSON.parse(place)).filter((found) => where(rowOf(found)[1], [found["id"]]))
+      const page = () => {
+        const found = matching(cursor).slice(offset)
+        const last = found.length > limit ? found[limit - 1] : undefined
+        return { rows: found.slice(0, limit).map(rowOf), cursor: last && JSON.stringify([last["place"], last["id"]]) }
       }
+      const change = (changed: (item: Item) => Item | undefined) =>
+        atomically(() => page().rows.map(([[id], item]) => write(id, changed(item))).length)
+      const rows: Rows & { cursor: string | undefined } = {
+        cursor: undefined,
+        count: async () => page().rows.length,
+        first: async () => page().rows[0],
+        keys: async () => page().rows.map(([key]) => key),
+        page: async () => ({ ...page(), total: matching().length }),
+        update: change,
+        patch: (fields) => change((item) => ({ ...item, ...fields })),
+        delete: () => change(() => undefined),
+        async *[Symbol.asyncIterator]() {
+          const found = page()
+          rows.cursor = found.cursor
+          yield* found.rows
+        }
+      }
+      return rows
     }
-    return rows
-  }
 
   const items = (version: Version): Items => {
     const newField = (given: object, name: string) =>
@@ -112,6 +132,10 @@ export const sqliteSide = (): Side & Disposable => {
         insert(id, item, ttl === undefined ? expires : hours + Number.parseInt(ttl, 10))
         return get(id)
       })
+    const select = selecting((id, item) => {
+      const expires = first("delete from items where id = ? returning expires", id)
+      if (item !== undefined) insert(id, item, expires)
+    })
     return {
       get: async ([id]) => get(id),
       getMany: async (keys) => keys.map(([id]) => get(id)),
@@ -119,6 +143,7 @@ export const sqliteSide = (): Side & Disposable => {
       list: (options = {}) => select("id", options),
       by: (field, value, options = {}) =>
         version === "caseless" ? select(caseless, options, value ?? "") : select(field, options, value),
+      byAny: (field, values, options = {}) => select(field, options, values),
       listBy: (field, options = {}) => select(version === "caseless" ? caseless : field, options),
       put: (key, item, options) => write([[key, item]], true, options),
       insert: (key, item, options) => write([[key, item]], false, options),
