@@ -99,6 +99,19 @@ for (const kind of ["a store that counts", "an older store"]) {
       expect(await db.in(orders).list({ limit: 0 }).count()).toBe(0)
     })
 
+    test("an offset, keys and a total read only the rows of the page", async () => {
+      const table = db.in(orders)
+      const keys = (list: { keys(): Promise<Array<[number]>> }) => withCost(async () => (await list.keys()).flat())
+      const window = { offset: 40, limit: 2 }
+      expect(await keys(table.list(window))).toEqual([[40, 41], 0])
+      expect(await keys(table.listBy("number", window))).toEqual([[40, 41], 0])
+      expect(await keys(table.byAny("status", ["sent", "paid"], window))).toEqual([[40, 41], 0])
+      for (const list of [table.listBy("status", window), table.byAny("status", ["sent", "paid"], window)]) {
+        // One row more tells whether there is another page.
+        expect(await withCost(async () => (await list.page({ total: true })).total)).toEqual([100, 3])
+      }
+    })
+
     test("a long range takes one request, or one for each page of keys", async () => {
       await other.in(others).putMany(ids(0, 5_000).map((id) => [[id], id]))
       sent.length = 0

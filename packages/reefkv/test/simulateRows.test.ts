@@ -24,3 +24,16 @@ test("the seed repeats the UUIDs, and processes share the serial ids without a g
   expect(runs[0]).toHaveLength(2)
   expect(runs[1]).toEqual(runs[0])
 }, 60_000)
+
+test("the writes of lists on a cluster give each row to one process", async () => {
+  const tasks = collection("tasks", { key: [Number], value: unchecked<{ owner: string }>(), index: ["owner"] })
+  const take = (owner: string) => async (db: Database) => {
+    for (const id of [1, 2, 3]) await db.in(tasks).upsert([id], (task) => task ?? { owner: "" })
+    await db.add(["taken"], BigInt(await db.in(tasks).by("owner", "", { limit: 2 }).patch({ owner })))
+  }
+  const check = async (db: Database) => {
+    const { rows, total } = await db.in(tasks).byAny("owner", ["ada", "bob"], { offset: 1 }).page({ total: true })
+    expect([rows.length, total, await db.total(["taken"])]).toEqual([2, 3, 3n])
+  }
+  await simulate({ processes: { ada: take("ada"), bob: take("bob") }, check, faults: false, seed: 1 })
+}, 60_000)
