@@ -10,6 +10,7 @@ export type Tier = "quick" | "system" | "hunt"
  */
 const patient: ReadonlyArray<string> = [
   "packages/reefkv/test/{fromGit.system,package}.test.ts",
+  "packages/reefkv/test/betterAuth/suites.system.test.ts",
   "packages/reefkv/test/frameworks/recipes.test.ts",
   "packages/sim/test/{applications.system,determinism,mutants}.test.ts",
   "scripts/typeErrors.system.test.ts"

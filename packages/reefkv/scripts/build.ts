@@ -21,6 +21,8 @@ const entries = Object.entries(manifest.exports).filter(([name]) => name !== "./
 const moduleOf = (source: string): string => basename(source, ".ts")
 const command = "scripts/packed/reefkv.js"
 const rocksdb = "@harperfast/rocksdb-js"
+/** Only the entry `reefkv/better-auth` imports it. */
+const betterAuth = "better-auth"
 
 const versionIn = (folder: string, name: string): string => {
   const path = Bun.resolveSync(`${name}/package.json`, join(workspace, folder))
@@ -56,7 +58,7 @@ const buildDeclarations = (): void => {
       if (name === undefined) return all
       const found = name.startsWith(".") ? join(dirname(path), name) : packagePaths.get(name)
       if (found === undefined) {
-        if (name !== "@standard-schema/spec")
+        if (name !== "@standard-schema/spec" && !(path === "reefkv/src/betterAuth.ts" && name.startsWith(betterAuth)))
           throw new Error(`${path} declares types of ${name}, which users do not have`)
         return `${before}${name}"`
       }
@@ -114,9 +116,10 @@ const writeManifest = (): void => {
       // Node's lock on a directory, see packages/disk.
       "fs-native-extensions": diskManifest.optionalDependencies["fs-native-extensions"]
     },
-    // Not installed with this package, because few programs need its 18 MB.
-    peerDependencies: { [rocksdb]: workspaceManifest.workspaces.catalog[rocksdb] },
-    peerDependenciesMeta: { [rocksdb]: { optional: true } }
+    // Not installed with this package, because few programs need them. better-auth has no range, or npm would refuse to install this
+    // package in a program that uses another version of it without the adapter.
+    peerDependencies: { [rocksdb]: workspaceManifest.workspaces.catalog[rocksdb], [betterAuth]: "*" },
+    peerDependenciesMeta: { [rocksdb]: { optional: true }, [betterAuth]: { optional: true } }
   }
   writeFileSync(join(target, "package.json"), `${JSON.stringify(published, null, 2)}\n`)
   cpSync(join(home, "README.md"), join(target, "README.md"))
@@ -130,7 +133,7 @@ await bundle({
   workers: [join(home, "src/cluster/nodeWorker.ts"), join(workspace, "packages/engine-sqlite/src/checkpointWorker.ts")],
   target,
   version,
-  external: [rocksdb]
+  external: [rocksdb, betterAuth]
 })
 await writeCommonJs(
   target,

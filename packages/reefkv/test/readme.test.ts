@@ -11,7 +11,7 @@ const examplesIn = (path: string) =>
 const guide = (name: string) => `../../../docs/guide/${name}.md`
 const exampleCounts = {
   "../README.md": 2,
-  [guide("adapters")]: 3,
+  [guide("adapters")]: 4,
   [guide("collections")]: 5,
   [guide("deploys")]: 3,
   [guide("expiry")]: 1,

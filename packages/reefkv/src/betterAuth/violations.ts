@@ -1,0 +1,15 @@
+/** The errors of broken constraints. Each has SQL's standard state as its `code`, by which better-auth recognizes a duplicate. */
+import { CollectionError } from "../common/errors.ts"
+import type { Reference } from "./Model.ts"
+
+/** Throws the error, as a unique violation if it is one. */
+export const asViolation = (error: unknown): never => {
+  if (!(error instanceof CollectionError) || (error.reason !== "taken" && error.reason !== "exists")) throw error
+  const message = `unique constraint failed: another row of ${error.collection} has the same ${error.field ?? "id"}`
+  throw Object.assign(new Error(message, { cause: error }), { code: "23505" })
+}
+
+export const referenceViolation = ({ child, field, parent, target }: Reference, problem: string): Error => {
+  const message = `foreign key constraint failed: ${child.name}.${field} references ${parent.name}.${target}, and ${problem}`
+  return Object.assign(new Error(message), { code: "23503" })
+}

@@ -1,0 +1,31 @@
+/** Runs better-auth's published adapter suites in vitest, which they need, with the package installed from its tarball. */
+import { afterAll, expect, test } from "bun:test"
+import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import manifest from "../../package.json" with { type: "json" }
+import { run, writeTarball } from "../installable.ts"
+import suites from "./suites/package.json" with { type: "json" }
+
+const timeoutMs = 300_000
+const root = mkdtempSync(join(tmpdir(), "reefkv-better-auth-"))
+afterAll(() => rmSync(root, { recursive: true, force: true }), timeoutMs)
+
+test("the suites have the version of better-auth that the adapter is compiled with", () => {
+  expect(suites.dependencies["better-auth"]).toBe(manifest.devDependencies["better-auth"])
+})
+
+test(
+  "the adapter passes all of better-auth's suites",
+  () => {
+    const user = join(root, "user")
+    cpSync(join(import.meta.dir, "suites"), user, { recursive: true })
+    run([process.execPath, "install", "--frozen-lockfile"], user)
+    run([process.execPath, "add", writeTarball(root)], user)
+    const reporters = ["--reporter=dot", "--reporter=json", "--outputFile=report.json"]
+    run([process.execPath, "x", "vitest", "run", "--silent", ...reporters], user, { BETTER_AUTH_TELEMETRY: "0" })
+    const { numPassedTests, numTotalTests } = JSON.parse(readFileSync(join(user, "report.json"), "utf8"))
+    expect({ numPassedTests, numTotalTests }).toEqual({ numPassedTests: 468, numTotalTests: 468 })
+  },
+  timeoutMs
+)
