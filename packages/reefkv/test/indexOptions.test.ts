@@ -91,6 +91,7 @@ test("a unique index refuses another spelling, and takes several nulls", async (
     message: "users[2]: the row [1] has the same name, ignoring case"
   })
   await expect(users.put([2], { name: "x".repeat(5_000) })).rejects.toMatchObject({ field: "name" })
+  expect(await users.getBy("name", "x".repeat(5_000))).toBeUndefined()
   await expect(users.getBy("name", null)).rejects.toThrow("getBy needs a value for name")
   await users.put([1], { name: "ADA" })
   await users.put([2], { name: "Bob" })

@@ -9,6 +9,7 @@ import {
   indexOf,
   isLiteralInShape,
   join,
+  keyBytesMax,
   optionsOfIndex,
   pathsOfIndex,
   type Range,
@@ -161,6 +162,8 @@ export const hitsInIndex = (
   isUnique: boolean
 ): ReadonlyArray<Hit> | Promise<ReadonlyArray<Hit>> => {
   const { all, isOneValue, reverse } = search
+  // No row can have a longer entry, and the store would refuse the read. Unless the index is unique, the row's key follows the value.
+  if (isOneValue && all.start.length + (isUnique ? 0 : 1) > keyBytesMax) return []
   if (isUnique && isOneValue) {
     const entry = all.start
     if (!isIn(range, entry)) return []
