@@ -34,6 +34,25 @@ test("upsert creates a row, and then keeps its unchanged parts, unknown fields a
   world.block(600_000)
   expect(await table.upsert([1], restock)).toEqual({ price: 500, stock: 1 })
   expect([await table.expiresIn(1), (await db.checkIndexes(items)).faults]).toEqual([undefined, 0])
+  expect(await table.get(1)).toEqual({ price: 500, stock: 1 })
+})
+
+test("a promise is refused, and does not replace a row with the schema's defaults", async () => {
+  const table = db.in(itemsOf(z.object({ stock: z.number().default(0), note: z.string().optional() })))
+  const row = { stock: 5, note: "kept" }
+  await table.put([1], row)
+  const later = async () => ({ ...row, stock: 6 })
+  const failing = () => Promise.reject(new Error("not unhandled"))
+  for (const change of [later, failing]) {
+    await expect(table.update([1], change)).rejects.toThrow("the function of update must be synchronous")
+    await expect(table.upsert([1], change)).rejects.toThrow("the function of upsert must be synchronous")
+    await expect(table.list().update(change)).rejects.toThrow("the function of update must be synchronous")
+    await expect(db.in(raw).update([1], change)).rejects.toThrow("the function of update must be synchronous")
+    await expect(table.upsert([1], change, { fresh: true })).rejects.toThrow("the value is a promise")
+    await expect(table.put([1], change())).rejects.toThrow("the value is a promise")
+  }
+  await expect(table.load([[[2], later()]])).rejects.toThrow("the value is a promise")
+  expect(await table.list().values()).toEqual([row])
 })
 
 const inValibot = v.object({

@@ -5,6 +5,7 @@ import { type CollectionErrorDetails, errorIn } from "../common/errors.ts"
 import { isUnchecked } from "../schemas/parts.ts"
 import { checkedPatch, patched } from "../schemas/patched.ts"
 import { updatedKeepingUnknowns } from "../schemas/rewritten.ts"
+import { refusePromise } from "../schemas/validated.ts"
 import type { AnyCollection } from "./Collection.ts"
 import { updatedValue } from "./handedOut.ts"
 import { inWrittenForm } from "./inWrittenForm.ts"
@@ -20,9 +21,15 @@ export type Rewrite = (stored: unknown, details: CollectionErrorDetails) => unkn
 /** Throws if `change` is no function. `call` is named in the error. */
 export const changing = ({ name, schema }: AnyCollection, call: string, change: (value: never) => unknown): Rewrite => {
   if (typeof change !== "function") throw errorIn(name, `${call} needs a function that returns the new value`)
+  const problem = `the function of ${call} must be synchronous, but it returns a promise. To await something, use db.transaction`
+  const changed = (stored: unknown, details: CollectionErrorDetails): unknown => {
+    const next = change(stored as never)
+    refusePromise(next, problem, details)
+    return next
+  }
   return isUnchecked(schema)
-    ? (stored) => change(stored as never)
-    : (stored, details) => updatedKeepingUnknowns(schema, stored, change, details)
+    ? changed
+    : (stored, details) => updatedKeepingUnknowns(schema, stored, (value) => changed(value, details), details)
 }
 
 /** Checks and copies the fields, so call it before the first `await`. One result serves any number of rows. */
@@ -59,7 +66,7 @@ export const rewriteRow = async (
   // `rewrite` can change its argument.
   const before = hasForms ? await read() : undefined
   const result = rewrite(await read(), details)
-  // Without a schema, a promise is the result of an `async` function, which `encode` refuses.
+  // Without a schema, the result is the program's own value, and `await` would call its `then`.
   const next = isUnchecked(schema) ? result : await result
   const row = { packed, encoded: encode(next, details), before }
   const [{ encoded } = row] = hasForms ? await inWrittenForm(txn, definition, shape, [row], alive) : []

@@ -40,6 +40,7 @@ export const validatedNow = <Output, A>(
   use: (output: Output) => A,
   wait?: Wait
 ): A | Promise<A> => {
+  if (!isUnchecked(schema)) refusePromise(value, "the value is a promise; await it first", details)
   if (!isUnchecked(schema) && refusing(details, () => expandsBeyond(value))) {
     throw new CollectionError("invalid-value", tooLarge(valueLimits), details)
   }
@@ -54,6 +55,14 @@ export const validatedNow = <Output, A>(
     (result) => use(outputOf(result, details)),
     (error: unknown) => onThrown(error, value, details)
   )
+}
+
+/** A schema takes a promise for an empty object. If no field is required, its defaults would replace the row. */
+export const refusePromise = (value: unknown, problem: string, details: CollectionErrorDetails): void => {
+  if (!(value instanceof Promise)) return
+  // The refusal replaces a rejection, which would end the process as an unhandled one.
+  void Promise.allSettled([value])
+  throw new CollectionError("invalid-value", problem, details)
 }
 
 const onThrown = (error: unknown, value: unknown, details: CollectionErrorDetails): never => {
