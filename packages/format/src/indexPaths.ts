@@ -14,7 +14,7 @@ export interface IndexWithOptions<On> {
    */
   readonly ignoreCase?: boolean | undefined
   /**
-   * Includes the rows whose field is null or absent. `by(field, null)` finds them, and they sort first. A unique index
+   * Includes the rows whose field is null or absent. `by(field, null)` finds them, and they sort first, but `to` alone leaves them out. A unique index
    * can have several of them.
    */
   readonly nulls?: boolean | undefined

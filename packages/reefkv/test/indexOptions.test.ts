@@ -62,6 +62,23 @@ describe.each(["before", "after"])("%s the index is filled", (when) => {
     expect(await ids(users.listBy(["team", "home.city"], { prefix: ["A"] }))).toEqual([3, 1])
   })
 
+  test("null is not below a bound, unless the list begins at null", async () => {
+    const index = ["at", "days[]", ["at", "team"]].map((on) => ({ on, nulls: true }))
+    const users = await start({ index }, [
+      { at: 2, days: [2], team: 1 },
+      { team: 1 },
+      { at: 1, days: [1, 5] },
+      { at: null, team: 2 }
+    ])
+    expect(await ids(users.listBy("at", { from: null, to: 2 }))).toEqual([2, 4, 3])
+    expect(await ids(users.listBy("days[]", { to: 2 }))).toEqual([3])
+    expect(await ids(users.listBy(["at", "team"], { to: [3] }))).toEqual([3, 1])
+    expect(await ids(users.listBy(["at", "team"], { prefix: [2], to: [3] }))).toEqual([1])
+    expect(await ids(users.listBy(["at", "team"], { prefix: [null], to: [null, 2] }))).toEqual([2])
+    expect(await users.listBy("at", { to: 2 }).delete()).toBe(1)
+    expect(await ids(users.list())).toEqual([1, 2, 4])
+  })
+
   test.each(["unique", "index"])("null sorts first in %s, on pages of any size", async (kind) => {
     const users = await start({ [kind]: [{ on: "at", nulls: true }] }, [{ at: 2 }, {}, { at: 1 }, { at: null }, {}])
     const paged = async (open: (options: object) => { cursor: string | undefined }, options: object) => {

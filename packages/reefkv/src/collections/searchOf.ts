@@ -65,6 +65,8 @@ const nameAmong = (
   throw errorIn(collection, `${name} has no ${kind}; there are ${names.map(plainNameOf).join(", ") || "none"}`)
 }
 
+const firstOf = (values: unknown): unknown => (Array.isArray(values) ? values[0] : undefined)
+
 const rangesOf = (
   collection: string,
   name: string,
@@ -97,6 +99,9 @@ const rangesOf = (
   }
   const head = prefix === undefined ? indexOf(collection, name) : startOf(prefix)
   const prefixed = startsWith === undefined ? tuplesWith(head) : textRange()
-  const start = from === undefined ? prefixed.start : startOf(from)
+  // As in SQL, null is not below any value. Otherwise the deletion of all rows before a date would include those without one.
+  const skipsNulls = optionsOfIndex(name).nulls && to !== undefined && (length === 1 ? to : firstOf(to)) !== null
+  const lowest = skipsNulls ? tuplesWith(entryStart(collection, name, [null])).end : prefixed.start
+  const start = from === undefined ? lowest : startOf(from)
   return { prefixed, all: within(prefixed, { start, end: to === undefined ? prefixed.end : startOf(to) }) }
 }

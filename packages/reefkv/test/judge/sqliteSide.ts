@@ -67,9 +67,10 @@ export const sqliteSide = (): Side & Disposable => {
       const { cursor, from, limit = Infinity, offset = 0, reverse, startsWith, to, where = () => true } = options
       const [source, place] = field === "tags[]" ? ["items, json_each(tags) tag", "tag.value"] : ["items", field]
       const [order, after] = reverse ? ["desc", "<"] : ["asc", ">"]
+      const nullable = field === caseless ? "email collate nocase" : place
       const isAny = Array.isArray(equal)
       const sql = `select items.*, ${isAny ? "0" : `min(${place})`} place from ${source}
-      where ${place} >= coalesce(?1, ${place}) and (?2 is null or ${place} < ?2)
+      where ${place} >= coalesce(?1, ${place}) and (?2 is null or ${nullable} < ?2)
       and (?3 is null or ${place} in (select value from json_each(?3))) and (?4 is null or substr(${place}, 1, length(?4)) = ?4)
       group by items.id having ?5 is null or (place, items.id) ${after} (?5, ?6) order by place ${order}, items.id ${order}`
       const values = equal === undefined ? null : JSON.stringify([equal].flat())
