@@ -138,6 +138,13 @@ test("serial ids follow the given ones, in the order of the rows, and leave no g
   expect([(await table.get(3_001))?.name, (await table.create({ name: "last" })).id]).toEqual(["11", 7_990])
 })
 
+test("an id that a row has brought is not generated after the row's deletion", async () => {
+  const table = db.in(serial)
+  await table.load([{ id: 41, name: "moved in" }])
+  await table.delete(41)
+  expect((await table.create({ name: "new" })).id).toBe(42)
+})
+
 test("a create during a load gets an id that the load does not use or give back", async () => {
   const table = db.in(serial)
   const rows = async function* () {

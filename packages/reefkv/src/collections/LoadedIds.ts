@@ -5,7 +5,7 @@
 import { isFields } from "../schemas/withDefaults.ts"
 import { fieldOf } from "./keyFields.ts"
 import type { RowWriter } from "./RowWriter.ts"
-import { lockLastId, nextId, storeLastId } from "./serialIds.ts"
+import { keepIds, lockLastId, nextId, storeLastId } from "./serialIds.ts"
 import { uuidv7 } from "./uuidv7.ts"
 
 const blockIds = 2_048
@@ -49,13 +49,14 @@ export class LoadedIds {
     )
   }
 
-  /** Call it after the last row. */
-  async giveBack(): Promise<void> {
+  /** Call it after the last row. It also records the ids that the rows have brought, so that none is generated later. */
+  async finish(): Promise<void> {
     const { lastReserved, lastUsed } = this
     const { definition, write } = this.writer
-    if (lastUsed >= lastReserved) return
+    if (definition.generate !== "serial") return
     await write(noRows, async (txn) => {
-      if ((await lockLastId(txn, definition.name)) === lastReserved) storeLastId(txn, definition.name, lastUsed)
+      const lastId = await lockLastId(txn, definition.name)
+      await keepIds(txn, definition.name, lastId === lastReserved ? Math.min(lastUsed, lastId) : lastId)
     })
   }
 

@@ -54,7 +54,7 @@ export const loadRows = async (writer: RowWriter, given: unknown, options: LoadO
       })
       await batch.write()
     }
-    await ids.giveBack()
+    if (batch.written > 0) await ids.finish()
     return batch.written
   } catch (error) {
     await source.close()

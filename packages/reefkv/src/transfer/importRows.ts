@@ -5,6 +5,7 @@ import { TextError } from "@reefkv/wire"
 import type { AnyCollection } from "../collections/Collection.ts"
 import { checkFit, demandsOf, isComplete } from "../collections/fitShape.ts"
 import { fieldOf } from "../collections/keyFields.ts"
+import { keepIds, lockLastId } from "../collections/serialIds.ts"
 import { Shapes } from "../collections/shapes.ts"
 import { realClock } from "../common/Clock.ts"
 import { CollectionError, KvError } from "../common/errors.ts"
@@ -51,6 +52,9 @@ export const importRows = async (
     const lacksIndexes =
       shape !== undefined && definition !== undefined && !isComplete(shape, await demandsOf(definition))
     await new Import(db, definition, writer, options, lacksIndexes).run(entries)
+    // Exported rows are stored without `create` or `load`.
+    if (definition?.generate === "serial")
+      await store.transaction(async (txn) => keepIds(txn, name, await lockLastId(txn, name)))
   } finally {
     await db.close()
   }
