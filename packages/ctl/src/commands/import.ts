@@ -34,7 +34,7 @@ export const importLines = Command.make(
     ...kindFlags,
     ignoreUnknown: switchFlag(
       "ignore-unknown",
-      "Ignore fields other than key, key_hex, value, value_hex and expires_at (seconds since 1970). With --collection, ignore unknown columns"
+      "Ignore fields other than key, key_hex, value, value_hex and expires_at (seconds since 1970). With --collection, ignore unknown columns and fields"
     ),
     ...collectionFlags,
     ...rowFlags

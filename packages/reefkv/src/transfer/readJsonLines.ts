@@ -52,21 +52,28 @@ const exportedRow = (json: Record<string, unknown>, { ignoreUnknown }: ImportOpt
   }
 }
 
-const plainRow = (json: Record<string, unknown>, to: Destination, { keyFields, timeZone }: ImportOptions): FileRow => {
+const plainRow = (json: Record<string, unknown>, to: Destination, options: ImportOptions): FileRow => {
+  const { ignoreUnknown, keyFields, timeZone } = options
   const outline = outlineIn(to.definition)
+  const isKnown = (name: string) => fieldOf(outline, name) !== undefined
+  // The schema would strip it, so a misspelled optional field would be lost without a word.
+  const unknown = Object.keys(json).find((name) => !isKnown(name) && !keyFields?.includes(name))
+  if (unknown !== undefined && !ignoreUnknown) {
+    throw new BadInput(`the schema has no field ${shown(unknown)}. Rename it, or add --ignore-unknown`)
+  }
+  const value = Object.fromEntries(Object.entries(json).filter(([name]) => isKnown(name)))
   const row = { expiresMs: Number.POSITIVE_INFINITY, version: undefined }
   const style = { hasTags: false, timeZone }
   if (keyFields === undefined) {
     if (to.definition?.keyFields === undefined) throw missingKey()
-    return { ...row, key: undefined, value: typedJson(json, outline, style) }
+    return { ...row, key: undefined, value: typedJson(value, outline, style) }
   }
   const types = checkKeyFields(to, keyFields)
   const key = keyFields.map((name, i) => {
     if (Object.hasOwn(json, name)) return keyPartOf(json[name], types[i])
     throw new BadInput(`the key's field ${shown(name)} is missing`)
   })
-  const fields = Object.entries(json).filter(([name]) => !keyFields.includes(name) || fieldOf(outline, name))
-  return { ...row, key, value: typedJson(Object.fromEntries(fields), outline, style) }
+  return { ...row, key, value: typedJson(value, outline, style) }
 }
 
 /** A part of another type is returned as it is. The write refuses it. */

@@ -51,7 +51,8 @@ test.each([
   ['id,name\r\n1,"a\r\nb"\r\n\r\n2,b,c', /^1 stored; line 5: the header has 2 columns, and this row has 3/],
   ['id,name\n1,a\n2,"b\n3,c', /^1 stored; line 3: a quote is opened/],
   ['id,name\n1,a\n2,5" disk\n3,c\n', /^1 stored; line 3: a cell with a quote/],
-  [Buffer.from("id,name\n1,a\n2,Zoë\n", "latin1"), /^1 stored; line 3: the text is not UTF-8/]
+  [Buffer.from("id,name\n1,a\n2,Zoë\n", "latin1"), /^1 stored; line 3: the text is not UTF-8/],
+  [Buffer.from('id,name\n1,a\n2,"b\nZoë"\n3,c\n', "latin1"), /^1 stored; line 4: the text is not UTF-8/]
 ])("%j is refused", async (file, error) => {
   await using files = await openFiles()
   expect(await files.imported("people", file, csv)).toMatch(error)

@@ -155,3 +155,30 @@ test("a collection that is created from an export has its indexes of every kind"
   expect(await entries(to)).toEqual(await entries(from))
   expect(await to.db.checkIndexes(members)).toMatchObject({ entries: 3, faults: 0 })
 })
+
+test("the id of an imported row is not generated after the row's deletion", async () => {
+  await using from = await openFiles()
+  await using to = await openFiles()
+  await from.db.in(tickets).create({ id: 41, text: "moved" })
+  expect(await to.imported("tickets", await from.exported("tickets"), { definition })).toBe(1)
+  await to.db.in(tickets).delete(41)
+  expect((await to.db.in(tickets).create({ text: "new" })).id).toBe(42)
+})
+
+test("a unique index that only the definition has is filled before the first row is checked", async () => {
+  await using files = await openFiles()
+  await files.db.in(collection("people", { key: [Number], value: unchecked() })).put([1], { id: 1, name: "Ada" })
+  expect(await files.imported("people", lines({ id: 2, name: "Ada" }), { definition })).toMatch(
+    /^0 stored; line 1: .*the row \[1\] has the same name/
+  )
+})
+
+test("a field that the schema would strip stops the import, as an unknown column does", async () => {
+  await using files = await openFiles()
+  const text = lines({ id: 1, name: "Ada" }, { id: 2, name: "Bob", zpi: "007" })
+  expect(await files.imported("people", text, { definition })).toBe(
+    '1 stored; line 2: the schema has no field "zpi". Rename it, or add --ignore-unknown'
+  )
+  expect(await files.imported("people", text, { definition, fromLine: 2, ignoreUnknown: true })).toBe(1)
+  expect(await files.db.in(people).get(2)).toEqual({ id: 2, name: "Bob" })
+})
