@@ -175,3 +175,14 @@ export const indexOptions = (db: Database) => {
   // @ts-expect-error: there is no such field
   collection("posts", { key: [Number], value, index: [{ on: "title", nulls: true }] })
 }
+
+export const filters = (db: Database) => {
+  const table = db.in(posts)
+  table.list({ where: (post) => post.place?.city.startsWith("O") })
+  table.by("author", 1, { where: (post) => post.at && post.at > new Date() })
+  table.listBy("tags[]", { startsWith: "a" })
+  // @ts-expect-error A filter is synchronous.
+  table.list({ where: async () => true })
+  // @ts-expect-error A number does not begin with a text.
+  table.listBy("author", { startsWith: "1" })
+}

@@ -21,7 +21,7 @@ export interface FindOptions<Key = ReadonlyArray<KeyPart>, Value = unknown> {
    * Keeps only the rows for which it returns true, before `offset` and `limit` apply. It must be synchronous. If it throws, the
    * call rejects with a CollectionError that has the row's key, and the thrown error as its `cause`.
    */
-  readonly where?: ((value: Value, key: Key) => boolean) | undefined
+  readonly where?: ((value: Value, key: Key) => boolean | null | undefined) | undefined
   /**
    * The `cursor` of an earlier page. The new list continues after the last row of that page. The collection, the index, the
    * direction, and the prefix or the values must be the same. Null and `""` start at the first row.
