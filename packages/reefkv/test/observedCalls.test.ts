@@ -139,6 +139,16 @@ test("only calls from slowMs on are reported, and the body of a loop does not co
   expect(reported()).toEqual(["users update 1 1", "users list 6 1"])
 })
 
+test("a loop is slow by the sum of its waits", async () => {
+  const timed = world.process({ slowMs: 500, onEvent: (event) => events.push(event) })
+  const where = () => {
+    world.block(20)
+    return true
+  }
+  await Array.fromAsync(timed.in(users).list({ where }))
+  expect(reported()).toEqual(["users list 30 1"])
+})
+
 test("without onEvent, five slow calls of a collection are printed", () => {
   const printed = []
   const { emitWarning } = process
