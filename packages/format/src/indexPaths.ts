@@ -14,8 +14,8 @@ export interface IndexWithOptions<On> {
    */
   readonly ignoreCase?: boolean | undefined
   /**
-   * Includes the rows whose field is null or absent. `by(field, null)` finds them, and they sort first, but `to` alone leaves them out. A unique index
-   * can have several of them.
+   * Includes the rows whose field is null or absent. `by(field, null)` finds them, and they sort first. A search with `to` leaves
+   * them out, unless it has `from: null`. A unique index can have several of them.
    */
   readonly nulls?: boolean | undefined
 }
