@@ -12,7 +12,7 @@ const guide = (name: string) => `../../../docs/guide/${name}.md`
 const exampleCounts = {
   "../README.md": 2,
   [guide("adapters")]: 4,
-  [guide("collections")]: 5,
+  [guide("collections")]: 6,
   [guide("deploys")]: 3,
   [guide("expiry")]: 1,
   [guide("from-sql")]: 5,
