@@ -4,23 +4,45 @@ import { Effect } from "effect"
 import { own } from "../contract/Bytes.ts"
 import type { KvError } from "../contract/KvError.ts"
 import type { KeyItem } from "../contract/keys.ts"
+import type { Isolation } from "../contract/options.ts"
+import type { Call } from "./Call.ts"
 import type { ClearLocks } from "./clearLocks.ts"
+import type { Writing } from "./commands.ts"
 import { FirstLock } from "./FirstLock.ts"
 import { type GrantedLock, LockWait } from "./LockWait.ts"
 import { unlockLater } from "./lockLife.ts"
-import type { OpenTransaction } from "./OpenTransaction.ts"
-import { conflictAt, isAboutRequest, refusalOf } from "./TxnParts.ts"
+import { conflictAt, isAboutRequest, refusalOf, type TxnParts } from "./TxnParts.ts"
+import type { WriteBuffer } from "./WriteBuffer.ts"
+
+/** The attempt whose body takes the locks. OpenTransaction.ts describes the members. */
+export interface LockingAttempt {
+  readonly parts: TxnParts
+  readonly call: Call
+  readonly writes: WriteBuffer
+  readonly isolation: Isolation
+  readonly timestamp: Effect.Effect<bigint, KvError>
+  readonly lockTs: bigint | undefined
+  readonly deadlineMs: number
+  readonly isOpen: boolean
+  readonly holdsLocks: boolean
+  readonly blocksOthers: boolean
+  conflict: KvError | undefined
+  writing(snapshotTs: bigint, primary: Uint8Array): Writing
+  startHeartBeats(startTs: bigint, primary: Uint8Array): void
+  lostTo(winnerTs: bigint, key: Uint8Array, why: string): KvError
+  endedError(): KvError
+}
 
 export class BodyLocks {
   /** Undefined until a key is locked. */
   primary: Uint8Array | undefined
   /** See `Writing`. */
   forUpdateTs = 0n
-  private readonly open: OpenTransaction
+  private readonly open: LockingAttempt
   private readonly clearLocks: ClearLocks
   private first: FirstLock | undefined
 
-  constructor(open: OpenTransaction, clearLocks: ClearLocks) {
+  constructor(open: LockingAttempt, clearLocks: ClearLocks) {
     this.open = open
     this.clearLocks = clearLocks
   }
@@ -33,7 +55,7 @@ export class BodyLocks {
       const asked = this.ask(items, startTs, new LockWait(open.parts, this.clearLocks, open.call))
       const [item] = items
       // An outer function may hold the lock for which the earlier transactions wait.
-      if (item === undefined || this.first !== undefined || open.blocksOthers || open.nesting.isInner) return asked
+      if (item === undefined || this.first !== undefined || open.blocksOthers || open.call.nesting.isInner) return asked
       const first = new FirstLock(open.parts, item.key, open.deadlineMs)
       this.first = first
       return Effect.ensuring(

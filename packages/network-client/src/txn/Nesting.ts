@@ -11,7 +11,6 @@
  */
 import { hex, mapKey, printable } from "@reefkv/wire"
 import { KvError } from "../contract/KvError.ts"
-import type { Turn } from "./Turn.ts"
 import type { WriteBuffer } from "./WriteBuffer.ts"
 
 /** A function need not await the inner transaction. If the function ends within this time, both succeed. */
@@ -35,7 +34,8 @@ export interface Run {
   readonly startTs: bigint | undefined
   /** The timestamp in its locks. */
   readonly lockTs: bigint | undefined
-  readonly turn: Turn | undefined
+  /** See Turn.ts. */
+  readonly turn: { hasLockAt(key: Uint8Array): boolean; release(): void } | undefined
   /** The function has started a transaction. */
   hasInner: boolean
   /** What inner transactions have committed since `startTs`, by `mapKey`. */
