@@ -1,11 +1,12 @@
 /** Counts are exact, and read no rows where the keys tell the number: with a store that counts, and with one of an older release. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { directReadsOf } from "@reefkv/client/internal"
+import { directReadsOf, frozenView } from "@reefkv/client/internal"
 import { makeKv } from "@reefkv/client/parts"
 import { expiryKey, join, packKey, rowsOf, tuplesWith } from "@reefkv/format"
 import { startsWith } from "@reefkv/wire"
 import { z } from "zod"
 import { clientsOfPart } from "../../embedded/src/inProcess/StorePart.ts"
+import { directFor } from "../src/collections/countKeys.ts"
 import { makeDatabase } from "../src/Database.ts"
 import { collection, type Database, queue, unchecked } from "../src/index.ts"
 import { readsMax } from "../src/live/Dependencies.ts"
@@ -193,6 +194,25 @@ for (const kind of ["a store that counts", "an older store"]) {
         expect(await withCost(() => counts(tx))).toEqual([[99, 8, 30, 51, 5, 8], 0])
       })
     })
+
+    test("the lock of a counter does not make a count read rows", () =>
+      db.transaction(async (tx) => {
+        await tx.add(["visits"], 1n)
+        expect(await withCost(() => counts(tx))).toEqual([[100, 10, 30, 50, 5, 10], 0])
+      }))
+
+    test("a locked row that is newer than the snapshot is counted, and the entries of its indexes are not relied on", () =>
+      store.transaction(async (txn) => {
+        const range = tuplesWith(rowsOf("orders"))
+        await txn.timestamp()
+        await insert([100])
+        await txn.lock([join(rowsOf("orders"), packKey([100]))])
+        const view = frozenView(txn)
+        expect((await directReadsOf(view).count(range, 1_000, false)).count).toBe(101)
+        const index = { field: "status", isUnique: false }
+        expect(directFor(view, { collection: "orders", index, range, reverse: false })).toBeUndefined()
+        view.release()
+      }))
 
     test("an index on an array counts each row once", async () => {
       expect(await db.in(orders).listBy("tags[]").count()).toBe(100)

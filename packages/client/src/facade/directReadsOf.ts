@@ -9,7 +9,7 @@ type Promised<Read extends "count" | "peekKeys"> = (
 ) => Promise<Effect.Success<ReturnType<DirectReads[Read]>>>
 
 export interface KvDirectReads
-  extends Pick<DirectReads, "getManyNow" | "hasLocks" | "mayScanNow" | "relyOn" | "scanNow" | "timestampNow"> {
+  extends Pick<DirectReads, "getManyNow" | "mayHaveLocked" | "mayScanNow" | "relyOn" | "scanNow" | "timestampNow"> {
   readonly count: Promised<"count">
   readonly peekKeys: Promised<"peekKeys">
 }
@@ -33,7 +33,7 @@ export const directReadsOf = (reader: Marked): KvDirectReads | undefined => {
 }
 
 const promised = (direct: DirectReads): KvDirectReads => ({
-  hasLocks: direct.hasLocks,
+  mayHaveLocked: (range) => direct.mayHaveLocked(range),
   mayScanNow: (range) => direct.mayScanNow(range),
   timestampNow: () => direct.timestampNow(),
   getManyNow: (keys) => direct.getManyNow(keys),

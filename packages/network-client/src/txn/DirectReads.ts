@@ -34,9 +34,9 @@ export class DirectReads {
     this.writes = writes
   }
 
-  /** The transaction has locked keys, whose values can be newer than its snapshot. */
-  get hasLocks(): boolean {
-    return this.writes !== undefined && this.writes.mark.locked > 0
+  /** False only if the transaction has locked no key of the range. The value of a locked key can be newer than its snapshot. */
+  mayHaveLocked(range: Range): boolean {
+    return this.writes?.mayHaveLocked(range) === true
   }
 
   timestampNow(): bigint | undefined {

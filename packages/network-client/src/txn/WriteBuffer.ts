@@ -23,6 +23,8 @@ export interface BufferView {
   find(key: Uint8Array): Known | undefined
   /** False only if the view has no key of the range. */
   mayHave(range: Range): boolean
+  /** False only if the view has no locked key of the range. */
+  mayHaveLocked(range: Range): boolean
   /** The part of the range that a scan must read from the snapshot next; undefined if the view has all of it. */
   unread(range: Range, reverse: boolean): Range | undefined
   /**
@@ -41,8 +43,16 @@ export const unpackedMax = 1_024
 const copyOf = ({ isLocked, key, op, value }: Mutation, copy: (bytes: Uint8Array) => Uint8Array): Mutation =>
   value === undefined ? { key: copy(key), op, isLocked } : { key: copy(key), op, isLocked, value: copy(value) }
 
-/** `mayHave` looks at each key, unless there are more. */
+/** `mayHaveKey` looks at each key, unless there are more. */
 const searchedMax = 1_024
+
+const mayHaveKey = (byId: ReadonlyMap<string, unknown>, range: Range): boolean => {
+  if (byId.size === 0) return false
+  if (byId.size > searchedMax) return true
+  const [start, end] = [mapKey(range.start), endId(range)]
+  for (const id of byId.keys()) if (id >= start && id < end) return true
+  return false
+}
 
 type Places = ReadonlyMap<string, number>
 const placesOf = (ids: Iterable<string>): Places => new Map(Array.from(ids, (id, place) => [id, place]))
@@ -151,6 +161,7 @@ export class WriteBuffer {
       mark: this.mark(),
       find: (key) => this.knownAt(mapKey(key), version),
       mayHave: (range) => this.mayHave(range),
+      mayHaveLocked: (range) => mayHaveKey(this.locked, range),
       unread: (range, reverse) =>
         this.replaced === undefined || version < this.replacedSince ? range : this.replaced.skip(range, reverse),
       merge: (entries, range, options) => this.merge(entries, range, options, version),
@@ -161,11 +172,7 @@ export class WriteBuffer {
   }
 
   private mayHave(range: Range): boolean {
-    if (this.items.size + this.locked.size > searchedMax) return true
-    const [start, end] = [mapKey(range.start), endId(range)]
-    for (const id of this.items.keys()) if (id >= start && id < end) return true
-    for (const id of this.locked.keys()) if (id >= start && id < end) return true
-    return false
+    return mayHaveKey(this.items, range) || mayHaveKey(this.locked, range)
   }
 
   private merge(

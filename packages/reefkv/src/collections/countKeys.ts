@@ -63,9 +63,9 @@ const pageExpiriesMax = 2_048
 type Keys = Omit<KeysToCount, "limit">
 
 /** Undefined if the keys alone cannot answer. A locked row can be newer than the snapshot's entries. */
-export const directFor = (reader: CountReader, { index }: Keys): KvDirectReads | undefined => {
+export const directFor = (reader: CountReader, { collection, index }: Keys): KvDirectReads | undefined => {
   const direct = directOf(reader)
-  return index !== undefined && direct?.hasLocks === true ? undefined : direct
+  return index !== undefined && direct?.mayHaveLocked(tuplesWith(rowsOf(collection))) === true ? undefined : direct
 }
 
 /** Undefined if only the rows can tell the exact number. */
