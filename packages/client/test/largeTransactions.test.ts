@@ -377,7 +377,10 @@ describe("a large transaction within one region", () => {
     run(
       Effect.fnUntraced(function* (newClient) {
         const client = yield* warm(yield* newClient(({ case: name }) => name !== "prewrite"))
-        expect((yield* Effect.flip(putAll(client, 600, "v"))).reason).toBe("undetermined")
+        const { message, reason } = yield* Effect.flip(putAll(client, 600, "v"))
+        expect(reason).toBe("undetermined")
+        expect(message).not.toContain("nothing was written")
+        expect(client.count("batchRollback")).toBe(0)
       })
     ))
 

@@ -97,6 +97,17 @@ test.each([1, lockKeysMax + 1])(
   }
 )
 
+test("a deleted range still hides the locks of the file after ended locks were freed", () => {
+  const stack = new Stack()
+  stack.change(["a"], "old")
+  stack.flushNow()
+  stack.write(new WriteBatch().deleteRange("lock", bytes("a"), bytes("b")).takeOps())
+  stack.change(keysFrom(0, 2_000), "new")
+  stack.change(keysFrom(0, 2_000), undefined)
+  expect(stack.active.families.lock.sorted.count).toBe(0)
+  expect(stack.view.get("lock", bytes("a"))).toBeUndefined()
+})
+
 test("the latest state and each snapshot agree with a map, through flushes and freed memory", () => {
   const keys = fc.record({ from: fc.nat(1_500), count: fc.constantFrom(1, 30, 1_200, 2_700) })
   const step = fc.oneof(

@@ -19,6 +19,14 @@ test("the limit also holds for keys that are known already and are written again
   expect(kept * valueBytes).toBeLessThan(bytesMax)
 })
 
+test("a row that is a view into a larger buffer is kept as a copy", () => {
+  const rows = new VersionRows(100_000)
+  const slab = new Uint8Array(16_384)
+  const row = { key: slab.subarray(8, 108), value: slab.subarray(108, 308) }
+  const [kept] = rows.of(row.key, () => row).rows
+  expect([kept?.key.buffer.byteLength, kept?.value.buffer.byteLength]).toEqual([100, 200])
+})
+
 test("a full cache forgets its keys in one pass over them, not with a search for each", () => {
   const rows = new VersionRows(100_000)
   const passes = [spyOn(Map.prototype, "values"), spyOn(Map.prototype, Symbol.iterator)]

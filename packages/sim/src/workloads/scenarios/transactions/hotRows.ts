@@ -93,6 +93,19 @@ export const hotRows: Scenarios = {
     options: { isolation: "serializable" },
     body: (txn) => Effect.andThen(txn.get("z"), update(txn))
   }),
+  "txn/two-hot-rows": hotRow("callers that update two rows in opposite orders take turns", {
+    processes: 4,
+    callers: 6,
+    body: (txn, call) => Effect.forEach(call % 2 === 0 ? ["a", "z"] : ["z", "a"], (key) => increment(txn, key))
+  }),
+  "txn/hot-row-and-counter": hotRow("callers that lock a counter before or after their update take turns", {
+    processes: 4,
+    callers: 6,
+    body: (txn, call) => {
+      const add = Effect.map(txn.getForUpdate("n"), (value) => txn.put("n", String(numberOf(value) + 1)))
+      return call % 3 === 0 ? Effect.andThen(add, update(txn)) : Effect.andThen(update(txn), add)
+    }
+  }),
   "txn/hot-counter": hotRow("callers that lock a counter and insert a row take turns", {
     processes: 4,
     callers: 12,

@@ -133,6 +133,15 @@ export const turns: Scenarios = {
       s.assert(t.read("k", "other").join() === "7,7", "a transaction that has failed has written")
     }
   },
+  "txn/rerun-inserts-the-key-of-its-turn": {
+    what: "a rerun's insert fails at an existing key that its turn has locked",
+    plot: (s) => {
+      const t = new Transacting(s)
+      const begun = beginRerun(s, t, t.process(), (txn) => Effect.sync(() => txn.insert("k", "mine")))
+      s.assert(failureOf(s, begun)?.reason === "exists", "the insert has not failed")
+      s.assert(t.read("k")[0] === "1", "the insert has replaced a value")
+    }
+  },
   "txn/rerun-loses-at-another-key": {
     what: "a rerun has a conflict at a key outside its turn that was written after its snapshot",
     plot: (s) => {
