@@ -19,8 +19,8 @@ interface Starting {
   readonly readyLine: RegExp
 }
 
-/** The user and the group `nobody`. */
-const nobody = 65_534
+/** The id of the user and the group without rights. */
+const unprivileged = 65_534
 
 export const isRoot = (): boolean => process.getuid?.() === 0
 
@@ -31,8 +31,8 @@ const startPostgres = async ({ dataDirectory }: Task, port: number): Promise<Sta
   const folder = postgresFolder()
   if (folder === undefined) throw new Error("Postgres is not on the PATH")
   // Postgres refuses to run as root.
-  if (isRoot()) chownSync(dataDirectory, nobody, nobody)
-  const place = { cwd: dataDirectory, ...(isRoot() ? { uid: nobody, gid: nobody } : {}) }
+  if (isRoot()) chownSync(dataDirectory, unprivileged, unprivileged)
+  const place = { cwd: dataDirectory, ...(isRoot() ? { uid: unprivileged, gid: unprivileged } : {}) }
   // The ready line is recognised in English.
   const env = { LC_ALL: "C" }
   if (!existsSync(join(dataDirectory, "PG_VERSION"))) {
