@@ -1,5 +1,5 @@
 /** The options, cursors and writes of lists. The judge compares their answers with SQLite's. */
-import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { afterEach, beforeEach, describe, expect, spyOn, test } from "bun:test"
 import { packKey } from "@reefkv/format"
 import { z } from "zod"
 import { collection, type Database, type FindOptions, type List, unchecked } from "../src/index.ts"
@@ -325,4 +325,24 @@ describe("writes", () => {
     const live = db.live((q) => q.in(posts).list().delete())
     await expect(live[Symbol.asyncIterator]().next()).rejects.toThrow("a query can only read")
   })
+})
+
+test("a value that is longer than any key finds nothing, and works as a bound", async () => {
+  const [table, long] = [db.in(posts), `u1${"x".repeat(5_000)}`]
+  const names = db.in(collection("names", { key: [String], value: unchecked() }))
+  await names.putMany(["u1", "u2"].map((name) => [[name], 0]))
+  const none = [table.by("user", long), table.byAny("slug", [long]), table.listBy("user", { startsWith: long })]
+  for (const list of [...none, names.list({ startsWith: long }), names.list({ prefix: [long] })]) {
+    expect([await list.toArray(), await list.keys(), await list.count(), await list.delete()]).toEqual([[], [], 0, 0])
+  }
+  expect(await table.getBy("slug", long)).toBeUndefined()
+  expect(await ids(table.listBy("user", { from: long }))).toEqual([2, 5, 8, 11])
+  expect(await ids(table.listBy("user", { to: long, offset: 3 }))).toEqual([9, 1, 4, 7, 10])
+  expect([await names.count({ to: [long] }), await names.clear({ from: [long] })]).toEqual([1, 1])
+})
+
+test("JSON.stringify of a list warns that it has no rows", () => {
+  using warnings = spyOn(process, "emitWarning").mockImplementation(() => {})
+  expect(JSON.stringify(db.in(posts).list())).toBe("{}")
+  expect(warnings.mock.calls).toEqual([[expect.stringContaining("toArray()")]])
 })

@@ -25,7 +25,7 @@ import {
 import { EMPTY, equalBytes, mapKey } from "@reefkv/wire"
 import { isOutsideRights } from "../common/errors.ts"
 import { PageSize } from "../common/PageSize.ts"
-import { type DirectReader, directOf, smallReadMax, valuesOf } from "../common/quickReads.ts"
+import { type DirectReader, directOf, smallReadMax, storable, valuesOf } from "../common/quickReads.ts"
 import { Turns } from "../common/Turns.ts"
 import { isIn } from "./LowestPlaces.ts"
 import type { ShapeReader } from "./shapes.ts"
@@ -73,13 +73,13 @@ export const countKeys = async (reader: CountReader, keys: KeysToCount): Promise
   const { limit, range, reverse } = keys
   const direct = directFor(reader, keys)
   if (direct === undefined) return undefined
-  const { count } = await direct.count(range, limit, reverse)
+  const { count } = await direct.count(storable(range), limit, reverse)
   if (count === 0) return 0
   const expired = (await expiredKeys(reader, keys, count))?.length
   if (expired === undefined) return undefined
   if (expired === 0 || count < limit) return count - expired
   // The expired rows may have taken the places of others.
-  return Math.min(limit, (await direct.count(range, limit + expired, reverse)).count - expired)
+  return Math.min(limit, (await direct.count(storable(range), limit + expired, reverse)).count - expired)
 }
 
 /** The keys in the range whose rows have expired. The caller uses `count` keys of the range. Undefined if only the rows can tell. */

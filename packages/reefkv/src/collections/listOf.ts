@@ -1,7 +1,7 @@
 /** The reading methods of a list. Each call of one reads the query anew, in one view. */
 
 import type { KvSnapshot } from "@reefkv/client/facade"
-import { checkOptions, checkSurplus } from "@reefkv/client/internal"
+import { checkOptions, checkSurplus, warnOfArgument } from "@reefkv/client/internal"
 import { rowsOf, shown, unpackKey } from "@reefkv/format"
 import { errorIn } from "../common/errors.ts"
 import { PageItems } from "../common/PageItems.ts"
@@ -15,6 +15,14 @@ import { pagesInView, type ReadAccess, readInView } from "./ReadAccess.ts"
 import { countSelected, type Selection, selectKeys, selectRows, skipping, unlimited } from "./selectRows.ts"
 
 type Select<Item> = (finder: Finder, selection: Selection) => Pages<Item> | Promise<Pages<Item>>
+
+/** `Response.json(list)` sends no rows, and the compiler accepts it. */
+const withWarning = {
+  toJSON(): object {
+    warnOfArgument("JSON.stringify", "a list has not read its rows yet. Await its toArray(), values() or page()")
+    return this
+  }
+}
 
 export const listOf = <Key, Value>(
   access: ReadAccess,
@@ -92,7 +100,7 @@ export const listOf = <Key, Value>(
       return { rows, cursor, total: offset - left.offset + (await countSelected(rest, all)) }
     })
 
-  return {
+  const list: List<Key, Value> = {
     [Symbol.asyncIterator]: () =>
       new PageItems(tracked(selectRows), (listed: Listed) => {
         const value = valueOf(listed)
@@ -140,6 +148,7 @@ export const listOf = <Key, Value>(
       return last && cursorAt(last)
     }
   }
+  return Object.setPrototypeOf(list, withWarning)
 }
 
 /** Yields the first items, and returns whether there were more. */

@@ -4,7 +4,7 @@ import { indexOf, join, placesOf, plainNameOf, restOf, rowsOf, tuplesWith } from
 import { mapKey } from "@reefkv/wire"
 import { errorIn } from "../common/errors.ts"
 import { PageSize } from "../common/PageSize.ts"
-import { smallReadMax, valuesOf } from "../common/quickReads.ts"
+import { smallReadMax, storable, valuesOf } from "../common/quickReads.ts"
 import { rowIn, scanRows } from "../common/storedRows.ts"
 import { Turns } from "../common/Turns.ts"
 import type { AnyCollection } from "./Collection.ts"
@@ -214,7 +214,9 @@ const finderInIndex = (opened: Opened, after: Uint8Array | undefined): Finder =>
       const ranges = searches.map(entriesLeft)
       let count = 0
       for (let at = 0; at < ranges.length; at += requestsMax) {
-        const counting = ranges.slice(at, at + requestsMax).map((range) => direct.count(range, limit, reverse))
+        const counting = ranges
+          .slice(at, at + requestsMax)
+          .map((range) => direct.count(storable(range), limit, reverse))
         for (const counted of await Promise.all(counting)) count += counted.count
       }
       const expired = count === 0 ? [] : await expiredKeys(view, entries, count)

@@ -2,7 +2,7 @@
 import type { Entry } from "@reefkv/client/facade"
 import type { Range } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
-import { entryPages } from "../common/quickReads.ts"
+import { entryPages, storable } from "../common/quickReads.ts"
 import { type CountReader, directFor, expiredKeys, type KeysToCount } from "./countKeys.ts"
 import { isIn } from "./LowestPlaces.ts"
 import type { Pages } from "./Query.ts"
@@ -18,7 +18,7 @@ export const skipKeys = async (
   const { limit, range, reverse } = keys
   const direct = directFor(reader, keys)
   if (direct === undefined) return undefined
-  let { count, rest } = await direct.count(range, limit, reverse)
+  let { count, rest } = await direct.count(storable(range), limit, reverse)
   const expired = count === 0 ? [] : await expiredKeys(reader, keys, count)
   if (expired === undefined) return undefined
   for (let round = 1; ; round++) {
@@ -50,7 +50,7 @@ export const aliveKeys = async <Item>(
   return (async function* () {
     const pages =
       index === undefined
-        ? reader.scan({ ...range, limit, reverse, keysOnly: true }).pages()
+        ? reader.scan({ ...storable(range), limit, reverse, keysOnly: true }).pages()
         : entryPages(reader, range, limit, reverse)
     for await (const page of pages) yield itemsOf(ids.size === 0 ? page : page.filter(([key]) => !ids.has(mapKey(key))))
   })()

@@ -1,7 +1,7 @@
 /** Reads that a store in this process mostly answers within the call, without a fiber or a copy. Other stores take the ordinary way. */
 import type { Entry, KvSnapshot } from "@reefkv/client/facade"
 import { directReadsOf, type KvDirectReads } from "@reefkv/client/internal"
-import { type Range, restOf } from "@reefkv/format"
+import { join, keyBytesMax, type Range, restOf } from "@reefkv/format"
 
 export interface DirectReader extends KvSnapshot {
   /** Replaces those of the snapshot that this reader guards. */
@@ -12,6 +12,14 @@ export interface DirectReader extends KvSnapshot {
 export const smallReadMax = 128
 
 export const directOf = (reader: DirectReader): KvDirectReads | undefined => reader.direct ?? directReadsOf(reader)
+
+/** The same keys, with bounds that a store accepts. A search can have a longer value than any key, and then finds nothing. */
+export const storable = (range: Range): Range => {
+  const cut = (bound: Uint8Array) =>
+    bound.length <= keyBytesMax + 1 ? bound : join(bound.subarray(0, keyBytesMax), Uint8Array.of(0))
+  const { end, start } = range
+  return Math.max(start.length, end.length) <= keyBytesMax + 1 ? range : { start: cut(start), end: cut(end) }
+}
 
 type Entries = ReadonlyArray<Entry>
 type Page = NonNullable<ReturnType<KvDirectReads["scanNow"]>>
@@ -24,10 +32,11 @@ export const valuesOf = (reader: DirectReader, keys: ReadonlyArray<Uint8Array>):
 /** The first entries of the range. They must not be changed. `limit` is at most `smallReadMax`. */
 export const firstEntries = (
   reader: DirectReader,
-  range: Range,
+  asked: Range,
   limit: number,
   reverse: boolean
 ): Entries | Promise<Entries> => {
+  const range = storable(asked)
   const scan = (rest: Range, left: number) => reader.scan({ ...rest, reverse, limit: left }).toArray()
   const page = directOf(reader)?.scanNow(range, limit, reverse)
   if (page === undefined) return scan(range, limit)
@@ -43,11 +52,11 @@ const pageBytesMax = 2 ** 20
 /** As `reader.scan(…).pages()`, with entries that must not be changed. */
 export const entryPages = async function* (
   reader: DirectReader,
-  whole: Range,
+  all: Range,
   limit: number,
   reverse: boolean
 ): AsyncGenerator<Entries> {
-  const direct = directOf(reader)
+  const [direct, whole] = [directOf(reader), storable(all)]
   if (direct?.mayScanNow(whole) !== true) return yield* reader.scan({ ...whole, reverse, limit }).pages()
   let hold: { release(): void } | undefined
   try {

@@ -4,7 +4,7 @@ import { decodeRow, msOf, type Range, type Row, restOf } from "@reefkv/format"
 import { onRowsRead } from "./CallMeter.ts"
 import { type ExpiryReader, onAlive } from "./expiries.ts"
 import type { PageSize } from "./PageSize.ts"
-import { entryPages } from "./quickReads.ts"
+import { entryPages, storable } from "./quickReads.ts"
 
 /** A row expires at the timestamp of its reader. So a snapshot does not change with the time, and no clock of a machine counts. */
 export const hasExpired = async (key: Uint8Array, { expiresMs }: Row, reader: ExpiryReader): Promise<boolean> => {
@@ -29,7 +29,7 @@ export const rowIn = async (
 /** The first rows of the range with their whole keys, also expired ones, and what is left of it. */
 export const readPage = async (reader: KvSnapshot, range: Range, size: PageSize) => {
   const limit = size.rows
-  const found = await reader.scan({ ...range, limit }).toArray()
+  const found = await reader.scan({ ...storable(range), limit }).toArray()
   onRowsRead(reader, found.length)
   const page = size.cut(found, ([key, bytes]) => key.length + bytes.length)
   const last = page.length === found.length && found.length < limit ? undefined : page.at(-1)
