@@ -166,7 +166,7 @@ export const hitsInIndex = (
   if (isOneValue && all.start.length + (isUnique ? 0 : 1) > keyBytesMax) return []
   if (isUnique && isOneValue) {
     const entry = all.start
-    if (entry.length > keyBytesMax || !isIn(range, entry)) return []
+    if (!isIn(range, entry)) return []
     return andThen(valuesOf(reader, [entry]), ([packed]) =>
       packed ? [{ entry, place: join(entry, packed), packed }] : []
     )
