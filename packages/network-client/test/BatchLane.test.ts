@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test"
 import { type GrpcChannel, GrpcCode, GrpcError, type StreamListener } from "@reefkv/grpc"
 import { kvrpcpb, type tikvpb } from "@reefkv/wire"
-import { drainNotice } from "@reefkv/wire/internal"
+import { drainNotice } from "@reefkv/wire/internal/drainNotice"
 import { BatchLane, type BatchWaiter, type Ticket } from "../src/store/BatchLane.ts"
 import { roundWaitMsMax, roundWritesMax, roundWritesMin, WriteRounds } from "../src/store/WriteRounds.ts"
 

@@ -82,13 +82,16 @@ const withoutAssert: BunPlugin = {
 
 /**
  * We use the client of grpc-js alone. Its entry also exports a server, and two of its services load `.proto` files that the package
- * does not have. Without them and the parser of these files, the library has half its size.
+ * does not have. Without them and the parser of these files, the library has half its size. A channel of ours reads no service
+ * configuration (GrpcChannel.ts), so it never balances by any policy but the default.
  */
 const withoutGrpcServer: BunPlugin = {
   name: "without the server of grpc-js",
   setup: (build) => {
     const unused = /@grpc\/(proto-loader\/build\/src\/index|grpc-js\/build\/src\/server(-\w+)?)\.js$/
     build.onLoad({ filter: unused }, () => ({ contents: "module.exports = {}", loader: "js" }))
+    const policies = /grpc-js\/build\/src\/(orca|load-balancer-(outlier-detection|(weighted-)?round-robin))\.js$/
+    build.onLoad({ filter: policies }, () => ({ contents: "exports.setup = () => {}", loader: "js" }))
   }
 }
 

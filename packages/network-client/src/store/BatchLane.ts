@@ -11,7 +11,7 @@
 import { type GrpcChannel, GrpcCode, GrpcError, RECEIVE_BYTES_MAX, type RequestStream } from "@reefkv/grpc"
 import { drainOptions } from "@reefkv/grpc/internal"
 import { requestBytes, requestTooLarge, services, type tikvpb } from "@reefkv/wire"
-import { lastAcceptedIdIn } from "@reefkv/wire/internal"
+import { lastAcceptedIdIn } from "@reefkv/wire/internal/drainNotice"
 import type { Defer } from "../time/Defer.ts"
 import type { RoundLane, WriteRounds } from "./WriteRounds.ts"
 

@@ -1,5 +1,4 @@
 export { ChurnMap, ChurnSet } from "../churn.ts"
-export { drainNotice, lastAcceptedIdIn } from "../drainNotice.ts"
 export { isUnknownPath } from "../errors/httpTexts.ts"
 export type { KvErrorCode } from "../errors/KvErrorCode.ts"
 export type { KvErrorReason } from "../errors/KvErrorReason.ts"

@@ -26,7 +26,7 @@ import {
 import { drainHeader } from "@reefkv/grpc/internal"
 import type { BatchReply, BatchRequest } from "@reefkv/storage"
 import { type kvrpcpb, replyBytes, requestBytes, services, type tikvpb } from "@reefkv/wire"
-import { drainNotice } from "@reefkv/wire/internal"
+import { drainNotice } from "@reefkv/wire/internal/drainNotice"
 import type { Client } from "../../access/Client.ts"
 import { contextOf, runCommand } from "./commands.ts"
 import { ForwardedCommands } from "./forwarding/ForwardedCommands.ts"

@@ -5,7 +5,7 @@
  *
  * Only a client that asks for the notice gets it. Such a client numbers its commands upwards from 1, so the id 0 is free.
  */
-import type * as tikvpb from "./generated/tikvpb.ts"
+import type * as tikvpb from "../generated/tikvpb.ts"
 
 export const drainNotice = (lastAcceptedId: number): tikvpb.BatchCommandsResponse => ({
   requestIds: [0],
