@@ -12,8 +12,6 @@ import type { PageOptions } from "../scan/pages.ts"
 import type { BatchedReply, BatchedRequest, ReplyOf, RequestOf } from "../store/BatchLane.ts"
 import type { StoreCall } from "../store/StoreCall.ts"
 
-const { methods } = services.Tikv
-
 /** The options of a write. */
 export interface WriteHow {
   readonly cf: string
@@ -192,7 +190,7 @@ export const scanCommand = (
 
 export const ttlCommand = (codec: KeyCodec, key: Uint8Array, cf: string): Command<kvrpcpb.RawGetKeyTTLResponse> =>
   unary("rawGetKeyTtl", key, READ, (call, { context }, timeoutMs) =>
-    call(methods.RawGetKeyTTL, { context, key: codec.encodeKey(key), cf }, timeoutMs)
+    call(services.Tikv.methods.RawGetKeyTTL, { context, key: codec.encodeKey(key), cf }, timeoutMs)
   )
 
 export const swapCommand = (
@@ -205,7 +203,7 @@ export const swapCommand = (
 ): Command<kvrpcpb.RawCASResponse> =>
   unary("rawCompareAndSwap", key, { write: true, resend: false }, (call, { context }, timeoutMs) =>
     call(
-      methods.RawCompareAndSwap,
+      services.Tikv.methods.RawCompareAndSwap,
       {
         context,
         key: codec.encodeKey(key),
@@ -225,7 +223,7 @@ export const checksumCommand = (codec: KeyCodec, range: Range): Command<kvrpcpb.
   unary("rawChecksum", range.start, READ, (call, region, timeoutMs) => {
     const ranges = [requestBounds(codec, region, range)]
     const algorithm = kvrpcpb.ChecksumAlgorithm.Crc64_Xor
-    return call(methods.RawChecksum, { context: region.context, algorithm, ranges }, timeoutMs)
+    return call(services.Tikv.methods.RawChecksum, { context: region.context, algorithm, ranges }, timeoutMs)
   })
 
 /** Can be sent again, because a second split at the same key does nothing. */
@@ -252,5 +250,5 @@ const split = (
     .map(({ key }) => codec.encodeKey(key))
   if (splitKeys.length === 0) return Effect.succeed(kvrpcpb.SplitRegionResponse.create({ regions: [region.region] }))
   const request = kvrpcpb.SplitRegionRequest.create({ context: region.context, splitKeys, isRawKv: true })
-  return call(methods.SplitRegion, request, timeoutMs)
+  return call(services.Tikv.methods.SplitRegion, request, timeoutMs)
 }

@@ -44,7 +44,7 @@ export interface Lane {
   readonly heard?: number
 }
 
-const { BatchCommands } = services.Tikv.methods
+const BatchCommands = services.Tikv.methods.BatchCommands
 const sweepMin = 1_024
 /**
  * A message ends with the request that reaches this size. Stores reject a message above 64 MiB, and 128 values of 1 MiB would

@@ -8,12 +8,33 @@ import type { StoreCall, UnaryMethod } from "./StoreCall.ts"
 /** What all requests of clients have in common. */
 type AnyMethod = UnaryMethod<{ readonly context: kvrpcpb.Context | undefined }, unknown>
 
-/** `rawGet` is the method `RawGet`, `get` is `KvGet`. */
-const methodOf = (name: string): AnyMethod | undefined => {
-  const own = `${name.slice(0, 1).toUpperCase()}${name.slice(1)}`
-  const found = Object.values(services.Tikv.methods).find((method) => method.name === own || method.name === `Kv${own}`)
-  // The method with the name of a member has its types.
-  return found as AnyMethod | undefined
+/** Named one by one, because with the whole service every program would load the messages of all its methods. */
+const methods: { readonly [Name in BatchedRequest["case"]]?: unknown } = {
+  get: services.Tikv.methods.KvGet,
+  scan: services.Tikv.methods.KvScan,
+  prewrite: services.Tikv.methods.KvPrewrite,
+  commit: services.Tikv.methods.KvCommit,
+  cleanup: services.Tikv.methods.KvCleanup,
+  batchGet: services.Tikv.methods.KvBatchGet,
+  batchRollback: services.Tikv.methods.KvBatchRollback,
+  scanLock: services.Tikv.methods.KvScanLock,
+  resolveLock: services.Tikv.methods.KvResolveLock,
+  gc: services.Tikv.methods.KvGC,
+  deleteRange: services.Tikv.methods.KvDeleteRange,
+  rawGet: services.Tikv.methods.RawGet,
+  rawBatchGet: services.Tikv.methods.RawBatchGet,
+  rawPut: services.Tikv.methods.RawPut,
+  rawBatchPut: services.Tikv.methods.RawBatchPut,
+  rawDelete: services.Tikv.methods.RawDelete,
+  rawBatchDelete: services.Tikv.methods.RawBatchDelete,
+  rawScan: services.Tikv.methods.RawScan,
+  rawDeleteRange: services.Tikv.methods.RawDeleteRange,
+  rawBatchScan: services.Tikv.methods.RawBatchScan,
+  pessimisticLock: services.Tikv.methods.KvPessimisticLock,
+  pessimisticRollback: services.Tikv.methods.KVPessimisticRollback,
+  checkTxnStatus: services.Tikv.methods.KvCheckTxnStatus,
+  txnHeartBeat: services.Tikv.methods.KvTxnHeartBeat,
+  checkSecondaryLocks: services.Tikv.methods.KvCheckSecondaryLocks
 }
 
 export const sendAlone = (
@@ -22,7 +43,8 @@ export const sendAlone = (
   timeoutMs: number,
   headers: Readonly<Record<string, string>>
 ): Effect.Effect<BatchedReply, GrpcError> => {
-  const method = methodOf(request.case)
+  // The method of a member has its types.
+  const method = methods[request.case] as AnyMethod | undefined
   if (method === undefined || !("context" in request.value)) throw new Error(`${request.case} has no method`)
   return Effect.map(
     call(method, request.value, timeoutMs, headers),

@@ -37,7 +37,7 @@ const schedulerMsMax = 3_000
 const sampleRegions = 16
 const regionsAtOnce = 64
 
-const { GetHealthFeedback } = services.Tikv.methods
+const GetHealthFeedback = services.Tikv.methods.GetHealthFeedback
 
 /** A registration that has got no new resolved timestamp since the last tick. */
 export interface QuietFeed {
