@@ -27,8 +27,13 @@ for (const [name, seeds] of Object.entries(fixed)) {
   }
 }
 
-test("deploys seed 1", () => {
-  const { failure, counts } = runSeed(workloadNamed("deploys")!, 1)
-  expect(failure).toBeUndefined()
-  expect(counts["unsentCopies"]).toBeGreaterThan(0)
-})
+// Any change of the code changes what a seed does, so this test takes as many as it needs.
+test("deploys lose no write unseen, also when a container sets its unsent writes aside", () => {
+  let copies = 0
+  for (let seed = 1; seed <= 12 && copies === 0; seed++) {
+    const { failure, counts } = runSeed(workloadNamed("deploys")!, seed)
+    expect(failure).toBeUndefined()
+    copies = counts["unsentCopies"] ?? 0
+  }
+  expect(copies).toBeGreaterThan(0)
+}, 120_000)

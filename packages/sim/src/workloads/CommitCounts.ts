@@ -33,6 +33,10 @@ export class CommitCounts {
       case "KvScan":
         this.onRead(client, decode(kvrpcpb.ScanRequest, bytes))
         break
+      case "KVPessimisticRollback":
+        // The commit is over. Later reads past its locks look for the keys that it has lost.
+        this.prewritten.delete(client)
+        break
       case "KvBatchRollback": {
         const { startVersion } = decode(kvrpcpb.BatchRollbackRequest, bytes)
         if (this.counted.get(startVersion)?.has("checks") === true) this.count(startVersion, "refusals")
