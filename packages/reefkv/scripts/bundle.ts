@@ -125,7 +125,7 @@ const shorten = async (path: string): Promise<void> => {
   // Without imports and exports esbuild shortens only local names, and stack traces keep those of the top level.
   const code = whole.replace(importOrExport, "")
   const links = (whole.match(importOrExport) ?? []).join("\n").replace(/ ([\w$]+) as \1(?=[ ,])/g, " $1")
-  const wrapped = links.replace(/(.{100,}?,) /g, "$1\n")
+  const wrapped = links.replace(/(.{100,}?,) /g, "$1\n").replaceAll(", ", ",")
   const mapFromSources = readFileSync(`${path}.map`).toString("base64")
   const short = await transform(`${code}\n//# sourceMappingURL=data:application/json;base64,${mapFromSources}`, {
     target: "node22",

@@ -97,10 +97,7 @@ const divide = (chunks: Chunks, roots: ReadonlyArray<Chunk>): ReadonlyArray<Part
       const part = needed.statements.has(statement) ? main : rest
       const text = textOf(chunk, statement)
       const late: ReadonlyArray<string> = (needed.withoutBytes.has(statement) && byteFunctionsOf(text)) || []
-      part.statements.set(
-        statement,
-        late.length === 0 ? text : text.replace(/\b(encode|decode): [\w$]+/g, "$1: undefined")
-      )
+      part.statements.set(statement, late.length === 0 ? text : text.replace(/,\s+(encode|decode): [\w$]+/g, ""))
       for (const name of statement.uses) (late.includes(name) ? rest : part).uses.add(name)
       for (const codec of late.length === 0 ? [] : statement.declares) {
         rest.uses.add(codec)
