@@ -13,7 +13,8 @@ const expectOrders = async (db, rows) => {
   const table = db.in(defined.orders)
   expect(await table.list().toArray()).toEqual(rows)
   expect(await table.by("buyer.city", "Lima").toArray()).toEqual(rows.filter(([, { buyer }]) => buyer.city === "Lima"))
-  await expect(table.put([99], orders[15][1])).rejects.toMatchObject({ reason: "taken" })
+  // Not `rejects`: it blocks the immediates that are due, and the write waits for the fiber that takes the archive.
+  expect(await table.put([99], orders[15][1]).catch((error) => error)).toMatchObject({ reason: "taken" })
   expect(await db.raw.getString("token")).toBe("raw")
 }
 

@@ -91,8 +91,12 @@ describe.skipIf(minioPath === undefined)(withMinio("a continuous backup in S3"),
       await using files = makePrograms()
       const backup = { to: minio.location("changed"), s3: minio.s3 }
       await archiveOrders(backup)
-      await minio.request(`/backups/changed/${logName(2)}`, { method: "PUT", body: "other bytes".repeat(10) })
-      await expect(open(files.at("db"), { backup: { ...backup, restoreIfEmpty: true } })).rejects.toThrow(logName(2))
+      // An early object may have nothing that the base lacks, and a restore would go around it.
+      let last = 1
+      while ((await minio.request(`/backups/changed/${logName(last + 1)}`, { method: "HEAD" })).ok) last++
+      await minio.request(`/backups/changed/${logName(last)}`, { method: "PUT", body: "other bytes".repeat(10) })
+      const opening = open(files.at("db"), { backup: { ...backup, restoreIfEmpty: true } })
+      await expect(opening).rejects.toThrow(logName(last))
       expect(existsSync(files.at("db", "store"))).toBe(false)
     },
     timeoutMs
