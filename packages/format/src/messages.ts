@@ -5,6 +5,7 @@
  *    ("dead", 0, sent, number)          → Message     a dead letter
  *    ("place", 0, sent, number)         → Place       the `due` of a message with `hasPlace`
  *    ("id:" + id, 0, 0, 0)              → IdClaim     the message that has an id of the program
+ *    ("id:", 0, 0, 0)                   → Pause       consumers take no message while this row exists
  *    ("dead:" + id, 0, sent, number)    → true        a dead letter that has an id of the program
  *    ("schedule:" + name, 0, 0, 0)      → Schedule
  *    ("timer", next, sent, number)      → name        when a schedule is due
@@ -68,6 +69,10 @@ export interface IdClaim {
   readonly untilMs?: number
 }
 
+export interface Pause {
+  readonly sinceMs: number
+}
+
 export interface Schedule extends Pick<Message, "value" | "version"> {
   readonly cron: string
   readonly timeZone: string
@@ -84,6 +89,11 @@ export const queueKeys = {
   dead: (serial: Serial): QueueKey => ["dead", 0, ...serial],
   place: (serial: Serial): QueueKey => ["place", 0, ...serial],
   id: (id: string): QueueKey => [idPrefix + id, 0, 0n, 0],
+  /**
+   * The key of the empty id, which no message can have. A kind of its own would harm 0.4: its tools tell a queue from a collection by
+   * the kind of the first row, and would show a paused queue as a collection.
+   */
+  paused: (): QueueKey => [idPrefix, 0, 0n, 0],
   deadId: (id: string, serial: Serial): QueueKey => [`dead:${id}`, 0, ...serial],
   schedule: (name: string): QueueKey => [schedulePrefix + name, 0, 0n, 0],
   timer: (atMs: number, serial: Serial): QueueKey => ["timer", atMs, ...serial],

@@ -25,10 +25,13 @@ export const argumentCounts = {
     counts: 0,
     dead: 0,
     discard: 1,
+    pause: 0,
     repeat: 3,
     repeating: 0,
     resend: 1,
+    resume: 0,
     send: 2,
+    status: 0,
     stopRepeating: 1
   },
   queueWriter: { cancel: 1, send: 2 },

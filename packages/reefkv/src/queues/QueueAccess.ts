@@ -3,11 +3,16 @@ import type { Job } from "./Attempt.ts"
 import type { ConsumeOptions, Consumer } from "./consume.ts"
 import type { QueueCounts } from "./counts.ts"
 import type { DeadLetters } from "./deadLetters.ts"
+import type { Pausing } from "./pausing.ts"
 import type { Schedules } from "./schedules.ts"
 import type { QueueWriter } from "./send.ts"
 
 /** Sends and consumes the messages of a queue. */
-export interface QueueAccess<Input, Output> extends QueueWriter<Input>, DeadLetters<Output>, Schedules<Input, Output> {
+export interface QueueAccess<Input, Output>
+  extends QueueWriter<Input>,
+    DeadLetters<Output>,
+    Pausing,
+    Schedules<Input, Output> {
   /**
    * Calls `handle` for each message until you call `stop`. If `handle` returns, the message is deleted. If it throws,
    * the message is retried later.

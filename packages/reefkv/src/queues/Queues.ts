@@ -10,6 +10,7 @@ import { type ConsumerHost, consume, handBackMsMax } from "./consume.ts"
 import { countMessages } from "./counts.ts"
 import { makeDeadLetters } from "./deadLetters.ts"
 import { Isolation } from "./Isolation.ts"
+import { makePausing } from "./pausing.ts"
 import type { QueueAccess } from "./QueueAccess.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import type { Messages, Queue, QueueTransaction } from "./queue.ts"
@@ -70,6 +71,7 @@ export class Queues {
     return {
       ...makeWriter(queue, { nextNumber, shapes, write, inOrder }),
       ...makeDeadLetters(host, queue, inOrder),
+      ...makePausing(host, queue.messages, inOrder),
       ...makeSchedules(host, queue, inOrder, () => this.runTimersUntil(queue.messages, host.closing)),
       counts: async () => countMessages(snapshot(), queue.messages),
       consume: (handle, options) => {

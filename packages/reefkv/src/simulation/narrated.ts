@@ -28,7 +28,7 @@ interface Place {
 
 /** Outside of a transaction, these methods end with a commit. */
 const writes =
-  /^(transaction|add|put|insert|update|upsert|patch|create|expire$|load|delete|clear|send|cancel|resend|discard|repeat|stopRepeating|compareAndSwap)/
+  /^(transaction|add|put|insert|update|upsert|patch|create|expire$|load|delete|clear|send|cancel|resend|discard|pause|resume|repeat|stopRepeating|compareAndSwap)/
 
 export const narrated = (incarnation: Incarnation, db: Database): Database =>
   wrap(db, { incarnation, prefix: "db.", site: "db.", isInTransaction: false })

@@ -1,0 +1,61 @@
+/** Pauses and resumes a queue, and reports its state. The pause is one row, which consumers read when they take messages. */
+import { msOf, type Pause, type QueueKey, queueKeys } from "@reefkv/format/internal"
+import type { Table } from "../collections/Table.ts"
+import { countMessages, type QueueCounts } from "./counts.ts"
+import type { QueueHost, QueueSnapshot } from "./QueueHost.ts"
+import type { Messages } from "./queue.ts"
+import type { InOrder } from "./send.ts"
+
+export interface QueueStatus extends QueueCounts {
+  readonly paused: boolean
+  /** How long the oldest waiting message has been due, in milliseconds. It is 0 if no message waits. */
+  readonly oldestWaitingMs: number
+}
+
+/** Pauses a queue for all processes. The pause is stored, so it outlasts restarts. */
+export interface Pausing {
+  /**
+   * Stops all consumers from taking messages. Running jobs finish, and `send` and schedules go on. Returns false if the
+   * queue was already paused. Consumers of release 0.4 and older ignore the pause.
+   */
+  pause(): Promise<boolean>
+  /** Ends a pause. Returns false if the queue was not paused. */
+  resume(): Promise<boolean>
+  /** Returns the counts, the pause and the age of the oldest waiting message, as of one moment. */
+  status(): Promise<QueueStatus>
+}
+
+/** No message or schedule has this name, so only `pause` and `resume` wait for each other. */
+const turnOfPause = ""
+
+export const makePausing = ({ snapshot, write }: QueueHost, messages: Messages, inOrder: InOrder): Pausing => {
+  const setPaused = (paused: boolean): Promise<boolean> =>
+    inOrder(turnOfPause, () =>
+      write(async (tx) => {
+        // The key decides the type of a row's value, which the type of a table cannot say.
+        const table: unknown = tx.in(messages)
+        const rows = table as Table<QueueKey, Pause, Pause, never>
+        const key = queueKeys.paused()
+        if (((await rows.get(...key)) !== undefined) === paused) return false
+        if (paused) await rows.put(key, { sinceMs: msOf(await tx.timestamp()) })
+        else await rows.delete(...key)
+        return true
+      })
+    )
+  return {
+    pause: () => setPaused(true),
+    resume: () => setPaused(false),
+    status: async () => statusOf(snapshot(), messages)
+  }
+}
+
+const statusOf = async (snapshot: QueueSnapshot, messages: Messages): Promise<QueueStatus> => {
+  const table = snapshot.in(messages)
+  const nowMs = msOf(await snapshot.timestamp())
+  const [counts, pause, [oldest]] = await Promise.all([
+    countMessages(snapshot, messages),
+    table.get(...queueKeys.paused()),
+    table.list({ from: ["waiting"], to: ["waiting", nowMs], limit: 1 }).toArray()
+  ])
+  return { ...counts, paused: pause !== undefined, oldestWaitingMs: oldest === undefined ? 0 : nowMs - oldest[0][1] }
+}
