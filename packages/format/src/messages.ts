@@ -32,6 +32,12 @@ export interface Message {
   readonly attempts: number
   /** Why the last counted attempt has failed. */
   readonly error?: string
+  /** Of a dead letter: the thrown error with its fields and its stack. */
+  readonly stack?: string
+  /** Of a dead letter: the errors behind the thrown one, outermost first. A thrown object that is no error is the first of them. */
+  readonly causes?: ReadonlyArray<string>
+  /** When it became a dead letter. Older packages store none of these three fields. */
+  readonly failedMs?: number
   /** The attempts that lost their lease while other jobs could have been the cause. */
   readonly interrupted?: number
   /** Its last attempt lost the lease, so the next one runs alone in its process. */

@@ -30,6 +30,11 @@ export const argumentCounts = {
     repeating: 0,
     resend: 1,
     resume: 0,
+    discardAll: 0,
+    repeat: 3,
+    repeating: 0,
+    resend: 1,
+    resendAll: 0,
     send: 2,
     status: 0,
     stopRepeating: 1

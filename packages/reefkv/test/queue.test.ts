@@ -135,7 +135,7 @@ test("an error is followed by another attempt, and the last one by a dead letter
   )
   await until(3)
   await world.clock.pause(1)
-  expect(await dead()).toEqual([{ id, value: { to: "ada" }, attempts: 3, error: "Error: no connection" }])
+  expect(await dead()).toMatchObject([{ id, value: { to: "ada" }, attempts: 3, error: "Error: no connection" }])
   isBroken = false
   expect(await db.in(mail).resend(id)).toBe(true)
   await until(4)

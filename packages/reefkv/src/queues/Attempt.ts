@@ -5,12 +5,13 @@
  *    failed        the function has thrown, or its time is over: the attempt counts, and is reported
  *    handed back   the consumer stops: the message is due again, as if it had not been taken
  */
-import { attemptsOf, type Message, messageId, textOf } from "@reefkv/format/internal"
+import { attemptsOf, type Message, messageId } from "@reefkv/format/internal"
 import { abortWith } from "../common/abortWith.ts"
 import type { Lifetime } from "../common/Background.ts"
 import { errorIn, type KvError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
 import type { Acknowledger } from "./Acknowledger.ts"
+import { errorText, withDetails } from "./failureDetails.ts"
 import { Held, type Holder, retryMsMax, type Taken } from "./Held.ts"
 import type { Isolation } from "./Isolation.ts"
 import { runAsJob } from "./jobContext.ts"
@@ -61,7 +62,6 @@ export interface Worker<Output> extends Holder {
 
 type Outcome = { readonly type: "done" | "handed back" } | { readonly type: "failed"; readonly error: unknown }
 
-const errorLengthMax = 1_000
 /** How long a function may clean up after a stop has aborted its signal. Its message stays leased, so that no second run overlaps. */
 export const windDownMs = 500
 /**
@@ -214,16 +214,16 @@ export class Attempt<Output> {
     const { attemptsMax, onEvent, queue, retryMs } = this.worker
     const { key, message: before } = this.taken
     const message: Message = {
-      ...without(before, "isSuspect"),
+      // An older package resends a dead letter with its details.
+      ...without(before, "causes", "failedMs", "isSuspect", "stack"),
       attempts: before.attempts + 1,
-      // Half of a surrogate pair could not be stored.
-      error: textOf(error).slice(0, errorLengthMax).toWellFormed()
+      error: errorText(error)
     }
     const failure = { queue: queue.name, id: messageId(key, message), attempt: attemptsOf(message), error }
     const waitMs = Math.min(retryMsMax, retryMs * 2 ** before.attempts)
     let isDead = false
     try {
-      if (message.attempts >= attemptsMax) isDead = await this.held.kill(message)
+      if (message.attempts >= attemptsMax) isDead = await this.held.kill(withDetails(message, error))
       else await this.held.release(message, (nowMs) => nowMs + waitMs)
     } finally {
       // A listener sees the stored outcome, and learns of the error also if the store does not answer.

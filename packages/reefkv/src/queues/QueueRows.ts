@@ -96,7 +96,8 @@ export class QueueRows {
     const serial = serialOf(key)
     const letter = without(message, "hasPlace", "interrupted", "isSuspect", "lease")
     await this.forget([[key, message]], "dropped")
-    await this.messages.put(queueKeys.dead(serial), { ...letter, attempts: attemptsOf(message) })
+    const failedMs = await this.nowMs()
+    await this.messages.put(queueKeys.dead(serial), { ...letter, attempts: attemptsOf(message), failedMs })
     if (message.id !== undefined) await this.deadIds.put(queueKeys.deadId(message.id, serial), true)
   }
 

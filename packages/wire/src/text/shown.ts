@@ -23,6 +23,15 @@ export const textOf = (value: unknown): string => {
   try {
     return String(value)
   } catch {
+    return tagOf(value)
+  }
+}
+
+/** Even this throws for a revoked proxy. */
+const tagOf = (value: unknown): string => {
+  try {
     return Object.prototype.toString.call(value)
+  } catch {
+    return "[object Object]"
   }
 }
