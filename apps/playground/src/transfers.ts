@@ -47,8 +47,8 @@ const cutAtAccounts = Effect.gen(function* () {
 
 const transfer = Effect.gen(function* () {
   const client = yield* TxnClient
-  const from = accountKey(yield* Random.nextIntBetween(0, ACCOUNTS))
-  const to = accountKey(yield* Random.nextIntBetween(0, ACCOUNTS))
+  const from = accountKey(yield* Random.nextIntBetween(0, ACCOUNTS, { halfOpen: true }))
+  const to = accountKey(yield* Random.nextIntBetween(0, ACCOUNTS, { halfOpen: true }))
   const amount = yield* Random.nextIntBetween(1, 100)
   if (from === to) return
   yield* client.transaction((txn) =>
