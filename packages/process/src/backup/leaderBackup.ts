@@ -85,7 +85,7 @@ export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValue
     to: Archive,
     endpoint: Effect.Effect<string>
   ) {
-    const { keepBackup } = yield* loadBackups
+    const { flushMsMax, keepBackup } = yield* loadBackups
     const connect = connectTo(scheduler, endpoint)
     // If the record cannot be read, the restore checks again that the cluster has data.
     const isChecked = yield* Effect.orElseSucceed(scheduler.getRecord(restoredRecord), () => undefined)
@@ -115,7 +115,10 @@ export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValue
     // The first report precedes the first request of the term, so `open` cannot miss a restore.
     yield* reportNow
     yield* Effect.forkScoped(Effect.forever(Effect.delay(reportNow, reportEveryMs)))
-    return answeredTogether(Effect.tap(kept.flush, () => reportNow))
+    return answeredTogether(
+      Effect.tap(kept.flush, () => reportNow),
+      flushMsMax
+    )
   })
 
   const startBackup: MemberServerOptions["startBackup"] = Effect.fnUntraced(function* (scheduler, endpoint) {
