@@ -22,8 +22,13 @@ test(
     cpSync(join(import.meta.dir, "suites"), user, { recursive: true })
     run([process.execPath, "install", "--frozen-lockfile"], user)
     run([process.execPath, "add", writeTarball(root)], user)
-    const reporters = ["--reporter=dot", "--reporter=json", "--outputFile=report.json"]
-    run([process.execPath, "x", "vitest", "run", "--silent", ...reporters], user, { BETTER_AUTH_TELEMETRY: "0" })
+    const vitest = [process.execPath, "x", "vitest", "run", "--silent", "--reporter=dot", "--reporter=json"]
+    const { exitCode, stderr } = Bun.spawnSync([...vitest, "--outputFile=report.json"], {
+      cwd: user,
+      env: { ...process.env, BETTER_AUTH_TELEMETRY: "0", NO_COLOR: "1" }
+    })
+    // A log keeps only the start of a message, so the failures come first, without vitest's lines of dots and dashes.
+    if (exitCode !== 0) throw new Error(`vitest failed: ${stderr.toString().replaceAll("⎯", "")}`)
     const { numPassedTests, numTotalTests } = JSON.parse(readFileSync(join(user, "report.json"), "utf8"))
     expect({ numPassedTests, numTotalTests }).toEqual({ numPassedTests: 468, numTotalTests: 468 })
   },
