@@ -1,15 +1,19 @@
 /**
  * Makes a source map small. It tells the line of each position, and not its column. It leaves out libraries and generated codecs:
- * a stack trace shows their functions by name, at their place in the package.
+ * a stack trace shows their place in the package.
  */
 import { decode, encode, type SourceMapSegment } from "@jridgewell/sourcemap-codec"
 
-const isWrittenHere = (path: string): boolean => path.startsWith("packages/") && !path.includes("/generated/")
+/** The place of the build means nothing where the package is installed. */
+const inWorkspace = (path: string): string =>
+  path.replace(/^.*\/(?=node_modules\/|packages\/[^/]+\/(src|scripts)\/)/, "")
+
+export const isWrittenHere = (path: string): boolean =>
+  inWorkspace(path).startsWith("packages/") && !inWorkspace(path).includes("/generated/")
 
 export const byLines = (text: string): string => {
   const map: { readonly mappings: string; readonly sources: ReadonlyArray<string> } = JSON.parse(text)
-  // The place of the build means nothing where the package is installed.
-  const paths = map.sources.map((path) => path.replace(/^.*\/(?=node_modules\/|packages\/[^/]+\/(src|scripts)\/)/, ""))
+  const paths = map.sources.map(inWorkspace)
   const sources = paths.filter(isWrittenHere)
   const indexes = paths.map((path) => sources.indexOf(path))
   // Node takes the last segment before a position, also from an earlier line. So a segment without a source ends what is mapped.
