@@ -28,15 +28,8 @@ test("a missing report is a failure", () => {
   expect(parseReport("")).toMatchObject({ passed: 0, failed: 1 })
 })
 
-test("the slowest files are those whose tests took longest together", () => {
-  const tests = [
-    ["a", 2],
-    ["b", 3],
-    ["a", 1.5],
-    ["c", 0.1]
-  ]
-  const xml = tests.map(([file, time]) => `<testcase name="t" time="${time}" file="${file}" />`).join("")
-  expect(slowestFiles(xml, 2)).toEqual([
+test("the slowest files come first", () => {
+  expect(slowestFiles(JSON.stringify({ version: 1, files: { b: 3_000, c: 100, a: 3_500 } }), 2)).toEqual([
     ["a", 3.5],
     ["b", 3]
   ])

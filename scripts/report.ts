@@ -1,4 +1,4 @@
-/** Reads the JUnit report of `bun test`. */
+/** Reads the JUnit report and the timings of `bun test`. */
 
 export interface Report {
   readonly passed: number
@@ -34,12 +34,14 @@ export const parseReport = (xml: string): Report => {
   return { passed, failed, failures }
 }
 
-/** The files that took longest, slowest first, with the sum of the times of their tests. */
-export const slowestFiles = (xml: string, count: number): ReadonlyArray<readonly [file: string, seconds: number]> => {
-  const seconds = new Map<string, number>()
-  for (const [test] of xml.matchAll(/<testcase\b[^>]*>/g)) {
-    const file = attribute(test, "file")
-    seconds.set(file, (seconds.get(file) ?? 0) + Number(attribute(test, "time")))
-  }
-  return [...seconds].sort((a, b) => b[1] - a[1]).slice(0, count)
+/** The files that took longest, slowest first, from the file that `bun test --update-timings` writes. */
+export const slowestFiles = (
+  timings: string,
+  count: number
+): ReadonlyArray<readonly [file: string, seconds: number]> => {
+  const { files }: { files: Record<string, number> } = JSON.parse(timings)
+  return Object.entries(files)
+    .map(([file, ms]) => [file, ms / 1000] as const)
+    .sort((a, b) => b[1] - a[1])
+    .slice(0, count)
 }

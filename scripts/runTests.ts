@@ -1,5 +1,5 @@
 /** Runs `bun test`, and counts from its report what really ran. */
-import { mkdtemp, rm } from "node:fs/promises"
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises"
 import { getPriority, setPriority, tmpdir } from "node:os"
 import { join } from "node:path"
 import { parseReport, type Report, slowestFiles } from "./report.ts"
@@ -7,7 +7,7 @@ import { root } from "./tiers.ts"
 
 /** For one test; a bound on hanging, generous because machines are slow at times. */
 const testTimeoutMs = 120_000
-const slowestShown = 20
+const slowestShown = 40
 /** On Linux such a process gets a third of the time of a normal one. */
 const lowPriority = 5
 
@@ -34,7 +34,15 @@ export const runTests = async (
 ): Promise<Report> => {
   const folder = await mkdtemp(join(tmpdir(), "reefkv-test-"))
   const file = Bun.file(join(folder, "report.xml"))
-  const flags = [`--timeout=${testTimeoutMs}`, "--reporter=junit", `--reporter-outfile=${file.name}`]
+  const timings = join(folder, "timings.json")
+  await writeFile(timings, JSON.stringify({ version: 1, files: {} }))
+  const flags = [
+    `--timings=${timings}`,
+    "--update-timings",
+    `--timeout=${testTimeoutMs}`,
+    "--reporter=junit",
+    `--reporter-outfile=${file.name}`
+  ]
   const child = Bun.spawn(
     [...(hasOwnNetwork === true ? inOwnNetwork : []), process.execPath, "test", ...flags, ...args],
     {
@@ -48,9 +56,10 @@ export const runTests = async (
   if (isLowPriority === true) setPriority(child.pid, Math.max(getPriority(), lowPriority))
   const code = await child.exited
   const xml = (await file.exists()) ? await file.text() : ""
+  const slowest = slowestFiles(await readFile(timings, "utf8"), slowestShown)
   await rm(folder, { recursive: true })
   console.log(`\nThe slowest files of a run that ended after ${(performance.now() / 1000).toFixed(0)} s:`)
-  for (const [name, seconds] of slowestFiles(xml, slowestShown)) {
+  for (const [name, seconds] of slowest) {
     console.log(`${seconds.toFixed(1).padStart(7)} s  ${name}`)
   }
   const report = parseReport(xml)

@@ -23,7 +23,7 @@ const patient: ReadonlyArray<string> = [
 const offline: ReadonlyArray<string> = [
   "apps/{playground,scheduler,store}/test/**",
   "chaos/test/**",
-  "packages/{archive,client,ctl,process,server}/test/**"
+  "packages/{archive,client,ctl,embedded,engine-sqlite,process,server}/test/**"
 ]
 
 const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> = {
