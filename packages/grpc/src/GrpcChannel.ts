@@ -1,21 +1,25 @@
 /**
  * A gRPC client: one channel to one address. Calls take a method of `@reefkv/wire`, and every failure is a GrpcError.
- * The channel connects on the first call, and reconnects after a loss. Closing its scope cancels all open calls. It
- * uses TLS if `Security` has certificates, and sends its token with each call.
+ * The channel connects on the first call, and again after a loss or when its host name has moved to another address.
+ * Closing its scope cancels all open calls, and later ones fail. It uses TLS if `Security` has certificates, and sends
+ * its token with each call.
  *
  * Streams are plain objects with callbacks, because the store's loop and the heartbeats write to them synchronously.
  * Unary calls are Effects; interrupting one cancels the call.
  */
 
+import type { Socket } from "node:net"
 import * as grpc from "@grpc/grpc-js"
 import { decode, encode, type Method, WireError } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
+import { connectWith, targetOf } from "./connectWith.ts"
 import { makeCredentials } from "./credentials.ts"
 import { agentOptions } from "./denoAgent.ts"
 import { codeTrailer, notStartedTrailer } from "./drain.ts"
 import { GrpcCode, GrpcError, notConnected } from "./GrpcStatus.ts"
-import { Handshakes } from "./Handshakes.ts"
 import { Keepalive, probePath } from "./Keepalive.ts"
+import { Dialer } from "./names/Dialer.ts"
+import { Sockets } from "./Sockets.ts"
 import { connectionProblem } from "./tls/connectionProblem.ts"
 import { Security } from "./tls/Tls.ts"
 import { headerOfToken, type TokenSource, tokenHeader } from "./tls/TokenSource.ts"
@@ -102,6 +106,10 @@ export const channelWindowBytes = 8 * 1024 * 1024
 
 /** `10.0.0.1:20160` → `10.0.0.1`, `[::1]:20160` → `::1`. */
 const hostOf = (address: string): string => address.replace(/:\d+$/, "").replace(/^\[|\]$/g, "")
+const portOf = (address: string): number => Number(/:(\d+)$/.exec(address)?.[1])
+
+/** The time that a server has to show that it still runs at an address which its name has left. */
+const movedProbeMs = 1_000
 
 /** `address` is `host:port`. Never fails: if the address cannot be reached, the calls fail with UNAVAILABLE. */
 export const makeGrpcChannel = Effect.fnUntraced(function* (
@@ -110,10 +118,11 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
 ): Effect.fn.Return<GrpcChannel, never, Scope.Scope> {
   const { tls, token } = yield* Security
   const isConnecting = (): boolean => client.getChannel().getConnectivityState(false) !== grpc.connectivityState.READY
-  const handshakes = new Handshakes(isConnecting, options.handshakeTimeoutMs)
+  const sockets = new Sockets(isConnecting, options.handshakeTimeoutMs)
   const { awaitedMs, keepaliveMs, keepaliveTimeoutMs = 20_000 } = options
-  const probe = (done: (isAnswered: boolean) => void): void => {
-    const deadline = deadlineOf({ timeoutMs: keepaliveTimeoutMs })
+  const probe = (done: (isAnswered: boolean) => void, timeoutMs = keepaliveTimeoutMs): void => {
+    if (isClosed) return
+    const deadline = deadlineOf({ timeoutMs })
     const call = client.makeUnaryRequest(probePath, passBytes, takeBytes, new Uint8Array(), deadline, (error) => {
       open.delete(call)
       done(error?.code !== GrpcCode.deadlineExceeded)
@@ -124,20 +133,27 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
     awaitedMs === undefined || keepaliveMs === undefined
       ? undefined
       : new Keepalive({ awaitedMs, intervalMs: keepaliveMs, isInUse: () => open.size > 0 && !isConnecting(), probe })
+  const onMoved = (socket: Socket): void => {
+    if ((awaitedMs?.() ?? 0) <= 0) socket.destroy()
+    else probe((isAnswered) => isAnswered || socket.destroy(), movedProbeMs)
+  }
+  const dialer = new Dialer(hostOf(address), portOf(address), onMoved)
+  let isClosed = false
   const credentials = makeCredentials({
     host: hostOf(address),
     keepsProcess: options.keepsProcess ?? true,
     tls,
     onSocket: (socket) => {
-      handshakes.add(socket)
+      sockets.add(socket)
       keepalive?.watch(socket)
     }
   })
   const client: grpc.Client = yield* Effect.acquireRelease(
-    Effect.sync(
-      () =>
-        new grpc.Client(address, credentials, {
+    Effect.sync(() =>
+      connectWith(
+        new grpc.Client(targetOf(address), credentials, {
           ...agentOptions,
+          "grpc.default_authority": address,
           "grpc.max_receive_message_length": -1,
           "grpc.max_send_message_length": -1,
           "grpc.use_local_subchannel_pool": 1,
@@ -152,12 +168,15 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
           "grpc.max_reconnect_backoff_ms": options.reconnectBackoffMaxMs ?? 3_000,
           ...(keepaliveMs === undefined || keepalive !== undefined ? {} : { "grpc.keepalive_time_ms": keepaliveMs }),
           "grpc.keepalive_timeout_ms": keepaliveTimeoutMs
-        })
+        }),
+        () => dialer.dial()
+      )
     ),
     (client) =>
       Effect.sync(() => {
         keepalive?.watch(undefined)
-        handshakes.close()
+        sockets.close()
+        dialer.close()
         client.close()
       })
   )
@@ -166,6 +185,7 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
   const errorsOfCall = () => errorsOf(tls !== undefined, token)
   yield* Effect.addFinalizer(() =>
     Effect.sync(() => {
+      isClosed = true
       for (const call of [...open]) cancel(call)
     })
   )
@@ -175,7 +195,7 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
     openCalls: () => open.size,
     unary: (method, request, callOptions) =>
       Effect.callback((resume) => {
-        const bytes = encodeRequest(method, request)
+        const bytes = isClosed ? channelClosed() : encodeRequest(method, request)
         if (bytes instanceof GrpcError) return resume(Effect.fail(bytes))
         const errorOf = errorsOfCall()
         const call = client.makeUnaryRequest<Uint8Array, Uint8Array>(
@@ -199,6 +219,7 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
         return Effect.sync(() => cancel(call))
       }),
     bidi: (method, listener, callOptions) => {
+      if (isClosed) return refusedStream(listener)
       const call = client.makeBidiStreamRequest<Uint8Array, Uint8Array>(
         method.path,
         passBytes,
@@ -210,6 +231,7 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
       return requestStream(method, call, over)
     },
     serverStream: (method, request, listener, callOptions) => {
+      if (isClosed) return refusedStream(listener)
       const bytes = encodeRequest(method, request)
       if (bytes instanceof GrpcError) {
         listener.ended(bytes)
@@ -227,6 +249,7 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
       return { cancel: () => cancel(call), pause: () => call.pause(), resume: () => call.resume() }
     },
     clientStream: (method, listener, callOptions) => {
+      if (isClosed) return refusedStream(listener)
       let over = false
       const errorOf = errorsOfCall()
       const call = client.makeClientStreamRequest<Uint8Array, Uint8Array>(
@@ -252,6 +275,16 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
     }
   }
 })
+
+const channelClosed = (): GrpcError =>
+  new GrpcError({ code: GrpcCode.cancelled, message: "the channel is closed", notStarted: true })
+
+/** For a callback that was due when the channel closed. grpc-js would throw, where no caller can catch it. */
+const refusedStream = (listener: Pick<StreamListener<unknown>, "ended">): RequestStream<unknown> => {
+  setImmediate(() => listener.ended(channelClosed()))
+  const ignore = (): void => {}
+  return { write: () => true, end: ignore, cancel: ignore, pause: ignore, resume: ignore }
+}
 
 type OpenCalls = Set<{ cancel(): void }>
 

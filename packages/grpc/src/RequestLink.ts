@@ -5,7 +5,7 @@
  *
  * The caller opens the socket, with or without TLS. Use `GrpcChannel` for all other calls.
  */
-import { connect as connectSocket } from "node:net"
+import type { Socket } from "node:net"
 import type { Duplex } from "node:stream"
 import { TLSSocket } from "node:tls"
 import { decode, encodeBorrowed, type Method, WireError } from "@reefkv/wire"
@@ -17,45 +17,37 @@ import { ClientSession, type ClientSessionOptions } from "./http2/ClientSession.
 import type { HeaderList } from "./http2/HpackDecoder.ts"
 import { headerBlock } from "./http2/headerBlock.ts"
 import { MessageReader } from "./MessageReader.ts"
+import { connectTimeoutMs, Dialer } from "./names/Dialer.ts"
 import { Security } from "./tls/Tls.ts"
 
 /** Opens a socket to an address. It must be ready to write, for TLS after the handshake. The scope's end closes it. */
 export type Connect = (host: string, port: number) => Effect.Effect<Duplex, GrpcError, Scope.Scope>
 
-/** Without an answer for this long, a host counts as unreachable. */
-const CONNECT_TIMEOUT_MS = 5_000
-
-/** Uses TLS if `Security` has certificates. */
+/** Uses TLS if `Security` has certificates. The socket is closed when `host` has moved to another address. */
 export const connectTcp: Connect = (host, port) =>
   Effect.acquireRelease(
     Effect.flatMap(Security, ({ tls }) =>
       Effect.callback<Duplex, GrpcError>((resume) => {
-        const fail = (why: string) => {
-          socket.destroy()
-          resume(Effect.fail(new GrpcError({ code: GrpcCode.unavailable, message: `${host}:${port}: ${why}` })))
+        const dialer = new Dialer(host, port, (moved) => moved.destroy())
+        let socket: Socket | undefined
+        const open = async (): Promise<Duplex> => {
+          socket = await dialer.dial()
+          if (tls === undefined) return socket
+          const timer = setTimeout(() => socket?.destroy(), connectTimeoutMs).unref()
+          return secure(socket, host, tls).finally(() => clearTimeout(timer))
         }
-        const socket = connectSocket({ host, port })
-        const timer = setTimeout(() => fail("no answer to the connection attempt"), CONNECT_TIMEOUT_MS)
-        const onError = (error: Error) => {
-          clearTimeout(timer)
-          fail(error.message)
-        }
-        socket.once("error", onError)
-        const ready = (connected: Duplex) => {
-          clearTimeout(timer)
-          resume(Effect.succeed(connected))
-        }
-        socket.once("connect", () => {
-          socket.off("error", onError)
-          // Errors are followed by `close`, also before a session listens.
-          socket.on("error", () => {})
-          socket.setNoDelay(true)
-          if (tls === undefined) ready(socket)
-          else secure(socket, host, tls).then(ready, onError)
-        })
+        const opened = open().then(
+          (ready) => resume(Effect.succeed(ready)),
+          ({ message }: Error) => {
+            socket?.destroy()
+            resume(Effect.fail(new GrpcError({ code: GrpcCode.unavailable, message: `${host}:${port}: ${message}` })))
+          }
+        )
         return Effect.sync(() => {
-          clearTimeout(timer)
-          socket.destroy()
+          dialer.close()
+          socket?.destroy()
+          // The dialer may have connected in this turn.
+          void opened.then(() => socket?.destroy())
         })
       })
     ),

@@ -1,4 +1,5 @@
 export { drainHeader, drainOptions } from "../drain.ts"
 export { listenError } from "../GrpcServer.ts"
+export { followRequest } from "../names/followName.ts"
 export { certificateEnds, endWarnings } from "../tls/certificateEnds.ts"
 export { TokenRetries } from "../tls/TokenRetries.ts"

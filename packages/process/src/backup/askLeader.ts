@@ -3,6 +3,7 @@ import { request as plainRequest } from "node:http"
 import { request as secureRequest } from "node:https"
 import { KvError } from "@reefkv/client"
 import { headerOfToken, Security, tokenHeader } from "@reefkv/grpc"
+import { followRequest } from "@reefkv/grpc/internal"
 import { codeOfText, isUnknownPath } from "@reefkv/wire/internal"
 import { type BackupReport, parseBackupReport } from "@reefkv/wire/internal/backupReport"
 import { Effect, Result, Schedule } from "effect"
@@ -41,15 +42,17 @@ const exchange = Effect.fnUntraced(function* (
       method,
       signal
     })
-    request.on("error", fail).on("response", (response) => {
-      let text = ""
-      response.setEncoding("utf8").on("error", fail)
-      response.on("data", (part: string) => {
-        text += part
-        if (text.length > answerLengthMax) request.destroy(new Error("the answer is too long"))
+    followRequest(request)
+      .on("error", fail)
+      .on("response", (response) => {
+        let text = ""
+        response.setEncoding("utf8").on("error", fail)
+        response.on("data", (part: string) => {
+          text += part
+          if (text.length > answerLengthMax) request.destroy(new Error("the answer is too long"))
+        })
+        response.on("end", () => resume(Effect.succeed({ status: response.statusCode ?? 0, text })))
       })
-      response.on("end", () => resume(Effect.succeed({ status: response.statusCode ?? 0, text })))
-    })
     request.end(body === undefined ? undefined : JSON.stringify(body))
   }).pipe(
     Effect.timeoutOrElse({

@@ -2,6 +2,7 @@
 import { Agent, type IncomingMessage, request as plainRequest } from "node:http"
 import { Agent as SecureAgent, request as secureRequest } from "node:https"
 import type { Tls } from "@reefkv/grpc"
+import { followRequest } from "@reefkv/grpc/internal"
 import { Effect } from "effect"
 import { FORWARDED_HEADER } from "../contract/forwarded.ts"
 import type { HttpRequest, HttpResponse } from "../port/HttpServer.ts"
@@ -10,7 +11,7 @@ import { parseAddress } from "../port/OnePort.ts"
 /** On the answer of a member that does not lead to a forwarded request, which it has not run. */
 export const NOT_LEADER_HEADER = "reefkv-not-leader"
 
-/** Not the global agents, which may use `http_proxy`. Without keep-alive, so that a refused connection means "not sent". */
+/** Not the global agents, which may use `http_proxy`. Without keep-alive, so that a failure to connect means "not sent". */
 const agent = new Agent()
 const secureAgent = new SecureAgent()
 
@@ -79,12 +80,20 @@ export const forwardHttp = (
       tls === undefined
         ? plainRequest({ ...options, agent }, onResponse)
         : secureRequest({ ...options, agent: secureAgent, ca, cert, key }, onResponse)
+    followRequest(outgoing)
     const stopListening = onReplaced(() => {
       fail("the leader has changed")
       outgoing.destroy()
     })
     outgoing.on("close", stopListening)
-    outgoing.on("error", (error: NodeJS.ErrnoException) => fail(error.message, error.code === "ECONNREFUSED"))
+    let isConnected = false
+    outgoing.on("socket", (socket) => {
+      isConnected = !socket.connecting
+      socket.once("connect", () => {
+        isConnected = true
+      })
+    })
+    outgoing.on("error", ({ message }) => fail(message, !isConnected))
     outgoing.end(body)
     return Effect.sync(() => void outgoing.destroy())
   })

@@ -2,6 +2,7 @@
 import { Agent, type ClientRequest, get, type IncomingMessage, type RequestOptions } from "node:http"
 import { get as getSecurely, Agent as SecureAgent } from "node:https"
 import type { Tls } from "@reefkv/grpc"
+import { followRequest } from "@reefkv/grpc/internal"
 
 /** Like the global agents, which however use `http_proxy` if `NODE_USE_ENV_PROXY` is set. */
 const agentOptions = { keepAlive: true, timeout: 5_000 }
@@ -13,7 +14,7 @@ export const getFrom = (
   options: RequestOptions,
   onResponse: (response: IncomingMessage) => void
 ): ClientRequest => {
-  if (tls === undefined) return get({ agent, ...options }, onResponse)
+  if (tls === undefined) return followRequest(get({ agent, ...options }, onResponse))
   const { ca, cert, key } = tls.current()
-  return getSecurely({ agent: secureAgent, ...options, ca, cert, key }, onResponse)
+  return followRequest(getSecurely({ agent: secureAgent, ...options, ca, cert, key }, onResponse))
 }
