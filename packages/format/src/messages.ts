@@ -73,6 +73,8 @@ export interface IdClaim {
   readonly keepMs?: number
   /** The message is done, and the id is refused until this time. */
   readonly untilMs?: number
+  /** The messages whose jobs have sent this id again and have not ended, newest first. The first one gets the id back. */
+  readonly earlier?: ReadonlyArray<Serial>
 }
 
 export interface Pause {
@@ -85,6 +87,10 @@ export interface Schedule extends Pick<Message, "value" | "version"> {
   /** The first occurrence that was not sent yet. With `serial` it is the key of the schedule's timer. */
   readonly nextMs: number
   readonly serial: Serial
+  /** No occurrence is sent while `last` waits or runs. */
+  readonly overlap?: "skip"
+  /** The latest message that it has sent, which has a place. */
+  readonly last?: Serial
 }
 
 const idPrefix = "id:"

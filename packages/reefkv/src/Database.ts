@@ -38,7 +38,7 @@ import { makeLive } from "./live/makeLive.ts"
 import { QueryContext } from "./live/QueryContext.ts"
 import { type Lease, type LockOptions, withLock } from "./lock.ts"
 import { ObservedCalls, withCallers } from "./ObservedCalls.ts"
-import { callingJobSignal } from "./queues/jobContext.ts"
+import { callingJobSignal, inCallingJob } from "./queues/jobContext.ts"
 import type { QueueAccess } from "./queues/QueueAccess.ts"
 import { Queues } from "./queues/Queues.ts"
 import { isQueue, type Queue } from "./queues/queue.ts"
@@ -345,8 +345,9 @@ export const makeDatabase = (
     transaction: (body, options = {}) => {
       const signal = options?.signal === undefined ? callingJobSignal() : undefined
       const all = signal === undefined ? options : { ...options, signal }
+      const inJob = inCallingJob(body)
       return observed.transaction((meter) =>
-        writes.track("transactions", () => applicationTransaction(body, all, meter))
+        writes.track("transactions", () => applicationTransaction(inJob, all, meter))
       )
     },
     snapshot: (options) => {

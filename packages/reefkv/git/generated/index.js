@@ -4,6 +4,7 @@ import { load } from "../built.js"
 const built = load("./src/index.ts")
 export const CollectionError = built.CollectionError
 export const KvError = built.KvError
+export const UnrecoverableError = built.UnrecoverableError
 export const collection = built.collection
 export const connect = built.connect
 export const open = built.open

@@ -49,6 +49,8 @@ export type DatabaseEvent =
   | ({ readonly type: "job-failed" } & JobFailure)
   /** The message of the preceding `job-failed` event has become a dead letter. */
   | ({ readonly type: "job-dead" } & JobFailure)
+  /** `repeat` has stored a `cron` or `timeZone` that people mean differently. The message says how it was read. */
+  | { readonly type: "schedule-ambiguous"; readonly queue: string; readonly name: string; readonly message: string }
   /**
    * The continuous backup stands still: it fails, it is more than 30 seconds behind, or no process runs its writer. The
    * event is repeated every ten minutes, and for a new cause.
@@ -132,6 +134,9 @@ const repeatedWarningOf = (event: DatabaseEvent): { kind: string; text: () => st
     const { attempts, call, collection, ms, rowsRead } = event
     const text = () => `${collection}: ${call} took ${ms} ms; rows read: ${rowsRead}, attempts: ${attempts}`
     return { kind: `${collection}: slow calls`, text }
+  }
+  if (event.type === "schedule-ambiguous") {
+    return { kind: `${event.queue}: ambiguous schedules`, text: () => event.message }
   }
   if (event.type !== "job-failed" && event.type !== "job-dead") return undefined
   const { attempt, error, id, queue, type } = event

@@ -4,21 +4,28 @@
  *    done          the function has returned: the message is deleted
  *    failed        the function has thrown, or its time is over: the attempt counts, and is reported
  *    handed back   the consumer stops: the message is due again, as if it had not been taken
+ *
+ * After `job.done` or `job.postpone` has committed, the message is no longer under its lease, so none of the three changes it.
  */
-import { attemptsOf, type Message, messageId } from "@reefkv/format/internal"
+import { checkSurplus } from "@reefkv/client/internal"
+import { attemptsOf, type Message, messageId, serialOf } from "@reefkv/format/internal"
 import { abortWith } from "../common/abortWith.ts"
 import type { Lifetime } from "../common/Background.ts"
+import type { Duration } from "../common/duration.ts"
 import { errorIn, type KvError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
 import type { Acknowledger } from "./Acknowledger.ts"
 import { errorText, withDetails } from "./failureDetails.ts"
-import { Held, type Holder, retryMsMax, type Taken } from "./Held.ts"
+import { Held, type Holder, type Taken } from "./Held.ts"
 import type { Isolation } from "./Isolation.ts"
 import { runAsJob } from "./jobContext.ts"
 import { without } from "./QueueRows.ts"
 import { type Queue, type QueueTransaction, readMessage } from "./queue.ts"
+import type { RetryDelay } from "./retries.ts"
+import { dueTimeOf } from "./send.ts"
 import { handling } from "./sentValue.ts"
 import { overlapMs } from "./Taker.ts"
+import { isUnrecoverable } from "./UnrecoverableError.ts"
 
 export interface Job<Value> {
   readonly id: string
@@ -43,6 +50,12 @@ export interface Job<Value> {
    * `done` rejects after `timeout`, and after `stop` has returned the message to the queue.
    */
   done(tx: Pick<QueueTransaction, "in">): Promise<void>
+  /**
+   * Returns the message to the queue for a delay or until a time, without counting an attempt. Return from the handler
+   * afterwards. With `tx`, this happens only if the transaction commits, under the rules of `done`. If `postpone`
+   * rejects, the attempt fails even if the handler returns.
+   */
+  postpone(until: Duration | Date, tx?: Pick<QueueTransaction, "in">): Promise<void>
 }
 
 /** What the attempts of one consumer share. */
@@ -50,7 +63,7 @@ export interface Worker<Output> extends Holder {
   readonly queue: Queue<unknown, Output>
   readonly handle: (job: Job<Output>) => unknown
   readonly attemptsMax: number
-  readonly retryMs: number
+  readonly retryDelay: RetryDelay
   readonly timeoutMs: number | undefined
   readonly acknowledger: Acknowledger
   readonly isolation: Isolation
@@ -85,6 +98,8 @@ export class Attempt<Output> {
   private isInterrupted = false
   /** Why the message no longer belongs to the function. */
   private refusal: KvError | undefined
+  /** The last call of `postpone`, unless `done` came after it. */
+  private postponing: Promise<void> | undefined
 
   constructor(worker: Worker<Output>, taken: Taken) {
     this.worker = worker
@@ -177,15 +192,44 @@ export class Attempt<Output> {
         attempt: attemptsOf(message) + 1,
         ...(occurrence && { occurrence: { name: occurrence.name, at: new Date(occurrence.atMs) } }),
         signal: this.aborting.signal,
-        done: (tx) => (this.refusal === undefined ? this.held.done(tx) : Promise.reject(this.refusal))
+        done: (tx) => {
+          this.postponing = undefined
+          return this.refusal === undefined ? this.held.done(tx) : Promise.reject(this.refusal)
+        },
+        postpone: (until, tx, ...surplus: ReadonlyArray<unknown>) => {
+          this.postponing = this.postpone(until, tx, surplus)
+          // The attempt reports the rejection, so it need not end a process that has not awaited the call.
+          this.postponing.catch(() => {})
+          return this.postponing
+        }
       }
+      const timedOut = timeoutMs === undefined ? undefined : this.timedOut.signal
+      const needsContext = timedOut !== undefined || message.id !== undefined
       await handling(origin, () =>
-        timeoutMs === undefined ? handle(job) : runAsJob(this.timedOut.signal, () => handle(job))
+        needsContext ? runAsJob({ serial: serialOf(key), timedOut }, () => handle(job)) : handle(job)
       )
+      // A function that wanted its message back must not lose it by returning.
+      if (this.postponing !== undefined) await this.postponing
     } catch (error) {
       outcome = { type: "failed", error }
     }
     this.outcome.resolve(this.isInterrupted ? { type: "handed back" } : outcome)
+  }
+
+  private async postpone(
+    until: Duration | Date,
+    tx: Pick<QueueTransaction, "in"> | undefined,
+    surplus: ReadonlyArray<unknown>
+  ): Promise<void> {
+    const { name } = this.worker.queue
+    checkSurplus("job.postpone", 2, surplus)
+    const dueMsAt = dueTimeOf(`${name}: the time of postpone`, until)
+    // A `Database` has `in` too, but would delete the message and write it in two transactions.
+    if (tx !== undefined && (typeof tx?.in !== "function" || "transaction" in tx)) {
+      throw errorIn(name, "the second argument of postpone must be the tx of db.transaction")
+    }
+    if (this.refusal !== undefined) throw this.refusal
+    await this.held.postpone(dueMsAt, tx)
   }
 
   private async limitTime(timeoutMs: number, ended: AbortSignal): Promise<void> {
@@ -211,7 +255,7 @@ export class Attempt<Output> {
   }
 
   private async fail(error: unknown): Promise<void> {
-    const { attemptsMax, onEvent, queue, retryMs } = this.worker
+    const { attemptsMax, failed, onEvent, queue, retryDelay } = this.worker
     const { key, message: before } = this.taken
     const message: Message = {
       // An older package resends a dead letter with its details.
@@ -220,11 +264,15 @@ export class Attempt<Output> {
       error: errorText(error)
     }
     const failure = { queue: queue.name, id: messageId(key, message), attempt: attemptsOf(message), error }
-    const waitMs = Math.min(retryMsMax, retryMs * 2 ** before.attempts)
     let isDead = false
     try {
-      if (message.attempts >= attemptsMax) isDead = await this.held.kill(withDetails(message, error))
-      else await this.held.release(message, (nowMs) => nowMs + waitMs)
+      if (message.attempts >= attemptsMax || isUnrecoverable(error)) {
+        isDead = await this.held.kill(withDetails(message, error))
+      } else {
+        const report = (problem: unknown) => failed("computing the backoff of", problem)
+        const waitMs = retryDelay({ ...failure, countedBefore: before.attempts }, report)
+        await this.held.release(message, (nowMs) => nowMs + waitMs)
+      }
     } finally {
       // A listener sees the stored outcome, and learns of the error also if the store does not answer.
       onEvent({ type: "job-failed", ...failure })

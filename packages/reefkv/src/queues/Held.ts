@@ -20,8 +20,8 @@ import { hasTimeLeft, Renewals } from "../common/Renewals.ts"
 import { makeSequence } from "../common/sequence.ts"
 import { QueueRows, type Stored, without } from "./QueueRows.ts"
 import type { Messages, QueueTransaction, Transact } from "./queue.ts"
+import { retryMsMax } from "./retries.ts"
 
-export const retryMsMax = 3_600_000
 /** How many of its latest keys a message is looked for under. */
 const keysMax = 8
 
@@ -58,7 +58,9 @@ export class Held {
   private keys: ReadonlyArray<QueueKey>
   /** When the lease of `key` ends, by the clock of this process. */
   private endMs: number
+  /** The program has called `done` or `postpone`. Its transaction may have committed or not. */
   private isDone = false
+  private isPostponed = false
 
   constructor(holder: Holder, taken: Taken, onLost: (reason: KvError) => void) {
     this.holder = holder
@@ -116,13 +118,35 @@ export class Held {
   /** Deletes the message in a transaction of the program. Only one transaction can, so only one has its other writes. */
   async done(tx: Pick<QueueTransaction, "in">): Promise<void> {
     this.isDone = true
+    const { messages } = this.holder
+    const rows = this.rowsIn(tx)
+    if ((await this.finishOwn(rows)) || (await this.finishAnywhere(rows))) return
+    throw errorIn(messages.name, "another consumer has taken the message", "conflict")
+  }
+
+  /** Lets the message wait again without a counted attempt, in a transaction of the program or in one of its own. */
+  async postpone(dueMsAt: (nowMs: number) => number, tx: Pick<QueueTransaction, "in"> | undefined): Promise<void> {
+    this.isDone = true
+    this.isPostponed = true
+    const { messages, transaction } = this.holder
+    const putBack = async (rows: QueueRows): Promise<void> => {
+      const own = await this.findOwn(rows)
+      if (own === undefined) throw errorIn(messages.name, "the job no longer has its message", "conflict")
+      const key = queueKeys.waiting(dueMsAt(await rows.nowMs()), this.serial)
+      const message: Message = { ...without(this.taken.message, "isSuspect", "lease"), hasPlace: true }
+      // Both begin at once, so a transaction that has not awaited this call cannot commit the delete alone.
+      await Promise.all([rows.messages.delete(...own), rows.put([[key, message]])])
+    }
+    if (tx !== undefined) return putBack(this.rowsIn(tx))
+    return this.inOrder(() => transaction((own) => putBack(new QueueRows(own, messages))))
+  }
+
+  private rowsIn(tx: Pick<QueueTransaction, "in">): QueueRows {
     const { clock, leaseMs, messages } = this.holder
     const { endMs, message } = this.taken
     // The program need not pass a transaction with `timestamp`, so the time is that of the take plus what has passed since.
     const timestamp = async () => later(message.lease.taken, clock.nowMs() - (endMs - leaseMs))
-    const rows = new QueueRows({ in: (definition) => tx.in(definition), timestamp }, messages)
-    if ((await this.finishOwn(rows)) || (await this.finishAnywhere(rows))) return
-    throw errorIn(messages.name, "another consumer has taken the message", "conflict")
+    return new QueueRows({ in: (definition) => tx.in(definition), timestamp }, messages)
   }
 
   /** `deleteWithOthers`: see `Acknowledger.delete`. */
@@ -179,17 +203,22 @@ export class Held {
     }, options)
   }
 
-  private async deleteOwn({ messages }: QueueRows): Promise<boolean> {
+  private async deleteOwn(rows: QueueRows): Promise<boolean> {
+    // A postponed message can be due at the very time at which its lease would have ended.
+    if (!this.isPostponed && (await rows.messages.delete(...this.key))) return true
+    const key = await this.findOwn(rows)
+    return key !== undefined && rows.messages.delete(...key)
+  }
+
+  private async findOwn({ messages }: QueueRows): Promise<QueueKey | undefined> {
     const { key: last, keys, message } = this
-    if (await messages.delete(...last)) return true
-    for (const key of keys) {
+    for (const key of new Set([last, ...keys])) {
       // The lease of another consumer can end at the same time as one that this consumer could not commit. An older package copies the
       // lease, but counts an attempt.
-      const found = key === last ? undefined : await messages.get(...key)
-      if (found?.lease?.taken === message.lease.taken && found.attempts === message.attempts)
-        return messages.delete(...key)
+      const found = await messages.get(...key)
+      if (found?.lease?.taken === message.lease.taken && found.attempts === message.attempts) return key
     }
-    return false
+    return undefined
   }
 
   private async finishOwn(rows: QueueRows): Promise<boolean> {

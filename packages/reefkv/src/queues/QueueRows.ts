@@ -26,6 +26,9 @@ type Rows<Value> = Table<QueueKey, Value, Value, never>
 /** How far ahead a message is searched that an older package has moved by a lease or a retry. */
 export const movedMsMax = 86_400_000
 
+/** So many unfinished jobs that have passed their id on are remembered. `cancel` misses older ones. */
+const earlierMax = 100
+
 const isSame = (a: Serial, b: Serial): boolean => a[0] === b[0] && a[1] === b[1]
 
 /** An id of the program, like "2027-1", can look like a generated one. Its timestamp would be in 1970. */
@@ -82,13 +85,40 @@ export class QueueRows {
     if (places.length > 0) await this.places.putMany(places)
   }
 
-  /** Writes a new message with its place and its id, which must not be in use. */
-  async add(key: QueueKey, message: Message): Promise<void> {
+  /** Writes a new message with its place and its id, which must not be in use. `earlier`: see `passOn`. */
+  async add(key: QueueKey, message: Message, earlier: ReadonlyArray<Serial> = []): Promise<void> {
     await this.put([[key, { ...message, hasPlace: true }]])
     const { id, keepMs } = message
     if (id === undefined) return
     // Two transactions that send the same id both write this row, so one of them runs again and sees the other's message.
-    await this.claims.put(queueKeys.id(id), { serial: serialOf(key), ...(keepMs === undefined ? {} : { keepMs }) })
+    await this.claims.put(queueKeys.id(id), {
+      serial: serialOf(key),
+      ...(keepMs === undefined ? {} : { keepMs }),
+      ...(earlier.length === 0 ? {} : { earlier })
+    })
+  }
+
+  /**
+   * The job of the latest message with an id may send that id again. Returns the messages that then share the id with the new one, or
+   * undefined if `sender` is another message.
+   */
+  async passOn(id: string, sender: Serial): Promise<ReadonlyArray<Serial> | undefined> {
+    const claim = await this.claims.get(...queueKeys.id(id))
+    if (claim === undefined || !isSame(claim.serial, sender)) return undefined
+    return claim.untilMs === undefined ? [sender, ...(claim.earlier ?? [])].slice(0, earlierMax) : []
+  }
+
+  /** Takes an ended message out of a claim that several have. Returns false if no other one is left. */
+  private async leave(id: string, { earlier = [], ...claim }: IdClaim, ended: Serial): Promise<boolean> {
+    const others: Array<Serial> = []
+    for (const serial of [claim.serial, ...earlier]) {
+      // An older package ends a message without changing this list.
+      if (!isSame(serial, ended) && (await this.find(serial)) !== undefined) others.push(serial)
+    }
+    const [serial, ...rest] = others
+    if (serial === undefined) return false
+    await this.claims.put(queueKeys.id(id), { ...claim, serial, ...(rest.length === 0 ? {} : { earlier: rest }) })
+    return true
   }
 
   /** Writes a dead letter, and frees its id. Its earlier key must be deleted. */
@@ -120,6 +150,7 @@ export class QueueRows {
     const claims = named.length === 0 ? [] : await this.claims.getMany(named.map(({ id }) => queueKeys.id(id)))
     for (const [i, { id, serial }] of named.entries()) {
       const claim = claims[i]
+      if (claim?.earlier !== undefined && claim.untilMs === undefined && (await this.leave(id, claim, serial))) continue
       // An older package can resend a dead letter while a later message has its id.
       if (claim === undefined || !isSame(claim.serial, serial)) continue
       if (end === "dropped" || claim.keepMs === undefined) {

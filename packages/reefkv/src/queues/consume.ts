@@ -14,9 +14,10 @@ import type { Taken } from "./Held.ts"
 import type { Isolation } from "./Isolation.ts"
 import { type QueueHost, reportFailure } from "./QueueHost.ts"
 import type { Queue } from "./queue.ts"
+import { type RetryOptions, retryDelayOf } from "./retries.ts"
 import { Taker } from "./Taker.ts"
 
-export interface ConsumeOptions {
+export interface ConsumeOptions extends RetryOptions {
   /** How many messages are processed at the same time. Default 1. */
   readonly concurrency?: number
   /**
@@ -24,8 +25,6 @@ export interface ConsumeOptions {
    * its process. Default 5.
    */
   readonly attempts?: number
-  /** The delay before the second attempt. It doubles with each further attempt, up to an hour. Default `"1s"`. */
-  readonly retry?: Duration
   /**
    * The time limit of an attempt. After it, the attempt fails, `job.signal` is aborted, and the consumer takes the next
    * message. By default there is no limit.
@@ -179,13 +178,13 @@ export const consume = <Input, Output>(
 }
 
 const checked = (name: string, options: ConsumeOptions) => {
-  const known = ["attempts", "concurrency", "lease", "retry", "signal", "stopTimeout", "timeout"]
+  const known = ["attempts", "backoff", "concurrency", "jitter", "lease", "retry", "signal", "stopTimeout", "timeout"]
   checkOptions(`${name}: consume`, options, known)
   checkSignal(`${name}: consume`, options.signal)
   return {
     concurrency: countOf(name, "concurrency", options.concurrency ?? 1, concurrencyMax),
     attemptsMax: countOf(name, "attempts", options.attempts ?? 5, Number.MAX_SAFE_INTEGER),
-    retryMs: millisOf(`${name}: retry`, options.retry ?? "1s"),
+    retryDelay: retryDelayOf(name, options),
     leaseMs: millisOf(`${name}: lease`, options.lease ?? defaultLease, 100),
     timeoutMs: options.timeout === undefined ? undefined : millisOf(`${name}: timeout`, options.timeout),
     stopTimeoutMs: options.stopTimeout === undefined ? msMax : millisOf(`${name}: stopTimeout`, options.stopTimeout, 0)

@@ -49,7 +49,10 @@ export const parseCron = async (
         /^(?:mode '.*?' requires|invalid configuration format).*/s,
         "it needs five fields, or six with the second first"
       )
-    throw errorIn(where, `the cron expression ${shown(cron)} is wrong: ${cause}`)
+    const hint = /^\s*(?:\S+\s+){5}(?:\*|\d{4}\S*)\s*$/.test(cron)
+      ? ". Six fields begin with the second, and have no year"
+      : ""
+    throw errorIn(where, `the cron expression ${shown(cron)} is wrong: ${cause}${hint}`)
   }
   return (ms) => {
     const next = parsed.nextRun(new Date(ms))

@@ -5,7 +5,10 @@
 
 import { checkOptions } from "@reefkv/client/internal"
 import { allSchedules, queueKeys, type Schedule, type Serial, scheduleNameOf, shown } from "@reefkv/format/internal"
-import { dueOccurrences, parseCron } from "./cron.ts"
+import { terminalLine } from "@reefkv/wire"
+import { errorIn } from "../common/errors.ts"
+import { dueOccurrences, type NextAfter, parseCron } from "./cron.ts"
+import { doubtsOf } from "./cronDoubts.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import { QueueRows } from "./QueueRows.ts"
 import { checkName, listedValue, type Queue, storedValue } from "./queue.ts"
@@ -19,6 +22,11 @@ export interface RepeatOptions {
   readonly cron: string
   /** An IANA time zone, such as `"Europe/Berlin"`. Default `"UTC"`. */
   readonly timeZone?: string
+  /**
+   * With `"skip"`, an occurrence is left out while the schedule's last message waits, runs or waits for a retry. Default
+   * `"allow"`.
+   */
+  readonly overlap?: "allow" | "skip"
 }
 
 /** A schedule of a queue. */
@@ -51,6 +59,13 @@ export interface ScheduleHost extends QueueHost {
 
 const whereOf = (queue: string, name: string): string => `${queue}: the schedule ${shown(name)}`
 
+const nextRuns = (nextAfter: NextAfter, nowMs: number): string => {
+  const firstMs = nextAfter(nowMs)
+  const secondMs = nextAfter(firstMs)
+  const times = [firstMs, secondMs, nextAfter(secondMs)].map((ms) => new Date(ms).toISOString().replace(".000", ""))
+  return `The next runs are at ${times.join(", ")}`
+}
+
 /** `onRepeat` is called when a schedule was stored. */
 export const makeSchedules = <Input, Output>(
   host: ScheduleHost,
@@ -61,15 +76,18 @@ export const makeSchedules = <Input, Output>(
   repeat: async (name, value, options) => {
     checkName(queue.name, "the name of a schedule", name)
     const where = whereOf(queue.name, name)
-    checkOptions(where, options, ["cron", "timeZone"])
-    const { cron, timeZone = "UTC" } = options
+    checkOptions(where, options, ["cron", "overlap", "timeZone"])
+    const { cron, overlap = "allow", timeZone = "UTC" } = options
+    if (overlap !== "allow" && overlap !== "skip") {
+      throw errorIn(where, `overlap must be "allow" or "skip", this is ${shown(overlap)}`)
+    }
     const storing = storedValue({ shapes: host.shapes, write: host.transaction }, queue, value)
     // The call reports the rejection when it has its turn.
     storing.catch(() => {})
     await inOrder(name, async () => {
       const stored = await storing
       const nextAfter = await parseCron(where, { cron, timeZone })
-      await host.transaction(async (tx) => {
+      const nowMs = await host.transaction(async (tx) => {
         const rows = new QueueRows(tx, queue.messages)
         let before = await rows.schedules.get(...queueKeys.schedule(name))
         const isSameTime = before?.cron === cron && before.timeZone === timeZone
@@ -77,8 +95,16 @@ export const makeSchedules = <Input, Output>(
         if (!isSameTime) before = await sendDue(host, queue.name, rows, name)
         const nextMs = isSameTime && before !== undefined ? before.nextMs : nextAfter(await rows.nowMs())
         const serial: Serial = before?.serial ?? [await rows.timestamp(), host.nextNumber()]
-        await replace(rows, name, before, { ...stored, cron, timeZone, nextMs, serial })
+        const ofOverlap = { ...(overlap === "skip" && { overlap }), ...(before?.last && { last: before.last }) }
+        await replace(rows, name, before, { ...stored, ...ofOverlap, cron, timeZone, nextMs, serial })
+        return rows.nowMs()
       })
+      const doubts = doubtsOf({ cron, timeZone }, nowMs)
+      if (doubts.length === 0) return
+      const message = terminalLine(
+        `${where}, ${shown(cron)}: ${doubts.join(". Also, ")}. ${nextRuns(nextAfter, nowMs)}`
+      )
+      host.onEvent({ type: "schedule-ambiguous", queue: queue.name, name, message })
     })
     onRepeat()
   },
@@ -120,12 +146,21 @@ export const sendDue = async (
   const { value, version } = schedule
   const message = { value, ...(version === undefined ? {} : { version }), attempts: 0 }
   const sent = await rows.timestamp()
-  await rows.put(
-    due.map((atMs) => [queueKeys.waiting(nowMs, [sent, nextNumber()]), { ...message, occurrence: { name, atMs } }])
-  )
-  const advanced = { ...schedule, nextMs }
+  let { last } = schedule
+  for (const atMs of await withoutOverlap(rows, schedule, due)) {
+    last = [sent, nextNumber()]
+    // Each has a place, because a later `repeat` can turn `overlap` on while it runs.
+    await rows.add(queueKeys.waiting(nowMs, last), { ...message, occurrence: { name, atMs } })
+  }
+  const advanced = { ...schedule, nextMs, ...(last && { last }) }
   await replace(rows, name, schedule, advanced)
   return advanced
+}
+
+const withoutOverlap = async (rows: QueueRows, { last, overlap }: Schedule, due: ReadonlyArray<number>) => {
+  if (overlap !== "skip") return due
+  const isOpen = last !== undefined && (await rows.find(last)) !== undefined
+  return isOpen ? [] : due.slice(-1)
 }
 
 const replace = async (rows: QueueRows, name: string, before: Schedule | undefined, after: Schedule): Promise<void> => {

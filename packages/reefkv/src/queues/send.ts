@@ -6,6 +6,7 @@ import type { Shapes } from "../collections/shapes.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
 import { isFresh } from "../schemas/passedOn.ts"
+import { callingJobSerial } from "./jobContext.ts"
 import { QueueRows, type Stored, serialIn } from "./QueueRows.ts"
 import { checkName, type Queue, storedValue, type Transact } from "./queue.ts"
 
@@ -16,7 +17,7 @@ export interface SendOptions {
   readonly at?: Date
   /**
    * An id that prevents duplicates, of at most 512 bytes. While a message with this id waits or runs, `send` only
-   * returns the id. A dead letter does not block its id.
+   * returns the id. But a job can send the next message with its own id. A dead letter does not block its id.
    */
   readonly id?: string
   /** How long the `id` stays blocked after the message is done. */
@@ -65,6 +66,7 @@ export const makeWriter = <Input, Output>(
     const { atMs, delayMs, fields } = checked(queue.name, options)
     const { id } = fields
     const number = nextNumber()
+    const caller = id === undefined ? undefined : callingJobSerial()
     const storing = storedValue({ shapes, write }, queue, value, isFresh(queue.name, options))
     // The call reports the rejection when it has its turn.
     storing.catch(() => {})
@@ -79,8 +81,9 @@ export const makeWriter = <Input, Output>(
           return generatedId(serial)
         }
         const rows = new QueueRows(tx, queue.messages)
-        if (id !== undefined && (await rows.isInUse(id))) return id
-        await rows.add(key, message)
+        const earlier = id === undefined || caller === undefined ? undefined : await rows.passOn(id, caller)
+        if (id !== undefined && earlier === undefined && (await rows.isInUse(id))) return id
+        await rows.add(key, message, earlier)
         return id ?? generatedId(serial)
       })
     return inOrder(id, async () => send({ ...(await storing), attempts: 0, ...fields }))
@@ -90,33 +93,53 @@ export const makeWriter = <Input, Output>(
     return inOrder(id, () =>
       write(async (tx) => {
         const rows = new QueueRows(tx, queue.messages)
-        const found = await findById(rows, id)
-        if (found === undefined || stateOf(...found, await rows.nowMs()) === "running") return false
-        await rows.messages.delete(...found[0])
-        await rows.forget([found], "dropped")
-        return true
+        const nowMs = await rows.nowMs()
+        const idle = (await findById(rows, id)).filter((found) => stateOf(...found, nowMs) !== "running")
+        for (const found of idle) {
+          await rows.messages.delete(...found[0])
+          await rows.forget([found], "dropped")
+        }
+        return idle.length > 0
       })
     )
   }
 })
 
-const findById = async (rows: QueueRows, id: string): Promise<Stored | undefined> => {
+/** Several messages have an id if a job has sent it again, and has not ended yet. */
+const findById = async (rows: QueueRows, id: string): Promise<Array<Stored>> => {
   const claim = await rows.claims.get(...queueKeys.id(id))
-  if (claim !== undefined) return rows.find(claim.serial)
-  const serial = serialIn(id)
-  if (serial === undefined) return undefined
+  const named = claim === undefined ? [] : [claim.serial, ...(claim.earlier ?? [])]
+  const generated = serialIn(id)
+  const found = await Promise.all([
+    ...named.map((serial) => rows.find(serial)),
+    generated && (claim === undefined ? findGenerated(rows, generated) : rows.find(generated))
+  ])
+  return found.filter((one) => one !== undefined)
+}
+
+const findGenerated = async (rows: QueueRows, serial: Serial): Promise<Stored | undefined> => {
   // A first lease has no place, because that would cost each message two more writes. Nor has what an older package wrote.
   const range = { fromMs: msOf(serial[0]), toMs: Number.POSITIVE_INFINITY }
   const isOfOlderSender = serial[1] < firstNumber
   return (await rows.find(serial)) ?? rows.search(serial, isOfOlderSender ? range : { ...range, limit: searchedMax })
 }
 
+/** `instanceof` would refuse the dates of a test runner's sandbox. */
+const isDate = (value: unknown): value is Date => Object.prototype.toString.call(value) === "[object Date]"
+
+/** Checks a delay or a time. The result tells when the message is due, from the time of the database. */
+export const dueTimeOf = (option: string, until: Duration | Date): ((nowMs: number) => number) => {
+  const atMs = isDate(until) ? Number(until) : 0
+  if (Number.isNaN(atMs)) throw errorIn(option, "this is an invalid Date")
+  const delayMs = isDate(until) ? 0 : millisOf(option, until, 0)
+  return (nowMs) => Math.max(nowMs + delayMs, atMs)
+}
+
 const checked = (name: string, options: SendOptions) => {
   checkOptions(name, options, ["at", "delay", "fresh", "id", "keepId"])
   const { at, delay, id, keepId } = options
   if (at !== undefined && delay !== undefined) throw errorIn(name, "a message has at or delay, not both")
-  // `instanceof` would refuse the dates of a test runner's sandbox.
-  const atMs = Object.prototype.toString.call(at) === "[object Date]" ? Number(at) : Number.NaN
+  const atMs = isDate(at) ? Number(at) : Number.NaN
   if (at !== undefined && Number.isNaN(atMs)) throw errorIn(name, `at must be a valid Date, this is ${shown(at)}`)
   if (id !== undefined) checkName(name, "the id", id)
   else if (keepId !== undefined) throw errorIn(name, "keepId needs an id")

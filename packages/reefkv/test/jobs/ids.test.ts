@@ -142,3 +142,51 @@ test.each([
   await expect(start().jobs.send("a", options)).rejects.toThrow(message)
   expect(await rows()).toEqual([])
 })
+
+test.each(["send", "send and done", "done and send", "keepId", "a generated id"])(
+  "a job sends the next message with its own id, once: %s",
+  async (how) => {
+    const { db, jobs } = start()
+    const got = []
+    const keep = how === "keepId" ? { keepId: "1s" } : {}
+    await jobs.send("1", how === "a generated id" ? {} : { id: "poll", ...keep })
+    jobs.consume(async ({ done, id, value }) => {
+      if (got.push(value) === 3) return
+      const next = (to) => to.in(work).send(`${got.length + 1}`, { id, delay: "1s", ...keep })
+      if (how === "send and done") await db.transaction((tx) => next(tx).then(() => done(tx)))
+      else if (how === "done and send" || how === "keepId") await db.transaction((tx) => done(tx).then(() => next(tx)))
+      else await next(db)
+      await jobs.send("duplicate", { id })
+    })
+    await pause(65_000)
+    expect([got, await rows()]).toEqual([["1", "2", "3"], []])
+  }
+)
+
+test("while a job runs, its id is a duplicate for other jobs and other code of its process", async () => {
+  const { db, jobs } = start()
+  await jobs.send("runs", { id: "x" })
+  await jobs.send("sends", { id: "y" })
+  jobs.consume(({ id }) => (id === "x" ? never() : jobs.send("duplicate", { id: "x" })), { concurrency: 2 })
+  await pause(10)
+  await jobs.send("duplicate", { id: "x" })
+  await db.transaction((tx) => tx.in(work).send("duplicate", { id: "x" }))
+  expect(await jobs.counts()).toEqual({ ...none, running: 1 })
+})
+
+test.each([
+  ["1h", { id: "x" }, 2],
+  ["1h", {}, 2],
+  ["1s", { id: "x" }, 1]
+])("cancel ends a job that has sent its id again and then failed: %s %j", async (delay, options, delayed) => {
+  const { jobs } = start()
+  const id = await jobs.send("first", options)
+  const handle = async ({ value }) => {
+    if (value === "first") await jobs.send("next", { id, delay }).then(() => Promise.reject("no"))
+  }
+  jobs.consume(handle, { retry: "10s" })
+  await pause(15_000)
+  await jobs.send("duplicate", { id })
+  expect(await jobs.counts()).toEqual({ ...none, delayed })
+  expect([await jobs.cancel(id), await rows()]).toEqual([true, []])
+})

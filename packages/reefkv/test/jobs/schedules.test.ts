@@ -133,6 +133,8 @@ test.each([
     'timeZone must be an IANA name like "Europe/Berlin", this is "Europe/Berlim"'
   ],
   [{ cron: "@daily", timeZone: "" }, "timeZone must be an IANA name"],
+  [{ cron: "0 12 * * ? 2030" }, "Six fields begin with the second, and have no year"],
+  [{ cron: "@daily", overlap: false }, 'overlap must be "allow" or "skip", this is false'],
   [{ cron: "@daily", tz: "UTC" }, "unknown option tz"]
 ])("%j is refused, and the schedule stays as it was", async (options, message) => {
   const { jobs } = start()
@@ -153,4 +155,73 @@ test("a message and an occurrence of a program with a migration that has a way b
   jobs.consume(({ value }) => got.push(value))
   await pause(1_100)
   expect([got, (await newer.repeating())[0].value]).toEqual([["ada", "bob"], { to: "bob" }])
+})
+
+test("overlap skip sends nothing while the last job waits, runs or waits for a retry", async () => {
+  const { jobs } = start()
+  for (const one of [jobs, start().jobs]) await one.repeat("tick", "a", { cron: "* * * * * *", overlap: "skip" })
+  await pause(3_200)
+  const got = []
+  const handle = async ({ attempt, occurrence }) => {
+    got.push(`${occurrence.at.getUTCSeconds()} ${attempt}`)
+    // A deploy stores the schedule again, even with another expression.
+    await jobs.repeat("tick", "a", { cron: `0-${50 + got.length} * * * * *`, overlap: "skip" })
+    await pause(1_200)
+    if (got.length < 3) throw new Error("no")
+  }
+  jobs.consume(handle, { attempts: 2, concurrency: 5, retry: "2s" })
+  await pause(7_000)
+  expect(got).toEqual(["1 1", "1 2", "8 1", "10 1"])
+})
+
+test("overlap skip knows the job that ran before it was turned on, and sends one of several missed occurrences", async () => {
+  const { jobs } = start()
+  await jobs.repeat("tick", "a", { cron: "* * * * * *" })
+  const got = []
+  jobs.consume(({ occurrence }) => pause(got.push(occurrence.at.getUTCSeconds()) === 1 ? 3_500 : 0), { concurrency: 5 })
+  await pause(1_100)
+  await jobs.repeat("tick", "a", { cron: "* * * * * *", overlap: "skip" })
+  await pause(3_600)
+  world().block(5_000)
+  await pause(100)
+  expect(got).toEqual([1, 9])
+})
+
+test.each([
+  ["0 12 * * ? *", "UTC", "second 0, minute 12, hour *, day *, month ? and weekday *"],
+  ["0 12 ? * 2 *", "UTC", "If the last field is a year"],
+  ["0 9 * * 1-5 *", "UTC", "The next runs are at 2027-01-01T00:09:00Z, 2027-01-01T01:09:00Z, 2027-01-01T02:09:00Z"],
+  ["? 3 * * *", "UTC", '"?" is read as "*"'],
+  ["0 0 12 ? * 2", "UTC", "1 is read as Monday"],
+  ["0 9 1-7 * 1", "UTC", 'Write "+1" if both must match'],
+  ["*/45 * * * *", "UTC", "not always 45 minutes apart"],
+  ["0/7 * * * * *", "UTC", "not always 7 seconds apart"],
+  ["0 */5 * * *", "UTC", "not always 5 hours apart"],
+  ["0 0 */14 * *", "UTC", "not always 14 days apart"],
+  ["0 0 1 */5 *", "UTC", "not always 5 months apart"],
+  ["0 0 * * */2", "UTC", "starts again in each week"],
+  ["* 9 * * *", "UTC", 'each minute of the hour "9"'],
+  ["* */5 * * * *", "UTC", 'each second of the minute "*/5"'],
+  ["0 0 31 * *", "UTC", "skips the months that have no day 31"],
+  // Node also takes BST, IST and others, which Bun refuses.
+  ["@daily", "est", "UTC-05:00 all year"],
+  ["@daily", "CET", "UTC+01:00 in January and UTC+02:00 in July"],
+  ["@daily", "Etc/GMT+5", "UTC-05:00 all year"]
+])("%s in %s is stored, with a warning that says how it was read", async (cron, timeZone, text) => {
+  const { jobs } = start()
+  await jobs.repeat("tick", "a", { cron, timeZone })
+  const message = expect.stringContaining(text)
+  expect(events).toEqual([{ type: "schedule-ambiguous", queue: "work", name: "tick", message }])
+  expect(await jobs.repeating()).toMatchObject([{ cron, timeZone }])
+})
+
+test("ordinary schedules, and those that the warnings advise, get no warning", async () => {
+  const { jobs } = start()
+  const ordinary = ["* * * * *", "*/15 9-17 * * 1-5", "* 9-17 * * *", "0 0 12 * * ?", "0 0 12 ? * MON#2", "0 0 1 */3 *"]
+  const advised = ["0,45 * * * *", "0 9 1-7 * +1", "0-59 9 * * *", "0 0 L * *", "0 0 31 1-12 *", "0 0 1-31/2 * *"]
+  for (const cron of [...ordinary, ...advised]) await jobs.repeat("tick", "a", { cron })
+  for (const timeZone of ["UTC", "GMT", "Etc/UTC", "Etc/GMT+0", "Japan", "Europe/London", "+05:00"]) {
+    await jobs.repeat("tick", "a", { cron: "@daily", timeZone })
+  }
+  expect(events).toEqual([])
 })

@@ -46,8 +46,8 @@ export const inJobs: MutantsByName = {
     what: "a schedule that has sent several occurrences advances by only one",
     workload: "schedules",
     in: "sendDue",
-    from: "{ ...schedule, nextMs }",
-    to: "{ ...schedule, nextMs: due[1] ?? nextMs }"
+    from: "{ ...schedule, nextMs,",
+    to: "{ ...schedule, nextMs: due[1] ?? nextMs,"
   },
   "lock-renewed-by-earlier-holder": {
     what: "a holder renews or frees a lock that another process has taken",

@@ -1,0 +1,76 @@
+/** How long a message waits after a failed attempt. */
+import { shown } from "@reefkv/format/internal"
+import { type Duration, millisOf } from "../common/duration.ts"
+import { errorIn } from "../common/errors.ts"
+import { errorText } from "./failureDetails.ts"
+
+export interface RetryOptions {
+  /**
+   * The delay before the second attempt. It doubles with each further attempt, up to an hour. A delay above an hour
+   * stays as it is. Default `"1s"`.
+   */
+  readonly retry?: Duration
+  /**
+   * Returns the delay after the failed attempt with this number, instead of `retry`. If it throws or returns no
+   * duration, the event `failed` reports that, and `retry` applies.
+   */
+  readonly backoff?: (attempt: number, error: unknown) => Duration
+  /**
+   * Shortens each delay by a random share of up to this size, from 0 to 1. So messages that have failed together are not
+   * retried together. Default 0.
+   */
+  readonly jitter?: number
+}
+
+export interface FailedAttempt {
+  /** As in `job.attempt`. */
+  readonly attempt: number
+  /** How many earlier attempts count towards a dead letter. */
+  readonly countedBefore: number
+  readonly error: unknown
+}
+
+/** Returns milliseconds, and never throws. `report` gets the failure of the program's `backoff`. */
+export type RetryDelay = (failed: FailedAttempt, report: (error: unknown) => void) => number
+
+/** Doubling ends here. Older packages never wait longer. */
+export const retryMsMax = 3_600_000
+
+/** Checks the options. */
+export const retryDelayOf = (queue: string, { backoff, jitter = 0, retry }: RetryOptions): RetryDelay => {
+  const retryMs = millisOf(`${queue}: retry`, retry ?? "1s")
+  if (backoff !== undefined && typeof backoff !== "function") {
+    throw errorIn(queue, `backoff must be a function like (attempt) => "30s", this is ${shown(backoff)}`)
+  }
+  if (typeof jitter !== "number" || !(jitter >= 0 && jitter <= 1)) {
+    throw errorIn(queue, `jitter must be a number from 0 to 1, this is ${shown(jitter)}`)
+  }
+  return (failed, report) => {
+    let ms = Math.max(retryMs, Math.min(retryMsMax, retryMs * 2 ** failed.countedBefore))
+    try {
+      if (backoff !== undefined) ms = backoffMs(queue, backoff, failed)
+    } catch (error) {
+      report(error)
+    }
+    return Math.ceil(jitter === 0 ? ms : ms * (1 - jitter * Math.random()))
+  }
+}
+
+const backoffMs = (
+  queue: string,
+  backoff: NonNullable<RetryOptions["backoff"]>,
+  { attempt, error }: FailedAttempt
+): number => {
+  let result: unknown
+  try {
+    result = backoff(attempt, error)
+  } catch (cause) {
+    throw Object.assign(errorIn(queue, `backoff has thrown ${errorText(cause)}`), { cause })
+  }
+  if (result instanceof Promise) {
+    // The next line reports the mistake. A rejection must not end the process as well.
+    result.catch(() => {})
+    throw errorIn(queue, 'backoff must return a time like "30s", not a promise')
+  }
+  return millisOf(`${queue}: the result of backoff`, result as Duration, 0)
+}
