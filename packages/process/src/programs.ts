@@ -43,9 +43,9 @@ export const storeCommand = (env: Env) =>
 
 /** For `reefkv node --stores`, which starts it, and which tells who can connect. */
 export const furtherStoreCommand = Command.make(furtherStoreArgument, {}, () =>
-  Effect.flatMap(receiveFurtherStore, ({ nodeAddress, values }) =>
+  Effect.flatMap(receiveFurtherStore, ({ nodeAddress, tenure, values }) =>
     Effect.andThen(tellNodeOfServing, serveStore(values, Effect.void)).pipe(
-      Effect.provide(storeProcess(values, nodeAddress)),
+      Effect.provide(storeProcess(values, nodeAddress, tenure)),
       Effect.provide(layerProcessLog(values.log))
     )
   )

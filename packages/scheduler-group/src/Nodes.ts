@@ -3,7 +3,7 @@
  * state and the labels of the stores say whether that node stays, and where it is. That also holds for nodes of earlier releases.
  */
 import type { SchedulerConfig, StoreStatus } from "@reefkv/scheduler"
-import { crowding, placesOf } from "@reefkv/scheduler/internal"
+import { crowding, isAway, isExtra, placesOf } from "@reefkv/scheduler/internal"
 import { metapb, type StoreId } from "@reefkv/wire"
 
 const { Tombstone, Up } = metapb.StoreState
@@ -53,6 +53,20 @@ export class Nodes {
   isSound(address: string): boolean {
     const own = this.storesAt(address).filter(isUp)
     return own.length > 0 && own.every(({ fault, liveness }) => liveness === "alive" && fault === undefined)
+  }
+  /** True if the node has joined without being one of its own peers, so that it may be stopped for good at any time. */
+  isExtra(address: string): boolean {
+    return this.storesAt(address).some((one) => isUp(one) && isExtra(one.store))
+  }
+  /** True for an extra node whose stores are all stopping or silent. */
+  isAway(address: string): boolean {
+    const own = this.storesAt(address).filter(isUp)
+    return own.length > 0 && own.every(({ liveness, stats, store }) => isAway(store, stats, liveness))
+  }
+  /** The number of nodes that are not extra, not down and not being removed. */
+  permanentCount(): number {
+    const counts = (one: StoreStatus) => isUp(one) && !isExtra(one.store) && one.liveness !== "down"
+    return [...this.byNode.values()].filter((own) => own.some(counts)).length
   }
   /** True if the status names a fault of a store that runs there. */
   hasFault(address: string): boolean {

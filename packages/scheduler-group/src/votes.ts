@@ -2,8 +2,8 @@
  * Decides which members vote, and which nodes get or lose a seat. Learners that have caught up become
  * voters so that the number of voters is odd: two voters stop when either dies (docs/decisions/0010-voters-grow-by-two.md).
  *
- * Among nodes a member is replaced if it is gone, if its stores are removed (removeNode.ts), or if a standby has a better place
- * (zones.ts). Each step follows from the region's peers and the stores, so a new leader goes on with it:
+ * Among nodes a member is replaced if it is gone, if its stores are removed (removeNode.ts), if a standby has a better place
+ * (zones.ts), or if it is an extra node and a permanent one can take over (extraSeats.ts). Each step follows from the region's peers and the stores, so a new leader goes on with it:
  *
  *   a standby joins as a learner ─▶ it catches up ─▶ it and the old voter swap roles in one joint change ─▶ that one is removed
  *
@@ -12,6 +12,7 @@
 import type { RouterService } from "@reefkv/core"
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import { Effect } from "effect"
+import { isWithinShare, standIn } from "./extraSeats.ts"
 import { helloIntervalMs, type Member } from "./GroupLinks.ts"
 import type { MemberStatus } from "./GroupView.ts"
 import type { LocalMember } from "./LocalMember.ts"
@@ -21,6 +22,8 @@ import { whyNotLeave } from "./removeNode.ts"
 import { worsePlaced } from "./zones.ts"
 
 const votersMax = 5
+/** The fewest voters that outlive one of them. */
+const votersMin = 3
 /** A learner has caught up if it lacks fewer entries. */
 const lagMax = 64
 /**
@@ -50,12 +53,23 @@ interface VoteInputs {
 export const makeVotes = ({ nowMs, options: { node: seating }, view }: LocalMember, parts: VoteInputs) => {
   const { changeRoles, drop, nodes, router } = parts
   const replaceAfterMs = seating?.replaceAfterMs || Number.POSITIVE_INFINITY
-  const isGone = ({ id, isHealthy }: MemberStatus) => !isHealthy && view.silentMs(id) >= replaceAfterMs
+  /** An extra node is not waited for. */
+  const isGone = ({ address, id, isHealthy }: MemberStatus) =>
+    !isHealthy && (view.silentMs(id) >= replaceAfterMs || (Number.isFinite(replaceAfterMs) && nodes().isAway(address)))
   const voters = () => view.voters()
   /** A separate scheduler may have the address that a removed node had. A node is named after its address. */
   const isLeaving = ({ address, name }: Member) =>
     (seating !== undefined || name === address) && nodes().isLeaving(address)
-  const worseThan = ({ address }: Member) => worsePlaced(nodes(), view.members(), view.self.id, address)
+  const mayVote = ({ address }: Member, staying: ReadonlyArray<MemberStatus>) =>
+    seating === undefined || isWithinShare(nodes(), staying, address, Math.max(seating.seats, voters().length))
+  const votersBut = (old: Member) => voters().filter(({ id }) => id !== old.id)
+  /** The running voter whose seat is better on this node. */
+  const worseThan = (next: Member): MemberStatus | undefined => {
+    const extra = standIn(nodes(), view.members(), view.self.id, next.address)
+    if (extra !== undefined) return extra
+    const old = worsePlaced(nodes(), view.members(), view.self.id, next.address)
+    return old !== undefined && mayVote(next, votersBut(old)) ? old : undefined
+  }
   /** Since when each member's node has had no replicas, by its id. */
   let emptiedSince = new Map<number, number>()
   /** The standby with a better place that has asked for a seat first, and goes on asking. */
@@ -79,7 +93,8 @@ export const makeVotes = ({ nowMs, options: { node: seating }, view }: LocalMemb
       (a, b) => nodes().crowding(a.address, others) - nodes().crowding(b.address, others)
     )
     if (heir !== undefined) return yield* unseat(old, { heir })
-    const isWeak = (one: MemberStatus) => Number(!one.isHealthy || isLeaving(one))
+    const isWeak = (one: MemberStatus) =>
+      2 * Number(!one.isHealthy || isLeaving(one)) + Number(nodes().isExtra(one.address))
     const crowding = (one: MemberStatus) =>
       nodes().crowding(
         one.address,
@@ -115,7 +130,8 @@ export const makeVotes = ({ nowMs, options: { node: seating }, view }: LocalMemb
     const staying = view
       .members()
       .filter((one) => !isGone(one) && !emptiedSince.has(one.id) && one.address !== member.address)
-    return staying.length < Math.max(seats, seating?.seats ?? 0) || earnsSeat(member)
+    const isFree = staying.length < Math.max(seats, seating?.seats ?? 0)
+    return isFree ? mayVote(member, staying) : earnsSeat(member)
   }
 
   /** The learners that could vote. */
@@ -133,8 +149,14 @@ export const makeVotes = ({ nowMs, options: { node: seating }, view }: LocalMemb
     const learner = gone.find(({ isVoter }) => !isVoter)
     if (learner !== undefined) return yield* drop(learner.id)
     const [old] = gone
-    const [next] = readyLearners()
-    if (old === undefined || next === undefined) return
+    if (old === undefined) return
+    const next = readyLearners().find((one) => mayVote(one, votersBut(old)))
+    if (next === undefined) {
+      // After a scale-in no node comes for the seat.
+      const away = gone.find(({ address }) => nodes().isAway(address))
+      const mayShrink = away !== undefined && voters().length > votersMin && !whyNotLeave(view.members(), away)
+      return mayShrink ? yield* remove(away.id) : undefined
+    }
     const seconds = Math.round(view.silentMs(old.id) / 1_000)
     yield* unseat(old, { heir: next })
     yield* Effect.logWarning(`scheduler ${old.name} has not answered for ${seconds} s: ${next.name} takes its seat`)
@@ -148,7 +170,7 @@ export const makeVotes = ({ nowMs, options: { node: seating }, view }: LocalMemb
   const stepAside = Effect.gen(function* () {
     yield* prepareHeir
     const [heir] = voters()
-      .filter((one) => one.isHealthy && !isLeaving(one))
+      .filter((one) => one.id !== view.self.id && one.isHealthy && !isLeaving(one))
       .sort((a, b) => b.leaderPriority - a.leaderPriority)
     if (heir === undefined) return
     // A higher priority would bring the leadership back.
@@ -177,10 +199,10 @@ export const makeVotes = ({ nowMs, options: { node: seating }, view }: LocalMemb
     for (const next of readyLearners()) {
       const old = worseThan(next)
       if (old === undefined) continue
+      if (old.id === view.self.id) return yield* stepAside
+      const why = nodes().isExtra(old.address) ? "is an extra node" : "shares its place with another scheduler"
       yield* unseat(old, { heir: next })
-      return yield* Effect.logInfo(
-        `${next.name} takes the seat of ${old.name}, which shares its place with another scheduler`
-      )
+      return yield* Effect.logInfo(`${next.name} takes the seat of ${old.name}, which ${why}`)
     }
   })
 

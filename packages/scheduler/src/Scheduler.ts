@@ -7,6 +7,7 @@ import { type ClusterId, metapb, pdpb } from "@reefkv/wire"
 import { Clock, Effect, FiberSet, Layer, Random, Semaphore } from "effect"
 import { Cluster } from "./cluster/Cluster.ts"
 import { makeView } from "./cluster/ClusterView.ts"
+import { presentStores } from "./cluster/extras.ts"
 import { isOffline, isTombstone, livenessOf, noDamage } from "./cluster/StoreInfo.ts"
 import { type SchedulerError, schedulerError } from "./common/SchedulerError.ts"
 import { completeSchedulerConfig } from "./config/completeSchedulerConfig.ts"
@@ -167,6 +168,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   const coordinator: Coordinator = makeCoordinator({
     ...parts,
     setStoreState: stores.setState,
+    forgetIfLeft: stores.forgetIfLeft,
     retryScatters: requests.retryScatters,
     saveHeardTimes: heardTimes.save
   })
@@ -314,7 +316,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
         aheadOfClockMs: tso.aheadMs(),
         gc: gc.automatic.status(),
         backups: backups.all(),
-        stores: cluster.stores,
+        stores: presentStores(parts.view()),
         livenessOf: (store) => livenessOf(store, nowMs(), config),
         regions: cluster.regions.all()
       })

@@ -15,6 +15,7 @@ export interface StoreWords {
   readonly state?: metapb.StoreState
   readonly labels?: Readonly<Record<string, string>>
   readonly nodeAddress?: string
+  readonly tenure?: metapb.Tenure
   readonly silentMs?: number
   readonly silentBeforeMs?: number
   readonly stats?: Partial<pdpb.StoreStats>
@@ -62,6 +63,7 @@ export class DecisionWorld {
       meta: makeStore(id, {
         state: words.state ?? metapb.StoreState.Up,
         nodeAddress: words.nodeAddress ?? "",
+        tenure: words.tenure ?? metapb.Tenure.Permanent,
         labels: Object.entries(words.labels ?? {}).map(([key, value]) => ({ key, value }))
       }),
       stats: pdpb.StoreStats.create({ storeId: id, capacity: 1_000, available: 900, ...words.stats }),

@@ -49,6 +49,7 @@ import { formatAddress, isWildcard, listen, reachable } from "./port/OnePort.ts"
 import { routesHandler } from "./port/Routes.ts"
 import { apiVersionOf } from "./store/chooseApiVersion.ts"
 import { connectByAddress, deadlockBinding, makeDeadlockLink } from "./store/deadlock/index.ts"
+import { handOverReplicas } from "./store/handOverReplicas.ts"
 import { withMoves } from "./store/schedulerClient/withMoves.ts"
 import { makeStatusServer, statusRoutes } from "./store/status/statusServer.ts"
 import {
@@ -83,6 +84,8 @@ export interface StoreServerOptions {
   readonly labels?: ReadonlyArray<metapb.StoreLabel>
   /** The address of the node that runs the store. An empty store replaces that node's previous store. */
   readonly nodeAddress?: string | undefined
+  /** Default: permanent. */
+  readonly tenure?: metapb.Tenure | undefined
   /** The version of the program, for operators. It has no effect. */
   readonly release?: string
   /**
@@ -175,9 +178,14 @@ const makeStoreServer = Effect.fnUntraced(function* (
   const scheduler = withMoves(yield* SchedulerClient)
   const notices = yield* Notices
   let rejection: string | undefined
+  let closeAtMs: number | undefined
   const storeHeartbeat: typeof scheduler.storeHeartbeat = (stats) =>
     scheduler
-      .storeHeartbeat({ ...stats, health: stats.health && { ...stats.health, notices: [...notices.all()] } })
+      .storeHeartbeat({
+        ...stats,
+        isStopping: stats.isStopping || closeAtMs !== undefined,
+        health: stats.health && { ...stats.health, notices: [...notices.all()] }
+      })
       .pipe(
         Effect.tap(() =>
           Effect.sync(() => {
@@ -195,6 +203,7 @@ const makeStoreServer = Effect.fnUntraced(function* (
     address,
     statusAddress: statusAddress ?? "",
     nodeAddress: options.nodeAddress ?? "",
+    tenure: options.tenure ?? metapb.Tenure.Permanent,
     labels: [...(options.labels ?? [])],
     version: CLUSTER_VERSION,
     // TiKV sends the commit that it was built from. `version` is the TiKV version whose features the store has.
@@ -248,7 +257,6 @@ const makeStoreServer = Effect.fnUntraced(function* (
     traces: options.tracer && new RequestTraces(options.tracer, clocks, nowMs)
   })
   const health = makeHealth([tikv.name])
-  let closeAtMs: number | undefined
   const grpc = yield* makeGrpcServer({
     refusalOf: refusalOfCall(access),
     bindings: guardBindings(access, [
@@ -298,7 +306,10 @@ const makeStoreServer = Effect.fnUntraced(function* (
     Effect.suspend(() => {
       const boundMs = options.gracefulShutdownMs
       closeAtMs = clocks.monotonicMs() + boundMs
-      return boundMs === 0 ? Effect.void : Effect.timeoutOption(store.prepareStop, boundMs)
+      if (boundMs === 0) return Effect.void
+      const isExtra = meta.tenure !== metapb.Tenure.Permanent && serving
+      const handOver = isExtra ? handOverReplicas(scheduler, store.storeId, boundMs) : Effect.void
+      return Effect.timeoutOption(Effect.andThen(handOver, store.prepareStop), boundMs)
     }).pipe(Effect.andThen(Effect.sync(stopServing)))
   )
   const server: StoreServerService = {

@@ -6,6 +6,7 @@ import { spawn } from "node:child_process"
 import { join } from "node:path"
 import { ConfigProblems } from "@reefkv/config"
 import { expandHome } from "@reefkv/disk/internal"
+import type { metapb } from "@reefkv/wire"
 import { Deferred, Effect, type Scope } from "effect"
 import type { StoreValues } from "../servers/storeProcess.ts"
 import { addressOf, parseAddress } from "../settings/address.ts"
@@ -21,6 +22,7 @@ export interface FurtherStore {
   readonly values: StoreValues
   /** Names its place, which the store of a wiped node takes over. */
   readonly nodeAddress: string
+  readonly tenure: metapb.Tenure
 }
 
 /** `entries`: the names in the node's directory. */
@@ -47,14 +49,15 @@ export const checkStores = (
 /** They differ from the first store in their folder and ports. The label `host` keeps the replicas of a region apart. */
 export const furtherStoresOf = Effect.fnUntraced(function* (
   { node }: NodeValues,
-  { address, store }: { readonly address: string; readonly store: StoreValues }
+  { address, store }: { readonly address: string; readonly store: StoreValues },
+  tenure: metapb.Tenure
 ) {
   const { host } = yield* parseAddress("node.host", address)
   return Array.from({ length: node.stores - 1 }, (_, i): FurtherStore => {
     const after = (port: number): string => addressOf(host, port === 0 ? 0 : port + i + 1)
     const server = { ...store.server, addr: after(node.storePort), statusAddr: after(node.statusPort) }
     const storage = { ...store.storage, dataDir: join(expandHome(node.dataDir), `store-${i + 2}`) }
-    return { values: { ...store, server, storage }, nodeAddress: `${address}#${i + 2}` }
+    return { values: { ...store, server, storage }, nodeAddress: `${address}#${i + 2}`, tenure }
   })
 })
 

@@ -26,6 +26,7 @@ import { prepareNodeFolder } from "./nodeFolder.ts"
 import { startNodeMember } from "./nodeMember.ts"
 import { type NodeValues, nodeParts } from "./nodeParts.ts"
 import { explainTombstone, untilNodeRemoved } from "./removedNode.ts"
+import { tenureOf } from "./tenure.ts"
 
 export interface NodeOptions {
   /** Holds the folders `scheduler` and `store`. */
@@ -93,7 +94,7 @@ const entriesOf = Effect.fnUntraced(function* (directory: string) {
 
 const inNoProcess = (_: FurtherStore) => Effect.die("a node without processes has one store")
 
-/** As `startNode`, from a decoded configuration. Without `runStore` the node can have only one store. */
+/** As `startNode`, from a decoded configuration. Without `runStore` the node is part of an application, and has one store. */
 export const startNodeWith = Effect.fnUntraced(function* (
   values: NodeValues,
   dashboardFiles?: DashboardOptions["files"],
@@ -111,19 +112,20 @@ export const startNodeWith = Effect.fnUntraced(function* (
   // An application may keep files of its own beside its database.
   const isOwn = (yield* adoptEmbedded(values)) || entries.includes(nodeMark)
   const parts = yield* nodeParts(values, isOwn ? [] : entries)
+  const tenure = tenureOf(parts.address, parts.member.server.initialCluster, runStore === inNoProcess)
   const member = yield* startNodeMember(values, parts, dashboardFiles)
   const removedWith = (storeId: number) => untilNodeRemoved(() => member.isRemovedWith(storeId), directory)
   // A store that has run serves its regions without a scheduler. A new one must not register where the node is refused.
   const starting = member.mayStartStore.pipe(
     Effect.andThen(prepareNodeFolder(parts.store.storage)),
-    Effect.andThen(Layer.build(storeProcess(parts.store, parts.address))),
+    Effect.andThen(Layer.build(storeProcess(parts.store, parts.address, tenure))),
     Effect.catch((error) => explainTombstone(error, removedWith(member.foundStoreId ?? 0)))
   )
   const stores = yield* Scope.fork(yield* Effect.scope, "parallel")
   const inOwnScope = <A, E>(start: Effect.Effect<A, E, Scope.Scope>) =>
     Effect.flatMap(Scope.fork(stores), (scope) => Scope.provide(Effect.raceFirst(start, member.failed), scope))
   const store = Context.get(yield* inOwnScope(starting), StoreServer)
-  const further = yield* furtherStoresOf(values, parts)
+  const further = yield* furtherStoresOf(values, parts, tenure)
   for (const one of further) yield* prepareNodeFolder(one.values.storage)
   const ends = yield* Effect.forEach(further, (one) => inOwnScope(runStore(one)), { concurrency: further.length || 1 })
   // This runs before the stores stop. The regions' new leaders need the scheduler, so it must have moved before them.

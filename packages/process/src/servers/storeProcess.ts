@@ -42,8 +42,8 @@ const makeTracer = Effect.fnUntraced(function* (endpoint: string) {
   return yield* makeOtlpTracer({ url: endpoint, serviceName: "reefkv-store" })
 })
 
-/** `nodeAddress`: of the node that the store is part of. */
-export const storeProcess = (values: StoreValues, nodeAddress?: string) =>
+/** `nodeAddress` and `tenure`: of the node that the store is part of. */
+export const storeProcess = (values: StoreValues, nodeAddress?: string, tenure?: metapb.Tenure) =>
   Layer.unwrap(
     Effect.gen(function* () {
       const { server, storage } = values
@@ -67,6 +67,7 @@ export const storeProcess = (values: StoreValues, nodeAddress?: string) =>
           status,
           labels,
           nodeAddress,
+          tenure,
           tracer,
           release: version,
           gracefulShutdownMs: server.gracefulShutdownTimeoutMs,

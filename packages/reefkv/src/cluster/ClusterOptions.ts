@@ -6,8 +6,9 @@ export interface ClusterOptions {
    */
   readonly host: string | undefined
   /**
-   * The addresses of the initial nodes, usually three, as an array or separated by commas. A node that joins later
-   * lists some running nodes.
+   * The addresses of the initial nodes, usually three, as an array or separated by commas. Further instances use
+   * the same list. They hold no data while these nodes can, so they can be stopped at any time. An instance that adds
+   * its own address takes a share of the data, and must stay.
    */
   readonly peers: string | ReadonlyArray<string> | undefined
   /**

@@ -4,16 +4,19 @@
  *
  * 1. Too many voters: remove the worst ones, or make them learners if their copies are needed.
  * 2. Too few voters: add two at once, so that a region has one, three or five voters and never two (see `grow`).
- * 3. Replace a replica whose store is down, whose data is corrupt, or whose store is being removed, in this order.
+ * 3. Replace a replica whose store is down, whose data is corrupt, whose store is being removed, or whose extra
+ *    node is away, in this order.
  * 4. Too few replicas: add a learner.
  * 5. Too many replicas: remove a learner.
- * 6. Replicas share a zone or a host: move one (location.ts).
+ * 6. Extra nodes hold more than their share: move one (share.ts).
+ * 7. Replicas share a zone or a host: move one (location.ts).
  *
  * A replica on an unknown store is not replaced, because that store may be about to register.
  */
 import { isLearner, type metapb, type StoreId } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
-import { explainNoTarget, replacementTargets, replicaTargets } from "../cluster/filters.ts"
+import { isAway } from "../cluster/extras.ts"
+import { explainNoTarget, type Reach, replacementTargets, replicaTargets } from "../cluster/filters.ts"
 import { crowding, type Roles } from "../cluster/locations.ts"
 import { downSecondsOf, isPending, isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
 import { votersAmong } from "../cluster/replicaCounts.ts"
@@ -21,13 +24,14 @@ import { isDamagedPeer, isOffline, isTombstone, isUp } from "../cluster/StoreInf
 import { type Decision, nothing, Priority } from "../operators/Operator.ts"
 import { type PlanWords, planAdd, planRemove, planReplace, planTarget, presentRoles } from "../operators/plans.ts"
 import { improveLocation } from "./location.ts"
+import { restoreShare } from "./share.ts"
 
-export type ReplicaTrouble = "down" | "damaged" | "offline"
+export type ReplicaTrouble = "down" | "damaged" | "offline" | "away"
 
 /**
  * `down`: the store has sent no heartbeat for `maxStoreDownMs`; or the leader has received nothing from the replica for
  * this time, and the store is not alive either. On a live store such a replica only lags, and a new one would lag too.
- * `damaged`: the store reports corrupt data. `offline`: the store is being removed.
+ * `damaged`: the store reports corrupt data. `offline`: the store is being removed. `away`: see `isAway`.
  */
 export const replicaTrouble = (
   view: ClusterView,
@@ -44,7 +48,8 @@ export const replicaTrouble = (
     return "down"
   }
   if (isDamagedPeer(store, region.meta.id, peer.id)) return "damaged"
-  return isOffline(store) ? "offline" : undefined
+  if (isOffline(store)) return "offline"
+  return isAway(store.meta, store.stats, liveness) ? "away" : undefined
 }
 
 /** A node may leave a cluster that has no other store for its replicas. Its regions then keep one on each store that stays. */
@@ -71,17 +76,17 @@ export const checkReplica = (view: ClusterView, region: RegionInfo): Decision =>
     waiting = growth.reason
   }
   // Down replicas first: they bring the region closer to losing its quorum.
-  for (const trouble of ["down", "damaged", "offline"] as const) {
+  for (const trouble of ["down", "damaged", "offline", "away"] as const) {
     const peer = peers.find((one) => replicaTrouble(view, region, one) === trouble)
     if (peer !== undefined) return replace(view, region, peer, trouble)
   }
   if (peers.length < maxReplicas) {
-    const target = replicaTargets(view, region, presentRoles(region), "learner")[0]
+    const target = replicaTargets(view, region, presentRoles(region), "learner", "repair")[0]
     if (target !== undefined) return planAdd(view, region, target.meta.id, "learner", makeUp)
     waiting = `no store for a missing replica: ${explainNoTarget(view, region)}`
   }
   if (peers.length > maxReplicas) return removeLearner(view, region)
-  return improveLocation(view, region) ?? nothing(waiting ?? "as many replicas as wanted")
+  return restoreShare(view, region) ?? improveLocation(view, region) ?? nothing(waiting ?? "as many replicas as wanted")
 }
 
 const makeUp: PlanWords = { desc: "make-up-replica", kind: "replica", priority: Priority.normal }
@@ -111,7 +116,7 @@ const grow = (view: ClusterView, region: RegionInfo, voters: number): Decision =
   for (const peer of learners) planned.set(peer.storeId, "voter")
   const added: Array<StoreId> = []
   while (learners.length + added.length < missing) {
-    const next = replicaTargets(view, region, planned)[0]?.meta.id
+    const next = replicaTargets(view, region, planned, "voter", "repair")[0]?.meta.id
     if (next === undefined) break
     planned.set(next, "voter")
     added.push(next)
@@ -141,7 +146,10 @@ const replace = (view: ClusterView, region: RegionInfo, peer: metapb.Peer, troub
   if (learner !== undefined && isPending(region, learner.id)) {
     return nothing(`learner ${learner.id} of region ${region.meta.id} has no snapshot yet`)
   }
-  const target: StoreId | undefined = learner?.storeId ?? replacementTargets(view, region, peer.storeId)[0]?.meta.id
+  const targetWithin = (reach: Reach) => replacementTargets(view, region, peer.storeId, reach)[0]?.meta.id
+  // In a scale-in the other extra nodes are likely to be stopped next.
+  const target: StoreId | undefined =
+    learner?.storeId ?? (trouble === "away" ? targetWithin("permanent") : undefined) ?? targetWithin("repair")
   if (target !== undefined) return planReplace(view, region, peer.storeId, target, words(`replace-${trouble}-replica`))
   if (isLearner(peer)) return planRemove(view, region, peer.storeId, words(`remove-extra-${trouble}-replica`))
   // No other store can receive a replica: remove the damaged one first, so that its store can receive a new one. This does

@@ -40,6 +40,10 @@ export class Cluster {
     this.byId.set(store.meta.id, store)
     this.sorted = [...this.byId.values()].sort((a, b) => a.meta.id - b.meta.id)
   }
+  deleteStore(id: StoreId): void {
+    this.byId.delete(id)
+    this.sorted = this.sorted.filter(({ meta }) => meta.id !== id)
+  }
 
   /** Returns the regions that were removed because the new one overlaps them. */
   putRegion(region: RegionInfo): ReadonlyArray<RegionInfo> {

@@ -18,6 +18,9 @@ export class IdSet {
   at(position: number): number | undefined {
     return this.ids[position]
   }
+  [Symbol.iterator](): Iterator<number> {
+    return this.ids.values()
+  }
   has(id: number): boolean {
     return this.positions.has(id)
   }

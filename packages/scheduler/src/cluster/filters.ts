@@ -4,6 +4,7 @@
  */
 import { findPeer, type metapb, type StoreId } from "@reefkv/wire"
 import type { ClusterView } from "./ClusterView.ts"
+import { exceedsShare, isExtra, isExtraAt } from "./extras.ts"
 import { crowding, type Role, type Roles, rolesWithout, staysApart, whyNotIsolated } from "./locations.ts"
 import { downSecondsOf, isPending, isVoter, type RegionInfo } from "./RegionInfo.ts"
 import {
@@ -90,6 +91,12 @@ export const whyNotAllAlive = (view: ClusterView, region: RegionInfo): string | 
 }
 
 /**
+ * Which extra stores may receive a replica (extras.ts). `permanent`: none. `share`: those within their share. `repair`: also the
+ * others, if no permanent store is left that could take it. One that is silent and not down yet is waited for.
+ */
+export type Reach = "permanent" | "share" | "repair"
+
+/**
  * The stores that may receive a replica of the region beside the `others`, the emptiest first. Only those that are farthest from
  * the others count. If these are busy there are none: a replica in a worse place would have to move again.
  *
@@ -100,17 +107,25 @@ export const replicaTargets = (
   view: ClusterView,
   region: RegionInfo,
   others: Roles = rolesWithout(region),
-  role: Role = "voter"
+  role: Role = "voter",
+  reach: Reach = "share"
 ): ReadonlyArray<StoreInfo> => {
-  const possible = view.stores.filter(
+  const free = view.stores.filter(
     (store) =>
       findPeer(region.meta, store.meta.id) === undefined &&
       !others.has(store.meta.id) &&
       !saysDamaged(store, region.meta.id) &&
-      whyNotAlive(view, store) === undefined &&
+      isUp(store) &&
+      view.livenessOf(store) !== "down" &&
       usedRatioOf(store) <= view.config.lowSpaceRatio &&
       whyNotIsolated(view, others, store.meta.id) === undefined
   )
+  const isWithinReach = ({ meta }: StoreInfo): boolean =>
+    reach === "permanent" ? !isExtra(meta) : !exceedsShare(view, others, meta.id)
+  const alive = free.filter((store) => whyNotAlive(view, store) === undefined)
+  const preferred = alive.filter(isWithinReach)
+  const isLastResort = reach === "repair" && preferred.length === 0 && free.every(({ meta }) => isExtra(meta))
+  const possible = isLastResort ? alive : preferred
   const crowded = possible.map((store) => crowding(view, others, store.meta.id, role))
   const least = Math.min(...crowded)
   return byScore(
@@ -120,8 +135,14 @@ export const replicaTargets = (
 }
 
 /** The stores that may take over the region's replica from this one. */
-export const replacementTargets = (view: ClusterView, region: RegionInfo, storeId: StoreId): ReadonlyArray<StoreInfo> =>
-  replicaTargets(view, region, rolesWithout(region, storeId), rolesWithout(region).get(storeId))
+export const replacementTargets = (
+  view: ClusterView,
+  region: RegionInfo,
+  storeId: StoreId,
+  // A move from one extra store to another does not add to what they hold.
+  reach: Reach = isExtraAt(view, storeId) ? "repair" : "share"
+): ReadonlyArray<StoreInfo> =>
+  replicaTargets(view, region, rolesWithout(region, storeId), rolesWithout(region).get(storeId), reach)
 
 /** For the balancers, which must not bring the replicas of a region closer together. */
 export const moveTargets = (view: ClusterView, region: RegionInfo, storeId: StoreId): ReadonlyArray<StoreInfo> =>
@@ -139,7 +160,9 @@ export const byScore = (view: ClusterView, stores: ReadonlyArray<StoreInfo>): Re
 /** For each store, the reason why it cannot receive a replica of the region. */
 export const explainNoTarget = (view: ClusterView, region: RegionInfo, leaving?: StoreId): string => {
   const whyNot = (store: StoreInfo) =>
-    whyNotReplicaTarget(view, store) ?? whyNotIsolated(view, rolesWithout(region, leaving), store.meta.id)
+    whyNotReplicaTarget(view, store) ??
+    whyNotIsolated(view, rolesWithout(region, leaving), store.meta.id) ??
+    (exceedsShare(view, rolesWithout(region, leaving), store.meta.id) ? "is of an extra node" : undefined)
   const reasons = view.stores
     .filter((store) => isUp(store) && findPeer(region.meta, store.meta.id) === undefined)
     .map((store) => `store ${store.meta.id} ${whyNot(store) ?? "is able"}`)

@@ -4,6 +4,7 @@
  */
 import { findPeer, metapb, type StoreId } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
+import { exceedsShare } from "../cluster/extras.ts"
 import { mayLead } from "../cluster/filters.ts"
 import { type Role, rolesWithout } from "../cluster/locations.ts"
 import type { RegionInfo } from "../cluster/RegionInfo.ts"
@@ -42,8 +43,14 @@ export const planReplace = (
   const roles = presentRoles(region)
   const role = roles.get(fromStoreId) ?? "voter"
   roles.delete(fromStoreId)
+  const fitsOnlyInstead = !exceedsShare(view, roles, toStoreId) && exceedsShare(view, presentRoles(region), toStoreId)
   roles.set(toStoreId, role)
-  return planTarget(view, region, { roles, leaderStoreId: options.leads ? toStoreId : undefined }, words)
+  const decision = planTarget(view, region, { roles, leaderStoreId: options.leads ? toStoreId : undefined }, words)
+  // Outside a joint change both replicas vote for a moment. A quorum would then need one of the two extra stores.
+  const bothVote = decision._tag === "Plan" && decision.plan.steps.some(({ type }) => type === "promoteLearner")
+  return fitsOnlyInstead && bothVote
+    ? nothing(`region ${region.meta.id} would have too many voters on extra nodes during the move`)
+    : decision
 }
 
 export const planAdd = (

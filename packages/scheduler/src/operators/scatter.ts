@@ -6,6 +6,7 @@
  */
 import { findPeer, isLearner, type RegionId, type StoreId } from "@reefkv/wire"
 import type { ClusterView } from "../cluster/ClusterView.ts"
+import { exceedsShare } from "../cluster/extras.ts"
 import { byScore, isHealthy, whyNotLeaderTarget, whyNotReplicaTarget } from "../cluster/filters.ts"
 import { rolesWithout, staysApart } from "../cluster/locations.ts"
 import { isInJoint, isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
@@ -71,10 +72,14 @@ export class Scatterer {
     const candidates = [...able].sort((a, b) => Number(holds(region, b)) - Number(holds(region, a)))
     const placed = rolesWithout(region)
     for (const peer of region.meta.peers) {
+      const others = new Map([...placed].filter(([storeId]) => storeId !== peer.storeId))
       const free = candidates.filter(
         (storeId) =>
           !roles.has(storeId) &&
-          (storeId === peer.storeId || (!holds(region, storeId) && staysApart(view, placed, peer.storeId, storeId)))
+          (storeId === peer.storeId ||
+            (!holds(region, storeId) &&
+              !exceedsShare(view, others, storeId) &&
+              staysApart(view, placed, peer.storeId, storeId)))
       )
       let chosen: StoreId = peer.storeId
       let least = free.includes(peer.storeId) ? count(group.replicas, peer.storeId) : Number.POSITIVE_INFINITY

@@ -56,6 +56,7 @@ export type Command =
   /** The options that were changed with `updateConfig`. All others are those of the last start. */
   | { readonly type: "config"; readonly config: Partial<SchedulerConfig> }
   | { readonly type: "store"; readonly store: metapb.Store }
+  | { readonly type: "storeGone"; readonly storeId: StoreId }
   /** Approximate wall clock time of the store's last heartbeat. */
   | { readonly type: "storeHeard"; readonly storeId: StoreId; readonly unixMs: number }
   /** Which process runs the store, and the mark of its directory. */
@@ -162,6 +163,9 @@ const addTo = (batch: WriteBatch, command: Command): void => {
       return
     case "store":
       batch.put("default", idKey("store", command.store.id), encode(metapb.Store, command.store))
+      return
+    case "storeGone":
+      for (const kind of ["store", "heard", "run"] as const) batch.delete("default", idKey(kind, command.storeId))
       return
     case "storeHeard":
       batch.put("default", idKey("heard", command.storeId), text.encode(String(command.unixMs)))

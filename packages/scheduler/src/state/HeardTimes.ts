@@ -24,6 +24,8 @@ export interface HeardTimes {
   readonly save: Effect.Effect<void, SchedulerError>
   /** True if the persisted time of the store is older than `silentBefore` allows for, as after a silence. */
   readonly isLate: (storeId: StoreId) => boolean
+  /** Call it when the store's records are deleted. */
+  readonly forget: (storeId: StoreId) => void
 }
 
 /**
@@ -58,6 +60,7 @@ export const makeHeardTimes = (
       })
   return {
     isLate: (storeId) => silentBefore(written.get(storeId), nowUnixMs(), config()) > 0,
+    forget: (storeId) => void written.delete(storeId),
     save: Effect.suspend(() => {
       const commands = due()
       if (commands.length === 0) return Effect.void

@@ -5,6 +5,7 @@
 import { findPeer, isMarkBehind, metapb, pdpb, type StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
 import { cpuReadingsAfter } from "../cluster/cpu.ts"
+import { canHandOver, forgetAfterMs, hasLeft, isExtra, tenureAtStart } from "../cluster/extras.ts"
 import { checkRegionShape } from "../cluster/heartbeat.ts"
 import { regionCountOf } from "../cluster/Regions.ts"
 import {
@@ -143,7 +144,8 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     const outdated = present && store.run && whyNotRun(cluster, present, store.run)
     if (outdated !== undefined) return yield* outdated
     const labels = yield* labelsAtStart(parts, store)
-    const meta = inState({ ...store, labels, run: undefined }, present?.meta.state ?? StoreState.Up)
+    const tenure = tenureAtStart(store, present ?? old)
+    const meta = inState({ ...store, labels, tenure, run: undefined }, present?.meta.state ?? StoreState.Up)
     const forgottenBelow = Math.max(store.run?.forgottenBelow ?? 0, present?.run?.forgottenBelow ?? 0)
     const run = store.run && { ...store.run, forgottenBelow }
     yield* ids.skipPast(store.id)
@@ -223,7 +225,22 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     if (isOffline(store)) yield* setState(store, StoreState.Up)
   })
 
+  /**
+   * Deletes the records of an extra store that has left. It gets no tombstone, so it can register again with its directory. Until
+   * all regions have reported, their records may lack a replica that the store has.
+   */
+  const forgetIfLeft = Effect.fnUntraced(function* (storeId: StoreId) {
+    const store = cluster.store(storeId)
+    if (store === undefined || parts.nowMs() - store.heardMs < forgetAfterMs) return
+    if (cluster.regions.reportedCount < cluster.regions.size || !hasLeft(parts.view(), store)) return
+    yield* log.write([{ type: "storeGone", storeId }], { sync: true })
+    cluster.deleteStore(storeId)
+    heardTimes.forget(storeId)
+    yield* Effect.logInfo(`store ${storeId} of the extra node ${store.meta.nodeAddress} has left the cluster`)
+  })
+
   return {
+    forgetIfLeft: (storeId: StoreId) => changing(forgetIfLeft(storeId)),
     bootstrap: (store: metapb.Store, region: metapb.Region, cluster_: metapb.Cluster) =>
       changing(bootstrap(store, region, cluster_)),
     putStore: putWhenFree,
@@ -231,7 +248,10 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     cancelRemoveStore: (storeId: StoreId) => changing(cancelRemove(storeId)),
     setState: (store: StoreInfo, state: metapb.StoreState) => changing(setState(store, state)),
     getStore: (storeId: StoreId) =>
-      Effect.map(known(storeId), (store) => ({ store: { ...store.meta, run: store.run }, stats: store.stats })),
+      Effect.map(known(storeId), ({ meta, run, stats }) => ({
+        store: { ...meta, run, canHandOver: isExtra(meta) && canHandOver(parts.view(), meta) },
+        stats
+      })),
     storeHeartbeat: Effect.fnUntraced(function* (stats: pdpb.StoreStats) {
       const { run } = stats
       if (run !== undefined && cluster.bootstrapped) yield* ids.onHighestId(stats.storeId, run.highestId)

@@ -19,6 +19,7 @@ import { storesToEvict } from "../balancers/evictLeader.ts"
 import { balancers } from "../balancers/index.ts"
 import { checkRegion } from "../checkers/index.ts"
 import { isMergeEnabled } from "../checkers/merge.ts"
+import { isExtra } from "../cluster/extras.ts"
 import { regionCountOf } from "../cluster/Regions.ts"
 import { isOffline, isTombstone, livenessOf, type StoreInfo } from "../cluster/StoreInfo.ts"
 import { storeSubjects } from "../cluster/storeSubjects.ts"
@@ -42,6 +43,7 @@ const peerIdsReady = 16
 export interface CoordinatorOptions extends Parts {
   /** Persists the state, then changes it in memory. */
   readonly setStoreState: (store: StoreInfo, state: metapb.StoreState) => Effect.Effect<void, SchedulerError>
+  readonly forgetIfLeft: (storeId: StoreId) => Effect.Effect<void, SchedulerError>
   /** Retries the regions that could not be scattered when a client asked for it. */
   readonly retryScatters: Effect.Effect<void, SchedulerError>
   /** Persists the times of the stores' last heartbeats. */
@@ -175,6 +177,8 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
       }
       liveness.set(id, now)
       if (isOffline(store) && isEmptied(store, now)) yield* options.setStoreState(store, metapb.StoreState.Tombstone)
+      if (now !== "alive" && isExtra(store.meta)) yield* options.forgetIfLeft(id)
+      if (cluster.store(id) === undefined) liveness.delete(id)
     }
   })
   /** True if no region has a replica on the store. A live store must also report that it has none. */

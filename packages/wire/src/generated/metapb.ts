@@ -34,6 +34,17 @@ export const PeerRole = {
 /** Open, as in proto3: a newer peer may send a number that has no name here. */
 export type PeerRole = (typeof PeerRole)[keyof typeof PeerRole] | (number & {})
 
+/** ReefKV's own: whether a store stays. docs/decisions/0044-extra-nodes.md */
+export const Tenure = {
+  Permanent: 0,
+  /** An extra node, which holds a minority of each region. */
+  Sharing: 1,
+  /** An extra node inside an application, which holds only the replicas that have no other place. */
+  Spare: 2
+} as const
+/** Open, as in proto3: a newer peer may send a number that has no name here. */
+export type Tenure = (typeof Tenure)[keyof typeof Tenure] | (number & {})
+
 export interface Cluster {
   id: bigint
   maxPeerCount: number
@@ -155,6 +166,10 @@ export interface Store {
   run: StoreRun | undefined
   /** ReefKV's own: `host:port` of the node that runs the store; empty for a store in a process of its own. */
   nodeAddress: string
+  /** ReefKV's own. */
+  tenure: Tenure
+  /** ReefKV's own, in the response to GetStore: the store is an extra one, and has replicas that can move away. */
+  canHandOver: boolean
   /** ReefKV's own: V1, V1TTL, V2 or DUAL. Empty for the stores of older releases. */
   apiVersion: string
 }
@@ -176,6 +191,8 @@ function makeStore(partial: Partial<Store> = {}): Store {
     nodeState: partial.nodeState ?? 0,
     run: partial.run,
     nodeAddress: partial.nodeAddress ?? "",
+    tenure: partial.tenure ?? 0,
+    canHandOver: partial.canHandOver ?? false,
     apiVersion: partial.apiVersion ?? ""
   }
 }
@@ -184,6 +201,14 @@ export function writeStore(m: Store, w: Writer): void {
   if (m.apiVersion !== "") {
     w.string(m.apiVersion)
     w.tag(16082)
+  }
+  if (m.canHandOver) {
+    w.bool(m.canHandOver)
+    w.tag(16024)
+  }
+  if (m.tenure !== 0) {
+    w.int32(m.tenure)
+    w.tag(16016)
   }
   if (m.nodeAddress !== "") {
     w.string(m.nodeAddress)
@@ -268,6 +293,8 @@ export function readStore(r: Reader, end: number): Store {
     nodeState: 0,
     run: undefined,
     nodeAddress: "",
+    tenure: 0,
+    canHandOver: false,
     apiVersion: ""
   }
   while (r.pos < end) {
@@ -324,11 +351,17 @@ export function readStore(r: Reader, end: number): Store {
       case 16010:
         m.nodeAddress = r.string()
         break
+      case 16016:
+        m.tenure = r.int32()
+        break
+      case 16024:
+        m.canHandOver = r.bool()
+        break
       case 16082:
         m.apiVersion = r.string()
         break
       default:
-        r.unknown(tag, "metapb.Store", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 2000, 2001, 2010])
+        r.unknown(tag, "metapb.Store", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 2000, 2001, 2002, 2003, 2010])
     }
   }
   return m

@@ -1,0 +1,27 @@
+/** The first step of an extra store's stop: it keeps serving while the scheduler moves its replicas to the permanent stores. */
+import { retryUnavailable, type SchedulerClientService } from "@reefkv/core"
+import type { StoreId } from "@reefkv/wire"
+import { Effect } from "effect"
+
+const askEveryMs = 200
+/** When the whole cluster stops, no scheduler answers. */
+const answerMsMax = 2_000
+/** The rest of the time for a graceful stop is left for the leaders and the accepted requests. */
+const shareOfStop = 0.75
+
+/** The store's heartbeats must already say that it is stopping. Replicas that stay are replaced after the stop. */
+export const handOverReplicas = (
+  scheduler: SchedulerClientService,
+  storeId: StoreId,
+  stopMs: number
+): Effect.Effect<void> =>
+  Effect.gen(function* () {
+    const ask = Effect.timeout(retryUnavailable(scheduler.getStore(storeId)), answerMsMax)
+    while ((yield* ask).canHandOver) yield* Effect.sleep(askEveryMs)
+  }).pipe(
+    Effect.timeout(stopMs * shareOfStop),
+    Effect.catch((error) => {
+      const cause = error._tag === "TimeoutError" ? "the scheduler has not reported the end in time" : error.message
+      return Effect.logInfo(`store ${storeId} stops before its replicas have moved: ${cause}`)
+    })
+  )
