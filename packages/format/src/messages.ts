@@ -2,6 +2,9 @@
  * The stored form of a queue. A queue is a collection without indexes, and everything that it stores is one of its rows:
  *
  *    ("waiting", due, sent, number)     → Message     waits, is delayed, or runs; see `stateOf`
+ *    ("waiting", lane, sent, number)    → Message     is due, and has a priority or a group; see lanes.ts
+ *    ("promote", due, sent, number)     → true        consumers must look at this message when it is due, even behind a backlog
+ *    ("slot:" + group, n, 0, 0)         → Slot        one of the running jobs of a group
  *    ("dead", 0, sent, number)          → Message     a dead letter
  *    ("place", 0, sent, number)         → Place       the `due` of a message with `hasPlace`
  *    ("id:" + id, 0, 0, 0)              → IdClaim     the message that has an id of the program
@@ -40,7 +43,7 @@ export interface Message {
   readonly failedMs?: number
   /** The attempts that lost their lease while other jobs could have been the cause. */
   readonly interrupted?: number
-  /** Its last attempt lost the lease, so the next one runs alone in its process. */
+  /** Several attempts have lost their lease, so the next one runs alone in its process. */
   readonly isSuspect?: true
   readonly lease?: MessageLease
   /** The id that the program gave it. */
@@ -48,6 +51,11 @@ export interface Message {
   /** How long that id is refused after the message is done. */
   readonly keepMs?: number
   readonly hasPlace?: true
+  /** Absent if it is 0. */
+  readonly priority?: number
+  readonly group?: string
+  /** In a lane: when it became due, unless that is when it was sent. */
+  readonly dueMs?: number
   /** The schedule that has sent it, and the time for which it did. */
   readonly occurrence?: { readonly name: string; readonly atMs: number }
 }
@@ -59,6 +67,14 @@ export interface MessageLease {
   readonly taken: bigint
   /** The job has begun, and no other job runs in its process. */
   readonly isAlone?: true
+  /** The number of its slot, if the consumer has a limit for each group. */
+  readonly slot?: number
+}
+
+/** The slot is free from `endMs` on, so a dead process keeps it for its lease only. */
+export interface Slot {
+  readonly serial: Serial
+  readonly endMs: number
 }
 
 export interface Place {
@@ -81,7 +97,7 @@ export interface Pause {
   readonly sinceMs: number
 }
 
-export interface Schedule extends Pick<Message, "value" | "version"> {
+export interface Schedule extends Pick<Message, "group" | "priority" | "value" | "version"> {
   readonly cron: string
   readonly timeZone: string
   /** The first occurrence that was not sent yet. With `serial` it is the key of the schedule's timer. */
@@ -108,6 +124,8 @@ export const queueKeys = {
   paused: (): QueueKey => [idPrefix, 0, 0n, 0],
   deadId: (id: string, serial: Serial): QueueKey => [`dead:${id}`, 0, ...serial],
   schedule: (name: string): QueueKey => [schedulePrefix + name, 0, 0n, 0],
+  promote: (dueMs: number, serial: Serial): QueueKey => ["promote", dueMs, ...serial],
+  slot: (group: string, number: number): QueueKey => [`slot:${group}`, number, 0n, 0],
   timer: (atMs: number, serial: Serial): QueueKey => ["timer", atMs, ...serial],
   kept: (untilMs: number, serial: Serial): QueueKey => ["kept", untilMs, ...serial]
 }
@@ -151,4 +169,4 @@ export const isQueueShape = (shape: Record<"index" | "key" | "unique", ReadonlyA
   shape.key.join() === "string,number,bigint,number" && shape.index.length + shape.unique.length === 0
 
 export const isQueueKey = ([kind]: ReadonlyArray<unknown>): boolean =>
-  typeof kind === "string" && /^(?:(?:waiting|dead|place|timer|kept)$|(?:id|dead|schedule):)/.test(kind)
+  typeof kind === "string" && /^(?:(?:waiting|dead|place|promote|timer|kept)$|(?:id|dead|schedule|slot):)/.test(kind)

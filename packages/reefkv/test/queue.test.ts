@@ -5,7 +5,6 @@ import { frozenView } from "@reefkv/client/internal"
 import { msOf, unpackKey } from "@reefkv/format"
 import { z } from "zod"
 import { type Consumer, collection, type Database, type Job, queue, unchecked } from "../src/index.ts"
-import { Acknowledger } from "../src/queues/Acknowledger.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
 const mail = queue("mail", { value: z.object({ to: z.string() }) })
@@ -250,7 +249,9 @@ test("a backlog is read from the last message on, not across the deleted ones ea
     const frozen = () => {
       const view = frozenView(txn)
       const scan: KvTransaction["scan"] = (options) => {
-        starts.push(Number(unpackKey(options?.start as Uint8Array, [])[3]))
+        const [, , kind, endMs] = unpackKey(options?.end as Uint8Array, [])
+        const isOfLanes = kind !== "waiting" || Number(endMs) <= 1
+        if (!isOfLanes) starts.push(Number(unpackKey(options?.start as Uint8Array, [])[3]))
         return view.scan(options)
       }
       return { ...view, scan }
@@ -403,14 +404,15 @@ test.each([
   expect([runs, await stored()]).toEqual([["first", "second"], []])
 })
 
-test("messages that end together with one that has moved are left for their own transactions", async () => {
+test("a message that has moved is deleted like the others that end with it", async () => {
   for (const to of ["ada", "bob"]) await db.in(mail).send({ to })
-  const [[ada], [bob]] = await stored()
-  const acknowledger = new Acknowledger({ messages: mail.messages, transaction: db.transaction })
-  const deleteAll = (...keys) => Promise.all(keys.map((key) => acknowledger.delete(key)))
-  expect(await deleteAll(ada, ["dead", 0, ...bob.slice(2)])).toEqual([false, false])
-  expect(await stored()).toHaveLength(2)
-  expect([await deleteAll(ada, bob), await stored()]).toEqual([[true, true], []])
+  consume(() => world.clock.pause(1_000), { concurrency: 2 })
+  await world.clock.pause(10)
+  const [[key, message]] = await stored()
+  await db.in(mail.messages).delete(...key)
+  await db.in(mail.messages).put([key[0], key[1] + 1, key[2], key[3]], message)
+  await world.clock.pause(1_000)
+  expect(await stored()).toEqual([])
 })
 
 test("a message is deleted if the answer to the renewal of its lease was lost", async () => {

@@ -1,6 +1,7 @@
 /** Decodes the messages of queues. A damaged one keeps its place in the list, with what its key says. */
 import { compareBytes, hex } from "@reefkv/wire"
 import { packKey, unpackKey } from "../key.ts"
+import { dueMsOf } from "../lanes.ts"
 import { decodeRow, join, rowsOf } from "../layout.ts"
 import {
   attemptsOf,
@@ -60,6 +61,7 @@ const messageIn = (bytes: Uint8Array): Message | undefined => {
     typeof fields["attempts"] === "number" &&
     has("interrupted", "number") &&
     has("version", "number") &&
+    has("dueMs", "number") &&
     has("error", "string") &&
     has("id", "string")
   return isMessage ? (fields as unknown as Message) : undefined
@@ -73,7 +75,7 @@ export const storedMessage = (queue: string, position: Uint8Array, bytes: Uint8A
   const common = { position, attempts: attemptsOf(message), error, value, version, isDamaged: decoded === undefined }
   if (key !== undefined) {
     const state = stateOf(key, message, nowMs)
-    const dueMs = state === "dead" ? Number.NaN : key[1]
+    const dueMs = state === "dead" ? Number.NaN : dueMsOf(key, message)
     return { ...common, id: messageId(key, message), state, sentMs: msOf(key[2]), dueMs }
   }
   const isBefore = (...parts: ReadonlyArray<string | number>) =>

@@ -4,7 +4,7 @@ import type { Range } from "@reefkv/format"
 import { Alarm } from "./Alarm.ts"
 import type { Lifetime } from "./Background.ts"
 
-const lookAgainMs = 5_000
+export const lookAgainMs = 5_000
 
 export interface Changes {
   /** Ends after a change since the last call, or after `ms`. It can end without a reason. */
@@ -22,7 +22,13 @@ export const changesUnder = (store: ByteStore, keys: Keys, { clock, signal }: Li
   return { next: (ms) => alarm.wait(Math.min(ms, lookAgainMs)) }
 }
 
-const watch = async (store: ByteStore, keys: Keys, { clock, signal }: Lifetime, notify: () => void): Promise<void> => {
+/** Calls `notify` after each change, until the signal. */
+export const watch = async (
+  store: ByteStore,
+  keys: Keys,
+  { clock, signal }: Lifetime,
+  notify: () => void
+): Promise<void> => {
   while (!signal.aborted) {
     try {
       const since = await store.snapshot().timestamp()

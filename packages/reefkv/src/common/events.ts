@@ -52,6 +52,11 @@ export type DatabaseEvent =
   /** `repeat` has stored a `cron` or `timeZone` that people mean differently. The message says how it was read. */
   | { readonly type: "schedule-ambiguous"; readonly queue: string; readonly name: string; readonly message: string }
   /**
+   * Several processes have died while this message was running, so its next attempt runs alone. Until then and during
+   * it, the consumers of this database start no other jobs, in any queue.
+   */
+  | { readonly type: "job-suspected"; readonly queue: string; readonly id: string; readonly attempt: number }
+  /**
    * The continuous backup stands still: it fails, it is more than 30 seconds behind, or no process runs its writer. The
    * event is repeated every ten minutes, and for a new cause.
    */
@@ -137,6 +142,11 @@ const repeatedWarningOf = (event: DatabaseEvent): { kind: string; text: () => st
   }
   if (event.type === "schedule-ambiguous") {
     return { kind: `${event.queue}: ambiguous schedules`, text: () => event.message }
+  }
+  if (event.type === "job-suspected") {
+    const text = () =>
+      `${event.queue}: other jobs pause while the job ${shown(event.id)} runs alone, because several processes have died during it`
+    return { kind: `${event.queue}: suspected jobs`, text }
   }
   if (event.type !== "job-failed" && event.type !== "job-dead") return undefined
   const { attempt, error, id, queue, type } = event

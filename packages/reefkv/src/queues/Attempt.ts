@@ -17,14 +17,13 @@ import type { OnEvent } from "../common/events.ts"
 import type { Acknowledger } from "./Acknowledger.ts"
 import { errorText, withDetails } from "./failureDetails.ts"
 import { Held, type Holder, type Taken } from "./Held.ts"
-import type { Isolation } from "./Isolation.ts"
+import { crashesOfSuspect, type Isolation } from "./Isolation.ts"
 import { runAsJob } from "./jobContext.ts"
 import { without } from "./QueueRows.ts"
 import { type Queue, type QueueTransaction, readMessage } from "./queue.ts"
 import type { RetryDelay } from "./retries.ts"
 import { dueTimeOf } from "./send.ts"
 import { handling } from "./sentValue.ts"
-import { overlapMs } from "./Taker.ts"
 import { isUnrecoverable } from "./UnrecoverableError.ts"
 
 export interface Job<Value> {
@@ -148,8 +147,8 @@ export class Attempt<Output> {
   }
 
   private get patienceMs(): number {
-    const { interrupted = 1 } = this.taken.message
-    return patienceMs * 2 ** Math.min(patienceDoublingsMax, interrupted - 1)
+    const { interrupted = 0 } = this.taken.message
+    return patienceMs * 2 ** Math.min(patienceDoublingsMax, Math.max(0, interrupted - crashesOfSuspect))
   }
 
   /** Returns whether the job of a suspect may begin. */
@@ -247,11 +246,10 @@ export class Attempt<Output> {
   }
 
   private async store(outcome: Outcome): Promise<void> {
-    const { held, taken, worker } = this
+    const { held, worker } = this
     if (outcome.type === "failed") return this.fail(outcome.error)
     if (outcome.type === "done") return held.succeed((key, message) => worker.acknowledger.delete(key, message))
-    // The message keeps its place in the order, as far back as other consumers look.
-    await held.release(taken.message, (nowMs) => Math.max(taken.dueMs, nowMs - overlapMs / 2))
+    await held.handBack()
   }
 
   private async fail(error: unknown): Promise<void> {

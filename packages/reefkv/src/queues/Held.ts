@@ -6,6 +6,7 @@
  */
 
 import {
+  hasLane,
   later,
   type Message,
   type MessageLease,
@@ -107,11 +108,11 @@ export class Held {
    * the message.
    */
   markRunning(company: "alone" | "with others"): Promise<boolean> {
-    const { endMs, taken } = this.message.lease
+    const { isAlone: _, ...lease } = this.message.lease
     this.message =
       company === "alone"
-        ? { ...this.message, lease: { endMs, taken, isAlone: true } }
-        : { ...without(this.message, "isSuspect"), lease: { endMs, taken } }
+        ? { ...this.message, lease: { ...lease, isAlone: true } }
+        : { ...without(this.message, "isSuspect"), lease }
     return this.renew()
   }
 
@@ -134,6 +135,7 @@ export class Held {
       if (own === undefined) throw errorIn(messages.name, "the job no longer has its message", "conflict")
       const key = queueKeys.waiting(dueMsAt(await rows.nowMs()), this.serial)
       const message: Message = { ...without(this.taken.message, "isSuspect", "lease"), hasPlace: true }
+      await rows.unlink([[own, this.message]])
       // Both begin at once, so a transaction that has not awaited this call cannot commit the delete alone.
       await Promise.all([rows.messages.delete(...own), rows.put([[key, message]])])
     }
@@ -168,6 +170,16 @@ export class Held {
     })
   }
 
+  /** Lets the message wait where it was, as if it had not been taken. */
+  handBack(): Promise<boolean> {
+    const { dueMs, message } = this.taken
+    return this.move(async (rows) => {
+      await rows.put([[queueKeys.waiting(dueMs, this.serial), { ...without(message, "lease"), hasPlace: true }]])
+      // The other consumers have passed that key.
+      if (!hasLane(message)) await rows.promotions.put(queueKeys.promote(dueMs, this.serial), true)
+    })
+  }
+
   /** Makes the message a dead letter. Returns false if another consumer has taken it. */
   kill(message: Message): Promise<boolean> {
     return this.move((rows) => rows.putDead([this.key, { ...message, hasPlace: true }]))
@@ -182,7 +194,7 @@ export class Held {
         const endMs = (await rows.nowMs()) + leaseMs
         key = queueKeys.waiting(endMs, this.serial)
         this.keys = [key, ...this.keys].slice(0, keysMax)
-        this.message = { ...this.message, hasPlace: true, lease: { ...this.message.lease, endMs } }
+        this.message = { ...this.message, hasPlace: true, lease: { ...(await this.leaseToRenew(rows)), endMs } }
         await rows.put([[key, this.message]])
       }, options)
       if (!isHeld) return false
@@ -190,6 +202,14 @@ export class Held {
       this.endMs = startMs + leaseMs
       return true
     })
+  }
+
+  /** After the end of the lease, another job can have its slot. `deleteOwn` has freed it otherwise. */
+  private async leaseToRenew({ slots }: QueueRows): Promise<MessageLease> {
+    const { group, lease } = this.message
+    const { slot, ...others } = lease
+    if (group === undefined || slot === undefined) return lease
+    return (await slots.get(...queueKeys.slot(group, slot))) === undefined ? lease : others
   }
 
   /** Deletes the message, and lets `write` replace it. Returns false if another consumer has taken it. */
@@ -205,9 +225,12 @@ export class Held {
 
   private async deleteOwn(rows: QueueRows): Promise<boolean> {
     // A postponed message can be due at the very time at which its lease would have ended.
-    if (!this.isPostponed && (await rows.messages.delete(...this.key))) return true
-    const key = await this.findOwn(rows)
-    return key !== undefined && rows.messages.delete(...key)
+    const deleteAt = async (key: QueueKey | undefined): Promise<boolean> => {
+      if (key === undefined || !(await rows.messages.delete(...key))) return false
+      await rows.unlink([[key, this.message]])
+      return true
+    }
+    return (!this.isPostponed && (await deleteAt(this.key))) || deleteAt(await this.findOwn(rows))
   }
 
   private async findOwn({ messages }: QueueRows): Promise<QueueKey | undefined> {

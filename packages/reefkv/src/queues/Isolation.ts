@@ -3,6 +3,10 @@
  * blamed. While a job waits for its turn, consumers take no messages, so the running jobs come to an end.
  */
 import type { Clock } from "../common/Clock.ts"
+import { msMax } from "../common/duration.ts"
+
+/** A message runs alone after so many lost leases. One says nothing about the message: processes are killed for many reasons. */
+export const crashesOfSuspect = 2
 
 export class Isolation {
   private readonly clock: Clock
@@ -11,6 +15,8 @@ export class Isolation {
   private hasLoneJob = false
   /** The jobs that wait to run alone. Each holds a slot of its consumer, which bounds their number. */
   private readonly line = new Set<AbortController>()
+  /** The jobs that have left the line, and wait only for the end of the job that is alone. */
+  private readonly impatient = new Set<AbortController>()
   /** Called when consumers may take messages again. */
   readonly onOpen = new Set<() => void>()
 
@@ -33,21 +39,26 @@ export class Isolation {
   }
 
   /**
-   * Waits until no other job runs, and returns true; then `endAlone` must follow. Returns false if the signal is aborted, or if jobs that
-   * are not alone still run after `patienceMs`. They may never end, for example because they wait for a job that is held back. In both
-   * cases the caller has entered, and must `leave`.
+   * Waits until no other job runs, and returns true; then `endAlone` must follow. Returns false if the signal is aborted, or if its turn
+   * has not come after `patienceMs`: the line can be long, and other jobs may wait for one that is held back. A job that is alone by then
+   * stays so until `endAlone`. In all cases the caller has entered, and must `leave`.
    */
   async enterAlone(patienceMs: number, signal: AbortSignal): Promise<boolean> {
     const turn = new AbortController()
     const woken = AbortSignal.any([turn.signal, signal])
     this.line.add(turn)
     this.advance()
-    do await this.clock.pause(patienceMs, woken)
-    while (!woken.aborted && this.hasLoneJob)
+    await this.clock.pause(patienceMs, woken)
+    const isAlone = turn.signal.aborted
     this.line.delete(turn)
+    if (!isAlone && this.hasLoneJob) {
+      this.impatient.add(turn)
+      await this.clock.pause(msMax, woken)
+      this.impatient.delete(turn)
+    }
     this.enter()
     this.advance()
-    return turn.signal.aborted
+    return isAlone
   }
 
   /** Other jobs may run beside the one that was alone. */
@@ -58,6 +69,9 @@ export class Isolation {
 
   private advance(): void {
     if (this.hasLoneJob) return
+    // Each of them enters, and then advances.
+    for (const turn of this.impatient) turn.abort()
+    if (this.impatient.size > 0) return
     const [first] = this.line
     if (first === undefined) for (const wake of this.onOpen) wake()
     else if (this.sharing === 0) {

@@ -6,7 +6,10 @@
  */
 import {
   attemptsOf,
+  hasLane,
   type IdClaim,
+  isInLane,
+  laneOf,
   type Message,
   msOf,
   type Place,
@@ -14,6 +17,7 @@ import {
   queueKeys,
   type Schedule,
   type Serial,
+  type Slot,
   serialOf
 } from "@reefkv/format/internal"
 import type { Table } from "../collections/Table.ts"
@@ -47,6 +51,27 @@ export const without = (message: Message, ...fields: Array<Exclude<keyof Message
   return copy
 }
 
+/** Whether the message has a promotion, and may have a slot. */
+const isLinked = ([key, message]: Stored): boolean => hasLane(message) && key[0] === "waiting" && !isInLane(key)
+
+const slotOf = ([key, { group, lease }]: Stored): Array<[QueueKey, Slot]> =>
+  group === undefined || lease?.slot === undefined
+    ? []
+    : [[queueKeys.slot(group, lease.slot), { serial: serialOf(key), endMs: key[1] }]]
+
+/** A message with a priority or a group as it is stored. A lease that has ended moves into the lane too, so that its taker learns of it. */
+const placed = ([key, message]: Stored, nowMs: number): Stored => {
+  const [, dueMs, sent] = key
+  const rest: Message = { ...without(message, "dueMs", "lease"), hasPlace: true }
+  const lease = message.lease?.endMs === dueMs ? message.lease : undefined
+  if (dueMs > nowMs) return [key, { ...rest, ...(lease && { lease }) }]
+  const lane = laneOf(message)
+  return [
+    queueKeys.waiting(lane, serialOf(key)),
+    { ...rest, ...(lease && { lease: { ...lease, endMs: lane } }), ...(dueMs !== msOf(sent) && { dueMs }) }
+  ]
+}
+
 export class QueueRows {
   readonly messages: Rows<Message>
   readonly places: Rows<Place>
@@ -55,6 +80,8 @@ export class QueueRows {
   /** The rows of the kinds "timer" and "kept". */
   readonly names: Rows<string>
   readonly deadIds: Rows<true>
+  readonly promotions: Rows<true>
+  readonly slots: Rows<Slot>
   readonly timestamp: () => Promise<bigint>
 
   constructor(tx: QueueTransaction, messages: Messages) {
@@ -66,6 +93,8 @@ export class QueueRows {
     this.schedules = table as Rows<Schedule>
     this.names = table as Rows<string>
     this.deadIds = table as Rows<true>
+    this.promotions = table as Rows<true>
+    this.slots = table as Rows<Slot>
     this.timestamp = () => tx.timestamp()
   }
 
@@ -73,8 +102,17 @@ export class QueueRows {
     return msOf(await this.timestamp())
   }
 
-  /** Writes waiting messages, and the places of those with `hasPlace`. Their earlier keys must be deleted. */
-  async put(all: ReadonlyArray<Stored>): Promise<void> {
+  /**
+   * Writes waiting messages, and the places of those with `hasPlace`. Their earlier keys must be deleted, and `unlink` called. A message
+   * with a priority or a group goes into its lane if it is due. Otherwise it gets a promotion, and the slot that its lease names.
+   */
+  async put(given: ReadonlyArray<Stored>): Promise<void> {
+    let all = given
+    if (given.some(([, message]) => hasLane(message))) {
+      const nowMs = await this.nowMs()
+      all = given.map((stored) => (hasLane(stored[1]) ? placed(stored, nowMs) : stored))
+      await this.link(all.filter(isLinked))
+    }
     const places = all
       .filter(([, { hasPlace }]) => hasPlace)
       .map(([key, { id }]): [QueueKey, Place] => [
@@ -83,6 +121,25 @@ export class QueueRows {
       ])
     if (all.length > 0) await this.messages.putMany(all)
     if (places.length > 0) await this.places.putMany(places)
+  }
+
+  private async link(all: ReadonlyArray<Stored>): Promise<void> {
+    if (all.length === 0) return
+    await this.promotions.putMany(all.map(([key]) => [queueKeys.promote(key[1], serialOf(key)), true]))
+    const slots = all.flatMap(slotOf)
+    if (slots.length > 0) await this.slots.putMany(slots)
+  }
+
+  /** Deletes the promotions of messages that have left their keys, and frees their slots. */
+  async unlink(all: ReadonlyArray<Stored>): Promise<void> {
+    const linked = all.filter(isLinked)
+    if (linked.length === 0) return
+    const slots = linked.flatMap(slotOf)
+    const found = slots.length === 0 ? [] : await this.slots.getMany(slots.map(([key]) => key))
+    // After the end of a lease, another job can have the slot.
+    const own = slots.filter(([, { serial }], i) => found[i] !== undefined && isSame(found[i].serial, serial))
+    const promotions = linked.map(([key]) => queueKeys.promote(key[1], serialOf(key)))
+    await this.messages.deleteMany([...promotions, ...own.map(([key]) => key)])
   }
 
   /** Writes a new message with its place and its id, which must not be in use. `earlier`: see `passOn`. */
@@ -143,8 +200,9 @@ export class QueueRows {
     return letter
   }
 
-  /** Deletes the places and ids of messages that were deleted. An id with `keepId` stays for its time if the message is done. */
+  /** Deletes the other rows of messages that were deleted. An id with `keepId` stays for its time if the message is done. */
   async forget(all: ReadonlyArray<Stored>, end: "done" | "dropped"): Promise<void> {
+    await this.unlink(all)
     const deleted = all.filter(([, { hasPlace }]) => hasPlace).map(([key]) => queueKeys.place(serialOf(key)))
     const named = all.flatMap(([key, { id }]) => (id === undefined ? [] : [{ id, serial: serialOf(key) }]))
     const claims = named.length === 0 ? [] : await this.claims.getMany(named.map(({ id }) => queueKeys.id(id)))
@@ -201,8 +259,8 @@ export class QueueRows {
       const place = await this.places.get(...queueKeys.place(serial))
       const isDead = (await this.messages.get(...queueKeys.dead(serial))) !== undefined
       // It is unknown when the message was done, so the id is kept from the time when it was due.
-      const isKept =
-        place !== undefined && claim.keepMs !== undefined && (await this.nowMs()) < place.dueMs + claim.keepMs
+      const dueMs = place && Math.max(place.dueMs, msOf(serial[0]))
+      const isKept = dueMs !== undefined && claim.keepMs !== undefined && (await this.nowMs()) < dueMs + claim.keepMs
       if (isKept && !isDead) return false
       await this.claims.delete(...queueKeys.id(id))
     }

@@ -4,22 +4,27 @@
  */
 import { checkSignal, hold } from "@reefkv/client"
 import { checkingSurplus, checkOptions } from "@reefkv/client/internal"
-import { generatedId, join, packKey, rowsOf, serialOf, shown } from "@reefkv/format/internal"
-import { changesUnder } from "../common/changes.ts"
+import { generatedId, serialOf, shown } from "@reefkv/format/internal"
 import { type Duration, millisOf, msMax } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
-import { Acknowledger, messagesAtOnce } from "./Acknowledger.ts"
+import { Acknowledger, type Finished } from "./Acknowledger.ts"
 import { Attempt, type Job, type Worker, windDownMs } from "./Attempt.ts"
 import type { Taken } from "./Held.ts"
 import type { Isolation } from "./Isolation.ts"
 import { type QueueHost, reportFailure } from "./QueueHost.ts"
+import { QueueWatch } from "./QueueWatch.ts"
 import type { Queue } from "./queue.ts"
 import { type RetryOptions, retryDelayOf } from "./retries.ts"
-import { Taker } from "./Taker.ts"
+import { type Batch, messagesAtOnce, Taker } from "./Taker.ts"
 
 export interface ConsumeOptions extends RetryOptions {
   /** How many messages are processed at the same time. Default 1. */
   readonly concurrency?: number
+  /**
+   * How many jobs of one `group` run at the same time, in all processes together. Give each consumer of the queue the
+   * same number. Messages without a group have no such limit. By default no group has one.
+   */
+  readonly groupConcurrency?: number
   /**
    * After this many failed attempts, a message becomes a dead letter. A lost lease counts only if the job ran alone in
    * its process. Default 5.
@@ -77,45 +82,61 @@ export const consume = <Input, Output>(
   options: ConsumeOptions = {}
 ): { readonly consumer: Consumer; readonly stopped: AbortSignal; readonly ended: Promise<void> } => {
   const { messages, migrations, name } = queue
-  const { background, closing, interrupting, isolation, onEvent, processed, store, transaction } = host
+  const { background, closing, interrupting, isolation, onEvent, processed, shapes, store, transaction } = host
   const { clock } = background
   const { concurrency, stopTimeoutMs, ...limits } = checked(name, options)
   if (typeof handle !== "function") throw errorIn(name, "consume needs a function")
 
   const stopping = new AbortController()
   const stopped = AbortSignal.any([stopping.signal, closing, ...(options.signal === undefined ? [] : [options.signal])])
-  const changes = changesUnder(store, { prefix: join(rowsOf(name), packKey(["waiting"])) }, { clock, signal: stopped })
+  const changes = new QueueWatch(store, name, clock)
   const failed = (work: string, error: unknown): void => reportFailure(host, `${work} ${name}`, error)
   const holder = { ...limits, messages, clock, transaction, failed }
-  const taker = new Taker({ ...holder, processed, version: migrations.length })
-  const acknowledger = new Acknowledger(holder)
+  const taker = new Taker({ ...holder, processed, shapes, store, version: migrations.length })
+  /** The generated ids of the jobs that count towards `concurrency`. */
+  const working = new Set<string>()
+  const acknowledger = new Acknowledger((key) => {
+    working.delete(generatedId(serialOf(key)))
+    wake()
+  })
   const worker: Worker<Output> = { ...holder, acknowledger, background, handle, isolation, onEvent, queue, stopped }
-  const running = new Map<Attempt<Output>, Promise<void>>()
+  const running = new Set<Attempt<Output>>()
 
   /** Ends the wait of the loop. `Promise.race` would keep memory for each call while one function runs. */
   let endWait = (): void => {}
-  const wake = (): void => endWait()
+  const wake = (): void => {
+    endWait()
+    changes.ring()
+  }
 
   const start = (taken: Taken): void => {
     const id = generatedId(serialOf(taken.key))
     const attempt = new Attempt(worker, taken)
     processed.add(id)
-    const ended = attempt.run().finally(() => {
+    working.add(id)
+    void attempt.run().finally(() => {
       processed.delete(id)
       running.delete(attempt)
-      wake()
+      if (working.delete(id) || stopped.aborted) wake()
     })
-    running.set(attempt, ended)
+    running.add(attempt)
   }
 
   let reportedVersion = 0
-  /** Returns the time until more messages are due. */
-  const takeSome = async (free: number): Promise<number> => {
+  const finishAndTake = async (
+    free: number,
+    finished: ReadonlyArray<Finished>
+  ): Promise<Pick<Batch, "isPaused" | "nextMs">> => {
     // What this transaction takes starts at once, so no job may begin to run alone meanwhile.
     isolation.enter()
+    let batch: Batch | undefined
     try {
-      if (!(await host.restoreGate.isOpen(name))) return Number.POSITIVE_INFINITY
-      const { events, newerVersion = 0, nextMs, taken } = await taker.take(Math.min(free, messagesAtOnce))
+      if (!(await host.restoreGate.isOpen(name))) return { isPaused: false, nextMs: Number.POSITIVE_INFINITY }
+      batch = await taker.take(
+        free,
+        finished.map(({ stored }) => stored)
+      )
+      const { events, newerVersion = 0, taken } = batch
       for (const event of events) onEvent(event)
       for (const one of taken) start(one)
       if (newerVersion > reportedVersion) {
@@ -123,26 +144,31 @@ export const consume = <Input, Output>(
         const problem = `a message needs ${newerVersion} migrations, and this program has ${migrations.length}. It waits for a newer consumer`
         failed("taking messages of", errorIn(name, problem, "refused"))
       }
-      return nextMs
+      return batch
     } finally {
+      for (const [i, { resolve }] of finished.entries()) resolve(batch?.deleted[i] ?? false)
       isolation.leave()
     }
   }
 
-  const takeUntilStopped = async (): Promise<void> => {
-    while (!stopped.aborted) {
-      const free = concurrency - running.size
-      if (free === 0 || !isolation.isOpen) {
+  /** After a stop it goes on for the running jobs, and takes nothing. */
+  const takeUntilEnded = async (): Promise<void> => {
+    const { waiting } = acknowledger
+    while (!stopped.aborted || running.size > 0) {
+      const finished = waiting.splice(0, messagesAtOnce)
+      const mayTake = !stopped.aborted && isolation.isOpen
+      const free = mayTake ? Math.min(messagesAtOnce, concurrency - working.size - waiting.length) : 0
+      if (free === 0 && finished.length === 0) {
         await new Promise<void>((resolve) => {
           endWait = resolve
         })
         continue
       }
       try {
-        const nextMs = await takeSome(free)
-        if (nextMs > 0) await changes.next(nextMs)
+        const { isPaused, nextMs } = await finishAndTake(free, finished)
+        if (free > 0 && !stopped.aborted) await changes.next(waiting.length > 0 ? 0 : nextMs, isPaused)
       } catch (error) {
-        failed("taking messages of", error)
+        failed(free > 0 ? "taking messages of" : "ending a message of", error)
         await clock.pause(pauseMs, stopped)
       }
     }
@@ -152,10 +178,11 @@ export const consume = <Input, Output>(
   const allEnded = new AbortController()
   /** It runs beside the loop, which can be waiting for the store. */
   const interruptLater = async (): Promise<void> => {
+    changes.end()
     wake()
     await clock.pause(stopTimeoutMs, AbortSignal.any([allEnded.signal, interrupting]))
     const reason = errorIn(name, closing.aborted ? "the database is closed" : "the consumer has stopped", "closed")
-    for (const attempt of running.keys()) void attempt.interrupt(reason)
+    for (const attempt of running) void attempt.interrupt(reason)
     await clock.pause(windDownMs + handBackMsMax, allEnded.signal)
     givenUp.resolve()
   }
@@ -163,9 +190,8 @@ export const consume = <Input, Output>(
   const loop = async (): Promise<void> => {
     stopped.addEventListener("abort", interruptLater, { once: true })
     isolation.onOpen.add(wake)
-    await takeUntilStopped()
+    await takeUntilEnded()
     isolation.onOpen.delete(wake)
-    await Promise.all(running.values())
     allEnded.abort()
   }
 
@@ -178,11 +204,26 @@ export const consume = <Input, Output>(
 }
 
 const checked = (name: string, options: ConsumeOptions) => {
-  const known = ["attempts", "backoff", "concurrency", "jitter", "lease", "retry", "signal", "stopTimeout", "timeout"]
+  const known = [
+    "attempts",
+    "backoff",
+    "concurrency",
+    "groupConcurrency",
+    "jitter",
+    "lease",
+    "retry",
+    "signal",
+    "stopTimeout",
+    "timeout"
+  ]
   checkOptions(`${name}: consume`, options, known)
   checkSignal(`${name}: consume`, options.signal)
   return {
     concurrency: countOf(name, "concurrency", options.concurrency ?? 1, concurrencyMax),
+    groupConcurrency:
+      options.groupConcurrency === undefined
+        ? undefined
+        : countOf(name, "groupConcurrency", options.groupConcurrency, concurrencyMax),
     attemptsMax: countOf(name, "attempts", options.attempts ?? 5, Number.MAX_SAFE_INTEGER),
     retryDelay: retryDelayOf(name, options),
     leaseMs: millisOf(`${name}: lease`, options.lease ?? defaultLease, 100),

@@ -1,7 +1,7 @@
 /** Pauses and resumes a queue, and reports its state. The pause is one row, which consumers read when they take messages. */
 import { msOf, type Pause, type QueueKey, queueKeys } from "@reefkv/format/internal"
 import type { Table } from "../collections/Table.ts"
-import { countMessages, type QueueCounts } from "./counts.ts"
+import { countMessages, oldestDueMs, type QueueCounts } from "./counts.ts"
 import type { QueueHost, QueueSnapshot } from "./QueueHost.ts"
 import type { Messages } from "./queue.ts"
 import type { InOrder } from "./send.ts"
@@ -52,10 +52,10 @@ export const makePausing = ({ snapshot, write }: QueueHost, messages: Messages, 
 const statusOf = async (snapshot: QueueSnapshot, messages: Messages): Promise<QueueStatus> => {
   const table = snapshot.in(messages)
   const nowMs = msOf(await snapshot.timestamp())
-  const [counts, pause, [oldest]] = await Promise.all([
+  const [counts, pause, oldestMs] = await Promise.all([
     countMessages(snapshot, messages),
     table.get(...queueKeys.paused()),
-    table.list({ from: ["waiting"], to: ["waiting", nowMs], limit: 1 }).toArray()
+    oldestDueMs(table, nowMs)
   ])
-  return { ...counts, paused: pause !== undefined, oldestWaitingMs: oldest === undefined ? 0 : nowMs - oldest[0][1] }
+  return { ...counts, paused: pause !== undefined, oldestWaitingMs: nowMs - oldestMs }
 }

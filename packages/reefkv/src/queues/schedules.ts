@@ -9,12 +9,13 @@ import { terminalLine } from "@reefkv/wire"
 import { errorIn } from "../common/errors.ts"
 import { dueOccurrences, type NextAfter, parseCron } from "./cron.ts"
 import { doubtsOf } from "./cronDoubts.ts"
+import { type LaneOptions, laneFields } from "./laneOptions.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import { QueueRows } from "./QueueRows.ts"
 import { checkName, listedValue, type Queue, storedValue } from "./queue.ts"
 import type { InOrder } from "./send.ts"
 
-export interface RepeatOptions {
+export interface RepeatOptions extends LaneOptions {
   /**
    * A cron expression with minute, hour, day, month and weekday, such as `"30 6 * * 1-5"`. An optional field for
    * seconds can come first. Shortcuts such as `"@daily"` also work.
@@ -76,11 +77,12 @@ export const makeSchedules = <Input, Output>(
   repeat: async (name, value, options) => {
     checkName(queue.name, "the name of a schedule", name)
     const where = whereOf(queue.name, name)
-    checkOptions(where, options, ["cron", "overlap", "timeZone"])
+    checkOptions(where, options, ["cron", "group", "overlap", "priority", "timeZone"])
     const { cron, overlap = "allow", timeZone = "UTC" } = options
     if (overlap !== "allow" && overlap !== "skip") {
       throw errorIn(where, `overlap must be "allow" or "skip", this is ${shown(overlap)}`)
     }
+    const lane = laneFields(where, options)
     const storing = storedValue({ shapes: host.shapes, write: host.transaction }, queue, value)
     // The call reports the rejection when it has its turn.
     storing.catch(() => {})
@@ -96,7 +98,7 @@ export const makeSchedules = <Input, Output>(
         const nextMs = isSameTime && before !== undefined ? before.nextMs : nextAfter(await rows.nowMs())
         const serial: Serial = before?.serial ?? [await rows.timestamp(), host.nextNumber()]
         const ofOverlap = { ...(overlap === "skip" && { overlap }), ...(before?.last && { last: before.last }) }
-        await replace(rows, name, before, { ...stored, ...ofOverlap, cron, timeZone, nextMs, serial })
+        await replace(rows, name, before, { ...stored, ...lane, ...ofOverlap, cron, timeZone, nextMs, serial })
         return rows.nowMs()
       })
       const doubts = doubtsOf({ cron, timeZone }, nowMs)
@@ -144,7 +146,7 @@ export const sendDue = async (
   if (schedule === undefined || schedule.nextMs > nowMs) return schedule
   const { due, nextMs } = dueOccurrences(await parseCron(whereOf(queue, name), schedule), schedule.nextMs, nowMs)
   const { value, version } = schedule
-  const message = { value, ...(version === undefined ? {} : { version }), attempts: 0 }
+  const message = { value, ...(version === undefined ? {} : { version }), ...laneFields(queue, schedule), attempts: 0 }
   const sent = await rows.timestamp()
   let { last } = schedule
   for (const atMs of await withoutOverlap(rows, schedule, due)) {

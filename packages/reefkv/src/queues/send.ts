@@ -1,16 +1,26 @@
 /** Sends messages and cancels them, in a transaction of the program or in one of their own. */
 
 import { checkOptions } from "@reefkv/client/internal"
-import { generatedId, type Message, msOf, queueKeys, type Serial, shown, stateOf } from "@reefkv/format/internal"
+import {
+  generatedId,
+  hasLane,
+  type Message,
+  msOf,
+  queueKeys,
+  type Serial,
+  shown,
+  stateOf
+} from "@reefkv/format/internal"
 import type { Shapes } from "../collections/shapes.ts"
 import { type Duration, millisOf } from "../common/duration.ts"
 import { errorIn } from "../common/errors.ts"
 import { isFresh } from "../schemas/passedOn.ts"
 import { callingJobSerial } from "./jobContext.ts"
+import { type LaneOptions, laneFields } from "./laneOptions.ts"
 import { QueueRows, type Stored, serialIn } from "./QueueRows.ts"
 import { checkName, type Queue, storedValue, type Transact } from "./queue.ts"
 
-export interface SendOptions {
+export interface SendOptions extends LaneOptions {
   /** How long the message is hidden from consumers, such as `"10s"`. */
   readonly delay?: Duration
   /** The time at which the message becomes due, by the database's clock. A time in the past means now. */
@@ -76,7 +86,7 @@ export const makeWriter = <Input, Output>(
         const sentMs = msOf(serial[0])
         // Consumers do not look far into the past.
         const key = queueKeys.waiting(Math.max(sentMs + delayMs, atMs), serial)
-        if (id === undefined && key[1] === sentMs) {
+        if (id === undefined && key[1] === sentMs && !hasLane(message)) {
           await tx.in(queue.messages).put(key, message)
           return generatedId(serial)
         }
@@ -136,14 +146,15 @@ export const dueTimeOf = (option: string, until: Duration | Date): ((nowMs: numb
 }
 
 const checked = (name: string, options: SendOptions) => {
-  checkOptions(name, options, ["at", "delay", "fresh", "id", "keepId"])
+  checkOptions(name, options, ["at", "delay", "fresh", "group", "id", "keepId", "priority"])
   const { at, delay, id, keepId } = options
   if (at !== undefined && delay !== undefined) throw errorIn(name, "a message has at or delay, not both")
   const atMs = isDate(at) ? Number(at) : Number.NaN
   if (at !== undefined && Number.isNaN(atMs)) throw errorIn(name, `at must be a valid Date, this is ${shown(at)}`)
   if (id !== undefined) checkName(name, "the id", id)
   else if (keepId !== undefined) throw errorIn(name, "keepId needs an id")
-  const fields: Pick<Message, "id" | "keepMs"> = {
+  const fields: Pick<Message, "group" | "id" | "keepMs" | "priority"> = {
+    ...laneFields(name, options),
     ...(id === undefined ? {} : { id }),
     ...(keepId === undefined ? {} : { keepMs: millisOf(`${name}: keepId`, keepId) })
   }

@@ -10,6 +10,9 @@ const pageRows = 64
 /** In a longer queue, what an older package has left behind stays until the queue is shorter. */
 const searchedMax = 1_000
 
+/** A semicolon is the character after a colon. */
+const [slotsStart, slotsEnd] = ["slot:", "slot;"]
+
 type From = QueueKey | [kind: string]
 
 interface Swept {
@@ -22,6 +25,7 @@ interface Swept {
 export const sweep = async (host: QueueHost, messages: Messages, signal: AbortSignal): Promise<void> => {
   const step = <A>(body: (rows: QueueRows) => Promise<A>) => host.transaction((tx) => body(new QueueRows(tx, messages)))
   let places: From = ["place"]
+  let slots: From = [slotsStart]
   for (;;) {
     await host.background.clock.pause(intervalMs, signal)
     if (signal.aborted) return
@@ -31,6 +35,8 @@ export const sweep = async (host: QueueHost, messages: Messages, signal: AbortSi
         const from: From = kept
         kept = await step((rows) => deleteKeptIds(rows, from))
       }
+      const firstSlot: From = slots
+      slots = await step<From>((rows) => deleteEndedSlots(rows, firstSlot))
       // Most places belong to a message, so the next page is read only at the next interval, unless this one had some to delete.
       for (let goesOn = true; goesOn && !signal.aborted; ) {
         const from: From = places
@@ -53,6 +59,15 @@ const deleteKeptIds = async (rows: QueueRows, from: From): Promise<QueueKey | un
   const over = page.filter(([[, untilMs]], i) => claims[i]?.untilMs === untilMs)
   await rows.names.deleteMany([...page.map(([key]) => key), ...over.map(([, id]) => queueKeys.id(id))])
   return page.at(-1)?.[0]
+}
+
+/** Deletes a page of the slots whose message an older package has taken over. Returns the key from which to go on. */
+const deleteEndedSlots = async (rows: QueueRows, from: From): Promise<From> => {
+  const nowMs = await rows.nowMs()
+  const found = await rows.slots.list({ from, to: [slotsEnd], limit: pageRows + 1 }).toArray()
+  const ended = found.slice(0, pageRows).filter(([, { endMs }]) => endMs < nowMs - intervalMs)
+  if (ended.length > 0) await rows.slots.deleteMany(ended.map(([key]) => key))
+  return found[pageRows]?.[0] ?? [slotsStart]
 }
 
 /** Deletes the places and ids of messages that a consumer of an older package has ended. */

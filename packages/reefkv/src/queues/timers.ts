@@ -2,11 +2,11 @@
 import { msOf, type QueueKey } from "@reefkv/format/internal"
 import type { Collection } from "../collections/Collection.ts"
 import type { Alarm } from "../common/Alarm.ts"
+import { overlapMs } from "./Bookmarks.ts"
 import { reportFailure } from "./QueueHost.ts"
 import { QueueRows } from "./QueueRows.ts"
 import type { Messages } from "./queue.ts"
 import { type ScheduleHost, sendDue } from "./schedules.ts"
-import { overlapMs } from "./Taker.ts"
 
 /** The most rows that one step reads. */
 const pageRows = 64

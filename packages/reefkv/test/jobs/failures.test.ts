@@ -5,6 +5,7 @@ import { aborted, jobWorld, never, none, work } from "./jobWorld.ts"
 
 const { events, failures, pause, rows, start, world } = jobWorld()
 const other = queue("other", { value: unchecked<string>() })
+const blames = () => failures().filter((text) => !text.startsWith("job-suspected"))
 
 test("each failed attempt is reported with the error itself, and the last one as a dead letter", async () => {
   const { jobs } = start()
@@ -116,26 +117,45 @@ test.each([1, 3])("a message that kills its process takes no others with it, wit
   }
   supervise()
   await pause(10_000)
-  expect([done.toSorted(), deaths]).toEqual([["a", "b", "c"], attempts + 1])
-  const blamed = Array.from({ length: attempts }, (_, i) => `job-failed poison ${i + 2}`)
-  expect(failures()).toEqual([...blamed, `job-dead poison ${attempts + 1}`])
+  expect([done.toSorted(), deaths]).toEqual([["a", "b", "c"], attempts + 2])
+  const blamed = Array.from({ length: attempts }, (_, i) => `job-failed poison ${i + 3}`)
+  expect(blames()).toEqual([...blamed, `job-dead poison ${attempts + 2}`])
   expect(await Array.fromAsync(jobs.dead())).toMatchObject([
     { id: "poison", error: expect.stringContaining("ran alone") }
   ])
   expect(await rows()).toEqual(["dead", "dead:poison"])
 })
 
-/** Leaves a message whose process has died. */
-const loseLease = async (value: string) => {
-  const { jobs, kill } = start()
-  await jobs.send(value)
-  jobs.consume(never, { lease: "1s" })
-  await pause(10)
-  kill()
+/** Leaves messages during which processes have died. The last lease ends in a second. */
+const loseLeases = async (values: Array<string>, deaths = 2) => {
+  for (const value of values) await start().jobs.send(value, { id: value })
+  for (let death = 0; death < deaths; death++) {
+    const { jobs, kill } = start()
+    jobs.consume(never, { lease: "1s", concurrency: values.length })
+    await pause(death === 0 ? 10 : 1_000)
+    kill()
+  }
 }
 
+test.each([
+  { deaths: 1, waitMinutes: 0, minutes: 1, suspected: 0 },
+  { deaths: 2, waitMinutes: 5, minutes: 7, suspected: 12 }
+])("other queues wait for interrupted jobs: %j", async ({ deaths, minutes, suspected, waitMinutes }) => {
+  await loseLeases([..."abcdefghijkl"], deaths)
+  await pause(1_000)
+  const { db, jobs } = start()
+  jobs.consume(() => pause(59_000), { concurrency: 12, lease: "1h" })
+  await pause(100)
+  const sentMs = world().clock.nowMs()
+  await db.in(other).send("mail")
+  await new Promise((resolve) => db.in(other).consume(resolve))
+  expect(Math.floor((world().clock.nowMs() - sentMs) / 60_000)).toBe(waitMinutes)
+  await pause(sentMs + minutes * 60_000 - world().clock.nowMs())
+  expect([await rows(), blames(), events.length]).toEqual([[], [], suspected])
+})
+
 test("a suspect waits for the jobs of other queues, holds them back, and is not blamed for a death while it waits", async () => {
-  await loseLease("suspect")
+  await loseLeases(["suspect"])
   const first = start()
   await first.db.in(other).send("long")
   first.db.in(other).consume(never, { lease: "1h" })
@@ -156,27 +176,27 @@ test("a suspect waits for the jobs of other queues, holds them back, and is not 
   jobs.consume(handle, { attempts: 1 })
   db.in(other).consume(handle, { concurrency: 5 })
   await pause(7_000)
-  expect([log, failures()]).toEqual([["before 1", "end", "suspect 2", "end", "after 1", "end"], []])
+  expect([log, blames()]).toEqual([["before 1", "end", "suspect 3", "end", "after 1", "end"], []])
 })
 
 test("a suspect whose job has thrown is retried beside other jobs", async () => {
-  await loseLease("suspect")
+  await loseLeases(["suspect"])
   const { db, jobs } = start()
   const attempts = []
   const handle = ({ attempt }) => {
     attempts.push(attempt)
-    if (attempt === 2) throw new Error("an ordinary failure")
+    if (attempt === 3) throw new Error("an ordinary failure")
   }
   jobs.consume(handle, { retry: "10s" })
   await pause(2_000)
   await db.in(other).send("long")
   db.in(other).consume(never)
   await pause(10_000)
-  expect([attempts, await jobs.counts()]).toEqual([[2, 3], none])
+  expect([attempts, await jobs.counts()]).toEqual([[3, 4], none])
 })
 
 test("a job that never ends keeps a suspect waiting for five minutes only", async () => {
-  await loseLease("suspect")
+  await loseLeases(["suspect"])
   const { db, jobs } = start()
   await db.in(other).send("for ever")
   db.in(other).consume(never, { lease: "1h" })
@@ -189,7 +209,7 @@ test("a job that never ends keeps a suspect waiting for five minutes only", asyn
 })
 
 test("a suspect that waits for another job lets it run after five minutes, and is not blamed from then on", async () => {
-  await loseLease("suspect")
+  await loseLeases(["suspect"])
   await pause(1_000)
   const { db, jobs, kill } = start()
   const got = []
@@ -202,7 +222,10 @@ test("a suspect that waits for another job lets it run after five minutes, and i
   kill()
   start().jobs.consume(({ attempt, value }) => got.push(`${value} ${attempt}`), { attempts: 1 })
   await pause(61_000)
-  expect([got, failures()]).toEqual([["needed", "suspect 3"], []])
+  expect([got, failures()]).toEqual([
+    ["needed", "suspect 4"],
+    ["job-suspected suspect 3", "job-suspected suspect 4"]
+  ])
 })
 
 test.each([

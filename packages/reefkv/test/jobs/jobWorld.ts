@@ -23,7 +23,7 @@ export const jobWorld = () => {
 
   /** After `kill` the process writes and reports nothing. `cost` counts what its transactions do. */
   const start = () => {
-    const cost = { writes: 0, scanned: 0 }
+    const cost = { writes: 0, scanned: 0, runs: 0 }
     let isDead = false
     const counting = (txn) =>
       new Proxy(txn, {
@@ -42,7 +42,12 @@ export const jobWorld = () => {
         }
       })
     const transaction = (body, options) =>
-      isDead ? Promise.reject(new Error("dead")) : world.store.transaction((txn) => body(counting(txn)), options)
+      isDead
+        ? Promise.reject(new Error("dead"))
+        : world.store.transaction((txn) => {
+            cost.runs += 1
+            return body(counting(txn))
+          }, options)
     const db = world.process({ onEvent: (event) => isDead || events.push(event) }, { transaction })
     const kill = () => {
       isDead = true

@@ -65,7 +65,7 @@ test("a delayed message of an older sender can be cancelled behind many others",
 test("a message keeps the fields of a newer package through a retry, its death and a resend", async () => {
   const { db, jobs } = start()
   const id = await jobs.send("a")
-  await older((ms) => ["waiting", ms], { attempts: 0, priority: 3 })
+  await older((ms) => ["waiting", ms], { attempts: 0, colour: 3 })
   const consumer = jobs.consume(() => Promise.reject("no"), { attempts: 2 })
   await pause(1_100)
   await consumer.stop()
@@ -74,7 +74,7 @@ test("a message keeps the fields of a newer package through a retry, its death a
     .in(work.messages)
     .list({ prefix: ["waiting"] })
     .toArray()
-  expect(message).toEqual({ value: "a", attempts: 0, priority: 3, hasPlace: true })
+  expect(message).toEqual({ value: "a", attempts: 0, colour: 3, hasPlace: true })
 })
 
 test("what an older consumer leaves of its messages is deleted, but not the id of one that it still has or that is kept", async () => {

@@ -11,9 +11,9 @@ export const inJobs: MutantsByName = {
   "job-taken-early": {
     what: "a consumer takes messages that are due within the next half second",
     workload: "queues",
-    in: "Taker.take",
-    from: "dueMs <= nowMs",
-    to: "dueMs <= nowMs + 500"
+    in: "Taker.finishAndTake",
+    from: "keyAt(nowMs + momentMs)",
+    to: "keyAt(nowMs + 500)"
   },
   "stopped-job-lost": {
     what: "a message that a stopping consumer should hand back is deleted",

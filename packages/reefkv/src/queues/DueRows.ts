@@ -1,0 +1,114 @@
+/**
+ * The rows of a queue in the transaction that takes messages. It works on stored bytes, because a table would read each row again before
+ * it deletes it, and that is a further round trip for each job.
+ */
+import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import { frozenView } from "@reefkv/client/internal"
+import {
+  decodeRow,
+  decodeValue,
+  join,
+  type Message,
+  packKey,
+  type QueueKey,
+  rowsOf,
+  unpackKey
+} from "@reefkv/format/internal"
+import { entryPages, valuesOf } from "../common/quickReads.ts"
+import type { Stored } from "./QueueRows.ts"
+import type { Messages } from "./queue.ts"
+
+export interface Found {
+  readonly stored: Stored
+  readonly bytes: number
+}
+
+/** All rows from `from` up to `end`. */
+export interface Page {
+  readonly from: QueueKey
+  readonly end: QueueKey
+  readonly rows: ReadonlyArray<Found>
+}
+
+/** The first key with this time or lane. */
+export const keyAt = (timeMs: number, kind = "waiting"): QueueKey => [kind, timeMs, 0n, 0]
+
+export const keyAfter = ([kind, timeMs, sent, number]: QueueKey): QueueKey => [kind, timeMs, sent, number + 1]
+
+/** For keys of one kind. */
+export const isBefore = (a: QueueKey, b: QueueKey): boolean => {
+  if (a[1] !== b[1]) return a[1] < b[1]
+  return a[2] === b[2] ? a[3] < b[3] : a[2] < b[2]
+}
+
+export class DueRows {
+  private readonly txn: KvTransaction
+  private readonly messages: Messages
+  private readonly head: Uint8Array
+
+  constructor(txn: KvTransaction, messages: Messages) {
+    this.txn = txn
+    this.messages = messages
+    this.head = rowsOf(messages.name)
+  }
+
+  async exist(keys: ReadonlyArray<QueueKey>): Promise<Array<boolean>> {
+    return (await this.values(keys)).map((bytes) => bytes !== undefined)
+  }
+
+  async getMany(keys: ReadonlyArray<QueueKey>): Promise<Array<Found | undefined>> {
+    const values = await this.values(keys)
+    return keys.map((key, i) => values[i] && foundIn(key, values[i]))
+  }
+
+  async page(from: QueueKey, to: QueueKey, limit: number): Promise<Page> {
+    const rows = await this.scan(from, to, limit, foundIn)
+    const last = rows[limit - 1]
+    return { from, end: last === undefined ? to : keyAfter(last.stored[0]), rows }
+  }
+
+  keys(from: QueueKey, to: QueueKey, limit: number): Promise<Array<QueueKey>> {
+    return this.scan(from, to, limit, (key) => key)
+  }
+
+  /** A queue has no indexes and no expiry, so nothing else belongs to a row. */
+  delete(key: QueueKey): void {
+    this.txn.delete(this.storedKey(key))
+  }
+
+  private values(keys: ReadonlyArray<QueueKey>): Promise<ReadonlyArray<Uint8Array | undefined>> {
+    const storedKeys = keys.map((key) => this.storedKey(key))
+    return this.read(async (view) => valuesOf(view, storedKeys))
+  }
+
+  private scan<Row>(from: QueueKey, to: QueueKey, limit: number, rowOf: (key: QueueKey, bytes: Uint8Array) => Row) {
+    const range = { start: this.storedKey(from), end: this.storedKey(to) }
+    return this.read(async (view) => {
+      const rows: Array<Row> = []
+      for await (const entries of entryPages(view, range, limit, false)) {
+        for (const [key, bytes] of entries) {
+          rows.push(rowOf(unpackKey(key, this.messages.keyTypes, this.head.length) as QueueKey, bytes))
+        }
+      }
+      return rows
+    })
+  }
+
+  private async read<A>(use: (view: KvSnapshot) => Promise<A>): Promise<A> {
+    const view = frozenView(this.txn)
+    try {
+      return await use(view)
+    } finally {
+      view.release()
+    }
+  }
+
+  private storedKey(key: QueueKey): Uint8Array {
+    return join(this.head, packKey(key))
+  }
+}
+
+const foundIn = (key: QueueKey, bytes: Uint8Array): Found => ({
+  stored: [key, decodeValue(decodeRow(bytes).encoded) as Message],
+  bytes: bytes.length
+})

@@ -1,0 +1,34 @@
+/** The options of `send` and `repeat` that decide when a due message has its turn. */
+import { type Message, priorityMax, shown } from "@reefkv/format/internal"
+import { errorIn, tooLong } from "../common/errors.ts"
+import { checkName } from "./queue.ts"
+
+export interface LaneOptions {
+  /** A whole number from -100 to 100. Of the messages that are due, those with a higher priority run first. Default 0. */
+  readonly priority?: number
+  /**
+   * A name of at most 256 bytes, such as that of a tenant. Groups take turns, and the option `groupConcurrency` of
+   * `consume` limits the running jobs of each.
+   */
+  readonly group?: string
+}
+
+/** It must fit into the room that `storedValue` leaves, beside the longest id and error. */
+const groupBytesMax = 256
+
+/** Checks the options, and returns what a message stores of them. */
+export const laneFields = (
+  where: string,
+  { group, priority = 0 }: LaneOptions
+): Pick<Message, "group" | "priority"> => {
+  if (!Number.isInteger(priority) || Math.abs(priority) > priorityMax) {
+    const range = `from ${-priorityMax} to ${priorityMax}`
+    throw errorIn(where, `priority must be a whole number ${range}, this is ${shown(priority)}`)
+  }
+  if (group !== undefined) {
+    const bytes = typeof group === "string" ? Buffer.byteLength(group) : 0
+    if (bytes > groupBytesMax) throw errorIn(where, tooLong("the group", bytes, groupBytesMax))
+    checkName(where, "the group", group)
+  }
+  return { ...(priority !== 0 && { priority }), ...(group !== undefined && { group }) }
+}

@@ -1,0 +1,241 @@
+/** Which message a consumer takes next, and what that costs. */
+import { expect, test } from "bun:test"
+import { laneOf } from "@reefkv/format/internal"
+import { queue, unchecked } from "../../src/index.ts"
+import { aborted, jobWorld, never, none, work } from "./jobWorld.ts"
+
+const { events, pause, rows, start, world } = jobWorld()
+
+const numbered = (count: number, prefix = "") => Array.from({ length: count }, (_, i) => `${prefix}${i}`)
+const sendAll = (values: Array<string>, options = {}, to = work) =>
+  start().db.transaction((tx) => Promise.all(values.map((value) => tx.in(to).send(value, options))))
+/** Starts a process whose jobs take `ms`, and returns the values in the order of their starts. */
+const record = (ms: number, options = {}, got: Array<string> = []) => {
+  start().jobs.consume(({ value }) => got.push(value) && pause(ms), options)
+  return got
+}
+
+test.each([{}, { priority: 1 }, { group: "a" }])("a job costs one transaction: %j", async (options) => {
+  await sendAll(numbered(50), options)
+  const { cost, jobs } = start()
+  const got = []
+  jobs.consume(({ value }) => got.push(value), { groupConcurrency: 1 })
+  await pause(100)
+  expect([got, await rows()]).toEqual([numbered(50), []])
+  expect(cost.runs).toBeWithin(51, 56)
+})
+
+test.each([{}, { priority: 1 }])("four consumers seldom want the same message: %j", async (options) => {
+  await sendAll(numbered(400), options)
+  const got = []
+  const processes = [start(), start(), start(), start()]
+  for (const { jobs } of processes) jobs.consume(({ value }) => got.push(value) && pause(1))
+  await pause(200)
+  expect([got.toSorted(), await rows()]).toEqual([numbered(400).toSorted(), []])
+  expect(processes.reduce((sum, { cost }) => sum + cost.runs, 0)).toBeLessThan(600)
+})
+
+test("a pause holds a backlog after the running job, and resume wakes the consumer", async () => {
+  await sendAll(numbered(2))
+  await sendAll(["grouped"], { group: "a" })
+  const { jobs } = start()
+  const got = record(100)
+  await pause(50)
+  await jobs.pause()
+  await pause(7_000)
+  expect([got, await jobs.counts()]).toEqual([["0"], { ...none, waiting: 2 }])
+  await jobs.resume()
+  await pause(250)
+  expect([got, await rows()]).toEqual([["0", "grouped", "1"], []])
+})
+
+test("higher priorities come first, and each in its order, also if they arrive or become due behind a backlog", async () => {
+  const { jobs } = start()
+  await sendAll(numbered(2, "lowest"), { priority: -100 })
+  await sendAll(["low"], { priority: -1, group: "a" })
+  await sendAll(numbered(4), { priority: 0 })
+  await sendAll(["delayed"], { priority: 1, delay: "3500ms" })
+  await sendAll(numbered(2, "high"), { priority: 100 })
+  const got = record(1_000)
+  await pause(2_500)
+  await jobs.send("late", { priority: 7 })
+  await pause(10_000)
+  expect([got.join(" "), await rows()]).toEqual(["high0 high1 0 late delayed 1 2 3 low lowest0 lowest1", []])
+})
+
+test("a message keeps its priority through a retry, a lost lease and a resend, and a schedule gives its own", async () => {
+  await sendAll(numbered(30))
+  const dying = start()
+  await dying.jobs.send("killed", { priority: 1 })
+  dying.jobs.consume(never, { lease: "1500ms" })
+  await pause(1)
+  dying.kill()
+  const { jobs } = start()
+  await jobs.send("fails", { priority: 1, id: "fails" })
+  const got = []
+  const handle = async ({ attempt, value }) => {
+    got.push(`${value}/${attempt}`)
+    if (value === "fails") throw new Error("no")
+    await pause(1_000)
+  }
+  jobs.consume(handle, { attempts: 2, retry: "500ms" })
+  await pause(3_500)
+  await jobs.resend("fails")
+  await pause(1_000)
+  expect(got.join(" ")).toBe("fails/1 0/1 fails/2 1/1 killed/2 2/1 fails/1 3/1")
+  await jobs.repeat("often", "scheduled", { cron: "* * * * * *", priority: 2, group: "a" })
+  await pause(3_000)
+  expect(got.at(-1)).toBe("scheduled/1")
+})
+
+test("groups take turns with each other and with the messages that have none", async () => {
+  for (const group of ["a", "b", undefined]) await sendAll(numbered(3, group ?? "-"), { group })
+  const got = record(10)
+  await pause(100)
+  expect(got.map((value) => value[1]).join("")).toBe("000111222")
+})
+
+test("no more jobs of a group run than its limit, in all processes and priorities together", async () => {
+  const groups = ["a", "b", "c"]
+  for (const group of groups) for (const priority of [0, 1]) await sendAll(Array(8).fill(group), { group, priority })
+  await sendAll(Array(8).fill("none"))
+  const [running, most] = [{}, {}]
+  for (let i = 0; i < 3; i++) {
+    const handle = async ({ value }) => {
+      running[value] = (running[value] ?? 0) + 1
+      most[value] = Math.max(most[value] ?? 0, running[value])
+      // Longer than the lease.
+      await pause(350 + i)
+      running[value] -= 1
+    }
+    start().jobs.consume(handle, { concurrency: 5, groupConcurrency: 2, lease: "300ms" })
+  }
+  await pause(8 * 360)
+  expect([most, await rows()]).toEqual([{ a: 2, b: 2, c: 2, none: 8 }, []])
+})
+
+test("the backlog of a group at its limit is neither read nor moved", async () => {
+  await sendAll(numbered(1_000, "big"), { group: "big" })
+  await sendAll(["other"], { group: "other" })
+  await sendAll(["none"])
+  await sendAll(["low"], { priority: -1 })
+  const { cost, jobs } = start()
+  const got = []
+  jobs.consume(({ value }) => got.push(value) && value.startsWith("big") && never(), {
+    concurrency: 2,
+    groupConcurrency: 1
+  })
+  await pause(10)
+  expect(got.toSorted()).toEqual(["big0", "low", "none", "other"])
+  expect(cost.scanned + cost.writes).toBeLessThan(100)
+})
+
+test("a dead process keeps its slot for its lease, and its message stays the first of the group", async () => {
+  await sendAll(numbered(2), { group: "a" })
+  const dying = start()
+  dying.jobs.consume(never, { groupConcurrency: 1, lease: "2s" })
+  await pause(1_000)
+  dying.kill()
+  const got = record(10, { concurrency: 2, groupConcurrency: 1 })
+  await pause(1_600)
+  expect(got).toEqual([])
+  await pause(100)
+  expect([got, await rows()]).toEqual([["0", "1"], []])
+})
+
+test.each([
+  ["done in a transaction", (job, db) => db.transaction(job.done), {}, []],
+  ["postpone", (job) => job.postpone("1h"), {}, []],
+  ["postpone in a transaction", (job, db) => db.transaction((tx) => job.postpone("1h", tx)), {}, []],
+  ["a dead letter", () => Promise.reject("no"), { attempts: 1 }, ["dead", "dead:first"]],
+  ["a retry", () => Promise.reject("no"), { retry: "1h" }, []],
+  ["a timeout", never, { timeout: "50ms", retry: "1h" }, []]
+])("the slot of a group is free after %s", async (_, handle, options, left) => {
+  const { db, jobs } = start()
+  for (const id of ["first", "second"]) await jobs.send(id, { id, group: "a" })
+  const got = []
+  jobs.consume((job) => (job.id === "first" ? handle(job, db) : got.push(job.id)), { ...options, groupConcurrency: 1 })
+  await pause(100)
+  await jobs.cancel("first")
+  expect([got, await rows()]).toEqual([["second"], left])
+})
+
+test("cancel leaves no row of a message that waits, is delayed, or has lost its lease", async () => {
+  const { jobs } = start()
+  const dying = start()
+  const ids = []
+  for (const delay of ["0s", "0s", "1h"]) ids.push(await jobs.send("a", { group: "a", delay }))
+  dying.jobs.consume(never, { groupConcurrency: 1, lease: "1s" })
+  await pause(10)
+  dying.kill()
+  expect(await jobs.counts()).toEqual({ waiting: 1, delayed: 1, running: 1, dead: 0 })
+  await pause(1_000)
+  for (const id of ids) expect(await jobs.cancel(id)).toBe(true)
+  expect(await rows()).toEqual([])
+})
+
+test("status finds the oldest message behind the lanes of newer ones", async () => {
+  const { jobs } = start()
+  await jobs.send("old", { priority: -1, delay: "1s" })
+  await jobs.send("older", { priority: -2 })
+  await pause(5_000)
+  for (const group of numbered(12)) await sendAll(numbered(5), { group })
+  await pause(1_000)
+  expect(await jobs.status()).toMatchObject({ waiting: 62, oldestWaitingMs: 6_000 })
+})
+
+test.each([{}, { priority: 1 }, { group: "a" }])("a stop keeps the order of an old backlog: %j", async (options) => {
+  await sendAll(numbered(6), options)
+  await pause(600_000)
+  const stopping = start().jobs.consume(({ signal }) => aborted(signal), { concurrency: 2, stopTimeout: "0s" })
+  await pause(10)
+  const got = record(1_000)
+  await pause(500)
+  await stopping.stop()
+  await pause(6_000)
+  expect([got.join(""), await rows()]).toEqual(["201345", []])
+})
+
+test.each([{}, { group: "a" }])(
+  "messages of a newer program keep their order, and hold no other: %j",
+  async (options) => {
+    const newer = queue("work", { value: unchecked<string>(), migrations: [(value) => value] })
+    const { cost, jobs } = start()
+    const got = []
+    await sendAll(numbered(100, "a"), options, newer)
+    await pause(100_000)
+    await sendAll(numbered(100, "b"), options, newer)
+    const older = jobs.consume(({ value }) => got.push(value))
+    for (const value of numbered(10)) await jobs.send(value, options).then(() => pause(10))
+    await older.stop()
+    expect([got.splice(0), events.splice(0).length]).toEqual([numbered(10), 1])
+    expect(cost.scanned).toBeLessThan(600)
+    world()
+      .process()
+      .in(newer)
+      .consume(({ value }) => got.push(value))
+    await pause(10)
+    expect(got).toEqual([...numbered(100, "a"), ...numbered(100, "b")])
+  }
+)
+
+test("a priority, a group or a limit that makes no sense is refused", async () => {
+  const { jobs } = start()
+  for (const priority of [101, -101, 0.5, Number.NaN, "1", null]) {
+    const problem = "priority must be a whole number from -100 to 100"
+    expect(await jobs.send("a", { priority }).catch(String)).toContain(problem)
+    expect(await jobs.repeat("a", "a", { cron: "@daily", priority }).catch(String)).toContain(problem)
+  }
+  for (const group of ["", 7, null, "\ud800", "é".repeat(129)]) {
+    expect(await jobs.send("a", { group }).catch(String)).toContain("work: the group")
+  }
+  expect(() => jobs.consume(never, { groupConcurrency: 0 })).toThrow("groupConcurrency must be a whole number from 1")
+  expect(await rows()).toEqual([])
+})
+
+test("the lane of a group is a part of the stored form", () => {
+  // FNV-1a of "a" is af63dc4c8601ec8c.
+  expect(laneOf({ group: "a", priority: 99 }) * 2 ** 52).toBe(
+    2 ** 44 + Number(0xaf63dc4c8601ec8cn % (2n ** 44n - 1n)) + 1
+  )
+})
