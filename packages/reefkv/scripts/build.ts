@@ -4,7 +4,7 @@
  * The entries are the `exports` of package.json.
  */
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { basename, dirname, join, relative, resolve } from "node:path"
+import { basename, dirname, join, posix, resolve } from "node:path"
 import workspaceManifest from "../../../package.json" with { type: "json" }
 import diskManifest from "../../disk/package.json" with { type: "json" }
 import manifest from "../package.json" with { type: "json" }
@@ -49,6 +49,7 @@ const buildDeclarations = (): void => {
     ["@reefkv/format", "format/src/index.ts"]
   ])
   const done = new Set<string>()
+  /** `path` has slashes on Windows too, because imports are made of it. */
   const copy = (path: string): void => {
     if (done.has(path)) return
     done.add(path)
@@ -56,20 +57,20 @@ const buildDeclarations = (): void => {
     const text = readFileSync(join(emitted, path.replace(/\.ts$/, ".d.ts")), "utf8")
     const linked = text.replace(commentOrImport, (all, before: string, name: string | undefined) => {
       if (name === undefined) return all
-      const found = name.startsWith(".") ? join(dirname(path), name) : packagePaths.get(name)
+      const found = name.startsWith(".") ? posix.join(posix.dirname(path), name) : packagePaths.get(name)
       if (found === undefined) {
         if (name !== "@standard-schema/spec" && !(path === "reefkv/src/betterAuth.ts" && name.startsWith(betterAuth)))
           throw new Error(`${path} declares types of ${name}, which users do not have`)
         return `${before}${name}"`
       }
       copy(found)
-      const relativePath = relative(dirname(path), found).replace(/\.ts$/, ".js")
+      const relativePath = posix.relative(`/${posix.dirname(path)}`, `/${found}`).replace(/\.ts$/, ".js")
       return `${before}${relativePath.startsWith(".") ? relativePath : `./${relativePath}`}"`
     })
     mkdirSync(dirname(to), { recursive: true })
     writeFileSync(to, linked.replace(/\n\/\/# sourceMappingURL=.*/, ""))
   }
-  for (const [, source] of entries) copy(join("reefkv", source))
+  for (const [, source] of entries) copy(posix.join("reefkv", source))
   rmSync(emitted, { recursive: true })
 }
 

@@ -8,7 +8,7 @@
  *            ─▶ esbuild: short lines, without comments and indentation
  */
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
-import { basename, join, resolve } from "node:path"
+import { basename, join, normalize, resolve } from "node:path"
 import type { BunPlugin } from "bun"
 import { transform } from "esbuild"
 import { awsSdkFile, withAwsSdkLoader, writeAwsSdk } from "./awsSdk.ts"
@@ -22,6 +22,9 @@ import { type StartModules, splitChunks } from "./splitChunks.ts"
 import { writeTraced } from "./traced.ts"
 
 const workspace = resolve(import.meta.dir, "../../..")
+
+/** A filter of a plugin that also matches on Windows, where paths have backslashes. */
+const onAnySystem = ({ source }: RegExp): RegExp => new RegExp(source.replaceAll("\\/", "[\\\\/]"))
 
 /** The command line prints the version of the workspace. */
 const withVersion = (version: string): BunPlugin => ({
@@ -49,9 +52,11 @@ const wireNamespaces = new Set(
 const withoutNamespaceObjects: BunPlugin = {
   name: "without namespace objects",
   setup: (build) => {
-    build.onLoad({ filter: /\/packages\/[^/]+\/src\/.*\.ts$/ }, ({ path }) => {
+    build.onLoad({ filter: onAnySystem(/\/packages\/[\w-]+\/src\/.*\.ts$/) }, ({ path }) => {
       const source = readFileSync(path, "utf8")
-      const single = path.endsWith("/wire/src/generated/services.ts") ? declareSingleMethods : useSingleMethods
+      const single = path.endsWith(normalize("/wire/src/generated/services.ts"))
+        ? declareSingleMethods
+        : useSingleMethods
       const contents = single(source).replace(
         /^const \{([^}]*)\} = (\w+)$/gm,
         (all, names: string, namespace: string) =>
@@ -71,7 +76,7 @@ const withoutNamespaceObjects: BunPlugin = {
 const withoutAssert: BunPlugin = {
   name: "without assert",
   setup: (build) => {
-    build.onLoad({ filter: /fdb-tuple\/dist\/index\.js$/ }, ({ path }) => {
+    build.onLoad({ filter: onAnySystem(/fdb-tuple\/dist\/index\.js$/) }, ({ path }) => {
       const source = readFileSync(path, "utf8")
       const contents = source.replace(
         'require("assert")',
@@ -92,9 +97,9 @@ const withoutGrpcServer: BunPlugin = {
   name: "without the server of grpc-js",
   setup: (build) => {
     const unused = /@grpc\/(proto-loader\/build\/src\/index|grpc-js\/build\/src\/server(-\w+)?)\.js$/
-    build.onLoad({ filter: unused }, () => ({ contents: "module.exports = {}", loader: "js" }))
+    build.onLoad({ filter: onAnySystem(unused) }, () => ({ contents: "module.exports = {}", loader: "js" }))
     const policies = /grpc-js\/build\/src\/(orca|load-balancer-(outlier-detection|(weighted-)?round-robin))\.js$/
-    build.onLoad({ filter: policies }, () => ({ contents: "exports.setup = () => {}", loader: "js" }))
+    build.onLoad({ filter: onAnySystem(policies) }, () => ({ contents: "exports.setup = () => {}", loader: "js" }))
   }
 }
 
@@ -143,7 +148,7 @@ const shorten = async (path: string): Promise<void> => {
     sourcemap: "external",
     sourcesContent: false
   })
-  writeFileSync(path, `${short.code}${wrapped}\n//# sourceMappingURL=${path.slice(path.lastIndexOf("/") + 1)}.map\n`)
+  writeFileSync(path, `${short.code}${wrapped}\n//# sourceMappingURL=${basename(path)}.map\n`)
   writeFileSync(`${path}.map`, byLines(short.map))
 }
 

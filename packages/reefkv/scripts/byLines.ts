@@ -6,7 +6,7 @@ import { decode, encode, type SourceMapSegment } from "@jridgewell/sourcemap-cod
 
 /** The place of the build means nothing where the package is installed. */
 const inWorkspace = (path: string): string =>
-  path.replace(/^.*\/(?=node_modules\/|packages\/[^/]+\/(src|scripts)\/)/, "")
+  path.replaceAll("\\", "/").replace(/^.*\/(?=node_modules\/|packages\/[^/]+\/(src|scripts)\/)/, "")
 
 export const isWrittenHere = (path: string): boolean =>
   inWorkspace(path).startsWith("packages/") && !inWorkspace(path).includes("/generated/")

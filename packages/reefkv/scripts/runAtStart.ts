@@ -35,7 +35,8 @@ export const markFunctionsAtStart = (directory: string, names: ReadonlyArray<str
     writeFileSync(join(copy, "start.js"), program)
     mkdirSync(join(copy, "node_modules"))
     const sqlite = Bun.resolveSync("better-sqlite3/package.json", resolve(import.meta.dir, "../../engine-sqlite"))
-    symlinkSync(dirname(sqlite), join(copy, "node_modules/better-sqlite3"))
+    // On Windows only a junction needs no special rights. Other systems ignore the type.
+    symlinkSync(dirname(sqlite), join(copy, "node_modules/better-sqlite3"), "junction")
     const { exitCode, stderr, stdout } = Bun.spawnSync([process.execPath, "start.js"], { cwd: copy })
     if (exitCode !== 0) throw new Error(`the package cannot be started:\n${stderr}`)
     const called = new Set<string>(JSON.parse(stdout.toString()))
