@@ -25,7 +25,7 @@ export const makeClock = (nowMs: () => number, setTimer: (ms: number, ring: () =
 })
 
 /** The longest timeout of a JavaScript timer. */
-const timerMsMax = 2 ** 31 - 1
+export const timerMsMax = 2 ** 31 - 1
 
 /** While a test has faked the timers, a pause looks this often whether the test has let its time pass. */
 const fakeTimeCheckMs = 10

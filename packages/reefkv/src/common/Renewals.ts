@@ -4,7 +4,7 @@
  * A process that computes without a pause can miss the end of its lease. That alone loses nothing, as no other process may have
  * wanted it. So the lease is renewed late, and is over only if the store has failed to answer while this process was listening.
  */
-import type { Clock } from "./Clock.ts"
+import { type Clock, timerMsMax } from "./Clock.ts"
 
 /** Renewals in the time of a lease. */
 const renewals = 3
@@ -50,7 +50,8 @@ export class Renewals {
   /** Returns the time that the attempt may take. */
   begin(): number {
     this.startMs = this.clock.nowMs()
-    return this.startMs < this.endMs ? this.endMs - this.startMs : this.intervalMs
+    // A transaction refuses a longer time limit.
+    return Math.min(timerMsMax, this.startMs < this.endMs ? this.endMs - this.startMs : this.intervalMs)
   }
 
   renewed(): void {

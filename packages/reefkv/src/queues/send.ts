@@ -6,6 +6,7 @@ import {
   hasLane,
   type Message,
   msOf,
+  type QueueKey,
   queueKeys,
   type Serial,
   shown,
@@ -19,6 +20,7 @@ import { callingJobSerial } from "./jobContext.ts"
 import { type LaneOptions, laneFields } from "./laneOptions.ts"
 import { QueueRows, type Stored, serialIn } from "./QueueRows.ts"
 import { checkName, type Queue, storedValue, type Transact } from "./queue.ts"
+import { retryMsMax } from "./retries.ts"
 
 export interface SendOptions extends LaneOptions {
   /** How long the message is hidden from consumers, such as `"10s"`. */
@@ -46,7 +48,8 @@ export interface QueueSender<Input> {
 export interface QueueWriter<Input> extends QueueSender<Input> {
   /**
    * Deletes a waiting or delayed message. Returns false if the message is running, done, dead or unknown. A running job
-   * is not interrupted.
+   * is not interrupted. For a generated id whose message has begun its first attempt or is done, it reads the keys of
+   * the waiting messages.
    */
   cancel(id: string): Promise<boolean>
 }
@@ -65,8 +68,8 @@ export interface SenderHost {
 /** Older packages count from 0. So an id tells whether its sender would have stored the place of a delayed message. */
 export const firstNumber = 1_000_000_000
 
-/** How many messages `cancel` reads to find one that has moved without a place. */
-const searchedMax = 64
+/** How many keys `cancel` reads at once to find a message that has moved without a place. */
+const keysAtOnce = 4_096
 
 export const makeWriter = <Input, Output>(
   queue: Queue<Input, Output>,
@@ -127,11 +130,27 @@ const findById = async (rows: QueueRows, id: string): Promise<Array<Stored>> => 
   return found.filter((one) => one !== undefined)
 }
 
+/**
+ * A first lease has no place, because that would cost each message two more writes. Nor has what an older package has delayed or moved.
+ * So a message that is not under its first key is searched, by keys alone.
+ */
 const findGenerated = async (rows: QueueRows, serial: Serial): Promise<Stored | undefined> => {
-  // A first lease has no place, because that would cost each message two more writes. Nor has what an older package wrote.
-  const range = { fromMs: msOf(serial[0]), toMs: Number.POSITIVE_INFINITY }
+  const found = await rows.find(serial)
+  if (found !== undefined || (await rows.messages.get(...queueKeys.dead(serial))) !== undefined) return found
   const isOfOlderSender = serial[1] < firstNumber
-  return (await rows.find(serial)) ?? rows.search(serial, isOfOlderSender ? range : { ...range, limit: searchedMax })
+  // Beyond the longest wait for a retry, a message without a place can only be running.
+  const lastMs = isOfOlderSender ? Number.POSITIVE_INFINITY : (await rows.nowMs()) + retryMsMax + 1
+  let from: QueueKey | undefined = queueKeys.waiting(msOf(serial[0]), serial)
+  while (from !== undefined) {
+    const keys: Array<QueueKey> = await rows.messages
+      .list({ from, to: ["waiting", lastMs], limit: keysAtOnce + 1 })
+      .keys()
+    const key = keys.find(([, , sent, number]) => sent === serial[0] && number === serial[1])
+    const message = key && (await rows.messages.get(...key))
+    if (key !== undefined && message !== undefined) return [key, message]
+    from = keys[keysAtOnce]
+  }
+  return undefined
 }
 
 /** `instanceof` would refuse the dates of a test runner's sandbox. */

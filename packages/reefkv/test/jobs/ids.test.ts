@@ -120,6 +120,18 @@ test("a message whose process has died waits, and can be cancelled", async () =>
   expect([await after.counts(), await after.cancel(id), await rows()]).toEqual([{ ...none, waiting: 1 }, true, []])
 })
 
+test("cancel finds the message of a dead process behind a backlog", async () => {
+  const { db, jobs, kill } = start()
+  const id = await jobs.send("taken")
+  await db.transaction((tx) => Promise.all(Array.from({ length: 4_200 }, () => tx.in(work).send("other"))))
+  jobs.consume(never, { lease: "1s" })
+  await pause(10).then(kill)
+  await pause(1_000)
+  const after = start().jobs
+  expect([await after.cancel(id), await after.cancel(id)]).toEqual([true, false])
+  expect(await after.counts()).toEqual({ ...none, waiting: 4_200 })
+})
+
 test("an ordinary message costs one write to send, two to take and one to delete", async () => {
   const { cost, jobs } = start()
   await jobs.cancel(await jobs.send("stores the shape"))

@@ -1,6 +1,6 @@
 import { expect, spyOn, test } from "bun:test"
 import { UnrecoverableError } from "../../src/index.ts"
-import { jobWorld, none, work } from "./jobWorld.ts"
+import { jobWorld, never, none, work } from "./jobWorld.ts"
 
 const { events, failures, nowMs, pause, rows, start, world } = jobWorld()
 const dayMs = 86_400_000
@@ -51,6 +51,17 @@ test.each([
     await skip(ms)
   }
   expect(events).toHaveLength(3)
+})
+
+test("a lease and a time limit can be longer than a timer", async () => {
+  const { jobs } = start()
+  const id = await jobs.send("a")
+  jobs.consume(never, { lease: "100d", timeout: "60d", attempts: 1 })
+  await pause(10)
+  await skip(34 * dayMs)
+  expect([events, await waitMs()]).toEqual([[], expect.closeTo(100 * dayMs, -2)])
+  await skip(26 * dayMs)
+  expect(failures()).toEqual([`job-failed ${id} 1`, `job-dead ${id} 1`])
 })
 
 test("backoff gets the attempt and the error, and is not asked after the last attempt", async () => {
