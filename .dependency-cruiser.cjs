@@ -87,7 +87,7 @@ const roomRules = [
     ["internal"]
   ]),
   ...rooms("process", "packages/process/src", [
-    ["settings", "runtime"],
+    ["settings", "runtime", "queues"],
     ["security", "dashboard"],
     ["backup"],
     ["servers"],

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import type { Browser, Page } from "playwright-core"
-import { type RealProcess, spawnProcess } from "../../../packages/process/src/testing/index.ts"
+import { awaitCondition, type RealProcess, spawnProcess } from "../../../packages/process/src/testing/index.ts"
 import { collection, type Database, open, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { dashboardFiles } from "../src/assets.ts"
 import { chromiumPath, laptop, launch, phone } from "./browser.ts"
@@ -22,7 +22,7 @@ const fillShop = async (db) => {
   const { promise, resolve } = Promise.withResolvers()
   const fail = () => {
     resolve()
-    throw new Error("no mailbox <ada>")
+    throw new Error("no mailbox <ada>", { cause: new Error("<img src=x> is closed") })
   }
   const consumer = emails.consume(fail, { attempts: 1 })
   await promise
@@ -38,14 +38,16 @@ describe.skipIf(chromiumPath === undefined)("the page of collections", () => {
   let browser: Browser
   let page: Page
   let url: string
+  let urlWithKey: string
   let letterId: string
 
   beforeAll(async () => {
-    db = await open(directory)
+    db = await open(directory, { onEvent: () => {} })
     letterId = await fillShop(db)
     const main = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
     dashboard = spawnProcess({ name: "reefkv", main, args: ["dashboard", directory] })
     ;[url] = await dashboard.waitForLine(/http:\S+/)
+    ;[urlWithKey] = await dashboard.waitForLine(/http:\S+key=\S+/)
     browser = await launch()
     page = await browser.newPage({ viewport: laptop })
     page.setDefaultTimeout(waitMs)
@@ -64,6 +66,7 @@ describe.skipIf(chromiumPath === undefined)("the page of collections", () => {
     rmSync(directory, { recursive: true })
   })
 
+  const emails = () => db.in(queue("emails", { value: unchecked() }))
   const link = (name) => page.getByRole("link", { name, exact: typeof name === "string" })
   const shows = (text) => page.locator("main").getByText(text).first().waitFor()
 
@@ -97,13 +100,30 @@ describe.skipIf(chromiumPath === undefined)("the page of collections", () => {
     await shows("These are the first 200,000 characters")
   })
 
-  test("a dead letter has its error, and says how to resend it", async () => {
+  const button = (name) => page.getByRole("button", { name, exact: true })
+  const confirm = async (name, confirmation = name) => {
+    await button(name).click()
+    await page.getByRole("dialog").getByRole("button", { name: confirmation }).click()
+  }
+  const summary = () => page.getByRole("region", { name: "State of the queues" })
+
+  test("the first page leads to a dead letter with its stack and causes, which only reads without the key", async () => {
     await page.goto(url)
-    await page.getByRole("region", { name: "Queues" }).getByRole("link", { name: "emails 0 waiting, 1 dead" }).click()
-    await link("Dead letters 1").click()
+    await page
+      .getByRole("region", { name: "Queues", exact: true })
+      .getByRole("link", { name: "emails 0 waiting, 1 dead" })
+      .waitFor()
+    await summary().getByRole("link", { name: "1 dead letter" }).click()
+    await link("Dead letters 1").waitFor()
+    await shows("<img src=x> is closed")
     await link(letterId).click()
-    await shows(`resend("${letterId}")`)
-    await shows("no mailbox <ada>")
+    await shows(/no mailbox <ada>\s+at /)
+    await shows(/<img src=x> is closed\s+at /)
+    await shows("Failed")
+    await confirm("Discard")
+    await shows("this address only reads")
+    await button("Cancel").click()
+    expect([await page.locator("main img").count(), (await emails().counts()).dead]).toEqual([0, 1])
   })
 
   test("nonsense in the address gets a message, and every view fits on a phone", async () => {
@@ -129,5 +149,43 @@ describe.skipIf(chromiumPath === undefined)("the page of collections", () => {
       ])
     }
     expect(errors).toEqual([])
+  })
+
+  test("with the key, a queue is paused and resumed, and its dead letters are resent and discarded", async () => {
+    const name = "<i>faxes</i> #1"
+    const faxes = db.in(queue(name, { value: unchecked() }))
+    const failAll = async (count) => {
+      const consumer = faxes.consume(() => Promise.reject(new Error("busy")), { attempts: 1 })
+      await awaitCondition("all have failed", async () => ((await faxes.counts()).dead === count ? true : undefined))
+      await consumer.stop()
+    }
+    for (const id of ["a", "b", "c", "d"]) await faxes.send(id, { id })
+    await failAll(4)
+    await page.goto(urlWithKey)
+    await summary().getByRole("link", { name: "4 dead letters" }).click()
+    await confirm("Pause the queue", "Pause")
+    await shows("This queue is paused")
+    await link("a").click()
+    await confirm("Discard")
+    await link("Dead letters 3").waitFor()
+    await link("b").click()
+    await confirm("Resend")
+    await link("Waiting 1").waitFor()
+    await confirm("Resend all")
+    await shows(`Resent 2 dead letters of "${name}"`)
+    expect(await faxes.status()).toMatchObject({ waiting: 3, dead: 0, paused: true })
+    await link("ReefKV").click()
+    await summary()
+      .getByText(/paused, the oldest message has waited \d+ s/)
+      .waitFor()
+    expect(await page.evaluate(() => document.documentElement.scrollWidth > innerWidth)).toBe(false)
+    await summary().getByRole("link", { name }).click()
+    await confirm("Resume the queue", "Resume")
+    await button("Pause the queue").waitFor()
+    await failAll(3)
+    await link(/^Dead letters/).click()
+    await confirm("Discard all")
+    await link("Dead letters 0").waitFor()
+    expect([await faxes.counts(), errors]).toEqual([{ waiting: 0, delayed: 0, running: 0, dead: 0 }, []])
   })
 })

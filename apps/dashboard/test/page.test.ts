@@ -43,6 +43,25 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     element.filter({ hasText: text }).first().waitFor()
   const heading = (name: string): Locator => page.getByRole("heading", { name, exact: true })
 
+  test("the first page has the queues in trouble first, and folds the others", async () => {
+    const queue = (name, count = 0, oldestWaitingMs = 0) => ({
+      name,
+      paused: false,
+      oldestWaitingMs,
+      dead: { count, hasMore: count === 100 }
+    })
+    const json = [queue("a"), queue("b", 1), queue("c", 0, 1_320_000), queue("d", 100, 90_000), queue("e", 2)]
+    await page.route("**/api/queues", (route) => route.fulfill({ json }), { times: 1 })
+    await start("small")
+    const summary = page.getByRole("region", { name: "State of the queues" })
+    await says(summary, "2 more queues, 1 with dead letters")
+    expect(await summary.locator("> ul > li").allTextContents()).toEqual([
+      "dmore than 100 dead lettersthe oldest message has waited 90 s",
+      "cno dead lettersthe oldest message has waited 22 min",
+      "e2 dead lettersno message waits"
+    ])
+  })
+
   test("shows the rows that a scheduler of an earlier release answers with, page by page", async () => {
     const users = { name: "users", key: ["number"], unique: ["email"], index: [], rows: 2, hasMore: false }
     await page.route("**/api/collections", (route) => route.fulfill({ json: [users] }), { times: 1 })

@@ -16,6 +16,7 @@ import {
   startLocalCluster,
   storeEventLine
 } from "@reefkv/process"
+import { layerQueueControl } from "@reefkv/process/internal"
 import { changeOf, makeFirstReport } from "@reefkv/server"
 import { Clock, Effect, FileSystem, Option } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -256,4 +257,9 @@ const usageLines = (schedulerAddress: string, url: string, isUp: boolean): Array
   "Ctrl-C stops it."
 ]
 
-runProcess(playground)
+runProcess(
+  Command.provide(
+    playground,
+    layerQueueControl(() => import("reefkv/internal"))
+  )
+)

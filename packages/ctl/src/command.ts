@@ -17,6 +17,7 @@ import { member } from "./commands/member.ts"
 import { merge } from "./commands/merge.ts"
 import { addPeer, cancel, operators, removePeer, scatter, transferLeader } from "./commands/operators.ts"
 import { makePrompt } from "./commands/prompt.ts"
+import { queue, queues } from "./commands/queues.ts"
 import { raft } from "./commands/raft.ts"
 import { ready } from "./commands/ready.ts"
 import { region, regionForKey, regions, split } from "./commands/regions.ts"
@@ -68,6 +69,8 @@ const groups = [
       collections,
       rows,
       row,
+      queues,
+      queue,
       checkIndexes,
       backup,
       restore,

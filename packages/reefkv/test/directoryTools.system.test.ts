@@ -5,8 +5,9 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { indexOf, tuplesWith } from "@reefkv/format"
-import { spawnProcess } from "@reefkv/process/testing"
+import { awaitCondition, spawnProcess } from "@reefkv/process/testing"
 import { collection, connect, open, queue, unchecked } from "../src/index.ts"
+import { ctlAt } from "./queueCommands.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-tools-"))
 const directory = join(root, "app.db")
@@ -29,6 +30,12 @@ const ctl = async (...args) => {
   return `${code} ${lines.join("\n")}`
 }
 const inDirectory = (...args) => ctl("--data", directory, ...args)
+
+const postPause = async (url, headers) => {
+  const body = JSON.stringify({ action: "pause", queue: "mails" })
+  const init = { method: "POST", headers: { "content-type": "application/json", ...headers }, body }
+  return (await fetch(new URL("api/queues", url), init)).status
+}
 
 test("ctl shows collections and rows", async () => {
   expect((await inDirectory("collections")).split("\n").slice(1)).toEqual([
@@ -60,6 +67,35 @@ test("ctl searches by an index, shows one row in full, and tells queues apart", 
   expect(await ctl("--data", join(root, "jobs.db"), "collections")).toMatch(
     /queue\nemails .* 0 waiting, 1 delayed, 0 running, 0 dead$/
   )
+})
+
+test("ctl operates the queue of a running program, and prints the texts of its errors as text", async () => {
+  const path = join(root, "letters.db")
+  await using program = await open(path, { onEvent: () => {} })
+  const mails = program.in(queue("mails", { value: unchecked() }))
+  for (const id of ["a", "b\u001b[2J", "c"]) await mails.send({ to: id }, { id })
+  const error = new Error("no\u001b[2J\nid        forged", { cause: new Error("closed") })
+  const consumer = mails.consume(() => Promise.reject(error), { attempts: 1 })
+  await awaitCondition("three dead letters", async () => ((await mails.counts()).dead === 3 ? true : undefined))
+  await consumer.stop()
+  expect(await ctl("--data", path, "queue", "pause", "mails")).toBe('0 Paused "mails". Running jobs finish.')
+
+  const run = (line) => ctlAt("127.0.0.1:1", "--data", path, ...line.split(" "))
+  const printed = await run("queue dead mails")
+  expect(printed.match(/^id .*/gm)).toEqual(["id        a", "id        b\\x1b[2J", "id        c"])
+  expect(printed).toMatch(/^failed +\d{4}-.*^error +Error: no\\x1b\[2J\n.*^ +at .*^cause +Error: closed/ms)
+  expect(printed).not.toContain("\u001b")
+  const [{ causes, failedAt, stack }] = await Array.fromAsync(mails.dead())
+  const json = JSON.parse(await run("--json queue dead mails a"))
+  expect(json).toMatchObject({ id: "a", value: { to: "a" }, causes, stack, failedAt: failedAt.toISOString() })
+  for (const line of ["queue discard mails", "queue discard mails a --all"]) {
+    expect(await run(line)).toBe("CtlError: give either the id of a dead letter or --all")
+  }
+  expect(await run("queue discard mails a")).toBe('Discarded "a" of "mails".')
+  expect(await run("queue resend mails a")).toContain('there is no dead letter "a" in mails')
+  expect(await run("queue resend mails --all")).toBe('Resent 2 dead letters of "mails".')
+  expect(await run("queues")).toMatch(/\nmails +paused +2 +0 +0 +0 +\d+ s$/)
+  expect([await run("queue resume mails"), (await mails.status()).paused]).toEqual(['Resumed "mails".', false])
 })
 
 test("ctl names what is wrong, and creates no directory", async () => {
@@ -96,6 +132,13 @@ test("a backup by ctl is restored into a directory and into a cluster, whose das
   ])
   const row = await fetch(`http://${pd}/dashboard/api/row?collection=orders&id=bob,7`)
   expect(await row.json()).toMatchObject({ key: ['"bob"', "7"], value: { text: '{ state: "new" }' } })
+  const mails = client.in(queue("mails", { value: unchecked() }))
+  await mails.send("hello")
+  const pause = (headers) => postPause(`http://${pd}/dashboard/`, headers)
+  expect([await pause({ origin: "http://other.test" }), await pause({ "content-type": "text/plain" })]).toEqual([
+    403, 403
+  ])
+  expect([(await mails.status()).paused, await pause({}), (await mails.status()).paused]).toEqual([false, 200, true])
   await cluster.stop()
 })
 
@@ -115,5 +158,12 @@ test("the dashboard of a directory has the rows in pages, for its own origin onl
   for (const path of ["collections", "row?collection=orders&id=bob,7", "messages?queue=q", "message?queue=q&id=1-1"]) {
     expect((await get(`api/${path}`, { origin: "http://other.test" })).status).toBe(403)
   }
+  const [, key] = await dashboard.waitForLine(/\?key=(\w+)/)
+  const authorization = `Bearer ${key}`
+  for (const headers of [{}, { authorization: "Bearer 00" }, { authorization, origin: "http://other.test" }]) {
+    expect(await postPause(url, headers)).toBe(403)
+  }
+  // This directory has no such queue.
+  expect(await postPause(url, { authorization })).toBe(400)
   expect((await dashboard.stop()).code).toBe(0)
 })

@@ -26,6 +26,7 @@ import { signToken } from "../../grpc/src/tokens/index.ts"
 import { expiryTiming } from "../src/collections/deleteExpired.ts"
 import { makeDatabase } from "../src/Database.ts"
 import { collection, queue, unchecked } from "../src/index.ts"
+import { ctlAt, queueControl } from "./queueCommands.ts"
 
 const testTimeoutMs = 120_000
 const folder = mkdtempSync(join(tmpdir(), "reefkv-named-"))
@@ -54,7 +55,7 @@ beforeAll(async () => {
       storeFlags: { ...quickStoreFlags, "storage.api-version": version, ...flags },
       onStoreEvent: () => {},
       onSchedulerEvent: () => {}
-    }).pipe(Scope.provide(scope), Effect.runPromise)
+    }).pipe(Scope.provide(scope), Effect.provide(queueControl), Effect.runPromise)
     addresses[version] = schedulerAddress
   }
 }, testTimeoutMs)
@@ -65,11 +66,10 @@ afterAll(async () => {
   rmSync(folder, { recursive: true })
 }, testTimeoutMs)
 
-const storeWith = (version, rights) => {
-  const { ca, key } = filesIn(folder, "token")
-  const token = signToken(readFileSync(key, "utf8"), { sub: "shop", exp: Date.now() / 1_000 + 3_600, rights })
-  return connectStore(addresses[version], { tls: { ca }, token })
-}
+const { ca, key: signingKey } = filesIn(folder, "token")
+const tokenWith = (rights) =>
+  signToken(readFileSync(signingKey, "utf8"), { sub: "shop", exp: Date.now() / 1_000 + 3_600, rights })
+const storeWith = (version, rights) => connectStore(addresses[version], { tls: { ca }, token: tokenWith(rights) })
 const databaseWith = async (version, rights, failures) =>
   makeDatabase(await storeWith(version, rights), {
     leaseMs: 200,
@@ -202,6 +202,48 @@ test(
       "it may write the queue mail, the counters visits, the locks report"
     )
     expect(failures).toEqual([])
+  },
+  testTimeoutMs
+)
+
+test.each(versions)(
+  "%s: ctl changes a queue only with the right to write it, and the dashboard only for an administrator",
+  async (version) => {
+    const [writer, reader] = [{ "write-queues": ["fax"] }, { "read-queues": ["fax"] }]
+    await using db = await databaseWith(version, writer, [])
+    const fax = db.in(queue("fax", { value: unchecked() }))
+    await fax.send("hello", { id: "first" })
+    const consumer = fax.consume(() => Promise.reject(new Error("busy")), { attempts: 1 })
+    await awaitCondition("a dead letter", async () => ((await fax.counts()).dead === 1 ? true : undefined))
+    await consumer.stop()
+    const ctl = (rights, line) =>
+      ctlAt(addresses[version], "--ca", ca, "--token", tokenWith(rights), ...line.split(" "))
+    const post = async (rights, action) => {
+      const response = await fetch(`https://${addresses[version]}/dashboard/api/queues`, {
+        method: "POST",
+        headers: { authorization: `Bearer ${tokenWith(rights)}`, "content-type": "application/json" },
+        body: JSON.stringify({ action, queue: "fax" }),
+        tls: { ca: readFileSync(ca, "utf8") }
+      })
+      return response.status
+    }
+    expect(await ctl(reader, "queues fax")).toMatch(/\nfax +active +0 +0 +0 +1$/)
+    expect(await ctl(reader, "queue dead fax")).toContain("Error: busy")
+    for (const line of [
+      "pause fax",
+      "resend fax first",
+      "resend fax --all",
+      "discard fax first",
+      "discard fax --all"
+    ]) {
+      expect(await ctl(reader, `queue ${line}`)).toContain("permission denied")
+    }
+    expect([await post(reader, "discardAll"), await post(writer, "discardAll")]).toEqual([403, 403])
+    expect(await fax.status()).toMatchObject({ dead: 1, paused: false })
+    expect(await post({ admin: true }, "pause")).toBe(200)
+    expect(await ctl(reader, "queue resume fax")).toContain("permission denied")
+    expect(await ctl(writer, "queue resend fax first")).toBe('Resent "first" of "fax".')
+    expect(await fax.status()).toMatchObject({ waiting: 1, dead: 0, paused: true })
   },
   testTimeoutMs
 )

@@ -60,6 +60,7 @@ export const serve = (world: World, port = 0): Served => {
       if (pathname === "/dashboard/api/heat") {
         return answer(() => heat(world, searchParams.get("of") ?? "writes", Number(searchParams.get("minutes") ?? 60)))
       }
+      if (pathname === "/dashboard/api/queues") return Response.json([])
       if (pathname === "/dashboard/api/keys")
         return answer(async () => keys(world, (await request.json()) as KeyRequest))
       if (pathname === "/dashboard/api/actions") {

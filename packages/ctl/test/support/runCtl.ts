@@ -7,7 +7,9 @@ import { TestConsole } from "effect/testing"
 import { ctl } from "../../src/command.ts"
 
 /** The printed lines, or the error of the command. */
-export const runAt = (endpoint: string, ...args: ReadonlyArray<string>) =>
+export const runAt = (endpoint: string, ...args: ReadonlyArray<string>) => runWith(Layer.empty, endpoint, ...args)
+
+export const runWith = (services: Layer.Layer<never>, endpoint: string, ...args: ReadonlyArray<string>) =>
   Effect.gen(function* () {
     const outcome = yield* Effect.result(
       Command.runWith(ctl, { version: "0", renderErrors: false })(["--pd", endpoint, ...args])
@@ -16,7 +18,7 @@ export const runAt = (endpoint: string, ...args: ReadonlyArray<string>) =>
     // A failure without a message has printed what is wrong.
     const isPrinted = outcome._tag === "Success" || outcome.failure.message === ""
     return isPrinted ? lines : `${outcome.failure._tag}: ${outcome.failure.message}`
-  }).pipe(Effect.provide(Layer.mergeAll(NodeServices.layer, TestConsole.layer)), Effect.runPromise)
+  }).pipe(Effect.provide(Layer.mergeAll(NodeServices.layer, TestConsole.layer, services)), Effect.runPromise)
 
 /** What a command that succeeds prints on stdout and stderr, if stdout is a terminal or a pipe. */
 export const outputAt = (endpoint: string, stdout: "terminal" | "pipe", ...args: ReadonlyArray<string>) =>

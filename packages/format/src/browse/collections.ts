@@ -19,6 +19,8 @@ import { unlessForeign } from "./storedRow.ts"
 export const countersName = "(counters)"
 /** The search for collections ends after so many, with the keys of other programs that it meets. */
 const stepsMax = 10_000
+/** Reads of different collections that run at the same time. */
+export const readsAtOnce = 16
 
 export interface StoredIndex {
   readonly name: string
@@ -125,11 +127,11 @@ export const isQueue = (reads: Reads, name: string, shape: Shape): Effect.Effect
 
 const countersShape = { key: [], unique: [], index: [], indexes: [] }
 
-/** In the order of their names; queues are collections too. */
-export const listCollections = Effect.fnUntraced(function* (
+/** The collections and queues, in the order of their names. */
+export const findShapes = Effect.fnUntraced(function* (
   reads: Reads
-): Effect.fn.Return<ReadonlyArray<CollectionInfo>, KvError> {
-  const found: Array<CollectionInfo> = []
+): Effect.fn.Return<ReadonlyArray<readonly [name: string, shape: Required<Shape>]>, KvError> {
+  const names: Array<string> = []
   // All tuples that begin with a string.
   let range: Range = { start: Uint8Array.of(0x02), end: Uint8Array.of(0x03) }
   for (let step = 0; step < stepsMax; step++) {
@@ -138,8 +140,18 @@ export const listCollections = Effect.fnUntraced(function* (
     const name = unlessForeign(() => unpackKey(firstPartOf(key), [])[0])
     const after = typeof name === "string" ? tuplesWith(packKey([name])).end : key
     range = { ...range, start: compareBytes(after, key) > 0 ? after : nextKey(key) }
-    const shape = typeof name === "string" ? yield* findShape(reads, name) : undefined
-    if (typeof name !== "string" || shape === undefined) continue
+    if (typeof name === "string") names.push(name)
+  }
+  const shapes = yield* Effect.forEach(names, (name) => findShape(reads, name), { concurrency: readsAtOnce })
+  return names.flatMap((name, at) => (shapes[at] === undefined ? [] : [[name, shapes[at]] as const]))
+})
+
+/** In the order of their names; queues are collections too. */
+export const listCollections = Effect.fnUntraced(function* (
+  reads: Reads
+): Effect.fn.Return<ReadonlyArray<CollectionInfo>, KvError> {
+  const found: Array<CollectionInfo> = []
+  for (const [name, shape] of yield* findShapes(reads)) {
     const collection = { name, ...shape, rows: yield* countKeys(reads, tuplesWith(rowsOf(name))) }
     if (!(yield* isQueue(reads, name, shape))) found.push(collection)
     else found.push({ ...collection, queue: yield* countMessages(reads, name, msOf(yield* reads.timestamp)) })

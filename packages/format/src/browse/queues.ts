@@ -8,6 +8,7 @@ import { shown, textOf } from "../shown.ts"
 import { msOf } from "../timestamps.ts"
 import { collectionNamed, isQueue } from "./collections.ts"
 import { countMessages, rangeOfState } from "./counts.ts"
+import { progressOf } from "./queueStatus.ts"
 import { firstKeyIn, isIn, isPositionIn, type Paging, type Reads, scanRanges, valueAt } from "./ranges.ts"
 import { fieldsIn, queueKeyIn, type StoredMessage, serialIn, storedMessage } from "./storedMessage.ts"
 import { packedIn } from "./storedRow.ts"
@@ -19,18 +20,23 @@ const searchedMax = 100_000
 const keyIn = (queue: string, key: ReadonlyArray<KeyPart>): Uint8Array => join(rowsOf(queue), packKey(key))
 
 /** Returns the time of the database. */
-const checkQueue = Effect.fnUntraced(function* (reads: Reads, name: string) {
+export const checkQueue = Effect.fnUntraced(function* (reads: Reads, name: string) {
   if (yield* isQueue(reads, name, yield* collectionNamed(reads, name))) return msOf(yield* reads.timestamp)
   return yield* invalidArgument(`${shown(name)} is a collection, not a queue`)
 })
 
-/** The counts of a queue, and its schedules in the order of their names. `preview` makes a text of a value, which can be large. */
+export const statusOfQueue = Effect.fnUntraced(function* (reads: Reads, queue: string) {
+  const nowMs = yield* checkQueue(reads, queue)
+  return { counts: yield* countMessages(reads, queue, nowMs), ...(yield* progressOf(reads, queue, nowMs)) }
+})
+
+/** The status of a queue, and its schedules in the order of their names. `preview` makes a text of a value, which can be large. */
 export const queueSummary = Effect.fnUntraced(function* (
   reads: Reads,
   queue: string,
   preview: (value: unknown) => string
 ) {
-  const nowMs = yield* checkQueue(reads, queue)
+  const status = yield* statusOfQueue(reads, queue)
   const range = { start: keyIn(queue, allSchedules.from), end: keyIn(queue, allSchedules.to) }
   const schedules = yield* reads.scan({ ...range, limit: schedulesMax + 1 }).pipe(
     Stream.map(([storedKey, bytes]) => {
@@ -48,7 +54,7 @@ export const queueSummary = Effect.fnUntraced(function* (
     Stream.runCollect
   )
   return {
-    counts: yield* countMessages(reads, queue, nowMs),
+    ...status,
     schedules: schedules.slice(0, schedulesMax),
     hasMoreSchedules: schedules.length > schedulesMax
   }
@@ -75,6 +81,25 @@ export const messagesIn = (
       return Stream.map(entries, ([key, bytes]) => storedMessage(queue, key, bytes, nowMs))
     })
   )
+
+/** Reads all dead letters, because an older package stores no row that leads from an id to its letter. */
+export const deadLettersWith = (reads: Reads, queue: string, id: string, paging: Paging = {}) =>
+  Stream.filter(messagesIn(reads, queue, "dead", paging), (letter) => letter.id === id)
+
+/** Undefined unless a dead letter with this id has this stored key. */
+export const deadLetterAt = Effect.fnUntraced(function* (
+  reads: Reads,
+  queue: string,
+  id: string,
+  position: Uint8Array
+) {
+  const bytes = isIn(rangeOfState(queue, "dead", 0), position) ? yield* valueAt(reads, position) : undefined
+  const letter = bytes && storedMessage(queue, position, bytes, 0)
+  return letter?.id === id ? letter : undefined
+})
+
+export const hasDeadLetters = (reads: Reads, queue: string): Effect.Effect<boolean, KvError> =>
+  Effect.map(firstKeyIn(reads, rangeOfState(queue, "dead", 0)), (key) => key !== undefined)
 
 const asSerial = (value: unknown): Serial | undefined => {
   const [sent, number] = Array.isArray(value) ? value : []

@@ -21,6 +21,8 @@ export interface StoredMessage {
   /** Its stored key. */
   readonly position: Uint8Array
   readonly id: string
+  /** Undefined if the key is damaged. */
+  readonly serial: Serial | undefined
   readonly state: MessageState
   /** NaN if the key is damaged. */
   readonly sentMs: number
@@ -28,6 +30,10 @@ export interface StoredMessage {
   readonly dueMs: number
   readonly attempts: number
   readonly error: string | undefined
+  /** These three are those of a dead letter, unless an older package has made it. Then `failedMs` is NaN. */
+  readonly stack: string | undefined
+  readonly causes: ReadonlyArray<string>
+  readonly failedMs: number
   readonly value: unknown
   readonly version: number
   /** The row is no message, so `value` has the stored bytes. */
@@ -67,12 +73,28 @@ const messageIn = (bytes: Uint8Array): Message | undefined => {
   return isMessage ? (fields as unknown as Message) : undefined
 }
 
+/** The message is whole without these fields, so one of another type is only left out. */
+const failureIn = ({ causes, failedMs, stack }: Message) => ({
+  stack: typeof stack === "string" ? stack : undefined,
+  causes: Array.isArray(causes) ? causes.filter((cause): cause is string => typeof cause === "string") : [],
+  failedMs: typeof failedMs === "number" ? failedMs : Number.NaN
+})
+
 export const storedMessage = (queue: string, position: Uint8Array, bytes: Uint8Array, nowMs: number): StoredMessage => {
   const key = queueKeyIn(queue, position)
   const decoded = key && messageIn(bytes)
   const message = decoded ?? { value: bytes, attempts: 0 }
   const { error, value, version = 0 } = message
-  const common = { position, attempts: attemptsOf(message), error, value, version, isDamaged: decoded === undefined }
+  const common = {
+    position,
+    serial: key && serialOf(key),
+    attempts: attemptsOf(message),
+    error,
+    ...failureIn(message),
+    value,
+    version,
+    isDamaged: decoded === undefined
+  }
   if (key !== undefined) {
     const state = stateOf(key, message, nowMs)
     const dueMs = state === "dead" ? Number.NaN : dueMsOf(key, message)

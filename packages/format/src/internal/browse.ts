@@ -1,8 +1,19 @@
 /** These names serve only our own packages. The offered names are included, so that a file needs only one import. */
 export { collectionNamed, indexNamed } from "../browse/collections.ts"
+export type { Count } from "../browse/counts.ts"
 export { timeText } from "../browse/forPeople.ts"
 export * from "../browse/index.ts"
-export { messageAt, messagesIn, queueSummary } from "../browse/queues.ts"
+export { overviewOfQueues, queueNames } from "../browse/queueStatus.ts"
+export {
+  checkQueue,
+  deadLetterAt,
+  deadLettersWith,
+  hasDeadLetters,
+  messageAt,
+  messagesIn,
+  queueSummary,
+  statusOfQueue
+} from "../browse/queues.ts"
 export { rowAt, scanRows } from "../browse/rows.ts"
 export { sourceInFull, sourceLine } from "../browse/sourceText.ts"
 export type { StoredMessage } from "../browse/storedMessage.ts"

@@ -7,6 +7,7 @@ import {
   listCollections,
   messageAt,
   messagesIn,
+  overviewOfQueues,
   queueSummary,
   rowAt,
   type StoredMessage,
@@ -88,10 +89,17 @@ const rowDetail = Effect.fnUntraced(function* (reads: Snapshot, collection: stri
   }
 })
 
+const rootCauseIn = (causes: ReadonlyArray<string>): Pick<MessageRow, "rootCause"> => {
+  const line = causes.at(-1)?.split("\n", 1)[0]
+  return line === undefined ? {} : { rootCause: line.slice(0, previewCharsMax).toWellFormed() }
+}
+
 const messageRow = ({
   attempts,
+  causes,
   dueMs,
   error,
+  failedMs,
   id,
   isDamaged,
   position,
@@ -105,6 +113,8 @@ const messageRow = ({
   ...timeField("due", dueMs),
   attempts,
   ...(error === undefined ? {} : { error }),
+  ...timeField("failed", failedMs),
+  ...rootCauseIn(causes),
   preview: preview(value),
   isDamaged,
   position: hex(position)
@@ -127,19 +137,27 @@ const messageDetail = Effect.fnUntraced(function* (reads: Snapshot, queue: strin
   if (message === undefined) {
     return yield* notFound(`there is no message ${shown(id)} in ${queue}; it may be done, cancelled or discarded`)
   }
-  return { ...messageRow(message), value: sourceInFull(message.value), version: message.version }
+  const { causes, stack, value, version } = message
+  return {
+    ...messageRow(message),
+    ...(stack === undefined ? {} : { stack }),
+    ...(causes.length === 0 ? {} : { causes }),
+    value: sourceInFull(value),
+    version
+  }
 })
 
 /** `client` runs for each request. */
 export const collectionsOver = (
   client: Effect.Effect<TxnClientService, KvError, Scope.Scope>
-): Required<Collections> => {
+): Required<Omit<Collections, "changeQueue">> => {
   const read = <A, E>(use: (reads: Snapshot) => Effect.Effect<A, E>) =>
     Effect.scoped(Effect.flatMap(client, (txn) => use(txn.snapshot())))
   return {
     list: Effect.map(read(listCollections), (found) =>
       found.map((one) => ({ ...one, hasMore: one.rows === countMax }))
     ),
+    queues: read(overviewOfQueues),
     rows: (request) => read((reads) => rowsPage(reads, request)),
     row: (collection, id) => read((reads) => rowDetail(reads, collection, id)),
     messages: (request) => read((reads) => messagesPage(reads, request)),

@@ -1,15 +1,21 @@
 /** `dashboard <directory>`: the collections of an embedded database in a browser. */
+import { randomBytes } from "node:crypto"
 import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { KvError } from "@reefkv/client"
 import { makeToolClient } from "@reefkv/client/internal/embedded"
 import { expandHome } from "@reefkv/disk/internal"
 import { serveDirectoryDashboard } from "@reefkv/server"
-import type { DashboardOptions } from "@reefkv/server/dashboard"
+import type { DashboardOptions, QueueChange } from "@reefkv/server/internal/dashboard"
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { changeQueue } from "../queues/changeQueue.ts"
+import { OpenQueueControl } from "../queues/QueueControl.ts"
+import { noteToolWrite } from "../runtime/noteToolWrite.ts"
 import { collectionsOver } from "./collections.ts"
+
+const writeKeyBytes = 16
 
 const input = {
   directory: Argument.String("directory").pipe(
@@ -27,14 +33,14 @@ const input = {
 }
 
 /** Only for one request: a page that stays open neither owns the directory nor keeps its old versions. */
-const clientOf = Effect.fnUntraced(function* (directory: string) {
+const clientsOf = Effect.fnUntraced(function* (directory: string) {
   if (!existsSync(join(directory, "store"))) {
     return yield* new KvError({
       reason: "refused",
       message: `${directory} is not the directory of an embedded database`
     })
   }
-  return (yield* makeToolClient(directory)).txn
+  return yield* makeToolClient(directory)
 })
 
 export const dashboardCommand = (files: DashboardOptions["files"]) =>
@@ -42,11 +48,22 @@ export const dashboardCommand = (files: DashboardOptions["files"]) =>
     "dashboard",
     input,
     Effect.fnUntraced(function* ({ directory, port }) {
-      const client = clientOf(resolve(directory))
-      yield* Effect.scoped(client)
-      const url = yield* serveDirectoryDashboard({ port, files, collections: collectionsOver(client) })
+      const clients = clientsOf(resolve(directory))
+      yield* Effect.scoped(clients)
+      const open = yield* OpenQueueControl
+      const collections = {
+        ...collectionsOver(Effect.map(clients, ({ txn }) => txn)),
+        changeQueue: Effect.fnUntraced(function* (change: QueueChange) {
+          const target = { clients: yield* clients, isEmbedded: true, open }
+          yield* noteToolWrite("dashboard", directory)
+          return yield* changeQueue(target, change)
+        }, Effect.scoped)
+      }
+      const writeKey = randomBytes(writeKeyBytes).toString("hex")
+      const url = yield* serveDirectoryDashboard({ port, files, collections, writeKey })
       yield* Console.log(`The collections of ${terminalLine(directory)} are at ${url}`)
       yield* Console.log("Every user of this machine can read them there. Ctrl-C ends it.")
+      yield* Console.log(`To pause queues, or to resend or discard dead letters, open ${url}?key=${writeKey}`)
       return yield* Effect.never
     }, Effect.scoped)
   ).pipe(Command.withDescription("Show the collections of an embedded database in a browser"))

@@ -1,3 +1,8 @@
 /** Names for ReefKV's own packages. They are not offered to users, and can change in any release. */
+
+export type { QueueChange } from "@reefkv/server/internal/dashboard"
 export { attendBackup, OnBackupIncomplete } from "../backup/attendBackup.ts"
 export { BackupSecrets, backupArchive } from "../backup/backupArchive.ts"
+export { changeQueue } from "../queues/changeQueue.ts"
+export { layerQueueControl, OpenQueueControl } from "../queues/QueueControl.ts"
+export { noteToolWrite } from "../runtime/noteToolWrite.ts"

@@ -9,6 +9,7 @@ import {
   schedulerCommand,
   storeCommand
 } from "@reefkv/process"
+import { layerQueueControl } from "@reefkv/process/internal"
 import { Command } from "effect/cli"
 import { dashboardFiles } from "./dashboardFiles.ts"
 import { kvConnect } from "./kvConnect.ts"
@@ -29,6 +30,7 @@ else
         ctlWith(async () => (await import("../transfer/index.ts")).rowFiles),
         dashboardCommand(dashboardFiles()),
         kvConnect
-      ])
+      ]),
+      Command.provide(layerQueueControl(() => import("./openQueueControl.ts")))
     )
   )

@@ -1,7 +1,7 @@
 /** The program of the node's thread. It is an entry of the package, and shares its chunks with the command `reefkv`. */
 import { parentPort, workerData } from "node:worker_threads"
 import { decodeNodeFlags, layerLogTo, makeNodeStatus, startNodeWith } from "@reefkv/process"
-import { BackupSecrets, OnBackupIncomplete } from "@reefkv/process/internal"
+import { BackupSecrets, layerQueueControl, OnBackupIncomplete } from "@reefkv/process/internal"
 import { Cause, Effect, Exit, Predicate } from "effect"
 import { dashboardFiles } from "../cli/dashboardFiles.ts"
 import { codeOf } from "../common/codeOf.ts"
@@ -62,6 +62,7 @@ const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
     })
     return yield* Effect.raceFirst(node.failed, Effect.andThen(report, Effect.never))
   }).pipe(
+    Effect.provide(layerQueueControl(() => import("../cli/openQueueControl.ts"))),
     Effect.provideService(BackupSecrets, backupSecrets),
     Effect.provideService(OnBackupIncomplete, (message) =>
       Effect.sync(() => send({ type: "backup-incomplete", message }))

@@ -1,5 +1,6 @@
-/** For the workloads of `@reefkv/sim`, which run each seed once and report the results themselves, and for `bun run ctl`. */
+/** For the workloads of `@reefkv/sim`, which run each seed once and report the results themselves, and for the apps. */
 
+export { openQueueControl } from "../cli/openQueueControl.ts"
 export { splitAt } from "../simulation/clusterFaults.ts"
 export { Driver } from "../simulation/Driver.ts"
 export { Incarnation } from "../simulation/Incarnation.ts"

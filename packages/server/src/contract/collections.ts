@@ -128,6 +128,10 @@ export interface MessageRow {
   readonly attempts: number
   /** Why the last attempt has failed. */
   readonly error?: string
+  /** When the message became a dead letter. */
+  readonly failed?: string
+  /** The first line of the last of its causes. */
+  readonly rootCause?: string
   /** The beginning of the value. */
   readonly preview: string
   /** The message cannot be decoded, and is shown as its bytes. */
@@ -147,7 +151,7 @@ export interface ScheduleRow {
 }
 
 /** `GET /dashboard/api/messages`. */
-export interface MessagesPage extends PageLinks {
+export interface MessagesPage extends PageLinks, Partial<QueueProgress> {
   readonly messages: ReadonlyArray<MessageRow>
   readonly counts: Readonly<Record<MessageState, Count>>
   readonly schedules: ReadonlyArray<ScheduleRow>
@@ -156,7 +160,40 @@ export interface MessagesPage extends PageLinks {
 
 /** `GET /dashboard/api/message`. */
 export interface MessageDetail extends MessageRow {
+  /** Of a dead letter: the thrown error with its stack, and the errors behind it, outermost first. */
+  readonly stack?: string
+  readonly causes?: ReadonlyArray<string>
   readonly value: FullValue
   /** How many migrations the value has behind it. */
   readonly version: number
+}
+
+export interface QueueProgress {
+  readonly paused: boolean
+  /** How long the oldest waiting message has been due. 0 if none waits. */
+  readonly oldestWaitingMs: number
+}
+
+/** `GET /dashboard/api/queues` has an array of them. */
+export interface QueueRow extends QueueProgress {
+  readonly name: string
+  readonly dead: Count
+}
+
+/** `POST /dashboard/api/queues`. */
+export type QueueChange =
+  | { readonly action: "pause" | "resume" | "resendAll" | "discardAll"; readonly queue: string }
+  | {
+      readonly action: "resend" | "discard"
+      readonly queue: string
+      readonly id: string
+      /** Chooses among several dead letters with this id. Without it, the one that was sent first is taken. */
+      readonly position?: string
+    }
+
+export interface QueueChanged {
+  /** What has happened, for people. */
+  readonly text: string
+  /** How many dead letters were changed, or 1 if the pause was. Absent while the change goes on. */
+  readonly count?: number
 }

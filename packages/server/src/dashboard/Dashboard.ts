@@ -16,6 +16,7 @@ import { foreignRequest } from "./guard.ts"
 import { HeatMap } from "./Heat.ts"
 import { type ConnectKeys, makeKeyAccess } from "./KeyAccess.ts"
 import { makeLiveFeed } from "./LiveFeed.ts"
+import { makeQueueChanges } from "./queueChanges.ts"
 import { regionDetail } from "./regionDetail.ts"
 
 const minutesMax = 60
@@ -131,7 +132,11 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
         })
     }
   ]
-  const api = routesHandler([...routes, ...collectionRoutes(keys?.collections ?? noClient)], refusal)
+  const collections = keys?.collections ?? noClient
+  const api = routesHandler(
+    [...routes, ...collectionRoutes(collections), ...(yield* makeQueueChanges(collections))],
+    refusal
+  )
   const files = makeFileHandler(dashboard.files)
   return (request) => {
     const foreign = foreignRequest(request, hostNames())

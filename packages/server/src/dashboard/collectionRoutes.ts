@@ -7,6 +7,9 @@ import type {
   MessagesPage,
   MessagesRequest,
   PageRequest,
+  QueueChange,
+  QueueChanged,
+  QueueRow,
   RowDetail,
   RowsPage,
   RowsRequest
@@ -16,7 +19,7 @@ import { compact } from "./compact.ts"
 
 export interface BrowseFailure {
   readonly message: string
-  /** `invalid-argument` is answered with status 400, `not-found` with 404, and all others with 502. */
+  /** `invalid-argument` is answered with status 400, `not-found` with 404, `in-use` with 409, and all others with 502. */
   readonly reason?: string
 }
 
@@ -26,12 +29,14 @@ export interface Collections {
   readonly row?: (collection: string, id: string) => Effect.Effect<RowDetail, BrowseFailure>
   readonly messages?: (request: MessagesRequest) => Effect.Effect<MessagesPage, BrowseFailure>
   readonly message?: (queue: string, id: string, position?: string) => Effect.Effect<MessageDetail, BrowseFailure>
+  readonly queues?: Effect.Effect<ReadonlyArray<QueueRow>, BrowseFailure>
+  readonly changeQueue?: (change: QueueChange) => Effect.Effect<QueueChanged, BrowseFailure>
 }
 
-const statusOf = ({ reason }: BrowseFailure): number =>
-  reason === "invalid-argument" ? 400 : reason === "not-found" ? 404 : 502
+const statuses: Readonly<Record<string, number>> = { "invalid-argument": 400, "not-found": 404, "in-use": 409 }
+const statusOf = ({ reason = "" }: BrowseFailure): number => statuses[reason] ?? 502
 
-const refusalOf = (error: BrowseFailure): HttpRefusal =>
+export const refusalOf = (error: BrowseFailure): HttpRefusal =>
   error instanceof HttpRefusal ? error : new HttpRefusal(statusOf(error), error.message)
 
 const states: ReadonlyArray<MessageState> = ["waiting", "delayed", "running", "dead"]
@@ -95,6 +100,8 @@ export const collectionRoutes = (collections: Effect.Effect<Collections, BrowseF
         return yield* answer(({ row }) => row?.(collection, id))
       })
     },
+    /** Each queue with its pause, its number of dead letters, and the age of its oldest waiting message. */
+    { method: "GET", path: "/dashboard/api/queues", handler: () => answer(({ queues }) => queues) },
     /** The counts and schedules of `queue`, and a page of its messages in one `state`: `waiting`, `delayed`, `running` or `dead`. */
     {
       method: "GET",

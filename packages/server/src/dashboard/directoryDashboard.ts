@@ -1,27 +1,41 @@
 /** The dashboard of an embedded database: a port of its own on loopback, with the collections and nothing of a cluster. */
+import { createHash, timingSafeEqual } from "node:crypto"
 import { Effect, type Scope } from "effect"
-import { type HttpHandler, makeHttpServer, text } from "../port/HttpServer.ts"
+import { type HttpHandler, type HttpRequest, makeHttpServer, text } from "../port/HttpServer.ts"
 import { listen } from "../port/OnePort.ts"
 import { routesHandler } from "../port/Routes.ts"
 import { type Collections, collectionRoutes } from "./collectionRoutes.ts"
 import { refusal } from "./compact.ts"
 import { type DashboardFiles, makeFileHandler } from "./DashboardFiles.ts"
 import { foreignRequest } from "./guard.ts"
+import { makeQueueChanges } from "./queueChanges.ts"
 
 /** The page shows only collections under this path. */
 const pagePath = "/dashboard/directory"
+
+const hashOf = (secret: string): Uint8Array => createHash("sha256").update(secret).digest()
+
+const hasKey = ({ headers: { authorization = "" } }: HttpRequest, key: string | undefined): boolean =>
+  key !== undefined && timingSafeEqual(hashOf(authorization), hashOf(`Bearer ${key}`))
+
+const needsKey =
+  "this address only reads. To change a queue, open the address with the key that `reefkv dashboard` has printed"
 
 /** Returns the URL of the page. */
 export const serveDirectoryDashboard = Effect.fnUntraced(function* (options: {
   readonly port: number
   readonly collections: Collections
+  /** Every user of the machine can reach the port, so a request that writes must have this secret. Without it, none may. */
+  readonly writeKey?: string
   readonly files: (() => Promise<DashboardFiles>) | undefined
 }): Effect.fn.Return<string, Effect.Error<ReturnType<typeof listen>>, Scope.Scope> {
-  const api = routesHandler(collectionRoutes(Effect.succeed(options.collections)), refusal)
+  const collections = Effect.succeed(options.collections)
+  const api = routesHandler([...collectionRoutes(collections), ...(yield* makeQueueChanges(collections))], refusal)
   const files = makeFileHandler(options.files)
   const handler: HttpHandler = (request) => {
     const foreign = foreignRequest(request, [])
     if (foreign !== undefined) return Effect.succeed(refusal(foreign, 403))
+    if (request.method === "POST" && !hasKey(request, options.writeKey)) return Effect.succeed(refusal(needsKey, 403))
     if (request.path.startsWith("/dashboard/api")) return api(request)
     if (request.path.startsWith("/dashboard/")) return files(request)
     return Effect.succeed({ ...text("", 307), headers: { location: pagePath } })

@@ -8,6 +8,7 @@ import { MessageView } from "./MessageView.tsx"
 import { Pending } from "./parts.tsx"
 import { listLink, type Place, placeOf } from "./place.ts"
 import { QueueView } from "./QueueView.tsx"
+import { QueueChanges } from "./queueChanges.tsx"
 import { Rows } from "./Rows.tsx"
 import { RowView } from "./RowView.tsx"
 import { RefreshContext, useAnswer } from "./useAnswer.ts"
@@ -89,9 +90,12 @@ const Browser = ({ onRefresh }: { readonly onRefresh: () => void }) => {
 
 export const CollectionsView = () => {
   const [refreshes, setRefreshes] = useState(0)
+  const refresh = () => setRefreshes((before) => before + 1)
   return (
     <RefreshContext value={refreshes}>
-      <Browser onRefresh={() => setRefreshes(refreshes + 1)} />
+      <QueueChanges onChanged={refresh}>
+        <Browser onRefresh={refresh} />
+      </QueueChanges>
     </RefreshContext>
   )
 }

@@ -1,13 +1,22 @@
+import { useHash } from "../state/route.ts"
 import { CollectionsView } from "./CollectionsView.tsx"
+import { placeOf } from "./place.ts"
+import { QueueSummary } from "./QueueSummary.tsx"
 
 /** The page for an embedded database, which has no cluster to show. */
-export const DirectoryApp = () => (
-  <>
-    <header>
-      <span className="brand">ReefKV</span>
-    </header>
-    <main>
-      <CollectionsView />
-    </main>
-  </>
-)
+export const DirectoryApp = () => {
+  const isFirstPage = placeOf(useHash()).name === undefined
+  return (
+    <>
+      <header>
+        <a className="brand" href="#collections">
+          ReefKV
+        </a>
+      </header>
+      <main>
+        {isFirstPage && <QueueSummary />}
+        <CollectionsView />
+      </main>
+    </>
+  )
+}

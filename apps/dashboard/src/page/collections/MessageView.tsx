@@ -1,18 +1,32 @@
 /** One message or dead letter in full. */
+import type { MessageDetail } from "@reefkv/server/internal/dashboard"
 import { api } from "../state/api.ts"
 import { messageStates } from "./messageStates.ts"
 import { Pending, Time, Value, versionText } from "./parts.tsx"
 import { listLink, queryWith } from "./place.ts"
+import { ChangeButton } from "./queueChanges.tsx"
 import { useAnswer } from "./useAnswer.ts"
 
-const Remedies = ({ id }: { readonly id: string }) => (
+const Remedies = ({ letter: { id, position }, queue }: { readonly letter: MessageDetail; readonly queue: string }) => (
+  <p className="changes">
+    <ChangeButton change={{ action: "resend", queue, id, position }}>Resend</ChangeButton>
+    <ChangeButton change={{ action: "discard", queue, id, position }}>Discard</ChangeButton>
+  </p>
+)
+
+const Failure = ({ causes = [], error, stack }: MessageDetail) => (
   <>
-    <h3>Resend or discard it</h3>
-    <p className="hint">This page only reads. In your program, with the definition of this queue:</p>
-    <pre>
-      {`await db.in(queue).resend(${JSON.stringify(id)})   // sends it again, as new\n`}
-      {`await db.in(queue).discard(${JSON.stringify(id)})  // deletes it`}
-    </pre>
+    {(stack ?? error) !== undefined && (
+      <>
+        <h3>Last error</h3>
+        <pre className="bad">{stack ?? error}</pre>
+      </>
+    )}
+    {causes.length > 0 && <h3>Caused by</h3>}
+    {causes.map((cause, at) => (
+      // biome-ignore lint/suspicious/noArrayIndexKey: causes may repeat, and a text has no state.
+      <pre key={at}>{cause}</pre>
+    ))}
   </>
 )
 
@@ -38,11 +52,11 @@ export const MessageView = ({ name, query }: { readonly name: string; readonly q
             <dd>
               <Time iso={message.sent} />
             </dd>
-            {message.due !== undefined && (
+            {(message.due ?? message.failed) !== undefined && (
               <>
                 <dt>{messageStates[message.state].time}</dt>
                 <dd>
-                  <Time iso={message.due} />
+                  <Time iso={message.due ?? message.failed} />
                 </dd>
               </>
             )}
@@ -51,14 +65,9 @@ export const MessageView = ({ name, query }: { readonly name: string; readonly q
             <dt>Version</dt>
             <dd>{versionText(message.version)}</dd>
           </dl>
-          {message.error !== undefined && (
-            <>
-              <h3>Last error</h3>
-              <pre className="bad">{message.error}</pre>
-            </>
-          )}
+          {message.state === "dead" && <Remedies queue={name} letter={message} />}
+          <Failure {...message} />
           <Value {...message} />
-          {message.state === "dead" && <Remedies id={message.id} />}
         </>
       )}
     </>

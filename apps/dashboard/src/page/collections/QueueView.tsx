@@ -1,12 +1,14 @@
 /** A queue: how many messages are in each state, a page of those in one state, and its schedules. */
 import type { MessageRow, MessageState, MessagesPage } from "@reefkv/server/internal/dashboard"
 import type { SubmitEvent } from "react"
+import { age } from "../parts/format.ts"
 import { Table } from "../parts/Table.tsx"
 import { api } from "../state/api.ts"
 import { open } from "../state/route.ts"
 import { messageStates } from "./messageStates.ts"
 import { countText, Pages, Pending, Time } from "./parts.tsx"
 import { listLink, messageLink, queryWith } from "./place.ts"
+import { ChangeButton } from "./queueChanges.tsx"
 import { useAnswer } from "./useAnswer.ts"
 
 const Messages = (props: {
@@ -18,7 +20,7 @@ const Messages = (props: {
   const hasErrors = messages.some(({ error }) => error !== undefined)
   return (
     <Table columns={["Id", ...(hasErrors ? ["Last error"] : []), "Attempts", messageStates[state].time, "Value"]}>
-      {messages.map(({ attempts, due, error, id, isDamaged, position, preview, sent }) => (
+      {messages.map(({ attempts, due, error, failed, id, isDamaged, position, preview, rootCause, sent }) => (
         <tr key={position}>
           <th scope="row">
             <code>
@@ -31,11 +33,17 @@ const Messages = (props: {
               <span className="error" title={error}>
                 {error}
               </span>
+              {rootCause !== undefined && (
+                <small className="error" title={rootCause}>
+                  {rootCause}
+                </small>
+              )}
             </td>
           )}
           <td>{attempts}</td>
           <td>
-            <Time iso={due ?? sent} />
+            {(due ?? failed) === undefined && sent !== undefined && "sent "}
+            <Time iso={due ?? failed ?? sent} />
           </td>
           <td>
             <code title={preview}>{preview}</code>
@@ -70,6 +78,19 @@ const Schedules = ({ hasMoreSchedules, schedules }: MessagesPage) =>
     </>
   )
 
+const Progress = ({ name, page }: { readonly name: string; readonly page: MessagesPage }) => {
+  const { oldestWaitingMs = 0, paused } = page
+  return (
+    <p className="changes">
+      <ChangeButton change={{ action: paused ? "resume" : "pause", queue: name }}>
+        {paused ? "Resume the queue" : "Pause the queue"}
+      </ChangeButton>
+      {paused && <span className="late">This queue is paused, so consumers take no messages.</span>}
+      {oldestWaitingMs > 0 && <span>The oldest message has waited {age(oldestWaitingMs)}.</span>}
+    </p>
+  )
+}
+
 export const QueueView = ({ name, query }: { readonly name: string; readonly query: URLSearchParams }) => {
   const answer = useAnswer(api.messages, queryWith({ queue: name }, query))
   const page = answer.value
@@ -95,9 +116,16 @@ export const QueueView = ({ name, query }: { readonly name: string; readonly que
           </li>
         ))}
       </ul>
+      {page?.paused !== undefined && <Progress name={name} page={page} />}
       {page && <Schedules {...page} />}
       {state && <h3>{messageStates[state].title}</h3>}
       {state && <p className="hint">{messageStates[state].meaning}</p>}
+      {state === "dead" && page !== undefined && page.counts.dead.count > 0 && (
+        <p className="changes">
+          <ChangeButton change={{ action: "resendAll", queue: name }}>Resend all</ChangeButton>
+          <ChangeButton change={{ action: "discardAll", queue: name }}>Discard all</ChangeButton>
+        </p>
+      )}
       <form onSubmit={find}>
         <input name="id" aria-label="Id of a message" placeholder="id of a message" required autoComplete="off" />
         <button type="submit">Open</button>

@@ -15,7 +15,7 @@ export const messageStates: Readonly<Record<MessageState, { title: string; time:
   },
   dead: {
     title: "Dead letters",
-    time: "Sent",
-    meaning: "All attempts have failed. They stay until a program calls resend(id) or discard(id) on the queue."
+    time: "Failed",
+    meaning: "All attempts have failed. They stay until they are resent or discarded."
   }
 }

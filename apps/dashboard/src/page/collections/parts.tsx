@@ -2,7 +2,7 @@
 
 import type { CollectionRow } from "@reefkv/server/dashboard"
 import type { Count, FullValue, PageLinks } from "@reefkv/server/internal/dashboard"
-import { duration, sentence, whole } from "../parts/format.ts"
+import { age, sentence, whole } from "../parts/format.ts"
 import { listLink } from "./place.ts"
 import type { Answer } from "./useAnswer.ts"
 
@@ -24,14 +24,11 @@ export const Pending = ({ error, value }: Answer<unknown>) =>
 export const countText = ({ count, hasMore, isPartial }: Count): string =>
   `${hasMore ? "more than " : isPartial ? "at least " : ""}${whole(count)}`
 
-const dayMs = 86_400_000
-
 /** In UTC, as the dates in values are, and relative to the clock of the browser. */
 export const Time = ({ iso }: { readonly iso: string | undefined }) => {
   if (iso === undefined) return null
   const ms = Date.parse(iso) - Date.now()
-  const distance = Math.max(1_000, Math.abs(ms))
-  const span = distance < 2 * dayMs ? duration(distance) : `${whole(distance / dayMs)} days`
+  const span = age(Math.abs(ms))
   return (
     <time dateTime={iso} title={new Date(iso).toString()}>
       {iso.replace("T", " ").replace(/\.\d+Z$/, " UTC")} <small>{ms > 0 ? `in ${span}` : `${span} ago`}</small>

@@ -1,13 +1,10 @@
 /** What a person is asked before the cluster is changed. */
 import type { Action, RegionRow, StoreRow } from "@reefkv/server/dashboard"
 import { createContext, useContext } from "react"
+import type { Wording } from "./Confirm.tsx"
 import { counted } from "./format.ts"
 
-export interface Question {
-  readonly title: string
-  /** What will happen, in words for a person who does it the first time. */
-  readonly consequence: string
-  readonly confirm: string
+export interface Question extends Wording {
   /** Stores to choose from; empty if there is nothing to choose. */
   readonly storeIds: ReadonlyArray<number>
   readonly action: (storeId: number) => Action

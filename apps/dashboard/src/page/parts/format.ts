@@ -27,6 +27,12 @@ export const duration = (ms: number): string => {
   return seconds < 7200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3600)} h`
 }
 
+const dayMs = 86_400_000
+
+/** From a second to years. */
+export const age = (ms: number): string =>
+  ms < 2 * dayMs ? duration(Math.max(1_000, ms)) : `${whole(ms / dayMs)} days`
+
 export const clock = (ms: number): string => new Date(ms).toLocaleTimeString("en-GB")
 
 /** Texts of events begin with a noun in lower case. */

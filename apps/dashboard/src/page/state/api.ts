@@ -7,6 +7,9 @@ import type {
   KeyRequest,
   MessageDetail,
   MessagesPage,
+  QueueChange,
+  QueueChanged,
+  QueueRow,
   Refusal,
   RegionDetail,
   RowDetail,
@@ -16,11 +19,17 @@ import type {
 /** Longer than any wait of the server. A browser has few connections to one host, and silent requests would take them all. */
 const answerMsMax = 30_000
 
+/** The dashboard of a directory changes queues only with the key that its command has printed. */
+const keyHeader = (): Record<string, string> => {
+  const key = new URLSearchParams(location.search).get("key")
+  return key === null ? {} : { authorization: `Bearer ${encodeURIComponent(key)}` }
+}
+
 const request = async <A>(path: string, body?: unknown): Promise<A> => {
   const init =
     body === undefined
       ? {}
-      : { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) }
+      : { method: "POST", headers: { "content-type": "application/json", ...keyHeader() }, body: JSON.stringify(body) }
   const response = await fetch(`./api/${path}`, { ...init, signal: AbortSignal.timeout(answerMsMax) }).catch(
     (error: unknown) => {
       const isLate = error instanceof DOMException && error.name === "TimeoutError"
@@ -41,6 +50,8 @@ export const api = {
   row: (query: string) => request<RowDetail>(`row?${query}`),
   messages: (query: string) => request<MessagesPage>(`messages?${query}`),
   message: (query: string) => request<MessageDetail>(`message?${query}`),
+  queues: () => request<ReadonlyArray<QueueRow>>("queues"),
+  changeQueue: (body: QueueChange) => request<QueueChanged>("queues", body),
   act: (body: Action) => request<{ readonly text: string }>("actions", body)
 }
 

@@ -1,0 +1,71 @@
+/** For the first page: the queues with their dead letters and oldest messages, the most urgent first. Without queues it is empty. */
+import type { QueueRow } from "@reefkv/server/internal/dashboard"
+import { useState } from "react"
+import { age, counted } from "../parts/format.ts"
+import { api } from "../state/api.ts"
+import { usePolled } from "../state/useLive.ts"
+import { countText } from "./parts.tsx"
+import { listLink } from "./place.ts"
+
+const intervalMs = 10_000
+/** More would push the map off the screen. */
+const queuesFirst = 3
+/** A shorter wait is ordinary, and does not change the order. */
+const longWaitMs = 60_000
+
+const longWaitOf = ({ oldestWaitingMs }: QueueRow): number => (oldestWaitingMs < longWaitMs ? 0 : oldestWaitingMs)
+const signsOf = (queue: QueueRow): number => [queue.dead.count, longWaitOf(queue), queue.paused].filter(Boolean).length
+
+const byUrgency = (a: QueueRow, b: QueueRow): number =>
+  signsOf(b) - signsOf(a) || longWaitOf(b) - longWaitOf(a) || b.dead.count - a.dead.count
+
+const Lines = ({ queues }: { readonly queues: ReadonlyArray<QueueRow> }) => (
+  <ul>
+    {queues.map(({ dead, name, oldestWaitingMs, paused }) => (
+      <li key={name}>
+        <a href={listLink(name)}>
+          <bdi>{name}</bdi>
+        </a>
+        {dead.count === 0 ? (
+          <span>no dead letters</span>
+        ) : (
+          <a className="bad" href={listLink(name, { state: "dead" })}>
+            {dead.hasMore ? `${countText(dead)} dead letters` : counted(dead.count, "dead letter")}
+          </a>
+        )}
+        <span>
+          {paused && <b className="late">paused, </b>}
+          <span className={oldestWaitingMs < longWaitMs ? undefined : "late"}>
+            {oldestWaitingMs === 0 ? "no message waits" : `the oldest message has waited ${age(oldestWaitingMs)}`}
+          </span>
+        </span>
+      </li>
+    ))}
+  </ul>
+)
+
+/** While `held`, it keeps what it shows. */
+export const QueueSummary = ({ held = false }: { readonly held?: boolean }) => {
+  const polled = usePolled("queues", api.queues, intervalMs)
+  const [shown, show] = useState(polled.value)
+  if (!held && shown !== polled.value) show(polled.value)
+  const queues = shown?.toSorted(byUrgency) ?? []
+  const rest = queues.slice(queuesFirst)
+  if (queues.length === 0 && polled.error === "") return null
+  const withLetters = rest.filter(({ dead }) => dead.count > 0).length
+  return (
+    <section className="queue-summary" aria-label="State of the queues">
+      {polled.error !== "" && <p>The queues cannot be read now: {polled.error}</p>}
+      <Lines queues={queues.slice(0, queuesFirst)} />
+      {rest.length > 0 && (
+        <details>
+          <summary>
+            {counted(rest.length, "more queue")}
+            {withLetters > 0 && <span className="bad">, {withLetters} with dead letters</span>}
+          </summary>
+          <Lines queues={rest} />
+        </details>
+      )}
+    </section>
+  )
+}

@@ -1,0 +1,58 @@
+/** What an operator wants to know of a queue first. The overview reads no messages, so a long queue costs no more than a short one. */
+import type { KvError } from "@reefkv/wire/internal/KvError"
+import { Effect } from "effect"
+import { packKey } from "../key.ts"
+import { join, rowsOf } from "../layout.ts"
+import { queueKeys } from "../messages.ts"
+import { msOf } from "../timestamps.ts"
+import { findShapes, isQueue, readsAtOnce } from "./collections.ts"
+import { type Count, countKeys, countMax, rangeOfState } from "./counts.ts"
+import { firstKeyIn, type Reads, valueAt } from "./ranges.ts"
+import { queueKeyIn } from "./storedMessage.ts"
+
+/** The queues of an overview share `countMax` for their dead letters, but each one is counted at least up to this. */
+const deadCountedMin = 100
+
+/** As in `status()` of a queue. */
+export interface QueueProgress {
+  readonly paused: boolean
+  readonly oldestWaitingMs: number
+}
+
+export interface QueueOverview extends QueueProgress {
+  readonly name: string
+  readonly dead: Count
+}
+
+export const progressOf = Effect.fnUntraced(function* (
+  reads: Reads,
+  queue: string,
+  nowMs: number
+): Effect.fn.Return<QueueProgress, KvError> {
+  const pause = yield* valueAt(reads, join(rowsOf(queue), packKey(queueKeys.paused())))
+  const oldest = yield* firstKeyIn(reads, rangeOfState(queue, "waiting", nowMs))
+  const dueMs = (oldest && queueKeyIn(queue, oldest))?.[1] ?? nowMs
+  return { paused: pause !== undefined, oldestWaitingMs: nowMs - dueMs }
+})
+
+/** In ascending order. */
+export const queueNames = Effect.fnUntraced(function* (reads: Reads): Effect.fn.Return<ReadonlyArray<string>, KvError> {
+  const queues = yield* Effect.filter(yield* findShapes(reads), ([name, shape]) => isQueue(reads, name, shape), {
+    concurrency: readsAtOnce
+  })
+  return queues.map(([name]) => name)
+})
+
+export const overviewOfQueues = Effect.fnUntraced(function* (
+  reads: Reads
+): Effect.fn.Return<ReadonlyArray<QueueOverview>, KvError> {
+  const names = yield* queueNames(reads)
+  const nowMs = msOf(yield* reads.timestamp)
+  const limit = Math.max(deadCountedMin, Math.floor(countMax / names.length))
+  const overviewOf = Effect.fnUntraced(function* (name: string) {
+    const found = yield* countKeys(reads, rangeOfState(name, "dead", nowMs), limit + 1)
+    const dead = { count: Math.min(found, limit), hasMore: found > limit, isPartial: found > limit }
+    return { name, dead, ...(yield* progressOf(reads, name, nowMs)) }
+  })
+  return yield* Effect.forEach(names, overviewOf, { concurrency: readsAtOnce })
+})

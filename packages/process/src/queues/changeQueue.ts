@@ -1,0 +1,94 @@
+/** Makes the change of a queue that a person has asked for in `ctl` or the dashboard, and says what has happened. */
+import { type Clients, KvError } from "@reefkv/client"
+import { makeKv } from "@reefkv/client/parts"
+import { generatedId, shown } from "@reefkv/format/internal"
+import { checkQueue, deadLetterAt, deadLettersWith, hasDeadLetters } from "@reefkv/format/internal/browse"
+import type { QueueChange, QueueChanged } from "@reefkv/server/internal/dashboard"
+import { fromHex } from "@reefkv/wire"
+import { Effect, Option, Schema, Stream } from "effect"
+import type { OpenQueueControl } from "./QueueControl.ts"
+
+export class QueueRefusal extends Schema.TaggedError<QueueRefusal>()("QueueRefusal", {
+  /** `not-found`, `in-use`, or the reason of the error of the package `reefkv`. */
+  reason: Schema.String,
+  message: Schema.String
+}) {}
+
+export interface QueueTarget {
+  readonly clients: Clients
+  readonly isEmbedded: boolean
+  readonly open: OpenQueueControl
+}
+
+const call = <A>(run: () => Promise<A>): Effect.Effect<A, KvError | QueueRefusal> =>
+  Effect.tryPromise({
+    try: run,
+    catch: (error) => {
+      if (error instanceof KvError) return error
+      const { message = error, reason = "internal" }: Record<string, unknown> = Object(error)
+      return new QueueRefusal({ reason: String(reason), message: String(message) })
+    }
+  })
+
+const lettersText = (count: number): string => `${count.toLocaleString("en")} dead letter${count === 1 ? "" : "s"}`
+
+export const changeQueue = Effect.fnUntraced(function* (
+  { clients, isEmbedded, open }: QueueTarget,
+  change: QueueChange
+) {
+  const { queue } = change
+  const { txn } = clients
+  // A mistyped name must not become a new queue, and a collection must not get the rows of one.
+  yield* checkQueue(txn.snapshot(), queue)
+  const control = yield* Effect.acquireRelease(
+    // The caller closes the clients.
+    call(() => open({ store: makeKv(clients, async () => {}), isEmbedded }, queue)),
+    (opened) => Effect.promise(() => opened.close())
+  )
+  const changed = (count: number | boolean, text: string): QueueChanged => ({ count: Number(count), text })
+  switch (change.action) {
+    case "pause": {
+      const isNew = yield* call(() => control.pause())
+      return changed(
+        isNew,
+        isNew ? `Paused ${shown(queue)}. Running jobs finish.` : `${shown(queue)} is already paused.`
+      )
+    }
+    case "resume": {
+      const isNew = yield* call(() => control.resume())
+      return changed(isNew, isNew ? `Resumed ${shown(queue)}.` : `${shown(queue)} is not paused.`)
+    }
+    case "discardAll": {
+      const count = yield* call(() => control.discardAll())
+      return changed(count, `Discarded ${lettersText(count)} of ${shown(queue)}.`)
+    }
+    case "resendAll": {
+      const count = yield* call(() => control.resendAll())
+      const rest = (yield* hasDeadLetters(txn.snapshot(), queue))
+        ? " Some dead letters are left: their ids are in use, or they have failed since."
+        : ""
+      return changed(count, `Resent ${lettersText(count)} of ${shown(queue)}.${rest}`)
+    }
+    case "resend":
+    case "discard": {
+      const { action, id, position } = change
+      const find = Effect.suspend(() =>
+        position === undefined
+          ? Effect.map(Stream.runHead(deadLettersWith(txn.snapshot(), queue, id)), Option.getOrUndefined)
+          : deadLetterAt(txn.snapshot(), queue, id, fromHex(position))
+      )
+      const missing = new QueueRefusal({
+        reason: "not-found",
+        message: `there is no dead letter ${shown(id)} in ${queue}; it may be resent or discarded`
+      })
+      // Several dead letters can have one id of the program. The generated id names the one that the person has looked at.
+      const serial = position === undefined ? undefined : ((yield* find)?.serial ?? (yield* missing))
+      if (yield* call(() => control[action](serial === undefined ? id : generatedId(serial)))) {
+        return changed(1, `${action === "resend" ? "Resent" : "Discarded"} ${shown(id)} of ${shown(queue)}.`)
+      }
+      if (action === "discard" || (yield* find) === undefined) return yield* missing
+      const message = `another message of ${queue} is using the id ${shown(id)}, so the dead letter stays`
+      return yield* new QueueRefusal({ reason: "in-use", message })
+    }
+  }
+}, Effect.scoped)
