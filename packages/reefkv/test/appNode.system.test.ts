@@ -108,7 +108,9 @@ test(
     await (await open(workplace.directory)).close()
     await using db = await open(workplace.directory, { cluster: { host, peers: host }, onEvent })
     await db.add(["visits"], 1n)
-    globalThis[Symbol.for("reefkv.nodes")].get(workplace.directory).thread.worker.emit("error", new Error("a bug"))
+    globalThis[Symbol.for("reefkv.nodes")]
+      .get(workplace.directory)
+      .thread.thread.worker.emit("error", new Error("a bug"))
     expect(await failureOf(stopped.promise.then(Promise.reject.bind(Promise)))).toMatch(/^unavailable: .* a bug/)
     await using again = await open(workplace.directory, { cluster: { host, peers: host }, isolation: "serializable" })
     expect(await again.raw.transaction((tx) => tx.isolation)).toBe("serializable")

@@ -1,5 +1,5 @@
 /**
- * The thread of a node, as the application's thread sees it. It keeps the process alive, as a server does.
+ * The thread of a node, as the application's thread sees it.
  *
  *   starting ─▶ serves ─▶ replicated;   each of them ─▶ ended, by `stop` or by a failure
  */
@@ -23,8 +23,13 @@ const findProgram = (): URL => {
   throw errorIn("open", problem, "refused")
 }
 
+interface ThreadOptions {
+  readonly listeners: Iterable<{ readonly onEvent: OnEvent }>
+  /** True: the thread keeps the process alive, as a server does. */
+  readonly keepsProcess: boolean
+}
+
 export class NodeThread {
-  readonly listeners = new Set<{ readonly onEvent: OnEvent }>()
   /** Resolves with the addresses of the schedulers. */
   readonly serves: Promise<ReadonlyArray<string>>
   readonly replicated: Promise<void>
@@ -36,7 +41,7 @@ export class NodeThread {
   isEnding = false
   private readonly worker: Worker
 
-  constructor(start: NodeStart) {
+  constructor(start: NodeStart, { keepsProcess, listeners }: ThreadOptions) {
     const { flags } = start
     const where = `the node ${flags["node.host"]} in ${flags["node.data-dir"]}`
     const serves = Promise.withResolvers<ReadonlyArray<string>>()
@@ -66,9 +71,9 @@ export class NodeThread {
       else if (message.type === "serves") serves.resolve(message.endpoints)
       else if (message.type === "replicated") replicated.resolve()
       else if (message.type === "log") {
-        for (const { onEvent } of this.listeners) onEvent({ ...message, type: "node-log" })
+        for (const { onEvent } of listeners) onEvent({ ...message, type: "node-log" })
       } else if (message.type === "backup-incomplete") {
-        for (const { onEvent } of this.listeners) onEvent(message)
+        for (const { onEvent } of listeners) onEvent(message)
       } else if (message.type === "credentials") {
         void answerFor(start, message.call).then(
           (answer) => hasExited || this.worker.postMessage(answer satisfies ToNode)
@@ -85,6 +90,7 @@ export class NodeThread {
       end()
     })
     this.worker.on("exit", onExit)
+    if (!keepsProcess) this.worker.unref()
   }
 
   /** The node hands over what it leads, and closes its files. */

@@ -8,14 +8,14 @@ import { clusterReader, withBackupEvents } from "../backup/statusReaders.ts"
 import { errorIn } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
 import type { ClusterOptions } from "./ClusterOptions.ts"
-import type { NodeThread } from "./NodeThread.ts"
 import { nodeFlags } from "./nodeFlags.ts"
+import { replicasWaitMs, type SharedNode } from "./SharedNode.ts"
 import { useNode } from "./useNode.ts"
 
 const startTimeoutMsDefault = 120_000
 const timerMsMax = 2 ** 31 - 1
-/** A new cluster has its replicas within this time. A large database takes longer, and serves meanwhile. */
-const replicasWaitMs = 60_000
+/** A guest may open the directory while its node moves to another process. */
+const takeoverMsMax = 30_000
 const tellEveryMs = 5_000
 
 interface NodeOptions {
@@ -51,7 +51,8 @@ export const openNode = async (
     const given = { ...(tls === undefined ? {} : { tls }), ...(timeoutMs === undefined ? {} : { timeoutMs }) }
     const onWatchWarning = (message: string) => onEvent({ type: "watch-waits", message })
     const onCertificateWarning = (message: string) => onEvent({ type: "certificate-ends", message })
-    store = await connectStore(endpoints, { ...given, isolation, onCertificateWarning, onWatchWarning })
+    const patience = thread.hasServedAsGuest ? { connectTimeoutMs: Math.min(startTimeoutMs, takeoverMsMax) } : {}
+    store = await connectStore(endpoints, { ...given, ...patience, isolation, onCertificateWarning, onWatchWarning })
     client = { ...given, endpoints }
     if (flags["backup.to"] !== undefined) store = await withBackupEvents(store, clusterReader(client), onEvent)
   } catch (error) {
@@ -73,7 +74,7 @@ export const openNode = async (
 }
 
 /** A write that is acknowledged before the replicas exist would depend on one machine, so a first start waits for them too. */
-const awaitCluster = async (thread: NodeThread, timeoutMs: number, onEvent: OnEvent) => {
+const awaitCluster = async (thread: SharedNode, timeoutMs: number, onEvent: OnEvent) => {
   const tell = (message: string) => onEvent({ type: "node-waits", message })
   const timers = [setInterval(() => tell(`open waits for the cluster: ${thread.waitsFor}`), tellEveryMs)]
   const after = (ms: number) =>

@@ -1,11 +1,11 @@
-/** One thread for each directory, which ends with its last user. So a module that is loaded again can open its node again. */
+/** One node for each directory, which ends with its last user. So a module that is loaded again can open its node again. */
 import { errorIn, type KvError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
 import type { NodeStart } from "./messages.ts"
-import { NodeThread } from "./NodeThread.ts"
+import { flagsText, SharedNode } from "./SharedNode.ts"
 
 interface Running {
-  readonly thread: NodeThread
+  readonly thread: SharedNode
   readonly flags: string
 }
 
@@ -16,20 +16,20 @@ holder[key] ??= new Map()
 const running = holder[key]
 
 export interface NodeUse {
-  readonly thread: NodeThread
+  readonly thread: SharedNode
   /** Resolves with the failure of the node's stop, if this was the last user. */
   readonly release: () => Promise<KvError | undefined>
 }
 
 export const useNode = async (given: NodeStart, onEvent: OnEvent): Promise<NodeUse> => {
   const directory = given.flags["node.data-dir"] ?? ""
-  const flags = JSON.stringify(Object.entries(given.flags).sort())
+  const flags = flagsText(given)
   let found = running.get(directory)
   for (; found?.thread.isEnding; found = running.get(directory)) await found.thread.ended
   if (found !== undefined && found.flags !== flags) {
     throw errorIn("open", `this process runs a node in ${directory} with other options: close it first`, "refused")
   }
-  const thread = found?.thread ?? new NodeThread(given)
+  const thread = found?.thread ?? new SharedNode(given)
   if (found === undefined) {
     running.set(directory, { thread, flags })
     void thread.ended.then(() => running.delete(directory))

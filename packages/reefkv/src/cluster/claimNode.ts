@@ -1,0 +1,97 @@
+/**
+ * Which process runs the node of a directory: the one that holds the lock of `.node.lock`. It tells the others through the file
+ * `.node.json` how far the node's start is. The engines' own locks cannot decide it, because a node takes several, and its ports.
+ */
+import { existsSync, readFileSync, rmdirSync, rmSync } from "node:fs"
+import { join } from "node:path"
+import { codeOf, ensureFile, lockDescriptor, makeDirectory, writeWholeFile } from "@reefkv/disk/internal"
+
+export interface NodeRecord {
+  readonly host: string
+  /** A hash of all flags, which may contain a private key. */
+  readonly flags: string
+  readonly waitsFor: string
+  /** Set when `open` can return. */
+  readonly endpoints?: ReadonlyArray<string> | undefined
+}
+
+export interface NodeClaim {
+  /** Throws if the file cannot be written. */
+  readonly publish: (record: NodeRecord) => void
+  /** `hasServed` false: a refused start leaves the directory as it was. */
+  readonly release: (hasServed: boolean) => void
+}
+
+interface Lock {
+  readonly release: () => void
+  readonly abandon?: () => void
+}
+type TakeLock = (path: string) => Lock | undefined
+
+const recordPath = (directory: string): string => join(directory, ".node.json")
+
+/** Undefined before the first record, and after the last. */
+export const readRecord = (directory: string): NodeRecord | undefined => {
+  try {
+    const found: Partial<NodeRecord> | null = JSON.parse(readFileSync(recordPath(directory), "utf8"))
+    const { endpoints, flags, host, waitsFor } = found ?? {}
+    if (typeof host !== "string" || typeof flags !== "string" || typeof waitsFor !== "string") return undefined
+    return { host, flags, waitsFor, endpoints: Array.isArray(endpoints) ? endpoints : undefined }
+  } catch (error) {
+    if (error instanceof SyntaxError || codeOf(error) === "ENOENT") return undefined
+    throw error
+  }
+}
+
+/** For a node with another engine, which needs no better-sqlite3. */
+const takeDescriptorLock: TakeLock = (path) => {
+  ensureFile(path)
+  const lock = lockDescriptor(path, "exclusive")
+  if (lock === "unavailable") throw new Error("the system has no locks of descriptors")
+  return lock === "held" ? undefined : lock
+}
+
+const loadLock = (): Promise<TakeLock> =>
+  import("@reefkv/engine-sqlite/internal").then(
+    ({ takeLock }): TakeLock =>
+      (path) => {
+        try {
+          return takeLock(path)
+        } catch (error) {
+          if (error instanceof Error && "reason" in error && error.reason === "locked") return undefined
+          throw error
+        }
+      },
+    () => takeDescriptorLock
+  )
+
+/** Returns the function that tries once. Its result is undefined while another process or thread has the claim. */
+export const loadClaimNode = async (directory: string): Promise<() => NodeClaim | undefined> => {
+  const takeLock = await loadLock()
+  const withdraw = () => rmSync(recordPath(directory), { force: true })
+  return () => {
+    const isNew = !existsSync(directory)
+    if (isNew) makeDirectory(directory)
+    const lock = takeLock(join(directory, ".node.lock"))
+    if (lock === undefined) return undefined
+    return {
+      publish: (record) => writeWholeFile(recordPath(directory), JSON.stringify(record)),
+      release: (hasServed) => {
+        try {
+          withdraw()
+        } finally {
+          ;(hasServed ? lock.release : (lock.abandon ?? lock.release))()
+        }
+        if (isNew && !hasServed) removeIfEmpty(directory)
+      }
+    }
+  }
+}
+
+const removeIfEmpty = (directory: string): void => {
+  try {
+    rmdirSync(directory)
+  } catch (error) {
+    if (!["ENOTEMPTY", "EEXIST", "ENOENT"].includes(codeOf(error))) throw error
+  }
+}
