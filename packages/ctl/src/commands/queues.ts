@@ -52,11 +52,11 @@ export const queues = Command.make(
     const found = yield* Effect.forEach(names.length > 0 ? names : yield* queueNames(reads), (name) =>
       Effect.map(statusOfQueue(reads, name), (status) => ({ name, ...status }))
     )
-    const lines = found.map(({ counts, name, oldestWaitingMs, paused }) => [
+    const lines = found.map(({ counts, isOldestPartial, name, oldestWaitingMs, paused }) => [
       name,
       paused ? "paused" : "active",
       ...states.map((state) => countText(counts[state])),
-      counts.waiting.count === 0 ? "" : ageText(oldestWaitingMs)
+      counts.waiting.count === 0 ? "" : `${isOldestPartial ? "at least " : ""}${ageText(oldestWaitingMs)}`
     ])
     const numbers = [...states, "oldest waiting"]
     yield* print(found, () =>
@@ -65,31 +65,30 @@ export const queues = Command.make(
   }, Effect.scoped)
 ).pipe(Command.withDescription("List the queues, with their counts and the age of the oldest waiting message"))
 
-const letterJson = ({ attempts, causes, error, failedMs, id, sentMs, stack, value }: StoredMessage) => ({
-  id,
-  sentAt: timeText(sentMs),
-  failedAt: timeText(failedMs),
-  attempts,
-  error,
-  stack,
-  causes,
-  value: jsonOf(value)
-})
+const letterJson = (letter: StoredMessage) => {
+  const { attempts, causes, error, failedMs, group, id, priority, sentMs, stack, value } = letter
+  const times = { sentAt: timeText(sentMs), failedAt: timeText(failedMs) }
+  return { id, ...times, priority, group, attempts, error, stack, causes, value: jsonOf(value) }
+}
 
 /** Each further line is indented, so that the text of an error cannot pass for a field or for another dead letter. */
 const field = (label: string, text: string | undefined): ReadonlyArray<string> =>
   text?.split(/\r?\n/).map((line, at) => `${(at === 0 ? label : "").padEnd(10)}${terminalLine(line)}`) ?? []
 
-const letterText = ({ attempts, causes, error, failedMs, id, isDamaged, sentMs, stack, value }: StoredMessage) =>
-  [
+const letterText = (letter: StoredMessage): string => {
+  const { attempts, causes, error, failedMs, group, id, isDamaged, priority, sentMs, stack, value } = letter
+  return [
     ...field("id", terminalLine(id)),
     ...field("sent", timeText(sentMs)),
     ...field("failed", timeText(failedMs)),
+    ...field("priority", priority === 0 ? undefined : String(priority)),
+    ...field("group", group),
     ...field("attempts", String(attempts)),
     ...field(isDamaged ? "damaged" : "value", sourceLine(value, valueCharsMax)),
     ...field("error", stack ?? error),
     ...causes.flatMap((cause) => field("cause", cause))
   ].join("\n")
+}
 
 const dead = Command.make(
   "dead",

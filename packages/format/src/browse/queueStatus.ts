@@ -1,4 +1,4 @@
-/** What an operator wants to know of a queue first. The overview reads no messages, so a long queue costs no more than a short one. */
+/** What an operator wants to know of a queue first. Each read has a bound, so the length of a queue does not matter. */
 import type { KvError } from "@reefkv/wire/internal/KvError"
 import { Effect } from "effect"
 import { packKey } from "../key.ts"
@@ -7,16 +7,14 @@ import { queueKeys } from "../messages.ts"
 import { msOf } from "../timestamps.ts"
 import { findShapes, isQueue, readsAtOnce } from "./collections.ts"
 import { type Count, countKeys, countMax, rangeOfState } from "./counts.ts"
-import { firstKeyIn, type Reads, valueAt } from "./ranges.ts"
-import { queueKeyIn } from "./storedMessage.ts"
+import { makeKeyBudget, type OldestWaiting, oldestWaiting } from "./oldestWaiting.ts"
+import { type Reads, valueAt } from "./ranges.ts"
 
 /** The queues of an overview share `countMax` for their dead letters, but each one is counted at least up to this. */
 const deadCountedMin = 100
 
-/** As in `status()` of a queue. */
-export interface QueueProgress {
+export interface QueueProgress extends OldestWaiting {
   readonly paused: boolean
-  readonly oldestWaitingMs: number
 }
 
 export interface QueueOverview extends QueueProgress {
@@ -27,12 +25,11 @@ export interface QueueOverview extends QueueProgress {
 export const progressOf = Effect.fnUntraced(function* (
   reads: Reads,
   queue: string,
-  nowMs: number
+  nowMs: number,
+  budget = makeKeyBudget()
 ): Effect.fn.Return<QueueProgress, KvError> {
   const pause = yield* valueAt(reads, join(rowsOf(queue), packKey(queueKeys.paused())))
-  const oldest = yield* firstKeyIn(reads, rangeOfState(queue, "waiting", nowMs))
-  const dueMs = (oldest && queueKeyIn(queue, oldest))?.[1] ?? nowMs
-  return { paused: pause !== undefined, oldestWaitingMs: nowMs - dueMs }
+  return { paused: pause !== undefined, ...(yield* oldestWaiting(reads, queue, nowMs, budget)) }
 })
 
 /** In ascending order. */
@@ -49,10 +46,11 @@ export const overviewOfQueues = Effect.fnUntraced(function* (
   const names = yield* queueNames(reads)
   const nowMs = msOf(yield* reads.timestamp)
   const limit = Math.max(deadCountedMin, Math.floor(countMax / names.length))
+  const budget = makeKeyBudget()
   const overviewOf = Effect.fnUntraced(function* (name: string) {
     const found = yield* countKeys(reads, rangeOfState(name, "dead", nowMs), limit + 1)
     const dead = { count: Math.min(found, limit), hasMore: found > limit, isPartial: found > limit }
-    return { name, dead, ...(yield* progressOf(reads, name, nowMs)) }
+    return { name, dead, ...(yield* progressOf(reads, name, nowMs, budget)) }
   })
   return yield* Effect.forEach(names, overviewOf, { concurrency: readsAtOnce })
 })

@@ -61,7 +61,7 @@ export const queueSummary = Effect.fnUntraced(function* (
 })
 
 /**
- * The messages in the range of a state, in the order in which they are due; dead letters in the order in which they were sent.
+ * The messages in the range of a state, in the order of their keys: by lane, then by the time when they are due; dead letters in the order in which they were sent.
  * Running and delayed messages share a range, so the caller gets both, and decides how many of the others it passes.
  */
 export const messagesIn = (

@@ -28,6 +28,8 @@ export interface StoredMessage {
   readonly sentMs: number
   /** When it is or was due, or when its lease ends. NaN for a dead letter, and if the key is damaged. */
   readonly dueMs: number
+  readonly priority: number
+  readonly group: string | undefined
   readonly attempts: number
   readonly error: string | undefined
   /** These three are those of a dead letter, unless an older package has made it. Then `failedMs` is NaN. */
@@ -68,6 +70,8 @@ const messageIn = (bytes: Uint8Array): Message | undefined => {
     has("interrupted", "number") &&
     has("version", "number") &&
     has("dueMs", "number") &&
+    has("priority", "number") &&
+    has("group", "string") &&
     has("error", "string") &&
     has("id", "string")
   return isMessage ? (fields as unknown as Message) : undefined
@@ -84,10 +88,12 @@ export const storedMessage = (queue: string, position: Uint8Array, bytes: Uint8A
   const key = queueKeyIn(queue, position)
   const decoded = key && messageIn(bytes)
   const message = decoded ?? { value: bytes, attempts: 0 }
-  const { error, value, version = 0 } = message
+  const { error, group, priority = 0, value, version = 0 } = message
   const common = {
     position,
     serial: key && serialOf(key),
+    priority,
+    group,
     attempts: attemptsOf(message),
     error,
     ...failureIn(message),

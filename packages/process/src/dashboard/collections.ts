@@ -137,11 +137,13 @@ const messageDetail = Effect.fnUntraced(function* (reads: Snapshot, queue: strin
   if (message === undefined) {
     return yield* notFound(`there is no message ${shown(id)} in ${queue}; it may be done, cancelled or discarded`)
   }
-  const { causes, stack, value, version } = message
+  const { causes, group, priority, stack, value, version } = message
   return {
     ...messageRow(message),
     ...(stack === undefined ? {} : { stack }),
     ...(causes.length === 0 ? {} : { causes }),
+    ...(priority === 0 ? {} : { priority }),
+    ...(group === undefined ? {} : { group }),
     value: sourceInFull(value),
     version
   }

@@ -96,3 +96,37 @@ test("the overview agrees with status(), and reads no more of a long queue than 
     keys: short.keys
   })
 })
+
+test("a resent message keeps its priority and group, and waits from the time of the resend", async () => {
+  const { jobs } = start()
+  const id = await jobs.send("urgent", { priority: 5, group: "ada" })
+  await failAll(jobs)
+  await pause(600_000)
+  await jobs.send("plain")
+  await pause(10_000)
+  expect(await change("resend", { id })).toStartWith("Resent")
+  expect(await Effect.runPromise(browse().message("work", id))).toMatchObject({
+    state: "waiting",
+    priority: 5,
+    group: "ada"
+  })
+  const [{ oldestWaitingMs }] = await Effect.runPromise(browse().queues)
+  expect(Math.round(oldestWaitingMs / 1_000)).toBe(10)
+  expect(await new Promise((resolve) => jobs.consume(({ value }) => resolve(value)))).toBe("urgent")
+})
+
+test.each([{}, { priority: -100 }, { priority: 100, group: "old" }, { group: "old" }])(
+  "the oldest waiting message is found among long and short lanes: %j",
+  async (options) => {
+    const { db, jobs } = start()
+    await jobs.send("old", options)
+    await pause(60_000)
+    const optionsOf = (at) => (at < 100 ? { priority: 1 } : { group: `tenant ${at}` })
+    await db.transaction((tx) =>
+      Promise.all(Array.from({ length: 200 }, (_, at) => tx.in(work).send("new", optionsOf(at))))
+    )
+    const { oldestWaitingMs } = await jobs.status()
+    expect(Math.round(oldestWaitingMs / 1_000)).toBe(60)
+    expect(await Effect.runPromise(browse().queues)).toMatchObject([{ oldestWaitingMs, isOldestPartial: false }])
+  }
+)

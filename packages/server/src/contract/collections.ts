@@ -163,6 +163,9 @@ export interface MessageDetail extends MessageRow {
   /** Of a dead letter: the thrown error with its stack, and the errors behind it, outermost first. */
   readonly stack?: string
   readonly causes?: ReadonlyArray<string>
+  /** Absent if it is 0. */
+  readonly priority?: number
+  readonly group?: string
   readonly value: FullValue
   /** How many migrations the value has behind it. */
   readonly version: number
@@ -172,6 +175,8 @@ export interface QueueProgress {
   readonly paused: boolean
   /** How long the oldest waiting message has been due. 0 if none waits. */
   readonly oldestWaitingMs: number
+  /** Not all priorities and groups were searched, so there can be an older message. */
+  readonly isOldestPartial: boolean
 }
 
 /** `GET /dashboard/api/queues` has an array of them. */

@@ -60,6 +60,18 @@ export const MessageView = ({ name, query }: { readonly name: string; readonly q
                 </dd>
               </>
             )}
+            {message.priority !== undefined && (
+              <>
+                <dt>Priority</dt>
+                <dd>{message.priority}</dd>
+              </>
+            )}
+            {message.group !== undefined && (
+              <>
+                <dt>Group</dt>
+                <dd>{message.group}</dd>
+              </>
+            )}
             <dt>Attempts</dt>
             <dd>{message.attempts}</dd>
             <dt>Version</dt>

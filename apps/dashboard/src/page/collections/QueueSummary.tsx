@@ -1,10 +1,10 @@
 /** For the first page: the queues with their dead letters and oldest messages, the most urgent first. Without queues it is empty. */
 import type { QueueRow } from "@reefkv/server/internal/dashboard"
 import { useState } from "react"
-import { age, counted } from "../parts/format.ts"
+import { counted } from "../parts/format.ts"
 import { api } from "../state/api.ts"
 import { usePolled } from "../state/useLive.ts"
-import { countText } from "./parts.tsx"
+import { countText, waitText } from "./parts.tsx"
 import { listLink } from "./place.ts"
 
 const intervalMs = 10_000
@@ -21,7 +21,7 @@ const byUrgency = (a: QueueRow, b: QueueRow): number =>
 
 const Lines = ({ queues }: { readonly queues: ReadonlyArray<QueueRow> }) => (
   <ul>
-    {queues.map(({ dead, name, oldestWaitingMs, paused }) => (
+    {queues.map(({ dead, isOldestPartial, name, oldestWaitingMs, paused }) => (
       <li key={name}>
         <a href={listLink(name)}>
           <bdi>{name}</bdi>
@@ -36,7 +36,7 @@ const Lines = ({ queues }: { readonly queues: ReadonlyArray<QueueRow> }) => (
         <span>
           {paused && <b className="late">paused, </b>}
           <span className={oldestWaitingMs < longWaitMs ? undefined : "late"}>
-            {oldestWaitingMs === 0 ? "no message waits" : `the oldest message has waited ${age(oldestWaitingMs)}`}
+            {oldestWaitingMs === 0 ? "no message waits" : waitText({ isOldestPartial, oldestWaitingMs })}
           </span>
         </span>
       </li>

@@ -1,12 +1,12 @@
 /** A queue: how many messages are in each state, a page of those in one state, and its schedules. */
 import type { MessageRow, MessageState, MessagesPage } from "@reefkv/server/internal/dashboard"
 import type { SubmitEvent } from "react"
-import { age } from "../parts/format.ts"
+import { sentence } from "../parts/format.ts"
 import { Table } from "../parts/Table.tsx"
 import { api } from "../state/api.ts"
 import { open } from "../state/route.ts"
 import { messageStates } from "./messageStates.ts"
-import { countText, Pages, Pending, Time } from "./parts.tsx"
+import { countText, Pages, Pending, Time, waitText } from "./parts.tsx"
 import { listLink, messageLink, queryWith } from "./place.ts"
 import { ChangeButton } from "./queueChanges.tsx"
 import { useAnswer } from "./useAnswer.ts"
@@ -86,7 +86,7 @@ const Progress = ({ name, page }: { readonly name: string; readonly page: Messag
         {paused ? "Resume the queue" : "Pause the queue"}
       </ChangeButton>
       {paused && <span className="late">This queue is paused, so consumers take no messages.</span>}
-      {oldestWaitingMs > 0 && <span>The oldest message has waited {age(oldestWaitingMs)}.</span>}
+      {oldestWaitingMs > 0 && <span>{sentence(waitText(page))}.</span>}
     </p>
   )
 }

@@ -1,7 +1,7 @@
 /** What the views of rows and of messages share. */
 
 import type { CollectionRow } from "@reefkv/server/dashboard"
-import type { Count, FullValue, PageLinks } from "@reefkv/server/internal/dashboard"
+import type { Count, FullValue, PageLinks, QueueProgress } from "@reefkv/server/internal/dashboard"
 import { age, sentence, whole } from "../parts/format.ts"
 import { listLink } from "./place.ts"
 import type { Answer } from "./useAnswer.ts"
@@ -23,6 +23,9 @@ export const Pending = ({ error, value }: Answer<unknown>) =>
 
 export const countText = ({ count, hasMore, isPartial }: Count): string =>
   `${hasMore ? "more than " : isPartial ? "at least " : ""}${whole(count)}`
+
+export const waitText = ({ isOldestPartial, oldestWaitingMs = 0 }: Partial<QueueProgress>): string =>
+  `the oldest message has waited ${isOldestPartial ? "at least " : ""}${age(oldestWaitingMs)}`
 
 /** In UTC, as the dates in values are, and relative to the clock of the browser. */
 export const Time = ({ iso }: { readonly iso: string | undefined }) => {
