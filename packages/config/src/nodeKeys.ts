@@ -22,6 +22,14 @@ export const nodeKeys = {
       "127.0.0.1",
       "The address of this machine. Write host:port if its scheduler must use another port than 2379. The short flag is --host."
     ),
+    listen: text(
+      "",
+      "The address on which the node listens, such as 0.0.0.0, if that is not node.host. Others still connect to node.host. Write host:port if the scheduler's port differs too. The short flag is --listen."
+    ),
+    probeAddr: text(
+      "",
+      "The host:port for the probes of an orchestrator: GET /live and GET /ready, in plain HTTP without a client certificate. The answers tell nothing but health. The short flag is --probe-addr."
+    ),
     peers: list(
       [],
       "The addresses of the nodes that create the cluster. Give each of them the same list. If the list is empty, this node creates a cluster alone. A node that joins later lists running nodes. If it lists three or more and not itself, it is an extra node, which can be stopped for good at any time. The short flag is --peers."

@@ -94,14 +94,25 @@ export const nodeCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]
     (values, adjustments) =>
       Effect.gen(function* () {
         yield* logAdjustments(adjustments)
-        const { address, clusterId, failed, store } = yield* startNodeWith(values, dashboardFiles, runFurtherStore)
+        const { address, clusterId, failed, listenAddress, store } = yield* startNodeWith(
+          values,
+          dashboardFiles,
+          runFurtherStore
+        )
         const lines = [`node of cluster ${clusterId} listening on ${address}`, storeLine(store)]
         const scheme = values.security.certPath === "" ? "http" : "https"
         if (dashboardFiles !== undefined) lines.push(`dashboard at ${scheme}://${address}/dashboard/`)
         yield* Console.log(lines.map(terminalLine).join("\n"))
-        yield* tellReach(values.security, [address])
+        yield* tellReach(values.security, [listenAddress])
         yield* keepMemoryTarget(values.storage.cacheBytes)
         return yield* failed
       }).pipe(Effect.scoped, Effect.provide(layerProcessLog(values.log))),
-    { "node.data-dir": "data", "node.host": "host", "node.peers": "peers", "node.stores": "stores" }
+    {
+      "node.data-dir": "data",
+      "node.host": "host",
+      "node.listen": "listen",
+      "node.probe-addr": "probe-addr",
+      "node.peers": "peers",
+      "node.stores": "stores"
+    }
   )

@@ -45,6 +45,27 @@ test("nodes that differ in their port let the system choose the other ports", ()
   expect(Effect.runSync(partsOf("h1:7001", "")).store.server).toMatchObject({ addr: "h1:0", statusAddr: "h1:0" })
 })
 
+const partsWith = (flags: Record<string, string>) =>
+  Effect.flatMap(decodeConfig(nodeKeys, { flags: { "node.host": "h1", ...flags } }), (values) => nodeParts(values, []))
+
+test("a node listens on one address and advertises another", () => {
+  const { member, store } = Effect.runSync(partsWith({ "node.listen": "::" }))
+  expect(member.server).toMatchObject({ addr: "[::]:2379", advertiseAddr: "h1:2379", name: "h1:2379" })
+  expect(store.server).toMatchObject({ addr: "[::]:20160", advertiseAddr: "h1:20160", statusAddr: "[::]:20180" })
+  const listenOf = (listen: string) =>
+    Effect.runSync(partsWith({ "node.host": "h1:7001", "node.listen": listen })).listen
+  expect([listenOf("0.0.0.0").port, listenOf("0.0.0.0:2379").port]).toEqual([7001, 2379])
+})
+
+test.each([
+  ["node.listen", "a b", "node.listen: expected a host or host:port"],
+  ["node.listen", "0.0.0.0:0", "node.listen: others cannot connect to port 0"],
+  ["node.probe-addr", "2381", "node.probe-addr: expected host:port"],
+  ["node.probe-addr", "0.0.0.0:0", "node.probe-addr: others cannot connect to port 0"]
+])("%s = %s is refused", (key, value, text) =>
+  expect(Effect.runSync(Effect.flip(partsWith({ [key]: value }))).message).toContain(text)
+)
+
 test.each([
   ["0.0.0.0", "h1", [], "other nodes cannot connect"],
   ["h 1", "h1", [], 'expected a host or host:port, found "h 1"'],

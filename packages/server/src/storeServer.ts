@@ -45,7 +45,7 @@ import { makeProcessEvents, recordedBy } from "./events/ProcessEvent.ts"
 import { readiness } from "./monitoring/readiness.ts"
 import { makeGate } from "./port/gate.ts"
 import type { HttpHandler } from "./port/HttpServer.ts"
-import { formatAddress, isWildcard, listen, reachable } from "./port/OnePort.ts"
+import { formatAddress, isWildcard, listen, type OnePort, reachable } from "./port/OnePort.ts"
 import { routesHandler } from "./port/Routes.ts"
 import { apiVersionOf } from "./store/chooseApiVersion.ts"
 import { connectByAddress, deadlockBinding, makeDeadlockLink } from "./store/deadlock/index.ts"
@@ -76,7 +76,7 @@ export interface StoreServerOptions {
   readonly port: number
   /**
    * The address (`host:port`) for clients and other stores. Default: the bound address, with 127.0.0.1 instead of a
-   * wildcard host.
+   * wildcard host. Port 0 stands for the bound port.
    */
   readonly advertiseAddress?: string | undefined
   /** Without it there is no status port. */
@@ -146,9 +146,11 @@ type OpenEngines = (
   admit: (peek: Peek) => Effect.Effect<void, StoreStartError>
 ) => Effect.Effect<Context.Context<Engine | RaftLog>, StoreStartError, Scope.Scope>
 
-/** A status port that listens on all addresses is on the same host as the port for clients. */
-const statusAt = (host: string, port: number, address: string): string =>
-  isWildcard(host) ? `${address.slice(0, address.lastIndexOf(":"))}:${port}` : formatAddress(host, port)
+const withPort = (address: string, port: number): string => `${address.slice(0, address.lastIndexOf(":"))}:${port}`
+
+/** The status port of a node, or one that listens on all addresses, is on the same host as the port for clients. */
+const statusAt = ({ host, port }: OnePort, address: string, isOfNode: boolean): string =>
+  isOfNode || isWildcard(host) ? withPort(address, port) : formatAddress(host, port)
 
 const makeStoreServer = Effect.fnUntraced(function* (
   options: StoreServerOptions,
@@ -165,13 +167,14 @@ const makeStoreServer = Effect.fnUntraced(function* (
     onGrpc: gate.enter,
     onHttp: (socket) => socket.end(HTTP_REFUSAL)
   })
-  const address = options.advertiseAddress || reachable(options.host, port.port)
+  const advertised = options.advertiseAddress || reachable(options.host, port.port)
+  const address = advertised.endsWith(":0") ? withPort(advertised, port.port) : advertised
   let statusHandler: HttpHandler = () => Effect.succeed(readiness(["the store is starting"]))
   const status =
     options.status === undefined
       ? undefined
       : yield* makeStatusServer(options.status, (request) => statusHandler(request))
-  const statusAddress = status === undefined ? undefined : statusAt(options.status?.host ?? "", status.port, address)
+  const statusAddress = status && statusAt(status, address, options.nodeAddress !== undefined)
 
   const nowMs = () => clock.currentTimeMillisUnsafe()
   const events = makeProcessEvents(nowMs)

@@ -1,5 +1,6 @@
 export { drainHeader, drainOptions } from "../drain.ts"
 export { listenError } from "../GrpcServer.ts"
 export { followRequest } from "../names/followName.ts"
+export { lookUp } from "../names/lookUp.ts"
 export { certificateEnds, endWarnings } from "../tls/certificateEnds.ts"
 export { TokenRetries } from "../tls/TokenRetries.ts"

@@ -56,7 +56,7 @@ export const adoptEmbedded = Effect.fnUntraced(function* (values: NodeValues) {
   yield* loadEngine("sqlite")
   const found = yield* inspectEmbedded(directory)
   if (found === undefined) return false
-  const { address, member, store } = yield* nodeParts(values, [])
+  const { address, listen: own, member, store } = yield* nodeParts(values, [])
   const { apiVersion, engine } = values.storage
   if (engine !== "sqlite") return yield* problem(`storage.engine: ${directory} has an embedded database, in sqlite`)
   if (apiVersion !== "v2" && apiVersion !== "auto") {
@@ -74,7 +74,6 @@ export const adoptEmbedded = Effect.fnUntraced(function* (values: NodeValues) {
     for (const other of [store.server.addr, store.server.statusAddr]) {
       yield* listen(yield* parseAddress("node.host", other))
     }
-    const own = yield* parseAddress("node.host", address)
     const seats = { seat: seatAt(address), initialMembers: peers.map(seatAt) }
     yield* awaitEmptyPeers({ ...own, ...seats, clusterId: found.clusterId })
   })

@@ -9,9 +9,8 @@ import { expandHome } from "@reefkv/disk/internal"
 import type { metapb } from "@reefkv/wire"
 import { Deferred, Effect, type Scope } from "effect"
 import type { StoreValues } from "../servers/storeProcess.ts"
-import { addressOf, parseAddress } from "../settings/address.ts"
 import { StartError } from "../settings/command.ts"
-import { type NodeValues, storeNumberOf } from "./nodeParts.ts"
+import { type NodeParts, type NodeValues, storeAddresses, storeNumberOf } from "./nodeParts.ts"
 
 /** The only argument of such a process. */
 export const furtherStoreArgument = "store-of-node"
@@ -47,19 +46,19 @@ export const checkStores = (
 }
 
 /** They differ from the first store in their folder and ports. The label `host` keeps the replicas of a region apart. */
-export const furtherStoresOf = Effect.fnUntraced(function* (
+export const furtherStoresOf = (
   { node }: NodeValues,
-  { address, store }: { readonly address: string; readonly store: StoreValues },
+  parts: NodeParts,
   tenure: metapb.Tenure
-) {
-  const { host } = yield* parseAddress("node.host", address)
+): ReadonlyArray<FurtherStore> => {
+  const { address, store } = parts
   return Array.from({ length: node.stores - 1 }, (_, i): FurtherStore => {
-    const after = (port: number): string => addressOf(host, port === 0 ? 0 : port + i + 1)
-    const server = { ...store.server, addr: after(node.storePort), statusAddr: after(node.statusPort) }
+    const after = (port: number): number => (port === 0 ? 0 : port + i + 1)
+    const server = { ...store.server, ...storeAddresses(parts, after(node.storePort), after(node.statusPort)) }
     const storage = { ...store.storage, dataDir: join(expandHome(node.dataDir), `store-${i + 2}`) }
     return { values: { ...store, server, storage }, nodeAddress: `${address}#${i + 2}`, tenure }
   })
-})
+}
 
 /** The executable has its program inside. */
 const ownProgram = (): ReadonlyArray<string> =>

@@ -5,7 +5,7 @@ import { expandHome } from "@reefkv/disk/internal"
 import { Effect } from "effect"
 import type { SchedulerValues } from "../servers/schedulerProcess.ts"
 import type { StoreValues } from "../servers/storeProcess.ts"
-import { addressOf, parseAddress } from "../settings/address.ts"
+import { addressOf, type HostPort, parseAddress } from "../settings/address.ts"
 
 export type NodeValues = Values<typeof nodeKeys>
 
@@ -21,16 +21,47 @@ export const storeNumberOf = (name: string): number | undefined =>
 const problem = (text: string) => new ConfigProblems({ problems: [text] })
 
 /** Parses `host` or `host:port`. */
-const parseHost = Effect.fnUntraced(function* (key: string, text: string) {
-  const hasPort = /^(\[.*\]|[^:]*):\d+$/.test(text)
-  const { host, port } = yield* Effect.mapError(
-    parseAddress(key, hasPort ? text : addressOf(text, schedulerPort)),
-    () => problem(`${key}: expected a host or host:port, found "${text}"`)
+const parseWithPort = (key: string, text: string, usualPort: number) =>
+  Effect.mapError(parseAddress(key, /^(\[.*\]|[^:]*):\d+$/.test(text) ? text : addressOf(text, usualPort)), () =>
+    problem(`${key}: expected a host or host:port, found "${text}"`)
   )
+
+/** Parses an address to which other nodes connect. */
+const parseHost = Effect.fnUntraced(function* (key: string, text: string) {
+  const { host, port } = yield* parseWithPort(key, text, schedulerPort)
   if (port === 0 || host === "0.0.0.0" || host === "::") {
     return yield* problem(`${key}: other nodes cannot connect to "${text}"`)
   }
-  return { host, address: addressOf(host, port) }
+  return { host, port, address: addressOf(host, port) }
+})
+
+const withFixedPort = (key: string, parsed: Effect.Effect<HostPort, ConfigProblems>) =>
+  Effect.filterOrFail(
+    parsed,
+    ({ port }) => port !== 0,
+    () => problem(`${key}: others cannot connect to port 0`)
+  )
+
+export interface NodeParts {
+  /** `host:port`, to which others connect. */
+  readonly address: string
+  readonly host: string
+  /** Where the scheduler listens. The stores listen on the same host. */
+  readonly listen: HostPort
+  readonly probe: HostPort | undefined
+  readonly store: StoreValues
+  readonly member: SchedulerValues
+}
+
+/** The addresses of a store's ports. */
+export const storeAddresses = (
+  { host, listen }: Pick<NodeParts, "host" | "listen">,
+  port: number,
+  statusPort: number
+) => ({
+  addr: addressOf(listen.host, port),
+  advertiseAddr: listen.host === host ? "" : addressOf(host, port),
+  statusAddr: addressOf(listen.host, statusPort)
 })
 
 /** Adds the label `host`, because the nodes of one machine fail together. A label cannot have the colons of an IPv6 address. */
@@ -41,12 +72,14 @@ const withHostLabel = (labels: ReadonlyArray<string>, host: string): ReadonlyArr
 export const nodeParts = Effect.fnUntraced(function* (
   values: NodeValues,
   entries: ReadonlyArray<string>
-): Effect.fn.Return<
-  { readonly address: string; readonly store: StoreValues; readonly member: SchedulerValues },
-  ConfigProblems
-> {
+): Effect.fn.Return<NodeParts, ConfigProblems> {
   const { log, node, raftstore, schedule, security, storage, tracing } = values
-  const { address, host } = yield* parseHost("node.host", node.host)
+  const { address, host, port } = yield* parseHost("node.host", node.host)
+  const listen = yield* withFixedPort("node.listen", parseWithPort("node.listen", node.listen || address, port))
+  const probe =
+    node.probeAddr === ""
+      ? undefined
+      : yield* withFixedPort("node.probe-addr", parseAddress("node.probe-addr", node.probeAddr))
   const listed = yield* Effect.forEach(node.peers, (peer) => parseHost("node.peers", peer))
   const peers = listed.length === 0 ? [address] : listed.map((peer) => peer.address)
   const twice = peers.find((peer, index) => peers.indexOf(peer) !== index)
@@ -67,9 +100,7 @@ export const nodeParts = Effect.fnUntraced(function* (
     server: {
       ...values.server,
       labels: withHostLabel(values.server.labels, host),
-      addr: addressOf(host, node.storePort),
-      advertiseAddr: "",
-      statusAddr: addressOf(host, node.statusPort)
+      ...storeAddresses({ host, listen }, node.storePort, node.statusPort)
     },
     // The node's own address is first, because its scheduler knows the current members and answers at once.
     pd: { endpoints: [...new Set([address, ...peers])] },
@@ -80,7 +111,7 @@ export const nodeParts = Effect.fnUntraced(function* (
     raftstore
   }
   const member: SchedulerValues = {
-    server: { addr: address, advertiseAddr: "", name: address, initialCluster: peers },
+    server: { addr: addressOf(listen.host, listen.port), advertiseAddr: address, name: address, initialCluster: peers },
     storage: { engine: storage.engine, dataDir: join(directory, "scheduler") },
     log,
     security,
@@ -88,5 +119,5 @@ export const nodeParts = Effect.fnUntraced(function* (
     recovery: { clusterId: "" },
     schedule
   }
-  return { address, store, member }
+  return { address, host, listen, probe, store, member }
 })

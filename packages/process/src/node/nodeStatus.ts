@@ -3,14 +3,11 @@ import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { nodeMark } from "@reefkv/client/embedded/toNode"
 import { expandHome } from "@reefkv/disk/internal"
-import { Security } from "@reefkv/grpc"
-import { getFrom } from "@reefkv/server"
 import { Effect, Schema } from "effect"
-import { securityLayer } from "../security/security.ts"
-import { parseAddress } from "../settings/address.ts"
+import { makeAskPort, whyNotReady } from "./askPort.ts"
 import { type NodeValues, nodeParts } from "./nodeParts.ts"
+import { whyNotOwnName } from "./ownName.ts"
 
-const answerMsMax = 3_000
 /** The fewest voters that outlive one of them. */
 const survivingVoters = 3
 
@@ -23,28 +20,17 @@ export interface NodeStatus {
   readonly failure?: string
 }
 
-const decodeAnswer = Schema.decodeUnknownEffect(
-  Schema.fromJsonString(
-    Schema.Union([
-      Schema.String,
-      Schema.Struct({
-        problems: Schema.Array(Schema.Struct({ kind: Schema.String, text: Schema.String })),
-        backups: Schema.optional(
-          Schema.Array(
-            Schema.Struct({ to: Schema.String, state: Schema.String, problem: Schema.optional(Schema.String) })
-          )
-        ),
-        schedulers: Schema.Array(Schema.Struct({ role: Schema.String })),
-        stores: Schema.Struct({ count: Schema.Number }),
-        regions: Schema.Struct({ replicas_wanted: Schema.Number })
-      })
-    ])
-  )
-)
-type Answer = Effect.Success<ReturnType<typeof decodeAnswer>>
+const Answer = Schema.Struct({
+  problems: Schema.Array(Schema.Struct({ kind: Schema.String, text: Schema.String })),
+  backups: Schema.optional(
+    Schema.Array(Schema.Struct({ to: Schema.String, state: Schema.String, problem: Schema.optional(Schema.String) }))
+  ),
+  schedulers: Schema.Array(Schema.Struct({ role: Schema.String })),
+  stores: Schema.Struct({ count: Schema.Number }),
+  regions: Schema.Struct({ replicas_wanted: Schema.Number })
+})
 
-const statusOf = (answer: Answer, peers: number, isFirstStart: boolean): NodeStatus => {
-  if (typeof answer === "string") return { serves: false, waitsFor: answer }
+const statusOf = (answer: typeof Answer.Type, peers: number, isFirstStart: boolean): NodeStatus => {
   const { problems, regions, schedulers, stores } = answer
   const textOf = (...kinds: ReadonlyArray<string>) => problems.find(({ kind }) => kinds.includes(kind))?.text
   const restoring = answer.backups?.find(({ state }) => state === "restoring")
@@ -63,39 +49,21 @@ const statusOf = (answer: Answer, peers: number, isFirstStart: boolean): NodeSta
   return { serves: true, waitsFor }
 }
 
-/** The port is not open yet, or is only being tried. */
-const startingCodes: ReadonlyArray<unknown> = ["ECONNREFUSED", "ECONNRESET"]
-
 /** Returns the effect that asks. Call it before the node starts: only its first start waits for replicas. */
 export const makeNodeStatus = Effect.fnUntraced(function* (values: NodeValues) {
-  const { address, member } = yield* nodeParts(values, [])
+  const parts = yield* nodeParts(values, [])
+  const { address, member } = parts
   const isFirstStart = !existsSync(join(expandHome(values.node.dataDir), nodeMark))
-  const own = yield* parseAddress("node.host", address)
-  const { tls } = yield* Effect.provide(Security, securityLayer(values.security))
-  const body = Effect.callback<string, Error>((resume, signal) => {
-    const request = getFrom(tls, { ...own, path: "/status", signal }, (response) => {
-      let text = ""
-      response.setEncoding("utf8")
-      response.on("data", (part: string) => {
-        text += part
-      })
-      response.on("end", () => resume(Effect.succeed(text)))
-      response.on("error", (error) => resume(Effect.fail(error)))
-    })
-    request.on("error", (error) => resume(Effect.fail(error)))
-  })
-  return body.pipe(
-    Effect.timeout(answerMsMax),
-    Effect.flatMap(decodeAnswer),
-    Effect.match({
-      onSuccess: (answer) => statusOf(answer, member.server.initialCluster.length, isFirstStart),
-      onFailure: (error): NodeStatus => {
-        const isStarting = "code" in error && startingCodes.includes(error.code)
-        return {
-          serves: false,
-          waitsFor: isStarting ? "the node is starting" : `${address} gives no status: ${error.message}`
-        }
-      }
-    })
+  const ask = yield* makeAskPort(values.security)
+  const waiting = (waitsFor: string): NodeStatus => ({ serves: false, waitsFor })
+  return Effect.gen(function* () {
+    // `/status` first waits for a leader, while `/ready` names the missing peers at once.
+    const noLeader = (yield* whyNotReady(ask, address)).find((reason) => reason.startsWith("no leader"))
+    if (noLeader !== undefined) return waiting(noLeader)
+    return statusOf(yield* ask(address, "/status", Answer), member.server.initialCluster.length, isFirstStart)
+  }).pipe(
+    Effect.catch(({ isClosed, message }) =>
+      Effect.map(whyNotOwnName(parts), (why) => waiting(why ?? (isClosed ? "the node is starting" : message)))
+    )
   )
 })

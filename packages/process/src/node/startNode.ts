@@ -7,7 +7,7 @@ import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import type { KvError } from "@reefkv/client"
 import { markAsNode, nodeMark } from "@reefkv/client/embedded/toNode"
 import { ConfigProblems, decodeConfig, nodeKeys } from "@reefkv/config"
-import { validateStoreConfig } from "@reefkv/core"
+import { Router, validateStoreConfig } from "@reefkv/core"
 import { expandHome } from "@reefkv/disk/internal"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import type { ClusterId } from "@reefkv/wire"
@@ -21,10 +21,14 @@ import type { StartError } from "../settings/command.ts"
 import { fileProblem } from "../settings/fileProblem.ts"
 import { obeyRules } from "../settings/sectionRules.ts"
 import { adoptEmbedded } from "./adoptEmbedded.ts"
+import { makeAskPort } from "./askPort.ts"
+import { makeCatchUp } from "./catchUp.ts"
 import { checkStores, type FurtherStore, furtherStoresOf, type runFurtherStore } from "./furtherStores.ts"
 import { prepareNodeFolder } from "./nodeFolder.ts"
 import { startNodeMember } from "./nodeMember.ts"
 import { type NodeValues, nodeParts } from "./nodeParts.ts"
+import { awaitOwnName } from "./ownName.ts"
+import { openProbes } from "./probes.ts"
 import { explainTombstone, untilNodeRemoved } from "./removedNode.ts"
 import { tenureOf } from "./tenure.ts"
 
@@ -56,9 +60,13 @@ export interface RunningNode {
   readonly clusterId: ClusterId
   /** `host:port` of the node. */
   readonly address: string
+  /** `host:port` on which its scheduler listens. */
+  readonly listenAddress: string
   /** For a client of the cluster. */
   readonly endpoints: ReadonlyArray<string>
   readonly store: StoreServer["Service"]
+  /** Says why the cluster cannot yet rely on this node for a quorum. From the first undefined on, it stays undefined. */
+  readonly whyBehind: Effect.Effect<string | undefined>
   /** Fails when the node cannot go on, as after an error of its disk or its removal. The owner must then close the scope. */
   readonly failed: Effect.Effect<never, NodeError>
 }
@@ -109,6 +117,9 @@ export const startNodeWith = Effect.fnUntraced(function* (
   if (values.node.stores > 1 && runStore === inNoProcess) {
     return yield* new ConfigProblems({ problems: ["node.stores: only the command `reefkv node` runs several stores"] })
   }
+  const addresses = yield* nodeParts(values, [])
+  const probes = yield* openProbes(addresses.probe)
+  yield* awaitOwnName(addresses)
   // An application may keep files of its own beside its database.
   const isOwn = (yield* adoptEmbedded(values)) || entries.includes(nodeMark)
   const parts = yield* nodeParts(values, isOwn ? [] : entries)
@@ -124,8 +135,9 @@ export const startNodeWith = Effect.fnUntraced(function* (
   const stores = yield* Scope.fork(yield* Effect.scope, "parallel")
   const inOwnScope = <A, E>(start: Effect.Effect<A, E, Scope.Scope>) =>
     Effect.flatMap(Scope.fork(stores), (scope) => Scope.provide(Effect.raceFirst(start, member.failed), scope))
-  const store = Context.get(yield* inOwnScope(starting), StoreServer)
-  const further = yield* furtherStoresOf(values, parts, tenure)
+  const first = yield* inOwnScope(starting)
+  const store = Context.get(first, StoreServer)
+  const further = furtherStoresOf(values, parts, tenure)
   for (const one of further) yield* prepareNodeFolder(one.values.storage)
   const ends = yield* Effect.forEach(further, (one) => inOwnScope(runStore(one)), { concurrency: further.length || 1 })
   // This runs before the stores stop. The regions' new leaders need the scheduler, so it must have moved before them.
@@ -133,11 +145,18 @@ export const startNodeWith = Effect.fnUntraced(function* (
   yield* markAsNode(directory)
   yield* attendBackup(values, parts.address)
   yield* inheritReports(directory, values.security, parts.address)
+  const ask = yield* makeAskPort(values.security)
+  const links = () => Context.get(first, Router).health?.().links ?? []
+  const whyBehind = yield* makeCatchUp(ask, { address: parts.address, storeId: store.storeId, links })
+  // Last, so that the node is not ready from the first step of its stop on.
+  yield* probes.follow(ask, [parts.address, store.statusAddress ?? parts.address], whyBehind)
   return {
     clusterId: store.clusterId,
     address: parts.address,
+    listenAddress: parts.member.server.addr,
     endpoints: parts.store.pd.endpoints,
     store,
+    whyBehind,
     failed: Effect.raceAllFirst([
       Effect.andThen(store.stopped, Effect.never),
       member.failed,

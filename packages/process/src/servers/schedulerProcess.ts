@@ -84,7 +84,11 @@ export const memberProcess = (
       const seats =
         node === undefined
           ? yield* parseInitialCluster(values.server)
-          : { seat: seatAt(values.server.addr), initialMembers: values.server.initialCluster.map(seatAt), node }
+          : {
+              seat: seatAt(values.server.advertiseAddr),
+              initialMembers: values.server.initialCluster.map(seatAt),
+              node
+            }
       yield* obeyRules("schedule", values.schedule, validateSchedulerConfig)
       if (values.recovery.clusterId !== "") {
         const problem =

@@ -6,6 +6,15 @@ export interface ClusterOptions {
    */
   readonly host: string | undefined
   /**
+   * The address on which the node listens, such as `0.0.0.0`, if that is not `host`. Others still connect to `host`.
+   */
+  readonly listen?: string | undefined
+  /**
+   * The `host:port` for the probes of an orchestrator: `GET /live` and `GET /ready`, in plain HTTP without a client
+   * certificate. The answers tell nothing but health.
+   */
+  readonly probeAddr?: string | undefined
+  /**
    * The addresses of the initial nodes, usually three, as an array or separated by commas. Further instances use
    * the same list. They hold no data while these nodes can, so they can be stopped at any time. An instance that adds
    * its own address takes a share of the data, and must stay.

@@ -26,7 +26,7 @@ export type FromNode =
   | { readonly type: "waits"; readonly reason: string }
   /** The node runs, and its cluster has a scheduler and a store. */
   | { readonly type: "serves"; readonly endpoints: ReadonlyArray<string> }
-  /** All replicas that the peers allow exist, or the node has run before. */
+  /** The node has caught up. At its first start, all replicas that the peers allow exist too. */
   | { readonly type: "replicated" }
   /** An event for the application, as it is. */
   | { readonly type: "backup-incomplete"; readonly message: string }

@@ -40,12 +40,19 @@ const tlsFlags = ({ insecure = false, tls }: ClusterOptions, hosts: ReadonlyArra
   return Object.fromEntries(names.map((name) => [`security.${name}-path`, tls[name]]))
 }
 
+const addressFlag = (flag: string, option: string, value: unknown, example: string): NodeFlags => {
+  if (value === undefined) return {}
+  if (isText(value)) return { [flag]: value.trim() }
+  throw invalid(`${option} must be an address like "${example}", this is ${shown(value)}`)
+}
+
 const ownKeys = /^(node\.(data-dir|host|peers)|security\.(ca|cert|key)-path)$/
 
 const settingFlags = ({ settings = {} }: ClusterOptions): NodeFlags => {
   checkOptions(`${where}.settings`, settings, Object.keys(settings ?? {}))
   for (const [name, value] of Object.entries(settings)) {
     if (ownKeys.test(name)) throw invalid(`settings: ${name} comes from the directory, host, peers or tls`)
+    if (/^node\.(listen|probe-addr)$/.test(name)) throw invalid(`settings: ${name} comes from listen or probeAddr`)
     if (!["string", "number", "boolean"].includes(typeof value)) {
       throw invalid(`settings: ${name} must be a string, a number or a boolean, this is ${shown(value)}`)
     }
@@ -67,7 +74,16 @@ export const nodeFlags = (
   historyMs?: number,
   backup?: CheckedBackup
 ): NodeFlags => {
-  checkOptions(where, cluster, ["host", "insecure", "peers", "settings", "startTimeoutMs", "tls"])
+  checkOptions(where, cluster, [
+    "host",
+    "insecure",
+    "listen",
+    "peers",
+    "probeAddr",
+    "settings",
+    "startTimeoutMs",
+    "tls"
+  ])
   if (!isText(directory) || directory === ":memory:" || directory.includes("\0")) {
     throw invalid(`a node needs a directory for its replicas, this is ${shown(directory)}`)
   }
@@ -76,6 +92,7 @@ export const nodeFlags = (
   }
   const host = cluster.host.trim()
   const peers = peersOf(cluster)
+  const listen = addressFlag("node.listen", "listen", cluster.listen, "0.0.0.0")
   const { "backup.key-file": keyFile, ...settings } = settingFlags(cluster)
   const hasKey = backup?.secrets.key !== undefined
   if (keyFile && hasKey) warnOfArgument(where, "settings: backup.key-file is not used beside the option backup.key")
@@ -91,7 +108,9 @@ export const nodeFlags = (
       "backup.interval": `${backup.intervalMs}ms`,
       "backup.restore-if-empty": String(backup.restoreIfEmpty)
     }),
-    ...tlsFlags(cluster, [host, ...peers]),
+    ...tlsFlags(cluster, [host, ...peers, ...Object.values(listen)]),
+    ...listen,
+    ...addressFlag("node.probe-addr", "probeAddr", cluster.probeAddr, "0.0.0.0:2381"),
     "node.data-dir": resolve(directory),
     "node.host": host,
     "node.peers": peers.join(",")

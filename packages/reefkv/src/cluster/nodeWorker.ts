@@ -48,13 +48,14 @@ const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
     )
     const report = Effect.gen(function* () {
       for (let asks = 0, isServing = false; ; asks++) {
-        const { failure, serves, waitsFor } = yield* status
+        const { failure, serves, waitsFor: ofCluster } = yield* status
         if (failure !== undefined && !isServing) {
           // The other nodes must read the cause too, and this one may be their leader.
           return yield* Effect.delay(Effect.fail({ reason: "refused", message: failure }), 4 * explainEveryMs)
         }
         if (serves && !isServing) send({ type: "serves", endpoints: node.endpoints })
         isServing ||= serves
+        const waitsFor = ofCluster ?? (yield* node.whyBehind)
         if (waitsFor === undefined) return send({ type: "replicated" })
         send({ type: "waits", reason: waitsFor })
         yield* Effect.sleep(asks < quickAsks ? askEveryMs : explainEveryMs)

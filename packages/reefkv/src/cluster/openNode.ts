@@ -73,7 +73,10 @@ export const openNode = async (
   return { store: { ...store, close, [Symbol.asyncDispose]: close }, client }
 }
 
-/** A write that is acknowledged before the replicas exist would depend on one machine, so a first start waits for them too. */
+/**
+ * Waits for the node's replicas too. A write before a new cluster has them would depend on one machine, and a rolling deploy stops the
+ * next instance as soon as this one serves.
+ */
 const awaitCluster = async (thread: SharedNode, timeoutMs: number, onEvent: OnEvent) => {
   const tell = (message: string) => onEvent({ type: "node-waits", message })
   const timers = [setInterval(() => tell(`open waits for the cluster: ${thread.waitsFor}`), tellEveryMs)]

@@ -1,2 +1,3 @@
 export { problemsWithRisks } from "../monitoring/memberRows.ts"
+export { serveProbes } from "../monitoring/serveProbes.ts"
 export { ClientGate } from "../pd/ClientGate.ts"

@@ -1,0 +1,56 @@
+/** Reads JSON from the HTTP ports of the cluster, with the node's certificate. */
+import { Security } from "@reefkv/grpc"
+import { getFrom } from "@reefkv/server"
+import { Effect, Schema } from "effect"
+import { type SecurityValues, securityLayer } from "../security/security.ts"
+import { parseAddress } from "../settings/address.ts"
+
+/** A scheduler waits 3 s for a leader before it answers which peers are missing. */
+const answerMsMax = 4_000
+/** The port is not open yet, or is only being tried. */
+const closedCodes: ReadonlyArray<unknown> = ["ECONNREFUSED", "ECONNRESET"]
+
+export interface NoAnswer {
+  readonly message: string
+  readonly isClosed: boolean
+}
+
+export type AskPort = <A>(address: string, path: string, schema: Schema.Codec<A, unknown>) => Effect.Effect<A, NoAnswer>
+
+export const makeAskPort = Effect.fnUntraced(function* (security: SecurityValues) {
+  const { tls } = yield* Effect.provide(Security, securityLayer(security))
+  const bodyOf = (target: { readonly host: string; readonly port: number; readonly path: string }) =>
+    Effect.callback<string, Error>((resume, signal) => {
+      const request = getFrom(tls, { ...target, signal }, (response) => {
+        let text = ""
+        response.setEncoding("utf8")
+        response.on("data", (part: string) => {
+          text += part
+        })
+        response.on("end", () => resume(Effect.succeed(text)))
+        response.on("error", (error) => resume(Effect.fail(error)))
+      })
+      request.on("error", (error) => resume(Effect.fail(error)))
+    })
+  const ask: AskPort = (address, path, schema) =>
+    parseAddress("address", address).pipe(
+      Effect.flatMap((at) => bodyOf({ ...at, path })),
+      Effect.timeoutOrElse({ duration: answerMsMax, orElse: () => Effect.fail(new Error("it has timed out")) }),
+      Effect.flatMap(Schema.decodeUnknownEffect(Schema.fromJsonString(Schema.Union([Schema.String, schema])))),
+      Effect.mapError((error) => ({
+        message: `${address} gives no status: ${error.message}`,
+        isClosed: "code" in error && closedCodes.includes(error.code)
+      })),
+      // A refusal is a JSON string.
+      Effect.flatMap((answer) =>
+        typeof answer === "string" ? Effect.fail({ message: answer, isClosed: false }) : Effect.succeed(answer)
+      )
+    )
+  return ask
+})
+
+const Readiness = Schema.Struct({ ready: Schema.Boolean, reasons: Schema.optional(Schema.Array(Schema.String)) })
+
+/** The reasons of `GET /ready` of a scheduler or a store. */
+export const whyNotReady = (ask: AskPort, address: string): Effect.Effect<ReadonlyArray<string>, NoAnswer> =>
+  Effect.map(ask(address, "/ready", Readiness), ({ reasons = [] }) => reasons)

@@ -1,0 +1,180 @@
+/**
+ * Decides when the cluster can rely on a node that has started, so that a rolling deploy may stop the next one:
+ *
+ * 1. The scheduler group has its voters, and its leader hears this node's scheduler and stores.
+ * 2. No replica is left on a store that this node had before its volume was replaced.
+ * 3. No region lacks a voter that this node could hold.
+ * 4. Each of its voters has the entries that were committed at the first look.
+ * 5. The stores with which it shares regions reach it, which they may not while their DNS has its old address.
+ *
+ * A dead node does not keep this one waiting: the others must be able to restart and serve without it. Only routes that released
+ * versions have are used, because the leader may run one during an upgrade.
+ */
+import { votersAmong } from "@reefkv/scheduler"
+import type { metapb } from "@reefkv/wire"
+import { Effect, Option, Schema, Semaphore } from "effect"
+import { type AskPort, type NoAnswer, whyNotReady } from "./askPort.ts"
+
+const schedulerVotersMax = 5
+const storesAskedAtOnce = 8
+
+const Status = Schema.Struct({
+  schedulers: Schema.Array(Schema.Struct({ address: Schema.String, role: Schema.String, is_silent: Schema.Boolean })),
+  regions: Schema.Struct({ replicas_wanted: Schema.Number })
+})
+const Store = Schema.Struct({
+  id: Schema.Number,
+  address: Schema.String,
+  node_address: Schema.optional(Schema.String),
+  status_address: Schema.String,
+  state_name: Schema.String
+})
+const Stores = Schema.Struct({ stores: Schema.Array(Schema.Struct({ store: Store })) })
+const Peer = Schema.Struct({ id: Schema.Number, store_id: Schema.Number, role_name: Schema.String })
+const Region = Schema.Struct({ id: Schema.Number, peers: Schema.Array(Peer) })
+const Regions = Schema.Struct({ regions: Schema.Array(Region) })
+const Replica = Schema.Struct({
+  id: Schema.Number,
+  peer_id: Schema.Number,
+  start_key: Schema.String,
+  role: Schema.String,
+  commit_index: Schema.Number,
+  last_index: Schema.Number
+})
+const Replicas = Schema.Struct({ count: Schema.Number, regions: Schema.Array(Replica) })
+
+type Store = typeof Store.Type
+type Region = typeof Region.Type
+type Replica = typeof Replica.Type
+
+export interface OwnNode {
+  readonly address: string
+  /** The node's first store, and what it has measured of its links. */
+  readonly storeId: number
+  readonly links: () => ReadonlyArray<Pick<metapb.LinkReport, "storeId" | "roundTripMs">>
+}
+
+const isUp = ({ state_name }: Store): boolean => state_name === "Up"
+const votersOf = ({ peers }: Region) => peers.filter(({ role_name }) => role_name !== "Learner")
+const regionsText = (regions: ReadonlyArray<Region>): string =>
+  regions.length === 1 ? `region ${regions[0]?.id}` : `${regions.length} regions`
+
+const whyNoSeat = ({ schedulers }: typeof Status.Type, address: string): string | undefined => {
+  const heard = schedulers.filter(({ is_silent }) => !is_silent)
+  if (schedulers.some((one) => one.address === address && one.is_silent))
+    return "the leader does not hear its scheduler"
+  const voters = schedulers.filter(({ role }) => role !== "learner").length
+  return voters < votersAmong(Math.min(heard.length, schedulerVotersMax))
+    ? `only ${voters} of the schedulers vote`
+    : undefined
+}
+
+/** Reads all pages. Each begins with the last region of the page before. */
+const replicasAt = Effect.fnUntraced(function* (ask: AskPort, { status_address }: Store) {
+  const replicas = new Map<number, Replica>()
+  for (let from = ""; ; ) {
+    const { count, regions } = yield* ask(status_address, `/regions?from=${from}`, Replicas)
+    for (const replica of regions) replicas.set(replica.peer_id, replica)
+    const last = regions.at(-1)?.start_key ?? from
+    if (replicas.size >= count || last === from) return [...replicas.values()]
+    from = last
+  }
+})
+
+/** Returns the effect that gives the reason to wait. After its first undefined it asks no more. */
+export const makeCatchUp = Effect.fnUntraced(function* (ask: AskPort, node: OwnNode) {
+  /** By the id of this node's peer. A target stays, because under load a follower is always a few entries behind. */
+  const targets = new Map<number, number>()
+
+  const lagging = Effect.fnUntraced(function* (
+    regions: ReadonlyArray<Region>,
+    own: ReadonlyArray<Store>,
+    others: ReadonlyArray<Store>
+  ) {
+    const ownVoter = (region: Region) => votersOf(region).find(({ store_id }) => own.some(({ id }) => id === store_id))
+    const asked = new Set(
+      regions.flatMap((region) =>
+        targets.has(ownVoter(region)?.id ?? 0) ? [] : region.peers.map((one) => one.store_id)
+      )
+    )
+    // A firewall may close the status port of another store. Then it only counts that the replica here has its data.
+    const answers = yield* Effect.forEach(
+      others.filter(({ id }) => asked.has(id)),
+      (store) => Effect.option(replicasAt(ask, store)),
+      { concurrency: storesAskedAtOnce }
+    )
+    const elsewhere = Map.groupBy(
+      answers.flatMap((answer) => Option.getOrElse(answer, () => [])),
+      ({ id }) => id
+    )
+    const here = new Map(
+      (yield* Effect.forEach(own, (store) => replicasAt(ask, store))).flat().map((one) => [one.peer_id, one])
+    )
+    return regions.filter((region) => {
+      const peerId = ownVoter(region)?.id
+      if (peerId === undefined) return false
+      const target =
+        targets.get(peerId) ?? Math.max(0, ...(elsewhere.get(region.id) ?? []).map((one) => one.commit_index))
+      targets.set(peerId, target)
+      const { last_index = 0, role = "" } = here.get(peerId) ?? {}
+      return last_index < Math.max(1, target) || role === "applying snapshot" || role === "damaged"
+    })
+  })
+
+  const look: Effect.Effect<string | undefined, NoAnswer> = Effect.gen(function* () {
+    // Until an empty scheduler has joined, the group lists the member that it replaces under the same address.
+    const [ofScheduler] = yield* whyNotReady(ask, node.address)
+    if (ofScheduler !== undefined) return ofScheduler
+    const status = yield* ask(node.address, "/status", Status)
+    const noSeat = whyNoSeat(status, node.address)
+    if (noSeat !== undefined) return noSeat
+    const { stores } = yield* ask(node.address, "/pd/api/v1/stores?state=0&state=1&state=2", Stores)
+    const all = stores.map(({ store }) => store)
+    const isOwn = ({ node_address }: Store) => node_address === node.address
+    const first = all.find(({ id }) => id === node.storeId)
+    // A store that is being removed gives its replicas away.
+    if (first?.state_name === "Offline") return undefined
+    if (first === undefined || !isUp(first)) return "the leader does not hear its store"
+    const own = all.filter((store) => isOwn(store) && isUp(store))
+    const others = all.filter((store) => !isOwn(store) && (isUp(store) || store.state_name === "Offline"))
+    const { regions } = yield* ask(node.address, "/pd/api/v1/regions", Regions)
+    const isOn = (some: ReadonlyArray<Store>) => (peer: typeof Peer.Type) => some.some(({ id }) => id === peer.store_id)
+
+    const former = all.filter((store) => isOwn(store) && store.state_name === "Tombstone")
+    const lost = regions.filter(({ peers }) => peers.some(isOn(former)))
+    if (lost.length > 0) return `the replicas of its former directory are being replaced in ${regionsText(lost)}`
+
+    const nodes = new Set([
+      ...all.filter(isUp).map(({ address, node_address }) => node_address ?? address),
+      ...status.schedulers.flatMap(({ address, is_silent }) => (is_silent ? [] : [address]))
+    ])
+    const wanted = votersAmong(Math.min(status.regions.replicas_wanted, nodes.size))
+    const short = regions.filter((region) => votersOf(region).length < wanted && !votersOf(region).some(isOn(own)))
+    if (short.length > 0) return `it has no voter yet in ${regionsText(short)} with fewer than ${wanted}`
+
+    const shared = regions.filter((region) => votersOf(region).some(isOn(own)) && region.peers.some(isOn(others)))
+    const behind = yield* lagging(shared, own, others)
+    if (behind.length > 0) return `its replicas are catching up in ${regionsText(behind)}`
+
+    const ofFirst = shared.filter(({ peers }) => peers.some(isOn([first])))
+    const unheard = others.filter(
+      (store) =>
+        isUp(store) &&
+        ofFirst.some(({ peers }) => peers.some(isOn([store]))) &&
+        !node.links().some(({ roundTripMs, storeId }) => storeId === store.id && roundTripMs > 0)
+    )
+    return unheard.length === 0 ? undefined : `no answer from ${unheard.map(({ address }) => address).join(", ")}`
+  })
+
+  let hasCaughtUp = false
+  const oneAtATime = yield* Semaphore.make(1)
+  return oneAtATime.withPermit(
+    Effect.gen(function* () {
+      if (hasCaughtUp) return undefined
+      const reason = yield* Effect.catch(look, ({ message }) => Effect.succeed(message))
+      hasCaughtUp = reason === undefined
+      if (hasCaughtUp) targets.clear()
+      return reason
+    })
+  )
+})
