@@ -9,7 +9,7 @@
  *    curl -X PUT -d "hello" localhost:3011/ada
  *    curl localhost:3013
  *
- * The dashboard is at http://127.0.0.1:2381/dashboard/.
+ * The dashboard is at http://127.0.0.1:2381/dashboard/. deploy/kubernetes/application.yaml sets the other variables.
  */
 import { createServer, type IncomingMessage } from "node:http"
 import type { AddressInfo } from "node:net"
@@ -19,8 +19,11 @@ import { z } from "zod"
 const textBytesMax = 1_000
 const entries = collection("entries", { key: [String], value: z.object({ number: z.number(), text: z.string() }) })
 
-const { NODE_HOST, PEERS, PORT = "3011" } = process.env
-const db = await open(process.argv[2], { cluster: { host: NODE_HOST, peers: PEERS } })
+const { LISTEN, NODE_HOST, PEERS, PORT = "3011", PROBE_ADDR, TLS } = process.env
+const tls = TLS === undefined ? undefined : { ca: `${TLS}/ca.crt`, cert: `${TLS}/tls.crt`, key: `${TLS}/tls.key` }
+const db = await open(process.argv[2], {
+  cluster: { host: NODE_HOST, peers: PEERS, listen: LISTEN, probeAddr: PROBE_ADDR, tls }
+})
 
 /** A guest signs once. So a browser that got no answer can send the same request to another server. */
 const sign = (guest: string, text: string) =>
@@ -48,7 +51,7 @@ const server = createServer(async (request, response) => {
     (error) => [error instanceof KvError ? 503 : 500, `${error}`] as const
   )
   response.writeHead(status, { "content-type": "application/json" }).end(`${JSON.stringify(body)}\n`)
-}).listen(Number(PORT), "127.0.0.1", () => {
+}).listen(Number(PORT), LISTEN ?? "127.0.0.1", () => {
   console.log(`http://localhost:${(server.address() as AddressInfo).port}`)
 })
 

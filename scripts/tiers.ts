@@ -44,7 +44,7 @@ const patterns: Readonly<Record<Exclude<Tier, "quick">, ReadonlyArray<string>>> 
   hunt: [
     "packages/reefkv/test/backup/{guideCluster,outages,secured,twentyDeploys}.test.ts",
     "packages/reefkv/test/frameworks/{builds,deploy}.test.ts",
-    "packages/reefkv/test/judge/long.test.ts",
+    "packages/reefkv/test/{judge,kubernetes}/long.test.ts",
     "packages/reefkv/test/mistakes/allForms.test.ts",
     "packages/reefkv/test/releases/toGroup.test.ts",
     "packages/sim/test/random.test.ts"

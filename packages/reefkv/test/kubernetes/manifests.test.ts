@@ -1,0 +1,53 @@
+/** The manifests agree with the published schema of Kubernetes, and with each other. */
+import { describe, expect, test } from "bun:test"
+import { StatefulSet } from "kubernetes-models/apps/v1/StatefulSet"
+import { PodDisruptionBudget } from "kubernetes-models/policy/v1/PodDisruptionBudget"
+import { Service } from "kubernetes-models/v1/Service"
+import { manifestNames, readManifest } from "./manifests.ts"
+
+const models = [StatefulSet, PodDisruptionBudget, Service]
+
+const problemOf = (object: { readonly kind: string }): string | undefined => {
+  const Model = models.find(({ kind }) => kind === object.kind)
+  if (Model === undefined) return `no schema for ${object.kind}`
+  try {
+    return void new Model(object as never).validate()
+  } catch (error) {
+    return String(error)
+  }
+}
+
+/** The schema lets unknown fields pass, which `kubectl` refuses. A field is known if the schema refuses nonsense in it. */
+const unknownFields = (object: { readonly kind: string }, part: object = object, path = ""): Array<string> =>
+  Object.entries(part).flatMap(([name, value]) => {
+    Reflect.set(part, name, [[]])
+    const isKnown = problemOf(object) !== undefined
+    Reflect.set(part, name, value)
+    if (!isKnown) return [`${path}${name}`]
+    return typeof value === "object" ? unknownFields(object, value, `${path}${name}.`) : []
+  })
+
+test("a misspelt field and a wrong type are found", () => {
+  const service = { kind: "Service", spec: { ports: [{ port: 1, nam: "a" }] } }
+  expect(unknownFields(service)).toEqual(["spec.ports.0.nam"])
+  const wrong = { ...service, spec: { ports: [{ port: "1" }] } }
+  expect(problemOf(wrong)).toContain("must be integer")
+})
+
+describe.each([...manifestNames])("%s.yaml", (name) => {
+  const { headless, objects, services, set } = readManifest(name)
+
+  test("is valid by the schema, and has no unknown field", () => {
+    expect(objects.flatMap((object) => problemOf(object) ?? unknownFields(object))).toEqual([])
+  })
+
+  test("starts its pods together, names them before they are ready, and lets one be evicted at a time", () => {
+    const labels = set.spec?.template.metadata?.labels
+    expect(set.spec).toMatchObject({ podManagementPolicy: "Parallel", selector: { matchLabels: labels } })
+    expect(headless.spec).toMatchObject({ clusterIP: "None", publishNotReadyAddresses: true })
+    for (const { spec } of services) expect(spec?.selector).toEqual(labels)
+    expect(objects.find(({ kind }) => kind === "PodDisruptionBudget")).toMatchObject({
+      spec: { maxUnavailable: 1, selector: { matchLabels: labels } }
+    })
+  })
+})
