@@ -196,7 +196,7 @@ export const schedulerKeys = {
     gcMode: choice(
       gcModes,
       d.gcMode,
-      "Whether the cluster runs GC by itself. default means on, except in a cluster that was created by a release without automatic GC and has no gc-life-time set. If a program such as TiDB moves the safe point, that program stays in control of GC."
+      "Whether the cluster runs GC by itself. default means on, except in a cluster that was created by release 0.1 or 0.2 and has no gc-life-time set. If a program such as TiDB moves the safe point, that program stays in control of GC."
     ),
     haltScheduling: flag(
       d.haltScheduling,

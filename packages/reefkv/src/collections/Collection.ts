@@ -90,8 +90,8 @@ export interface CollectionOptions<
    * `{ on: "deletedAt", nulls: true }` declares an index with options: `ignoreCase` and `nulls`. Programs with `reefkv`
    * 0.4 or older cannot write a collection that has one.
    *
-   * Upgrade `reefkv` in all programs that write the collection first. An index on a path needs a package that has
-   * `getBy`. On a cluster, an index on a date or on several fields needs a package that has `listBy`.
+   * Upgrade `reefkv` in all programs that write the collection first. An index on a path needs release 0.4. On a
+   * cluster, an index on a date or on several fields needs 0.3.
    */
   readonly index?: ReadonlyArray<Index>
   /**
