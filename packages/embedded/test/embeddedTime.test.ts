@@ -24,25 +24,22 @@ test("restarts do not move the time ahead", async () => {
   }
 })
 
-test.each([hour, -hour])(
-  "a clock that is set by %d ms changes no TTL, also after a restart, and is reported",
-  async (byMs) => {
-    using files = temporary()
-    const warnings: Array<string> = []
-    const options = { directory: files.directory, onClockWarning: (message) => warnings.push(message) }
-    const first = await open(options)
-    await first.put("key", "value", { ttlSeconds: 1_800 })
-    using _ = spyOn(Date, "now").mockImplementation(() => realNow() + byMs)
-    const expectRightTime = async (kv) => {
-      expect(await kv.getTtl("key")).toBeWithin(1_500, 1_802)
-      expect(Math.abs((await timeOf(kv)) - realNow())).toBeLessThan(hour / 12)
-      await kv.close()
-    }
-    await expectRightTime(first)
-    expect(warnings).toEqual([expect.stringContaining(`60 min ${byMs > 0 ? "behind" : "ahead of"} the clock`)])
-    await expectRightTime(await open(options))
+test("a clock that is set back changes no TTL, also after a restart, and is reported", async () => {
+  using files = temporary()
+  const warnings: Array<string> = []
+  const options = { directory: files.directory, onClockWarning: (message) => warnings.push(message) }
+  const first = await open(options)
+  await first.put("key", "value", { ttlSeconds: 1_800 })
+  using _ = spyOn(Date, "now").mockImplementation(() => realNow() - hour)
+  const expectRightTime = async (kv) => {
+    expect(await kv.getTtl("key")).toBeWithin(1_500, 1_802)
+    expect(Math.abs((await timeOf(kv)) - realNow())).toBeLessThan(hour / 12)
+    await kv.close()
   }
-)
+  await expectRightTime(first)
+  expect(warnings).toEqual([expect.stringContaining("60 min ahead of the clock")])
+  await expectRightTime(await open(options))
+})
 
 test("a test lets time pass with setSystemTime", async () => {
   await using kv = await open()

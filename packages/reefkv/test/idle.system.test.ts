@@ -150,17 +150,20 @@ test.each([0, -hour, hour])(
   }
 )
 
-test.each([-hour, hour])("an idle store notices a clock that is set by %d ms, and keeps its time", async (byMs) => {
-  await db.in(rows).put([2], "long", { ttl: "30m" })
-  await world.clock.pause(minute)
-  const before = world.peekTime()
-  world.setWallClock(byMs)
-  await world.clock.pause(8_000)
-  expect(reports.splice(0)).toEqual([expect.stringContaining("60 min")])
-  expect(world.peekTime().timestamp).toBeGreaterThan(before.timestamp)
-  expect(physicalMsOf(await db.snapshot().timestamp()) - before.nowMs).toBeWithin(7_800, 8_200)
-  expect(await db.in(rows).get(2)).toBe("long")
-})
+test.each([hour, -hour])(
+  "an idle store notices a clock that is set by %d ms, and follows only forward",
+  async (byMs) => {
+    await db.in(rows).put([2], "long", { ttl: "30m" })
+    await world.clock.pause(minute)
+    const before = world.peekTime()
+    world.setWallClock(byMs)
+    await world.clock.pause(8_000)
+    expect(reports.splice(0)).toEqual([expect.stringContaining("60 min")])
+    expect(world.peekTime().timestamp).toBeGreaterThan(before.timestamp)
+    expect(physicalMsOf(await db.snapshot().timestamp()) - before.nowMs - Math.max(0, byMs)).toBeWithin(7_800, 8_200)
+    expect(await db.in(rows).get(2)).toBe(byMs < 0 ? "long" : undefined)
+  }
+)
 
 test("delayed and repeating jobs of an idle store run on time", async () => {
   const jobs = db.in(queue("jobs", { value: unchecked() }))

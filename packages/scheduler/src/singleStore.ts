@@ -113,7 +113,7 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
     const barriers = new Map(persisted.gcHolds["global-barrier"].filter(isLogHold).map((hold) => [hold.id, hold]))
     const belowBarriers = (target: bigint): bigint =>
       [...barriers.values()]
-        .filter((hold) => isBinding(hold, tso.nowMs(), openedMs))
+        .filter((hold) => isBinding(hold, tso.settledMs(), openedMs))
         .reduce((lowest, { ts }) => earlier(lowest, ts), target)
     const setBarrier = Effect.fnUntraced(function* (id: string, ts: bigint, ttlSeconds: bigint) {
       const hold = { id, ts: later(ts, points.txn), expiresUnixMs: tso.nowMs() + Number(ttlSeconds) * 1_000 }
@@ -144,10 +144,10 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
       report: pdpb.GcReport,
       historyMs: number
     ): Effect.fn.Return<pdpb.GcOrders, SchedulerError> {
-      const nowMs = tso.nowMs()
+      const nowMs = tso.settledMs()
       const gcLifeTimeMs = Math.ceil(Math.min(nowMs, Math.max(historyMs, Math.min(historyMsMin, nowMs - openedMs + 1))))
       const lives = { gcLifeTimeMs, gcHoldMaxMs: defaultSchedulerConfig.gcHoldMaxMs }
-      holders.note(report, nowMs, lives)
+      holders.note(report, tso.nowMs(), lives, nowMs)
       const ts = belowBarriers(holders.limit(nowMs, lives).ts)
       // The reports of an idle store stay at the limit of timestamps. So the step to that limit is made however short it is.
       const isLastStep = physicalMsOf(ts) === physicalMsOf(resolvedTs) && physicalMsOf(ts) > physicalMsOf(points.gc)

@@ -8,6 +8,7 @@ import { TestClock } from "effect/testing"
 import fc from "fast-check"
 import { elapsedOnMachine, MachineTime, makeEmbeddedTime, makeScheduler, makeStoreTime } from "../src/index.ts"
 import { makeCommandLog } from "../src/records/persist.ts"
+import { settleMs } from "../src/time/Steps.ts"
 import { makeTso } from "../src/time/Tso.ts"
 import { bootstrap, MemoryDisk, run } from "./support.ts"
 
@@ -70,10 +71,10 @@ describe("the time of timestamps", () => {
     )
   )
 
-  test("property: it is right over restarts, crashes, and jumps of the clock that the scheduler sees", () => {
+  test("property: it is right over restarts, crashes, and a clock that is set back and corrected", () => {
     const action = fc.oneof(
       fc.record({ type: fc.constant("wait" as const), ms: fc.integer({ min: 1, max: 4_000 }) }),
-      fc.record({ type: fc.constant("set" as const), ms: fc.constantFrom(-hour, 0, hour, 9_000 * hour) }),
+      fc.record({ type: fc.constant("set" as const), ms: fc.constantFrom(-hour, 0, -9_000 * hour) }),
       fc.record({ type: fc.constantFrom("close" as const, "crash" as const), ms: fc.integer({ min: 0, max: 5_000 }) })
     )
     return fc.assert(
@@ -102,25 +103,58 @@ describe("the time of timestamps", () => {
     )
   })
 
-  test.each([-hour, hour])("a jump by %d ms is reported once, and made up slowly", (skewMs) =>
+  test("a step forward counts at once and is reported once, but GC counts it later", () =>
     run(
       Effect.gen(function* () {
         const host = yield* machine
         const tso = yield* tsoOn(host, new MemoryDisk())
-        host.skewMs = skewMs
+        host.skewMs = 8 * hour
+        expect((yield* tso.ask).errorMs).toBe(8 * hour)
+        yield* TestClock.adjust(settleMs / 2)
+        yield* tso.checkClock
+        expect(host.warnings).toEqual([expect.stringContaining("stepped forward by 8 h")])
+        host.skewMs += hour
+        expect(tso.settledMs()).toBe(host.trueMs())
+        yield* TestClock.adjust(settleMs / 2)
+        expect(tso.settledMs()).toBe(host.trueMs() + 8 * hour)
+        yield* TestClock.adjust(settleMs / 2)
+        expect(tso.settledMs()).toBe(tso.nowMs())
+      })
+    ))
+
+  test("it runs on when a step forward is taken back, and a later step counts beyond its lead", () =>
+    run(
+      Effect.gen(function* () {
+        const host = yield* machine
+        const tso = yield* tsoOn(host, new MemoryDisk())
+        host.skewMs = hour
+        const { physical } = yield* tso.ask
+        host.skewMs = 0
+        yield* TestClock.adjust(1_000)
+        expect((yield* tso.ask).physical - physical).toBe(1_000)
+        yield* TestClock.adjust(1_000)
+        expect((yield* tso.ask).physical - physical).toBe(1_990)
+        host.skewMs = 8 * hour
+        expect((yield* tso.ask).errorMs).toBe(8 * hour)
+      })
+    ))
+
+  test("a step back is reported once, and made up slowly", () =>
+    run(
+      Effect.gen(function* () {
+        const host = yield* machine
+        const tso = yield* tsoOn(host, new MemoryDisk())
+        host.skewMs = -hour
         for (let i = 0; i < 10; i++) {
           yield* tso.checkClock
           yield* TestClock.adjust(5 * hour)
         }
-        expect(tso.aheadMs()).toBe(-skewMs / 2)
-        expect(host.warnings).toEqual([
-          expect.stringContaining(`60 min ${skewMs < 0 ? "ahead of" : "behind"} the clock`)
-        ])
+        expect(tso.aheadMs()).toBe(hour / 2)
+        expect(host.warnings).toEqual([expect.stringContaining("60 min ahead of the clock")])
         yield* TestClock.adjust(50 * hour)
         expect(tso.aheadMs()).toBe(0)
       })
-    )
-  )
+    ))
 
   test("a clock that is set back during a stop loses only the stop, and that is reported", () =>
     run(
@@ -170,7 +204,7 @@ describe("the time of timestamps", () => {
     ))
 })
 
-test("a jump of the scheduler's clock is a problem of the cluster, and ends no GC barrier", () =>
+test("a scheduler's clock that is set back is a problem of the cluster, and a step forward ends no GC barrier at once", () =>
   run(
     Effect.gen(function* () {
       const host = yield* machine
@@ -181,11 +215,15 @@ test("a jump of the scheduler's clock is a problem of the cluster, and ends no G
         all.filter(({ kind }) => kind === "clock-set").map(({ text }) => text)
       )
       expect(yield* texts).toEqual([])
-      host.skewMs = hour
+      host.skewMs = -hour
       expect(yield* service.globalGcBarriers).toMatchObject([{ ttlSeconds: 60n }])
-      expect(yield* texts).toEqual(["the cluster's time is 60 min behind the scheduler's clock"])
+      expect(yield* texts).toEqual(["the cluster's time is 60 min ahead of the scheduler's clock"])
       host.skewMs = 0
       expect(yield* texts).toEqual([])
+      host.skewMs = hour
+      expect(yield* service.globalGcBarriers).toHaveLength(1)
+      yield* TestClock.adjust(61_000)
+      expect(yield* service.globalGcBarriers).toEqual([])
     })
   ))
 
@@ -203,7 +241,7 @@ describe("a step of a machine's clock", () => {
     uptimeSeconds += options.sleptMs / 1_000
     return elapsedOf(options.stepMs)
   }
-  test("is no elapsed time", () => expect(stepOf({ sleptMs: 0, stepMs: hour })).toBe(0))
+  test("is not known to be elapsed time", () => expect(stepOf({ sleptMs: 0, stepMs: hour })).toBe(0))
   test("counts as far as the machine was suspended", () => {
     expect(stepOf({ sleptMs: hour - 900, stepMs: hour })).toBe(hour)
     expect(stepOf({ sleptMs: hour, stepMs: 3 * hour })).toBe(hour)
@@ -298,6 +336,28 @@ describe("the time of a store", () => {
         expect([store.errorMs(), host.warnings]).toEqual([hour, []])
       })
     ))
+
+  test.each([-hour, -5_000, 5_000])(
+    "follows a pause of all machines although its clock is wrong by %d ms",
+    async (wrongMs) => {
+      for (const isOwnFirst of [true, false]) {
+        await run(
+          Effect.gen(function* () {
+            const { host, scheduler, start } = yield* world
+            const store = yield* start
+            host.skewMs = wrongMs
+            const steps = [() => (host.skewMs += 8 * hour), () => (scheduler.errorMs += 8 * hour)]
+            for (const step of isOwnFirst ? steps : steps.toReversed()) {
+              yield* TestClock.adjust(11_000)
+              step()
+            }
+            yield* TestClock.adjust(11_000)
+            expect(store.errorMs()).toBe(8 * hour)
+          })
+        )
+      }
+    }
+  )
 
   test("embedded: the lead of an older release's timestamps shortens no raw TTL, also after a restart", () =>
     run(

@@ -32,7 +32,7 @@ export interface EmbeddedOptions extends Partial<ClientOptions> {
   readonly historyMs?: number
   /** Called when damaged data is found. Calls that need it fail; other parts of a large store can still be read. */
   readonly onDamage?: (message: string) => void
-  /** Called when the machine's clock was set, so that the store's time differs from it. Default: a warning of the process. */
+  /** Called when the machine's clock was set forward or back. Default: a warning of the process. */
   readonly onClockWarning?: (message: string) => void
 }
 

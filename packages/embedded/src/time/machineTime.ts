@@ -7,7 +7,7 @@ interface DenoPermissions {
   readonly querySync: (permission: { readonly name: "sys"; readonly kind: "osUptime" }) => { readonly state: string }
 }
 
-/** Deno would ask its user for the permission. Without it a suspension of the machine counts as a clock that was set. */
+/** Deno would ask its user for the permission. Without it a suspension of the machine is reported as a step of the clock. */
 const mayReadUptime = (): boolean => {
   const { Deno } = globalThis as { readonly Deno?: { readonly permissions: DenoPermissions } }
   return Deno === undefined || Deno.permissions.querySync({ name: "sys", kind: "osUptime" }).state === "granted"

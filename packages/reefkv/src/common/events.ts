@@ -24,7 +24,7 @@ export type DatabaseEvent =
   | { readonly type: "damaged"; readonly message: string }
   /** A restore into this directory was interrupted or is still running, so a part of the data is missing. */
   | { readonly type: "half-restored"; readonly message: string }
-  /** The system clock of an embedded database has jumped. TTLs, delays and leases do not follow the jump. */
+  /** The system clock of an embedded database has jumped. TTLs, delays and leases follow only a jump forward. */
   | { readonly type: "clock-set"; readonly message: string }
   /** A certificate in the option `tls` expires within four weeks. The event is repeated once a day. */
   | { readonly type: "certificate-ends"; readonly message: string }

@@ -58,7 +58,7 @@ export const makeAutomaticGc = (parts: Parts, tso: Tso, etcd: EtcdService, scope
   const limit = (): { readonly ts: bigint; readonly heldBy: HeldBy } => {
     const storeIds = silentStores()
     if (storeIds.length > 0) return { ts: 0n, heldBy: { kind: "stores", storeIds } }
-    const { holder, ts } = holders.limit(tso.nowMs(), config())
+    const { holder, ts } = holders.limit(tso.settledMs(), config())
     const barrier = state.lowestBarrier()
     if (barrier !== undefined && barrier.ts < ts) return { ts: barrier.ts, heldBy: { kind: "barrier", id: barrier.id } }
     if (holder.kind !== "range") return { ts, heldBy: holder }
@@ -109,7 +109,7 @@ export const makeAutomaticGc = (parts: Parts, tso: Tso, etcd: EtcdService, scope
     }),
 
     onReport: Effect.fnUntraced(function* (storeId: StoreId, report: pdpb.GcReport): Effect.fn.Return<pdpb.GcOrders> {
-      holders.note(report, tso.nowMs(), config())
+      holders.note(report, tso.nowMs(), config(), tso.settledMs())
       reportedMs.set(storeId, parts.nowMs())
       yield* changing.withPermitsIfAvailable(1)(advance)
       const lifeTimeMs = mode() === "automatic" ? config().gcLifeTimeMs : 0
@@ -117,7 +117,7 @@ export const makeAutomaticGc = (parts: Parts, tso: Tso, etcd: EtcdService, scope
         intervalMs: reportIntervalMs(cluster.regions.size),
         safePoints: scopes.safePoints(),
         isImmediate: members().every(({ meta }) => reportedMs.has(meta.id)),
-        ...(isMoving() ? lockOrders(tso.nowMs(), config()) : { lifeTimeMs, lockTs: 0n, rollbackTs: 0n })
+        ...(isMoving() ? lockOrders(tso.settledMs(), config()) : { lifeTimeMs, lockTs: 0n, rollbackTs: 0n })
       }
     }),
 

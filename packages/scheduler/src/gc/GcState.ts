@@ -105,7 +105,7 @@ export const makeGcState = (
   const now = (): number => tso.nowMs()
   const startedMs = now()
   const live = (kind: GcHoldKind): Array<GcHold> =>
-    [...holds[kind].values()].filter((hold) => isBinding(hold, now(), startedMs))
+    [...holds[kind].values()].filter((hold) => isBinding(hold, tso.settledMs(), startedMs))
   const expiry = (ttlSeconds: bigint): number =>
     ttlSeconds >= ttlForever / 1_000n ? Number.POSITIVE_INFINITY : now() + Number(ttlSeconds) * 1_000
   const ttlOf = (hold: GcHold): bigint =>
@@ -116,7 +116,7 @@ export const makeGcState = (
     pdpb.GCBarrierInfo.create({ barrierId: hold.id, barrierTs: hold.ts, ttlSeconds: ttlOf(hold) })
 
   const putHold = Effect.fnUntraced(function* (kind: GcHoldKind, hold: GcHold) {
-    const expired = [...holds[kind].values()].filter((other) => !isBinding(other, now(), startedMs))
+    const expired = [...holds[kind].values()].filter((other) => !isBinding(other, tso.settledMs(), startedMs))
     if (!holds[kind].has(hold.id) && holds[kind].size - expired.length >= gcHoldsMax) {
       return yield* schedulerError("refused", `there are already ${gcHoldsMax} of kind ${kind}: delete some first`)
     }

@@ -40,7 +40,8 @@ export class Holders {
   /** In the order of their timestamps; each was used later than those before it. */
   private uses: ReadonlyArray<Use> = []
 
-  note({ intervalMs, ranges, uses }: pdpb.GcReport, nowMs: number, lives: Lives): void {
+  /** `settledMs`: the time that `limit` is called with, if it differs from `nowMs`. */
+  note({ intervalMs, ranges, uses }: pdpb.GcReport, nowMs: number, lives: Lives, settledMs = nowMs): void {
     this.lockFree.raise(ranges, ({ safeTs }) => safeTs)
     const holdMsMin = useReportsMin * intervalMs
     const all = [...this.uses, ...uses.map(({ ageMs, ts }) => ({ ts, usedMs: nowMs - ageMs, holdMsMin }))]
@@ -48,7 +49,7 @@ export class Holders {
     this.uses = all
       .sort((a, b) => Number(a.ts - b.ts) || b.usedMs - a.usedMs)
       .filter((use) => {
-        if (use.usedMs <= latestMs || !isHolding(use, nowMs, lives)) return false
+        if (use.usedMs <= latestMs || !isHolding(use, settledMs, lives)) return false
         latestMs = use.usedMs
         return true
       })

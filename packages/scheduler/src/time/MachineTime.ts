@@ -3,13 +3,13 @@ import { type Clock, Context, Effect } from "effect"
 import { monotonicMsOf } from "./SteadyClock.ts"
 
 export interface MachineTimeService {
-  /** The wall clock has moved by `stepMs` more than the monotonic clock. Returns the part of that which is elapsed time. */
+  /** The wall clock has moved by `stepMs` more than the monotonic clock. Returns the part that is known to be elapsed time. */
   readonly elapsedOf: (stepMs: number) => number
   /** Receives a warning when the store's time and the wall clock drift apart. */
   readonly warn: (message: string) => Effect.Effect<void>
 }
 
-/** By default each step means that the clock was set, and warnings go to the log. */
+/** By default nothing is known about a step, and warnings go to the log. */
 export const MachineTime = Context.Reference<MachineTimeService>("@reefkv/scheduler/MachineTime", {
   defaultValue: () => ({ elapsedOf: () => 0, warn: (message) => Effect.logWarning(message) })
 })
@@ -24,7 +24,8 @@ const tickMsMax = 20
 const readingsMax = 500_000
 
 /**
- * `elapsedOf` for a real machine. `uptimeSeconds` is `uptime` of `node:os`. Three kinds of steps count:
+ * `elapsedOf` for a real machine. `uptimeSeconds` is `uptime` of `node:os`. It explains three kinds of steps, which therefore
+ * count in full and without a warning:
  *
  * - The machine was suspended. Its uptime includes that time; the monotonic clock of Linux does not.
  * - The clock is set for the first time.

@@ -1,6 +1,6 @@
 /**
  * A time in Unix milliseconds in which differences are elapsed time. It shows a reference, usually the wall clock, as long as
- * that runs evenly. If the reference is set, it goes on as the monotonic clock does, and then closes the gap slowly.
+ * that runs evenly. Of a step of the reference it follows the part that `elapsedOf` returns, and closes the remaining gap slowly.
  */
 import type { Clock } from "effect"
 

@@ -2,7 +2,7 @@
  * The time by which a store sets and judges the TTLs of raw keys: the scheduler's. So all stores agree, whatever their own
  * clocks show, and without an answer of the scheduler the time goes on by the monotonic clock.
  *
- * The scheduler's time can jump ahead: after a restart on a machine with a wrong clock, or if it is a PD. And older releases wrote
+ * The scheduler's time can jump ahead while this machine's clock does not: if its own clock is wrong, or if it is a PD. And older releases wrote
  * expiries by the wall clock, while their timestamps could be far ahead of it. In both cases the store keeps its time, so that
  * no key ends early, and approaches the scheduler's slowly. The record `store/time` keeps that gap over a restart.
  */
@@ -86,6 +86,8 @@ export const makeStoreTime = Effect.fnUntraced(function* <E>(
   let answeredAtMs: number | undefined
   const schedulerMs = () => origin + monotonicMsOf(clock)
   const isClockRight = () => Math.abs(wallMs() - schedulerMs()) < notableGapMs
+  /** The most that the scheduler's time was ahead of this machine's clock while the store followed it. */
+  let followedLeadMs = 0
   const time = new SteadyClock({
     clock,
     referenceMs: schedulerMs,
@@ -101,8 +103,11 @@ export const makeStoreTime = Effect.fnUntraced(function* <E>(
     if (answer._tag === "None") return
     origin = physicalMsOf(answer.value) - monotonicMsOf(clock)
     time.read()
-    // If both clocks have made a step, their machine was suspended.
-    if (isClockRight()) time.aheadMs = 0
+    const leadMs = schedulerMs() - wallMs()
+    // If this clock has made the scheduler's step too, their machines were paused. It may be as wrong as it was before.
+    const hasSteppedToo = time.aheadMs < 0 && leadMs < followedLeadMs + notableGapMs
+    if (isClockRight() || hasSteppedToo) time.aheadMs = 0
+    else if (time.aheadMs === 0) followedLeadMs = Math.max(followedLeadMs, leadMs)
     answeredAtMs = monotonicMsOf(clock)
   })
   const save = (sync: boolean) =>

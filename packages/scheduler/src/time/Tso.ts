@@ -2,7 +2,7 @@
  * Timestamps: `physical` in Unix milliseconds, and `logical`, a counter of 18 bits. They rise strictly over all callers,
  * clock jumps and restarts. TTLs, delays and leases are differences of timestamps, so `physical` advances by elapsed time.
  *
- * - Clock set: `physical` is the time of a SteadyClock, which does not jump.
+ * - Clock set: `physical` is the time of a SteadyClock. It follows a step forward (Steps.ts), and runs on after a step back.
  * - Restart: a timestamp is allocated only if it is below a limit on disk, and after a restart new ones start at this limit.
  *   `close` lowers the limit to the present. After a crash the first caller waits until the time has reached the limit;
  *   starting there at once would shorten every TTL by the rest of the window.
@@ -16,10 +16,11 @@ import { physicalMsOf } from "@reefkv/wire"
 import { type Clock, Effect, Latch, Semaphore } from "effect"
 import { type SchedulerError, schedulerError } from "../common/SchedulerError.ts"
 import type { CommandLog, Persisted } from "../records/persist.ts"
-import { gapAdvice, gapText, notableGapMs } from "./gap.ts"
+import { gapAdvice, gapText, notableGapMs, stepText } from "./gap.ts"
 import { MachineTime } from "./MachineTime.ts"
 import { resume, stopUnknownText } from "./resume.ts"
 import { monotonicMsOf, SteadyClock } from "./SteadyClock.ts"
+import { Steps } from "./Steps.ts"
 
 /** `physical` in Unix milliseconds, `logical` below 2^18. As one number: `physical << 18 | logical`. */
 export interface Timestamp {
@@ -51,6 +52,8 @@ export interface Tso {
   nextSaved(): Timestamp | undefined
   /** The time in Unix milliseconds. Directly after a crash it is below the next timestamp. */
   nowMs(): number
+  /** The time for GC: `nowMs` without the recent steps of the clock. */
+  settledMs(): number
   /** The physical part of a timestamp that is allocated now. */
   physicalMs(): number
   /** How far the time is ahead of the wall clock; negative if it is behind. */
@@ -75,7 +78,13 @@ export const makeTso = Effect.fnUntraced(function* (
   const { elapsedOf, warn } = yield* MachineTime
   const wallMs = () => clock.currentTimeMillisUnsafe()
   const resumed = resume(persisted, wallMs(), Math.max(oldWindowMs, saveAheadMs()))
-  const time = new SteadyClock({ clock, referenceMs: wallMs, aheadMs: resumed.aheadMs, elapsedOf })
+  const steps = new Steps(clock, elapsedOf)
+  const time: SteadyClock = new SteadyClock({
+    clock,
+    referenceMs: wallMs,
+    aheadMs: resumed.aheadMs,
+    elapsedOf: (stepMs) => steps.elapsedOf(stepMs, time.aheadMs)
+  })
   const nowMs = (): number => Math.floor(time.nowMs())
   const startedMs = monotonicMsOf(clock)
   const startLimit = persisted.tsoWindowMs
@@ -101,6 +110,11 @@ export const makeTso = Effect.fnUntraced(function* (
     return hasGrown ? warn(`the store's time is ${gapText(aheadMs)} the clock. ${gapAdvice}`) : Effect.void
   })
 
+  const warnOfStep = Effect.suspend(() => {
+    const skippedMs = steps.takeUnreportedMs()
+    return skippedMs >= notableGapMs ? warn(stepText(skippedMs)) : Effect.void
+  })
+
   const limitAt = (untilMs: number) =>
     ({ type: "tsoWindow", untilMs, time: { atMs: nowMs(), aheadMs: Math.round(time.aheadMs) } }) as const
 
@@ -113,6 +127,7 @@ export const makeTso = Effect.fnUntraced(function* (
     saveFromMs = saved - windowMs / 2
     savedAheadMs = limit.time.aheadMs
     yield* warnOfGap
+    yield* warnOfStep
   })
   const saveIfDue = saving.withPermit(Effect.suspend(save))
 
@@ -186,13 +201,14 @@ export const makeTso = Effect.fnUntraced(function* (
     nextSaved,
     raise,
     nowMs,
+    settledMs: () => nowMs() - Math.ceil(steps.unsettledMs()),
     physicalMs: () => Math.max(physical, nowMs()),
     aheadMs: () => nowMs() - Math.floor(wallMs()),
     ready,
     saveEarly,
     checkClock: Effect.suspend(() => {
       nowMs()
-      return isGapUnsaved() ? saveIfDue : Effect.void
+      return isGapUnsaved() ? saveIfDue : warnOfStep
     }),
     close: saving.withPermit(
       Effect.suspend(() => {

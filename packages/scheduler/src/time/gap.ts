@@ -9,4 +9,7 @@ export const notableGapMs = 2_000
 export const gapText = (aheadMs: number): string =>
   `${duration(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead of" : "behind"}`
 
+export const stepText = (skippedMs: number): string =>
+  `the clock has stepped forward by ${duration(skippedMs)}, as after a pause of the machine. That time counts for TTLs, delays and leases.`
+
 export const gapAdvice = `Check the clock. TTLs, delays and leases keep their length within ${catchUpRate * 100} %, while the time approaches the clock.`

@@ -90,6 +90,24 @@ describe.each([2 * hour, -2 * hour, 20_000])("a clock that is wrong by %d ms", (
   })
 })
 
+test.each([[three], [["a", "b"]]])(
+  "after a pause of all machines the time follows when most clocks of %j have stepped",
+  (alive) => {
+    const group = started(7)
+    lead(group, "a")
+    group.wait(1_000)
+    if (!alive.includes("c")) group.kill("c")
+    group.at("a").host.wallSkewMs = 8 * hour
+    group.wait(2_000)
+    expectRightTime(group)
+    for (const name of ["b", "spectator"]) group.at(name).host.wallSkewMs = 8 * hour
+    group.wait(2_000)
+    expectRightTime(group)
+    lead(group, alive.at(-1))
+    expectRightTime(group)
+  }
+)
+
 test("a member that is elected before its greetings are answered asks for the time first", () => {
   let ledFirst = 0
   for (let seed = 1; seed <= 8; seed++) {
