@@ -203,3 +203,20 @@ test("a prefix that is longer than a key leaves an empty key, and no other memor
   expect(changes.items.length).toBe(9)
   expect((await readAll(world, { ts: 25n, keyPrefixBytes: 100 })).items).toEqual(new Map([["", "2"]]))
 })
+
+test("a block that takes long ends early, also without items, and the next one goes on", async () => {
+  const world = await txnWorld()
+  const keys = Array.from({ length: 4_000 }, (_, i) => `key ${i}`)
+  await write(world, 10, { a: "old", z: "old" })
+  await write(world, 20, Object.fromEntries(keys.map((key) => [key, "new"])))
+  // Each turn of the event loop takes three seconds.
+  const { clock } = world
+  const skipTime = () => {
+    clock.ms += 3_000
+    timer = setImmediate(skipTime)
+  }
+  let timer = setImmediate(skipTime)
+  const found = await readAll(world, { ts: 15n }).finally(() => clearImmediate(timer))
+  expect([...found.items.keys()]).toEqual(["a", "z"])
+  expect(found.blocks).toBeGreaterThan(1)
+})

@@ -19,6 +19,7 @@ export class RawWalk implements Walk {
   private readonly options: BlockOptions
   private start: Uint8Array
   private readonly end: Uint8Array
+  private isLate = false
 
   constructor({ apiVersion }: StorageConfig, nowSeconds: number, { end, start }: KeyRange, options: BlockOptions) {
     this.apiVersion = apiVersion
@@ -29,13 +30,17 @@ export class RawWalk implements Walk {
     this.end = end
   }
 
+  endSoon(): void {
+    this.isLate = true
+  }
+
   step(view: ReadView, entries: number): number {
     const { apiVersion, items, nowSeconds, options } = this
     let seen = 0
     let last: Uint8Array | undefined
     view.scan(usualFamily(apiVersion), { start: this.start, end: this.end, limit: entries }, (key, stored) => {
       seen++
-      if (items.bytes >= options.bytes) {
+      if (items.bytes >= options.bytes || (this.isLate && last !== undefined)) {
         this.next = fromStoredKey(apiVersion, key)
         return false
       }

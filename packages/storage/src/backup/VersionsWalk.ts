@@ -64,6 +64,7 @@ export class VersionsWalk implements Walk {
   /** It is known what the block has of the key. */
   private isDecided = false
   private skipped = 0
+  private isLate = false
 
   constructor(read: MvccRead, sinceTs: bigint | undefined, { end, start }: KeyRange, options: BlockOptions) {
     this.read = read
@@ -80,6 +81,10 @@ export class VersionsWalk implements Walk {
     return this.locksFrom === undefined
       ? this.readVersions(view, entries)
       : this.readLocks(view, this.locksFrom, entries)
+  }
+
+  endSoon(): void {
+    this.isLate = true
   }
 
   private readLocks(view: ReadView, start: Uint8Array, entries: number): number {
@@ -110,7 +115,7 @@ export class VersionsWalk implements Walk {
       seen++
       const stored = keyOfVersioned(versioned)
       if (this.key === undefined || !equalBytes(stored, this.key)) {
-        if (this.items.bytes >= this.options.bytes) {
+        if (this.items.bytes >= this.options.bytes || (this.isLate && this.key !== undefined)) {
           this.next = decodeMemcomparable(stored)
           return false
         }

@@ -20,6 +20,8 @@ export type Fork = (effect: Effect.Effect<void>) => unknown
 const backgroundEntries = 128
 /** The same while hardly any client uses the store. */
 const idleEntries = 512
+/** A read in the background ends early after this time. Beside busy clients it could otherwise time out on every attempt. */
+const backgroundMsMax = 2_000
 
 /** The answer to what was under way when the storage closed. */
 export const storeStopping = (): errorpb.Error => regionError.otherRegionError("the store is stopping")
@@ -89,8 +91,10 @@ export class SlicedReads {
     }
     this.underWay++
     let failure: errorpb.Error | undefined
+    const endSoonMs = isBackground ? monotonicMs() + backgroundMsMax : undefined
     /** Returns true after the last slice. */
     const slice = (entries: number): boolean => {
+      if (endSoonMs !== undefined && monotonicMs() > endSoonMs) walk.endSoon?.()
       failure =
         deadlineMs !== 0 && monotonicMs() > deadlineMs
           ? regionError.deadlineExceeded()

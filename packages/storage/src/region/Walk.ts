@@ -16,6 +16,8 @@ export interface Walk {
    * is not of this store's API version.
    */
   step(view: ReadView, entries: number): number
+  /** For a walk whose reply can say where to go on: it ends at its next key, unless it has read none. */
+  endSoon?(): void
 }
 
 /** Several walks, one after the other; ends with the first refusal. */
@@ -31,6 +33,9 @@ export class WalkSequence implements Walk {
   }
   get refusal(): Refused | undefined {
     return this.walks[this.at]?.refusal
+  }
+  endSoon(): void {
+    this.walks[this.at]?.endSoon?.()
   }
   step(view: ReadView, entries: number): number {
     let read = 0
