@@ -28,7 +28,7 @@ import {
   writeDirectoryMarker
 } from "@reefkv/engine"
 import { CachedReads } from "@reefkv/engine/cache"
-import { closedError, type FlushFailure, LayeredView } from "@reefkv/engine/internal"
+import { closedError, type FlushFailure, fittingVolume, LayeredView } from "@reefkv/engine/internal"
 import { BlockPool, MemTable, Writes } from "@reefkv/engine/table"
 import { Effect, Exit, Semaphore } from "effect"
 import type { Binding } from "./binding.ts"
@@ -96,7 +96,10 @@ class RocksdbEngineState {
   constructor(binding: Binding, options: RocksdbOptions) {
     this.directory = options.directory
     this.threaded = options.syncThread ?? defaults.syncThread
-    const bothMemTablesBytes = options.writeBufferBytes ?? defaults.writeBufferBytes
+    const { blocks, bsize } = statfsSync(options.directory)
+    // The journal has what these memtables have.
+    const wantedBytes = options.writeBufferBytes ?? defaults.writeBufferBytes
+    const bothMemTablesBytes = fittingVolume(blocks * bsize, wantedBytes, defaults.writeBufferBytes)
     const writeBufferBytes = Math.ceil(bothMemTablesBytes * (1 - memtableShare))
     this.rows = new Rows(binding, {
       path: join(options.directory, dataFolder),

@@ -2,16 +2,19 @@
  * Writes rows straight into `data.db` of a store that is closed, without journal and memtables. It is fastest for ascending keys.
  * All writes between two commits are one transaction of SQLite.
  */
+
 import { type ColumnFamily, perFamily } from "@reefkv/engine"
 import { rowSum } from "@reefkv/engine/checksum"
 import type { Database } from "better-sqlite3"
 import { deleteRange, deleteRow, putRow, putRows, rowSums, rowsFrom } from "./generated/statements.ts"
 import { OpenFile } from "./OpenFile.ts"
+import { usualCacheBytes } from "./options.ts"
 import { openDirectory } from "./storeDirectory.ts"
 import { dataRole, filePath } from "./storeFile.ts"
 import { putsAtOnce } from "./table/MemTableWriter.ts"
 
-const cacheBytes = 16 * 1024 * 1024
+/** The page cache has this share of a store's caches. */
+const cacheShare = 1 / 6
 const columnsPerRow = 3
 const firstKey = Buffer.alloc(0)
 const noLimit = -1
@@ -63,12 +66,16 @@ export class BulkLoad {
   private readonly release: () => void
   private readonly families: LoadedFamilies
 
-  constructor(directory: string) {
+  constructor(directory: string, storeCacheBytes?: number) {
     const { memtables, release } = openDirectory(directory, [dataRole])
     this.release = release
     try {
       if (memtables.length > 0) throw new Error("the store could not write its journal to data.db when it closed")
-      this.file = new OpenFile(filePath(directory, dataRole), dataRole, cacheBytes)
+      this.file = new OpenFile(
+        filePath(directory, dataRole),
+        dataRole,
+        (storeCacheBytes ?? usualCacheBytes) * cacheShare
+      )
     } catch (cause) {
       release()
       throw cause

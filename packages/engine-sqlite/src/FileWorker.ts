@@ -26,7 +26,9 @@ const findProgram = (): URL | undefined =>
  * The thread keeps nothing of a request, so a small young generation is enough. V8 would let it grow as large as that of
  * the main thread. The limit applies to this thread alone, and reaching it only starts a collection.
  */
-const resourceLimits = { maxYoungGenerationSizeMb: 6 }
+const resourceLimitsOf = ({ cacheBytes }: Pick<WorkerFile, "cacheBytes">) => ({
+  maxYoungGenerationSizeMb: cacheBytes < defaults.workerCacheBytes / 2 ? 3 : 6
+})
 
 type Done = (answer: WorkerAnswer) => void
 
@@ -113,7 +115,7 @@ export class FileWorker {
       // Not imported above: Node takes 5 ms to load it, and a small store never starts a thread.
       const threads = process.getBuiltinModule("node:worker_threads")
       const workerData: WorkerFile = { ...this.file, statements: writerStatements() }
-      const worker = new threads.Worker(program, { workerData, resourceLimits })
+      const worker = new threads.Worker(program, { workerData, resourceLimits: resourceLimitsOf(this.file) })
       worker.on("message", (answer: WorkerAnswer) => this.onAnswer(answer))
       worker.on("error", () => this.onLost(worker))
       worker.on("exit", () => this.onLost(worker))

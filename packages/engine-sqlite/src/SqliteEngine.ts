@@ -23,7 +23,7 @@ import {
   writeDirectoryMarker
 } from "@reefkv/engine"
 import { CachedReads } from "@reefkv/engine/cache"
-import { closedError, LayeredView } from "@reefkv/engine/internal"
+import { closedError, fittingVolume, LayeredView } from "@reefkv/engine/internal"
 import type { Database } from "better-sqlite3"
 import { Effect, Semaphore } from "effect"
 import { DataFile } from "./DataFile.ts"
@@ -33,7 +33,7 @@ import { defaults, type SqliteOptions } from "./options.ts"
 import { readInfo } from "./readInfo.ts"
 import { DataReclaimer } from "./space/DataReclaimer.ts"
 import { draftPath } from "./space/Draft.ts"
-import { sizeOf, spaceOf } from "./space/fileSpace.ts"
+import { capacityOf, sizeOf, spaceOf } from "./space/fileSpace.ts"
 import { replaceByDraft } from "./space/replaceByDraft.ts"
 import { toEngineError } from "./sqliteError.ts"
 import { dataRole, filePath } from "./storeFile.ts"
@@ -94,6 +94,7 @@ class SqliteEngineState {
     this.path = path
     this.directory = options.directory
     this.options = options
+    const capacityBytes = capacityOf(path)
     this.file = this.openFile()
     let found: ReturnType<typeof recover>
     try {
@@ -110,7 +111,8 @@ class SqliteEngineState {
           request: (work, done) => this.file.worker.request(work, done),
           prepare: () => this.file.worker.prepare()
         },
-        tableBytes: options.tableBytes ?? defaults.tableBytes,
+        // A memtable is on the disk three times: in its journal, in the write-ahead log and in the file.
+        tableBytes: fittingVolume(capacityBytes, options.tableBytes ?? defaults.tableBytes, defaults.tableBytes),
         firstShare: options.isStaggered ? shareOf(found.pairId) : 1,
         lastBatch: found.lastBatch,
         toError: (cause) => this.onFlushFailed(cause),

@@ -6,7 +6,7 @@ export interface SqliteOptions {
   /**
    * Writes gather in a memtable until it has this size, keys and values with 32 bytes for each operation. Then
    * it is written to the file, while a second memtable receives writes. That one grows to half of this size
-   * meanwhile. Default 36 MiB; at most 1 GiB.
+   * meanwhile. Default 36 MiB; at most 1 GiB, and less on a small volume.
    */
   readonly tableBytes?: number
   /**
@@ -32,7 +32,7 @@ export interface SqliteOptions {
   readonly snapshotConnectionsMax?: number
   /**
    * When a file of the raft log's journal has this size, the entries of the other file are written to `raft.db`, unless they are
-   * compacted by then. Default 64 MiB: raft logs are compacted before that.
+   * compacted by then. Default 64 MiB: raft logs are compacted before that. Less on a small volume.
    */
   readonly logJournalBytes?: number
   /**
@@ -77,15 +77,20 @@ export const sharesOf = (bytes: number) => ({
   snapshotCacheBytes: bytes / 128
 })
 
+/** As in the configuration of a store. */
+export const usualCacheBytes = 96 * mib
+
 export const defaults = {
-  // As in the configuration of a store.
-  ...sharesOf(96 * mib),
+  ...sharesOf(usualCacheBytes),
   snapshotConnectionsMax: 32,
   logJournalBytes: 64 * mib,
-  walBytesMax: 256 * mib,
   checkpointWorker: true,
   syncThread: true
 } as const
+
+/** A write-ahead log that has grown is cut back to this size when it is used again from its beginning. */
+export const walBytesOf = (capacityBytes: number): number =>
+  Math.ceil(Math.min(256 * mib, capacityBytes / 32 || 256 * mib))
 
 /** Long enough for a program that only ever runs for a moment to get its space back in a few runs. */
 export const layerOptions = { reclaimAtCloseMs: 250 } as const

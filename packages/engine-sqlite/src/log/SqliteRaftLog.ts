@@ -23,13 +23,13 @@ import {
   type Reclaim,
   type TruncationMark
 } from "@reefkv/engine"
-import { closedError } from "@reefkv/engine/internal"
+import { closedError, onVolume } from "@reefkv/engine/internal"
 import { Effect } from "effect"
 import { FileWorker } from "../FileWorker.ts"
 import { removeJournal } from "../journal/JournalFiles.ts"
 import { kind } from "../kind.ts"
 import { defaults, type SqliteOptions } from "../options.ts"
-import { sizeOf } from "../space/fileSpace.ts"
+import { capacityOf, sizeOf } from "../space/fileSpace.ts"
 import { LogReclaimer } from "../space/LogReclaimer.ts"
 import { toEngineError } from "../sqliteError.ts"
 import { filePath, raftRole } from "../storeFile.ts"
@@ -87,6 +87,7 @@ class SqliteRaftLogState {
     this.path = path
     this.cache = new EntryCache(options.entryCacheBytes ?? defaults.entryCacheBytes)
     this.syncsOnThread = options.syncThread ?? defaults.syncThread
+    const journalBytes = options.logJournalBytes ?? onVolume(capacityOf(path), defaults.logJournalBytes)
     const file = new RaftFile(path, options)
     this.file = file
     try {
@@ -107,7 +108,6 @@ class SqliteRaftLogState {
     }
     const hasWorker = options.checkpointWorker ?? defaults.checkpointWorker
     this.worker = new LogWorker(path, new FileWorker(path, file.db, hasWorker), hasWorker && this.syncsOnThread)
-    const journalBytes = options.logJournalBytes ?? defaults.logJournalBytes
     this.flush = new LogFlush(this, file, this.journal, this.worker, journalBytes)
     this.reclaimer = new LogReclaimer({ file, journal: this.journal, flush: this.flush, worker: this.worker })
     this.reclaimAtCloseMs = options.reclaimAtCloseMs ?? 0

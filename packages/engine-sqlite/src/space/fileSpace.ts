@@ -1,5 +1,5 @@
 /** The free pages of a SQLite file, and the ways to give them back. Runs on the worker thread too, so it must not import Effect. */
-import { statSync } from "node:fs"
+import { statfsSync, statSync } from "node:fs"
 import type { Database } from "better-sqlite3"
 import { busyTimeoutMs, pageBytes } from "../options.ts"
 
@@ -23,6 +23,12 @@ export const spaceOf = (db: Database): FileSpace => {
 }
 
 export const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0
+
+/** The size of the volume that has this file. */
+export const capacityOf = (path: string): number => {
+  const { blocks, bsize } = statfsSync(path)
+  return blocks * bsize
+}
 
 /** Less is not worth a thread and some syncs. */
 export const worthBytes = mib

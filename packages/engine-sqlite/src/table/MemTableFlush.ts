@@ -16,7 +16,12 @@ const piecesAhead = 2
 /** Syncs of the raft log wait behind the sync of a part. */
 const piecesPerPart = 2
 
+/** Shared memory is freed only when both threads have collected it, and the worker rarely does. So flushes use the same again. */
+export const makePieceBuffers = (): ReadonlyArray<SharedArrayBuffer> =>
+  Array.from({ length: piecesAhead }, () => new SharedArrayBuffer(pieceBytes + pieceBytes / 8))
+
 export interface MemTableFlushOptions {
+  readonly buffers: ReadonlyArray<SharedArrayBuffer>
   readonly worker: Pick<FileWorker, "request">
   readonly memtable: NumberedMemTable
   /** Asked before the end of each part. After false the transaction goes on. */
@@ -36,11 +41,8 @@ interface Piece {
 }
 
 /** Each piece is valid until `piecesAhead` more are read. Its memory is shared with the worker, so sending it copies nothing. */
-function* piecesOf({ families }: NumberedMemTable): Generator<Piece> {
-  const writers = Array.from(
-    { length: piecesAhead },
-    () => new OpsWriter(new SharedArrayBuffer(pieceBytes + pieceBytes / 8))
-  )
+function* piecesOf({ buffers, memtable: { families } }: MemTableFlushOptions): Generator<Piece> {
+  const writers = buffers.map((buffer) => new OpsWriter(buffer))
   const allKeys = allFamilies.reduce((sum, cf) => sum + families[cf].sorted.count, 0)
   let keys = 0
   let sent = 0
@@ -98,8 +100,9 @@ export const flushMemTable = (options: MemTableFlushOptions): void => {
   clear()
 }
 
-const writePieces = ({ mayCommitPart, onEnd, onProgress, memtable, worker }: MemTableFlushOptions): void => {
-  const pieces = piecesOf(memtable)
+const writePieces = (options: MemTableFlushOptions): void => {
+  const { mayCommitPart, onEnd, onProgress, memtable, worker } = options
+  const pieces = piecesOf(options)
   let sent = 0
   let underWay = 0
   let isSending = false

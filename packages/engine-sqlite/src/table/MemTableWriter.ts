@@ -7,7 +7,8 @@ import type { ColumnFamily, WriteOp } from "@reefkv/engine"
 import { isBytes } from "@reefkv/engine"
 import { isSumOfKey, rowSum } from "@reefkv/engine/checksum"
 import type { Database, Statement } from "better-sqlite3"
-import { defaults } from "../options.ts"
+import { walBytesOf } from "../options.ts"
+import { capacityOf } from "../space/fileSpace.ts"
 import type { WriteAheadLog } from "../WriteAheadLog.ts"
 
 /** Puts that are one statement. A call of the binding takes as long as SQLite needs for a row. */
@@ -73,7 +74,7 @@ export class MemTableWriter {
     this.wal = wal
     this.texts = families
     // The log grows while an old snapshot is open. SQLite truncates it when it begins the log again.
-    db.pragma(`journal_size_limit = ${defaults.walBytesMax}`)
+    db.pragma(`journal_size_limit = ${walBytesOf(capacityOf(db.name))}`)
     this.statements = {
       default: prepareFamily(db, families.default),
       lock: prepareFamily(db, families.lock),

@@ -13,7 +13,7 @@ import { Effect } from "effect"
 import type { FileWorker } from "../FileWorker.ts"
 import { failureOf } from "../workerProtocol.ts"
 import type { JournalMemTable } from "./Journal.ts"
-import { flushMemTable } from "./MemTableFlush.ts"
+import { flushMemTable, makePieceBuffers } from "./MemTableFlush.ts"
 import { NumberedMemTable } from "./NumberedMemTable.ts"
 import { readOps } from "./opsCodec.ts"
 
@@ -57,6 +57,8 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
   private earlyBatch = -1
   /** The share of the frozen memtable that the worker has written. */
   private progress = 0
+  /** Those of the last flush, if it has succeeded. After a failure the worker may still read them. */
+  private spareBuffers: ReadonlyArray<SharedArrayBuffer> | undefined
 
   /** `journal` has the memtables after a crash, the newest first. They are copied, and must not be kept: they hold whole files. */
   constructor(options: SqliteMemTablesOptions, journal: ReadonlyArray<JournalMemTable> = []) {
@@ -116,7 +118,10 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
   protected startFlush(memtable: NumberedMemTable, onEnd: (failure: FlushFailure | undefined) => void): void {
     const { mayCommitPart, onCheckpointed, onFlushed, toError, worker } = this.options
     this.progress = 0
+    const buffers = this.spareBuffers ?? makePieceBuffers()
+    this.spareBuffers = undefined
     flushMemTable({
+      buffers,
       worker,
       memtable,
       mayCommitPart: () => mayCommitPart?.(memtable) ?? false,
@@ -127,6 +132,7 @@ export class SqliteMemTables extends MemTableStack<NumberedMemTable> {
       },
       onEnd: (cause) => {
         if (cause !== undefined) return onEnd(Effect.fail(toError(cause)))
+        this.spareBuffers = buffers
         onFlushed()
         worker.request({ type: "checkpoint" }, (answer) => {
           // The memtable is durable in the write-ahead log, and the next checkpoint copies it again. Only a failed sync stops the engine.

@@ -13,4 +13,5 @@ export {
   type VisitRow
 } from "../table/LayeredView.ts"
 export { type FlushFailure, MemTableStack } from "../table/MemTableStack.ts"
+export { fittingVolume, onVolume, reserveOf, usualReserveBytes } from "../volume.ts"
 export { WriteGate } from "../WriteGate.ts"

@@ -20,6 +20,7 @@ import { putApplyState } from "../disk/records.ts"
 import { noteAdminCommit } from "../peer/commitNotices.ts"
 import { markDamaged } from "../peer/damage.ts"
 import { publishDestroyed, startClearing, writeTombstone } from "../peer/destroy.ts"
+import { checkDiskRoom } from "../peer/diskRoom.ts"
 import { checkCommands, epochNotMatch } from "../peer/requestChecks.ts"
 import { type AdminOutcome, type ApplyPass, PeerApply } from "../state/ApplyPass.ts"
 import type { Peer } from "../state/Peer.ts"
@@ -227,6 +228,7 @@ export const publish = (store: StoreState, pass: ApplyPass, writtenMs: number): 
   for (const garbage of pass.garbage) startClearing(store, garbage)
   store.counters.bytesWritten += pass.bytes
   store.counters.keysWritten += pass.keys
+  if (store.counters.bytesWritten > store.disk.lookAtBytes) checkDiskRoom(store)
 }
 
 const publishPeer = (store: StoreState, apply: PeerApply, writtenMs: number): void => {

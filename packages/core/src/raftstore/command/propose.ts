@@ -60,8 +60,12 @@ const checkSizes = (
   if (writes >= config.proposalsMaxPerRegion) {
     return { _tag: "ServerIsBusy", reason: `region ${peer.regionId}: ${writes} writes wait for their commit` }
   }
-  if (store.diskFull && isAllowedOnFullDisk !== true && commands.some(({ type }) => type === "put")) {
-    return { _tag: "DiskFull", storeId: store.storeId, message: `less than ${config.diskReserveBytes} bytes are left` }
+  const lacksRoom = store.diskFull || bytes > store.disk.writeBytesMax
+  if (lacksRoom && isAllowedOnFullDisk !== true && commands.some(({ type }) => type === "put")) {
+    const message = store.diskFull
+      ? `less than ${store.disk.reserveBytes} bytes are left`
+      : `too little is left for a write of ${bytes} bytes`
+    return { _tag: "DiskFull", storeId: store.storeId, message }
   }
   if (commands.length === 0) return { _tag: "Refused", message: "the write has no commands" }
   return undefined

@@ -42,7 +42,7 @@ export interface StoreConfig {
   readonly proposalsMaxPerRegion: number
   /** Bytes of all writes on this store that are not answered yet. Above it, writes are rejected with ServerIsBusy. */
   readonly openWritesMaxBytes: number
-  /** Writes that add data are rejected with DiskFull while the disk has less free space. Checked with each store heartbeat. */
+  /** Writes that add data are rejected with DiskFull while the disk has less free space. 0: it follows the volume (`reserveOf`). */
   readonly diskReserveBytes: number
   /** Timeout of a request that names no deadline. The answer is then DeadlineExceeded or UndeterminedResult. */
   readonly requestTimeoutMs: number
@@ -102,7 +102,7 @@ export const defaultStoreConfig: StoreConfig = {
   mailboxMax: 65_536,
   proposalsMaxPerRegion: 8_192,
   openWritesMaxBytes: 128 * mib,
-  diskReserveBytes: 256 * mib,
+  diskReserveBytes: 0,
   requestTimeoutMs: 10_000,
   regionMaxBytes: 144 * mib,
   regionSplitBytes: 96 * mib,
@@ -145,6 +145,7 @@ export const leaseBoundMs = (config: Pick<StoreConfig, "electionTicks" | "raftTi
 const zeroAllowed: ReadonlySet<string> = new Set([
   "commitDelayMs",
   "consistencyCheckIntervalMs",
+  "diskReserveBytes",
   "hibernateAfterTicks",
   "scrubIntervalMs"
 ])

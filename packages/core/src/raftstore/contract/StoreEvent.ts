@@ -14,7 +14,7 @@ export type StoreEvent =
   | { readonly type: "StoreStarted"; readonly storeId: StoreId; readonly regions: number }
   /** A graceful stop has begun; `leaders` is the number of regions that the store leads. */
   | { readonly type: "StoreStopping"; readonly storeId: StoreId; readonly leaders: number }
-  /** `DiskFull`: less than `diskReserveBytes` are free, so writes are rejected. `DiskHasRoom`: they are accepted again. */
+  /** `DiskFull`: less than the reserve is free, so writes are rejected. `DiskHasRoom`: they are accepted again. */
   | { readonly type: "DiskFull" | "DiskHasRoom"; readonly storeId: StoreId; readonly availableBytes: number }
   | { readonly type: "StoreBootstrapped"; readonly storeId: StoreId; readonly region: metapb.Region }
   | (AtRegion & { readonly type: "LeaderElected"; readonly peerId: PeerId; readonly term: number })

@@ -48,8 +48,9 @@ import { registerLate, startAlone } from "../disk/startAlone.ts"
 import { driveCommits } from "../peer/commitNotices.ts"
 import { haltDamaged, noLog } from "../peer/damage.ts"
 import { startClearing } from "../peer/destroy.ts"
+import { checkDiskRoom } from "../peer/diskRoom.ts"
 import { heartbeatAll } from "../peer/heartbeats.ts"
-import { checkDiskRoom, onRegisteredLate } from "../peer/storeHeartbeats.ts"
+import { onRegisteredLate } from "../peer/storeHeartbeats.ts"
 import type { Peer } from "../state/Peer.ts"
 import { type LogReads, PeerStorage, startLog } from "../state/PeerStorage.ts"
 import { Run } from "../state/Run.ts"
@@ -119,7 +120,6 @@ export const startStore = Effect.fnUntraced(function* (
   if (problems.length > 0) return yield* Effect.fail({ _tag: "StoreConfigError" as const, problems })
 
   yield* checkFilesBelongTogether(engine, raftLog)
-  engine.setReserve?.(store.config.diskReserveBytes)
   const { aloneAfterMs: afterMs, apiVersion = "V1TTL" } = options
   const alone =
     afterMs === undefined ? undefined : yield* startAlone(engine, raftLog, scheduler, { afterMs, apiVersion })

@@ -72,7 +72,7 @@ export const makeRouter = (store: StoreState): RouterService => {
       answer(refusal)
       return
     }
-    const counted = store.openWrites.begin(request.commands, answer)
+    const counted = store.openWrites.begin(request.commands, answer, store.disk.writeBytesMax)
     if (counted === undefined) answer(tooManyBytes(store))
     else if (!offer({ type: "write", request, answer: counted })) counted(busy(store))
   }

@@ -149,7 +149,8 @@ const compactIfWorth = (store: StoreState, peer: Peer): void => {
   const { appliedIndex, truncatedIndex } = peer.storage.applyState
   const isQuiet = peer.logGcIndex === appliedIndex
   peer.logGcIndex = appliedIndex
-  const isShort = appliedIndex - truncatedIndex <= config.logGcThreshold && peer.logBytes < config.logGcBytesLimit
+  const logGcBytesLimit = Math.min(config.logGcBytesLimit, store.disk.logBytesMax)
+  const isShort = appliedIndex - truncatedIndex <= config.logGcThreshold && peer.logBytes < logGcBytesLimit
   const isForSize = isShort && (isQuiet ? hasLargeEntries(peer) : peer.logBytes > busyLogBytes)
   if (isShort && !isForSize) return
   const matchIndexes: Array<number> = []
@@ -162,7 +163,7 @@ const compactIfWorth = (store: StoreState, peer: Peer): void => {
   }
   const index = chooseCompactIndex(
     { firstIndex: truncatedIndex + 1, appliedIndex, matchIndexes, pendingSnapshotIndexes, logBytes: peer.logBytes },
-    isForSize ? { ...config, logGcThreshold: 1 } : config
+    { logGcBytesLimit, logGcCountLimit: config.logGcCountLimit, logGcThreshold: isForSize ? 1 : config.logGcThreshold }
   )
   if (index === undefined) return
   // If the proposal is rejected or lost, the next round proposes a compaction again.

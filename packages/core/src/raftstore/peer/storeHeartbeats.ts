@@ -2,13 +2,14 @@
  * Store heartbeats to the scheduler: disk, load, CPU, health, damaged peers, and the mark of the directory (state/Run.ts). Their worker keeps
  * only its newest task, so the loop never waits for the scheduler.
  */
-import { EngineError, roomOnDisk } from "@reefkv/engine"
+import { EngineError } from "@reefkv/engine"
 import { type metapb, pdpb } from "@reefkv/wire"
 import { Cause, Option, Result } from "effect"
 import type { SchedulerError } from "../contract/SchedulerClient.ts"
 import { highestIdOf, type Registration } from "../disk/register.ts"
 import { slowScoreOf } from "../health/Health.ts"
 import type { StoreState } from "../state/StoreState.ts"
+import { checkDiskRoom } from "./diskRoom.ts"
 import { intervalSince } from "./heartbeats.ts"
 import { healthReport } from "./probes.ts"
 
@@ -33,8 +34,7 @@ export const heartbeatStore = (store: StoreState): void => {
   store.reportedKeys = counters.keysWritten
   store.reportedKeysRead = counters.keysRead
   store.reportedBytesRead = counters.bytesRead
-  const roomBytes = roomOnDisk(stats, store.config.diskReserveBytes)
-  noteDiskRoom(store, roomBytes)
+  const roomBytes = checkDiskRoom(store, stats)
   const { isAlone, report } = store.services.run
   if (isAlone) return
   const run = { ...report, highestId: Math.max(report.highestId, highestIdOf(store.regions.all())) }
@@ -43,7 +43,7 @@ export const heartbeatStore = (store: StoreState): void => {
     storeId: store.storeId,
     capacity: stats.capacityBytes ?? unboundedCapacityBytes,
     // The reserve does not count as free space. The scheduler moves all leaders away from a store that reports 0.
-    available: Math.max(0, (roomBytes ?? unboundedCapacityBytes - stats.sizeBytes) - store.config.diskReserveBytes),
+    available: Math.max(0, (roomBytes ?? unboundedCapacityBytes - stats.sizeBytes) - store.disk.reserveBytes),
     usedSize: stats.sizeBytes,
     regionCount: store.regions.size,
     sendingSnapCount: store.outgoing.size,
@@ -111,16 +111,5 @@ const onRunUnknown = (store: StoreState, rejected: metapb.StoreRun): void => {
   })
 }
 
-/** At the start: a write can arrive before the first heartbeat. */
-export const checkDiskRoom = (store: StoreState): void =>
-  noteDiskRoom(store, roomOnDisk(store.engine.stats(), store.config.diskReserveBytes))
-
-const noteDiskRoom = (store: StoreState, availableBytes: number | undefined): void => {
-  if (availableBytes === undefined) return
-  const isFull = availableBytes < store.config.diskReserveBytes
-  if (isFull === store.diskFull) return
-  store.diskFull = isFull
-  store.emit({ type: isFull ? "DiskFull" : "DiskHasRoom", storeId: store.storeId, availableBytes })
-}
 /** The capacity that a store without a disk reports, so that the scheduler can compare how full stores are. */
 const unboundedCapacityBytes = 1024 ** 4

@@ -16,12 +16,16 @@ export class OpenWrites {
 
   /**
    * Returns `answer`, which must be called once for the write to end; undefined if the write would exceed the limit. A write alone
-   * may have any size.
+   * may have any size. `diskBytesMax` is a further limit.
    */
-  begin(commands: ReadonlyArray<WriteCommand>, answer: Answer<WriteDone>): Answer<WriteDone> | undefined {
+  begin(
+    commands: ReadonlyArray<WriteCommand>,
+    answer: Answer<WriteDone>,
+    diskBytesMax = this.bytesMax
+  ): Answer<WriteDone> | undefined {
     let bytes = 0
     for (const command of commands) bytes += commandBytes(command)
-    if (this.bytes > 0 && this.bytes + bytes > this.bytesMax) return undefined
+    if (this.bytes > 0 && this.bytes + bytes > Math.min(this.bytesMax, diskBytesMax)) return undefined
     this.bytes += bytes
     this.count++
     return (result) => {

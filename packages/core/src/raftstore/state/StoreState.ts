@@ -107,8 +107,15 @@ export class StoreState {
   readonly incoming: IncomingSnapshots
   readonly outgoing: OutgoingSnapshots
   readonly garbage: GarbageRanges = new GarbageRanges()
-  /** True while less than `diskReserveBytes` are free: writes are rejected. */
+  /** True while less than the reserve is free: writes are rejected. */
   diskFull = false
+  /** From the last look at the disk. The next is due when `counters` has written `lookAtBytes`. */
+  disk = {
+    reserveBytes: 0,
+    writeBytesMax: Number.POSITIVE_INFINITY,
+    logBytesMax: Number.POSITIVE_INFINITY,
+    lookAtBytes: Number.POSITIVE_INFINITY
+  }
   /** What `counters` had written and read at the last store heartbeat, and its time in Unix seconds. */
   reportedBytes = 0
   reportedKeys = 0

@@ -23,6 +23,45 @@ const logBytes = ({ raftLog, region }: OneStore): number => {
   return raftLog.entries(id, truncated.index + 1, lastIndex + 1, 1e9).reduce((sum, { data }) => sum + data.length, 0)
 }
 
+const mib = 1024 * 1024
+
+test.each([
+  [250, 0, 62.5],
+  [100_000, 0, 256],
+  [0, 0, 256],
+  [250, 200, 200],
+  [100_000, 1, 1]
+])("a volume of %d MiB with the setting %d has a reserve of %d MiB", (capacity, given, reserve) =>
+  run(function* () {
+    const disk = { capacityBytes: capacity * mib, availableBytes: reserve * mib }
+    const store = yield* startOneStore({
+      config: { diskReserveBytes: given * mib },
+      engine: (engine) => ({ ...engine, stats: () => ({ ...engine.stats(), ...disk }) })
+    })
+    yield* store.forMs(300)
+    expect(yield* write(store, [put("a")])).toBe("Written")
+    disk.availableBytes--
+    yield* store.forMs(300)
+    expect(yield* write(store, [put("a")])).toBe("DiskFull")
+  })()
+)
+
+test(
+  "a store notices between two heartbeats that its writes have filled a small volume",
+  run(function* () {
+    const disk = { capacityBytes: 4 * mib, availableBytes: 2 * mib }
+    const store = yield* startOneStore({
+      config: { storeHeartbeatIntervalMs: 60_000 },
+      engine: (engine) => ({ ...engine, stats: () => ({ ...engine.stats(), ...disk }) })
+    })
+    yield* store.forMs(300)
+    const large: WriteCommand = { type: "put", cf: "default", key: bytes("a"), value: new Uint8Array(mib / 5) }
+    expect(yield* write(store, [large, large])).toBe("DiskFull")
+    disk.availableBytes = mib / 2
+    expect([yield* write(store, [large]), yield* write(store, [large])]).toEqual(["Written", "DiskFull"])
+  })
+)
+
 test(
   "a full disk accepts deletes, and puts again when it has room, also inside the engine's files",
   run(function* () {

@@ -1,5 +1,7 @@
 /** Why a store is not ready. */
+
 import { roomOnDisk } from "@reefkv/engine"
+import { reserveOf } from "@reefkv/engine/internal"
 import { ownFaults } from "@reefkv/scheduler/internal/health"
 import type { StatusSource } from "./StatusSource.ts"
 
@@ -18,11 +20,11 @@ export const storeReasons = (source: StatusSource): ReadonlyArray<string> => {
     const more = leaderless.length > idsMax ? ", …" : ""
     reasons.push(`regions without a leader: ${leaderless.length} (${ids.join(", ")}${more})`)
   }
-  const availableBytes = roomOnDisk(source.engine.stats(), source.config.diskReserveBytes)
-  if (availableBytes !== undefined && availableBytes < source.config.diskReserveBytes) {
-    reasons.push(
-      `the disk is full: ${availableBytes} bytes are free, and writes need ${source.config.diskReserveBytes}`
-    )
+  const stats = source.engine.stats()
+  const reserveBytes = reserveOf(stats, source.config.diskReserveBytes)
+  const availableBytes = roomOnDisk(stats, reserveBytes)
+  if (availableBytes !== undefined && availableBytes < reserveBytes) {
+    reasons.push(`the disk is full: ${availableBytes} bytes are free, and writes need ${reserveBytes}`)
   }
   return reasons
 }
