@@ -18,7 +18,7 @@ import { roleNames } from "./failover/faults/Subject.ts"
 import { benchFill, fillDefaults } from "./fill/fill.ts"
 import { benchGrowth, growthDefaults } from "./growth/growth.ts"
 import { benchIdle, idleDefaults } from "./idle/idle.ts"
-import { benchMemory, memoryDefaults } from "./memory/memory.ts"
+import { benchMemory, memoryDefaults, memoryParts } from "./memory/memory.ts"
 import { benchMicro } from "./micro/micro.ts"
 import { benchMixed, mixedDefaults } from "./mixed/mixed.ts"
 import { workloadNames } from "./mixed/workloads.ts"
@@ -262,7 +262,8 @@ const benches = {
     benchMemory({
       engine: oneOf("engine", values.engine ?? memoryDefaults.engine, engineKinds),
       keys: number("keys", values.keys, memoryDefaults.keys),
-      playground: values.only !== "store",
+      parts: listOf("only", values.only, memoryParts),
+      rows: number("rows", values.rows, memoryDefaults.rows),
       against: values.against,
       directory: values.directory,
       json

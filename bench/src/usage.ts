@@ -15,7 +15,7 @@ import { fillDefaults } from "./fill/fill.ts"
 import { readsPreparationSeconds } from "./fill/reads.ts"
 import { growthDefaults } from "./growth/growth.ts"
 import { idleDefaults } from "./idle/idle.ts"
-import { memoryDefaults } from "./memory/memory.ts"
+import { memoryDefaults, memoryParts } from "./memory/memory.ts"
 import { mixedDefaults } from "./mixed/mixed.ts"
 import { newestDefaults } from "./newest/newest.ts"
 import { ownersDefaults } from "./owners/owners.ts"
@@ -114,8 +114,9 @@ idle
 
 memory
   --engine NAME          ${engineKinds.join(" or ")} (default ${memoryDefaults.engine})
-  --keys N               keys of the store; 0 measures only the playground (default ${memoryDefaults.keys})
-  --only store           without the playground
+  --keys N               keys of the store; 0 leaves the store out (default ${memoryDefaults.keys})
+  --rows N               rows of the application, for container and node (default ${memoryDefaults.rows})
+  --only LIST            of ${memoryParts.join(", ")} (default all)
 
 restart
   --engine LIST          of sqlite, rocksdb (default both)

@@ -1,6 +1,6 @@
 /**
  * `bench memory`: resident memory of a store with many keys, and of the playground with its data set. Each is measured when it is
- * loaded, after a time without traffic, and after reads of scattered keys.
+ * loaded, after a time without traffic, and after reads of scattered keys. container.ts has the other parts.
  */
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
@@ -15,18 +15,22 @@ import { spawnChild, until } from "../process/child.ts"
 import { memoryOf } from "../process/procfs.ts"
 import { keyOf, scattered, seedDefault, seededRandom, valuesOf } from "../process/seeded.ts"
 import { environment, environmentLine, table, writeJson } from "../report.ts"
+import { containerParts, measureContainer } from "./container.ts"
 
 export interface MemoryOptions {
   readonly engine: Engine
   /** Keys of the store; 0 skips it. */
   readonly keys: number
-  readonly playground: boolean
+  readonly parts: ReadonlyArray<(typeof memoryParts)[number]>
+  /** Of the application in a container. */
+  readonly rows: number
   /** The directory of another checkout, which is measured afterwards. */
   readonly against: string | undefined
   readonly directory: string | undefined
   readonly json: string | undefined
 }
-export const memoryDefaults = { engine: "sqlite" as Engine, keys: 2_000_000 } as const
+export const memoryDefaults = { engine: "sqlite" as Engine, keys: 2_000_000, rows: 200_000 } as const
+export const memoryParts = ["store", "playground", ...containerParts] as const
 
 const valueBytes = 256
 const batchSize = 64
@@ -46,18 +50,27 @@ interface Row {
 export const benchMemory = async (options: MemoryOptions): Promise<void> => {
   const env = environment(undefined)
   console.log(environmentLine(env))
+  const has = (part: (typeof memoryParts)[number]): boolean => options.parts.includes(part)
+  const results = has("store") || has("playground") ? await measureVersions(options) : []
+  const container = containerParts.some(has)
+    ? await inDirectory(options, (directory) => measureContainer(options.parts, options.rows, directory))
+    : []
+  await writeJson(options.json, { bench: "memory", environment: env, options, results, container })
+}
+
+const inDirectory = async <A>(options: MemoryOptions, work: (directory: string) => Promise<A>): Promise<A> => {
+  const directory = await mkdtemp(join(options.directory ?? tmpdir(), "reefkv-memory-"))
+  return work(directory).finally(() => rm(directory, { recursive: true, force: true }))
+}
+
+const measureVersions = async (options: MemoryOptions) => {
   const results: Array<Row & { readonly system: string }> = []
   for (const { name, root } of await versionsOf(options.engine, options.against)) {
-    const directory = await mkdtemp(join(options.directory ?? tmpdir(), "reefkv-memory-"))
-    try {
-      const rows = [
-        ...(options.keys > 0 ? await measureStore(options, root, directory) : []),
-        ...(options.playground ? await measurePlayground(options, root, directory) : [])
-      ]
-      results.push(...rows.map((row) => ({ system: name, ...row })))
-    } finally {
-      await rm(directory, { recursive: true, force: true })
-    }
+    const rows = await inDirectory(options, async (directory) => [
+      ...(options.parts.includes("store") && options.keys > 0 ? await measureStore(options, root, directory) : []),
+      ...(options.parts.includes("playground") ? await measurePlayground(options, root, directory) : [])
+    ])
+    results.push(...rows.map((row) => ({ system: name, ...row })))
   }
   console.log(
     table(
@@ -73,7 +86,7 @@ export const benchMemory = async (options: MemoryOptions): Promise<void> => {
     )
   )
   console.log("goals: a store with 2 million keys, and the playground with its data set, below 300 MB resident")
-  await writeJson(options.json, { bench: "memory", environment: env, options, results })
+  return results
 }
 
 const measureStore = async (options: MemoryOptions, root: string | undefined, directory: string) => {
