@@ -5,7 +5,8 @@
  */
 
 import { Effect, Result, Schema } from "effect"
-import type { Key } from "./key.ts"
+import type { Given, Key } from "./key.ts"
+import { planOfKeys } from "./memoryKeys.ts"
 import { parseTomlFile } from "./toml.ts"
 import { unusedValues, type Written } from "./unusedValues.ts"
 
@@ -96,28 +97,31 @@ export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(tab
   const unused = unusedValues(written, defaults, sources.env?.["REEFKV_BACKUP_KEY"] !== undefined)
   problems.push(...unused.problems)
   if (problems.length > 0) return yield* new ConfigProblems({ problems })
-  const adjustments = Object.entries(table).flatMap(([section, keys]) =>
-    adjust(section, keys, values[section]!, written)
-  )
+  const givenIn = (section: string): Given =>
+    Object.fromEntries(Object.entries(values[section]!).filter(([key]) => written.has(keyName(section, key))))
+  const all = Object.fromEntries(Object.keys(table).map((section) => [section, givenIn(section)]))
+  const adjustments = Object.entries(table).flatMap(([section, keys]) => adjust(section, keys, values[section]!, all))
   adjustments.push(...unused.warnings.map((text) => ({ isWarning: true, text })))
   // Each value was decoded by its own key, so the record has the table's shape.
   return { values: values as Values<T>, adjustments }
 })
 
-/** Changes `values` by the rules between the keys of one section. */
+/** Changes `values` of one section by the rules between keys. */
 const adjust = (
   section: string,
   keys: Table[string],
   values: Record<string, unknown>,
-  written: ReadonlyMap<string, Written>
+  all: Readonly<Record<string, Given>>
 ): ReadonlyArray<Adjustment> => {
-  const given = Object.fromEntries(Object.entries(values).filter(([key]) => written.has(keyName(section, key))))
+  const given = all[section] ?? {}
+  const isInContainer = !all.storage?.memory && planOfKeys(all).batchShare < 1
+  const fitted = isInContainer ? "the container's memory and the keys that are set" : "the keys that are set"
   return Object.entries(keys).flatMap(([key, { resolve }]) => {
-    const value = resolve?.(given) ?? values[key]
+    const value = resolve?.(given, all) ?? values[key]
     if (String(value) === String(values[key])) return []
     values[key] = value
     const isWarning = key in given
-    const why = isWarning ? "the most that it can be" : "not its default, to fit the keys that are set"
+    const why = isWarning ? "the most that it can be" : `not its default, to fit ${fitted}`
     return [{ isWarning, text: `${keyName(section, key)} is ${value}${key.endsWith("Ms") ? "ms" : ""}, ${why}` }]
   })
 }

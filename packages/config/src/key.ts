@@ -3,7 +3,11 @@
  * example file are all derived from tables of these.
  */
 import { parseDuration, unitMs } from "@reefkv/wire/internal"
-import { ByteSize, Effect, Option, Schema, SchemaIssue, SchemaTransformation } from "effect"
+import { parseSize } from "@reefkv/wire/internal/parseSize"
+import { Effect, Schema, SchemaIssue, SchemaTransformation } from "effect"
+
+/** The values of those keys of a section that are set. */
+export type Given = Readonly<Record<string, unknown>>
 
 export interface Key<A> {
   /** The form of a valid value, for errors and the example file. */
@@ -16,25 +20,25 @@ export interface Key<A> {
   readonly isPairs?: true
   /** On the command line, the flag without a value means true. */
   readonly isSwitch?: true
-  /** For a key with rules: its value, from the values of those keys of its section that are set. */
-  readonly resolve?: (given: Readonly<Record<string, unknown>>) => A
+  /** For a key with rules: its value, from the keys that are set in its section, and in `all` sections. */
+  readonly resolve?: (given: Given, all: Readonly<Record<string, Given>>) => A
 }
 
 /** The keys of a section in which keys that are left out follow those that are set. */
 export const following = <Section extends object>(
-  complete: (given: Partial<Section>) => Section,
+  complete: (given: Partial<Section>, all: Readonly<Record<string, Given>>) => Section,
   keys: { readonly [Name in keyof Section]: Key<Section[Name]> }
 ): { readonly [Name in keyof Section]: Key<Section[Name]> } => {
   const resolving: { [Name in keyof Section]: Key<Section[Name]> } = { ...keys }
   for (const name of Object.keys(keys) as Array<keyof Section>) {
     // Each given value was decoded by its own key.
-    resolving[name] = { ...keys[name], resolve: (given) => complete(given as Partial<Section>)[name] }
+    resolving[name] = { ...keys[name], resolve: (given, all) => complete(given as Partial<Section>, all)[name] }
   }
   return resolving
 }
 
 /** A key whose text is read by a function, which returns undefined for an invalid value. */
-const readBy = <A>(
+export const readBy = <A>(
   expects: string,
   defaultText: string,
   doc: string,
@@ -88,12 +92,6 @@ export const durationMs = (defaultMs: number, doc: string): Key<number> =>
   })
 
 export const MIB = 1024 ** 2
-
-/** Returns the bytes of `96MiB`, `1.5GiB` or `512kB`. A whole number without a unit has `plainUnit`. */
-const parseSize = (written: string, plainUnit: "B" | "MiB"): number | undefined => {
-  const size = ByteSize.fromString(/^\d+$/.test(written) ? written + plainUnit : written)
-  return Option.isSome(size) ? safe(Number(size.value)) : undefined
-}
 
 const size = (expects: string, plainUnit: "B" | "MiB", defaultBytes: number, doc: string): Key<number> =>
   readBy(expects, formatSize(defaultBytes), doc, Schema.Number, (written) => parseSize(written, plainUnit))

@@ -1,4 +1,5 @@
 /** The configuration keys of a scheduler. [schedule] has the fields of SchedulerConfig, with its defaults. */
+
 import {
   completeSchedulerConfig,
   defaultSchedulerConfig as d,
@@ -9,6 +10,7 @@ import {
 } from "@reefkv/scheduler"
 import { backupKeys } from "./backupKeys.ts"
 import { choice, durationMs, flag, following, integer, list, ratio, sizeMib, storeIds, text } from "./key.ts"
+import { memoryKey } from "./memoryKeys.ts"
 import { securityKeys } from "./securityKeys.ts"
 import { engineKinds, storeKeys } from "./storeKeys.ts"
 
@@ -26,7 +28,10 @@ export const schedulerKeys = {
   },
   storage: {
     engine: choice(engineKinds, "sqlite", "The storage engine for the scheduler's data."),
-    dataDir: text("data/scheduler", "The data directory. It is created if it does not exist.")
+    dataDir: text("data/scheduler", "The data directory. It is created if it does not exist."),
+    memory: memoryKey(
+      "The memory of the process. The batches of its backup are sized for it. auto follows the limit of a small container. The short flag is --memory."
+    )
   },
   log: storeKeys.log,
   security: securityKeys,

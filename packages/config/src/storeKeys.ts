@@ -1,9 +1,23 @@
 /** The configuration keys of a store. [raftstore] has the fields of StoreConfig, with its defaults. */
+
 import { completeStoreConfig, defaultStoreConfig as d, type StoreConfig } from "@reefkv/core"
-import { choice, durationMs, following, integer, list, pairs, sizeBytes, text } from "./key.ts"
+import { usualCacheBytes } from "@reefkv/wire/internal/memory"
+import { choice, durationMs, following, type Given, integer, type Key, list, pairs, sizeBytes, text } from "./key.ts"
+import { memoryKey, planOfKeys, withinMemory } from "./memoryKeys.ts"
 import { securityKeys } from "./securityKeys.ts"
 
 export const engineKinds = ["sqlite", "rocksdb", "memory"] as const
+
+const cacheBytes: Key<number> = {
+  ...sizeBytes(
+    usualCacheBytes,
+    "The memory for the caches and memtables of the storage engine. If it is not set, it follows storage.memory."
+  ),
+  resolve: (given, all) => Number(given.cacheBytes ?? planOfKeys(all).cacheBytes)
+}
+
+const completeRaftstore = (given: Partial<StoreConfig>, all: Readonly<Record<string, Given>>): StoreConfig =>
+  withinMemory(completeStoreConfig(given), given, planOfKeys(all))
 
 export const storeKeys = {
   server: {
@@ -27,10 +41,10 @@ export const storeKeys = {
   storage: {
     engine: choice(engineKinds, "sqlite", "The storage engine for the data and the raft log."),
     dataDir: text("data/store", "The data directory. It is created if it does not exist."),
-    cacheBytes: sizeBytes(
-      96 * 1024 ** 2,
-      "The memory for the caches and memtables of the storage engine. The process needs about 120 MB in addition, and more under load."
+    memory: memoryKey(
+      "The memory of the process, or of all processes of a node. Caches, memtables and batches are sized for it. auto follows the limit of a container that is too small for the defaults. The short flag is --memory."
     ),
+    cacheBytes,
     apiVersion: choice(
       ["auto", "dual", "v1", "v1ttl", "v2"],
       "auto",
@@ -52,7 +66,7 @@ export const storeKeys = {
     )
   },
   security: securityKeys,
-  raftstore: following<StoreConfig>(completeStoreConfig, {
+  raftstore: following<StoreConfig>(completeRaftstore, {
     raftTickMs: durationMs(d.raftTickMs, "The length of a Raft tick."),
     heartbeatTicks: integer(d.heartbeatTicks, "The number of ticks between two heartbeats of a leader."),
     commitDelayMs: durationMs(
@@ -101,7 +115,7 @@ export const storeKeys = {
     ),
     diskReserveBytes: sizeBytes(
       d.diskReserveBytes,
-      "While the disk has less free space than this, the store rejects writes that add data, but accepts deletes. The free space is checked at each store heartbeat."
+      "While the disk has less free space than this, the store rejects writes that add data, but accepts deletes. 0B means 256MiB, or a quarter of a volume that is smaller than 1GiB."
     ),
     requestTimeoutMs: durationMs(d.requestTimeoutMs, "The timeout of requests without their own deadline."),
     regionMaxBytes: sizeBytes(d.regionMaxBytes, "A region larger than this is split."),

@@ -1,8 +1,11 @@
 /** The commands `store`, `scheduler` and `node`: one process of a cluster each. */
+
 import { type Adjustment, nodeKeys, schedulerKeys, storeKeys } from "@reefkv/config"
+import { planOfMemory } from "@reefkv/config/internal"
 import { MemberServer } from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { terminalLine } from "@reefkv/wire"
+import { Memory } from "@reefkv/wire/internal/memory"
 import { Console, Effect, Layer } from "effect"
 import { Command } from "effect/cli"
 import { attendBackup } from "./backup/attendBackup.ts"
@@ -16,6 +19,8 @@ import { StoreServer, type StoreValues, storeProcess } from "./servers/storeProc
 import { configCommand } from "./settings/command.ts"
 
 type Env = Readonly<Record<string, string | undefined>>
+
+const memoryAlias = { "storage.memory": "memory" }
 
 const logAdjustments = (adjustments: ReadonlyArray<Adjustment>) =>
   Effect.forEach(adjustments, ({ isWarning, text }) => (isWarning ? Effect.logWarning(text) : Effect.logInfo(text)))
@@ -33,13 +38,20 @@ const serveStore = Effect.fnUntraced(function* ({ storage }: StoreValues, announ
 
 /** One store. The process exits with an error if its disk or its Raft log fails. */
 export const storeCommand = (env: Env) =>
-  configCommand("store", "Run a store of a cluster", storeKeys, env, (values, adjustments) => {
-    const reach = Effect.suspend(() => tellReach(values.security, [values.server.addr, values.server.statusAddr]))
-    return logAdjustments(adjustments).pipe(
-      Effect.andThen(Effect.provide(serveStore(values, reach), storeProcess(values))),
-      Effect.provide(layerProcessLog(values.log))
-    )
-  })
+  configCommand(
+    "store",
+    "Run a store of a cluster",
+    storeKeys,
+    env,
+    (values, adjustments) => {
+      const reach = Effect.suspend(() => tellReach(values.security, [values.server.addr, values.server.statusAddr]))
+      return logAdjustments(adjustments).pipe(
+        Effect.andThen(Effect.provide(serveStore(values, reach), storeProcess(values))),
+        Effect.provide(layerProcessLog(values.log))
+      )
+    },
+    memoryAlias
+  )
 
 /** For `reefkv node --stores`, which starts it, and which tells who can connect. */
 export const furtherStoreCommand = Command.make(furtherStoreArgument, {}, () =>
@@ -76,11 +88,20 @@ export const schedulerCommand = (env: Env, dashboardFiles?: DashboardOptions["fi
       Effect.flatMap(MemberServer, (server) => Effect.scoped(Effect.andThen(announce(values, server), server.failed))),
       memberProcess(values, dashboardFiles)
     )
-  return configCommand("scheduler", "Run the scheduler of a cluster", schedulerKeys, env, (values, adjustments) =>
-    Effect.gen(function* () {
-      yield* logAdjustments(adjustments)
-      return yield* values.server.initialCluster.length === 0 ? serveAlone(values) : serveInGroup(values)
-    }).pipe(Effect.provide(layerProcessLog(values.log)))
+  return configCommand(
+    "scheduler",
+    "Run the scheduler of a cluster",
+    schedulerKeys,
+    env,
+    (values, adjustments) =>
+      Effect.gen(function* () {
+        yield* logAdjustments(adjustments)
+        return yield* values.server.initialCluster.length === 0 ? serveAlone(values) : serveInGroup(values)
+      }).pipe(
+        Effect.provideService(Memory, planOfMemory(values.storage.memory)),
+        Effect.provide(layerProcessLog(values.log))
+      ),
+    memoryAlias
   )
 }
 
@@ -108,6 +129,7 @@ export const nodeCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]
         return yield* failed
       }).pipe(Effect.scoped, Effect.provide(layerProcessLog(values.log))),
     {
+      ...memoryAlias,
       "node.data-dir": "data",
       "node.host": "host",
       "node.listen": "listen",

@@ -135,6 +135,8 @@ export interface DatabaseOptions {
   readonly isStandby?: (() => boolean) | undefined
   /** How long writes may rely on what they know of the indexes; see shapes.ts. */
   readonly leaseMs: number
+  /** The share of their usual size that the batches of `load` have. Default 1. */
+  readonly batchShare?: number
   /** The timeout with which the store was opened. */
   readonly timeoutMs?: number | undefined
   readonly onEvent: OnEvent
@@ -155,6 +157,7 @@ export const makeDatabase = (
   {
     backups = notInSimulation,
     backupStatus = async () => undefined,
+    batchShare = 1,
     clock = realClock,
     isEmbedded = false,
     isStandby,
@@ -187,6 +190,7 @@ export const makeDatabase = (
       return body(txn)
     }, options)
   const tables: WriteAccess = {
+    batchShare,
     shapes,
     reader,
     getNow,

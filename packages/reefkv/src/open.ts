@@ -1,4 +1,5 @@
 /** Opens a database: in this process, or on a cluster. */
+
 import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
 import type { NetworkClientOptions } from "@reefkv/client"
@@ -9,8 +10,10 @@ import {
   connectStore,
   localProcess,
   openStore,
+  planOfOption,
   warnOfArgument
 } from "@reefkv/client/internal"
+import { runCall } from "@reefkv/client/parts"
 import type { BackupOptions } from "./backup/BackupOptions.ts"
 import { clusterReader, withoutBackup } from "./backup/statusReaders.ts"
 import { checkHalfRestored } from "./checkHalfRestored.ts"
@@ -50,6 +53,11 @@ export interface OpenOptions extends CommonOptions {
    * time that the directory remembers from an earlier `open`.
    */
   readonly historyMs?: number
+  /**
+   * The memory of the whole process, as a size such as `"256MiB"` or in bytes. Caches, memtables and batches are sized for
+   * it. By default they follow the limit of a small container.
+   */
+  readonly memory?: string | number | undefined
   /** Makes this process a node of a cluster, with its replicas in `directory`. */
   readonly cluster?: ClusterOptions
   /** Keeps a copy in a folder or in S3 that is seconds old, and from which any moment can be restored. */
@@ -112,7 +120,7 @@ const backupsOfCluster = (client: NetworkClientOptions) => ({
 
 type OpenArguments = [directoryOrOptions?: string | OpenOptions, options?: Omit<OpenOptions, "directory">]
 
-const openOptionNames = ["backup", "cluster", "historyMs", "isolation", "onEvent", "slowMs", "timeoutMs"]
+const openOptionNames = ["backup", "cluster", "historyMs", "isolation", "memory", "onEvent", "slowMs", "timeoutMs"]
 
 const optionsOf = (args: OpenArguments): OpenOptions => {
   const [first, second] = args
@@ -147,9 +155,11 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   const { directory, onEvent = makeWarn(), ...others } = options
   if (cluster !== undefined) {
     const { openNode } = await import("./cluster/openNode.ts")
-    const { client, store } = await openNode({ ...options, backup, cluster, onEvent })
+    const plan = await runCall(planOfOption(options.memory, true))
+    const { client, store } = await openNode({ ...options, plan, backup, cluster, onEvent })
     return makeDatabase(store, {
       leaseMs: clusterLeaseMs,
+      batchShare: plan.batchShare,
       timeoutMs: options.timeoutMs,
       slowMs,
       onEvent,
@@ -171,6 +181,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   }
   const storeOptions = hasFiles && directory !== undefined ? { ...others, directory } : others
   const path = hasFiles && directory ? resolve(directory) : undefined
+  const plan = await runCall(planOfOption(options.memory, hasFiles))
   const openAlone = () =>
     openStore({
       ...storeOptions,
@@ -181,7 +192,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   const { store, ...ofBackup } =
     backup === undefined
       ? await withoutBackup(await openAlone(), path, onEvent)
-      : await (await import("./backup/openWithBackup.ts")).openWithBackup(backup, path, openAlone, onEvent)
+      : await (await import("./backup/openWithBackup.ts")).openWithBackup(backup, path, openAlone, onEvent, plan)
   const { newestNow } = store.txnClient
   const backups = async (closing: AbortSignal) => (await import("./backups.ts")).embeddedBackups(store, closing)
   if (hasFiles) await checkHalfRestored(store, onEvent)
@@ -196,6 +207,7 @@ export const open = async (...args: OpenArguments): Promise<Database> => {
   })
   return makeDatabase(store, {
     leaseMs: embeddedLeaseMs,
+    batchShare: plan.batchShare,
     timeoutMs: options.timeoutMs,
     slowMs,
     isEmbedded: directory !== undefined,

@@ -2,7 +2,9 @@
  * Reads the objects of a log in order, several at a time, and checks that each one continues the one before. It takes an object
  * from a merged object if it can, and otherwise reads the single one. A writer may merge the log meanwhile.
  */
+
 import type { Archive, ArchiveError } from "@reefkv/archive/internal"
+import { batchSize, Memory } from "@reefkv/wire/internal/memory"
 import { Effect, Fiber, Result, type Scope, Stream } from "effect"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { BackupError, isDamage } from "../common/BackupError.ts"
@@ -70,7 +72,8 @@ class LogReader {
       this.current = yield* this.load(number, before)
       let bytes = 1
       for (const { changes } of this.current) for (const change of changes) bytes += encodedBytesOf(change)
-      this.window = Math.max(1, Math.min(2 * this.window, objectsAheadMax, Math.floor(bytesAheadMax / bytes)))
+      const fitting = Math.floor(batchSize(yield* Memory, bytesAheadMax) / bytes)
+      this.window = Math.max(1, Math.min(2 * this.window, objectsAheadMax, fitting))
     }
     const object = this.current[number - this.current[0]!.number]!
     if (before !== undefined) yield* checkSuccessor(before, object)

@@ -2,7 +2,9 @@
  * Applies the log to a restored base. It collects the last change of each key over many objects, writes them, and then records
  * its position. After an interruption the objects since that position are applied again, which gives each key the same last value.
  */
+
 import { compareBytes, type Item } from "@reefkv/wire"
+import { batchSize, Memory } from "@reefkv/wire/internal/memory"
 import { Effect } from "effect"
 import { Batch } from "../common/Batch.ts"
 import type { KindData } from "../endpoint/clusterData.ts"
@@ -44,6 +46,7 @@ export const replayLog = Effect.fnUntraced(function* (
   { damaged, jobs, onProgress }: ReplayLogOptions
 ) {
   const start = journal.current().replay!
+  const bytesMax = batchSize(yield* Memory, collectedBytesMax)
   const lastChanges = new Map<string, LogChange>()
   let count = start.changes
   let bytes = 0
@@ -62,7 +65,7 @@ export const replayLog = Effect.fnUntraced(function* (
     }
     count += changes.length
     if (next === undefined) return flush
-    if (++objects < collectedObjectsMax && bytes < collectedBytesMax) return Effect.void
+    if (++objects < collectedObjectsMax && bytes < bytesMax) return Effect.void
     return Effect.andThen(
       flush,
       journal.change((so) => ({ ...so, avoided: [...damaged], replay: { ...start, next, changes: count } }))

@@ -2,9 +2,11 @@
  * The main loop of a writer. Each round takes a timestamp, reads the commits up to it, and appends them to the log. A round
  * without changes writes nothing, and only shows that the log is still complete.
  */
+
 import { KvError } from "@reefkv/client"
 import { physicalMsOf } from "@reefkv/wire"
 import { backupIntervalMs } from "@reefkv/wire/internal/backupReport"
+import { batchSize, Memory } from "@reefkv/wire/internal/memory"
 import { Deferred, Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import { BaseSchedule } from "./BaseSchedule.ts"
@@ -30,6 +32,8 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
   const { openCommitFeed } = endpoint.data
   if (openCommitFeed === undefined) return yield* new BackupError({ message: "this client has no feed of commits" })
   const feed = yield* openCommitFeed(log.untilTs, state.wake)
+  /** The feed has room for several times as much. */
+  const sentAtBytes = batchSize(yield* Memory, objectBytesMax)
   const schedule = new BaseSchedule(parts, log)
   yield* schedule.readCurrentBase({ isRestored })
   yield* Effect.addFinalizer(() =>
@@ -98,7 +102,7 @@ export const followCommits = Effect.fnUntraced(function* (parts: WriterParts, lo
       yield* state.waitUntil(() => isUrgent() || feed.waitingBytes() > 0, Math.min(idleRoundMs, log.verifyInMs))
       if (feed.waitingBytes() > 0) {
         state.behindSinceMs ??= state.nowMs()
-        const hasObject = (): boolean => feed.waitingBytes() >= objectBytesMax
+        const hasObject = (): boolean => feed.waitingBytes() >= sentAtBytes
         yield* state.waitUntil(() => isUrgent() || hasObject(), sentMs + intervalMs - state.monotonicMs())
       }
     }

@@ -50,6 +50,7 @@ export const optionNames = {
     directory: true,
     engine: true,
     historyMs: true,
+    memory: true,
     onDamage: true,
     onClockWarning: true,
     ...client

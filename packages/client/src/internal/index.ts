@@ -16,6 +16,7 @@ export {
   ownTransaction,
   type PdClient,
   partlyWritten,
+  planOfOption,
   ReadSet,
   readSetBounds,
   recording,

@@ -1,1 +1,2 @@
+export { planOfMemory } from "../memoryKeys.ts"
 export * from "../runtimeSettings.ts"

@@ -7,11 +7,13 @@ import {
   contextOf,
   invalidArgument,
   type KvError,
+  planOfOption,
   type RawClient,
   settingsOf,
   type TxnClient,
   withRawMembers
 } from "@reefkv/network-client/internal"
+import { Memory } from "@reefkv/wire/internal/memory"
 import { Effect, Layer, type Scope } from "effect"
 import type { EmbeddedEngine } from "../directory/engines.ts"
 import { type BackupSlot, type HostOptions, openHost, type PeekedTime } from "../host/Host.ts"
@@ -30,6 +32,8 @@ export interface EmbeddedOptions extends Partial<ClientOptions> {
    * directory was last opened with.
    */
   readonly historyMs?: number
+  /** The memory of the whole process, such as `"256MiB"`. Caches and batches are sized for it. Default: the container's limit. */
+  readonly memory?: string | number | undefined
   /** Called when damaged data is found. Calls that need it fail; other parts of a large store can still be read. */
   readonly onDamage?: (message: string) => void
   /** Called when the machine's clock was set forward or back. Default: a warning of the process. */
@@ -70,7 +74,9 @@ export const gateOf = (embedded: EmbeddedStore): GateAccess => {
 type EmbeddedClient = ClientsAndRaw & { readonly embedded: EmbeddedStore }
 
 export const makeEmbeddedClient = (options: EmbeddedOptions): Effect.Effect<EmbeddedClient, KvError, Scope.Scope> =>
-  openClient(options, options.historyMs)
+  Effect.flatMap(planOfOption(options.memory, options.directory !== undefined), (plan) =>
+    Effect.provideService(openClient(options, options.historyMs), Memory, plan)
+  )
 
 /** For a tool that looks into the directory of a program. It deletes no old version, and the directory does not remember that. */
 export const makeToolClient = (directory: string): Effect.Effect<EmbeddedClient, KvError, Scope.Scope> =>

@@ -12,6 +12,7 @@ import { join } from "node:path"
 import { codeOf, ensureFolder, makeDirectory, refuseForeignLinks } from "@reefkv/disk/internal"
 import { type Engine, type EngineError, emptyPeek, type Peek, type RaftLog, runtimeProblem } from "@reefkv/engine"
 import { invalidArgument, KvError } from "@reefkv/network-client/internal"
+import { Memory } from "@reefkv/wire/internal/memory"
 import { Context, Effect, Layer, type Scope } from "effect"
 import { cannotOpen } from "./fileErrors.ts"
 
@@ -94,8 +95,9 @@ export const engineLayers = (engine: EmbeddedEngine, directory?: string): Effect
         const { engineFactory, peekSqlite, SqliteEngine } = yield* load(
           () => import("@reefkv/engine-sqlite/internal/embedded")
         )
+        const { cacheBytes } = yield* Memory
         return {
-          store: engineFactory.layer({ directory: join(directory, "store") }),
+          store: engineFactory.layer({ directory: join(directory, "store"), cacheBytes }),
           scheduler: SqliteEngine.layer({ directory: join(directory, "scheduler") }),
           peek: Effect.all({
             store: peekSqlite(join(directory, "store"), "store"),

@@ -3,12 +3,14 @@
  * timestamps and the records of the restore. This is right because the store has one replica, and no program has seen it. At its
  * next start the store estimates the sizes of its regions from the engine, and splits them.
  */
+
 import { join } from "node:path"
 import type { LoadedFamilies } from "@reefkv/engine-sqlite/internal"
 import { KvError } from "@reefkv/network-client/internal"
 import { MachineTime, makeSingleStoreScheduler } from "@reefkv/scheduler"
 import { LoadedRows } from "@reefkv/storage/internal"
 import type { Item, pdpb } from "@reefkv/wire"
+import { Memory } from "@reefkv/wire/internal/memory"
 import { Clock, Effect, Exit, Layer } from "effect"
 import { engineLayers, load } from "../directory/engines.ts"
 import { changeFiles } from "../directory/fileErrors.ts"
@@ -23,8 +25,9 @@ export const openLoader = Effect.fnUntraced(function* (directory: string, earlie
   )
   const engines = yield* engineLayers("sqlite", directory)
   const { BulkLoad } = yield* load(() => import("@reefkv/engine-sqlite/internal"))
+  const { cacheBytes } = yield* Memory
   const file = yield* Effect.acquireRelease(
-    changeFiles(problem, () => new BulkLoad(join(directory, "store"))),
+    changeFiles(problem, () => new BulkLoad(join(directory, "store"), cacheBytes)),
     (opened, exit) => Effect.sync(() => opened.close({ checkpoint: Exit.isSuccess(exit) }))
   )
   const warn = (message: string) => process.emitWarning(`reefkv: ${message}`)

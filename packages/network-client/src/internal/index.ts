@@ -16,6 +16,7 @@ export {
 export { toBytes, toKey, toText, toValue } from "../contract/Bytes.ts"
 export type { ClientStats } from "../contract/ClientStats.ts"
 export { invalidArgument, KvError, type KvErrorCode, type KvErrorReason, nothingWritten } from "../contract/KvError.ts"
+export { planOfOption } from "../contract/memoryOption.ts"
 export { partlyWritten } from "../contract/partlyWritten.ts"
 export type { Retried } from "../contract/Retries.ts"
 export { formInKeyspace, type KeyForm, plainForm } from "../keyForm/KeyForm.ts"

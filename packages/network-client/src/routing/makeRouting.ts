@@ -9,6 +9,7 @@
 
 import type { TokenSource } from "@reefkv/grpc"
 import type { KeyCodec } from "@reefkv/wire"
+import { batchSize, Memory, type MemoryPlan } from "@reefkv/wire/internal/memory"
 import { Clock, Effect, type Fiber, FiberSet, Random, Scheduler, type Scope } from "effect"
 import { defaultTimeoutMs, wrongIsolation } from "../contract/arguments.ts"
 import type { ClientStats } from "../contract/ClientStats.ts"
@@ -53,7 +54,7 @@ export interface ClientOptions {
   readonly openCallsMax: number
   /**
    * The most bytes of changes that one watch keeps for its reader, or one transaction if that is larger. A slower reader gets the
-   * rest from the stores' data. Default 16 MiB.
+   * rest from the stores' data. Default 16 MiB, or less in an embedded store with little `memory`.
    */
   readonly watchBytesMax: number
   /** The default of `resendWrites`; see WriteOptions. Default true. */
@@ -65,20 +66,22 @@ export interface ClientOptions {
 }
 
 /** Uses the default for each option that is not given. */
-const withDefaults = (given: Partial<ClientOptions>): ClientOptions => ({
+const withDefaults = (given: Partial<ClientOptions>, plan: MemoryPlan): ClientOptions => ({
   timeoutMs: given.timeoutMs ?? defaultTimeoutMs,
   attemptTimeoutMs: given.attemptTimeoutMs ?? 5_000,
   regionsMax: given.regionsMax ?? 65_536,
   openCallsMax: given.openCallsMax ?? 65_536,
-  watchBytesMax: given.watchBytesMax ?? 16 * 1_048_576,
+  watchBytesMax: given.watchBytesMax ?? batchSize(plan, 16 * 1_048_576),
   resendWrites: given.resendWrites ?? true,
   isolation: given.isolation,
   onWatchWarning: given.onWatchWarning
 })
 
 /** The options with their defaults. Fails if one is out of its range. */
-export const settingsOf = (given: Partial<ClientOptions>): Effect.Effect<ClientOptions, KvError> => {
-  const options = withDefaults(given)
+export const settingsOf = (given: Partial<ClientOptions>): Effect.Effect<ClientOptions, KvError> =>
+  Effect.withFiber((fiber) => checked(withDefaults(given, fiber.getRef(Memory))))
+
+const checked = (options: ClientOptions): Effect.Effect<ClientOptions, KvError> => {
   for (const name of ["timeoutMs", "attemptTimeoutMs", "regionsMax", "openCallsMax", "watchBytesMax"] as const) {
     if (!(options[name] > 0)) return Effect.fail(invalidArgument(`${name} must be above 0, this is ${options[name]}`))
   }

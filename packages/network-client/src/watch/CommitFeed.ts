@@ -5,7 +5,9 @@
  * - The reader learns up to which timestamp it has all commits, also when there were none.
  * - It does not hold old versions while it waits. The backup has a durable hold of its own.
  */
+
 import { EMPTY } from "@reefkv/wire"
+import { batchSize, Memory } from "@reefkv/wire/internal/memory"
 import { Effect, type Scope } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import { lacksValue, type OrderedRow } from "./ChangeOrder.ts"
@@ -13,7 +15,7 @@ import type { FeedMonitor } from "./FeedMonitor.ts"
 import { Watcher, type WatcherParts } from "./Watcher.ts"
 
 /** The memory for changes that the reader has not taken. Beyond it the stores send the changes again later, from their data. */
-const bytesMax = 32 * 1_048_576
+const usualBytesMax = 32 * 1_048_576
 
 export interface Commits {
   /** In the order of their commits. A change without a value is a delete. The bytes can be a store's own: do not change them. */
@@ -44,6 +46,7 @@ export const commitFeedsOf = (
   readValue: (row: OrderedRow) => Effect.Effect<Uint8Array, KvError>
 ): OpenCommitFeed =>
   Effect.fnUntraced(function* (sinceTs, onProgress) {
+    const bytesMax = batchSize(yield* Memory, usualBytesMax)
     const watcher = new Watcher(parts, { start: EMPTY, end: EMPTY }, sinceTs, { bytesMax, onProgress })
     parts.monitor.add(watcher)
     yield* Effect.addFinalizer(() =>

@@ -4,6 +4,7 @@ import { type StoreEvent, StoreEvents } from "@reefkv/core"
 import { type SchedulerEvent, SchedulerEvents } from "@reefkv/scheduler"
 import { MemberServer } from "@reefkv/server"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
+import { containerPlan } from "@reefkv/wire/internal/memory"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { attendBackup } from "../backup/attendBackup.ts"
 import { keepMemoryTarget } from "../runtime/memoryTarget.ts"
@@ -42,7 +43,7 @@ export interface LocalClusterOptions {
  * first and the scheduler last.
  */
 export const startLocalCluster = Effect.fnUntraced(function* (options: LocalClusterOptions) {
-  yield* keepMemoryTarget(cacheBytes)
+  yield* keepMemoryTarget(cacheBytes())
   const { schedulers = 1 } = options
   const endpoints = schedulers === 1 ? [yield* startScheduler(options)] : yield* startGroup(options, schedulers)
   yield* startStore(options, endpoints.join(), 1)
@@ -64,7 +65,7 @@ const loopback = "127.0.0.1"
 const usualReplicas = 3
 
 /** Memory for the caches and memtables of all stores together. Such clusters are for tests and for trying out. */
-const cacheBytes = 48 * 1024 ** 2
+const cacheBytes = (): number => Math.min(48 * 1024 ** 2, containerPlan().cacheBytes)
 
 /** The settings of a server's address. */
 const addressFlags = ({ advertisedHost, host = loopback }: LocalClusterOptions, port: number) => ({
@@ -124,7 +125,7 @@ const startStore = Effect.fnUntraced(function* (
   const { storePort = 0 } = options
   const values = yield* decodeConfig(storeKeys, {
     flags: {
-      "storage.cache-size": String(Math.floor(cacheBytes / options.stores)),
+      "storage.cache-size": String(Math.floor(cacheBytes() / options.stores)),
       ...options.storeFlags,
       ...addressFlags(options, storePort === 0 ? 0 : storePort + number - 1),
       "server.status-addr": `${loopback}:0`,

@@ -2,11 +2,13 @@
  * The stores of a node after its first. A store is one thread, so each is a process: this program again, which gets its settings in a
  * message. It ends at once when the node's process is gone, so that a new start finds its directory and ports free.
  */
+
 import { spawn } from "node:child_process"
 import { join } from "node:path"
 import { ConfigProblems } from "@reefkv/config"
 import { expandHome } from "@reefkv/disk/internal"
 import type { metapb } from "@reefkv/wire"
+import { memoryBytesMin, tooLittleText } from "@reefkv/wire/internal/memory"
 import { Deferred, Effect, type Scope } from "effect"
 import type { StoreValues } from "../servers/storeProcess.ts"
 import { StartError } from "../settings/command.ts"
@@ -26,12 +28,15 @@ export interface FurtherStore {
 
 /** `entries`: the names in the node's directory. */
 export const checkStores = (
-  { node }: NodeValues,
+  { node, storage }: NodeValues,
   entries: ReadonlyArray<string>
 ): Effect.Effect<void, ConfigProblems> => {
   const refuse = (text: string) => Effect.fail(new ConfigProblems({ problems: [`node.stores: ${text}`] }))
   const { statusPort, storePort, stores } = node
   if (stores < 1 || stores > storesMax) return refuse(`expected 1 to ${storesMax}, found ${stores}`)
+  if (storage.memory !== 0 && storage.memory / stores < memoryBytesMin) {
+    return refuse(`${stores} stores share storage.memory, and each must have ${tooLittleText}`)
+  }
   const overlap = storePort !== 0 && statusPort !== 0 && Math.abs(statusPort - storePort) < stores
   if (stores > 1 && (overlap || Math.max(storePort, statusPort) + stores - 1 > portMax)) {
     return refuse(

@@ -112,7 +112,7 @@ export const nodeParts = Effect.fnUntraced(function* (
   }
   const member: SchedulerValues = {
     server: { addr: addressOf(listen.host, listen.port), advertiseAddr: address, name: address, initialCluster: peers },
-    storage: { engine: storage.engine, dataDir: join(directory, "scheduler") },
+    storage: { engine: storage.engine, dataDir: join(directory, "scheduler"), memory: storage.memory },
     log,
     security,
     backup: values.backup,

@@ -7,10 +7,12 @@ import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import type { KvError } from "@reefkv/client"
 import { markAsNode, nodeMark } from "@reefkv/client/embedded/toNode"
 import { ConfigProblems, decodeConfig, nodeKeys } from "@reefkv/config"
+import { planOfMemory } from "@reefkv/config/internal"
 import { Router, validateStoreConfig } from "@reefkv/core"
 import { expandHome } from "@reefkv/disk/internal"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import type { ClusterId } from "@reefkv/wire"
+import { Memory } from "@reefkv/wire/internal/memory"
 import { Context, Effect, FileSystem, Layer, Scope } from "effect"
 import { attendBackup } from "../backup/attendBackup.ts"
 import { backupArchive } from "../backup/backupArchive.ts"
@@ -124,7 +126,8 @@ export const startNodeWith = Effect.fnUntraced(function* (
   const isOwn = (yield* adoptEmbedded(values)) || entries.includes(nodeMark)
   const parts = yield* nodeParts(values, isOwn ? [] : entries)
   const tenure = tenureOf(parts.address, parts.member.server.initialCluster, runStore === inNoProcess)
-  const member = yield* startNodeMember(values, parts, dashboardFiles)
+  const plan = planOfMemory(values.storage.memory, values.node.stores)
+  const member = yield* Effect.provideService(startNodeMember(values, parts, dashboardFiles), Memory, plan)
   const removedWith = (storeId: number) => untilNodeRemoved(() => member.isRemovedWith(storeId), directory)
   // A store that has run serves its regions without a scheduler. A new one must not register where the node is refused.
   const starting = member.mayStartStore.pipe(

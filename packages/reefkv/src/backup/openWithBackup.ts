@@ -1,4 +1,5 @@
 /** `open` with the option `backup`, for an embedded database. It is imported only by such a call. */
+
 import {
   type BackupNotice,
   describeRestored,
@@ -16,6 +17,7 @@ import { openClients } from "@reefkv/client/internal"
 import { gateOf } from "@reefkv/client/internal/embedded"
 import { runCall } from "@reefkv/client/parts"
 import { terminalLine } from "@reefkv/wire"
+import { Memory, type MemoryPlan } from "@reefkv/wire/internal/memory"
 import { Effect } from "effect"
 import { codeOf } from "../common/codeOf.ts"
 import { errorIn, KvError } from "../common/errors.ts"
@@ -55,7 +57,8 @@ export const openWithBackup = async (
   options: BackupOptions,
   directory: string | undefined,
   openStore: () => Promise<Store>,
-  onEvent: OnEvent
+  onEvent: OnEvent,
+  plan: MemoryPlan
 ): Promise<{
   readonly store: Store
   readonly backupStatus: () => Promise<BackupStatus>
@@ -63,6 +66,7 @@ export const openWithBackup = async (
 }> => {
   const { intervalMs, keepMs, location, restoreIfEmpty: mayRestore, secrets } = checkBackup(options, directory)
   const archive = await run(openLocation(location, secrets))
+  const withPlan = Effect.provideService(Memory, plan)
   const tell = guarded(onEvent)
   const tellRestored = (restored: Parameters<typeof describeRestored>[0] | undefined): void => {
     if (restored === undefined) return
@@ -77,7 +81,7 @@ export const openWithBackup = async (
     () => performance.now()
   )
   if (mayRestore && directory !== undefined) {
-    tellRestored(await run(restoreDirectoryIfEmpty(directory, archive, { onProgress })))
+    tellRestored(await run(withPlan(restoreDirectoryIfEmpty(directory, archive, { onProgress }))))
   }
   const store = await openStore()
   const { gate, ungatedClients } = gateOf(store.embedded)
@@ -91,7 +95,7 @@ export const openWithBackup = async (
           ? restoreIfEmpty(endpoint, archive, { onProgress })
           : restoreOpenIfEmpty(directory, endpoint, archive, { onProgress })
       )
-      tellRestored(await run(Effect.scoped(restoring)))
+      tellRestored(await run(withPlan(Effect.scoped(restoring))))
       endGuard = gate.guard()
     }
     const openFolder = (folder: string) => openLocation(`${archive.name.replace(/\/$/, "")}/${folder}`, secrets)
@@ -109,7 +113,7 @@ export const openWithBackup = async (
         onNotice: ({ isWarning, message }: BackupNotice) =>
           tell({ type: isWarning ? "backup-gap" : "backup-base", message: terminalLine(message) }),
         onFailure: (error) => tell({ type: "failed", work: "saving the status of the backup", error })
-      })
+      }).pipe(withPlan)
     )
     const sendRest = async (): Promise<void> => {
       const why = await runCall(kept.finish)

@@ -3,8 +3,10 @@
  *
  *   starting ─▶ serves ─▶ replicated;   each of them ─▶ ended, by `stop` or by a failure
  */
+
 import { existsSync } from "node:fs"
 import { Worker } from "node:worker_threads"
+import { batchSize } from "@reefkv/wire/internal/memory"
 import { errorIn, type KvError } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
 import { answerFor, withoutFunction } from "./credentialCalls.ts"
@@ -28,6 +30,11 @@ interface ThreadOptions {
   /** True: the thread keeps the process alive, as a server does. */
   readonly keepsProcess: boolean
 }
+
+/** A small node's young generation has a share of this. It is collected more often, and reaching its limit ends nothing. */
+const usualYoungMb = 96
+const limitsOf = ({ plan }: NodeStart) =>
+  plan.batchShare < 1 ? { maxYoungGenerationSizeMb: batchSize(plan, usualYoungMb) } : {}
 
 export class NodeThread {
   /** Resolves with the addresses of the schedulers. */
@@ -54,7 +61,11 @@ export class NodeThread {
     let hasReported = false
     let hasExited = false
     // The application's flags, such as --import or --input-type, are not meant for this program.
-    this.worker = new Worker(findProgram(), { workerData: withoutFunction(start), execArgv: [] })
+    this.worker = new Worker(findProgram(), {
+      workerData: withoutFunction(start),
+      execArgv: [],
+      resourceLimits: limitsOf(start)
+    })
     const onExit = (): void => {
       hasExited = true
       this.isEnding = true

@@ -1,4 +1,5 @@
 /** What the application's thread and the node's thread send to each other. */
+import type { MemoryPlan } from "@reefkv/wire/internal/memory"
 import type { S3Credentials } from "../BackupCalls.ts"
 import type { CheckedBackup } from "../backup/checkBackup.ts"
 import type { KvErrorCode, KvErrorReason } from "../common/errors.ts"
@@ -10,6 +11,7 @@ export type NodeFlags = Readonly<Record<string, string>>
 export interface NodeStart {
   readonly flags: NodeFlags
   readonly backupSecrets: CheckedBackup["secrets"]
+  readonly plan: MemoryPlan
   /** The application has a function for credentials; see credentialCalls.ts. */
   readonly asksForCredentials?: boolean
 }

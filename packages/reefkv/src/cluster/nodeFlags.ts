@@ -67,6 +67,13 @@ const historyFlags = (historyMs: number | undefined): NodeFlags => {
   throw errorIn("open", `historyMs must be a whole number from 0 on, this is ${shown(historyMs)}`)
 }
 
+/** Adds the option `memory` of `open`. Throws KvError. */
+export const withMemory = (flags: NodeFlags, memory: string | number | undefined): NodeFlags => {
+  if (memory === undefined) return flags
+  if ("storage.memory" in flags) throw invalid("settings: storage.memory comes from the option memory")
+  return { ...flags, "storage.memory": String(memory) }
+}
+
 /** Throws KvError. */
 export const nodeFlags = (
   directory: string | undefined,

@@ -1,14 +1,16 @@
 /** `open` with the option `cluster`: a node in a thread of its own, and in this thread a client of its cluster. */
+
 import type { ByteStore, NetworkClientOptions } from "@reefkv/client"
 import type { Isolation } from "@reefkv/client/facade"
 import { connectStore, isolationOf } from "@reefkv/client/internal"
 import { shown } from "@reefkv/format"
+import type { MemoryPlan } from "@reefkv/wire/internal/memory"
 import type { BackupOptions } from "../backup/BackupOptions.ts"
 import { clusterReader, withBackupEvents } from "../backup/statusReaders.ts"
 import { errorIn } from "../common/errors.ts"
 import type { OnEvent } from "../common/events.ts"
 import type { ClusterOptions } from "./ClusterOptions.ts"
-import { nodeFlags } from "./nodeFlags.ts"
+import { nodeFlags, withMemory } from "./nodeFlags.ts"
 import { replicasWaitMs, type SharedNode } from "./SharedNode.ts"
 import { useNode } from "./useNode.ts"
 
@@ -23,6 +25,9 @@ interface NodeOptions {
   readonly backup?: BackupOptions | undefined
   readonly directory?: string
   readonly historyMs?: number
+  /** As it was given, and what follows from it. */
+  readonly memory?: string | number | undefined
+  readonly plan: MemoryPlan
   readonly timeoutMs?: number
   readonly isolation?: Isolation | undefined
   readonly onEvent: OnEvent
@@ -38,12 +43,15 @@ export const openNode = async (
     options.backup === undefined
       ? undefined
       : (await import("../backup/checkBackup.ts")).checkBackup(options.backup, directory)
-  const flags = nodeFlags(directory, cluster, historyMs, backup)
+  const flags = withMemory(nodeFlags(directory, cluster, historyMs, backup), options.memory)
   const { startTimeoutMs = startTimeoutMsDefault, tls } = cluster
   if (typeof startTimeoutMs !== "number" || !(startTimeoutMs > 0)) {
     throw errorIn("open: cluster", `startTimeoutMs must be a number above 0, this is ${shown(startTimeoutMs)}`)
   }
-  const { release, thread } = await useNode({ flags, backupSecrets: backup?.secrets ?? {} }, onEvent)
+  const { release, thread } = await useNode(
+    { flags, backupSecrets: backup?.secrets ?? {}, plan: options.plan },
+    onEvent
+  )
   let store: ByteStore
   let client: NetworkClientOptions
   try {

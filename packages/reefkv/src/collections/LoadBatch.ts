@@ -52,6 +52,7 @@ export class LoadBatch {
   private rows: Array<PackedRow> = []
   private bytes = 0
   private fittingRows: number
+  private readonly batchShare: number
   private readonly writer: RowWriter
   private readonly settings: Settings
 
@@ -59,11 +60,12 @@ export class LoadBatch {
     const { index, unique } = writer.definition
     this.writer = writer
     this.settings = settings
-    this.fittingRows = rowsFitting(1, (2 + index.length + unique.length) / onePhaseKeysMax)
+    this.batchShare = writer.access.batchShare ?? 1
+    this.fittingRows = this.rowsFitting(1, (2 + index.length + unique.length) / onePhaseKeysMax)
   }
 
   get isFull(): boolean {
-    return this.rows.length >= this.fittingRows || this.bytes >= batchBytesMax
+    return this.rows.length >= this.fittingRows || this.bytes >= batchBytesMax * this.batchShare
   }
 
   add({ encoded, packed }: PackedRow): void {
@@ -82,7 +84,7 @@ export class LoadBatch {
       const rows = this.rows.slice(0, Math.min(this.fittingRows, suspects))
       try {
         const claim = () => rows.map(({ packed }) => packed)
-        this.fittingRows = rowsFitting(rows.length, await this.writer.write(claim, this.writing(rows)))
+        this.fittingRows = this.rowsFitting(rows.length, await this.writer.write(claim, this.writing(rows)))
       } catch (error) {
         if (error instanceof Overfull) this.fittingRows = error.rows
         else if (!(error instanceof CollectionError) || error.reason === "other-shape") throw error
@@ -116,11 +118,12 @@ export class LoadBatch {
       return counting?.share ?? 0
     }
   }
-}
 
-/** How many rows to put into a transaction, if `rows` rows have used this share of the limits. */
-const rowsFitting = (rows: number, share: number): number =>
-  Math.max(1, Math.min(batchRowsMax, Math.floor((rows * aimedShare) / share)))
+  /** How many rows to put into a transaction, if `rows` rows have used this share of the limits. */
+  private rowsFitting(rows: number, share: number): number {
+    return Math.max(1, Math.floor(Math.min(batchRowsMax, (rows * aimedShare) / share) * this.batchShare))
+  }
+}
 
 class CountingStore implements RowStore {
   readonly inner: NonNullable<RowStore["inner"]>

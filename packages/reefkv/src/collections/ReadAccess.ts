@@ -14,6 +14,8 @@ export interface ReadAccess {
   /** Only a transaction has these two. The view has the writes of all earlier calls, and none of later calls. */
   readonly view?: () => View | Promise<View>
   readonly calls?: CallOrder
+  /** The share of their usual size that the batches of `load` have. Default 1. */
+  readonly batchShare?: number
   /** That of the whole transaction. */
   readonly meter?: CallMeter | undefined
 }

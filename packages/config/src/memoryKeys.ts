@@ -1,0 +1,40 @@
+/** The key `storage.memory`, and the keys that follow it unless they are set. */
+import { defaultStoreConfig, type StoreConfig } from "@reefkv/core"
+import {
+  batchSize,
+  containerPlan,
+  type MemoryPlan,
+  memoryBytesMin,
+  planFor,
+  tooLittleText
+} from "@reefkv/wire/internal/memory"
+import { parseSize } from "@reefkv/wire/internal/parseSize"
+import { Schema } from "effect"
+import { type Given, type Key, readBy } from "./key.ts"
+
+/** Bytes, or 0 for `auto`. */
+export const memoryKey = (doc: string): Key<number> =>
+  readBy(`auto, or a size such as "256MiB" of ${tooLittleText}`, "auto", doc, Schema.Number, (written) => {
+    if (written.toLowerCase() === "auto") return 0
+    const bytes = parseSize(written, "B")
+    return bytes !== undefined && bytes >= memoryBytesMin ? bytes : undefined
+  })
+
+/** The plan of each of the processes that share `storage.memory`. */
+export const planOfMemory = (memoryBytes: number, processes = 1): MemoryPlan =>
+  memoryBytes === 0 ? containerPlan(processes) : planFor(memoryBytes / processes)
+
+export const planOfKeys = (all: Readonly<Record<string, Given>>): MemoryPlan =>
+  planOfMemory(Number(all.storage?.memory ?? 0), Math.max(1, Number(all.node?.stores ?? 1)))
+
+const queues = ["openWritesMaxBytes", "maxUncommittedBytes", "maxCommittedBytesPerReady"] as const
+
+/** Shortens the queues that are not set. Each still has room for the largest entry. */
+export const withinMemory = (config: StoreConfig, given: Partial<StoreConfig>, plan: MemoryPlan): StoreConfig => {
+  const fitting = { ...config }
+  for (const name of queues) {
+    const usual = defaultStoreConfig[name]
+    fitting[name] = given[name] ?? Math.min(usual, Math.max(batchSize(plan, usual), config.raftEntryMaxBytes))
+  }
+  return fitting
+}

@@ -1,0 +1,27 @@
+/** The option `memory` of `open`. */
+
+import { shown } from "@reefkv/wire/internal"
+import {
+  containerPlan,
+  type MemoryPlan,
+  memoryBytesMin,
+  planFor,
+  tooLittleText,
+  usualPlan
+} from "@reefkv/wire/internal/memory"
+import { Effect } from "effect"
+import { invalidArgument, type KvError } from "./KvError.ts"
+
+/** A store in memory does not follow its container, so that a simulation is the same on each machine. */
+export const planOfOption = (memory: unknown, hasFiles: boolean): Effect.Effect<MemoryPlan, KvError> =>
+  memory === undefined || memory === "auto"
+    ? Effect.sync(() => (hasFiles ? containerPlan() : usualPlan))
+    : Effect.flatMap(
+        Effect.promise(() => import("@reefkv/wire/internal/parseSize")),
+        ({ parseSize }) => {
+          const bytes = ["string", "number"].includes(typeof memory) ? parseSize(String(memory).trim(), "B") : undefined
+          if (bytes !== undefined && bytes >= memoryBytesMin) return Effect.succeed(planFor(bytes))
+          const rule = bytes === undefined ? 'a size such as "256MiB"' : tooLittleText
+          return Effect.fail(invalidArgument(`open: memory must be ${rule}, this is ${shown(memory)}`))
+        }
+      )
