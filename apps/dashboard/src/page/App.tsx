@@ -1,6 +1,6 @@
 import { useCallback, useEffect, useMemo, useState, useSyncExternalStore } from "react"
 import { CollectionsView } from "./collections/CollectionsView.tsx"
-import { QueueSummary } from "./collections/QueueSummary.tsx"
+import { LiveQueueSummary } from "./collections/QueueSummary.tsx"
 import { TrafficView } from "./heat/TrafficView.tsx"
 import { KeysView } from "./keys/KeysView.tsx"
 import { RegionMap } from "./map/RegionMap.tsx"
@@ -81,7 +81,7 @@ export const App = ({ live }: { readonly live: Live }) => {
           ) : (
             <>
               <Status lost={connection === "lost"} />
-              {route.view === "map" && <QueueSummary held={held} />}
+              {route.view === "map" && <LiveQueueSummary held={held} />}
               <PointedContext value={pointed}>
                 <View route={route} />
               </PointedContext>

@@ -1,6 +1,6 @@
 /** The collections and queues that programs have written, and the one that the address names. */
 import type { CollectionRow } from "@reefkv/server/dashboard"
-import { useEffect, useState } from "react"
+import { type ReactNode, useEffect, useState } from "react"
 import { whole } from "../parts/format.ts"
 import { api } from "../state/api.ts"
 import { useHash } from "../state/route.ts"
@@ -88,11 +88,13 @@ const Browser = ({ onRefresh }: { readonly onRefresh: () => void }) => {
   )
 }
 
-export const CollectionsView = () => {
+/** The children are shown above it, and are refreshed with it. */
+export const CollectionsView = ({ children }: { readonly children?: ReactNode }) => {
   const [refreshes, setRefreshes] = useState(0)
   const refresh = () => setRefreshes((before) => before + 1)
   return (
     <RefreshContext value={refreshes}>
+      {children}
       <QueueChanges onChanged={refresh}>
         <Browser onRefresh={refresh} />
       </QueueChanges>

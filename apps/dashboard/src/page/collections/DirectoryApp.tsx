@@ -14,8 +14,7 @@ export const DirectoryApp = () => {
         </a>
       </header>
       <main>
-        {isFirstPage && <QueueSummary />}
-        <CollectionsView />
+        <CollectionsView>{isFirstPage && <QueueSummary />}</CollectionsView>
       </main>
     </>
   )

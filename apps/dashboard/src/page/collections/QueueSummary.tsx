@@ -6,18 +6,22 @@ import { api } from "../state/api.ts"
 import { usePolled } from "../state/useLive.ts"
 import { countText, waitText } from "./parts.tsx"
 import { listLink } from "./place.ts"
+import { useAnswer } from "./useAnswer.ts"
 
 const intervalMs = 10_000
 /** More would push the map off the screen. */
 const queuesFirst = 3
-/** A shorter wait is ordinary, and does not change the order. */
+/** A shorter wait is ordinary, and counts for less than dead letters. */
 const longWaitMs = 60_000
 
 const longWaitOf = ({ oldestWaitingMs }: QueueRow): number => (oldestWaitingMs < longWaitMs ? 0 : oldestWaitingMs)
 const signsOf = (queue: QueueRow): number => [queue.dead.count, longWaitOf(queue), queue.paused].filter(Boolean).length
 
 const byUrgency = (a: QueueRow, b: QueueRow): number =>
-  signsOf(b) - signsOf(a) || longWaitOf(b) - longWaitOf(a) || b.dead.count - a.dead.count
+  signsOf(b) - signsOf(a) ||
+  longWaitOf(b) - longWaitOf(a) ||
+  b.dead.count - a.dead.count ||
+  b.oldestWaitingMs - a.oldestWaitingMs
 
 const Lines = ({ queues }: { readonly queues: ReadonlyArray<QueueRow> }) => (
   <ul>
@@ -44,18 +48,20 @@ const Lines = ({ queues }: { readonly queues: ReadonlyArray<QueueRow> }) => (
   </ul>
 )
 
-/** While `held`, it keeps what it shows. */
-export const QueueSummary = ({ held = false }: { readonly held?: boolean }) => {
-  const polled = usePolled("queues", api.queues, intervalMs)
-  const [shown, show] = useState(polled.value)
-  if (!held && shown !== polled.value) show(polled.value)
-  const queues = shown?.toSorted(byUrgency) ?? []
+const Summary = ({
+  error = "",
+  value
+}: {
+  readonly value?: ReadonlyArray<QueueRow> | undefined
+  readonly error?: string
+}) => {
+  const queues = value?.toSorted(byUrgency) ?? []
   const rest = queues.slice(queuesFirst)
-  if (queues.length === 0 && polled.error === "") return null
+  if (queues.length === 0 && error === "") return null
   const withLetters = rest.filter(({ dead }) => dead.count > 0).length
   return (
     <section className="queue-summary" aria-label="State of the queues">
-      {polled.error !== "" && <p>The queues cannot be read now: {polled.error}</p>}
+      {error !== "" && <p>The queues cannot be read now: {error}</p>}
       <Lines queues={queues.slice(0, queuesFirst)} />
       {rest.length > 0 && (
         <details>
@@ -69,3 +75,14 @@ export const QueueSummary = ({ held = false }: { readonly held?: boolean }) => {
     </section>
   )
 }
+
+/** While `held`, it keeps what it shows. */
+export const LiveQueueSummary = ({ held }: { readonly held: boolean }) => {
+  const { error, value } = usePolled("queues", api.queues, intervalMs)
+  const [shown, show] = useState(value)
+  if (!held && shown !== value) show(value)
+  return <Summary value={shown} error={error} />
+}
+
+/** It reads again only after a refresh. Each request opens the directory, which a forgotten page must not do again and again. */
+export const QueueSummary = () => <Summary {...useAnswer(api.queues)} />
