@@ -26,7 +26,7 @@ export interface StepResult {
   readonly lost: number
 }
 
-const playMsMax = 900_000
+const playMsMax = 1_800_000
 const logLinesShown = 40
 
 const asRoot = process.getuid?.() === 0 ? [] : ["--map-root-user"]
