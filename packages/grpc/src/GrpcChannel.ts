@@ -68,6 +68,8 @@ export interface GrpcChannel {
   readonly address: string
   /** The number of calls of all kinds that have not ended. */
   openCalls(): number
+  /** Calls that still wait for a TCP connection fail now, as not started. An existing connection and its calls stay. */
+  giveUpConnecting?(): void
   unary<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
@@ -193,6 +195,7 @@ export const makeGrpcChannel = Effect.fnUntraced(function* (
   return {
     address,
     openCalls: () => open.size,
+    giveUpConnecting: () => dialer.giveUp(),
     unary: (method, request, callOptions) =>
       Effect.callback((resume) => {
         const bytes = isClosed ? channelClosed() : encodeRequest(method, request)

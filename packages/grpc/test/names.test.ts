@@ -106,6 +106,26 @@ test.concurrent("a name without an address fails calls as not started, until it 
     yield* until(channel, 2)
   }))
 
+test.concurrent("giving up ends the calls that wait for a connection as not started, and leaves a connection alone", () =>
+  run(function* () {
+    const { port, sockets } = yield* serveBoth
+    const answer = Promise.withResolvers()
+    const channel = yield* makeGrpcChannel(`gone.test:${port}`)
+    names.set("gone.test", () => {
+      setImmediate(() => channel.giveUpConnecting())
+      return answer.promise
+    })
+    const error = yield* Effect.flip(channel.unary(Check, health.HealthCheckRequest.create()))
+    expect([error.notStarted, error.message.includes("ETIMEDOUT")]).toEqual([true, true])
+    names.set("gone.test", () => oldAddress)
+    answer.resolve(oldAddress)
+    yield* until(channel, 1)
+    const connections = sockets.length
+    channel.giveUpConnecting()
+    yield* until(channel, 1)
+    expect(sockets.length).toBe(connections)
+  }))
+
 test.concurrent("the socket of a link is closed when its name has moved", () =>
   run(function* () {
     const { port } = yield* serveBoth

@@ -91,6 +91,11 @@ export class Dialer {
     return result.promise
   }
 
+  /** Fails the open attempts, as their timeout would. */
+  giveUp(): void {
+    for (const end of this.attempts) end(new Error("connect ETIMEDOUT"))
+  }
+
   /** Fails the open attempts and all later ones. An attempt at a silent address would keep the process alive. */
   close(): void {
     this.isClosed = true

@@ -85,9 +85,13 @@ export class Call<Reply extends RegionReply = RegionReply> implements BatchWaite
 
   /** False for a request that must not be sent again: the scheduler could be wrong, and then the first answer would be lost. */
   get isLeaderElsewhere(): boolean {
-    const { command, peer, region } = this
-    if (region === undefined || command.isReplicaRead === true || this.isSentOnce) return false
-    return !region.live || region.peer.id !== peer?.id
+    return this.command.isReplicaRead !== true && !this.isSentOnce && this.hasLeaderMoved
+  }
+
+  /** The cache no longer has the attempt's peer as the leader of its region. */
+  get hasLeaderMoved(): boolean {
+    const { peer, region } = this
+    return region !== undefined && (!region.live || region.peer.id !== peer?.id)
   }
 
   /** Withdraws the current attempt. Returns true if a store may have received it. */

@@ -340,6 +340,8 @@ export class Dispatcher implements CallOwner {
       call.trouble = `store ${peer.storeId} is slow: it has answered other requests`
       return
     }
+    // The address of a deleted pod is silent. A write that has not left this process need not wait for the timeout of connecting.
+    if (call.isSentOnce && call.hasLeaderMoved) this.options.stores.giveUpConnecting?.(peer.storeId)
     const { isLeaderElsewhere } = call
     if (isLeaderElsewhere) this.lostLeaders.onLost(peer.storeId, call.sentMs, nowMs)
     else this.options.stores.onSilence?.(peer.storeId)

@@ -19,7 +19,7 @@ export interface StoreConnection {
 }
 
 type Target = Pick<StoreConnection, "storeId" | "address">
-type Channel = Pick<GrpcChannel, "unary" | "bidi">
+type Channel = Pick<GrpcChannel, "unary" | "bidi" | "giveUpConnecting">
 
 interface Route {
   readonly connection: StoreConnection
@@ -82,6 +82,10 @@ export class StoreLinks {
   /** Fails the open requests for that store. */
   abandon(storeId: StoreId): void {
     for (const lane of this.routes.get(storeId)?.lanes ?? []) lane.abandon()
+  }
+
+  giveUpConnecting(): void {
+    for (const channel of this.channels) channel.giveUpConnecting?.()
   }
 
   close(): void {

@@ -59,6 +59,8 @@ export interface Stores {
   readonly suspect: (id: StoreId) => void
   /** A call to the store has had no answer for some time, or has lost its connection. Another store may know a way to it. */
   readonly onSilence?: (id: StoreId) => void
+  /** Requests that still wait for a connection to the store fail now, as not sent. */
+  readonly giveUpConnecting?: (id: StoreId) => void
   readonly stats: () => Pick<ClientStats, "openRequests" | "lookUps">
   /** The store answers each request unless its connection ends, and there is no other one. So an attempt is never given up for its time. */
   readonly answersAll?: boolean
@@ -214,6 +216,7 @@ export const makeStores = Effect.fnUntraced(function* (
       if (entry !== undefined) entry.suspect = true
     },
     onSilence: (id) => detours.check(id),
+    giveUpConnecting: (id) => entries.get(id)?.links.giveUpConnecting(),
     stats: () => {
       let openRequests = 0
       for (const { links } of entries.values()) openRequests += links.openRequests
