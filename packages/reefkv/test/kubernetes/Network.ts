@@ -19,7 +19,8 @@ export const makeNetwork = async (folder: string) => {
   writeFileSync(join(folder, "nsswitch.conf"), "hosts: files\n")
   writeFileSync(join(folder, "resolv.conf"), "nameserver 127.0.0.1\n")
   for (const name of ["hosts", "nsswitch.conf", "resolv.conf"]) await $`mount --bind ${join(folder, name)} /etc/${name}`
-  await $`ip link set lo up && ip link add name pods type bridge && ip address add ${prefix}.1/24 dev pods && ip link set pods up`
+  // Without a MAC address of its own, a bridge takes the lowest one of its ports, and each change would cut it off for seconds.
+  await $`ip link set lo up && ip link add name pods address 02:00:00:00:00:01 type bridge && ip address add ${prefix}.1/24 dev pods && ip link set pods up`
   let last = 1
   return {
     /** Without an address the name no longer resolves. */
