@@ -2,7 +2,14 @@
 
 import { hold } from "@reefkv/client"
 import type { ByteStore, KvTransaction, SnapshotOptions, TransactionOptions } from "@reefkv/client/facade"
-import { callingTransaction, checkingSurplus, checkSurplus, throughQueue, WriteQueue } from "@reefkv/client/internal"
+import {
+  callingTransaction,
+  checkingSurplus,
+  checkOfCaller,
+  checkSurplus,
+  throughQueue,
+  WriteQueue
+} from "@reefkv/client/internal"
 import { describeKey, type KeyPart } from "@reefkv/format"
 import { Adder } from "./Adder.ts"
 import { argumentCounts } from "./argumentCounts.ts"
@@ -181,6 +188,7 @@ export const makeDatabase = (
   const writes = new WriteQueue(clock, timeoutMs)
   const observed = new ObservedCalls(slowMs, clock, guarded(onEvent))
   const adder = new Adder(store, writes)
+  const checkCaller = checkOfCaller()
   const queries = new QueryContext()
   const reader = queries.outside("a read of db", () => store.snapshot())
   const getNow = queries.outside("a read of db", newestNow)
@@ -329,6 +337,7 @@ export const makeDatabase = (
 
   const database: Database = {
     in: <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>) => {
+      checkCaller()
       queries.checkOutside("db.in")
       expiry()
       return (

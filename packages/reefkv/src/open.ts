@@ -24,6 +24,7 @@ import { makeWarn, type OnEvent } from "./common/events.ts"
 import { type Database, makeDatabase } from "./Database.ts"
 import { embeddedOf } from "./embeddedOf.ts"
 import { checkSlowMs } from "./ObservedCalls.ts"
+import { simulatedOpenOf } from "./simulatedOpen.ts"
 
 export interface CommonOptions {
   /** The timeout of a call in milliseconds, including all of its retries. Default 15,000. */
@@ -147,11 +148,15 @@ const optionsOf = (args: OpenArguments): OpenOptions => {
  * Options can follow the directory: `open("app.db", { cluster: { host, peers } })`. Rejects with KvError.
  */
 export const open = async (...args: OpenArguments): Promise<Database> => {
-  localProcess.refuseRealDatabase?.("open")
   checkSurplus("open", 2, args.slice(2))
   const [given] = args
   const { backup, cluster, slowMs, ...options } = optionsOf(args)
   checkSlowMs("open", slowMs)
+  const simulated = simulatedOpenOf.get(localProcess)
+  if (simulated !== undefined) {
+    const place = options.directory && options.directory !== inMemory ? resolve(options.directory) : undefined
+    return simulated("open", place, { ...options, slowMs })
+  }
   const { directory, onEvent = makeWarn(), ...others } = options
   if (cluster !== undefined) {
     const { openNode } = await import("./cluster/openNode.ts")
@@ -229,7 +234,6 @@ export const connect = async (
   options: ConnectOptions = {},
   ...surplus: []
 ): Promise<Database> => {
-  localProcess.refuseRealDatabase?.("connect")
   checkSurplus("connect", 2, surplus)
   checkOptions("connect", options, [
     "apiVersion",
@@ -245,6 +249,11 @@ export const connect = async (
   ])
   const { onEvent = makeWarn(), slowMs, ...storeOptions } = options
   checkSlowMs("connect", slowMs)
+  const simulated = simulatedOpenOf.get(localProcess)
+  if (simulated !== undefined) {
+    const addresses = [endpoints].flat().sort().join()
+    return simulated("connect", addresses === "" ? undefined : `${addresses}/${options.keyspace ?? "DEFAULT"}`, options)
+  }
   const onWatchWarning = (message: string) => onEvent({ type: "watch-waits", message })
   const onCertificateWarning = (message: string) => onEvent({ type: "certificate-ends", message })
   const store = await connectStore(endpoints, { ...storeOptions, onCertificateWarning, onWatchWarning })

@@ -23,7 +23,8 @@ const ofProcess = (ada, options = {}) => errorOf({ processes: { ada }, ...option
 const ada = () => {}
 const mails = queue("mails", { value: unchecked() })
 const realSetImmediate = setImmediate
-const wait = () => new Promise((resolve) => realSetImmediate(resolve))
+const realSetTimeout = setTimeout
+const wait = () => new Promise((resolve) => realSetTimeout(resolve, 0))
 
 test.each([
   [{ processes: {} }, "from 1 to 1000 processes"],
@@ -61,9 +62,30 @@ test("fetch fails the run, even if the application catches the error", async () 
   expect(error).toStartWith("not-simulated: seed 1: ada has called fetch")
 })
 
-test("a real database is refused, because it would pass without any faults", async () => {
+test("a database in memory is refused, because it would pass without any faults", async () => {
   expect(await ofProcess(() => open())).toStartWith("not-simulated: seed 1: ada has called open")
   expect(await ofProcess(() => connect([]))).toStartWith("not-simulated: seed 1: ada has called connect.")
+})
+
+test("a database from before the run is refused, and so is a second one", async () => {
+  await using real = await open()
+  const early = real.in(mails)
+  for (const use of [() => real.in(mails), () => early.send("hi"), () => real.raw.put("a", "1")]) {
+    expect(await ofProcess(use)).toStartWith(
+      "not-simulated: seed 1: ada has used a database that was opened before the run"
+    )
+  }
+  expect(await real.raw.get("a")).toBeUndefined()
+  const useTwo = () => Promise.all(["one", "two"].map(async (name) => (await open(name)).total(["a"])))
+  expect(await ofProcess(useTwo)).toMatch(/^not-simulated: seed 1: ada uses the databases .*one and .*two/)
+})
+
+test("real work that never ends is named", async () => {
+  let isOver = false
+  const poll = () => isOver || realSetImmediate(poll)
+  const error = await ofProcess(poll)
+  isOver = true
+  expect(error).toStartWith("not-simulated: seed 1: ada has started real work that does not end")
 })
 
 test("process.exit does not end the test runner", async () => {

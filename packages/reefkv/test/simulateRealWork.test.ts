@@ -1,7 +1,6 @@
-/** The start of real asynchronous work fails a simulated run, also if the application ignores its result. */
+/** The start of real I/O fails a simulated run, also if the application ignores its result. */
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test"
 import { execFile } from "node:child_process"
-import { pbkdf2 } from "node:crypto"
 import { lookup } from "node:dns/promises"
 import fs, { createReadStream, readFileSync, stat } from "node:fs"
 import { readFile } from "node:fs/promises"
@@ -14,7 +13,6 @@ setDefaultTimeout(120_000)
 
 const { path } = import.meta
 const file = Bun.file(path)
-const savedGzip = promisify(gzip)
 const savedExecFile = promisify(execFile)
 const ignore = () => {}
 const functions = () => [readFile, stat, fs.stat, execFile, gzip, Thread, Worker, file.text, crypto.subtle.digest]
@@ -33,10 +31,6 @@ test.each([
   ["execFile of node:child_process", () => execFile(process.execPath, ["--version"])],
   ["spawn of node:child_process", () => savedExecFile(process.execPath, ["--version"])],
   ["lookup of node:dns/promises", () => lookup("localhost")],
-  ["gzip of node:zlib", () => gzip("text", ignore)],
-  ["Gzip of node:zlib", () => savedGzip("text")],
-  ["pbkdf2 of node:crypto", () => pbkdf2("secret", "salt", 1, 8, "sha256", ignore)],
-  ["crypto.subtle.digest", () => crypto.subtle.digest("SHA-256", new Uint8Array(1))],
   ["Worker of node:worker_threads", () => new Thread("", { eval: true })],
   ["text of Bun.file", () => file.text()],
   ["Bun.$", () => Bun.$`true`]

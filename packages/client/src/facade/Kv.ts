@@ -15,6 +15,7 @@ import type { ByteStore } from "./ByteStore.ts"
 import { checkOptions, wrongOptions } from "./checkOptions.ts"
 import { backgroundClock, hold, keepProcess, run } from "./idle.ts"
 import { runTransaction, snapshotOf } from "./KvTransaction.ts"
+import { checkOfCaller } from "./localProcess.ts"
 import { optionNames as names } from "./optionNames.ts"
 import { scanOf } from "./Scan.ts"
 import { warnOfArgument } from "./unusedArguments.ts"
@@ -45,6 +46,8 @@ export const openClients = async <A>(opening: Effect.Effect<A, KvError, Scope.Sc
 export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
   const { raw: client, txn: txnClient } = clients
   const isEmbedded = "embedded" in clients
+  const checkCaller = checkOfCaller()
+  const { check, refused } = checksWith(checkCaller)
   let closing: Promise<void> | undefined
   const closeOnce = (): Promise<void> => {
     closing ??= hold(close())
@@ -58,7 +61,7 @@ export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
     client,
     txnClient,
     transaction: (body, options) =>
-      (options === ownTransaction ? undefined : refused("transaction", options, names.transaction)) ??
+      refused("transaction", options === ownTransaction ? undefined : options, names.transaction) ??
       hold(runTransaction(txnClient, body, options, isEmbedded)),
     collectGarbage: async (options) => {
       checkOptions("collectGarbage", options, names.garbage)
@@ -128,12 +131,16 @@ export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
   }
 }
 
-const check = (call: string, options: unknown, known: ReadonlyArray<string>): void => {
-  if (options !== undefined) checkOptions(call, options, known)
-}
-
-/** The same for frequent calls, which are no async functions: a rejection instead of an exception. */
-const refused = (call: string, options: unknown, known: ReadonlyArray<string>): Promise<never> | undefined => {
-  const error = options === undefined ? undefined : wrongOptions(call, options, known)
-  return error === undefined ? undefined : Promise.reject(error)
-}
+/** What each call begins with. */
+const checksWith = (checkCaller: () => void) => ({
+  check: (call: string, options: unknown, known: ReadonlyArray<string>): void => {
+    checkCaller()
+    if (options !== undefined) checkOptions(call, options, known)
+  },
+  /** The same for frequent calls, which are no async functions: wrong options give a rejection instead of an exception. */
+  refused: (call: string, options: unknown, known: ReadonlyArray<string>): Promise<never> | undefined => {
+    checkCaller()
+    const error = options === undefined ? undefined : wrongOptions(call, options, known)
+    return error === undefined ? undefined : Promise.reject(error)
+  }
+})

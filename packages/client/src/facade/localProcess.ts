@@ -12,8 +12,8 @@ export interface LocalProcess {
   /** Keeps the process alive until the call ends. */
   readonly hold: <A>(call: Promise<A>) => Promise<A>
   readonly paced: Paced
-  /** Only a simulated process has it. `call` is the name of the function that would open the database. */
-  readonly refuseRealDatabase?: (call: string) => never
+  /** Only a simulated process has it. It throws if the application is the caller of a real database. */
+  readonly refuseRealDatabase?: () => void
 }
 
 /** The longest timeout of a JavaScript timer. */
@@ -56,6 +56,10 @@ const realProcess: LocalProcess = {
 
 /** The process whose code is running. */
 export let localProcess = realProcess
+
+/** Returns the check for the calls of a database that is opened now. A real one would pass a simulation without any faults. */
+export const checkOfCaller = (): (() => void) =>
+  localProcess === realProcess ? () => localProcess.refuseRealDatabase?.() : () => {}
 
 /** Without an argument it returns to the real process. */
 export const enterProcess = (simulated = realProcess): void => {

@@ -22,7 +22,7 @@ const crashesMax = 50
 const causesMax = 8
 
 const notSimulated =
-  "something that is not simulated: real I/O, a dynamic import, a real database, a timer function that was saved " +
+  "something that is not simulated: real I/O, a dynamic import, a native addon, a function that was saved " +
   "before the run, or a promise that nothing resolves"
 
 export class AppProcess implements Owner {
@@ -33,11 +33,11 @@ export class AppProcess implements Owner {
   /** Undefined while the process is down. */
   incarnation: Incarnation | undefined
   private crashes = 0
-  private readonly surroundings: Surroundings & { readonly hasHadFault: () => boolean }
+  private readonly surroundings: Surroundings
   private readonly main: Main
   private readonly rng: Rng
 
-  constructor(surroundings: AppProcess["surroundings"], name: string, role: Role, main: Main) {
+  constructor(surroundings: Surroundings, name: string, role: Role, main: Main) {
     const { world } = surroundings.driver
     this.surroundings = surroundings
     this.name = name
@@ -104,8 +104,8 @@ export class AppProcess implements Owner {
     const { incarnation, name, role, surroundings } = this
     const { driver } = surroundings
     if (incarnation === undefined) return
-    const isPassing = role !== "alone" && surroundings.hasHadFault() && hasPassingCause(error)
-    incarnation.tell(`${isPassing ? "crashes with" : "throws"} ${errorName(error)}`)
+    const isPassing = role !== "alone" && surroundings.isExplained(error)
+    incarnation.tell(`${isPassing ? "crashes with" : "throws"} ${errorName(error)}`, "throws")
     const fail = (): void => {
       const when = isPassing ? ` in ${this.crashes} starts` : this.starts > 1 ? ` in its start ${this.starts}` : ""
       driver.fail("failed", `${name} has thrown${when}: ${errorText(error)}`, error)
@@ -150,7 +150,7 @@ const areAllPassing = (error: unknown): boolean =>
   error.errors.length > 0 &&
   error.errors.every((one) => causesOf(one).some(isPassingError))
 
-const hasPassingCause = (error: unknown): boolean =>
+export const hasPassingCause = (error: unknown): boolean =>
   causesOf(error).some((cause) => isPassingError(cause) || areAllPassing(cause))
 
 /** A worker that has passed its signal to a timer or a transaction ends with their error. */

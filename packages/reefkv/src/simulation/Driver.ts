@@ -3,10 +3,13 @@
  * finish after each step of such a host. All that runs until then belongs to that host.
  *
  * The driver waits with `process.nextTick`. If a microtask requests it, it runs when there are no more microtasks. The event loop
- * does not turn, so no code of the test runner can come between.
+ * turns only while a step waits for a computation, so only then can code of the test runner come between.
  */
+import { AsyncLocalStorage } from "node:async_hooks"
 import { enterProcess, type LocalProcess } from "@reefkv/client/internal"
 import { type Rng, Trace, World } from "@reefkv/sim-world/internal"
+import type { Computations } from "./Computations.ts"
+import type { RandomBytes } from "./RandomBytes.ts"
 import type { SimulationErrorReason } from "./SimulationError.ts"
 import { Story, type StoryLine } from "./Story.ts"
 import type { Timers } from "./Timers.ts"
@@ -17,6 +20,7 @@ export interface Running {
   readonly local: LocalProcess
   readonly timers: Timers
   readonly random: Rng
+  readonly bytes: RandomBytes
   wallMs(): number
   monotonicMs(): number
   /** The application has set a timer. */
@@ -46,8 +50,15 @@ export class Driver {
 
   readonly world: World
   readonly story = new Story()
-  /** The process whose step is running. */
-  current: Running | undefined
+  /**
+   * Which process has called what and when, without the values. Libraries keep random bytes and counters in their modules, so their
+   * ids differ between the runs of a seed. The world's trace has every byte.
+   */
+  readonly course = new Trace(0)
+  /** It is set for the time in which the globals are replaced. */
+  computations: Computations | undefined
+  /** It is called when the event loop has turned within a step. */
+  afterTurns: (() => void) | undefined
   /** The first failure. The run ends after the step in which it occurs. */
   failure: Failure | undefined
   /** When the first process began. */
@@ -55,6 +66,10 @@ export class Driver {
   private readonly deferred: Array<() => void> = []
   private readonly stepChecks: Array<(running: Running) => void> = []
   private readonly nextTick = process.nextTick
+  /** Tells the code of the run from that of the test runner, while the event loop turns. */
+  private readonly context = new AsyncLocalStorage<true>()
+  private stepping: Running | undefined
+  private isTurning = false
   private hasNewTicks = false
   private spins = 0
 
@@ -62,8 +77,33 @@ export class Driver {
     this.world = new World({ seed, trace: new Trace(0), preemption: 0, budget: Number.POSITIVE_INFINITY })
   }
 
+  /** The process whose code is running. */
+  get current(): Running | undefined {
+    return this.isTurning && this.context.getStore() === undefined ? undefined : this.stepping
+  }
+
+  get isInStep(): boolean {
+    return this.stepping !== undefined
+  }
+
+  /** True in a step of the process. Unlike `current`, it also holds in the callback of an addon, which can lose its context. */
+  isInStepOf(local: LocalProcess): boolean {
+    return this.stepping?.local === local
+  }
+
+  /** All steps must be made inside `run`. */
+  async within(run: () => Promise<void>): Promise<void> {
+    try {
+      await this.context.run(true, run)
+    } finally {
+      // Before version 24, Node makes every promise slower while an AsyncLocalStorage is enabled.
+      this.context.disable()
+    }
+  }
+
   enter(running: Running): void {
-    this.current = running
+    if (this.stepping === undefined) this.computations?.beginStep()
+    this.stepping = running
     this.startMs ??= this.world.nowMs
     enterProcess(running.local)
   }
@@ -73,7 +113,9 @@ export class Driver {
     if (Driver.active !== this) return
     const { world } = this
     world.log(`${line.who} ${line.text}`)
-    this.story.add({ atMs: world.nowMs - (this.startMs ?? 0), ...line })
+    this.course.add(world.nowMs, `${line.who} ${line.kind}`)
+    this.startMs ??= world.nowMs
+    this.story.add({ atMs: world.nowMs - this.startMs, ...line })
   }
 
   /** Returns an error to throw into the application. The run fails even if the application catches it. */
@@ -87,7 +129,7 @@ export class Driver {
     this.deferred.push(action)
   }
 
-  /** Runs `check` after each step of a process, before the actions of `afterStep`. */
+  /** Runs `check` after each step of a process, before the actions of `afterStep`, and before a step waits for a computation. */
   afterEachStep(check: (running: Running) => void): void {
     this.stepChecks.push(check)
   }
@@ -111,21 +153,41 @@ export class Driver {
     while (this.failure === undefined && !isDone()) {
       try {
         this.world.step()
-        while (this.current !== undefined) {
+        while (this.stepping !== undefined) {
           this.hasNewTicks = false
           await new Promise((resolve) => this.nextTick(resolve))
           if (this.hasNewTicks) continue
-          for (const check of this.stepChecks) check(this.current)
-          this.current = undefined
+          const { computations, stepping } = this
+          for (const check of this.stepChecks) check(stepping)
+          if (this.failure === undefined && computations?.arePending === true)
+            await this.compute(stepping, computations)
+          else this.stepping = undefined
         }
       } finally {
-        this.current = undefined
+        this.stepping = undefined
         this.spins = 0
         enterProcess()
       }
       if (this.deferred.length > 0) for (const action of this.deferred.splice(0)) action()
     }
     if (this.failure !== undefined) throw this.failure
+  }
+
+  private async compute(running: Running, computations: Computations): Promise<void> {
+    this.isTurning = true
+    const hasEnded = await computations.finish()
+    this.isTurning = false
+    this.afterTurns?.()
+    if (!hasEnded || ++this.spins > spinsMax) {
+      const work = "a computation, a native addon or a setImmediate that was saved before the run"
+      this.fail("not-simulated", `${running.name} has started real work that does not end: ${work}`)
+      return
+    }
+    try {
+      computations.deliverFirst()
+    } catch (error) {
+      running.onUncaught(error)
+    }
   }
 
   /** Looks at the condition at intervals, and returns false if it does not hold at the time that `endMs` returns. */

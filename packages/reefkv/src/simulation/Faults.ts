@@ -4,17 +4,21 @@
  *
  * Each place in the program has its own count of visits, and the chance of a fault falls with that count. So a call that occurs
  * once gets its faults as well as a loop does. Each seed has only some kinds of faults, because one kind can hide another.
+ * The later seeds add wrong clocks, and take turns with the faults of LeftWork and BusyIds, which need several steps.
  * test/mistakes has the programs by which the chances were chosen.
  */
 import type { BatchedReply, BatchedRequest } from "@reefkv/client/parts"
 import { shapeKey } from "@reefkv/format"
 import type { Cluster, Host, Rng, WireTap } from "@reefkv/sim-world/internal"
 import type { AppProcess } from "./AppProcess.ts"
-import { codec, drawClusterFault, splitAt } from "./clusterFaults.ts"
+import { BusyIds } from "./BusyIds.ts"
+import { drawClockOffsets } from "./clockOffsets.ts"
+import { codec, collectionKeyOf, drawClusterFault, splitAt } from "./clusterFaults.ts"
 import type { Driver } from "./Driver.ts"
 import { describeTime } from "./describeValue.ts"
-import type { Incarnation, Moments, NextStep } from "./Incarnation.ts"
-import { type FaultKind, faultKinds } from "./Plan.ts"
+import type { Incarnation, Moments, NextStep, OpenBody, OpenCall } from "./Incarnation.ts"
+import { LeftWork } from "./LeftWork.ts"
+import { type FaultKind, faultKinds, type Plan } from "./Plan.ts"
 
 export type FaultCounts = Record<FaultKind, number>
 export const noFaults = (): FaultCounts => ({
@@ -23,7 +27,8 @@ export const noFaults = (): FaultCounts => ({
   partitions: 0,
   lostAnswers: 0,
   conflicts: 0,
-  cluster: 0
+  cluster: 0,
+  clocks: 0
 })
 
 /** The most faults of one run, so that the application can finish. */
@@ -61,10 +66,17 @@ export class Faults implements Moments {
   private readonly cutOff = new Set<Host>()
   /** The functions that end the faults that are going on. */
   private readonly ends = new Set<() => void>()
+  private readonly isOfUser: boolean
+  private readonly hasWrongClocks: boolean
+  private readonly busyIds: BusyIds | undefined
+  private readonly leftWork: LeftWork | undefined
   private isClusterHit = false
 
-  constructor(driver: Driver, cluster: Cluster, allowed: ReadonlyArray<FaultKind>) {
+  constructor(driver: Driver, cluster: Cluster, plan: Pick<Plan<unknown>, "faults" | "isOfUser">) {
     const { world } = driver
+    // Wrong clocks last for the whole run, so they are not aimed at a moment.
+    const allowed: ReadonlyArray<FaultKind> = plan.faults.filter((kind) => kind !== "clocks")
+    this.isOfUser = plan.isOfUser
     this.driver = driver
     this.cluster = cluster
     this.rng = world.rng("faults")
@@ -75,14 +87,21 @@ export class Faults implements Moments {
     const share = world.seed <= turns.length ? 0 : 0.5
     this.mainKind = main
     this.kinds = new Set(
-      faultKinds.filter((kind) => (this.rng.chance(share) || kind === main) && allowed.includes(kind))
+      faultKinds.filter(
+        (kind) => kind !== "clocks" && (this.rng.chance(share) || kind === main) && allowed.includes(kind)
+      )
     )
+    const adds = (kind: FaultKind): boolean => plan.isOfUser && share > 0 && plan.faults.includes(kind)
+    this.hasWrongClocks = adds("clocks")
+    this.leftWork = adds("kills") && world.seed % 2 === 0 ? new LeftWork(this) : undefined
+    this.busyIds = adds("pauses") && world.seed % 2 === 1 ? new BusyIds(this) : undefined
     this.intensity = this.rng.pick([0.4, 0.6, 0.8])
     cluster.network.hand = ({ from, to }) => (this.cutOff.has(from) || this.cutOff.has(to) ? "lose" : "pass")
   }
 
   begin(targets: ReadonlyArray<AppProcess>): void {
     this.targets = targets
+    if (this.hasWrongClocks) this.setClocks()
     const hasMore = (): boolean => this.kinds.size > 0 && this.targets.length > 0 && this.total < faultsMax
     this.driver.world.repeat(
       () => (hasMore() ? this.rng.between(1, 2 * idleMs) : undefined),
@@ -106,6 +125,16 @@ export class Faults implements Moments {
     } else this.hit(target, site, 0.2)
     // A watcher or a consumer must also be hit while the others are busy.
     this.hitAny("elsewhere", 0.1)
+  }
+
+  onSend(incarnation: Incarnation, queue: string, id: string): void {
+    this.busyIds?.onSend(incarnation, queue, id)
+  }
+  delaysResult(incarnation: Incarnation, call: OpenCall): Promise<void> | undefined {
+    return this.busyIds?.delaysResult(incarnation, call)
+  }
+  delaysReturn(incarnation: Incarnation, site: string, body: OpenBody): Promise<void> | undefined {
+    return this.leftWork?.delaysReturn(incarnation, site, body) ?? this.busyIds?.delaysReturn(incarnation, body)
   }
 
   onWorkDone(incarnation: Incarnation, site: string): void {
@@ -133,6 +162,7 @@ export class Faults implements Moments {
 
   tapOf(incarnation: Incarnation): WireTap {
     return {
+      postpones: (request, send) => mayCommit(request) && this.leftWork?.postpones(incarnation, request, send) === true,
       onRequest: (request) => {
         const target = mayCommit(request) ? this.targetOf(incarnation) : undefined
         if (target === undefined) return
@@ -140,12 +170,13 @@ export class Faults implements Moments {
         if (this.draws("partitions", `request ${site}`, 0.5)) {
           this.cutOffUntilCallsFail("partitions", incarnation, `the commit of ${text} does not reach the cluster`)
         } else if (request.case === "prewrite" && this.draws("cluster", "split", 0.7)) {
-          splitAt(this.cluster, this.rng.pick(request.value.mutations).key)
-          this.record("cluster", "cluster", "a region splits")
+          this.split(this.rng.pick(request.value.mutations).key)
         }
       },
       loses: (request, reply) => {
-        const target = hasCommitted(request, reply) ? this.targetOf(incarnation) : undefined
+        if (!hasCommitted(request, reply)) return false
+        if (this.leftWork?.kills(incarnation, request) === true) return true
+        const target = this.targetOf(incarnation)
         if (target === undefined) return false
         const { site, text, weight } = committing(incarnation, request)
         if (this.draws("lostAnswers", site, weight)) {
@@ -163,10 +194,36 @@ export class Faults implements Moments {
     }
   }
 
+  get nowMs(): number {
+    return this.driver.world.nowMs
+  }
+  mayHit(incarnation: Incarnation): boolean {
+    return this.total < faultsMax && this.targetOf(incarnation) !== undefined
+  }
+  /** The time limit counts from the end of the last fault. */
+  lastsUntilNow(): void {
+    this.endMs = Math.max(this.endMs, this.nowMs)
+  }
+
+  /** Unlike the faults that are drawn, this one and the next also hit a protected process. */
+  killAtOnce(incarnation: Incarnation, when: string): void {
+    this.driver.afterStep(() => {
+      const target = this.targets.find((one) => one.incarnation === incarnation)
+      if (target !== undefined) this.killNow(target, when)
+    })
+  }
+  pauseAtOnce(target: AppProcess, ms: number): void {
+    this.driver.afterStep(() => {
+      if (target.isRunning) this.pauseNow(target, { ms, text: `for ${describeTime(ms)}` })
+    })
+  }
+
   private targetOf({ owner }: Incarnation): AppProcess | undefined {
     return this.targets.find((target) => target === owner && this.canHit(target))
   }
   private canHit(target: AppProcess): boolean {
+    const { incarnation } = target
+    if (incarnation !== undefined && (this.leftWork ?? this.busyIds)?.protects(incarnation) === true) return false
     return target.isRunning && (!target.hasReturned || target.stays) && !this.cutOff.has(target.host)
   }
 
@@ -205,22 +262,24 @@ export class Faults implements Moments {
   }
 
   private kill(target: AppProcess, when?: string): void {
-    this.afterStep(target, ({ calls }) => {
-      const call = [...calls].at(-1)
-      const during = when ?? (call === undefined ? undefined : `during ${call.text}`)
-      this.record("kills", target.name, during === undefined ? "killed" : `killed ${during}`)
-      target.restart()
-    })
+    this.afterStep(target, () => this.killNow(target, when))
+  }
+  private killNow(target: AppProcess, when: string | undefined): void {
+    const call = [...(target.incarnation?.calls ?? [])].at(-1)
+    const during = when ?? (call === undefined ? undefined : `during ${call.text}`)
+    this.record("kills", target.name, during === undefined ? "killed" : `killed ${during}`)
+    target.restart()
   }
 
-  private pause(target: AppProcess, { ms, text }: Length): void {
-    this.afterStep(target, () => {
-      this.record("pauses", target.name, `paused ${text}`)
-      target.host.pause()
-      this.endAfter(ms, () => {
-        this.driver.tell({ who: target.name, text: "continues after the pause" })
-        target.host.resume()
-      })
+  private pause(target: AppProcess, length: Length): void {
+    this.afterStep(target, () => this.pauseNow(target, length))
+  }
+  private pauseNow(target: AppProcess, { ms, text }: Length): void {
+    this.record("pauses", target.name, `paused ${text}`)
+    target.host.pause()
+    this.endAfter(ms, () => {
+      this.driver.tell({ who: target.name, text: "continues after the pause" })
+      target.host.resume()
     })
   }
 
@@ -249,6 +308,31 @@ export class Faults implements Moments {
     this.record(kind, incarnation.name, text)
     this.cutOff.add(host)
     this.endAfter(lookMs, look)
+  }
+
+  /** After a split inside a collection, the course of the run would depend on the random ids of its rows. */
+  private split(key: Uint8Array): void {
+    const collection = collectionKeyOf(key)
+    if (!this.isOfUser) splitAt(this.cluster, key)
+    else if (collection !== undefined) splitAt(this.cluster, codec.encodeKey(collection))
+    else return
+    this.record("cluster", "cluster", "a region splits")
+  }
+
+  /** It does not count in `total`, because it explains no error of a call, and leaves the chances of other faults as they are. */
+  private setClocks(): void {
+    const { driver, targets } = this
+    const offsets = drawClockOffsets(driver.world, targets.length)
+    this.counts.clocks++
+    for (const [at, { host, name }] of targets.entries()) {
+      const ms = offsets[at] ?? 0
+      host.wallSkewMs = ms
+      driver.tell({
+        who: name,
+        text: `its clock is ${describeTime(Math.abs(ms))} ${ms < 0 ? "behind" : "ahead"}`,
+        isFault: true
+      })
+    }
   }
 
   private hitCluster(): void {
@@ -291,11 +375,11 @@ export class Faults implements Moments {
     world.after(ms, undefined, end)
   }
 
-  private record(kind: FaultKind, who: string, text: string): void {
+  record(kind: FaultKind, who: string, text: string): void {
     this.total++
     this.counts[kind]++
-    this.endMs = Math.max(this.endMs, this.driver.world.nowMs)
-    this.driver.tell({ who, text, isFault: true })
+    this.lastsUntilNow()
+    this.driver.tell({ who, text, kind, isFault: true })
   }
 }
 

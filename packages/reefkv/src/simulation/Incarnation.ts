@@ -3,16 +3,21 @@ import type { ByteStore } from "@reefkv/client/facade"
 import { type LocalProcess, makePaced } from "@reefkv/client/internal"
 import { makeKv } from "@reefkv/client/parts"
 import { type Cluster, type Host, makeSimClients, type Rng, type WireTap } from "@reefkv/sim-world/internal"
-import { Cause } from "effect"
+import { Cause, Exit, Scope } from "effect"
 import { makeClock } from "../common/Clock.ts"
 import { KvError } from "../common/errors.ts"
 import type { DatabaseEvent } from "../common/events.ts"
 import { type Database, makeDatabase } from "../Database.ts"
+import type { CommonOptions } from "../open.ts"
 import type { Consumer } from "../queues/consume.ts"
 import type { Messages } from "../queues/queue.ts"
+import { type SimulatedOpen, simulatedOpenOf } from "../simulatedOpen.ts"
 import type { Driver, Running } from "./Driver.ts"
 import { errorText } from "./describeValue.ts"
+import type { JobOutcomes } from "./JobOutcomes.ts"
 import type { Plan } from "./Plan.ts"
+import type { ProcessGlobals } from "./ProcessGlobals.ts"
+import { RandomBytes } from "./RandomBytes.ts"
 import { Timers, turnMs } from "./Timers.ts"
 
 /** A call of the application that has not ended. */
@@ -22,6 +27,8 @@ export interface OpenCall {
   readonly text: string
   /** True if the call ends with a commit. */
   readonly commits: boolean
+  /** A transaction waits for its own calls. */
+  readonly isInTransaction?: boolean
   /** The function of the application that the call is running, if any. */
   body: OpenBody | undefined
 }
@@ -31,6 +38,19 @@ export interface OpenBody {
   readonly text: string
   /** How long other processes wait if this one stops. A transaction has no lease. */
   readonly leaseMs: number | undefined
+  /** The work that the process had when the function began: its open calls, and the number of timers that it had set. */
+  readonly before: { readonly calls: ReadonlySet<OpenCall>; readonly timers: number }
+  readonly job?: OpenJob
+  /** Only the function of a transaction has it. */
+  readonly timestamp?: () => Promise<bigint>
+  /** The job that this transaction ends with `job.done(tx)`. */
+  ends?: OpenBody
+}
+
+export interface OpenJob {
+  readonly queue: string
+  readonly id: string
+  readonly timeoutMs: number | undefined
 }
 
 /** What the application is about to do. */
@@ -40,6 +60,12 @@ export type NextStep = "read" | "wait" | "write"
 export interface Moments {
   /** The application begins a call, sets a timer or gets a lease. */
   onProgress(incarnation: Incarnation, site: string, next: NextStep): void
+  /** The application sends a message with an id of its own. */
+  onSend(incarnation: Incarnation, queue: string, id: string): void
+  /** A call has committed. The application gets its result when the promise is resolved. */
+  delaysResult(incarnation: Incarnation, call: OpenCall): Promise<void> | undefined
+  /** A function has returned. The database gets its result when the promise is resolved. */
+  delaysReturn(incarnation: Incarnation, site: string, body: OpenBody): Promise<void> | undefined
   /** The function of a transaction has returned, and its commit has not begun. */
   onCommitDue(incarnation: Incarnation, site: string): void
   /** The function of a job or a lock has returned, and the database does not know that yet. */
@@ -56,6 +82,11 @@ export interface Surroundings {
   readonly cluster: Cluster
   readonly moments: Moments
   readonly plan: Pick<Plan<unknown>, "leaseMs" | "options">
+  readonly globals: ProcessGlobals
+  readonly jobs: JobOutcomes
+  readonly open: SimulatedOpen
+  /** True if the error is one with which a correct program can fail, after the faults so far. */
+  readonly isExplained: (error: unknown) => boolean
 }
 
 /** The process of which an incarnation is one start. */
@@ -78,6 +109,7 @@ export class Incarnation implements Running {
   readonly surroundings: Surroundings
   readonly timers: Timers
   readonly random: Rng
+  readonly bytes: RandomBytes
   readonly local: LocalProcess
   readonly calls = new Set<OpenCall>()
   readonly bodies = new Set<OpenBody>()
@@ -90,7 +122,7 @@ export class Incarnation implements Running {
 
   /** Starts the host. `main` runs when the database is connected. */
   constructor(surroundings: Surroundings, owner: Owner, main: (db: Database) => void) {
-    const { cluster, driver, moments, plan } = surroundings
+    const { driver, plan } = surroundings
     const { host, name, starts } = owner
     const timers = new Timers(host)
     this.name = name
@@ -98,27 +130,35 @@ export class Incarnation implements Running {
     this.surroundings = surroundings
     this.timers = timers
     this.random = driver.world.rng(`application ${host.index} ${starts}`)
+    this.bytes = new RandomBytes(driver.world, `bytes ${host.index} ${starts}`)
     this.startedMs = host.monotonicMs()
-    const { onEvent: _, ...clientOptions } = plan.options
-    const { rpc, scheduler } = cluster
-    const wires = { host, rpc, scheduler, hostOf: (id: number) => cluster.storeOf(id)?.host, tap: moments.tapOf(this) }
     host.onTurn = () => driver.enter(this)
-    host.start(makeSimClients(wires, clientOptions), {
-      onStarted: (clients) => main(this.databaseOver(makeKv(clients, async () => {}))),
+    host.start(this.clientsWith(plan.options), {
+      onStarted: (clients) =>
+        main(
+          this.databaseOver(
+            makeKv(clients, async () => {}),
+            plan.options
+          )
+        ),
       onFailure: (cause) => driver.fail("failed", `${name} cannot connect: ${errorText(Cause.squash(cause))}`)
     })
     this.local = {
       context: host.context,
       hold: (call) => call,
-      refuseRealDatabase: (call) => {
-        const advice = "A real database gets no faults. Pass the db of the process to your code"
-        throw driver.fail("not-simulated", `${name} has called ${call}. ${advice}`)
+      refuseRealDatabase: () => {
+        if (driver.current !== this) return
+        const problem =
+          `${name} has used a database that was opened before the run, and would get no faults. Open it at its first use, ` +
+          "and forget it after other tests, or pass the db of the process to your code"
+        throw driver.fail("not-simulated", problem)
       },
       paced: makePaced({
         setTimeout: (task, ms) => timers.set(ms, task),
         setImmediate: (task) => timers.set(turnMs, task)
       })
     }
+    simulatedOpenOf.set(this.local, surroundings.open)
   }
 
   /** The longest lease that the process holds. */
@@ -140,13 +180,40 @@ export class Incarnation implements Running {
     this.owner.onError(error)
   }
 
-  tell(text: string, detail?: string): void {
-    this.surroundings.driver.tell({ who: this.name, text, ...(detail === undefined ? {} : { detail }) })
+  /** `kind` is the same for lines that differ only in their values. */
+  tell(text: string, kind?: string, detail?: string): void {
+    this.surroundings.driver.tell({ who: this.name, text, kind, ...(detail === undefined ? {} : { detail }) })
   }
 
-  private databaseOver(store: ByteStore): Database {
+  /** A further database of this process. `given` are the options of `open` or `connect`, which come before those of `simulate`. */
+  connectAgain(given: CommonOptions): Database {
+    const common = this.surroundings.plan.options
+    const { isolation = common.isolation, slowMs, timeoutMs = common.timeoutMs } = given
+    const onEvent = (event: DatabaseEvent): void => {
+      common.onEvent?.(event)
+      given.onEvent?.(event)
+    }
+    const options = { isolation, onEvent, slowMs, ...(timeoutMs === undefined ? {} : { timeoutMs }) }
+    // The clients end with the host, so nothing closes their scope. They send nothing before their first call.
+    const exit = this.owner.host.fork(Scope.provide(this.clientsWith(options), Scope.makeUnsafe())).pollUnsafe()
+    if (exit === undefined) throw new Error("the clients of a simulated process were not made at once")
+    if (Exit.isFailure(exit)) throw Cause.squash(exit.cause)
+    return this.databaseOver(
+      makeKv(exit.value, async () => {}),
+      options
+    )
+  }
+
+  private clientsWith({ onEvent: _, slowMs: __, ...options }: CommonOptions) {
+    const { cluster, moments } = this.surroundings
+    const { rpc, scheduler } = cluster
+    const hostOf = (id: number) => cluster.storeOf(id)?.host
+    return makeSimClients({ host: this.owner.host, rpc, scheduler, hostOf, tap: moments.tapOf(this) }, options)
+  }
+
+  private databaseOver(store: ByteStore, options: CommonOptions): Database {
     const { host } = this.owner
-    const { leaseMs, options } = this.surroundings.plan
+    const { isExplained, jobs, plan } = this.surroundings
     const clock = makeClock(
       () => host.monotonicMs(),
       (ms, ring) => {
@@ -160,12 +227,15 @@ export class Incarnation implements Running {
       const error = "error" in event ? event.error : undefined
       // Each partition fails some background work. That work is repeated, and its errors would bury the application's calls.
       const isNoise = event.type === "failed" && error instanceof KvError && passingReasons.includes(error.reason)
-      if (!isNoise) this.tell(`event ${event.type}${about}${work}`, "error" in event ? errorText(error) : undefined)
+      if (!isNoise)
+        this.tell(`event ${event.type}${about}${work}`, event.type, "error" in event ? errorText(error) : undefined)
+      if (event.type === "job-failed" && !isExplained(error))
+        jobs.onFailure(this.name, event.queue, host.world.seed, error)
       options.onEvent?.(event)
     }
     return makeDatabase(
       { ...store, transaction: this.withConflicts(store) },
-      { leaseMs, clock, onEvent, timeoutMs: options.timeoutMs }
+      { leaseMs: plan.leaseMs, clock, onEvent, slowMs: options.slowMs, timeoutMs: options.timeoutMs }
     )
   }
 

@@ -35,26 +35,40 @@ export class Patches {
     this.set(holder, name, Object.assign(diverted, original, substitute))
   }
 
-  /**
-   * Asks `allows` before a simulated process calls or constructs the function. Nothing happens if this runtime has no such function or
-   * has frozen it, or if the test has replaced it with a mock.
-   */
+  /** Asks `allows` before a simulated process calls or constructs the function. */
   guard(
     holder: object | undefined,
     name: string,
     allows: (self: unknown, args: ReadonlyArray<unknown>) => boolean
   ): void {
-    const original: unknown = holder === undefined ? undefined : Reflect.get(holder, name)
-    if (holder === undefined || typeof original !== "function" || isMock(original)) return
-    const { configurable = true, writable = false } = Object.getOwnPropertyDescriptor(holder, name) ?? {}
-    if (!configurable && !writable) return
-    const guarded = new Proxy(original, {
+    this.proxy(holder, name, {
       apply: (target, self, args) =>
         !this.isSimulated() || allows(self, args) ? Reflect.apply(target, self, args) : undefined,
       construct: (target, args, newTarget) =>
         !this.isSimulated() || allows(undefined, args) ? Reflect.construct(target, args, newTarget) : {}
     })
-    this.set(holder, name, guarded)
+  }
+
+  /** Passes the calls of simulated processes to `call`. */
+  intercept(
+    holder: object | undefined,
+    names: ReadonlyArray<string>,
+    call: (original: AnyFunction, self: unknown, args: ReadonlyArray<unknown>) => unknown
+  ): void {
+    for (const name of names) {
+      this.proxy(holder, name, {
+        apply: (target, self, args) =>
+          this.isSimulated() ? call(target, self, args) : Reflect.apply(target, self, args)
+      })
+    }
+  }
+
+  /** Nothing happens if this runtime has no such function or has frozen it, or if the test has replaced it with a mock. */
+  private proxy(holder: object | undefined, name: string, handler: ProxyHandler<AnyFunction>): void {
+    const original: unknown = holder === undefined ? undefined : Reflect.get(holder, name)
+    if (holder === undefined || typeof original !== "function" || isMock(original)) return
+    const { configurable = true, writable = false } = Object.getOwnPropertyDescriptor(holder, name) ?? {}
+    if (configurable || writable) this.set(holder, name, new Proxy(original as AnyFunction, handler))
   }
 
   set(holder: object, name: PropertyKey, value: unknown): void {

@@ -14,7 +14,8 @@ export const faultKinds: ReadonlyArray<FaultKind> = [
   "pauses",
   "conflicts",
   "partitions",
-  "cluster"
+  "cluster",
+  "clocks"
 ]
 
 export type Named<State> = ReadonlyArray<readonly [name: string, main: ProcessFunction<State>]>
@@ -31,6 +32,11 @@ export interface Plan<State> {
   readonly timeLimitMs: number
   /** See `DatabaseOptions`. Only our own workloads change it. */
   readonly leaseMs: number
+  /**
+   * False for our own workloads, which test ReefKV. They need no faults that only find mistakes of applications, and their regions
+   * may split inside a collection.
+   */
+  readonly isOfUser: boolean
   /** Our own workloads use it to observe the cluster and to split its regions. It is called before `setup`. */
   readonly onCluster?: (cluster: Cluster) => void
 }
@@ -84,7 +90,8 @@ export const planOf = <State>(given: SimulateOptions<State>): Plan<State> => {
     faults: enabledFaults(faults),
     options,
     timeLimitMs: millisOf("simulate: timeLimit", timeLimit),
-    leaseMs: clusterLeaseMs
+    leaseMs: clusterLeaseMs,
+    isOfUser: true
   }
 }
 

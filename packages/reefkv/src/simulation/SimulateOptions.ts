@@ -24,7 +24,7 @@ export type ProcessFunction<State = undefined> = (db: Database, context: Process
 export interface FaultOptions {
   /** A process ends at once, without `finally`, and starts again. */
   readonly kills?: boolean
-  /** A process stands still. If it holds a lock or runs a job, the pause outlasts the lease. */
+  /** A process stands still. If it holds a lock or runs a job, the pause outlasts the lease. Or only a call or a job is slow. */
   readonly pauses?: boolean
   /** A process cannot reach the cluster for a while. */
   readonly partitions?: boolean
@@ -34,6 +34,8 @@ export interface FaultOptions {
   readonly conflicts?: boolean
   /** A store or the scheduler is killed, paused or cut off, or a region splits. */
   readonly cluster?: boolean
+  /** The wall clocks of the processes differ, by up to six minutes. `setup`, `check` and the database have the right time. */
+  readonly clocks?: boolean
 }
 
 export interface SimulateOptions<State = undefined> {
@@ -68,7 +70,7 @@ export interface SimulateOptions<State = undefined> {
 }
 
 export interface SimulationReport {
-  /** The seeds that have passed. Two runs with the same hash had the same events at the same times. */
+  /** The seeds that have passed. Two runs with the same hash had the same calls and faults at the same times. */
   readonly seeds: ReadonlyArray<{ readonly seed: number; readonly hash: string }>
   /** How often each kind of fault occurred in all seeds together. */
   readonly faults: Readonly<Required<Record<keyof FaultOptions, number>>>

@@ -7,6 +7,8 @@ export interface StoryLine {
   readonly atMs: number
   readonly who: string
   readonly text: string
+  /** What has happened, without values. See `Driver.course`. */
+  readonly kind?: string | undefined
   /** It is shown after the text, but is not part of the hash. */
   readonly detail?: string
   readonly isFault?: boolean
@@ -60,15 +62,16 @@ export class Story {
     return this.print((at) => chosen.has(at) || at >= lines.length - last)
   }
 
-  /** The first line in which two runs differ, as each of them has it. */
-  firstDifference(other: Story): readonly [string, string] | undefined {
+  /** The first line in which two runs differ, as each of them has it. Their course leaves out the values. */
+  firstDifference(other: Story, part: "text" | "course"): readonly [string, string] | undefined {
     const length = Math.max(this.lines.length, other.lines.length)
     for (let at = 0; at < length; at++) {
-      const [mine, theirs] = [this, other].map(({ lines }) => {
-        const line = lines[at]
-        return line === undefined ? "(the run has ended)" : printLine(line, 0)
-      })
-      if (mine !== undefined && theirs !== undefined && mine !== theirs) return [mine, theirs]
+      const pair = [this.lines[at], other.lines[at]]
+      const [mine = "", theirs = ""] = pair.map((line) =>
+        line === undefined ? "(the run has ended)" : printLine(line, 0)
+      )
+      const [myCourse, theirCourse] = pair.map((line) => `${line?.atMs} ${line?.who} ${line?.kind}`)
+      if (part === "text" ? mine !== theirs : myCourse !== theirCourse) return [mine, theirs]
     }
     return undefined
   }

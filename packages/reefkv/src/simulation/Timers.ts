@@ -5,6 +5,8 @@
 import type { Host } from "@reefkv/sim-world/internal"
 
 export interface Timer {
+  /** The number of timers that the process has set before. */
+  readonly number: number
   readonly dueMs: number
   readonly ring: () => void
   /** True for a timer of the application that would keep a real process alive, and does not repeat. */
@@ -17,6 +19,8 @@ export interface Timer {
 export const turnMs = 0.1
 
 export class Timers {
+  count = 0
+  private isPostponing = false
   /** Sorted by their time, and then by their creation. */
   private readonly pending: Array<Timer> = []
   private readonly host: Host
@@ -32,9 +36,23 @@ export class Timers {
     return this.pending.some(({ dueMs, isAwaited }) => isAwaited && dueMs <= endMs)
   }
 
+  hasAwaitedSince(count: number): boolean {
+    return this.pending.some(({ isAwaited, number }) => isAwaited && number >= count)
+  }
+
+  /** No timer of the application rings until the returned function is called. They keep their order. */
+  postponeOfApplication(): () => void {
+    this.isPostponing = true
+    return () => {
+      const { host, pending } = this
+      this.isPostponing = false
+      for (const { dueMs } of pending) if (dueMs <= host.world.nowMs) host.world.after(0, host, this.ringFirst)
+    }
+  }
+
   set(ms: number, ring: () => void, isOfApplication = false): Timer {
     const { host, pending } = this
-    const timer = { dueMs: host.world.nowMs + ms, ring, isAwaited: false, isOfApplication }
+    const timer = { number: this.count++, dueMs: host.world.nowMs + ms, ring, isAwaited: false, isOfApplication }
     pending.splice(pending.findLastIndex(({ dueMs }) => dueMs <= timer.dueMs) + 1, 0, timer)
     host.world.at(timer.dueMs, host, this.ringFirst)
     return timer
@@ -47,9 +65,9 @@ export class Timers {
   }
 
   private readonly ringFirst = (): void => {
-    const [first] = this.pending
+    const first = this.pending.find(({ isOfApplication }) => !(isOfApplication && this.isPostponing))
     if (first === undefined || first.dueMs > this.host.world.nowMs) return
-    this.pending.shift()
+    this.clear(first)
     first.ring()
   }
 }

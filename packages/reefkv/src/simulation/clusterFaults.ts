@@ -32,3 +32,12 @@ export const codec = makeKeyCodec("DUAL", "txn")
 /** Asks for a split at a key of a request. The scheduler merges the small regions again later. */
 export const splitAt = (cluster: Cluster, key: Uint8Array): void =>
   cluster.scheduler.ask((service) => service.splitRegions([codec.encodeRegionKey(codec.decodeKey(key))]))
+
+const stringTag = 2
+
+/** The part of a request's key that names its collection, up to the zero that ends the name. A key of `raw.transaction` may have none. */
+export const collectionKeyOf = (key: Uint8Array): Uint8Array | undefined => {
+  const decoded = codec.decodeKey(key)
+  const end = decoded.indexOf(0)
+  return decoded[0] === stringTag && end > 0 ? decoded.subarray(0, end + 1) : undefined
+}

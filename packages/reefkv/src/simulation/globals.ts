@@ -1,24 +1,27 @@
 /**
- * Replaces the global sources of time and chance during a run, and refuses real I/O. Each substitute serves the process whose
+ * Replaces the global sources of time and chance during a run, lets computations end, and refuses real I/O. Each substitute serves the process whose
  * step is running.
  */
 import nodeCrypto from "node:crypto"
 import nodeTimers from "node:timers"
 import nodeTimerPromises from "node:timers/promises"
 import { realTimers } from "@reefkv/client/parts"
+import { Computations } from "./Computations.ts"
 import { Driver, type Running } from "./Driver.ts"
 import { errorText } from "./describeValue.ts"
+import { allowComputations, allowOutput } from "./localWork.ts"
 import { modulesToUpdate, updateNamedImports } from "./namedImports.ts"
 import { type AnyFunction, Patches } from "./Patches.ts"
 import { refuseRealWork } from "./realWork.ts"
 import { makeTimerFunctions, type TimerFunctions } from "./timerFunctions.ts"
+import { watchUnseenWork } from "./unseenWork.ts"
 
 const { Bun: bun } = globalThis as { Bun?: object }
 
 export const turnOfEventLoop = (): Promise<void> => new Promise((resolve) => realTimers.setImmediate(resolve))
 
 /** The globals are restored however `run` ends. */
-export const withSimulatedGlobals = async (driver: Driver, run: () => Promise<void>): Promise<void> => {
+export const withSimulatedGlobals = async (driver: Driver, run: (patches: Patches) => Promise<void>): Promise<void> => {
   const modules = await modulesToUpdate()
   // The test runner gets its turn, and reports the rejections that are not ours.
   await turnOfEventLoop()
@@ -34,11 +37,16 @@ export const withSimulatedGlobals = async (driver: Driver, run: () => Promise<vo
     replaceTimers(patches, timers, driver)
     replaceClocks(patches, driver, running)
     replaceRandom(patches, running)
+    const unseen = watchUnseenWork(() => driver.isInStep)
+    patches.afterUndo(unseen.close)
+    driver.computations = new Computations(unseen)
+    allowComputations(patches, driver.computations)
+    allowOutput(patches)
     refuseRealWork(patches, driver)
     refuseExit(patches, driver)
     refuseFakeTimers(driver)
     updateNamedImports(patches, timers, modules)
-    await run()
+    await driver.within(() => run(patches))
   } finally {
     Driver.active = undefined
     patches.undo()
@@ -115,11 +123,24 @@ const replaceClocks = (patches: Patches, driver: Driver, running: () => Running)
 }
 
 const replaceRandom = (patches: Patches, running: () => Running): void => {
-  const fill = <View extends ArrayBufferView>(view: View): View => {
-    const { random } = running()
-    const bytes = new Uint8Array(view.buffer, view.byteOffset, view.byteLength)
-    for (let at = 0; at < bytes.length; at++) bytes[at] = random.below(256)
+  const { randomFillSync } = nodeCrypto
+  const newBytes = (size: number): Buffer => {
+    const bytes = Buffer.alloc(size)
+    running().bytes.fill(bytes)
+    return bytes
+  }
+  const fillView = (view: ArrayBufferView): ArrayBufferView => {
+    running().bytes.fillView(view)
     return view
+  }
+  /** `offset` and `size` count elements. */
+  const fillPart = (buffer: NodeJS.ArrayBufferView | ArrayBuffer, offset = 0, size?: number) => {
+    // The real function checks the arguments.
+    randomFillSync(buffer, offset, size)
+    const view = ArrayBuffer.isView(buffer) ? buffer : new Uint8Array(buffer)
+    const unit = "BYTES_PER_ELEMENT" in view ? view.BYTES_PER_ELEMENT : 1
+    running().bytes.fillView(view, offset * unit, size === undefined ? undefined : size * unit)
+    return buffer
   }
   const randomUUID = (): string =>
     "xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx".replace(/[xy]/g, (letter) =>
@@ -129,10 +150,16 @@ const replaceRandom = (patches: Patches, running: () => Running): void => {
   const deliver = (result: unknown, callback: unknown): unknown =>
     typeof callback === "function" ? queueMicrotask(() => callback(null, result)) : result
   patches.divert(Math, "random", () => running().random.double())
-  patches.divert(crypto, "getRandomValues", fill)
+  patches.divert(crypto, "getRandomValues", fillView)
   patches.divert(crypto, "randomUUID", randomUUID)
   patches.divert(nodeCrypto, "randomUUID", randomUUID)
-  patches.divert(nodeCrypto, "randomBytes", (size, callback) => deliver(fill(Buffer.alloc(size)), callback))
+  patches.divert(nodeCrypto, "randomBytes", (size, callback) => deliver(newBytes(size), callback))
+  patches.divert(nodeCrypto, "randomFillSync", fillPart)
+  patches.divert(nodeCrypto, "randomFill", (buffer, ...args) => {
+    const [offset, size] = args.slice(0, -1)
+    if (typeof args.at(-1) !== "function") throw new TypeError("the callback of randomFill must be a function")
+    deliver(fillPart(buffer, offset, size), args.at(-1))
+  })
   patches.divert(nodeCrypto, "randomInt", (...args) => {
     const [min, max] = typeof args[1] === "number" ? args : [0, args[0]]
     return deliver(min + Math.floor(running().random.double() * (max - min)), args.at(-1))

@@ -50,10 +50,14 @@ const call = (place: Place, name: string, method: Method, args: ReadonlyArray<un
   checkCaller(incarnation)
   if (name === "in") return access(place, method(...args) as object, args[0] as { name: string; messages?: Messages })
   if (name === "consume") return consume(place, method, args)
+  const id = name === "send" ? (args[1] as { id?: unknown } | null | undefined)?.id : undefined
+  if (typeof id === "string" && place.messages !== undefined)
+    incarnation.surroundings.moments.onSend(incarnation, place.messages.name, id)
   const open: OpenCall = {
     site: `${place.site}${name}`,
     text: `${place.prefix}${name}(${describeArguments(args)})`,
     commits: !isInTransaction && writes.test(name),
+    isInTransaction,
     body: undefined
   }
   const isTransaction = name === "transaction"
@@ -63,7 +67,7 @@ const call = (place: Place, name: string, method: Method, args: ReadonlyArray<un
   try {
     result = method(...withBodies(place, name, open, args))
   } catch (error) {
-    incarnation.tell(`${open.text} throws ${errorName(error)}`)
+    incarnation.tell(`${open.text} throws ${errorName(error)}`, `${open.site} throws`)
     throw error
   }
   if (isPromise(result)) {
@@ -77,7 +81,7 @@ const call = (place: Place, name: string, method: Method, args: ReadonlyArray<un
     return wrap(result, { ...place, prefix: `${open.text}.`, site: `${open.site}.` })
   }
   // The writes of `raw.transaction` return nothing.
-  if (writes.test(name)) incarnation.tell(open.text)
+  if (writes.test(name)) incarnation.tell(open.text, open.site)
   return result
 }
 
@@ -89,17 +93,22 @@ const access = (place: Place, table: object, { messages, name }: { name: string;
 
 /** Returns a new promise, so that the runtime notices if the application does not handle its rejection. */
 const settled = <A>(incarnation: Incarnation, open: OpenCall, result: Promise<A>, outcome: (value: A) => string) => {
+  const { moments } = incarnation.surroundings
   incarnation.calls.add(open)
-  incarnation.surroundings.moments.onProgress(incarnation, open.site, open.commits ? "write" : "read")
+  moments.onProgress(incarnation, open.site, open.commits ? "write" : "read")
+  const end = (value: A): A => {
+    incarnation.calls.delete(open)
+    incarnation.tell(`${open.text} ${outcome(value)}`, open.site)
+    return value
+  }
   return result.then(
     (value) => {
-      incarnation.calls.delete(open)
-      incarnation.tell(`${open.text} ${outcome(value)}`)
-      return value
+      const delay = open.commits ? moments.delaysResult(incarnation, open) : undefined
+      return delay === undefined ? end(value) : delay.then(() => end(value))
     },
     (error: unknown) => {
       incarnation.calls.delete(open)
-      incarnation.tell(`${open.text} fails with ${errorName(error)}`)
+      incarnation.tell(`${open.text} fails with ${errorName(error)}`, `${open.site} fails`)
       throw error
     }
   )
@@ -127,10 +136,12 @@ const withBodies = (place: Place, name: string, open: OpenCall, args: ReadonlyAr
   const [first, second, last] = args
   if (name === "transaction" && isMethod(first)) {
     let runs = 0
-    const body = (tx: object) => {
+    const body = (tx: { timestamp(): Promise<bigint> }) => {
       incarnation.tell(`${open.text} ${++runs === 1 ? "begins" : "runs its function again"}`)
       const inner = wrap(tx, { incarnation, prefix: "tx.", site: "tx.", isInTransaction: true })
-      return runBody(incarnation, open, { text: open.text, leaseMs: undefined }, () => first(inner))
+      const running = { ...bodyIn(incarnation, open, undefined), timestamp: () => tx.timestamp() }
+      bodyOfTransaction.set(inner, running)
+      return runBody(incarnation, open, running, () => first(inner))
     }
     return [body, second]
   }
@@ -148,12 +159,20 @@ const withBodies = (place: Place, name: string, open: OpenCall, args: ReadonlyAr
       incarnation.tell(`${open.text} is held, with the token ${lease.token}`)
       // The lock has checked its options before it calls this function.
       const leaseMs = millisOf("ttl", (second as { ttl: Duration }).ttl)
-      return runBody(incarnation, open, { text: open.text, leaseMs }, () => last(lease))
+      return runBody(incarnation, open, bodyIn(incarnation, open, leaseMs), () => last(lease))
     }
     return [first, second, body]
   }
   return args
 }
+
+const bodyOfTransaction = new WeakMap<object, OpenBody>()
+
+const bodyIn = ({ calls, timers }: Incarnation, { text }: OpenCall, leaseMs: number | undefined): OpenBody => ({
+  text,
+  leaseMs,
+  before: { calls: new Set(calls), timers: timers.count }
+})
 
 const runBody = async (incarnation: Incarnation, open: OpenCall, body: OpenBody, run: () => unknown) => {
   const { moments } = incarnation.surroundings
@@ -163,6 +182,8 @@ const runBody = async (incarnation: Incarnation, open: OpenCall, body: OpenBody,
   if (hasLease) moments.onProgress(incarnation, `${open.site} begins`, "read")
   try {
     const result = await run()
+    const delay = moments.delaysReturn(incarnation, open.site, body)
+    if (delay !== undefined) await delay
     if (hasLease) moments.onWorkDone(incarnation, open.site)
     else moments.onCommitDue(incarnation, open.site)
     return result
@@ -174,26 +195,42 @@ const runBody = async (incarnation: Incarnation, open: OpenCall, body: OpenBody,
 
 const consume = (place: Place, method: Method, [handle, given]: ReadonlyArray<unknown>): Consumer => {
   const { incarnation, messages, prefix, site } = place
-  const options = given as { lease?: Duration; signal?: AbortSignal } | undefined
+  const options = given as { lease?: Duration; signal?: AbortSignal; timeout?: Duration } | undefined
+  const queue = messages?.name ?? ""
   const handleJob = async (job: Job<unknown>): Promise<void> => {
     const text = `${prefix.slice(0, -1)} job ${describeValue(job.value)}`
     incarnation.tell(`${text} begins, attempt ${job.attempt}`)
     const open: OpenCall = { site: `${site}job`, text, commits: false, body: undefined }
     const leaseMs = millisOf("lease", options?.lease ?? defaultLease)
-    await runBody(incarnation, open, { text, leaseMs }, () => (handle as Method)(job))
+    const timeoutMs = options?.timeout === undefined ? undefined : millisOf("timeout", options.timeout)
+    const body = { ...bodyIn(incarnation, open, leaseMs), job: { queue, id: job.id, timeoutMs } }
+    const done: Job<unknown>["done"] = (tx, ...surplus) => {
+      const transaction = bodyOfTransaction.get(tx)
+      if (transaction !== undefined) transaction.ends = body
+      return job.done(tx, ...surplus)
+    }
+    const observed = new Proxy(job, { get: (target, name) => (name === "done" ? done : Reflect.get(target, name)) })
+    await runBody(incarnation, open, body, async () => {
+      await (handle as Method)(observed)
+      if (!job.signal.aborted) incarnation.surroundings.jobs.onSuccess(incarnation.name, queue)
+    })
     incarnation.tell(`${text} returns`)
   }
   const consumer = method(isMethod(handle) ? handleJob : handle, given) as Consumer
   const forget = (): void => void incarnation.consumers.delete(consumer)
-  const stop = (): Promise<void> => consumer.stop().then(forget)
+  // A process can find the consumer of another in a module's variable. In production that variable would be empty.
+  const stop = (): Promise<void> =>
+    incarnation.surroundings.driver.isInStepOf(incarnation.local) ? consumer.stop().then(forget) : Promise.resolve()
   if (messages !== undefined && options?.signal?.aborted !== true) incarnation.consumers.set(consumer, messages)
   options?.signal?.addEventListener("abort", stop, { once: true })
-  return { stop, [Symbol.asyncDispose]: stop }
+  const stoppable = { stop, [Symbol.asyncDispose]: stop }
+  incarnation.surroundings.globals.onHandle(stoppable)
+  return stoppable
 }
 
 const checkCaller = ({ name, surroundings, local }: Incarnation): void => {
   const { driver } = surroundings
-  if (driver.current?.local === local) return
+  if (driver.isInStepOf(local)) return
   const { active } = Driver
   if (active?.current === undefined) {
     throw new KvError({ reason: "closed", message: `simulate: the database of ${name} was used after its run` })

@@ -1,9 +1,11 @@
 /**
- * Refuses the start of real asynchronous work in a simulated process. The event loop does not turn during a run, so such work never
- * ends. The application would see its own timeout or nothing at all, and the verdict would be wrong.
+ * Refuses the start of real I/O in a simulated process. Its result and its duration depend on the outside world, so no seed could
+ * repeat them.
  */
 import type { Driver } from "./Driver.ts"
+import { outputFunctions } from "./localWork.ts"
 import type { Patches } from "./Patches.ts"
+import { asyncTwinsIn, at, builtin, methodsOf, namesOf, words } from "./runtimeFunctions.ts"
 
 /** The functions `names` of `holder` start real work. Both may be missing in this runtime. */
 type Row = readonly [
@@ -17,23 +19,17 @@ type Row = readonly [
 
 const advice = "Real I/O is not simulated. Pass a substitute to your code, and keep its data in the option state"
 
-const at = (holder: object | undefined, ...path: ReadonlyArray<string>): object | undefined =>
-  path.reduce((object, name) => (object === undefined ? undefined : Reflect.get(object, name)), holder)
-const builtin = (name: string, ...path: ReadonlyArray<string>) => at(process.getBuiltinModule(name), ...path)
-const namesOf = (holder: object | undefined): Array<string> => Object.getOwnPropertyNames(holder ?? {})
-const words = (text: string): Array<string> => text.split(" ")
-
 const matching = (holder: object | undefined, pattern: RegExp, label: string): Row => [
   holder,
-  namesOf(holder).filter((name) => pattern.test(name)),
+  namesOf(holder, pattern),
   label
 ]
 
-/** A function is asynchronous if it has a twin whose name ends with `Sync`. */
-const withSyncTwin = (holder: object | undefined, label: string, others: ReadonlyArray<string> = []): Row => {
-  const twins = namesOf(holder).filter((name) => name.endsWith("Sync"))
-  return [holder, [...twins.map((name) => name.slice(0, -"Sync".length)), ...others], label]
-}
+const withSyncTwin = (holder: object | undefined, label: string, others: ReadonlyArray<string> = []): Row => [
+  holder,
+  [...asyncTwinsIn(holder), ...others],
+  label
+]
 
 /** `Bun.file` returns a Blob with a name. Other Blobs are in memory. */
 const isInMemory = (blob: unknown): boolean => blob instanceof File || at(blob as Blob, "name") === undefined
@@ -45,7 +41,8 @@ const makeTable = (): ReadonlyArray<Row> => {
   const bun = at(globalThis, "Bun")
   const deno = at(globalThis, "Deno")
   const files = builtin("node:fs/promises")
-  const methods = /^(?!constructor$)[a-z]/
+  const fs = builtin("node:fs")
+  const ofFs = [...asyncTwinsIn(fs), ...words("createReadStream createWriteStream watch watchFile")]
   const queries = /^(lookup|resolve|reverse)/
   return [
     [globalThis, words("fetch WebSocket Worker"), "*"],
@@ -56,22 +53,15 @@ const makeTable = (): ReadonlyArray<Row> => {
     matching(builtin("node:dns", "Resolver", "prototype"), queries, "* of node:dns"),
     matching(builtin("node:dns/promises"), queries, "* of node:dns/promises"),
     matching(builtin("node:dns/promises", "Resolver", "prototype"), queries, "* of node:dns/promises"),
-    [files, namesOf(files).filter((name) => methods.test(name)), "* of node:fs/promises", isLoadingModule],
+    [files, methodsOf(files), "* of node:fs/promises", isLoadingModule],
     [builtin("node:fs", "realpath"), ["native"], "realpath.* of node:fs"],
-    withSyncTwin(builtin("node:fs"), "* of node:fs", words("createReadStream createWriteStream watch watchFile")),
+    [fs, ofFs.filter((name) => !outputFunctions.includes(name)), "* of node:fs"],
     withSyncTwin(builtin("node:child_process"), "* of node:child_process", ["fork"]),
-    withSyncTwin(builtin("node:zlib"), "* of node:zlib"),
-    withSyncTwin(builtin("node:crypto"), "* of node:crypto"),
-    // The next two rows also catch copies from before the run, such as `promisify(exec)` and `promisify(gzip)`.
+    // This row also catches copies from before the run, such as `promisify(exec)`.
     [builtin("node:child_process", "ChildProcess", "prototype"), ["spawn"], "* of node:child_process"],
-    ...words(
-      "Gzip Gunzip Deflate Inflate DeflateRaw InflateRaw Unzip BrotliCompress BrotliDecompress ZstdCompress ZstdDecompress"
-    ).map((name): Row => [builtin("node:zlib", name, "prototype"), ["_transform"], `${name} of node:zlib`]),
-    matching(Object.getPrototypeOf(crypto.subtle), methods, "crypto.subtle.*"),
     [builtin("node:worker_threads"), ["Worker"], "* of node:worker_threads"],
     [bun, words("$ connect listen serve spawn udpSocket write"), "Bun.*"],
-    [at(bun, "dns"), namesOf(at(bun, "dns")).filter((name) => queries.test(name)), "Bun.dns.*"],
-    withSyncTwin(at(bun, "password"), "Bun.password.*"),
+    matching(at(bun, "dns"), queries, "Bun.dns.*"),
     [
       bun && Blob.prototype,
       words("arrayBuffer bytes delete exists formData json stat stream text unlink write"),
@@ -107,12 +97,15 @@ export const refuseRealWork = (patches: Patches, driver: Driver): void => {
 const requestKinds = /^(FSReq|GetAddrInfo|GetNameInfo)/
 
 /**
- * Node lists its pending requests, also those of a function that was saved before the run. No request ends during a run, so each new
- * one is from the last step.
+ * Node lists its pending requests, also those of a function that was saved before the run. Requests start and end outside of the
+ * application only while the event loop turns, so each other new one is from the last step.
  */
 const noticePendingRequests = (driver: Driver): void => {
   const pending = () => process.getActiveResourcesInfo().filter((kind) => requestKinds.test(kind))
-  const before = pending().length
+  let before = pending().length
+  driver.afterTurns = () => {
+    before = pending().length
+  }
   driver.afterEachStep(({ name }) => {
     if (pending().length <= before) return
     driver.fail("not-simulated", `${name} has started a file operation, a DNS lookup or a dynamic import. ${advice}`)

@@ -4,16 +4,19 @@
  *   start the cluster ─▶ setup ─▶ processes and workers, under faults, until the work is done ─▶ stop the workers ─▶ check
  */
 import { types } from "node:util"
-import { type Cluster, Livelock } from "@reefkv/sim-world/internal"
+import { Livelock } from "@reefkv/sim-world/internal"
 import { loadIndexCheck } from "../collections/loadIndexCheck.ts"
 import { loadCronLibrary } from "../queues/cron.ts"
-import { AppProcess, type Main, type Role } from "./AppProcess.ts"
+import { AppProcess, hasPassingCause, type Main, type Role } from "./AppProcess.ts"
 import { Driver, Failure } from "./Driver.ts"
 import { describeTime, errorText } from "./describeValue.ts"
 import { type FaultCounts, Faults, noFaults } from "./Faults.ts"
 import { withSimulatedGlobals } from "./globals.ts"
-import type { Incarnation } from "./Incarnation.ts"
+import type { Incarnation, Surroundings } from "./Incarnation.ts"
+import { JobOutcomes } from "./JobOutcomes.ts"
+import { openSimulated } from "./Opened.ts"
 import { asyncStateProblem, type Plan } from "./Plan.ts"
+import { ProcessGlobals } from "./ProcessGlobals.ts"
 import { QueueObserver } from "./QueueObserver.ts"
 import type { ProcessFunction } from "./SimulateOptions.ts"
 import type { Story } from "./Story.ts"
@@ -21,7 +24,11 @@ import { startCluster } from "./startCluster.ts"
 
 export interface SeedResult {
   readonly seed: number
+  /** Of every byte that the hosts have sent. */
   readonly hash: string
+  /** See `Driver.course`. */
+  readonly courseHash: string
+  readonly jobs: JobOutcomes
   readonly virtualMs: number
   readonly faults: FaultCounts
   readonly story: Story
@@ -35,11 +42,12 @@ export const runSeed = async <State>(plan: Plan<State>, seed: number): Promise<S
   await Promise.all([loadCronLibrary(), loadIndexCheck()])
   const driver = new Driver(seed)
   let faults = noFaults()
-  await withSimulatedGlobals(driver, async () => {
+  const jobs = new JobOutcomes()
+  await withSimulatedGlobals(driver, async (patches) => {
     try {
       const cluster = await startCluster(driver)
       plan.onCluster?.(cluster)
-      const run = new Run(driver, cluster, plan)
+      const run = new Run({ driver, cluster, jobs, globals: new ProcessGlobals(driver, patches) }, plan)
       faults = run.faults.counts
       await run.all()
     } catch (error) {
@@ -51,8 +59,18 @@ export const runSeed = async <State>(plan: Plan<State>, seed: number): Promise<S
       driver.fail(isEndless ? "stuck" : "failed", `${what}: ${errorText(error)}`, error)
     }
   })
-  const { failure, story, world } = driver
-  return { seed, hash: world.trace.hash(), virtualMs: world.nowMs, faults, story, failure }
+  const { course, failure, story, world } = driver
+  course.add(world.nowMs, "end")
+  return {
+    seed,
+    hash: world.trace.hash(),
+    courseHash: course.hash(),
+    jobs,
+    virtualMs: world.nowMs,
+    faults,
+    story,
+    failure
+  }
 }
 
 class Run<State> {
@@ -60,15 +78,17 @@ class Run<State> {
   private readonly driver: Driver
   private readonly plan: Plan<State>
   private created: { readonly state: State } | undefined
-  private readonly surroundings: ConstructorParameters<typeof AppProcess>[0]
+  private readonly surroundings: Surroundings
   private readonly queues: QueueObserver
 
-  constructor(driver: Driver, cluster: Cluster, plan: Plan<State>) {
-    const faults = new Faults(driver, cluster, plan.faults)
+  constructor(parts: Pick<Surroundings, "cluster" | "driver" | "globals" | "jobs">, plan: Plan<State>) {
+    const { cluster, driver } = parts
+    const faults = new Faults(driver, cluster, plan)
+    const isExplained = (error: unknown): boolean => faults.total > 0 && hasPassingCause(error)
     this.faults = faults
     this.driver = driver
     this.plan = plan
-    this.surroundings = { driver, cluster, plan, moments: faults, hasHadFault: () => faults.total > 0 }
+    this.surroundings = { ...parts, plan, moments: faults, open: openSimulated, isExplained }
     this.queues = new QueueObserver(this.surroundings)
   }
 

@@ -1,9 +1,11 @@
 /** Runs the seeds of a simulation, and makes sure that its verdict can be repeated. */
 import { stripVTControlCharacters } from "node:util"
 import { terminalText } from "@reefkv/wire"
+import { print } from "../common/events.ts"
 import type { Failure } from "./Driver.ts"
 import { shortened } from "./describeValue.ts"
 import { noFaults } from "./Faults.ts"
+import { JobOutcomes } from "./JobOutcomes.ts"
 import { faultKinds, type Plan, planOf, seedsOf } from "./Plan.ts"
 import { runSeed, type SeedResult } from "./runSeed.ts"
 import type { SimulateOptions, SimulationReport } from "./SimulateOptions.ts"
@@ -16,41 +18,55 @@ export const runSeeds = async <State>(options: SimulateOptions<State>): Promise<
   const { count, first } = seedsOf(options, process.env["REEFKV_SEED"])
   const seeds: Array<{ seed: number; hash: string }> = []
   const faults = noFaults()
+  const jobs = new JobOutcomes()
   let firstResult: SeedResult | undefined
   for (let seed = first; seed < first + count; seed++) {
     const result = await runSeed(plan, seed)
-    const { failure, hash } = result
+    const { courseHash, failure } = result
     firstResult ??= result
     if (failure?.reason === "not-simulated" || failure?.reason === "stuck") throw errorOf(result, failure)
-    if (failure !== undefined || seed === first) await checkRepeatable(plan, result)
+    const again = failure !== undefined || seed === first ? await checkRepeatable(plan, result) : result
     // State that grows from run to run can fail a later seed twice in the same way. Then the first seed has changed too.
     if (failure !== undefined && seed !== first) await checkRepeatable(plan, firstResult)
-    if (failure !== undefined) throw errorOf(result, failure)
-    seeds.push({ seed, hash })
+    if (failure !== undefined) throw errorOf(result, failure, again.hash !== result.hash)
+    seeds.push({ seed, hash: courseHash })
+    jobs.add(result.jobs)
     for (const kind of faultKinds) faults[kind] += result.faults[kind]
   }
+  for (const warning of jobs.warnings()) print(warning)
   return { seeds, faults }
 }
 
-const checkRepeatable = async <State>(plan: Plan<State>, before: SeedResult): Promise<void> => {
+/** Returns the second run. */
+const checkRepeatable = async <State>(plan: Plan<State>, before: SeedResult): Promise<SeedResult> => {
   const again = await runSeed(plan, before.seed)
   if (again.failure?.reason === "not-simulated") throw errorOf(again, again.failure)
-  if (again.hash === before.hash && again.failure?.reason === before.failure?.reason) return
-  const difference = before.story.firstDifference(again.story)
+  if (again.courseHash === before.courseHash && again.failure?.reason === before.failure?.reason) return again
+  // The first value that differs is often the cause. But it can be a harmless id, so the first change of the course is shown too.
+  const differences = (["text", "course"] as const).flatMap((part) => {
+    const lines = before.story.firstDifference(again.story, part)
+    return lines === undefined ? [] : [`The first run:\n${lines[0]}\nThe second run:\n${lines[1]}`]
+  })
   const message = [
     `seed ${before.seed} ran twice, and the runs were different. The application keeps state between runs, for example in a ` +
       "variable outside of its functions or in a module that it imports late, or it reads something that is not simulated. " +
-      "Create such state in the option state.",
-    ...(difference === undefined ? [] : [`The first run:\n${difference[0]}\nThe second run:\n${difference[1]}`])
+      "Create such state in the option state. If the order of random ids decides what the application does, create their " +
+      "generator inside the process, or use crypto.randomUUID.",
+    ...new Set(differences)
   ].join("\n\n")
   const cause = (before.failure ?? again.failure)?.cause
   throw new SimulationError(message, { reason: "not-repeatable", seed: before.seed, story: again.story.whole(), cause })
 }
 
-const errorOf = ({ seed, story }: SeedResult, { cause, message, reason }: Failure): SimulationError => {
+const errorOf = (
+  { seed, story }: SeedResult,
+  { cause, message, reason }: Failure,
+  hasOtherValues = false
+): SimulationError => {
   // Assertion libraries colour their messages.
   const problem = terminalText(shortened(stripVTControlCharacters(message).trimEnd(), problemLengthMax))
   const repeat = `Repeat this run with the option { seed: ${seed} }, or with REEFKV_SEED=${seed}.`
-  const parts = [`seed ${seed}: ${problem}`, story.short(), repeat].filter((part) => part !== "")
+  const values = hasOtherValues ? "Some values differ between the runs of this seed, such as the ids of a library." : ""
+  const parts = [`seed ${seed}: ${problem}`, story.short(), values, repeat].filter((part) => part !== "")
   return new SimulationError(parts.join("\n\n"), { reason, seed, story: story.whole(), cause })
 }

@@ -2,4 +2,13 @@
 import { mistakes } from "./programs.ts"
 import { testMistake } from "./testMistake.ts"
 
-for (const [mistake, forms] of Object.entries(mistakes)) testMistake(mistake, Object.values(forms)[0], 2)
+/** The first seed that has the fault for the mistake. */
+const laterSeeds = {
+  "an effect that is not awaited": 8,
+  "a change that is dropped because a running job has its id": 9,
+  "clocks that must agree": 8
+}
+
+for (const [mistake, forms] of Object.entries(mistakes)) {
+  testMistake(mistake, Object.values(forms)[0], mistake in laterSeeds ? 1 : 2, laterSeeds[mistake])
+}

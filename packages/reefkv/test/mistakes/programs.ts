@@ -1,5 +1,5 @@
 /**
- * Five typical mistakes of applications, each written in three ways. A program is a function of `isMended` that returns the options
+ * Eight typical mistakes of applications, each written in three ways. A program is a function of `isMended` that returns the options
  * of `simulate`. None of them sets a fault, or waits in order to help the simulator.
  */
 import { expect } from "bun:test"
@@ -10,6 +10,8 @@ const seats = collection("seats", { key: [String], value: unchecked<true>() })
 const accounts = collection("accounts", { key: [String], value: unchecked<number>() })
 const receipts = collection("receipts", { key: [String], value: unchecked<true>() })
 const orders = collection("orders", { key: [String], value: unchecked<{ customer: string }>() })
+const texts = collection("texts", { key: [String], value: unchecked<string>() })
+const times = collection("times", { key: [String], value: unchecked<{ by: string; at: number }>() })
 const tasks = queue("tasks", { value: unchecked<string>() })
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms))
@@ -253,10 +255,161 @@ const jobNotIdempotent = {
   })
 }
 
+/** A mail service that answers after a moment. */
+const sendMail = async (mails: Set<string>, to: string) => {
+  await sleep(2)
+  mails.add(to)
+}
+
+const unawaitedEffect = {
+  "a job does not wait for its mail": (isMended) => ({
+    state: () => new Set(),
+    processes: { web: (db) => db.in(tasks).send("ada") },
+    workers: {
+      mailer: (db, { state }) =>
+        db.in(tasks).consume(async ({ value }) => {
+          const sending = sendMail(state, value)
+          if (isMended) await sending
+        })
+    },
+    check: (_, { state }) => expect([...state]).toEqual(["ada"])
+  }),
+  "a job does not wait for its write": (isMended) => ({
+    setup: (db) => db.in(tasks).send("ada"),
+    processes: {},
+    workers: {
+      worker: (db) =>
+        db.in(tasks).consume(async ({ value }) => {
+          const writing = db.in(receipts).put([value], true)
+          if (isMended) await writing
+          else writing.catch(() => {})
+        })
+    },
+    check: async (db) => expect(await db.in(receipts).count()).toBe(1)
+  }),
+  "a transaction does not wait for its mail": (isMended) => ({
+    state: () => new Set(),
+    processes: {
+      web: (db, { state }) =>
+        db.transaction(async (tx) => {
+          if (await tx.in(receipts).get("ada")) return
+          await tx.in(receipts).put(["ada"], true)
+          const sending = sendMail(state, "ada")
+          if (isMended) await sending
+        })
+    },
+    check: (_, { state }) => expect([...state]).toEqual(["ada"])
+  })
+}
+
+const edit = (db, text: string, options) =>
+  db.transaction(async (tx) => {
+    await tx.in(texts).put(["page"], text)
+    await tx.in(tasks).send("page", options)
+  })
+const copyPage = async (from) => from.in(texts).put(["copy"], await from.in(texts).get("page"))
+const expectCopy = async (db) => expect(await db.in(texts).get("copy")).toBe(await db.in(texts).get("page"))
+
+const droppedChange = {
+  "a page is edited twice": (isMended) => ({
+    processes: {
+      web: async (db) => {
+        for (const text of ["draft", "final"]) await edit(db, text, isMended ? {} : { id: "page" })
+      }
+    },
+    workers: { copier: (db) => db.in(tasks).consume(() => db.transaction(copyPage)) },
+    check: expectCopy
+  }),
+  "edits are seconds apart, and the job ends in its transaction": (isMended) => ({
+    processes: {
+      web: async (db) => {
+        for (const text of ["draft", "better", "final"]) {
+          await edit(db, text, { delay: "1s", id: isMended ? crypto.randomUUID() : "page" })
+          await sleep(2_000)
+        }
+      }
+    },
+    workers: {
+      copier: (db) => db.in(tasks).consume((job) => db.transaction((tx) => copyPage(tx).then(() => job.done(tx))))
+    },
+    check: expectCopy
+  }),
+  "two editors save once": (isMended) => ({
+    processes: each(["ada", "bob"], (db, { name }) => edit(db, name, isMended ? {} : { id: "page" })),
+    workers: { copier: (db) => db.in(tasks).consume(() => db.transaction(copyPage)) },
+    check: expectCopy
+  })
+}
+
+/** The mended forms ask the database, whose timestamps have their milliseconds above 18 bits. */
+const nowIn = async (tx, isMended: boolean) => (isMended ? Number((await tx.timestamp()) >> 18n) : Date.now())
+
+const agreeingClocks = {
+  "the later write wins": (isMended) => {
+    const save = (db, by: string) =>
+      db.transaction(async (tx) => {
+        const at = await nowIn(tx, isMended)
+        if (at >= ((await tx.in(times).get("title"))?.at ?? 0)) await tx.in(times).put(["title"], { by, at })
+      })
+    return {
+      state: () => ({ isSaved: false }),
+      processes: {
+        ada: async (db, { state }) => {
+          if (!(await db.in(times).get("title"))) await save(db, "ada")
+          state.isSaved = true
+        },
+        bob: async (db, { state }) => {
+          do await sleep(500)
+          while (!state.isSaved)
+          await save(db, "bob")
+        }
+      },
+      check: async (db) => expect((await db.in(times).get("title")).by).toBe("bob")
+    }
+  },
+  "a seat is reserved for a minute": (isMended) => ({
+    state: () => [],
+    processes: each(["ada", "bob"], (db, { name, state }) =>
+      db
+        .transaction(async (tx) => {
+          const [at, held] = [await nowIn(tx, isMended), await tx.in(times).get("seat")]
+          if (held !== undefined && at < held.at + 60_000) return undefined
+          await tx.in(times).put(["seat"], { by: name, at })
+          return nowIn(tx, true)
+        })
+        .then((at) => at === undefined || state.push(at))
+    ),
+    check: (_, { state: [first, second = Infinity] }) => expect(Math.abs(second - (first ?? 0))).toBeGreaterThan(30_000)
+  }),
+  "a reader asks for the rows since its last look": (isMended) => ({
+    state: () => new Set(),
+    processes: {
+      web: async (db) => {
+        await sleep(1_000)
+        await db.transaction(async (tx) => tx.in(times).put(["order"], { by: "ada", at: Date.now() }))
+      }
+    },
+    workers: {
+      exporter: async (db, { signal, state }) => {
+        for (let since = 0; !signal.aborted; await sleep(500)) {
+          const now = Date.now()
+          const rows = await db.in(times).list().toArray()
+          for (const [[id], { at }] of rows) if (isMended || at >= since - 60_000) state.add(id)
+          since = now
+        }
+      }
+    },
+    check: (_, { state }) => expect([...state]).toEqual(["order"])
+  })
+}
+
 export const mistakes = {
   "write skew": writeSkew,
   "a repeat after undetermined": repeatAfterUndetermined,
   "an effect inside a function that runs again": effectInBody,
   "an ignored lease": ignoredLease,
-  "a job that is not idempotent": jobNotIdempotent
+  "a job that is not idempotent": jobNotIdempotent,
+  "an effect that is not awaited": unawaitedEffect,
+  "a change that is dropped because a running job has its id": droppedChange,
+  "clocks that must agree": agreeingClocks
 }

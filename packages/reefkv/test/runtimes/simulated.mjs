@@ -1,17 +1,25 @@
 /** An application for `simulate` that uses every kind of timer and of chance. Each test runner writes its hashes into a file. */
 import assert from "node:assert/strict"
-import { randomUUID } from "node:crypto"
+import { randomUUID, scrypt } from "node:crypto"
 import { createReadStream, writeFileSync } from "node:fs"
 import files from "node:fs/promises"
 import { clearTimeout as clearNamed, setTimeout as setNamed } from "node:timers"
 import { setInterval as every, setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises"
+import { promisify } from "node:util"
+import { gzip } from "node:zlib"
 import { collection, queue, unchecked } from "reefkv"
 import { simulate } from "reefkv/testing"
 
 const orders = collection("orders", { key: [String], value: unchecked(), index: ["at"] })
 const mails = queue("mails", { value: unchecked() })
 
-const shop = async (db, { log, name }) => {
+/** A hash leaves out the values. */
+const values = []
+// Deno tells nothing about the work of a saved function.
+const savedScrypt = globalThis.Deno === undefined ? promisify(scrypt) : async () => {}
+const savedGzip = promisify(gzip)
+
+const shop = async (db, { name }) => {
   const startMs = performance.now()
   clearNamed(setNamed(() => assert.fail("a cleared timer has run"), 1))
   await sleep(Math.random() * 100)
@@ -19,7 +27,12 @@ const shop = async (db, { log, name }) => {
   for await (const _ of every(20)) break
   await new Promise((resolve) => AbortSignal.timeout(5).addEventListener("abort", resolve))
   await new Promise((resolve) => setImmediate(() => setTimeout(() => process.nextTick(resolve), 5)))
-  log(
+  await Promise.all([
+    savedScrypt(name, "salt", 8, { N: 16 }),
+    savedGzip(name),
+    crypto.subtle.digest("SHA-256", new Uint8Array(1))
+  ])
+  values.push(
     `${performance.now() - startMs} ${randomUUID()} ${crypto.randomUUID()} ${crypto.getRandomValues(new Uint8Array(4))}`
   )
   await db.lock(["shop"], { ttl: "2s", wait: "1m" }, () => db.raw.put(name, "was here"))
@@ -45,7 +58,7 @@ export const runSimulation = async () => {
     check: (_, { state }) => assert.deepEqual([...state].sort(), ["ada", "bob", "tick"])
   })
   assert.equal(seeds.length, 2)
-  writeFileSync("hashes.json", JSON.stringify(seeds))
+  writeFileSync("hashes.json", JSON.stringify(seeds.map((seed) => ({ ...seed, values }))))
   assert.equal(await sleep(1, "real"), "real")
 
   // Some runtimes load a module without a turn of the event loop, and then the run passes.

@@ -48,6 +48,8 @@ export interface ClientWires {
 export interface WireTap {
   /** It is called before the request is sent. */
   onRequest(request: BatchedRequest): void
+  /** If it returns true, the request is sent only when the tap calls `send`, in an event of the client's host. */
+  postpones(request: BatchedRequest, send: () => void): boolean
   /** If it returns true, the connection breaks instead of delivering the reply. */
   loses(request: BatchedRequest, reply: BatchedReply): boolean
 }
@@ -189,6 +191,15 @@ class SimLane implements Lane {
   }
 
   send(ticket: Ticket): void {
+    const nothingToCancel = (): void => {}
+    const sendLater = (): void => {
+      if (this.cancels.get(ticket) === nothingToCancel) this.sendNow(ticket)
+    }
+    if (this.wires.tap?.postpones(ticket.request, sendLater) === true) this.cancels.set(ticket, nothingToCancel)
+    else this.sendNow(ticket)
+  }
+
+  private sendNow(ticket: Ticket): void {
     const { host, rpc, tap } = this.wires
     tap?.onRequest(ticket.request)
     const member = members.get(ticket.request.case)

@@ -32,7 +32,7 @@ export const runApplication = async (
     countSplitsAndMerges(cluster, run)
     if (splitKeys.length > 0) keepSplitting(cluster, splitKeys)
   }
-  const result = await runSeed({ ...plan, leaseMs: leaseMs ?? plan.leaseMs, onCluster }, seed)
+  const result = await runSeed({ ...plan, leaseMs: leaseMs ?? plan.leaseMs, isOfUser: false, onCluster }, seed)
   const failure = violation ?? result.failure?.message
   const story = failure === undefined && echo === undefined ? [] : result.story.whole().split("\n")
   for (const line of story) echo?.(line)

@@ -1,0 +1,99 @@
+/**
+ * Real asynchronous work that needs nothing outside the process, such as a hash, a signature or compression. It takes no virtual time:
+ * the step that starts it lasts until it has ended. So a library may cache a result in its module, and a later run is still the same.
+ */
+import { AsyncLocalStorage } from "node:async_hooks"
+import type { Transform } from "node:stream"
+import { realTimers } from "@reefkv/client/parts"
+import type { AnyFunction } from "./Patches.ts"
+import type { UnseenWork, WorkKind } from "./unseenWork.ts"
+
+/** The most turns of the event loop in one wait. For work in a thread, a turn lasts at least a millisecond. */
+const turnsMax = 60_000
+
+interface Computation {
+  /** Passes the result to the application. It is undefined until the work has ended. */
+  deliver: (() => void) | undefined
+}
+
+export class Computations {
+  /** In the order of their starts, in which they also seem to end. */
+  private readonly started: Array<Computation> = []
+  /** The streams of zlib that have a chunk. */
+  private readonly streams = new Set<Transform>()
+  private readonly unseen: UnseenWork
+  private ownImmediate: unknown
+
+  constructor(unseen: UnseenWork) {
+    this.unseen = unseen
+  }
+
+  beginStep(): void {
+    this.unseen.beginStep()
+  }
+
+  /** Calls a function whose last argument is a callback. */
+  withCallback(start: AnyFunction, self: unknown, args: ReadonlyArray<unknown>): unknown {
+    const callback = args.at(-1) as AnyFunction
+    const inContext = AsyncLocalStorage.snapshot()
+    const computation: Computation = { deliver: undefined }
+    const onEnd = (...results: Array<unknown>): void => {
+      computation.deliver = () => inContext(callback, ...results)
+    }
+    const result = Reflect.apply(start, self, [...args.slice(0, -1), onEnd])
+    this.started.push(computation)
+    return result
+  }
+
+  withPromise(work: unknown): Promise<unknown> {
+    const computation: Computation = { deliver: undefined }
+    this.started.push(computation)
+    return new Promise((resolve, reject) => {
+      const ending = (settle: (result: unknown) => void) => (result: unknown) => {
+        computation.deliver = () => settle(result)
+      }
+      Promise.resolve(work).then(ending(resolve), ending(reject))
+    })
+  }
+
+  /** Calls the `_transform` of a stream. */
+  withChunk(transform: AnyFunction, stream: Transform, [chunk, encoding, callback]: ReadonlyArray<unknown>): unknown {
+    this.streams.add(stream)
+    return transform.call(stream, chunk, encoding, (...results: Array<unknown>) => {
+      this.streams.delete(stream)
+      ;(callback as AnyFunction)(...results)
+    })
+  }
+
+  get arePending(): boolean {
+    return this.started.length > 0 || this.running() !== undefined
+  }
+
+  /** Turns the event loop until no work runs. Returns false if the work does not end. */
+  async finish(): Promise<boolean> {
+    for (let turns = 0, kind = this.running(); kind !== undefined; kind = this.running()) {
+      if (++turns > turnsMax) return false
+      await new Promise((resolve) => {
+        if (kind === "immediate" || turns === 1) this.ownImmediate = realTimers.setImmediate(resolve)
+        else realTimers.setTimeout(resolve, 1)
+      })
+    }
+    return true
+  }
+
+  /** Call it after `finish`. One result at a time, because the application's reaction must end before the next result. */
+  deliverFirst(): void {
+    this.started.shift()?.deliver?.()
+  }
+
+  private running(): WorkKind | undefined {
+    const kind = this.unseen.pending(this.ownImmediate)
+    if (kind !== undefined) return kind
+    for (const stream of this.streams) {
+      if (stream.destroyed) this.streams.delete(stream)
+      // A stream whose buffer is full waits for its reader, perhaps until a later step.
+      else if (stream.readableLength < stream.readableHighWaterMark) return "thread"
+    }
+    return this.started.some(({ deliver }) => deliver === undefined) ? "thread" : undefined
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * The fault for an effect that is not awaited. A job or a transaction returns, and a timer or a call that it has started is still open:
+ *
+ * 1. That work is slow: the application's timers and the other commits of the process are postponed.
+ * 2. A store accepts the commit that ends the job or the transaction.
+ * 3. The process is killed, so the work is never done, and nothing repeats it.
+ */
+import type { BatchedRequest } from "@reefkv/client/parts"
+import { shapeKey } from "@reefkv/format"
+import { collectionKeyOf } from "./clusterFaults.ts"
+import type { Faults } from "./Faults.ts"
+import type { Incarnation, OpenBody } from "./Incarnation.ts"
+
+/** The work goes on after this time if there was no commit, as in a transaction that only reads. */
+const postponesMsMax = 1_000
+
+type IsEnd = (request: BatchedRequest) => boolean
+
+interface SlowWork {
+  readonly text: string
+  /** Recognizes the commit that ends the job or the transaction. */
+  readonly isEnd: IsEnd
+  readonly requests: Array<() => void>
+}
+
+export class LeftWork {
+  private readonly faults: Faults
+  private readonly slow = new WeakMap<Incarnation, SlowWork>()
+  /** Each place in the program gets the fault once. */
+  private readonly hitSites = new Set<string>()
+
+  constructor(faults: Faults) {
+    this.faults = faults
+  }
+
+  /** Another fault would keep the commit from happening. */
+  protects(incarnation: Incarnation): boolean {
+    return this.slow.has(incarnation)
+  }
+
+  delaysReturn(incarnation: Incarnation, site: string, body: OpenBody): Promise<void> | undefined {
+    const { ends, job, timestamp } = body
+    const { before, text } = ends ?? body
+    const { calls, timers } = incarnation
+    if ((job ?? timestamp) === undefined || this.hitSites.has(site) || !this.faults.mayHit(incarnation))
+      return undefined
+    // The transaction in which a job ends has begun after the job, but is not left behind.
+    const hasCall = [...calls].some((call) => !before.calls.has(call) && call.body !== body && !call.isInTransaction)
+    if (!hasCall && !timers.hasAwaitedSince(before.timers)) return undefined
+    this.hitSites.add(site)
+    incarnation.tell(`${text} has started a timer or a call, and does not wait for it`)
+    if (job !== undefined) this.slowDown(incarnation, text, endOfJob(job.queue))
+    return timestamp?.().then((startTs) => this.slowDown(incarnation, text, endOfTransaction(startTs)))
+  }
+
+  /** For a request that may commit. */
+  postpones(incarnation: Incarnation, request: BatchedRequest, send: () => void): boolean {
+    const work = this.slow.get(incarnation)
+    if (work === undefined || work.isEnd(request)) return false
+    work.requests.push(send)
+    return true
+  }
+
+  /** For a request that has committed. Returns true if the process is killed. */
+  kills(incarnation: Incarnation, request: BatchedRequest): boolean {
+    const work = this.slow.get(incarnation)
+    if (work?.isEnd(request) !== true) return false
+    this.faults.killAtOnce(
+      incarnation,
+      `after the end of ${work.text} is committed, but before the work that it has started`
+    )
+    return true
+  }
+
+  private slowDown(incarnation: Incarnation, text: string, isEnd: IsEnd): void {
+    if (this.slow.has(incarnation)) return
+    const work: SlowWork = { text, isEnd, requests: [] }
+    const resumeTimers = incarnation.timers.postponeOfApplication()
+    this.slow.set(incarnation, work)
+    incarnation.timers.set(postponesMsMax, () => {
+      this.slow.delete(incarnation)
+      resumeTimers()
+      for (const send of work.requests) send()
+    })
+  }
+}
+
+const endOfTransaction =
+  (startTs: bigint): IsEnd =>
+  (request) =>
+    (request.case === "prewrite" || request.case === "commit") && request.value.startVersion === startTs
+
+/** The rows of a queue are a collection of the same name. */
+const endOfJob = (queue: string): IsEnd => {
+  const start = Buffer.from(shapeKey(queue))
+  const isOfQueue = (key: Uint8Array): boolean => {
+    const collection = collectionKeyOf(key)
+    return collection !== undefined && start.subarray(0, collection.length).equals(collection)
+  }
+  return (request) =>
+    (request.case === "prewrite" && request.value.mutations.some(({ key }) => isOfQueue(key))) ||
+    (request.case === "commit" && request.value.keys.some(isOfQueue))
+}

@@ -1,0 +1,74 @@
+/**
+ * `open` and `connect` in a simulated process. Programs keep the result in a variable, which all processes, starts and runs share. So
+ * the result is a handle, and each of its calls goes to a database of the process that is running. `open` itself does nothing in the
+ * world, because only the first run may call it.
+ */
+import { KvError } from "../common/errors.ts"
+import type { Database } from "../Database.ts"
+import type { CommonOptions } from "../open.ts"
+import { Driver } from "./Driver.ts"
+import { Incarnation } from "./Incarnation.ts"
+import { narrated } from "./narrated.ts"
+
+/** The place that the simulated cluster of each run stands for. */
+const placeOf = new WeakMap<Driver, string>()
+
+export const openSimulated = (call: string, place: string | undefined, options: CommonOptions): Database => {
+  const { name, surroundings } = caller()
+  if (place === undefined) {
+    const problem =
+      `${name} has called ${call}. Without a directory or an address, that database would belong to one process and get no ` +
+      "faults. Give it any name, or pass the db of the process to your code"
+    throw surroundings.driver.fail("not-simulated", problem)
+  }
+  const handle = handleOf((incarnation) => {
+    const { driver } = incarnation.surroundings
+    const first = placeOf.get(driver) ?? place
+    if (first !== place) {
+      const problem = `${incarnation.name} uses the databases ${first} and ${place}, but a simulation has only one`
+      throw driver.fail("not-simulated", problem)
+    }
+    placeOf.set(driver, place)
+    return narrated(incarnation, incarnation.connectAgain(options))
+  })
+  surroundings.globals.onHandle(handle)
+  return handle
+}
+
+const caller = (): Incarnation => {
+  const current = Driver.active?.current
+  if (current instanceof Incarnation) return current
+  const message = "simulate: this database was opened in a simulation, and is used after it. Open the database again"
+  throw new KvError({ reason: "closed", message })
+}
+
+/** `make` is called once in each start of a process that uses the handle. */
+const handleOf = <A extends object>(make: (incarnation: Incarnation) => A): A => {
+  const made = new WeakMap<Incarnation, A>()
+  const of = (incarnation: Incarnation): A => {
+    const target = made.get(incarnation) ?? make(incarnation)
+    made.set(incarnation, target)
+    return target
+  }
+  const get = (_: object, name: string | symbol): unknown => {
+    // `await` asks for it, also after the run.
+    if (name === "then") return undefined
+    // A test's own clean-up closes the database, whose run has ended.
+    if (name === "close" && Driver.active === undefined) return async () => {}
+    const memberOf = (incarnation: Incarnation): unknown => Reflect.get(of(incarnation), name)
+    const member = memberOf(caller())
+    if (name === "raw") return handleOf((incarnation) => memberOf(incarnation) as object)
+    if (typeof member !== "function") return member
+    const callIn = (incarnation: Incarnation, args: ReadonlyArray<unknown>): object =>
+      Reflect.apply(memberOf(incarnation) as () => object, of(incarnation), args)
+    return (...args: ReadonlyArray<unknown>) => {
+      if (name !== "in") return callIn(caller(), args)
+      // Programs keep tables in variables too. A wrong definition must still throw at once.
+      const table = callIn(caller(), args)
+      const first = caller()
+      return handleOf((incarnation) => (incarnation === first ? table : callIn(incarnation, args)))
+    }
+  }
+  // The proxy has the members of its targets, so it is one.
+  return new Proxy({}, { get }) as A
+}
