@@ -3,7 +3,7 @@
  *
  *    ("waiting", due, sent, number)     → Message     waits, is delayed, or runs; see `stateOf`
  *    ("waiting", lane, sent, number)    → Message     is due, and has a priority or a group; see lanes.ts
- *    ("promote", due, sent, number)     → true        consumers must look at this message when it is due, even behind a backlog
+ *    ("place", due, sent, number)       → true        a promotion: consumers must look at this message when it is due
  *    ("slot:" + group, n, 0, 0)         → Slot        one of the running jobs of a group
  *    ("dead", 0, sent, number)          → Message     a dead letter
  *    ("place", 0, sent, number)         → Place       the `due` of a message with `hasPlace`
@@ -124,7 +124,8 @@ export const queueKeys = {
   paused: (): QueueKey => [idPrefix, 0, 0n, 0],
   deadId: (id: string, serial: Serial): QueueKey => [`dead:${id}`, 0, ...serial],
   schedule: (name: string): QueueKey => [schedulePrefix + name, 0, 0n, 0],
-  promote: (dueMs: number, serial: Serial): QueueKey => ["promote", dueMs, ...serial],
+  /** It has no kind of its own for the same reason: 0.4 leaves it behind when it ends the message. */
+  promote: (dueMs: number, serial: Serial): QueueKey => ["place", dueMs, ...serial],
   slot: (group: string, number: number): QueueKey => [`slot:${group}`, number, 0n, 0],
   timer: (atMs: number, serial: Serial): QueueKey => ["timer", atMs, ...serial],
   kept: (untilMs: number, serial: Serial): QueueKey => ["kept", untilMs, ...serial]
@@ -169,4 +170,4 @@ export const isQueueShape = (shape: Record<"index" | "key" | "unique", ReadonlyA
   shape.key.join() === "string,number,bigint,number" && shape.index.length + shape.unique.length === 0
 
 export const isQueueKey = ([kind]: ReadonlyArray<unknown>): boolean =>
-  typeof kind === "string" && /^(?:(?:waiting|dead|place|promote|timer|kept)$|(?:id|dead|schedule|slot):)/.test(kind)
+  typeof kind === "string" && /^(?:(?:waiting|dead|place|timer|kept)$|(?:id|dead|schedule|slot):)/.test(kind)

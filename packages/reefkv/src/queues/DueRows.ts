@@ -31,7 +31,7 @@ export interface Page {
 }
 
 /** The first key with this time or lane. */
-export const keyAt = (timeMs: number, kind = "waiting"): QueueKey => [kind, timeMs, 0n, 0]
+export const keyAt = (timeMs: number): QueueKey => ["waiting", timeMs, 0n, 0]
 
 export const keyAfter = ([kind, timeMs, sent, number]: QueueKey): QueueKey => [kind, timeMs, sent, number + 1]
 

@@ -9,6 +9,7 @@ import {
   generatedId,
   hasLane,
   isTaken,
+  lanesEnd,
   type Message,
   messageId,
   msOf,
@@ -43,6 +44,8 @@ const promotionsMs = 100
 const promotionsMax = 512
 /** A time can have a fraction. This is less than any that matters, and more than the precision of a time. */
 const momentMs = 2 ** -8
+
+const promotionAt = (timeMs: number): QueueKey => queueKeys.promote(timeMs, [0n, 0])
 
 const lostLease = "its lease has ended while it ran alone: its process has died, or was blocked"
 
@@ -135,7 +138,7 @@ export class Taker {
     const looksForPromotions = free > 0 && nowMs >= this.promotionsAtMs
     const [[isPaused = false, ...deleted], [promotion]] = await Promise.all([
       due.exist([queueKeys.paused(), ...finished.map(([key]) => key)]),
-      looksForPromotions ? due.keys(keyAt(0, "promote"), keyAt(nowMs + promotionsMs, "promote"), 1) : [],
+      looksForPromotions ? due.keys(promotionAt(lanesEnd), promotionAt(nowMs + promotionsMs), 1) : [],
       free > 0 && choice.readAhead()
     ])
     const done = finished.filter((_, i) => deleted[i])
@@ -195,7 +198,7 @@ export class Taker {
     const size = new PageSize(promotionsMax / 4)
     let [count, bytes] = [0, 0]
     for (let from = first; count < promotionsMax && bytes < pageBytesMax; ) {
-      const keys = await due.keys(from, keyAt(nowMs + momentMs, "promote"), size.rows)
+      const keys = await due.keys(from, promotionAt(nowMs + momentMs), size.rows)
       const last = keys.at(-1)
       if (last === undefined) break
       from = keyAfter(last)
