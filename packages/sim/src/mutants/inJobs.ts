@@ -15,6 +15,13 @@ export const inJobs: MutantsByName = {
     from: "keyAt(nowMs + momentMs)",
     to: "keyAt(nowMs + 500)"
   },
+  "group-over-limit": {
+    what: "a consumer takes a message of a group whose slots are all in use",
+    workload: "queues",
+    in: "Taker.freeSlots",
+    from: "limit - used.size",
+    to: "limit"
+  },
   "stopped-job-lost": {
     what: "a message that a stopping consumer should hand back is deleted",
     workload: "queues",

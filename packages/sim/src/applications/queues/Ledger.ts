@@ -11,6 +11,7 @@ export const outbox = collection("outbox", { key: [Number], value: unchecked<tru
 export const commits = collection("commits", { key: [Number], value: unchecked<number>() })
 
 export const attemptsMax = 3
+export const groupConcurrency = 1
 
 export type Behaviour = "returns" | "commits" | "fails once" | "hangs once" | "works long" | "always fails"
 

@@ -1,11 +1,22 @@
 /** The calls of a process that sends, cancels and counts messages, and handles dead letters. */
 import type { Database, QueueAccess, SendOptions } from "reefkv"
 import type { ApplicationRun } from "../Application.ts"
-import { between, chance, nowOf, oneOf, outcomeOf, rollBack, sleep } from "../calls.ts"
-import { type Behaviour, type Entry, type Ledger, nameOf, outbox, work } from "./Ledger.ts"
+import { between, chance, nowOf, oneOf, outcomeOf, rollBack, sleep, timeOf } from "../calls.ts"
+import { type Behaviour, type Entry, groupConcurrency, type Ledger, nameOf, outbox, work } from "./Ledger.ts"
 
 const anyBehaviour = (): Behaviour =>
   oneOf(["returns", "returns", "commits", "commits", "fails once", "hangs once", "works long", "always fails"])
+
+const anyLane = (): SendOptions =>
+  oneOf<SendOptions>([
+    {},
+    {},
+    { priority: 1 },
+    { group: "a" },
+    { group: "a" },
+    { group: "a", priority: -1 },
+    { group: "b" }
+  ])
 
 export class Sender {
   private readonly run: ApplicationRun
@@ -57,7 +68,7 @@ export class Sender {
 
   private async send(entry: Entry, options: SendOptions = {}): Promise<void> {
     const { id } = entry
-    const outcome = await outcomeOf(() => this.jobs.send(entry.number, { ...options, ...(id && { id }) }))
+    const outcome = await outcomeOf(() => this.jobs.send(entry.number, { ...anyLane(), ...options, ...(id && { id }) }))
     entry.sent = outcome.happened
     if (outcome.happened !== "yes") return
     this.run.assert(
@@ -146,6 +157,25 @@ export class Sender {
     if (free === undefined) return
     await this.send(ledger.add("commits", { id: free.id }))
     this.run.count("idsUsedAgain")
+  }
+
+  /** The leases tell, because a job can go on after its lease and after `job.done`. */
+  async checkGroups(): Promise<void> {
+    const outcome = await outcomeOf(async () => {
+      const snapshot = this.db.snapshot()
+      const from = await timeOf(snapshot)
+      return snapshot
+        .in(work.messages)
+        .list({ from: ["waiting", from + 1] })
+        .toArray()
+    })
+    if (outcome.happened !== "yes") return
+    const groups = outcome.value.flatMap(([, { group, lease }]) => (lease?.slot === undefined ? [] : (group ?? [])))
+    for (const group of groups) {
+      const count = groups.filter((other) => other === group).length
+      this.run.assert(count <= groupConcurrency, `${count} jobs of the group ${group} have a lease`)
+      this.run.count("groupsChecked")
+    }
   }
 
   private async count(): Promise<void> {

@@ -2,7 +2,7 @@
 import type { Consumer, Database, Job } from "reefkv"
 import type { ApplicationRun } from "../Application.ts"
 import { between, chance, nowOf, sleep } from "../calls.ts"
-import { attemptsMax, commits, type Entry, type Ledger, nameOf, work } from "./Ledger.ts"
+import { attemptsMax, commits, type Entry, groupConcurrency, type Ledger, nameOf, work } from "./Ledger.ts"
 
 const leaseMs = 1_500
 const timeoutMs = 2_500
@@ -21,6 +21,7 @@ export class Worker {
     this.consumer = db.in(work).consume((job) => this.handle(job), {
       attempts: attemptsMax,
       concurrency: between(1, 4),
+      groupConcurrency,
       lease: `${leaseMs}ms`,
       retry: "50ms",
       stopTimeout: "100ms",

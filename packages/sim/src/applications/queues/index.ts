@@ -11,7 +11,7 @@ const drainMsMax = 60_000
 
 export const queues: Application = {
   name: "queues",
-  what: "messages with delays, ids, cancels, failures and dead letters: none is lost, and a job's transaction commits once",
+  what: "messages with delays, priorities, groups, ids, cancels, failures and dead letters: none is lost, and a job's transaction commits once",
   plan: (run: ApplicationRun) => {
     const ledger = new Ledger(run)
     const steps = { ada: 0, bob: 0 }
@@ -19,6 +19,7 @@ export const queues: Application = {
       const calls = new Sender(run, ledger, db)
       for (; steps[name] < stepsPerSender; steps[name]++) {
         await calls.step()
+        await calls.checkGroups()
         if (name === "ada" && steps.ada % 4 === 3) await calls.handleDeadLetters()
         await sleep(between(0, 400))
       }
@@ -49,6 +50,8 @@ export const queues: Application = {
           await sleep(300)
         }
         await last.stop()
+        const kinds = (await db.in(work.messages).list().toArray()).map(([[kind]]) => kind)
+        run.assert(!kinds.some((kind) => kind.startsWith("slot:")), "a group has a slot in use, although no job runs")
         ledger.check({
           counts: await jobs.counts(),
           letters: await Array.fromAsync(jobs.dead()),
