@@ -18,7 +18,8 @@ export interface QueueAccess<Input, Output>
    * the message is retried later.
    *
    * Each message is processed at least once. It is processed again if this process dies before the message is deleted.
-   * A single consumer without `concurrency` gets the messages in the order in which they are due.
+   * A single consumer without `concurrency` gets the messages in the order in which they are due, unless they have
+   * a `priority` or a `group`.
    */
   consume(handle: (job: Job<Output>) => unknown, options?: ConsumeOptions): Consumer
   /** Counts the messages in each state, as of one moment. It reads all messages of the queue. */
