@@ -18,6 +18,8 @@ export class Bookmarks {
    * not meet the consumers that it has jumped over.
    */
   cursors = new Map<number, QueueKey>()
+  /** The keys that were seen after the cursor of the messages without a lane. To get them costs less than a scan. */
+  ahead: ReadonlyArray<QueueKey> = []
   /** All messages of the lane before this key need a newer program. */
   floors = new Map<number, QueueKey>()
   /** By the first lane of a priority: the lane from which its groups have their next turn. */

@@ -22,6 +22,8 @@ import type { Stored } from "./QueueRows.ts"
 const floorRowsMin = 32
 /** One take passes at most about so many of those. */
 const floorRowsMax = 4_096
+/** In a backlog, a scan reads so many further rows for the next takes. */
+const aheadRows = 16
 const straysMax = 128
 
 const defaultLane = laneOf({})
@@ -56,6 +58,7 @@ export class Choice {
   private readonly marks: Bookmarks
   private readonly size: PageSize
   private readonly wish: Wish
+  private readonly isBacklog: boolean
   private pages: Array<Page> = []
   private readonly freeSlots = new Map<string, Array<number>>()
   /** The messages of the current lane that were jumped over. */
@@ -71,6 +74,7 @@ export class Choice {
     this.marks = marks
     this.size = size
     this.wish = wish
+    this.isBacklog = marks.cursors.has(lanesEnd)
   }
 
   get isFull(): boolean {
@@ -78,11 +82,24 @@ export class Choice {
     return chosen.length >= wish.count || strays.length >= straysMax || bytes >= pageBytesMax || marks.isCut
   }
 
-  /** Reads what most takes need, in one round trip. It forgets what was read before. */
-  async readAhead(): Promise<void> {
+  /** The keys of the messages that will probably be chosen. None if that is unknown. */
+  get expected(): ReadonlyArray<QueueKey> {
+    const { marks, wish } = this
+    const isKnown = wish.jump === 0 && marks.cursors.has(lanesEnd) && marks.ahead.length >= wish.count
+    return isKnown ? marks.ahead.slice(0, wish.count) : []
+  }
+
+  /** Reads what most takes need, in one round trip. It forgets what was read before. `reading` gives the rows of `expected`. */
+  async readAhead(reading?: () => Promise<ReadonlyArray<Found | undefined>>): Promise<void> {
     const { cursors, floors, fromMs } = this.marks
     const from = cursors.get(lanesEnd) ?? floors.get(lanesEnd) ?? keyAt(fromMs)
-    this.pages = await Promise.all([this.read(keyAt(0), keyAt(lanesEnd)), this.read(from, this.wish.dueEnd)])
+    const last = reading && this.expected.at(-1)
+    const readTimed = async (): Promise<Page> => {
+      const rows = last && (await reading?.())?.filter((found) => found !== undefined)
+      const isWhole = last !== undefined && rows?.length === this.wish.count
+      return isWhole ? { from, end: keyAfter(last), rows } : this.read(from, this.wish.dueEnd)
+    }
+    this.pages = await Promise.all([this.read(keyAt(0), keyAt(lanesEnd)), readTimed()])
   }
 
   async choose(): Promise<void> {
@@ -125,7 +142,7 @@ export class Choice {
     const hasEnded = !this.isFull
     if (!hasEnded && last !== undefined) {
       // A lane is in the order of sending, so a retry comes back before the cursor. That is the price of a jump only.
-      const needsCursor = isTimed ? this.hasMoreAfter(last, end) : cursor !== undefined || jumped.length > 0
+      const needsCursor = isTimed ? this.lookAfter(last, end) : cursor !== undefined || jumped.length > 0
       if (needsCursor) marks.cursors.set(lane, keyAfter(last))
     }
     if (cursor !== undefined) await this.visit(head, cursor)
@@ -223,8 +240,12 @@ export class Choice {
     await Promise.all(unknown.map(async (group) => this.freeSlots.set(group, await freeSlotsOf(group))))
   }
 
-  private hasMoreAfter(last: QueueKey, end: QueueKey): boolean {
+  /** Remembers the keys that are known to follow. Returns false if none can. */
+  private lookAfter(last: QueueKey, end: QueueKey): boolean {
+    const { marks } = this
     const known = this.known(keyAfter(last), end)
+    const wasExpected = known === undefined && marks.ahead[this.wish.count - 1] === last
+    marks.ahead = wasExpected ? marks.ahead.slice(this.wish.count) : (known?.rows.map(({ stored }) => stored[0]) ?? [])
     return known === undefined || known.rows.length > 0 || isBefore(known.end, end)
   }
 
@@ -247,7 +268,8 @@ export class Choice {
   private async read(from: QueueKey, to: QueueKey): Promise<Page> {
     const { chosen, passedRows, size, wish } = this
     // One more shows whether there is a backlog. The more rows were passed, the more will probably follow.
-    const limit = Math.min(size.rows, wish.count - chosen.length + this.jumpLeft + passedRows) + 1
+    const ahead = from[1] >= lanesEnd && wish.count < aheadRows && this.isBacklog ? aheadRows : 0
+    const limit = Math.min(size.rows, wish.count - chosen.length + this.jumpLeft + passedRows + ahead) + 1
     const page = await this.rows.page(from, to, limit)
     if (page.rows.length > 0) size.cut(page.rows, ({ bytes }) => bytes)
     return page

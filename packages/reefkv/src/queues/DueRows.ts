@@ -52,12 +52,9 @@ export class DueRows {
     this.head = rowsOf(messages.name)
   }
 
-  async exist(keys: ReadonlyArray<QueueKey>): Promise<Array<boolean>> {
-    return (await this.values(keys)).map((bytes) => bytes !== undefined)
-  }
-
   async getMany(keys: ReadonlyArray<QueueKey>): Promise<Array<Found | undefined>> {
-    const values = await this.values(keys)
+    const storedKeys = keys.map((key) => this.storedKey(key))
+    const values = await this.read(async (view) => valuesOf(view, storedKeys))
     return keys.map((key, i) => values[i] && foundIn(key, values[i]))
   }
 
@@ -74,11 +71,6 @@ export class DueRows {
   /** A queue has no indexes and no expiry, so nothing else belongs to a row. */
   delete(key: QueueKey): void {
     this.txn.delete(this.storedKey(key))
-  }
-
-  private values(keys: ReadonlyArray<QueueKey>): Promise<ReadonlyArray<Uint8Array | undefined>> {
-    const storedKeys = keys.map((key) => this.storedKey(key))
-    return this.read(async (view) => valuesOf(view, storedKeys))
   }
 
   private scan<Row>(from: QueueKey, to: QueueKey, limit: number, rowOf: (key: QueueKey, bytes: Uint8Array) => Row) {

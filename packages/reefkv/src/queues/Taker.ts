@@ -136,11 +136,14 @@ export class Taker {
       freeSlotsOf: groupConcurrency === undefined ? undefined : (group) => this.freeSlots(run, group, groupConcurrency)
     })
     const looksForPromotions = free > 0 && nowMs >= this.promotionsAtMs
-    const [[isPaused = false, ...deleted], [promotion]] = await Promise.all([
-      due.exist([queueKeys.paused(), ...finished.map(([key]) => key)]),
+    const checked = [queueKeys.paused(), ...finished.map(([key]) => key)]
+    const reading = due.getMany([...checked, ...choice.expected])
+    const [found, [promotion]] = await Promise.all([
+      reading,
       looksForPromotions ? due.keys(promotionAt(lanesEnd), promotionAt(nowMs + promotionsMs), 1) : [],
-      free > 0 && choice.readAhead()
+      free > 0 && choice.readAhead(async () => (await reading).slice(checked.length))
     ])
+    const [isPaused = false, ...deleted] = checked.map((_, i) => found[i] !== undefined)
     const done = finished.filter((_, i) => deleted[i])
     for (const [key] of done) due.delete(key)
     await rows.forget(done, "done")
