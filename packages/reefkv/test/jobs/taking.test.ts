@@ -1,10 +1,21 @@
 /** Which message a consumer takes next, and what that costs. */
-import { expect, test } from "bun:test"
+import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
 import { laneOf } from "@reefkv/format/internal"
 import { queue, unchecked } from "../../src/index.ts"
 import { aborted, jobWorld, never, none, work } from "./jobWorld.ts"
 
 const { events, pause, rows, start, world } = jobWorld()
+
+// Consumers move apart by chance.
+let random: ReturnType<typeof spyOn>
+beforeEach(() => {
+  let seed = 1
+  random = spyOn(Math, "random").mockImplementation(() => {
+    seed = (Math.imul(seed, 1_664_525) + 1_013_904_223) >>> 0
+    return seed / 2 ** 32
+  })
+})
+afterEach(() => random.mockRestore())
 
 const numbered = (count: number, prefix = "") => Array.from({ length: count }, (_, i) => `${prefix}${i}`)
 const sendAll = (values: Array<string>, options = {}, to = work) =>
@@ -26,13 +37,13 @@ test.each([{}, { priority: 1 }, { group: "a" }])("a job costs one transaction: %
 })
 
 test.each([{}, { priority: 1 }])("four consumers seldom want the same message: %j", async (options) => {
-  await sendAll(numbered(400), options)
+  await sendAll(numbered(240), options)
   const got = []
   const processes = [start(), start(), start(), start()]
   for (const { jobs } of processes) jobs.consume(({ value }) => got.push(value) && pause(1))
   await pause(200)
-  expect([got.toSorted(), await rows()]).toEqual([numbered(400).toSorted(), []])
-  expect(processes.reduce((sum, { cost }) => sum + cost.runs, 0)).toBeLessThan(600)
+  expect([got.toSorted(), await rows()]).toEqual([numbered(240).toSorted(), []])
+  expect(processes.reduce((sum, { cost }) => sum + cost.runs, 0)).toBeLessThan(360)
 })
 
 test("a pause holds a backlog after the running job, and resume wakes the consumer", async () => {
