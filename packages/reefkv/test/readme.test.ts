@@ -16,7 +16,7 @@ const exampleCounts = {
   [guide("deploys")]: 3,
   [guide("expiry")]: 1,
   [guide("from-sql")]: 5,
-  [guide("jobs")]: 4,
+  [guide("jobs")]: 5,
   [guide("live")]: 2,
   [guide("simulate")]: 1,
   [guide("transactions")]: 3,
