@@ -52,7 +52,7 @@ const takeDescriptorLock: TakeLock = (path) => {
 }
 
 const loadLock = (): Promise<TakeLock> =>
-  import("@reefkv/engine-sqlite/internal").then(
+  import("@reefkv/process/internal/lock").then(
     ({ takeLock }): TakeLock =>
       (path) => {
         try {
