@@ -80,13 +80,14 @@ export class Reruns {
       this.turn = turn
       yield* turn.awaitPlace()
       if (runner.nowMs() >= call.time.deadlineMs) return yield* givenUp()
+      const turnMs = Math.max(turnMsMin, 2 * this.longestRunMs)
       const isLast = call.contention.attempts + 1 >= call.attemptsMax
       if (turn.isHeld && (this.needsLocks || isLast || keys.some((key) => parts.reruns.isShared(key)))) {
         this.countWait()
-        yield* parts.until(call.time.deadlineMs, turn.lock(), () => Effect.fail(givenUp()))
+        yield* parts.until(call.time.deadlineMs, turn.lock(turnMs), () => Effect.fail(givenUp()))
       }
       this.countWait()
-      turn.limitTo(runner.nowMs() + Math.max(turnMsMin, 2 * this.longestRunMs))
+      turn.limitTo(runner.nowMs() + turnMs)
     })
   }
 

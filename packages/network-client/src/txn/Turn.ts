@@ -28,6 +28,11 @@ import type { WriteBuffer } from "./WriteBuffer.ts"
 const waitMsMax = 200
 /** If one transaction holds a key for this long, its function may be waiting for a write that is behind this turn. */
 const stalledMsMin = 1_000
+/**
+ * All writers of a hot row wait for the turn of a killed client until its locks expire. A turn that expires too early costs only another
+ * run, so its locks live shorter than others: this long, plus the time that the function may keep the turn.
+ */
+const spareMs = 700
 
 interface TurnLock extends KeyItem {
   /** As in the store's lock. A lock that was lost and taken again after another write has a higher one. */
@@ -50,6 +55,7 @@ export class Turn implements Holder, RunningBody {
   private heartBeats: Fiber.Fiber<void> | undefined
   private onWaitEnded: (() => void) | undefined
   private isReleased = false
+  private ttlMs = lockTtlMs
 
   constructor(parts: TxnParts, clearLocks: ClearLocks, call: Call, keys: ReadonlyArray<Uint8Array>) {
     this.parts = parts
@@ -98,8 +104,9 @@ export class Turn implements Holder, RunningBody {
   }
 
   /** Locks the keys one by one. All turns use the same order, so they do not deadlock with each other. */
-  lock(): Effect.Effect<void, KvError> {
+  lock(turnMs: number): Effect.Effect<void, KvError> {
     return Effect.gen({ self: this }, function* () {
+      this.ttlMs = Math.min(lockTtlMs, Math.ceil(spareMs + turnMs))
       const lockTs = yield* this.parts.timestamp(this.call.time.deadlineMs)
       this.lockTs = lockTs
       this.lockTsMs = this.parts.routing.runner.nowMs()
@@ -153,14 +160,16 @@ export class Turn implements Holder, RunningBody {
     }
     if (this.isReleased) this.unlock()
     else
-      this.heartBeats ??= keepAlive(this.parts, () =>
-        [...this.locks.values()].map(({ key }) => this.writing(startTs, key))
+      this.heartBeats ??= keepAlive(
+        this.parts,
+        () => [...this.locks.values()].map(({ key }) => this.writing(startTs, key)),
+        () => this.ttlMs
       )
   }
 
   private writing(startTs: bigint, primary: Uint8Array): Writing {
     const elapsedMs = Math.ceil(this.parts.routing.runner.nowMs() - this.lockTsMs)
-    return { startTs, primary, lockTtlMs: elapsedMs + lockTtlMs, forUpdateTs: startTs }
+    return { startTs, primary, lockTtlMs: elapsedMs + this.ttlMs, forUpdateTs: startTs }
   }
 
   /** Releases the turn at that time, unless `keep` comes first. */

@@ -6,7 +6,7 @@ import type { TxnParts } from "./TxnParts.ts"
 
 /** How long other transactions wait for the locks of a client that has stopped. */
 export const lockTtlMs = 3_000
-/** Often enough that a slow heartbeat still arrives in time. */
+/** Often enough that a slow heartbeat still arrives in time. Locks with a short life get three in that time. */
 const heartBeatMs = 1_000
 
 /** Sends heartbeats to the primary keys until the fiber is interrupted. */
@@ -21,7 +21,7 @@ export const keepAlive = (
     const all = primaries()
     return Effect.forEach(all, beat, { concurrency: Math.max(1, all.length), discard: true })
   })
-  return routing.fork(Effect.forever(Effect.andThen(Effect.sleep(heartBeatMs), beats)))
+  return routing.fork(Effect.forever(Effect.andThen(Effect.sleep(Math.min(heartBeatMs, ttlMs() / 3)), beats)))
 }
 
 /** Removes the pessimistic locks that were taken up to `forUpdateTs`. No caller waits for it. */

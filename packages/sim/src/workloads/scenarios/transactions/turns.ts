@@ -194,7 +194,7 @@ export const turns: Scenarios = {
     }
   },
   "txn/holder-of-a-turn-dies": {
-    what: "the turn of a killed process blocks others no longer than any lock",
+    what: "the turn of a killed process blocks others for about a second",
     plot: (s) => {
       const t = new Transacting(s)
       const process = t.process()
@@ -209,7 +209,7 @@ export const turns: Scenarios = {
       const killedMs = s.world.nowMs
       t.do("a write", (client) => client.transaction((txn) => increment(txn, "k")))
       const waitedMs = s.world.nowMs - killedMs
-      s.assert(waitedMs > 2_500 && waitedMs < 3_400, `the write has waited ${waitedMs.toFixed(0)} ms`)
+      s.assert(waitedMs > 500 && waitedMs < 1_300, `the write has waited ${waitedMs.toFixed(0)} ms`)
     }
   },
   "txn/rerun-waits-for-a-write": {
