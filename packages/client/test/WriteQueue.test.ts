@@ -24,3 +24,19 @@ test("the writes in groups count for the bound of open writes", async () => {
     code: "too-many-calls"
   })
 })
+
+test("close gives up when the cluster does not answer, unless a write has succeeded meanwhile", async () => {
+  const pause = (ms, signal) =>
+    new Promise((resolve) => (ms === 1_000 ? setImmediate(resolve) : signal.addEventListener("abort", resolve)))
+  const queue = new WriteQueue({ nowMs: () => 0, pause })
+  const slow = Promise.withResolvers()
+  const written = queue.run("rows", "slow", () => slow.promise)
+  void queue.run("rows", "stuck", never)
+  let questions = 0
+  await queue.close(async () => {
+    if (++questions === 2) slow.resolve()
+    if (questions >= 2) await written
+    return questions === 1
+  })
+  expect(questions).toBe(3)
+})

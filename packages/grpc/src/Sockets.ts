@@ -25,7 +25,9 @@ export class Sockets {
       socket.destroy()
       return
     }
-    const timer = setTimeout(() => this.isConnecting() && socket.destroy(), this.handshakeMs).unref()
+    // Without the error, a frozen server would look like one that has closed the connection because it needs TLS.
+    const giveUp = () => this.isConnecting() && socket.destroy(new Error("handshake ETIMEDOUT"))
+    const timer = setTimeout(giveUp, this.handshakeMs).unref()
     this.open.set(socket, timer)
     socket.once("close", () => {
       clearTimeout(timer)

@@ -3,6 +3,7 @@
 import { hold } from "@reefkv/client"
 import type { ByteStore, KvTransaction, SnapshotOptions, TransactionOptions } from "@reefkv/client/facade"
 import {
+  answersOf,
   callingTransaction,
   checkingSurplus,
   checkOfCaller,
@@ -131,7 +132,7 @@ export interface Database extends Counters, Backups, SchemaChanges, AsyncDisposa
   backupStatus(): Promise<BackupStatus | undefined>
   /**
    * Stops the consumers, and then refuses new writes and transactions. Waits up to 5 seconds for running transactions
-   * and up to 30 seconds for other writes, and closes the files or connections. Later calls fail with `closed`.
+   * and up to 30 seconds for other writes (6 if its cluster is down), and closes the files or connections. Later calls fail with `closed`.
    */
   close(): Promise<void>
 }
@@ -218,7 +219,7 @@ export const makeDatabase = (
     // Running jobs may still write. Without consumers, the very next call is refused.
     const stopping = queues.close()
     if (stopping !== undefined) await stopping
-    await writes.close()
+    await writes.close(isEmbedded ? undefined : answersOf(store))
     await background.close()
     await store.close()
   }

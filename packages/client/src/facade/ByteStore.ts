@@ -142,7 +142,7 @@ export interface ByteStore extends AsyncDisposable {
    */
   collectGarbage(options: GarbageOptions): Promise<bigint>
   /**
-   * Waits up to 5 seconds for running transactions and up to 30 seconds for other writes, and closes the connections or
+   * Waits up to 5 seconds for running transactions and up to 30 seconds for other writes (6 if its cluster is down), and closes the connections or
    * files. Calls that are still open fail. Can be called several times.
    */
   close(): Promise<void>

@@ -28,6 +28,8 @@ const groupCallsMax = 256
 export const closeTransactionsMsMax = 5_000
 /** How long `close` waits for single writes. A large burst needs more time than one call has. */
 export const closeWritesMsMax = 30_000
+/** While `close` waits, it asks after each such pause whether the cluster still serves. */
+const askEveryMs = 1_000
 
 export interface QueueClock {
   nowMs(): number
@@ -74,6 +76,8 @@ export class WriteQueue {
   private transactions = 0
   private state: "open" | "closing" | "closed" = "open"
   private closing: Promise<void> | undefined
+  private successes = 0
+  private isCutOff = false
   private onEnded: (() => void) | undefined
 
   constructor(clock: QueueClock, timeoutMs = defaultTimeoutMs) {
@@ -108,17 +112,31 @@ export class WriteQueue {
     })
   }
 
-  /** Refuses further calls, and waits for the accepted ones. */
-  close(): Promise<void> {
-    this.closing ??= this.closeOnce()
+  /** Refuses further calls, and waits for the accepted ones. `answers` (answersOf.ts) can end the wait. */
+  close(answers?: () => Promise<boolean>): Promise<void> {
+    this.closing ??= this.closeOnce(answers)
     return this.closing
   }
 
-  private async closeOnce(): Promise<void> {
+  private async closeOnce(answers: (() => Promise<boolean>) | undefined): Promise<void> {
     this.state = "closing"
+    const closed = new AbortController()
+    if (answers !== undefined && this.writes + this.transactions > 0) void this.noticeCutOff(answers, closed.signal)
     await this.until(() => this.writes + this.transactions === 0, closeTransactionsMsMax)
     await this.until(() => this.writes === 0, closeWritesMsMax - closeTransactionsMsMax)
     this.state = "closed"
+    closed.abort()
+  }
+
+  private async noticeCutOff(answers: () => Promise<boolean>, closed: AbortSignal): Promise<void> {
+    while (!this.isCutOff) {
+      await this.clock.pause(askEveryMs, closed)
+      if (closed.aborted) return
+      const { successes } = this
+      // During a large burst, the question may wait too long in a cluster that serves.
+      this.isCutOff = !(await answers()) && successes === this.successes
+    }
+    this.onEnded?.()
   }
 
   /** For a call that becomes a part of an accepted write. */
@@ -214,6 +232,7 @@ export class WriteQueue {
     }
     return running.then(
       (result) => {
+        this.successes++
         this.end(space, place, write)
         return result
       },
@@ -235,10 +254,10 @@ export class WriteQueue {
   }
 
   private async until(isDone: () => boolean, msMax: number): Promise<void> {
-    if (isDone()) return
+    if (isDone() || this.isCutOff) return
     const done = new AbortController()
     this.onEnded = () => {
-      if (isDone()) done.abort()
+      if (isDone() || this.isCutOff) done.abort()
     }
     await this.clock.pause(msMax, done.signal)
   }

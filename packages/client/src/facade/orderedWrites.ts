@@ -10,6 +10,7 @@ import {
   toValue
 } from "@reefkv/network-client/internal"
 import type { Bytes, CallOptions } from "@reefkv/network-client/internal/types"
+import { answersOf } from "./answersOf.ts"
 import type { ByteStore, KvTransaction } from "./ByteStore.ts"
 import { checkOptions } from "./checkOptions.ts"
 import { hold } from "./idle.ts"
@@ -133,7 +134,7 @@ export const throughQueue = <Store extends ByteStore>(store: Store, queue: Write
     return queue.track("transactions", () => store.transaction(untilClosed, options))
   }
   let closing: Promise<void> | undefined
-  const close = (): Promise<void> => (closing ??= hold(queue.close().then(() => store.close())))
+  const close = (): Promise<void> => (closing ??= hold(queue.close(answersOf(store)).then(() => store.close())))
   const queued = { ...store, ...orderedWrites(store, queue), transaction, close, [Symbol.asyncDispose]: close }
   checkingSurplus<ByteStore>(queued, argumentCounts)
   return queued

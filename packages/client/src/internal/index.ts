@@ -26,6 +26,7 @@ export {
   smallKeysMax
 } from "@reefkv/network-client/internal"
 export { endpointsOf, keyspaceForm, makePdClient, withSecurity } from "@reefkv/network-client/internal/connect"
+export { answersOf } from "../facade/answersOf.ts"
 export { checkOptions } from "../facade/checkOptions.ts"
 export { connectStore } from "../facade/connect.ts"
 export { directReadsOf, type KvDirectReads } from "../facade/directReadsOf.ts"
