@@ -7,8 +7,11 @@ import { parseAddress } from "../settings/address.ts"
 
 /** A scheduler waits 3 s for a leader before it answers which peers are missing. */
 const answerMsMax = 4_000
-/** The port is not open yet, or is only being tried. */
 const closedCodes: ReadonlyArray<unknown> = ["ECONNREFUSED", "ECONNRESET"]
+
+/** The port is not open yet, or is only being tried. A port that is being tried has no TLS. */
+const isClosed = (error: Error): boolean =>
+  ("code" in error && closedCodes.includes(error.code)) || /wrong.version.number/i.test(error.message)
 
 export interface NoAnswer {
   readonly message: string
@@ -39,7 +42,7 @@ export const makeAskPort = Effect.fnUntraced(function* (security: SecurityValues
       Effect.flatMap(Schema.decodeUnknownEffect(Schema.fromJsonString(Schema.Union([Schema.String, schema])))),
       Effect.mapError((error) => ({
         message: `${address} gives no status: ${error.message}`,
-        isClosed: "code" in error && closedCodes.includes(error.code)
+        isClosed: isClosed(error)
       })),
       // A refusal is a JSON string.
       Effect.flatMap((answer) =>
