@@ -23,6 +23,7 @@ import {
   StoreEvents,
   type StoreStartError
 } from "@reefkv/core"
+import { untilSilent } from "@reefkv/core/internal"
 import {
   Engine,
   type EngineError,
@@ -218,9 +219,12 @@ const makeStoreServer = Effect.fnUntraced(function* (
     Effect.fnUntraced(function* (peek) {
       const stored = (yield* peekIdent(peek))?.apiVersion
       const wanted = options.apiVersion ?? stored
-      if (stored !== undefined && stored === wanted && !(yield* answersWithin(scheduler, ALONE_AFTER_MS)))
-        aloneAfterMs = 0
-      else yield* admitStore(peek, scheduler, meta, wanted ?? "DUAL")
+      const admit = admitStore(peek, scheduler, meta, wanted ?? "DUAL")
+      if (stored === undefined || stored !== wanted) return yield* admit
+      const isAdmitted =
+        (yield* answersWithin(scheduler, ALONE_AFTER_MS)) &&
+        (yield* Effect.raceFirst(Effect.as(admit, true), Effect.as(untilSilent(scheduler, ALONE_AFTER_MS), false)))
+      if (!isAdmitted) aloneAfterMs = 0
     })
   )
   const engine = Context.get(engines, Engine)

@@ -1,2 +1,3 @@
 export { CpuMeter, type ReadCpu } from "../raftstore/contract/CpuMeter.ts"
 export { readRegionState } from "../raftstore/disk/records.ts"
+export { untilSilent } from "../raftstore/disk/startAlone.ts"

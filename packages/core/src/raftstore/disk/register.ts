@@ -48,12 +48,14 @@ export const register = Effect.fnUntraced(
     raftLog: RaftLogService,
     scheduler: SchedulerClientService,
     self: metapb.Store,
-    process: Pick<metapb.StoreRun, "id" | "heartbeatIntervalMs" | "abilities">
+    process: Pick<metapb.StoreRun, "id" | "heartbeatIntervalMs" | "abilities">,
+    onOlderCopy?: () => void
   ): Effect.fn.Return<Registration, EngineError | SchedulerError> {
     const own = yield* readEngine(() => readMark(raftLog))
     const states = yield* readEngine(() => readAllRegionStates(engine.latest))
     const known = yield* retryUnavailable(knownRun(scheduler, self.id))
     const isOlderCopy = known !== undefined && isMarkBehind(own, known)
+    if (isOlderCopy) onOlderCopy?.()
     const regions = states.flatMap(({ kind, region }) => (kind === "Tombstone" ? [] : [region]))
     const mustForget = isOlderCopy && !(yield* isWholeCluster(scheduler, regions))
     const forgottenBelow = mustForget ? yield* retryUnavailable(scheduler.allocId) : (known?.forgottenBelow ?? 0)
@@ -64,7 +66,7 @@ export const register = Effect.fnUntraced(
     if ((yield* retryUnavailable(knownRun(scheduler, self.id))) === undefined) return { run: found, isWitnessed: false }
 
     const run = { ...found, starts: starts + 1, steps: 0, isOlderCopy: false }
-    yield* raftLog.append([markAppend(run)])
+    yield* Effect.uninterruptible(raftLog.append([markAppend(run)]))
     yield* retryUnavailable(scheduler.putStore({ ...self, run }))
     if (isOlderCopy) {
       const outcome = mustForget

@@ -18,18 +18,36 @@ import { highestIdOf, knownRun, type Registration } from "./register.ts"
 export const answersWithin = (scheduler: SchedulerClientService, ms: number): Effect.Effect<boolean> =>
   Effect.map(Effect.timeoutOption(Effect.result(retryUnavailable(scheduler.isBootstrapped)), ms), Option.isSome)
 
-/** Undefined if the store must start with its scheduler: that answers, or the store has no regions, or will be refused. */
+/** A start that takes less than this asks the scheduler nothing in addition. */
+const askAgainMs = 1_000
+
+/** Returns when the scheduler has not answered for `ms`. It may die at any step of a start. */
+export const untilSilent = Effect.fnUntraced(function* (scheduler: SchedulerClientService, ms: number) {
+  do yield* Effect.sleep(askAgainMs)
+  while (yield* answersWithin(scheduler, ms))
+})
+
+/** Undefined if the store cannot start alone: it has no regions, or will be refused. */
+export const readOwnRegions = (engine: EngineService, apiVersion: ApiVersion) =>
+  readEngine(() => {
+    const ident = readStoreIdent(engine.latest)
+    if (ident?.apiVersion !== apiVersion || readPrepareBootstrap(engine.latest) !== undefined) return undefined
+    const states = readAllRegionStates(engine.latest)
+    return states.every(({ kind }) => kind === "Tombstone") ? undefined : { ident, states }
+  })
+
+/** Undefined if the store must start with its scheduler: that answers, or the store cannot start alone. */
 export const startAlone = Effect.fnUntraced(function* (
   engine: EngineService,
   raftLog: RaftLogService,
   scheduler: SchedulerClientService,
   { afterMs, apiVersion }: { readonly afterMs: number; readonly apiVersion: ApiVersion }
 ): Effect.fn.Return<{ readonly ident: StoreIdent; readonly run: metapb.StoreRun } | undefined, EngineError> {
-  const ident = yield* readEngine(() => readStoreIdent(engine.latest))
-  if (ident?.apiVersion !== apiVersion || (yield* answersWithin(scheduler, afterMs))) return undefined
-  if ((yield* readEngine(() => readPrepareBootstrap(engine.latest))) !== undefined) return undefined
-  const states = yield* readEngine(() => readAllRegionStates(engine.latest))
-  if (states.every(({ kind }) => kind === "Tombstone")) return undefined
+  const known = yield* readEngine(() => readStoreIdent(engine.latest))
+  if (known?.apiVersion !== apiVersion || (yield* answersWithin(scheduler, afterMs))) return undefined
+  const own = yield* readOwnRegions(engine, apiVersion)
+  if (own === undefined) return undefined
+  const { ident, states } = own
   const stored = yield* readEngine(() => readStoredRun(raftLog))
   const highestId = Math.max(ident.storeId, stored.forgottenBelow, highestIdOf(states.map(({ region }) => region)))
   scheduler.belongTo?.(ident.clusterId)

@@ -19,7 +19,7 @@ import {
   findPeer,
   formatRegion,
   isVoter,
-  metapb,
+  type metapb,
   type RegionId,
   type StoreId
 } from "@reefkv/wire"
@@ -29,8 +29,8 @@ import { CpuMeter } from "../contract/CpuMeter.ts"
 import { SchedulerClient, type SchedulerError } from "../contract/SchedulerClient.ts"
 import { validateStoreConfig } from "../contract/StoreConfig.ts"
 import { Transport } from "../contract/Transport.ts"
-import { type BootstrapError, bootstrap, checkFilesBelongTogether, identify } from "../disk/bootstrap.ts"
-import { isDualStore } from "../disk/dataFamilies.ts"
+import { type BootstrapError, checkFilesBelongTogether } from "../disk/bootstrap.ts"
+import { enterCluster } from "../disk/enterCluster.ts"
 import { unownedRanges } from "../disk/ownedData.ts"
 import { readEngine } from "../disk/readEngine.ts"
 import {
@@ -43,8 +43,7 @@ import {
   readDamage,
   readRegionState
 } from "../disk/records.ts"
-import { register } from "../disk/register.ts"
-import { registerLate, startAlone } from "../disk/startAlone.ts"
+import { registerLate } from "../disk/startAlone.ts"
 import { driveCommits } from "../peer/commitNotices.ts"
 import { haltDamaged, noLog } from "../peer/damage.ts"
 import { startClearing } from "../peer/destroy.ts"
@@ -120,24 +119,22 @@ export const startStore = Effect.fnUntraced(function* (
   if (problems.length > 0) return yield* Effect.fail({ _tag: "StoreConfigError" as const, problems })
 
   yield* checkFilesBelongTogether(engine, raftLog)
-  const { aloneAfterMs: afterMs, apiVersion = "V1TTL" } = options
-  const alone =
-    afterMs === undefined ? undefined : yield* startAlone(engine, raftLog, scheduler, { afterMs, apiVersion })
-  const { storeId, clusterId } = alone?.ident ?? (yield* identify(engine, scheduler, apiVersion))
-  const self = metapb.Store.create({ ...options.store, id: storeId, apiVersion })
-  // The first call reads the ident, and may fail.
-  yield* readEngine(() => isDualStore(engine))
-  const bootstrapped = alone ? undefined : yield* bootstrap(engine, raftLog, scheduler, self)
-  const incarnation = Math.floor(random.nextDoubleUnsafe() * 2 ** 32)
+  const { aloneAfterMs, apiVersion = "V1TTL" } = options
   const { regionSplitBytes, regionSplitKeys, storeHeartbeatIntervalMs } = store.config
   const abilities = { canMerge: true, hasKeyspaces: apiVersion === "V2", regionSplitBytes, regionSplitKeys }
-  const process = { id: incarnation, heartbeatIntervalMs: storeHeartbeatIntervalMs, abilities }
-  const run = new Run(
-    alone
-      ? { run: { ...alone.run, ...process }, isWitnessed: false }
-      : yield* register(engine, raftLog, scheduler, self, process)
-  )
-  run.isAlone = alone !== undefined
+  const { bootstrapped, clusterId, isAlone, registration, self } = yield* enterCluster(engine, raftLog, scheduler, {
+    store: options.store,
+    apiVersion,
+    aloneAfterMs,
+    newProcess: () => {
+      const id = Math.floor(random.nextDoubleUnsafe() * 2 ** 32)
+      return { id, heartbeatIntervalMs: storeHeartbeatIntervalMs, abilities }
+    }
+  })
+  const storeId = self.id
+  const incarnation = registration.run.id
+  const run = new Run(registration)
+  run.isAlone = isAlone
 
   const workers = yield* makeStoreWorkers(store.config, engine, raftLog, transport, scheduler, self)
   store.attach({

@@ -5,6 +5,7 @@ import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-
 import { makeLocalClient, makeScheduler, schedulerError } from "@reefkv/scheduler"
 import { Cause, Effect, Exit, Logger } from "effect"
 import { TestClock } from "effect/testing"
+import { enterCluster } from "../../../src/raftstore/disk/enterCluster.ts"
 import { markAppend, readMark, readStoredRun } from "../../../src/raftstore/disk/mark.ts"
 import { startAlone } from "../../../src/raftstore/disk/startAlone.ts"
 import { answerOf, startOneStore } from "../support/oneStore.ts"
@@ -62,6 +63,43 @@ afterStop(
     expect(markOn(copy)).toEqual(before)
   }
 )
+
+/** The scheduler answers so many calls, and is away from then on. */
+const diesAfter = (calls, cluster, link) => {
+  let left = calls
+  const counted = (effect) =>
+    Effect.suspend(() =>
+      Effect.andThen(
+        Effect.sync(() => Object.assign(link, { isAway: link.isAway || left-- === 0 })),
+        effect
+      )
+    )
+  link.isAway = false
+  const dying = { ...cluster }
+  for (const name of ["clusterId", "isBootstrapped", "allocId"]) dying[name] = counted(cluster[name])
+  for (const name of ["getStore", "putStore"]) dying[name] = (one) => counted(cluster[name](one))
+  return dying
+}
+
+for (const calls of [1, 2, 3, 4, 5, 6]) {
+  afterStop(`it serves if the scheduler dies after ${calls} calls`, function* ({ cluster, link, restart, service }) {
+    const store = yield* restart({ cluster: diesAfter(calls, cluster, link) })
+    expect(link).toEqual({ isAway: true, clusterId: service.clusterId })
+    expect(yield* store.write("b")).toBe("Written")
+    link.isAway = false
+    yield* store.forMs(4_000)
+    expect((yield* service.getStore(store.storeId)).store.run.id).toBe(store.state.services.incarnation)
+  })
+}
+
+afterStop("a store that has learned that it is an older copy waits", function* ({ cluster, copy, link }) {
+  const [engine, raftLog] = [makeMemoryEngine({ disk: copy }), makeMemoryRaftLog({ disk: copy })]
+  const options = { store: { address: "a:1" }, apiVersion: "V1TTL", aloneAfterMs: 100, newProcess: () => ({ id: 1 }) }
+  const entering = yield* Effect.forkChild(enterCluster(engine, raftLog, diesAfter(4, cluster, link), options))
+  yield* TestClock.adjust(10_000)
+  expect(link.isAway).toBe(true)
+  expect(entering.pollUnsafe()).toBeUndefined()
+})
 
 afterStop("a removed store ends when the scheduler is back", function* ({ link, restart, service }) {
   const store = yield* restart()
