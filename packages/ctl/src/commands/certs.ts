@@ -1,6 +1,7 @@
 /** `certs`: certificates for a cluster, without another program. It asks no cluster. */
 
-import { existsSync } from "node:fs"
+import { X509Certificate } from "node:crypto"
+import { existsSync, readFileSync } from "node:fs"
 import { isIP } from "node:net"
 import { hostname } from "node:os"
 import { authorityDays, filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
@@ -29,6 +30,15 @@ const purposes: Readonly<Record<string, string>> = {
   server: "for stores and schedulers",
   token: "for tokens: processes need the first file, and `ctl token` the second"
 }
+
+const hostsIn = (folder: string) =>
+  Effect.try({
+    try: () => {
+      const { subjectAltName = "" } = new X509Certificate(readFileSync(filesIn(folder, "server").cert))
+      return subjectAltName.split(", ").map((entry) => entry.replace(/^(DNS|IP Address):/, ""))
+    },
+    catch: (error) => new CtlError({ message: `${filesIn(folder, "server").cert}: ${messageOf(error)}` })
+  })
 
 export const certs = Command.make(
   "certs",
@@ -63,11 +73,14 @@ export const certs = Command.make(
     }
     const names = ["ca", "server", ...clients, "token"]
     const existing = names.filter((name) => existsSync(filesIn(folder, name).cert))
+    const hostsBefore = existing.includes("server") ? yield* hostsIn(folder) : undefined
     const made = yield* Effect.tryPromise({
       try: () =>
         makeCertificateSet(folder, { hosts: [hostname(), ...hosts], addedHosts: hosts, clients, days, renews: renew }),
       catch: (error) => new CtlError({ message: `${folder}: ${messageOf(error)}` })
     })
+    const added = hostsBefore === undefined ? [] : (yield* hostsIn(folder)).filter((one) => !hostsBefore.includes(one))
+    const ofServer = added.length === 0 ? "" : `, with new hosts: ${added.join(", ")}`
     const rows = names.map((name) => {
       const { cert, key } = filesIn(folder, name)
       return { name, cert, key, isNew: made.includes(name) }
@@ -79,7 +92,7 @@ export const certs = Command.make(
           cert,
           key,
           isNew ? (existing.includes(name) ? "changed" : "new") : "kept",
-          purposes[name] ?? `for the client ${name}`
+          (purposes[name] ?? `for the client ${name}`) + (name === "server" ? ofServer : "")
         ])
       )
     )
