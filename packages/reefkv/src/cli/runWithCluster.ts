@@ -1,7 +1,8 @@
 /** Runs a command, such as the tests of a project, for which a cluster was started. */
-import { type ChildProcess, spawn } from "node:child_process"
+import type { ChildProcess } from "node:child_process"
 import { constants } from "node:os"
 import { StartError } from "@reefkv/process"
+import { spawn } from "cross-spawn"
 import { Effect, Schema } from "effect"
 
 /** A program in any language finds the cluster here, and so does `reefkv ctl`. */
@@ -19,9 +20,11 @@ const isRunning = (child: ChildProcess) =>
 /** Fails with the exit code of the command if that is not 0. If it is interrupted, the command is stopped first. */
 export const runWithCluster = Effect.fnUntraced(function* (command: ReadonlyArray<string>, address: string) {
   const [program = "", ...args] = command
-  const child = yield* Effect.sync(() =>
-    spawn(program, args, { stdio: "inherit", env: { ...process.env, [addressVariable]: address } })
-  )
+  // On Windows `npm` is a batch file, which only cmd.exe runs. The library refuses an argument that cmd.exe would change.
+  const child = yield* Effect.try({
+    try: () => spawn(program, args, { stdio: "inherit", env: { ...process.env, [addressVariable]: address } }),
+    catch: (cause) => new StartError({ message: `${program} cannot be started: ${String(cause)}` })
+  })
   const ended = new Promise<void>((resolve) => {
     child.once("exit", () => resolve())
     child.once("error", () => resolve())
